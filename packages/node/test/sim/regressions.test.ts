@@ -203,6 +203,14 @@ const REGRESSIONS: readonly {
     seed: 269,
     was: "a vote of who is loyal to a leader with leases, in a term that an answer told it of",
   },
+  {
+    seed: 619591976,
+    overrides: {},
+    has: LATER_HABITS,
+    isOfSimulator: true,
+    // The scenario's own: it gave every transfer the same time, whatever the size of state and pieces.
+    was: "a snapshot of a megabyte that is sent in pieces of 40 bytes",
+  },
 ];
 
 const MESSAGES: PlanOverrides = { fabric: "messages" };

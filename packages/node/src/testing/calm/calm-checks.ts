@@ -73,7 +73,7 @@ export async function stallLeader(cluster: SimCluster): Promise<void> {
     return isServed;
   };
   requireInvariant(
-    await cluster.runUntil(serves, HAND_OVER_LIMIT_US),
+    await cluster.runUntilCaughtUp(serves, HAND_OVER_LIMIT_US),
     "Liveness",
     () => `the disk of ${stalled.id} hangs, and nobody else serves writes`,
   );

@@ -34,7 +34,7 @@ export async function exerciseMembers(
   newcomer.start();
   await stage(cluster, newcomer.id);
   requireInvariant(
-    await cluster.runUntil(() => isSettledWith(cluster, newcomer.id), STEP_LIMIT_US),
+    await cluster.runUntilCaughtUp(() => isSettledWith(cluster, newcomer.id), STEP_LIMIT_US),
     "Liveness",
     () => `${newcomer.id}, which catches up in a calm cluster, is not made a voter`,
   );
@@ -62,8 +62,8 @@ async function awaitSilent(cluster: SimCluster): Promise<void> {
 }
 
 /**
- * Who is removed, and runs, knows it soon: nobody would tell it later, and it would ask for votes
- * for ever. A new leader does not know who is to be told.
+ * A running server soon learns that it was removed. Nobody would tell it later, and it would ask for
+ * votes for ever. A new leader does not know who is to be told.
  */
 async function retire(cluster: SimCluster, node: SimNode): Promise<void> {
   const leader = cluster.leader();

@@ -47,7 +47,7 @@ export async function meetSnapshot(cluster: SimCluster, plan: SimulationPlan): P
   cluster.unblock(others, [former]);
   cluster.trace.record("back", former.id, 0);
   requireInvariant(
-    await cluster.runUntil(() => isLevel(former, cluster.leader()), LIVENESS_LIMIT_US),
+    await cluster.runUntilCaughtUp(() => isLevel(former, cluster.leader()), LIVENESS_LIMIT_US),
     "Liveness",
     () => `${former.id}, which was cut off, does not get level by a snapshot`,
   );

@@ -193,7 +193,7 @@ async function run(
   for (const node of cluster.nodes) cluster.start(node);
   await requireReplacement(cluster);
   requireInvariant(
-    await cluster.runUntil(() => hasConverged(cluster), LIVENESS_LIMIT_US),
+    await cluster.runUntilCaughtUp(() => hasConverged(cluster), LIVENESS_LIMIT_US),
     "Liveness",
     () => `the healed nodes do not agree: ${describe(cluster.nodes)}`,
   );
@@ -416,7 +416,7 @@ async function requireWrites(
 ): Promise<void> {
   const healedUs = cluster.scheduler.nowUs;
   requireInvariant(
-    await cluster.runUntil(
+    await cluster.runUntilCaughtUp(
       () => clients.some((client) => client.lastAcknowledgedSentUs > healedUs),
       LIVENESS_LIMIT_US,
     ),
@@ -435,7 +435,7 @@ async function requireReplacement(cluster: SimCluster): Promise<void> {
     return replaceLost(cluster);
   };
   requireInvariant(
-    await cluster.runUntil(isDone, LIVENESS_LIMIT_US),
+    await cluster.runUntilCaughtUp(isDone, LIVENESS_LIMIT_US),
     "Liveness",
     () => `servers whose data is gone are not replaced: ${describe(cluster.nodes)}`,
   );

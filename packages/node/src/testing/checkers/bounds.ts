@@ -55,7 +55,7 @@ export function checkUncommitted(
   bounds: Bounds,
   entryAt: (index: LogIndex) => LogEntry | null,
 ): void {
-  let largestBytes = ENTRY_MAX_BYTES;
+  let newestBytes: number | null = null;
   let bytes = 0;
   for (let index = view.lastLogIndex; index > view.commitIndex; index--) {
     const entry = entryAt(index);
@@ -63,11 +63,12 @@ export function checkUncommitted(
     if (entry?.term !== view.currentTerm || entry.kind === "noop") break;
     if (entry.kind !== "command") continue;
     bytes += bytesOf([entry]);
-    largestBytes = Math.max(largestBytes, bytesOf([entry]));
+    newestBytes ??= bytesOf([entry]);
   }
-  const limit = bounds.uncommittedMaxBytes + largestBytes;
+  // A command of any size is taken while those before it are below the limit.
+  const limit = bounds.uncommittedMaxBytes + (newestBytes ?? 0);
   requireInvariant(
-    bytes <= limit,
+    bytes < limit,
     "Bounded Windows",
     () => `${node} has taken ${bytes} bytes that are not committed; ${limit} are the limit`,
   );

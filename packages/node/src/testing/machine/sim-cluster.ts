@@ -29,6 +29,7 @@ const RESTART_MEAN_US = 200_000;
 
 /** How often a condition is looked at while a cluster runs. */
 const LOOK_INTERVAL_US = 5_000;
+const TRANSFER_LOOK_US = 1_000_000;
 
 /** Bytes a second at least, where snapshots hold the store's history. */
 const HISTORY_RATE = 100_000;
@@ -245,6 +246,26 @@ export class SimCluster implements SimWorld {
     while (this.scheduler.nowUs < endUs) {
       await this.#runFor(LOOK_INTERVAL_US);
       if (isDone()) return true;
+    }
+    return false;
+  }
+
+  /**
+   * As {@link runUntil}, for what may need a snapshot: a run may send a megabyte in pieces of 40 bytes. The
+   * time begins anew where a node has got more of one than ever in this wait. A transfer that stands
+   * still, or starts over and over, gains nothing.
+   */
+  async runUntilCaughtUp(isDone: () => boolean, limitUs: number): Promise<boolean> {
+    const mostBytes = new Map(this.#nodes.map((node) => [node, node.receivedSnapshotBytes()]));
+    let endUs = this.scheduler.nowUs + limitUs;
+    while (this.scheduler.nowUs < endUs) {
+      if (await this.runUntil(isDone, TRANSFER_LOOK_US)) return true;
+      for (const node of this.#nodes) {
+        const bytes = node.receivedSnapshotBytes();
+        if (bytes <= (mostBytes.get(node) ?? 0)) continue;
+        mostBytes.set(node, bytes);
+        endUs = this.scheduler.nowUs + limitUs;
+      }
     }
     return false;
   }

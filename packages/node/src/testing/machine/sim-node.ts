@@ -332,6 +332,11 @@ export class SimNode {
     return true;
   }
 
+  /** How much it has stored of a snapshot that it is being sent. */
+  receivedSnapshotBytes(): number {
+    return this.#life?.driver.snapshotStatus().receiving?.bytes ?? 0;
+  }
+
   /** Whether it writes a snapshot of its state. */
   get takesSnapshot(): boolean {
     return (this.#life?.driver.snapshotStatus().takingIndex ?? null) !== null;

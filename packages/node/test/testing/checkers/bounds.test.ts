@@ -58,8 +58,9 @@ test("bounds: a leader that takes more than it may lose is caught", () => {
   const check = (bytes: number, parts: Partial<LogEntry> = {}): void => {
     checkUncommitted("n1", view, BOUNDS, (index) => entry(index, bytes, parts));
   };
-  check(1000);
-  assertViolates("Bounded Windows", () => check(2000));
+  // Two entries of 150 bytes fill the limit: the third is one too many.
+  check(117);
+  assertViolates("Bounded Windows", () => check(118));
   // What it found in its log, it did not take.
   check(2000, { term: 2 });
   check(2000, { kind: "configuration" });

@@ -395,9 +395,10 @@ const BREACHES: readonly Breach[] = [
   {
     claim: "more commands taken than may be lost",
     invariant: "Bounded Windows",
-    says: /^n1 has taken 5065 bytes that are not committed/u,
+    says: /^n1 has taken 198 bytes that are not committed/u,
     given: (cluster) => cluster.leads("n1", 1, { log: [FIRST] }),
-    breach: (cluster) => cluster.leads("n1", 1, { log: [FIRST, entryOf(2, 1, "x".repeat(5000))] }),
+    breach: (cluster) =>
+      cluster.leads("n1", 1, { log: [FIRST, entryOf(2, 1, "x".repeat(100)), entryOf(3, 1, "x")] }),
   },
   {
     claim: "an entry that is applied before those under it (§5.4.3)",
