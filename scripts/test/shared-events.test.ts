@@ -42,3 +42,8 @@ test("shared process: a file that does not load, and one that ends its process, 
   assert.ok(told?.type === "test:fail");
   assert.match(told.data.name, /was ended in other\.test\.ts$/u);
 });
+
+test("shared process: what it says of its own failure is told", () => {
+  const event: TestEvent = { type: "test:stderr", data: { file: SHARED_PROCESS, message: "why" } };
+  assert.equal(new SharedEvents(FILES).translate(event), event);
+});

@@ -40,6 +40,8 @@ export class SharedEvents {
       return { type, data: { ...data, nesting: data.nesting - 1 } } as TestEvent;
     }
     if (!("file" in data) || data.file !== SHARED_PROCESS) return event;
+    // Only this tells why a process failed outside of its tests.
+    if (type === "test:stderr" || type === "test:diagnostic") return event;
     if (type === "test:fail" && data.details.type !== "suite") this.#earlyEnds.push(event);
     if ((type !== "test:pass" && type !== "test:fail") || data.details.type !== "suite") {
       return null;

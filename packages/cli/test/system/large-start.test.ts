@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { existsSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
@@ -9,6 +9,9 @@ import { setTimeout as pause } from "node:timers/promises";
 
 import { addKeys } from "@quorate/node/testing";
 
+import { eventually } from "../../../node/test/harness/eventually.ts";
+import { stateOfProcess } from "../../src/local-cluster/process-identity.ts";
+import { startProgressOf } from "../../src/local-cluster/start-progress.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
@@ -26,17 +29,32 @@ async function largeCluster(context: TestContext): Promise<LocalQuorate> {
   return quorate;
 }
 
+/**
+ * Lets n1 run a moment at a time, and leaves it paused once it has told how far it is. So its start takes
+ * long on any machine, and what it told is read only while it cannot change.
+ */
+async function holdWhileStarting(quorate: LocalQuorate): Promise<void> {
+  const run = quorate.runFile("n1");
+  const node = { pid: run.pid, dataDirectory: join(quorate.nodeDirectory("n1"), "data") };
+  for (;;) {
+    process.kill(run.pid, "SIGSTOP");
+    await pause(30);
+    await eventually("n1 to pause", () => (stateOfProcess(run) === "paused" ? true : null));
+    if (startProgressOf(node) !== null) return;
+    assert.equal(quorate.runFile("n1").bootId, null, "n1 started without telling how far it is");
+    process.kill(run.pid, "SIGCONT");
+    await pause(5);
+  }
+}
+
 /** Presses Ctrl-C while `up` waits for its nodes, and returns what it said. */
 async function interruptUp(quorate: LocalQuorate): Promise<string> {
+  const before = quorate.runFile("n1").pid;
   const child = quorate.spawn(["up"]);
-  assert.ok(child.stdout !== null && child.stderr !== null);
+  assert.ok(child.stderr !== null);
   const told = text(child.stderr);
-  // The first line is printed before the first process is started.
-  await once(child.stdout, "data");
-  const progress = join(quorate.nodeDirectory("n1"), "data", "starting.json");
-  while (!existsSync(progress)) await pause(5);
-  // Held where it is, so that nothing below depends on how fast this machine is.
-  process.kill(quorate.runFile("n1").pid, "SIGSTOP");
+  await eventually("n1 to be started", () => (quorate.runFile("n1").pid === before ? null : true));
+  await holdWhileStarting(quorate);
   child.kill("SIGINT");
   const [code] = (await once(child, "exit")) as [number | null];
   assert.equal(code, 130);

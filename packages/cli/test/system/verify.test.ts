@@ -58,7 +58,10 @@ async function verifyLongEnough(quorate: LocalQuorate, history: string): Promise
     const found = result.problems.filter(({ code }) => !["faultMissing", "tooFew"].includes(code));
     assert.deepEqual(found, [], stderr);
     const lacksFaults = result.problems.some(({ code }) => code === "faultMissing");
-    const isLongEnough = !lacksFaults && result.acknowledgedWrites > WRITES_MIN;
+    const isLongEnough =
+      !lacksFaults &&
+      result.acknowledgedWrites > WRITES_MIN &&
+      result.operations.ok > OPERATIONS_MIN;
     if (isLongEnough || seconds >= DURATION_MAX_S) {
       assert.deepEqual(result.problems, [], stderr);
       return result;
@@ -71,6 +74,7 @@ async function verifyLongEnough(quorate: LocalQuorate, history: string): Promise
 
 const DURATION_MAX_S = 32;
 const WRITES_MIN = 100;
+const OPERATIONS_MIN = 500;
 
 /** The history with one read that was answered with what the key had held before. */
 function withStaleRead(lines: readonly string[]): string {
@@ -122,7 +126,7 @@ test("verify: on one cluster of three", async (context) => {
       assert.equal(existsSync(join(quorate.stateHome, "quorate", "demo", "verify")), false);
 
       const lines = readFileSync(history, "utf8").trimEnd().split("\n");
-      assert.ok(lines.length > 2 * WRITES_MIN);
+      assert.ok(lines.length > OPERATIONS_MIN);
       const tampered = join(quorate.stateHome, "tampered.ndjson");
       writeFileSync(tampered, withStaleRead(lines));
       const { kind } = await checkFile(tampered);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 import type { ClientReply, NodeEvent } from "@quorate/wire";
 import { KEY_MAX_BYTES, ORIGIN_CAPABILITY, VALUE_MAX_BYTES } from "@quorate/wire";
 import { ConnectionError } from "@quorate/wire/net";
@@ -341,17 +341,22 @@ test("server: a leader that stops hands over first; the rest never miss it (Diss
   client.close();
 });
 
-test("server: every write that is under way when the leader stops gets its true outcome", async (t) => {
+/** False: on a busy machine another node had taken over, so it was no leader that stopped. */
+async function stopLeaderUnderWrites(t: TestContext): Promise<boolean> {
   const servers = await startServers(t, 3);
   const leader = await leaderOf(servers);
   const client = await RawClient.connect(leader.listenAddress);
   const keyOf = new Map<number, string>();
   let stopped: Promise<void> | null = null;
+  let wasLeading = false;
   for (let at = 0; at < 400; at += 1) {
     const key = `k${at}`;
     keyOf.set(client.send({ type: "Put", key: bytes(key), value: bytes(key) }), key);
     client.connection.flush();
-    if (at === 200) stopped = leader.stop();
+    if (at === 200) {
+      wasLeading = leader.status().role === "leader";
+      stopped = leader.stop();
+    }
     await new Promise(setImmediate);
   }
   await stopped;
@@ -372,10 +377,15 @@ test("server: every write that is under way when the leader stops gets its true 
     }
   }
   t.diagnostic(JSON.stringify(Object.fromEntries(outcomes)));
-  assert.ok((outcomes.get("PutReply") ?? 0) > 0);
-  // "stopping", mostly; on a busy machine another may lead before all of them are there.
-  assert.ok([...outcomes.keys()].some((name) => name.endsWith(" notApplied")));
   reader.close();
+  if (!wasLeading) return false;
+  assert.ok((outcomes.get("PutReply") ?? 0) > 0);
+  assert.ok((outcomes.get("stopping notApplied") ?? 0) > 0);
+  return true;
+}
+
+test("server: every write that is under way when the leader stops gets its true outcome", async (t) => {
+  for (let tries = 1; !(await stopLeaderUnderWrites(t)); tries += 1) assert.ok(tries < 5);
 });
 
 test("server: an answer that waited has the bytes of the version that it names", async (t) => {

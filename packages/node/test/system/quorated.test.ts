@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Daemons } from "../harness/daemons.ts";
+import { eventually } from "../harness/eventually.ts";
 import { freePorts } from "../harness/free-ports.ts";
 import { QUORATED } from "../harness/quorated.ts";
 import { temporaryFolder } from "../harness/temporary-folder.ts";
@@ -59,10 +60,10 @@ test("quorated: a follower that finds the leader's process gone campaigns at onc
   const killedMs = performance.now();
   await leader.end();
   const survivors = cluster.nodes.filter((node) => node !== leader);
-  const won = await Promise.race(
-    survivors.map((daemon) =>
-      daemon.logged(({ event, term }) => event === "electionWon" && Number(term) > currentTerm),
-    ),
+  const won = await eventually("a survivor to win", () =>
+    survivors
+      .flatMap((daemon) => daemon.log)
+      .find(({ event, term }) => event === "electionWon" && Number(term) > currentTerm),
   );
   t.diagnostic(`${String(won["msg"])}: ${Math.round(performance.now() - killedMs)} ms after kill`);
   const found = survivors.flatMap((daemon) =>
