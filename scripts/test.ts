@@ -30,7 +30,9 @@ takes minutes by itself is a proof: npm run prove.
   npm test -- --update scenarios
 `;
 
-/** Processes for unit tests. One more than two cores: who stores something waits for the disk. */
+/**
+ * Processes for unit tests. One more than two cores: a test that stores data waits for the disk.
+ */
 const UNIT_CONCURRENCY = 3;
 /** They mostly wait: for elections, for processes, for what must not happen. */
 const SYSTEM_CONCURRENCY = 4;

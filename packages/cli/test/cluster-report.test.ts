@@ -300,7 +300,7 @@ test("report: a leader that is cut off leads nobody, before anybody else does", 
   ]);
 });
 
-test("report: of a refusal both sides tell; who follows the leader is not the refused one", () => {
+test("report: if both sides report a refusal, the leader's follower is not the refused one", () => {
   const refusal = "n3 has lost its data; replace it: quorate member replace n3";
   const peersOf = (...ids: readonly string[]) =>
     statusOf("n0", ids).peers.map((peer) => ({ ...peer, refusal }));
@@ -342,7 +342,7 @@ test("report: one end of a line is enough to know that it is cut", () => {
   assert.equal(report.health, "degraded");
 });
 
-test("report: who has what was committed at first has caught up, however much is written since", () => {
+test("report: a node with what was committed at first has caught up, despite later writes", () => {
   const catchUp = new CatchUp();
   const isDone = (committed: number, lastApplied: number): boolean => {
     const log = { commitIndex: committed, lastLogIndex: committed, lastApplied: committed };

@@ -39,7 +39,7 @@ test("patience: the longest time is the end, also of what moves", () => {
   assert.deepEqual(judgeEach({ stillMs: 5_000, longestMs: 20_000 }, String), ["late", 20]);
 });
 
-test("patience: who was paused itself has not seen that nothing moved", () => {
+test("patience: time in which the command itself was paused does not count as a standstill", () => {
   let nowMs = 0;
   const patience = new Patience({ stillMs: 5_000, longestMs: null }, () => nowMs);
   patience.judge("");

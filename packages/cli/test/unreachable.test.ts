@@ -15,7 +15,7 @@ const targetAt = (port: number, rule: string): Target => ({
   cluster: null,
 });
 
-test("no node answers: who has not named a cluster is told how to start one", () => {
+test("no node answers: a user who has not named a cluster is told how to start one", () => {
   const nobody = reportCluster([]);
   const begun = noNodeAnswers(targetAt(7001, DEFAULT_RULE), nobody);
   assert.deepEqual(begun.remedies, ["quorate up", "quorate ps -a"]);

@@ -39,7 +39,7 @@ export interface Origin {
   readonly id: OriginId;
   /**
    * The members when it was minted, as far as they still are members, sorted by id. They alone may
-   * have entries and not know it: who was added later had none when it came.
+   * have entries and not know it: a server that was added later had none when it came.
    */
   readonly founders: readonly Founder[];
 }

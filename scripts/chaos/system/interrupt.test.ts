@@ -20,7 +20,7 @@ const HISTORY_BYTES = 20_000;
 const ENDS: readonly { title: string; end: (child: ChildProcess) => void }[] = [
   { title: "Ctrl-C", end: (child) => void child.kill("SIGINT") },
   {
-    title: "the end of who started it",
+    title: "the end of the process that started it",
     end: (child) => child.disconnect(),
   },
 ];

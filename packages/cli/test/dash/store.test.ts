@@ -134,7 +134,7 @@ describe("store: what is known of a node", () => {
     assert.equal(feedOf(cluster).at(-1), "n3 back after 3 s");
   });
 
-  it("an unreachable node is told with who heard it last", () => {
+  it("an unreachable node is reported with the node that heard it last", () => {
     const cluster = new SyntheticCluster(THREE);
     cluster.report();
     const peers = statusOf("n1", THREE).peers.map((peer) => ({ ...peer, lastContactMs: 4_100 }));

@@ -50,7 +50,7 @@ test("cluster lock: one that a power cut left cut short is nobody's", async (con
   lock.release();
 });
 
-test("cluster lock: one that was released is free also to who may not read it", async (context) => {
+test("cluster lock: once released, it is free to a user who may not read it", async (context) => {
   const stateRoot = temporaryFolder(context);
   const left = join(stateRoot, ".locks", "demo.7");
   mkdirSync(join(stateRoot, ".locks"));

@@ -6,11 +6,11 @@ import type { ConfigurationTarget, RaftView } from "../raft/index.ts";
 export interface MemberPlan {
   /** What the leader proposes first. */
   readonly target: ConfigurationTarget;
-  /** Who votes when all of it is done. */
+  /** The voters once the whole change is done. */
   readonly votersAtLast: readonly NodeId[];
   /** For people. */
   readonly steps: readonly string[];
-  /** Who goes once `withId` has caught up. */
+  /** The member that is removed once `withId` has caught up. */
   readonly replaces: Replacement | null;
   /** An address that was not in force before: it is asked who answers there. */
   readonly place: NewPlace | null;

@@ -28,7 +28,7 @@ export type ProbeAnswer =
 
 export interface MemberProbeOptions {
   readonly clusterId: ClusterId;
-  /** Who asks. */
+  /** The node that asks. */
   readonly nodeId: NodeId;
   readonly bootId: string;
   readonly stack: NetworkStack;

@@ -40,7 +40,10 @@ export class SnapshotSender {
   readonly #transfers = new Map<NodeId, SnapshotTransfer>();
   /** They need a snapshot that is not durable yet. */
   readonly #waiting = new Set<NodeId>();
-  /** They have what they were sent, and not the log behind it. Who is silent for too long drops out. */
+  /**
+   * Followers that have their snapshot, but not yet the log after it. One that is silent for too
+   * long is dropped.
+   */
   readonly #catchingUp = new Map<NodeId, Awaited>();
   #stored: SnapshotPoint;
   #nextSendMs = 0;
@@ -118,7 +121,7 @@ export class SnapshotSender {
         this.#end(peer);
       } else {
         transfer.isHeard = answers(view, peer);
-        // Who has all of it is about to make it its state, outdated or not.
+        // A follower that has the whole snapshot is about to install it, outdated or not.
         if (!transfer.isStored && !this.#isOfUse(transfer, view)) useless.push(peer);
       }
     }
@@ -191,9 +194,9 @@ export class SnapshotSender {
   }
 
   /**
-   * Sends what may be sent now. Who was asked for first comes first, and the others get what it leaves:
-   * in turns, all would have theirs when the log behind it may be gone for all. Who has to be sent
-   * something again makes room for them.
+   * Sends what may be sent now. The transfer that was requested first goes first, and the others
+   * get the rest of the rate. If they took turns, all would finish late, when the log after their
+   * snapshots may be gone. A transfer that has to repeat a piece makes room for the others.
    */
   #pump(): void {
     const { clock, bytesPerSecond, send, onSending } = this.#options;

@@ -15,8 +15,8 @@ export function tickElection(state: RaftState): void {
 }
 
 /**
- * Asks around whether an election could be won, before it disturbs anybody (Diss. §9.6). Only who
- * {@link RaftState.mayCampaign | may campaign} asks.
+ * Asks around whether an election could be won, before it disturbs anybody (Diss. §9.6). Only a
+ * server that {@link RaftState.mayCampaign | may campaign} asks.
  */
 function startPreVote(state: RaftState): void {
   if (state.hurriedElections > 0) state.hurriedElections -= 1;

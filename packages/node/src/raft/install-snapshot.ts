@@ -6,8 +6,8 @@ import type { RaftState } from "./raft-state.ts";
 import { becomeFollower, heardLeader, mayLead } from "./raft-state.ts";
 
 /**
- * Who is further behind than this is sent a snapshot sooner than the log: entries that stay take memory
- * at every member.
+ * A follower that is further behind than this is sent a snapshot instead of the log, because
+ * entries that are kept take memory at every member.
  */
 const TRAILING_MAX_BYTES: number = 16 * 1024 * 1024;
 

@@ -52,7 +52,7 @@ function checkSameTerm(before: RaftView, after: RaftView): void {
   }
 }
 
-/** A change can be undone until it is committed; who was retired by one that is stays so. */
+/** A change can be undone until it is committed. After that, a server it retired stays retired. */
 function checkMembersTransition(before: RaftView, after: RaftView): void {
   const isOfOneHistory = before.origin === null || before.origin.id === after.origin?.id;
   assert(isOfOneHistory, "the origin of a history changed after it was committed");

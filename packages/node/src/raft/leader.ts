@@ -141,9 +141,9 @@ function hearsQuorum(state: RaftState, leader: LeaderState): boolean {
 }
 
 /**
- * Whether an answer can be one to what this leader sent. Who was in its term when a request of an
- * earlier one arrived refuses that in this term: perhaps to a leader that was elected again, whose
- * rounds are others now. Such a refusal has no hint.
+ * Whether a reply can be an answer to what this leader sent. A follower that is already in this
+ * term refuses a request of an earlier term with this term's number. If the sender was elected
+ * again, it gets a refusal that belongs to none of its current rounds. Such a refusal has no hint.
  */
 function isPossible(state: RaftState, leader: LeaderState, reply: AppendEntriesReply): boolean {
   const { lastIndex } = state.log;

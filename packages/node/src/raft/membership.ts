@@ -228,7 +228,7 @@ function follow(
   };
 }
 
-/** Who is gone never comes back: nobody needs to know its data directory. */
+/** A removed founder never comes back, so nobody needs to know its data directory. */
 function withFoundersIn({ id, founders }: Origin, members: ReadonlySet<NodeId>): Origin {
   return { id, founders: founders.filter((founder) => members.has(founder.id)) };
 }

@@ -434,8 +434,9 @@ export class RaftCore implements LiveView {
 }
 
 /**
- * An answer of a server that is told that it was removed. Whatever term it is in, it must not depose
- * who tells it (Diss. §4.2.3); should its removal be undone, requests of later leaders say so.
+ * An answer of a server that is told that it was removed. Whatever term it is in, it must not
+ * depose the leader that tells it (Diss. §4.2.3); should its removal be undone, requests of later
+ * leaders say so.
  */
 function isOfDeparted(state: RaftState, from: NodeId, { type }: RaftMessage): boolean {
   if (type !== "AppendEntriesReply" && type !== "InstallSnapshotReply") return false;

@@ -19,8 +19,8 @@ export interface HandOverOptions {
  * Asks a peer to lead in the place of this server, which is about to stop and takes no requests for
  * transfers any more (Diss. §3.10). Ends when another node leads, when there is nobody to ask, an
  * election timeout after a try that cost this server its leadership without a successor, or after
- * {@link HAND_OVER_TRIES} tries of an election timeout each: who stops a server is not kept waiting
- * for ever.
+ * {@link HAND_OVER_TRIES} tries of an election timeout each: stopping a server must not take for
+ * ever.
  */
 export async function handOver(options: HandOverOptions): Promise<void> {
   const { driver, clock, log } = options;

@@ -19,7 +19,7 @@ export async function openDirectory(
   const addresses = new Map<NodeId, string>(initialCluster.map(({ id, address }) => [id, address]));
   addresses.set(nodeId, config.advertiseAddress);
   if (config.bootstrap || config.join) {
-    // Who waits to be added knows of no members: the leader tells it (Diss. §4.2.1).
+    // A server that waits to be added knows no members: the leader tells it (Diss. §4.2.1).
     const voters = config.join ? [] : initialCluster.map(({ id }) => id);
     const configuration = configurationOf({ voters });
     bootstrapDirectory({ directory, clusterId, nodeId, configuration, addresses });

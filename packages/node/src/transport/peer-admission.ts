@@ -16,7 +16,7 @@ export interface KnownMembers extends Omit<OwnHistory, "clusterId" | "nodeId" | 
   readonly configurationIndex: LogIndex;
 }
 
-/** Who answers hellos, and whom it knows. */
+/** The node that answers hellos, and the peers that it knows. */
 export interface AdmissionRules {
   readonly clusterId: ClusterId;
   readonly nodeId: NodeId;
@@ -64,7 +64,7 @@ export class Admission {
     return this.#lastStartOf(this.#rules.nodeId)?.incarnation ?? null;
   }
 
-  /** The log is empty, and who called with this hello sends the first entries. */
+  /** The log is empty, and the peer that called with this hello sends the first entries. */
   join({ origin, bootId }: Hello): void {
     if (origin === undefined) return;
     void this.#remember(this.#rules.nodeId, { incarnation: origin, bootNumber: 0, bootId });
@@ -106,7 +106,10 @@ export class Admission {
     return null;
   }
 
-  /** As {@link checkAnswer}, of a connection that there is. Who came without entries may have some now. */
+  /**
+   * As {@link checkAnswer}, for an open connection. A peer that connected without entries may have
+   * some now.
+   */
   checkAgain(hello: Hello): HelloRefused | null {
     return this.#checkHistory({ ...hello, isEmpty: false });
   }
@@ -139,7 +142,7 @@ export class Admission {
       );
     }
     const otherHistory = this.#checkHistory(hello);
-    // Who shows that it is of another is told so: to be added would not help it.
+    // A peer that shows another history is told so: being added would not help it.
     const isShown = hello.origin !== undefined || hello.acquaintances !== undefined;
     if (otherHistory !== null && isShown) return otherHistory;
     return this.#checkKnown(hello) ?? otherHistory;
@@ -170,7 +173,7 @@ export class Admission {
     if (incarnation === null) return lostData(from, "it names no data directory");
     const start: PeerStart = { incarnation, bootNumber: bootNumber ?? 0, bootId };
     const before = this.#lastStartOf(from);
-    // Who joined while a founder was down has never met it, and knows it from the log.
+    // A node that joined while a founder was down knows that founder only from the log.
     const founder = this.#rules.members().origin?.founders.find(({ id }) => id === from);
     if (founder !== undefined && founder.incarnation !== incarnation) return otherDirectory(from);
     if (before !== null) {

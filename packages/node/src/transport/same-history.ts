@@ -29,8 +29,9 @@ export interface OwnHistory {
 /**
  * Why the sender of `hello` may not exchange messages with this node, or null. Two logs that began
  * apart may agree in index and term and hold other entries, so that Raft's own check (§5.3) lets
- * them grow together. Both sides of a connection ask this of each other, and one objection is enough:
- * who has an origin asks to be shown it, or that there is nothing yet that it could be of.
+ * them grow together. Both sides of a connection ask this of each other, and one objection is
+ * enough: a node that has an origin requires the peer to show the same one, or to have no data that
+ * could be of another history.
  *
  * `wasLetIn`: this node has let in the sender's data directory before.
  */
@@ -51,7 +52,7 @@ function refuseUnnamed(own: OwnHistory, hello: Hello, wasLetIn: boolean): HelloR
   const { origin } = own;
   const canRead = hello.capabilities.includes(ORIGIN_CAPABILITY);
   const { retired } = own.configuration;
-  // Who was removed is called until it has been told.
+  // A removed server is still called until it has been told of its removal.
   const isKnown = [...membersIn(own.configuration), ...retired].includes(hello.from);
   if (origin !== null && isKnown && !canRead) return tooOld(own, hello);
   const isOfThis =

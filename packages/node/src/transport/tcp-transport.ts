@@ -107,9 +107,9 @@ export class TcpTransport implements Transport {
 
   /**
    * The other members are these from now on. New ones and new addresses are dialed at once; a
-   * connection that works is kept until the peer answers at its new address. Who is a member no
-   * more stays connected for a few seconds, to be told so, and is dropped then. Nobody else is
-   * dropped: a leader may be one whom this node has not heard of yet.
+   * connection that works is kept until the peer answers at its new address. A former member stays
+   * connected for a few seconds, to be told so, and is dropped then. Nobody else is dropped: a
+   * leader may be one whom this node has not heard of yet.
    */
   setPeers(peers: readonly PeerAddress[], retired: readonly NodeId[]): void {
     const before = this.#members;

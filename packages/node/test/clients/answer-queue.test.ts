@@ -20,7 +20,7 @@ class Node {
   readonly clock = new SimClock();
   readonly turns = new AnswerTurns(this.clock);
   readonly unread = new UnreadAnswers(10 * VALUE_BYTES);
-  /** Who was answered, in order. */
+  /** The clients that were answered, in order. */
   readonly answered: string[] = [];
 }
 
@@ -112,7 +112,7 @@ test("AnswerTurns: connections take turns, whoever asked for more or before", ()
   assert.equal(node.answered.length, 103);
 });
 
-test("AnswerQueue: who does not read has one answer under way, and costs the others nothing", () => {
+test("AnswerQueue: a client that does not read has one answer pending and delays no other", () => {
   const node = new Node();
   const [deaf, other] = [new Client(node, "deaf"), new Client(node, "other")];
   deaf.isReading = false;
@@ -163,7 +163,7 @@ test("AnswerQueue: a connection that closed is not answered", () => {
   assert.equal(node.answered.length, 1);
 });
 
-test("UnreadAnswers: beyond the bound of a node, who has read nothing for longest is let go", () => {
+test("UnreadAnswers: over a node's limit, the longest-stalled reader is dropped", () => {
   const node = new Node();
   const clients = Array.from({ length: 13 }, (_, at) => new Client(node, `c${at}`));
   const [first, second] = clients;

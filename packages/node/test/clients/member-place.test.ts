@@ -50,7 +50,7 @@ test("judgePlace: nobody gets the address of somebody else, not even by force", 
   assert.match(judge({ takenBy: "n3" }, {}), /^fine: that was the address of n3: correct it, too/u);
 });
 
-test("judgePlace: who may come later is waited for, a member only by force", () => {
+test("judgePlace: a newcomer may get a silent address, a member only by force", () => {
   assert.equal(judge({}, NOBODY), "quorumAtRisk");
   assert.match(judge({}, NOBODY, true), /^fine: reach n2 where it was until it answers/u);
   assert.match(judge({ isNewcomer: true }, NOBODY), /^fine: wait for n2 to be started/u);

@@ -78,7 +78,7 @@ test("WatchHub: a compaction right behind a change takes it from nobody (etcd #1
   assert.deepEqual(revisionsOf(watch.read()), [8]);
 });
 
-test("WatchHub: who has not read what is compacted for a while is told so, with no gap before", () => {
+test("WatchHub: a slow watcher is told that unread changes are compacted, and sees no gap", () => {
   const watch = new WatchUnderTest();
   watch.watch();
   watch.put("k");
@@ -135,7 +135,7 @@ test("WatchHub: a watch of the future is told nothing before it begins (etcd #20
   assert.deepEqual(revisionsOf(watch.read()), [5, 6]);
 });
 
-test("WatchHub: who goes on at a node that lags is told nothing older than it knows (etcd #15271)", () => {
+test("WatchHub: a watch resumed at a lagging node gets no older changes (etcd #15271)", () => {
   const watch = new WatchUnderTest();
   for (let at = 1; at <= 3; at++) watch.put("k", `${at}`);
   watch.watch({ startRevision: 6 });

@@ -32,7 +32,7 @@ test("RaftDriver: a change of members is answered when its entry is committed (Â
   cluster.write(1, 10);
 });
 
-test("RaftDriver: a change is refused with its reason, or by who does not lead", () => {
+test("RaftDriver: a change is refused with its reason, or by a server that does not lead", () => {
   const cluster = new SnapshotCluster(["n1", "n2", "n3"]);
   for (const id of cluster.ids) cluster.start(id);
   const leader = cluster.leader();

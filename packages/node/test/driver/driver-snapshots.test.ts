@@ -121,7 +121,7 @@ test("snapshots: writes go on while one is written, and are not in it", () => {
   assert.ok(machine.applied.every(({ index }) => index > takingIndex));
 });
 
-test("snapshots: who was sent one finds the log behind it, although the next is due (§7)", () => {
+test("snapshots: the receiver of one finds the log after it, though the next is due (§7)", () => {
   // One entry at a time, for longer than it takes to write a snapshot.
   const raft = { appendEntriesMaxBytes: 1, inFlightMaxMessages: 1 };
   const { cluster, leader, straggler } = withStraggler({ raft, bytesPerSecond: 4 * 1024 * KIB });
@@ -165,7 +165,7 @@ test("snapshots: the log behind one waits until it arrived, not until it was sen
   assert.deepEqual(installed, [`${straggler}: installed ${snapshotIndex}`]);
 });
 
-test("snapshots: who restarts with one that it was sent finds the log behind it (§7)", () => {
+test("snapshots: a follower that restarts with one it was sent finds the log after it (§7)", () => {
   const { cluster, leader, straggler } = withStraggler({ bytesPerSecond: 4 * 1024 * KIB });
   cluster.start(straggler);
   cluster.runUntil("a piece", () => pieces(cluster).length > 0);
@@ -253,7 +253,7 @@ test("snapshots: what it takes to read one is no part of the rate", () => {
   assert.ok(bytes >= 1536 * KIB, `${bytes} bytes`);
 });
 
-test("snapshots: who is sent one that is damaged where it lies is sent the next", () => {
+test("snapshots: a follower that is sent one that was damaged on disk is sent the next", () => {
   let damaged: Uint8Array | null = null;
   const { cluster, leader, straggler } = withStraggler({
     snapshotLogBytes: 256 * KIB,
@@ -308,7 +308,7 @@ test("snapshots: nobody is told that one is sent to a follower that is down", ()
   );
 });
 
-test("snapshots: who waits for its turn is not silent, and finds the log behind its own (§7)", () => {
+test("snapshots: a queued follower does not count as silent; the log is kept for it (§7)", () => {
   const raft = { heartbeatTicks: 2, electionTicks: 10 };
   const { cluster, stragglers } = withStragglers(2, { raft, bytesPerSecond: 1024 * KIB });
   for (const straggler of stragglers) cluster.start(straggler);
@@ -337,7 +337,7 @@ test("snapshots: one that is always damaged on its way does not keep the next fr
   cluster.runUntil("damage", () => cluster.told.includes(`${first}: damaged from ${leader}`));
 });
 
-test("snapshots: who leads no more waits for no follower that has one, and compacts its log", () => {
+test("snapshots: a former leader waits for no follower that has one, and compacts its log", () => {
   const { cluster, leader, straggler } = withStraggler({ bytesPerSecond: 4 * 1024 * KIB });
   cluster.start(straggler);
   cluster.runUntil("a piece", () => pieces(cluster).length > 0);

@@ -1,7 +1,10 @@
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 
-/** Who is behind finds folders made, which is quicker, and so catches up: they meet again and again. */
+/**
+ * A racer that is behind finds the folders already made, which is quicker, so it catches up. The
+ * racers therefore meet again and again.
+ */
 const RACER = `
   const { parentPort, workerData } = require("node:worker_threads");
   const { url, name, extra, root } = workerData;

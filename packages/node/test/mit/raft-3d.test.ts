@@ -54,17 +54,21 @@ mitTest(
 );
 
 const TROUBLES: Readonly<Record<string, Trouble & { claim: string }>> = {
-  TestSnapshotInstall3D: { isReliable: true, disconnects: true, claim: "who was cut off" },
+  TestSnapshotInstall3D: {
+    isReliable: true,
+    disconnects: true,
+    claim: "a server that was cut off",
+  },
   TestSnapshotInstallUnreliable3D: {
     isReliable: false,
     disconnects: true,
-    claim: "who was cut off, on a network that loses messages",
+    claim: "a server that was cut off, on a network that loses messages",
   },
-  TestSnapshotInstallCrash3D: { isReliable: true, crashes: true, claim: "who was down" },
+  TestSnapshotInstallCrash3D: { isReliable: true, crashes: true, claim: "a server that was down" },
   TestSnapshotInstallUnCrash3D: {
     isReliable: false,
     crashes: true,
-    claim: "who was down, on a network that loses messages",
+    claim: "a server that was down, on a network that loses messages",
   },
 };
 

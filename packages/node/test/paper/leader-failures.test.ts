@@ -224,7 +224,7 @@ test("Outdated candidate: an old log loses, a majority's wins, a longer tail is 
 });
 
 // Rules: S16
-test("Bad link: who misses its leader campaigns in vain; should it lead later, nothing is lost (S16)", () => {
+test("Bad link: a follower campaigns in vain; if it leads later, nothing is lost (S16)", () => {
   const written = new Written(3);
   const { cluster } = written;
   const before = cluster.view("n1");

@@ -70,7 +70,7 @@ test("Candidate: tells its last index and term, for the voters to compare (§5.4
 });
 
 // Rules: 1
-test("Leader Completeness: who lacks a committed entry cannot be elected (§5.4.1, §5.4.3)", () => {
+test("Leader Completeness: a server that lacks a committed entry loses (§5.4.1, §5.4.3)", () => {
   const cluster = new Cluster({ logs: { n1: [], n2: [], n3: [] } });
   cluster.elect("n1");
   cluster.isolate("n3");

@@ -310,7 +310,7 @@ test("Lost leader: PreVote starts within a few ticks, and at the others a little
   assert.deepEqual(waits, [1, 3, 5, 7]);
 });
 
-test("Lost leader: who saw it go grants at once, who still hears it does not (Diss. §4.2.3)", () => {
+test("Lost leader: only a voter that saw the leader go grants at once (Diss. §4.2.3)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   server.receive("n2", appendEntries({ term: 1 }));
   const ask = preVote("n3", 2, [0, 0]);

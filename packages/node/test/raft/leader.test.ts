@@ -111,7 +111,7 @@ test("CheckQuorum: a leader that no majority answers steps down after an electio
   );
 });
 
-test("CheckQuorum: only answers to its AppendEntries count: who asks for votes hears no leader (Diss. §6.2)", () => {
+test("CheckQuorum: only answers to AppendEntries count, not vote requests (Diss. §6.2)", () => {
   const server = new ServerUnderTest().lead();
   for (let ticks = 0; ticks < TICKS.electionTicks; ticks += 1) {
     server.receive("n2", preVote("n2", 2, [1, 1]));

@@ -76,7 +76,7 @@ test("Transfer: without a name, the voter with the longest log that was heard fr
   });
 });
 
-test("Transfer: without a name, who did not take over when asked comes after the others", () => {
+test("Transfer: without a name, a server that failed to take over comes after the others", () => {
   const server = new ServerUnderTest().lead();
   for (const target of ["n2", "n3", "n2"]) {
     server.step((core) => {
@@ -89,7 +89,7 @@ test("Transfer: without a name, who did not take over when asked comes after the
   }
 });
 
-test("Transfer: without a name, who lacks what is committed comes last of all", () => {
+test("Transfer: without a name, a server that lacks committed entries comes last of all", () => {
   const server = new ServerUnderTest().lead();
   server.step((core) => core.propose(command("x")));
   server.persistAll();

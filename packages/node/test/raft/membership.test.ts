@@ -200,7 +200,7 @@ test("Change: addresses of others are kept, those of whoever leaves are forgotte
 });
 
 // Rules: 63
-test("Quorum at risk: who does not answer counts as lost; the reason has the arithmetic", () => {
+test("Quorum at risk: a silent server counts as lost; the reason has the arithmetic", () => {
   const server = new ServerUnderTest().lead();
   for (let ticks = 0; ticks < TICKS.electionTicks; ticks += 1) {
     server.stored("n2");

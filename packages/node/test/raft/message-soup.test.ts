@@ -96,7 +96,7 @@ class Soup {
 
   do({ kind, server, other }: Action): void {
     const { cluster } = this;
-    // Who waits to be added has nothing to do by itself.
+    // A server that waits to be added has nothing to do by itself.
     const active = cluster.ids.filter((one) => cluster.view(one).configuration.voters.length > 0);
     const id = active[server % active.length] ?? "";
     const peer = cluster.ids[other % cluster.ids.length] ?? "";

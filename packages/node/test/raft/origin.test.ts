@@ -81,7 +81,7 @@ test("Origin: a server that starts again knows it at once, by a later change in 
 });
 
 // Rules: 38
-test("Origin: who changes the members waits until it is committed, and does not lose it (§6)", () => {
+test("Origin: a change of members waits until the origin is committed, and keeps it (§6)", () => {
   const all = cluster();
   mint(all, "n1", originOf("first"));
   const target = { voters: THREE, learners: ["n4"], staging: ["n4"] };
@@ -102,6 +102,6 @@ test("Origin: who changes the members waits until it is committed, and does not 
   assert.deepEqual(
     all.view("n1").configuration.origin?.founders.map(({ id }) => id),
     ["n1", "n2"],
-    "who is gone never comes back",
+    "a removed founder never comes back",
   );
 });

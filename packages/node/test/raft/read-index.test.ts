@@ -254,7 +254,7 @@ test("Forwarded read: the leader confirms it by a round and tells only the asker
   );
 });
 
-test("Forwarded read: refused by who does not lead, and then aborted (Diss. §6.4)", () => {
+test("Forwarded read: refused by a server that does not lead, then aborted (Diss. §6.4)", () => {
   const asked = new ServerUnderTest({ id: "n2", currentTerm: 1 });
   const refusal = asked.receive("n1", { type: "ReadIndex", term: 1, requestId: 5 });
   const message = { type: "ReadIndexReply", term: 1, requestId: 5, readIndex: null } as const;

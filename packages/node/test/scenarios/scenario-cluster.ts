@@ -83,7 +83,7 @@ export class ScenarioCluster extends Cluster {
 
   /** `id` campaigns and wins; only elections' messages move. What else it sends stays on its way. */
   win(id: NodeId): void {
-    // Who is behind learns the term by its first try.
+    // A server that is behind learns the current term from its first try.
     for (let tries = 0; tries < 3; tries += 1) {
       this.startCampaign(id);
       this.holds = ({ message }) => !ELECTION.has(message.type);

@@ -17,7 +17,7 @@ async function clientsOf(t: TestContext, count: number): Promise<QuorateClient[]
 
 /** Waits until so many want the lock `name`, its holder among them. */
 async function queueOf(client: QuorateClient, name: string, length: number): Promise<string[]> {
-  return await eventually(`${length} who want ${name}`, async () => {
+  return await eventually(`${length} clients that want ${name}`, async () => {
     const { kvs } = await client.list(
       { prefix: `${name}/` },
       { order: "ascend", sortBy: "create" },
@@ -62,7 +62,7 @@ test("lock: one holder at a time, in the order in which they came, with growing 
   await queueOf(first, "m", 0);
 });
 
-test("lock: who gives up, or whose lease ended, is never told that it has it", async (t) => {
+test("lock: a client that gives up or loses its lease is never told it has the lock", async (t) => {
   const [holder, hasty, dead, next] = await clientsOf(t, 4);
   assert.ok(holder !== undefined && hasty !== undefined && dead !== undefined);
   assert.ok(next !== undefined);

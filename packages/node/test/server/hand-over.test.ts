@@ -79,7 +79,7 @@ function leave({ bench }: LedPair): { isOver: boolean } {
 }
 
 // Rules: 61
-test("handOver: who does not take over within an election timeout is asked again (Diss. §3.10)", async () => {
+test("handOver: a target that is slow to take over is asked again (Diss. §3.10)", async () => {
   const pair = new LedPair();
   const leaving = leave(pair);
   await pair.runUntil(() => pair.asked === 2);

@@ -5,7 +5,10 @@ import { ElectionLedger } from "../../src/testing/checkers/election-ledger.ts";
 import { Coverage } from "../../src/testing/campaign/coverage.ts";
 
 const isLong = process.env["QUORATE_LONG_TESTS"] === "1";
-/** The last two: in them a contradiction once met who could not know, and a leader of its term. */
+/**
+ * In the last two seeds, an entry that contradicts the committed log once reached a server that
+ * could not know that, and a leader of the entry's term.
+ */
 const SEEDS = [...(isLong ? [1, 2, 3, 4, 5, 6] : []), 2160, 11556];
 
 test("canaries: each broken part is seen, and for what it is, whatever the seed", async () => {

@@ -63,7 +63,8 @@ test("lease: has its whole time, though a new leader has not applied it when it 
   const old = await group.checkOneLeader();
   await change(group, { kind: "upgrade", level: 2 });
   await change(group, { kind: "put", key: KEY, value: KEY });
-  // Nothing happens for long. Who starts then knows the last time, but not how long ago that was.
+  // Nothing happens for a long time. A server that starts then knows the last cluster time, but not
+  // how long ago that was.
   await group.run(8000);
   const [late = 0, other = 0] = group.servers.filter((server) => server !== old);
   group.shutdown(late);

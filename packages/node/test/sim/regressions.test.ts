@@ -60,7 +60,7 @@ const REGRESSIONS: readonly {
   {
     seed: 399,
     isOfSimulator: true,
-    // The scenario's own: who was wiped was counted on by a change that came when the leader woke.
+    // The scenario's own: a change that began when the leader woke counted on a wiped server.
     was: "a server that is wiped while a sleeping leader holds a change of members",
   },
   {
@@ -98,7 +98,8 @@ const REGRESSIONS: readonly {
   {
     seed: 1795384204452,
     isOfSimulator: true,
-    // The scenario's own: who waited for the disk with a snapshot's file was not told that it is well.
+    // The scenario's own: a server that waited to write a snapshot's file was not told that the
+    // disk had recovered.
     was: "a disk that hangs for longer than the faults last, while a snapshot arrives",
   },
   {
@@ -177,7 +178,7 @@ const REGRESSIONS: readonly {
     seed: 1797538148956,
     overrides: { fabric: "streams" },
     shownBy: "driver/driver-snapshots.test.ts",
-    // The product's own: who waited for its turn counted as silent, and no log was kept for it.
+    // The product's own: a queued follower counted as silent, and no log was kept for it.
     was: "two followers that are sent snapshots, and always need the next ones (Raft §7)",
   },
   {
@@ -201,7 +202,7 @@ const REGRESSIONS: readonly {
   },
   {
     seed: 269,
-    was: "a vote of who is loyal to a leader with leases, in a term that an answer told it of",
+    was: "a vote by a server loyal to a leader with leases, in a term learned from an answer",
   },
   {
     seed: 619591976,

@@ -61,7 +61,7 @@ function checkPromises(events: readonly TracedEvent[]): Promises {
     if (event.kind === "received" && message.type === "AppendEntries") {
       for (const entry of message.entries) receptions.received(entry, line);
     } else if (event.kind === "received" && message.type === "RequestVote") {
-      // Who has voted may be asked by another candidate before its answer to the first one leaves.
+      // A voter may be asked by another candidate before its answer to the first one leaves.
       if (!askedAt.has(message.term)) askedAt.set(message.term, line);
     } else if (event.kind === "sent" && message.type === "AppendEntriesReply") {
       if (!message.success) continue;

@@ -50,8 +50,8 @@ async function grow(cluster: Daemons, client: QuorateClient): Promise<Daemon> {
 }
 
 /**
- * Waits until the leader of the newest term and everybody that is a member by its word say the
- * same, settled, members, of which `isRight` holds. Who is out may not have heard of it.
+ * Waits until the leader of the newest term and all of its members report the same settled
+ * configuration, for which `isRight` holds. A removed server may not have heard of it.
  */
 function settledWith(
   cluster: Daemons,
@@ -151,7 +151,7 @@ function isNotApplied(error: unknown): boolean {
   return error instanceof RequestError && error.outcome === "notApplied";
 }
 
-/** Replaces a follower, and kills the leader at that point; who is out afterwards is forgotten. */
+/** Replaces a follower and kills the leader at that point. A removed server is then forgotten. */
 async function killLeaderAt(
   t: TestContext,
   cluster: Daemons,

@@ -102,7 +102,7 @@ test(
     const writer = new Writer(client);
     for (const node of cluster.nodes) {
       const before = await cluster.status(await cluster.leader());
-      assert.equal(before.configurationIndex, 0, "who cannot read an origin is given none");
+      assert.equal(before.configurationIndex, 0, "a release that cannot read an origin gets none");
       assert.equal(await refusalOfTransaction(client), "notUpgraded");
       await node.end("SIGTERM");
       node.launch({ program: QUORATED });

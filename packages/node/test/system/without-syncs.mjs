@@ -10,7 +10,7 @@ const { pragma } = SqliteDatabase.prototype;
 
 SqliteDatabase.prototype.pragma = function (source, options) {
   if (/^synchronous *=/u.test(source)) return pragma.call(this, "synchronous = OFF", options);
-  // Who asks is told what was meant to be.
+  // A caller that reads the setting gets the value that the product meant to set.
   return source === "synchronous" ? 1 : pragma.call(this, source, options);
 };
 fs.fdatasyncSync = () => undefined;

@@ -52,6 +52,6 @@ test("acquaintances: a member that was wiped while its cluster begins is told ho
   const wiped = { id: "n2", incarnation: "new" };
   assert.match(called("n2", wiped) ?? "", /addresses.*: quorate member replace n2$/u);
   const replaced = called("n3", { id: "n1", incarnation: "old" });
-  assert.match(replaced ?? "", /: quorate member replace n1$/u, "by who still knows what it was");
+  assert.match(replaced ?? "", /: quorate member replace n1$/u, "by a peer that knew its old data");
   assert.doesNotMatch(called("n3", wiped) ?? "replace", /replace/u);
 });

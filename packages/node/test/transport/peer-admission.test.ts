@@ -79,7 +79,7 @@ test("admission: another directory under an old name is refused, with what repai
   );
 });
 
-test("admission: a founder that was wiped is refused by who never met it, too", async () => {
+test("admission: a wiped founder is refused even by a node that never met it", async () => {
   const memory = new Memory();
   const founders = [{ id: "n2", incarnation: "i2" }];
   memory.members = { ...MEMBERS, origin: { id: "ours", founders } };
@@ -140,7 +140,7 @@ test("admission: a removed node is refused for ever, once its removal is committ
 });
 
 // Rules: 38
-test("admission: who waits to be added lets its cluster in, and no other", async () => {
+test("admission: a node that waits to be added lets its cluster in, and no other", async () => {
   const memory = new Memory();
   memory.members = { ...MEMBERS, configuration: configurationOf({ voters: [] }) };
   assert.equal(await memory.codeOf({ from: "n4" }), null);
@@ -149,12 +149,12 @@ test("admission: who waits to be added lets its cluster in, and no other", async
 });
 
 // Rules: 38
-test("admission: who joined a history with an empty log belongs to no other, also after a restart", async () => {
+test("admission: an empty node that joined a history refuses others across restarts", async () => {
   const memory = new Memory();
   const shows = (origin: string): Partial<Hello> => ({ origin, capabilities: [ORIGIN_CAPABILITY] });
   memory.members = { ...MEMBERS, configuration: configurationOf({ voters: [] }), isEmpty: true };
   assert.equal(await memory.codeOf(shows("theirs")), null);
-  assert.equal(memory.admission.joined, null, "who only calls sends no entries");
+  assert.equal(memory.admission.joined, null, "a peer that only calls sends no entries");
   memory.waiting = [];
   memory.admission.join(helloOf(shows("ours")));
   assert.equal(await memory.codeOf(shows("theirs")), "otherHistory", "judged by it already");
@@ -168,7 +168,7 @@ test("admission: who joined a history with an empty log belongs to no other, als
   assert.equal(await again.codeOf(shows("ours")), null);
 });
 
-test("admission: in a new cluster, who knows another server by a name that is known is not let in", async () => {
+test("admission: a new cluster refuses a peer that disagrees on who has a name", async () => {
   const memory = new Memory();
   let news = 0;
   memory.acquaintances = new Acquaintances({ id: "n1", incarnation: "i1" }, () => {

@@ -42,7 +42,7 @@ function codeOf(own: OwnHistory, hello: Hello, wasLetIn = false): string | null 
 }
 
 // Rules: 38
-test("history: whoever shows the origin belongs to it, who shows another does not", () => {
+test("history: a peer that shows the origin belongs to it, one that shows another does not", () => {
   assert.equal(codeOf(NAMED, peer("n7", { origin: "ours" })), null);
   assert.equal(codeOf(NAMED, peer("n2", { origin: "theirs" })), "otherHistory");
   assert.equal(codeOf(NAMED, peer("n2", { origin: "theirs", isEmpty: true })), "otherHistory");
@@ -53,7 +53,7 @@ test("history: a log without an entry is of none, and may become part of any", (
   assert.equal(codeOf({ ...ALONE, isEmpty: true }, peer("n7", { origin: "theirs" })), null);
 });
 
-test("history: who joined one with an empty log belongs to no other, whatever its entries show", () => {
+test("history: a node that joined one while empty refuses others, whatever its log shows", () => {
   const joined = { ...NAMELESS, joined: "ours" };
   for (const own of [joined, { ...joined, isEmpty: true }]) {
     assert.equal(codeOf(own, peer("n7", { origin: "ours" })), null);
@@ -63,7 +63,7 @@ test("history: who joined one with an empty log belongs to no other, whatever it
 });
 
 // Rules: 38
-test("history: a founder that is behind is known by its data, who came later by having come before", () => {
+test("history: a lagging founder is known by its data, a later member by past admission", () => {
   assert.equal(codeOf(NAMED, peer("n2")), null);
   assert.equal(codeOf(NAMED, peer("n2", { incarnation: "apart" }), true), "otherHistory");
   assert.equal(codeOf(NAMED, peer("n4"), true), null);
@@ -87,7 +87,7 @@ test("history: without an origin members are trusted, and the only voter knows a
   assert.equal(codeOf(ALONE, peer("n7", { isEmpty: true })), null);
 });
 
-test("history: who does not know all that ever were lets in members that it has not heard of", () => {
+test("history: a node that may not know all members lets in those that it has not heard of", () => {
   // It has the log up to where n9 was alone, and is called by whoever leads today.
   const isCatchingUp = { ...ALONE, configuration: configurationOf({ voters: ["n9"] }) };
   assert.equal(codeOf(isCatchingUp, peer("n7")), null);

@@ -2,7 +2,7 @@ import type { CompiledHistory, Partition } from "./compile-history.ts";
 import type { OperationTable } from "./terms.ts";
 import { ABSENT, PRESENT, TERM_EFFECT, TERM_GUARD, TERM_UNLESS } from "./terms.ts";
 
-/** Who writes and who sees the values of a partition. */
+/** How the rows of a partition write and see its values. */
 interface ValueUse {
   /** By value: how many rows write it, one more where it was there at the start. */
   readonly writers: Int32Array;

@@ -140,7 +140,10 @@ class Shrinking {
     return chosen;
   }
 
-  /** What must have happened only because somebody saw it proves nothing without who saw it. */
+  /**
+   * An operation that is known to have happened only because another saw it proves nothing without
+   * that other operation.
+   */
   #isCompleted(row: number): boolean {
     const { operations, table } = this.#compiled;
     return operations[table.source[row] ?? -1]?.outcome === "ok";

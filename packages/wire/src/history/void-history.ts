@@ -135,7 +135,10 @@ export function findDirtyStart(
   return voidOf(compiled, "dirtyStart", explanation, [operation]);
 }
 
-/** Who tried to write what was read, and was told that it had no effect; null: nobody. */
+/**
+ * The operation that tried to write what was read, and was reported to have had no effect; null if
+ * there is none.
+ */
 export function findRefused({ operations }: CompiledHistory, read: Operation): Operation | null {
   if (read.op.kind !== "get" || read.outcome !== "ok" || !("value" in read.result)) return null;
   const wanted = JSON.stringify([read.op.key, read.result.value]);

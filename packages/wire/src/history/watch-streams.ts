@@ -23,7 +23,7 @@ export interface WatchFault {
   readonly explanation: string;
 }
 
-/** A change that surely happened, and who tells so. */
+/** A change that surely happened, and the evidence for it. */
 interface Change {
   readonly key: HistoryBytes;
   /** Null: a delete. */

@@ -267,7 +267,7 @@ test("endpoints: are taken as people write them, or refused with what was probab
   }
 });
 
-test("endpoints: a client of none serves who names a node, and refuses what needs a search", async (t) => {
+test("endpoints: a client with none serves only calls that name a node", async (t) => {
   const { nodes } = await groupOf(t);
   const client = new QuorateClient({ endpoints: [] });
   t.after(() => client.close());

@@ -79,7 +79,7 @@ export class ScriptedNode {
   }
 }
 
-/** A cluster of scripted nodes: who leads is said, not elected. */
+/** A cluster of scripted nodes: the test names the leader, and there is no election. */
 export class ScriptedCluster {
   readonly nodes: readonly ScriptedNode[];
   leader: ScriptedNode | null;

@@ -172,7 +172,7 @@ test("session: writes that wait for room in one that is over are made in the nex
   assert.equal(new Set(served.map((operation) => operation?.serial)).size, 70);
 });
 
-test("session: who gives up while it is opened takes nothing from those who wait with it", async (t) => {
+test("session: a call that gives up while it opens fails no other waiting call", async (t) => {
   const group = await cluster(t, 1);
   const client = clientOf(t, group);
   const leader = group.node(0);

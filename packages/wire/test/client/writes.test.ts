@@ -160,7 +160,7 @@ test("put: many that wait for a leader ask no more than one would", async (t) =>
 });
 
 // Rules: S33
-test("put: no leader until the time is over: not applied, and who is missing", async (t) => {
+test("put: no leader in time: not applied, and the error names missing nodes", async (t) => {
   const group = await cluster(t);
   group.leader = null;
   const client = clientOf(t, { endpoints: [group.node(0).address] }, { timeoutMs: 250 });

@@ -100,7 +100,7 @@ test("configuration: one that is unsorted or has a duplicate is refused", () => 
   assertRefused([["n2"], [], [], [], [], ["n1", "n1"]]);
 });
 
-test("configuration: who catches up to become a voter is a learner, who was retired no member", () => {
+test("configuration: a staging server must be a learner, and a retired one no member", () => {
   assertRefused([["n1"], [], ["n2"], ["n3"]]);
   assertRefused([["n1"], [], [], ["n1"]]);
   assertRefused([["n1"], [], [], [], [], ["n1"]]);

@@ -150,7 +150,7 @@ test("listen: a first frame that is no hello is told so, then closed", async (t)
   assert.ok(rejected.every(({ kind }) => kind === "protocol"));
 });
 
-/** With or without an error: who is closed with bytes under way is reset. */
+/** Waits for the close, with or without an error: a socket closed with bytes under way is reset. */
 function closeOf(socket: Socket): Promise<void> {
   return new Promise((resolve) => {
     socket.on("error", () => undefined).once("close", () => resolve());

@@ -191,7 +191,7 @@ export class ContraryStore extends KvStateMachine {
   }
 }
 
-/** Of every third change it tells those who look for whom it matters that it was of another key. */
+/** Reports the wrong key for every third change, so that the watchers of its key are not found. */
 export class SecretiveStore extends KvStateMachine {
   override changedKeyAt(place: number): Uint8Array {
     return place % 3 === 2 ? Buffer.from("secret") : super.changedKeyAt(place);

@@ -142,7 +142,7 @@ export const CANARIES: readonly Canary[] = [
   {
     claim: "a node keeps some changes from those who watch",
     invariant: "Watches Tell All",
-    says: /^w1 was told .*; the log makes it|^a change is kept from who watches/u,
+    says: /^w1 was told .*; the log makes it|^a change is kept from a watcher/u,
     usesStore: true,
     createParts: () => ({ createStateMachine: () => new SecretiveStore() }),
   },

@@ -153,7 +153,7 @@ export async function hiccup(
   }
 }
 
-/** Liveness: who was removed is told, or forgotten, within a few election timeouts (rule 34). */
+/** Liveness: a removed server is told, or forgotten, within a few election timeouts (rule 34). */
 export function checkDeparted(cluster: SimCluster): void {
   const leader = cluster.leader();
   const departing = leader?.view()?.peers.filter(({ isDeparting }) => isDeparting) ?? [];
@@ -178,7 +178,7 @@ export async function handOver(
   const before = leader?.view() ?? null;
   if (leader === null || before === null) return;
   const { voters } = before.configuration;
-  // Who was cut off just now may need a snapshot first.
+  // A server that was cut off just now may need a snapshot first.
   const level = before.peers.filter(({ state }) => state === "replicate").map(({ id }) => id);
   const targets = cluster.nodes.filter(
     ({ id, disk }) => voters.includes(id) && level.includes(id) && disk.voteFloor === null,

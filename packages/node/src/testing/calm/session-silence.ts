@@ -97,7 +97,7 @@ export async function outliveSessions(
   );
 }
 
-/** Those with sessions who are served now, and so know who leads. */
+/** The clients with sessions that are served now, and so know who leads. */
 async function servedOf(
   cluster: SimCluster,
   clients: readonly SimLibraryClient[],

@@ -46,9 +46,10 @@ interface Visited {
 }
 
 /**
- * Admission (rules 35 to 38): in a calm cluster whose members agree, every kind of stranger calls at
- * every member, one after the other, and each is told by the right code that it is not let in; who
- * does not speak the protocol is told so at once, and what is too large for the log is refused.
+ * Admission (rules 35 to 38): in a calm cluster whose members agree, every kind of stranger calls
+ * at every member, one after the other, and each is told by the right code that it is not let in; a
+ * caller that does not speak the protocol is told so at once, and what is too large for the log is
+ * refused.
  */
 export async function turnAway(cluster: SimCluster): Promise<void> {
   const { streams, scheduler } = cluster;
@@ -135,7 +136,7 @@ class Visitor {
     const answer = await this.#put(leader.id, Buffer.from("no room"));
     trouble.isFull = false;
     const after = leader.view();
-    // Who does not lead any more says that, whatever its disk is like.
+    // A server that no longer leads refuses for that reason, whether or not its disk is full.
     if (after?.role !== "leader" || after.currentTerm !== before?.currentTerm) return;
     this.#answered(leader.id, "puts what finds no room", answer, "storageFull, notApplied");
   }
@@ -223,7 +224,7 @@ function strangersTo({ id, view, peers, retired }: Visited): readonly Stranger[]
   return strangers;
 }
 
-/** Who comes under the name of a member that was let in, and is another, or an older one. */
+/** Strangers under the name of an admitted member: other servers, or an older start of it. */
 function doublesOf(
   [from, start]: readonly [NodeId, PeerStart],
   id: NodeId,

@@ -181,7 +181,7 @@ async function run(
   users.injector?.stop();
   operator?.stop();
   cluster.calm();
-  // Who was paused does now what it was asked meanwhile: to change the members, perhaps.
+  // A paused server now handles the requests that it got meanwhile, perhaps a change of members.
   await cluster.runUntil(() => true, AWAKENING_US);
   healMajority(cluster, random.fork("heal"));
   const writers = [...users.writers, ...users.startNewcomers()];
@@ -283,7 +283,7 @@ function startSubscriber(cluster: SimCluster, random: SeededRandom): SimSubscrib
   return subscriber;
 }
 
-/** Who believes in a connection that is none finds out: nothing else would ever tell. */
+/** The owner of a half-open connection must find that out by itself: nothing else will tell it. */
 async function requireNoHalfOpen(cluster: SimCluster): Promise<void> {
   const { streams } = cluster;
   if (streams === null) return;
@@ -345,13 +345,13 @@ function startLibraryWatchers(
   return [watcher];
 }
 
-/** Who watches is told everything, wherever it was meanwhile. */
+/** Every watcher is told every change, whichever nodes it was connected to meanwhile. */
 async function requireWatched(cluster: SimCluster, watchers: readonly AnyWatcher[]): Promise<void> {
   for (const watcher of watchers) watcher.settle();
   requireInvariant(
     await cluster.runUntil(() => watchers.every(({ isLevel }) => isLevel), LIVENESS_LIMIT_US),
     "Watches Tell All",
-    () => "a change is kept from who watches a healed cluster",
+    () => "a change is kept from a watcher of a healed cluster",
   );
   for (const watcher of watchers) watcher.stop();
 }

@@ -212,8 +212,9 @@ export class ClusterChecker {
   }
 
   /**
-   * `node` would answer a read by its lease: a quorum that will vote for nobody else yet is what
-   * that rests on (Diss. §6.4.1). Who is down comes back as loyal as it may have been.
+   * `node` would answer a read by its lease. That needs a quorum that will not yet vote for anybody
+   * else (Diss. §6.4.1). A server that is down counts, because it withholds its vote after a
+   * restart.
    */
   leaseHeld(node: NodeId, { commitIndex, configuration }: RaftView, read: LeaseRead): void {
     checkLeaseRead(node, read, this.history.floor);

@@ -93,7 +93,10 @@ export function checkNames(index: LogIndex, before: Configuration, after: Config
   );
 }
 
-/** A history has one origin, for ever: who lost it would take the data of another for its own. */
+/**
+ * A history keeps one origin for ever. A server that lost it would take the data of another history
+ * for its own.
+ */
 export function checkOrigin(index: LogIndex, before: Configuration, after: Configuration): void {
   requireInvariant(
     before.origin === undefined || before.origin.id === after.origin?.id,

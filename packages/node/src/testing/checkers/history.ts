@@ -48,8 +48,8 @@ export class History {
   /** Entries that are no command. */
   readonly #invalid = new Set<LogIndex>();
   /**
-   * Changes that nobody repeats but who makes them, and the newest session that was over when they
-   * were first sent (0: none was).
+   * Changes that only their own client repeats, and the newest session that was over when they were
+   * first sent (0: none was).
    */
   readonly #unique = new Map<string, LogIndex>();
   /** Changes of which a copy came after its session's end, and the newest such session. */
@@ -151,7 +151,7 @@ export class History {
     this.#takesEffect(identity, index);
   }
 
-  /** Who was told that its session is over makes no further change in it. */
+  /** A client that was told that its session is over makes no further change in it. */
   #checkSession(identity: string, { sessionId }: SessionOperation, index: LogIndex): void {
     const over = this.#unique.get(identity) ?? 0;
     requireInvariant(

@@ -96,9 +96,9 @@ export function checkLeaseRead(
 }
 
 /**
- * A lease lasts for as long as nobody else can be elected: a quorum that it was granted by is loyal,
- * at this moment of the one time that no server knows (Diss. §6.4.1). `inForce`: the members that
- * are committed, and those that follow them: who is elected needs a quorum of either.
+ * A lease lasts for as long as nobody else can be elected: a quorum that it was granted by is
+ * loyal, at this moment of the one time that no server knows (Diss. §6.4.1). `inForce`: the members
+ * that are committed, and those that follow them. A new leader needs a quorum of either.
  */
 export function checkLoyalQuorum(
   node: NodeId,

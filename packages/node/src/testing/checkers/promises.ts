@@ -59,7 +59,7 @@ export function checkPromise(
   }
 }
 
-/** Who leads counted its own vote: it must be on its disk (Raft §5.2, Diss. §3.8). */
+/** A leader has counted its own vote, so that vote must be on its disk (Raft §5.2, Diss. §3.8). */
 export function checkOwnVote(leader: NodeId, term: number, disk: PromiseKeeper): void {
   requireVote(leader, term, leader, disk);
 }

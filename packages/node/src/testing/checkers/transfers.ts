@@ -3,8 +3,9 @@ import type { RaftView } from "../../raft/index.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
 /**
- * Who is asked to take over has the whole log of its leader on its disk (Diss. §3.10), or the
- * cluster would lose a leader for one that cannot be elected. `lastIndex`: of the target's disk.
+ * A server that is asked to take over has the whole log of its leader on its disk (Diss. §3.10), or
+ * the cluster would lose a leader for one that cannot be elected. `lastIndex`: of the target's
+ * disk.
  */
 export function checkTarget(
   leader: NodeId,

@@ -84,7 +84,7 @@ export class SimSubscriber {
     requireInvariant(
       await this.#cluster.runUntil(() => this.#showsTruth(), LIVENESS_LIMIT_US),
       "Liveness",
-      () => `who watches ${this.#node.id} is shown ${describe(this.#status)}`,
+      () => `a subscriber of ${this.#node.id} is shown ${describe(this.#status)}`,
     );
   }
 
@@ -172,7 +172,7 @@ export class SimSubscriber {
       requireInvariant(
         before === null || sequence === before + 1,
         "Wire Sanity",
-        () => `who watches ${this.#node.id} got event ${sequence} after ${before ?? 0}`,
+        () => `a subscriber of ${this.#node.id} got event ${sequence} after ${before ?? 0}`,
       );
       this.#sequence = sequence;
     }

@@ -152,7 +152,7 @@ export class SimCluster implements SimWorld {
 
   /** Power cut of one machine: of what it has not synced, any prefix may survive. */
   crash(node: SimNode): void {
-    // Whom healing takes down has no fault.
+    // A crash that is part of healing the cluster does not count as a fault.
     const isFault = node.isRunning && !this.#isCalm;
     const lostBatches = this.#end(node);
     if (!isFault) return;
@@ -209,7 +209,7 @@ export class SimCluster implements SimWorld {
     }
   }
 
-  /** Ends all faults of network, disks and processes; who is down stays down. */
+  /** Ends all faults of network, disks and processes; a node that is down stays down. */
   calm(): void {
     this.trace.record("calm", null, 0);
     this.#isCalm = true;
@@ -228,7 +228,7 @@ export class SimCluster implements SimWorld {
       const node = this.node(id);
       return node !== null && node.isSound && isUp(node);
     };
-    // Who catches up may be made a voter at any moment, also just after it went down.
+    // A server that catches up may be made a voter at any moment, even just after it went down.
     return this.checker
       .configurationsInPlay()
       .every((members) => hasQuorum(members, holds) && members.staging.every(holds));
@@ -359,7 +359,7 @@ export class SimCluster implements SimWorld {
     const chance = this.#isCalm ? 0 : this.#plan.crashDuringSyncChance;
     if (!this.#crashRandom.chance(chance)) return;
     this.scheduler.schedule(this.#crashRandom.below(durationUs), () => {
-      // Who was healed meanwhile is needed.
+      // If the cluster was healed meanwhile, it needs this node.
       if (!this.#isCalm) this.crash(node);
     });
     this.scheduler.schedule(durationUs + this.#crashRandom.exponential(100_000), () => {

@@ -92,7 +92,9 @@ export class SimNode {
     return this.#isLost || this.#isRotten;
   }
 
-  /** Whether it was asked for a change of members, and sleeps: who will be needed is open. */
+  /**
+   * Whether it is paused with a change of members pending: any server may turn out to be needed.
+   */
   get sleepsOnChange(): boolean {
     return this.isPaused && (this.#life?.changesAsked ?? 0) > 0;
   }

@@ -110,7 +110,7 @@ export class SimStreams implements SocketNetwork {
     return true;
   }
 
-  /** Nobody listens there any more; who was accepted stays. */
+  /** Stops listening on the port. Connections that were accepted stay open. */
   unlisten(name: string, port: number): void {
     this.#host(name).ports.delete(port);
   }
@@ -168,7 +168,7 @@ export class SimStreams implements SocketNetwork {
     }
   }
 
-  /** Ends all faults. Who believes in a connection that is none goes on to until it notices. */
+  /** Ends all faults. A half-open connection stays so until its owner notices. */
   calm(): void {
     this.faults = CALM_STREAMS;
     this.unblockAll();

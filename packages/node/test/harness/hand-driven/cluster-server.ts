@@ -28,7 +28,7 @@ import { SimDisk } from "../../../src/testing/disk/sim-disk.ts";
 import { readAll, restoreInto } from "../../kv/store-under-test.ts";
 import { CODEC, installSnapshot } from "./server-under-test.ts";
 
-/** Who hears of what a server does. */
+/** An observer that is told what a server does. */
 export interface ServerObserver {
   readonly coverage: Coverage;
   readonly checker: ClusterChecker;

@@ -10,7 +10,10 @@ import { TICKS } from "./server-under-test.ts";
 export interface ClusterStart {
   /** Term of each entry of each server's log, by name: a figure of the paper can be set up. */
   readonly logs: Readonly<Record<NodeId, readonly Term[]>>;
-  /** Who votes at the start, all if not told; who is no learner either waits to be added. */
+  /**
+   * The voters at the start; default: all. A server that is neither voter nor learner waits to be
+   * added.
+   */
   readonly voters?: readonly NodeId[];
   readonly learners?: readonly NodeId[];
   /** The last entry's term if not told. */

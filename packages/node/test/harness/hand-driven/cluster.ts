@@ -263,7 +263,7 @@ export class Cluster implements ServerObserver {
     this.say(`${id} gives ${read.name} up`);
   }
 
-  /** Told what happens, in words: for who prints it, as scenarios do. */
+  /** Is told what happens, in words. A subclass may print it, as the scenarios do. */
   say(_line: string): void {}
 
   entryApplied(_id: NodeId, _entry: LogEntry, _result: KvResult | null): void {}

@@ -419,7 +419,7 @@ test("seeded bug: a damaged log that votes as if it were whole is caught (§5.4.
       faults.has("damage") && faults.has("powerCut") && configuration.voters.length === 3,
   );
   assertIs(failure, [
-    // The log says who the members are, too: who forgot it counts with others.
+    // The log also names the members: a server that forgot it counts the wrong quorum.
     "Election Safety",
     "Leader Completeness",
     "Committed Immutable",

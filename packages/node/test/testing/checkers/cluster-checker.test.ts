@@ -360,13 +360,13 @@ const BREACHES: readonly Breach[] = [
     },
   },
   {
-    claim: "a campaign of who is no voter (Diss. §4.2.2)",
+    claim: "a campaign by a server that is no voter (Diss. §4.2.2)",
     invariant: "Configuration Safety",
     says: /^n4 campaigns, and votes in none of/u,
     breach: (cluster) => cluster.shows("n4", { role: "preCandidate", votesGranted: 1 }),
   },
   {
-    claim: "a campaign of who cannot store its vote",
+    claim: "a campaign by a server that cannot store its vote",
     invariant: "No Disruption",
     says: /^n1 campaigns, its disk hangs$/u,
     given: (cluster) => cluster.shows("n1", { isStalled: true }),
@@ -472,7 +472,7 @@ test("cluster checker: catches a lease that outlasts the loyalty it rests on (Di
   wait(start("n2"), electionTicks);
   wait(third, electionTicks - 1);
   checker.leaseHeld("n1", viewOf({ configuration: MEMBERS }), read);
-  // Who is down votes for nobody, and not at once when it is back.
+  // A server that is down votes for nobody, and withholds its vote for a while after a restart.
   checker.nodeCrashed("n2");
   wait(third, 1);
   checker.leaseHeld("n1", viewOf({ configuration: MEMBERS }), read);

@@ -84,7 +84,7 @@ test("configuration safety: whoever campaigns votes, or did until a change that 
   }
 });
 
-test("configuration safety: who was removed stays known, and never comes back (§6)", () => {
+test("configuration safety: a removed server stays known, and never comes back (§6)", () => {
   const retired = (...ids: readonly string[]): Configuration => ({ ...three, retired: ids });
   checkNames(9, four, retired("n4"));
   checkNames(9, retired("n4"), retired("n4"));

@@ -124,7 +124,7 @@ test("History: a condition holds as the log says, whatever the client was told",
   });
 });
 
-test("History: who knows that its session is over makes no change in it (Diss. §6.3)", () => {
+test("History: a client that knows its session is over makes no change in it (Diss. §6.3)", () => {
   const history = new History();
   const commit = (index: number, value: string, clusterTimeMs: number): void => {
     const command = { kind: "put", key, value: Buffer.from(value) } as const;

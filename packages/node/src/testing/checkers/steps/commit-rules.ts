@@ -6,7 +6,8 @@ import { requireRule } from "./step.ts";
 /**
  * "If there exists an N such that N > commitIndex, a majority of matchIndex[i] >= N, and
  * log[N].term == currentTerm: set commitIndex = N" (Raft Figure 2), of each half while joint (§6),
- * and at once: who waits for it would wait in vain. `matchIndexOf`: what the others have stored.
+ * and at once, or a client that waits for the commit would wait in vain. `matchIndexOf`: what the
+ * others have stored.
  */
 export function checkLeaderCommits(
   { node, before, after }: Step,

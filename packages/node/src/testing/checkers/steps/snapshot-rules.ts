@@ -88,7 +88,10 @@ export function checkReceivedStep(step: Step, message: InstallSnapshot): void {
   );
 }
 
-/** A window stays in the log behind a snapshot: who is a little behind needs no snapshot (Raft §7). */
+/**
+ * Some entries that a snapshot covers stay in the log, so that a follower that is a little behind
+ * needs no snapshot (Raft §7).
+ */
 export function checkTakenStep({ node, config, before, after }: Step, index: LogIndex): void {
   const { trailingEntries } = config;
   requireRule(

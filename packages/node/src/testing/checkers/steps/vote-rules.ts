@@ -6,8 +6,8 @@ import type { Step, StepBegun, StepWorld } from "./step.ts";
 import { requireRule } from "./step.ts";
 
 /**
- * What a RequestVote is answered (Raft Figure 2, §5.2, §5.4.1). Who votes is not asked for its
- * members: it may have been promoted without knowing. Null: it is disregarded (§6).
+ * The answer to a RequestVote (Raft Figure 2, §5.2, §5.4.1). The voter's configuration plays no
+ * part: it may have been promoted without knowing. Null: the request is disregarded (§6).
  */
 export function expectedVote(
   { before, config }: StepBegun,
@@ -52,9 +52,9 @@ export function expectedPreVote(
 }
 
 /**
- * A voter waits for whom it has voted for, and for nobody else (Raft §5.2, Figure 2: "If election
- * timeout elapses without receiving AppendEntries RPC from current leader or granting vote to
- * candidate"). `answer`: what is expected of it.
+ * A voter restarts its election timer only for a candidate that it votes for (Raft §5.2, Figure 2:
+ * "If election timeout elapses without receiving AppendEntries RPC from current leader or granting
+ * vote to candidate"). `answer`: what is expected of it.
  */
 export function checkVoteStep(
   { node, before, after }: Step,
@@ -73,7 +73,7 @@ export function checkVoteStep(
     answer !== null || after.currentTerm === before.currentTerm,
     () => `${node} hears a leader, and ${request.candidateId} moves it to another term`,
   );
-  // Who campaigned or led, and follows a later term, waits for its leader from now on.
+  // A candidate or leader that becomes a follower in a later term restarts its election timer.
   if (before.role !== "follower" && after.currentTerm > before.currentTerm) return;
   requireRule(
     hasSameWait(before, after),
@@ -107,8 +107,8 @@ export function checkPreVoteReplyStep({ node, before, after }: Step, reply: PreV
 }
 
 /**
- * Who leads was voted for by a quorum of the members that it campaigned with (Raft §5.2, §6). Its
- * own vote nobody hears where it is the only voter.
+ * A leader was voted for by a quorum of the members that it campaigned with (Raft §5.2, §6). If it
+ * is the only voter, no message shows its own vote.
  */
 export function checkElected({ node, before, after }: Step, world: StepWorld): void {
   if (before.role === "leader" || after.role !== "leader") return;

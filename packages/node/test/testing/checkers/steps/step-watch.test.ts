@@ -122,14 +122,14 @@ function asking(): ServerUnderTest {
 /** One for each kind of input that has rules of its own, beside ticks: without them nobody judges it. */
 const WRONG_STEPS: readonly WrongStep[] = [
   {
-    claim: "a voter that does not wait for whom it voted for (§5.2)",
+    claim: "a voter that does not wait for the candidate that it voted for (§5.2)",
     says: /^n1 does not begin to wait anew for n2, which it voted for$/u,
     server: following,
     input: (core) => core.receive("n2", requestVote({ term: 2 })),
     wrong: isWaitingOn,
   },
   {
-    claim: "a vote for who only asks for a pre-vote (Diss. §9.6)",
+    claim: "a vote for a server that only asks for a pre-vote (Diss. §9.6)",
     says: /^n1 is not as before n2 asked it for a pre-vote$/u,
     server: following,
     input: (core) => core.receive("n2", preVote("n2", 2)),

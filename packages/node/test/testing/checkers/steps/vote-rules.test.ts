@@ -19,7 +19,7 @@ import { CONFIG, preVote, requestVote, stepOf, WORLD } from "./step-of.ts";
 const LOG = { lastLogIndex: 5, lastLogTerm: 1 };
 const NEVER = CONFIG.electionTicks;
 
-test("vote rules: granted to who is up to date and first, and again to the same (§5.2, §5.4.1)", () => {
+test("vote rules: the first up-to-date candidate gets the vote, repeatedly (§5.2, §5.4.1)", () => {
   const cases = [
     { request: requestVote(), view: {}, granted: true },
     { request: requestVote(), view: { votedFor: "n2" }, granted: true },
@@ -47,7 +47,7 @@ test("vote rules: granted to who is up to date and first, and again to the same 
   }
 });
 
-test("vote rules: who hears a leader disregards others, unless it asked for them (Diss. §4.2.3)", () => {
+test("vote rules: a voter that hears a leader ignores all but its transfers (Diss. §4.2.3)", () => {
   const later = requestVote({ term: 2 });
   const loyal = stepOf({ ...LOG, leaderId: "n3" });
   assert.equal(expectedVote(loyal, "n2", later, 1), null);
@@ -59,7 +59,7 @@ test("vote rules: who hears a leader disregards others, unless it asked for them
   const leases = { ...stepOf(LOG), config: { ...CONFIG, leaseReads: true } };
   assert.equal(expectedVote(leases, "n2", later, 1), null);
   assert.equal(expectedVote(leases, "n2", later, NEVER)?.isOwed, true);
-  // In a term that was learned otherwise; who has its vote already gets it again.
+  // In a term that was learned another way. A candidate that has the vote already gets it again.
   const free = { ...leases, before: { ...leases.before, votedFor: null } };
   const given = { ...leases, before: { ...leases.before, votedFor: "n2" } };
   assert.equal(grantOf(free, requestVote(), 1), false);
@@ -114,7 +114,7 @@ test("vote rules: a vote begins a new wait, a refusal does not (§5.2)", () => {
   }
 });
 
-test("vote rules: a pre-vote that changes who is asked is caught (Diss. §9.6)", () => {
+test("vote rules: a pre-vote that changes the state of its receiver is caught (Diss. §9.6)", () => {
   checkPreVoteStep(stepOf(LOG), preVote());
   for (const change of [{ currentTerm: 2 }, { votedFor: "n2" }, { electionTicksLeft: 10 }]) {
     assertViolates("Rules Of A Step", () => checkPreVoteStep(stepOf(LOG, change), preVote()));
