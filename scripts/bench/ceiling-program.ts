@@ -170,10 +170,15 @@ async function load(workload: Workload): Promise<LoadFigures> {
     p99Ms: tookUs.percentile(99) / 1000,
     maxMs: tookUs.max / 1000,
     failed: 0,
-    clientUs: user + system,
+    clientUs: (user + system) / total,
   };
 }
 
 if (role === "leader") lead();
 else if (role === "follower") follow();
-else process.stdout.write(JSON.stringify(await load(JSON.parse(folder) as Workload)));
+else {
+  const workload = JSON.parse(folder) as Workload;
+  for (const total of [workload.warmUp, workload.total]) {
+    process.stdout.write(`${JSON.stringify(await load({ ...workload, total }))}\n`);
+  }
+}

@@ -1,10 +1,10 @@
 import type { ChildProcess } from "node:child_process";
-import { execFileSync, fork } from "node:child_process";
+import { fork } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { LoadFigures, RunningSystem, System } from "./system.ts";
+import type { RunningSystem, System } from "./system.ts";
 import type { Workload } from "./workloads.ts";
 
 const PROGRAM = join(import.meta.dirname, "ceiling-program.ts");
@@ -19,6 +19,10 @@ export class CeilingSystem implements System {
     return null;
   }
 
+  takes({ operation, valueBytes }: Workload): boolean {
+    return operation === "put" && valueBytes <= VALUE_MAX_BYTES;
+  }
+
   async start(): Promise<RunningSystem> {
     const folder = mkdtempSync(join(tmpdir(), "quorate-bench-ceiling-"));
     const processes: ChildProcess[] = [];
@@ -28,29 +32,29 @@ export class CeilingSystem implements System {
       const [port] = (await once(child, "message")) as [number];
       return String(port);
     };
-    process.once("exit", () => endAll(processes));
+    const endAll = (): void => {
+      process.off("exit", endAll);
+      for (const child of processes) child.kill("SIGKILL");
+    };
+    process.once("exit", endAll);
     const followers = [await begin("follower", []), await begin("follower", [])];
     const port = await begin("leader", followers);
     const [one, other, leader] = processes.map(({ pid }) => pid ?? 0) as [number, number, number];
     return {
       pids: () => [leader, one, other],
-      load: (workload) => loadWith(port, workload),
+      loadCommand: (workload) => [
+        process.execPath,
+        PROGRAM,
+        "client",
+        JSON.stringify(workload),
+        port,
+      ],
       stop: async () => {
         const ended = processes.map((child) => once(child, "exit"));
-        endAll(processes);
+        endAll();
         await Promise.all(ended);
         rmSync(folder, { recursive: true, force: true });
       },
     };
   }
-}
-
-function endAll(processes: readonly ChildProcess[]): void {
-  for (const child of processes) child.kill("SIGKILL");
-}
-
-function loadWith(port: string, workload: Workload): LoadFigures | null {
-  if (workload.operation !== "put" || workload.valueBytes > VALUE_MAX_BYTES) return null;
-  const args = [...process.execArgv, PROGRAM, "client", JSON.stringify(workload), port];
-  return JSON.parse(execFileSync(process.execPath, args).toString()) as LoadFigures;
 }

@@ -18,12 +18,15 @@ interface DiskCount {
 /** What processes and their disk had done at one moment. */
 export interface CostCount {
   readonly processorUs: readonly number[];
+  readonly leaderLoopUs: number;
   readonly disk: DiskCount;
 }
 
 /** Costs of one request (Linux). What other programs write meanwhile counts, too. */
 export interface Costs {
   readonly leaderUs: number;
+  /** The part of it that its first thread takes: a node's loop. */
+  readonly leaderLoopUs: number;
   readonly followerUs: number;
   readonly writtenBytes: number;
   readonly flushes: number;
@@ -32,15 +35,20 @@ export interface Costs {
 }
 
 export function countCosts(pids: readonly number[]): CostCount {
-  return { processorUs: pids.map((pid) => processorUs(pid)), disk: countDisk() };
+  return {
+    processorUs: pids.map((pid) => processorUs(`/proc/${pid}`)),
+    leaderLoopUs: processorUs(`/proc/${pids[0]}/task/${pids[0]}`),
+    disk: countDisk(),
+  };
 }
 
 export function costsSince(before: CostCount, pids: readonly number[], requests: number): Costs {
-  const { processorUs: now, disk } = countCosts(pids);
+  const { processorUs: now, leaderLoopUs, disk } = countCosts(pids);
   const spent = now.map((us, at) => (us - (before.processorUs[at] ?? 0)) / requests);
   const [leaderUs = Number.NaN, ...followers] = spent;
   return {
     leaderUs,
+    leaderLoopUs: (leaderLoopUs - before.leaderLoopUs) / requests,
     followerUs: followers.reduce((sum, us) => sum + us, 0) / followers.length,
     writtenBytes: (disk.writtenBytes - before.disk.writtenBytes) / requests,
     flushes: (disk.flushes - before.disk.flushes) / requests,
@@ -48,8 +56,8 @@ export function costsSince(before: CostCount, pids: readonly number[], requests:
   };
 }
 
-function processorUs(pid: number): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1)?.split(" ") ?? [];
+function processorUs(folder: string): number {
+  const fields = readFileSync(`${folder}/stat`, "utf8").split(") ").at(-1)?.split(" ") ?? [];
   return (Number(fields[11]) + Number(fields[12])) * TICK_US;
 }
 

@@ -5,9 +5,10 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { LoadFigures, RunningSystem, System } from "./system.ts";
+import type { RunningSystem, System } from "./system.ts";
 import type { Workload } from "./workloads.ts";
 
+const PROGRAM = join(import.meta.dirname, "../../.quorate/etcd-load");
 const MEMBERS = 3;
 const START_MS = 20_000;
 /** Where Debian keeps the sources of Go packages. */
@@ -45,20 +46,18 @@ export class EtcdSystem implements System {
 class EtcdMembers implements RunningSystem {
   readonly #folder: string;
   readonly #clientPorts: readonly number[];
-  readonly #program: string;
   readonly #processes: ChildProcess[] = [];
 
   constructor(folder: string, basePort: number) {
     this.#folder = folder;
     this.#clientPorts = Array.from({ length: MEMBERS }, (_, at) => basePort + 2 * at);
-    this.#program = join(folder, "etcd-load");
   }
 
   async start(): Promise<void> {
-    process.once("exit", () => this.#kill());
+    process.once("exit", this.#kill);
     const source = join(import.meta.dirname, "etcd-load/main.go");
     const environment = { ...process.env, GO111MODULE: "off", GOPATH: GO_PATH };
-    execFileSync("go", ["build", "-o", this.#program, source], { env: environment });
+    execFileSync("go", ["build", "-o", PROGRAM, source], { env: environment });
     const cluster = this.#clientPorts.map((port) => `m${port}=http://127.0.0.1:${port + 1}`);
     for (const port of this.#clientPorts) {
       const [client, peer] = [port, port + 1].map((one) => `http://127.0.0.1:${one}`) as [
@@ -105,22 +104,17 @@ class EtcdMembers implements RunningSystem {
     return [...pids.splice(Math.max(0, leader), 1), ...pids];
   }
 
-  load({ operation, connections, clients, total, valueBytes }: Workload): LoadFigures {
-    const line = execFileSync(this.#program, [
-      "-endpoints",
-      this.#endpoints(),
-      "-operation",
-      operation,
-      "-connections",
-      String(connections),
-      "-clients",
-      String(clients),
-      "-total",
-      String(total),
-      "-value-bytes",
-      String(valueBytes),
-    ]);
-    return JSON.parse(line.toString()) as LoadFigures;
+  loadCommand(workload: Workload): readonly [string, ...string[]] {
+    return [
+      PROGRAM,
+      `-endpoints=${this.#endpoints()}`,
+      `-operation=${workload.operation}`,
+      `-connections=${workload.connections}`,
+      `-clients=${workload.clients}`,
+      `-warm-up=${workload.warmUp}`,
+      `-total=${workload.total}`,
+      `-value-bytes=${workload.valueBytes}`,
+    ];
   }
 
   async stop(): Promise<void> {
@@ -131,9 +125,10 @@ class EtcdMembers implements RunningSystem {
     rmSync(this.#folder, { recursive: true, force: true });
   }
 
-  #kill(): void {
+  readonly #kill = (): void => {
+    process.off("exit", this.#kill);
     for (const one of this.#processes) one.kill("SIGKILL");
-  }
+  };
 
   #endpoints(): string {
     return this.#clientPorts.map((port) => `127.0.0.1:${port}`).join(",");

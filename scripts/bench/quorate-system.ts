@@ -1,18 +1,11 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { LocalNodes } from "../measure/local-nodes.ts";
-import type { LoadFigures, RunningSystem, System } from "./system.ts";
-import type { Workload } from "./workloads.ts";
+import type { RunningSystem, System } from "./system.ts";
 
-/** What `quorate bench` prints as JSON, as far as it is used here. */
-interface BenchResult {
-  readonly failed: number;
-  readonly perSecond: number;
-  readonly p50Us: number;
-  readonly p99Us: number;
-  readonly maxUs: number;
-  readonly processorUs: number;
-}
+const LOAD = join(import.meta.dirname, "quorate-load.ts");
 
-/** Three nodes of a built clone, under the load that `quorate bench` makes. */
+/** Three nodes of a built clone, under the load of its own client library. */
 export class QuorateSystem implements System {
   readonly name: string;
   readonly #clone: string;
@@ -36,41 +29,20 @@ export class QuorateSystem implements System {
       .map(({ pid }) => pid);
     return {
       pids: () => pids,
-      load: (workload) => loadWith(nodes, workload),
+      loadCommand: (workload) => [
+        process.execPath,
+        LOAD,
+        libraryOf(this.#clone),
+        nodes.endpoints.join(","),
+        JSON.stringify(workload),
+      ],
       stop: () => nodes.remove(),
     };
   }
 }
 
-function loadWith(nodes: LocalNodes, workload: Workload): LoadFigures {
-  const { operation, connections, clients, total, valueBytes } = workload;
-  const result = JSON.parse(
-    nodes.run(
-      "bench",
-      operation === "put" ? "put" : "get",
-      "-o",
-      "json",
-      "--timeout",
-      "30s",
-      "--conns",
-      String(connections),
-      "--clients",
-      String(clients),
-      "--total",
-      String(total),
-      "--val-size",
-      String(valueBytes),
-      "--key-size",
-      "16",
-      ...(operation === "getStale" ? ["--consistency", "stale"] : []),
-    ),
-  ) as BenchResult;
-  return {
-    perSecond: result.perSecond,
-    p50Ms: result.p50Us / 1000,
-    p99Ms: result.p99Us / 1000,
-    maxMs: result.maxUs / 1000,
-    failed: result.failed,
-    clientUs: result.processorUs,
-  };
+/** The first release has no bundle. */
+function libraryOf(clone: string): string {
+  const bundle = join(clone, "dist/client.js");
+  return existsSync(bundle) ? bundle : join(clone, "packages/wire/dist/client/index.js");
 }

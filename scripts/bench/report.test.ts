@@ -5,7 +5,14 @@ import type { Measurement } from "./run.ts";
 
 function measured(system: string, round: number, perSecond: number): Measurement {
   const figures = { perSecond, p50Ms: 1, p99Ms: 2, maxMs: 3, failed: 0, clientUs: 0 };
-  const costs = { leaderUs: 9, followerUs: 5, writtenBytes: 700, flushes: 0.1, residentBytes: 2e8 };
+  const costs = {
+    leaderUs: 9,
+    leaderLoopUs: 7,
+    followerUs: 5,
+    writtenBytes: 700,
+    flushes: 0.1,
+    residentBytes: 2e8,
+  };
   return { system, workload: "put-1", round, figures, costs };
 }
 

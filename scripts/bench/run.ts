@@ -1,6 +1,9 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { createInterface } from "node:readline";
 import type { Costs } from "./costs.ts";
 import { costsSince, countCosts } from "./costs.ts";
-import type { LoadFigures, System } from "./system.ts";
+import type { LoadFigures, RunningSystem, System } from "./system.ts";
 import type { Workload } from "./workloads.ts";
 
 /** One workload on one system in one round. */
@@ -19,45 +22,42 @@ export interface BenchPlan {
   readonly onProgress: (text: string) => void;
 }
 
-/** So many requests warm a fresh cluster up, where a workload has more. */
-const WARM_UP_MAX = 5000;
-
 /**
- * Measures every system in each round, one after the other and never two at once: so all of them see the
- * same machine. Each has a fresh cluster a round.
+ * Measures each workload on one system after the other, never two at once: so all of them see the same
+ * machine. Every measurement has a fresh cluster, and pays for nothing that an earlier one wrote.
  */
 export async function runBench(plan: BenchPlan): Promise<Measurement[]> {
   const measured: Measurement[] = [];
   for (let round = 1; round <= plan.rounds; round += 1) {
-    for (const system of plan.systems) {
-      plan.onProgress(`round ${round} of ${plan.rounds}: ${system.name}`);
-      measured.push(...(await measureOnce(system, round, plan)));
+    for (const workload of plan.workloads) {
+      for (const system of plan.systems.filter((one) => one.takes?.(workload) ?? true)) {
+        plan.onProgress(`round ${round} of ${plan.rounds}: ${workload.name}, ${system.name}`);
+        const running = await system.start();
+        try {
+          const result = await measure(running, workload);
+          measured.push({ system: system.name, workload: workload.name, round, ...result });
+        } finally {
+          await running.stop();
+        }
+      }
     }
   }
   return measured;
 }
 
-async function measureOnce(
-  system: System,
-  round: number,
-  { workloads, onProgress }: BenchPlan,
-): Promise<Measurement[]> {
-  const measured: Measurement[] = [];
-  const running = await system.start();
-  try {
-    for (const workload of workloads) {
-      const total = Math.min(WARM_UP_MAX, Math.ceil(workload.total / 4));
-      if (running.load({ ...workload, total }) === null) continue;
-      onProgress(`round ${round}: ${system.name}, ${workload.name}`);
-      const pids = running.pids();
-      const before = countCosts(pids);
-      const figures = running.load(workload);
-      if (figures === null) continue;
-      const costs = costsSince(before, pids, workload.total);
-      measured.push({ system: system.name, workload: workload.name, round, figures, costs });
-    }
-  } finally {
-    await running.stop();
-  }
-  return measured;
+type Result = Pick<Measurement, "figures" | "costs">;
+
+async function measure(running: RunningSystem, workload: Workload): Promise<Result> {
+  const pids = running.pids();
+  const [program, ...args] = running.loadCommand(workload);
+  const child = spawn(program, args, { stdio: ["ignore", "pipe", "inherit"] });
+  const ended = once(child, "exit");
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  await lines.next();
+  const before = countCosts(pids);
+  const last = await lines.next();
+  const costs = costsSince(before, pids, workload.total);
+  await ended;
+  if (last.done === true) throw new Error(`the load of ${workload.name} ended without a result`);
+  return { figures: JSON.parse(last.value) as LoadFigures, costs };
 }

@@ -7,7 +7,7 @@ export interface LoadFigures {
   readonly p99Ms: number;
   readonly maxMs: number;
   readonly failed: number;
-  /** Processor time of the clients' process. */
+  /** Processor time of the clients' process, for one request. */
   readonly clientUs: number;
 }
 
@@ -15,8 +15,8 @@ export interface LoadFigures {
 export interface RunningSystem {
   /** Its nodes: the leader comes first. */
   pids(): readonly number[];
-  /** Null: this system has nothing that corresponds to the workload. */
-  load(workload: Workload): LoadFigures | null;
+  /** The program that makes the load. It prints {@link LoadFigures} as a line: of the warm-up, then of the rest. */
+  loadCommand(workload: Workload): readonly [string, ...string[]];
   stop(): Promise<void>;
 }
 
@@ -24,5 +24,7 @@ export interface System {
   readonly name: string;
   /** Why it cannot run here, and what helps; null: it can. */
   whyMissing(): string | null;
+  /** Absent: it has something that corresponds to every workload. */
+  takes?(workload: Workload): boolean;
   start(): Promise<RunningSystem>;
 }

@@ -5,19 +5,21 @@ export interface Workload {
   readonly connections: number;
   /** Requests that are under way at a time. */
   readonly clients: number;
+  /** Requests before those that count: meanwhile nodes and clients compile their code. */
+  readonly warmUp: number;
   readonly total: number;
   readonly valueBytes: number;
 }
 
 function put(name: string, load: readonly [number, number, number], valueBytes = 256): Workload {
   const [connections, clients, total] = load;
-  return { name, operation: "put", connections, clients, total, valueBytes };
+  return { name, operation: "put", connections, clients, warmUp: total / 2, total, valueBytes };
 }
 
 /** Both kinds of reads, of one key. */
 function gets(suffix: string, load: readonly [number, number, number]): readonly Workload[] {
   const [connections, clients, total] = load;
-  const given = { connections, clients, total, valueBytes: 256 };
+  const given = { connections, clients, warmUp: total / 2, total, valueBytes: 256 };
   return [
     { name: `get-${suffix}`, operation: "get", ...given },
     { name: `stale-${suffix}`, operation: "getStale", ...given },
@@ -25,14 +27,14 @@ function gets(suffix: string, load: readonly [number, number, number]): readonly
 }
 
 export const WORKLOADS: readonly Workload[] = [
-  put("put-1", [1, 1, 3000]),
-  put("put-16", [1, 16, 12_000]),
-  put("put-256", [16, 256, 40_000]),
+  put("put-1", [1, 1, 6000]),
+  put("put-16", [1, 16, 24_000]),
+  put("put-256", [16, 256, 60_000]),
   put("put-1000", [64, 1000, 60_000]),
   put("put-4k", [4, 16, 8000], 4096),
   put("put-64k", [4, 16, 1500], 65_536),
   put("put-1m", [4, 16, 160], 1_000_000),
-  ...gets("1", [1, 1, 4000]),
-  ...gets("256", [16, 256, 40_000]),
-  ...gets("1000", [64, 1000, 40_000]),
+  ...gets("1", [1, 1, 10_000]),
+  ...gets("256", [16, 256, 80_000]),
+  ...gets("1000", [64, 1000, 80_000]),
 ];

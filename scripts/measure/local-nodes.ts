@@ -6,6 +6,7 @@ import { promisify } from "node:util";
 import type { NodeStatus } from "@quorate/wire";
 import { QuorateClient } from "@quorate/wire/client";
 
+const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 const execFileBeside = promisify(execFile);
 
 /** Three nodes of a built clone on this machine, to measure them. */
@@ -14,15 +15,14 @@ export class LocalNodes {
   readonly client: QuorateClient;
   readonly #clone: string;
   readonly #stateHome = mkdtempSync(join(tmpdir(), "quorate-measure-"));
+  readonly #interrupted = (): void => void this.remove().finally(() => process.exit(1));
 
   constructor(clone: string, basePort: number) {
     this.#clone = resolve(clone);
     this.endpoints = [0, 1, 2].map((offset) => `127.0.0.1:${basePort + offset}`);
     this.run("up", "--base-port", String(basePort));
     this.client = new QuorateClient({ endpoints: this.endpoints, timeoutMs: 30_000 });
-    for (const signal of ["SIGINT", "SIGTERM"] as const) {
-      process.once(signal, () => void this.remove().finally(() => process.exit(1)));
-    }
+    for (const signal of SIGNALS) process.once(signal, this.#interrupted);
   }
 
   /** What each node says of itself, in the order of `endpoints`. */
@@ -49,6 +49,7 @@ export class LocalNodes {
   }
 
   async remove(): Promise<void> {
+    for (const signal of SIGNALS) process.off(signal, this.#interrupted);
     await this.client.close();
     this.run("down", "--purge", "-y");
     rmSync(this.#stateHome, { recursive: true, force: true });

@@ -1,4 +1,5 @@
-// etcd-load puts an etcd cluster under load with its official client, and prints one line of JSON.
+// etcd-load puts an etcd cluster under load with its official client, and prints JSON: a line for the
+// warm-up, and one for the rest.
 // Writes go to the leader and reads to all members in turn, as with etcd's own benchmark.
 package main
 
@@ -23,6 +24,7 @@ var (
 	operation   = flag.String("operation", "put", "put, get or getStale")
 	connections = flag.Int("connections", 1, "")
 	clients     = flag.Int("clients", 1, "requests that are under way at a time")
+	warmUp      = flag.Int64("warm-up", 100, "requests before those that count")
 	total       = flag.Int64("total", 1000, "requests")
 	valueBytes  = flag.Int("value-bytes", 256, "")
 )
@@ -46,7 +48,12 @@ func main() {
 		_, err := client.Get(context.Background(), readKey)
 		must(err)
 	}
-	tookMs := make([]float64, *total)
+	load(pool, value, 0, *warmUp)
+	load(pool, value, *warmUp, *total)
+}
+
+func load(pool []*clientv3.Client, value string, first, total int64) {
+	tookMs := make([]float64, total)
 	var next, failed int64
 	var users sync.WaitGroup
 	before, began := processorUs(), time.Now()
@@ -54,9 +61,9 @@ func main() {
 		users.Add(1)
 		go func(client *clientv3.Client) {
 			defer users.Done()
-			for number := atomic.AddInt64(&next, 1) - 1; number < *total; number = atomic.AddInt64(&next, 1) - 1 {
+			for number := atomic.AddInt64(&next, 1) - 1; number < total; number = atomic.AddInt64(&next, 1) - 1 {
 				at := time.Now()
-				if request(client, number, value) != nil {
+				if request(client, first+number, value) != nil {
 					atomic.AddInt64(&failed, 1)
 				}
 				tookMs[number] = float64(time.Since(at).Microseconds()) / 1000
@@ -67,9 +74,9 @@ func main() {
 	seconds := time.Since(began).Seconds()
 	spent := processorUs() - before
 	sort.Float64s(tookMs)
-	share := func(part float64) float64 { return tookMs[int(part*float64(*total-1))] }
+	share := func(part float64) float64 { return tookMs[int(part*float64(total-1))] }
 	must(json.NewEncoder(os.Stdout).Encode(map[string]interface{}{
-		"perSecond": float64(*total-failed) / seconds, "failed": failed, "clientUs": spent,
+		"perSecond": float64(total-failed) / seconds, "failed": failed, "clientUs": float64(spent) / float64(total),
 		"p50Ms": share(0.5), "p99Ms": share(0.99), "maxMs": share(1),
 	}))
 }
