@@ -1,3 +1,4 @@
+import { unclearedBytes } from "./bytes.ts";
 import { FrameError } from "./errors.ts";
 import { FRAME_PREFIX_BYTES } from "./limits.ts";
 
@@ -92,7 +93,7 @@ export class FrameDecoder {
     if (needed > this.#buffer.length) {
       const growth = needed < LARGE_BYTES ? GROWTH : GROWTH_OF_LARGE;
       const size = Math.min(this.#bodyBytes, Math.max(FIRST_BUFFER_BYTES, needed * growth));
-      const larger = new Uint8Array(size);
+      const larger = unclearedBytes(size);
       larger.set(this.#buffer.subarray(0, this.#buffered));
       this.#buffer = larger;
     }

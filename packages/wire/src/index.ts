@@ -30,7 +30,13 @@ export type { ReplyTo, RequestAnsweredBy } from "./requests/index.ts";
 export { decodeConfiguration, encodeConfiguration } from "./codec/configuration.ts";
 export { isLeaseId } from "./codec/records.ts";
 export { decodeTransaction, encodeTransaction } from "./codec/transaction.ts";
-export { decodeEntries, encodeEntries, EntryWriter } from "./codec/entries.ts";
+export {
+  decodeEntries,
+  encodeEntries,
+  encodeEntriesInto,
+  EntryWriter,
+  visitRecords,
+} from "./codec/entries.ts";
 export { FrameDecoder } from "./frame.ts";
 export type { DecodeErrorCode, EncodeErrorCode, FrameErrorCode } from "./errors.ts";
 export { DecodeError, EncodeError, FrameError, QuorateError } from "./errors.ts";
@@ -47,3 +53,5 @@ export {
   VALUE_MAX_BYTES,
 } from "./limits.ts";
 export { SOFTWARE_VERSION } from "./software-version.ts";
+export { copyShared, unclearedBytes } from "./bytes.ts";
+export { SequenceMap } from "./sequence-map.ts";

@@ -3,6 +3,7 @@ import type { RaftDriver } from "../driver/raft-driver.ts";
 import { encodeCommand } from "../kv/command-codec.ts";
 import type { CommandEnvelope, KeyChange } from "../kv/kv-command.ts";
 import type { KvResult } from "../kv/kv-result.ts";
+import { assert } from "../raft/index.ts";
 import type { ClusterClock } from "./cluster-clock.ts";
 
 type Settle = (outcome: ProposalOutcome<KvResult>) => void;
@@ -33,6 +34,10 @@ export class GatheredChanges {
     this.#clusterClock = clusterClock;
   }
 
+  get isEmpty(): boolean {
+    return this.#changes.length === 0;
+  }
+
   /** Calls `settle` once, later. The bytes of `change` are read before this turn ends. */
   add(change: KeyChange & CommandEnvelope, settle: Settle): void {
     const valueBytes = change.kind === "put" ? change.value.length : 0;
@@ -59,12 +64,17 @@ export class GatheredChanges {
       ? encodeCommand(first, { clusterTimeMs, session: first.session })
       : encodeCommand({ kind: "changes", changes }, { clusterTimeMs, session: null });
     this.#driver.propose(data, (outcome) => {
-      const hasSeveral = outcome.kind === "applied" && outcome.result.kind === "changes";
-      const results = hasSeveral ? outcome.result.results : [];
-      for (const [at, settle] of settlers.entries()) {
-        const result = results[at];
-        settle(hasSeveral && result !== undefined ? { ...outcome, result } : outcome);
+      if (outcome.kind !== "applied" || outcome.result.kind !== "changes") {
+        for (const settle of settlers) settle(outcome);
+        return;
       }
+      const { kind, index, term } = outcome;
+      const { results } = outcome.result;
+      settlers.forEach((settle, at) => {
+        const result = results[at];
+        assert(result !== undefined, "a change has no result");
+        settle({ kind, index, term, result });
+      });
     });
   }
 }

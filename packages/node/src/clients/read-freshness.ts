@@ -1,5 +1,5 @@
 import type { LogIndex, NodeId, RaftMessage } from "@quorate/wire";
-import type { RaftView } from "../raft/index.ts";
+import type { LiveView } from "../raft/index.ts";
 
 /** The age of a state of which nothing is known. */
 export const UNKNOWN_AGE_MS: number = Number.MAX_SAFE_INTEGER;
@@ -44,7 +44,7 @@ export class ReadFreshness {
   }
 
   /** The loop turns, and the node is as `view` says. A longer silence between two steps is a stall. */
-  turned({ role, confirmedRound }: RaftView): void {
+  turned({ role, confirmedRound }: LiveView): void {
     const nowMs = this.#notice();
     const isNewLeader = role === "leader" && confirmedRound === 0;
     if (this.#doubt === null && !isNewLeader) return;
@@ -60,7 +60,7 @@ export class ReadFreshness {
   }
 
   /** A message came in at a node that is as `view` says and has applied `lastApplied`. */
-  received(from: NodeId, message: RaftMessage, view: RaftView, lastApplied: LogIndex): void {
+  received(from: NodeId, message: RaftMessage, view: LiveView, lastApplied: LogIndex): void {
     if (message.type !== "AppendEntries" || message.term < view.currentTerm) return;
     if (message.leaderId !== from) return;
     const atMs = this.#notice();
@@ -80,7 +80,7 @@ export class ReadFreshness {
   }
 
   /** Of the state of a node as `view` says, in ms. */
-  ageMs(view: RaftView, lastApplied: LogIndex): number {
+  ageMs(view: LiveView, lastApplied: LogIndex): number {
     const { electionTimeoutMs } = this.#options;
     const nowMs = this.#notice();
     const isLeading = view.role === "leader" && lastApplied >= view.commitIndex;

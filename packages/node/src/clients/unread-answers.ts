@@ -39,6 +39,7 @@ export class UnreadAnswers {
 
   /** Its client has read, or is gone. */
   forget(line: UnreadLine): void {
+    if (this.#lines.size === 0) return;
     this.#totalBytes -= this.#lines.get(line) ?? 0;
     this.#lines.delete(line);
   }

@@ -181,7 +181,7 @@ export class WatchHub {
     const isPart = lastRevision === revision || watcher.partRevision === revision;
     watcher.partRevision = isPart ? revision : 0;
     const nowMs = this.#clock.nowMs();
-    // Who waits for a revision that is yet to come is told nothing before it.
+    // A watch that waits for a revision that is yet to come is told nothing before it.
     const isNews = watcher.toldRevision < this.#store.revision;
     const isOverdue = !isPart && isNews && nowMs - watcher.toldMs >= PROGRESS_MS;
     if (!isPart) watcher.toldRevision = Math.max(watcher.toldRevision, revision - 1);

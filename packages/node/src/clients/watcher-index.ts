@@ -19,7 +19,7 @@ function keyText(key: Uint8Array): string {
 }
 
 /**
- * Finds who watches a key, however many watch others. Watchers of single keys are in a map. Ranges are
+ * Finds the watchers of a key, however many watch others. Watchers of single keys are in a map. Ranges are
  * sorted by their starts, and know the furthest end up to them: a search ends where no range reaches
  * the key any more.
  */

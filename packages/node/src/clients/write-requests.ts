@@ -15,7 +15,7 @@ import type {
 } from "@quorate/wire";
 import { CLIENT_REQUESTS, ENTRY_DATA_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
 import { encodeCommand } from "../kv/command-codec.ts";
-import type { KeyChange, KvCommand } from "../kv/kv-command.ts";
+import type { CommandEnvelope, KeyChange, KvCommand } from "../kv/kv-command.ts";
 import {
   isKeySize,
   isSessionOperation,
@@ -84,20 +84,22 @@ export class WriteRequests {
       return;
     }
     const { driver, clock, clusterClock, noteCommit } = this.#options;
-    const proposedMs = clock.nowMs();
     const command = this.#commandOf(request);
+    const isGathered = sharesEntries && this.#mayGather(command);
+    // Changes of one entry take the same time: the first one measures it.
+    const proposedMs = isGathered && !this.#gathered.isEmpty ? null : clock.nowMs();
     const session = sessionOf(request);
     const settle = (outcome: ProposalOutcome<KvResult>): void => {
       if (outcome.kind === "applied") {
-        noteCommit(clock.nowMs() - proposedMs);
+        if (proposedMs !== null) noteCommit(clock.nowMs() - proposedMs);
         done(answerOf(request, outcome));
       } else {
         const { code, leaderId, kind } = outcome;
         done({ code, leaderId, outcome: kind });
       }
     };
-    if (sharesEntries && this.#mayGather(command)) {
-      this.#gathered.add({ ...command, session, clusterTimeMs: 0 }, settle);
+    if (isGathered) {
+      this.#gathered.add(inSession(command, session), settle);
       return;
     }
     // Requests of one connection keep their order.
@@ -177,6 +179,17 @@ function refuseForm(request: WriteRequest): Refusal | null {
   return { code: "invalid", message: "serials of a session begin at 1, its own not acknowledged" };
 }
 
+/** Field by field: to spread one object into another takes as long as to store the key. */
+function inSession(
+  change: KeyChange,
+  session: SessionOperation | null,
+): KeyChange & CommandEnvelope {
+  const { key, ifRevision = null } = change;
+  return change.kind === "put"
+    ? { kind: "put", key, value: change.value, ifRevision, session, clusterTimeMs: 0 }
+    : { kind: "delete", key, ifRevision, session, clusterTimeMs: 0 };
+}
+
 function sessionOf(request: WriteRequest): SessionOperation | null {
   return "session" in request ? request.session : null;
 }
@@ -188,7 +201,7 @@ function answerOf(request: WriteRequest, applied: Applied): ClientReply | Refusa
   switch (result.kind) {
     case "put": {
       const { created, at } = result;
-      return { type: "PutReply", requestId, ...at, revision, created };
+      return { type: "PutReply", requestId, index: at.index, term: at.term, revision, created };
     }
     case "deleted": {
       const { deleted, at } = result;

@@ -1,4 +1,5 @@
 import type { EntryId, LogIndex, NodeId, Term } from "@quorate/wire";
+import { SequenceMap } from "@quorate/wire";
 import type { ProposalOutcome } from "./driver-outcomes.ts";
 
 type Done<Result> = (outcome: ProposalOutcome<Result>) => void;
@@ -16,7 +17,7 @@ interface PendingProposal<Result> {
  * Raft §5.4.3). When leadership is lost first, it waits a bounded time for that decision.
  */
 export class PendingProposals<Result> {
-  readonly #byIndex = new Map<LogIndex, PendingProposal<Result>>();
+  readonly #byIndex = new SequenceMap<PendingProposal<Result>>();
   readonly #patienceTicks: number;
   /** The term of all proposals without a deadline; null where there are none. */
   #ledTerm: Term | null = null;
@@ -68,7 +69,7 @@ export class PendingProposals<Result> {
 
   /** A snapshot took the place of the log up to `index`: what became of proposals there is unknown. */
   overtaken(index: LogIndex, leaderId: NodeId | null): void {
-    const overtaken = [...this.#byIndex].filter(([at]) => at <= index);
+    const overtaken = this.#byIndex.entries().filter(([at]) => at <= index);
     for (const [at] of overtaken) this.#byIndex.delete(at);
     for (const [, { done }] of overtaken) {
       done({ kind: "unknown", code: "leadershipLost", leaderId });
@@ -80,7 +81,7 @@ export class PendingProposals<Result> {
     if (nowTick < this.#firstDeadlineTick) return;
     this.#firstDeadlineTick = Number.POSITIVE_INFINITY;
     const expired: PendingProposal<Result>[] = [];
-    for (const [index, pending] of this.#byIndex) {
+    for (const [index, pending] of this.#byIndex.entries()) {
       if (pending.deadlineTick === null) continue;
       if (pending.deadlineTick <= nowTick) {
         this.#byIndex.delete(index);
@@ -94,7 +95,7 @@ export class PendingProposals<Result> {
 
   /** Answers all: the node stops, and whether others commit them is not known here. */
   stop(leaderId: NodeId | null): void {
-    const all = [...this.#byIndex.values()];
+    const all = this.#byIndex.values();
     this.#byIndex.clear();
     for (const { done } of all) done({ kind: "unknown", code: "stopping", leaderId });
   }

@@ -1,4 +1,5 @@
 import type { LogIndex, NodeId, RequestId } from "@quorate/wire";
+import { SequenceMap } from "@quorate/wire";
 import type { ReadState } from "../raft/index.ts";
 import type { ReadOutcome } from "./driver-outcomes.ts";
 
@@ -11,7 +12,7 @@ interface ConfirmedRead {
 
 /** Linearizable reads on their way: first to a confirmed read index, then to its application. */
 export class PendingReads {
-  readonly #unconfirmed = new Map<RequestId, Done>();
+  readonly #unconfirmed = new SequenceMap<Done>();
   /** Sorted by `readIndex`: the first may be answered first. */
   readonly #confirmed: ConfirmedRead[] = [];
 

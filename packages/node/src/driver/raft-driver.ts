@@ -99,7 +99,7 @@ export class RaftDriver<Result> {
   #durableSequence = 0;
   #persistInFlight = false;
   /** Called before the next step. */
-  #atTurnEnd: (() => void)[] = [];
+  readonly #atTurnEnd: (() => void)[] = [];
   #stopped: Promise<void> | null = null;
   #onIdle: (() => void) | null = null;
 
@@ -409,20 +409,18 @@ export class RaftDriver<Result> {
     if (this.#stepScheduled || this.#stopping || !this.#isRestored) return;
     this.#stepScheduled = true;
     this.#clock.soon(() => {
+      // What is proposed here is part of this step, and needs no other.
+      this.#endTurn();
       this.#stepScheduled = false;
       if (!this.#stopping) this.#step();
     });
   }
 
   #endTurn(): void {
-    if (this.#atTurnEnd.length === 0) return;
-    const waiting = this.#atTurnEnd;
-    this.#atTurnEnd = [];
-    for (const propose of waiting) propose();
+    while (this.#atTurnEnd.length > 0) this.#atTurnEnd.shift()?.();
   }
 
   #step(): void {
-    this.#endTurn();
     const nowMs = this.#clock.nowMs();
     this.#sendDurable();
     if (!this.#core.hasOutput()) {

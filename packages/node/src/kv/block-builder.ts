@@ -1,4 +1,5 @@
 import { crc32 } from "node:zlib";
+import { copyShared } from "@quorate/wire";
 import { BLOCK_HEAD_BYTES } from "./snapshot-format.ts";
 
 /** Builds blocks of a snapshot, one after the other in the same memory. */
@@ -43,7 +44,7 @@ export class BlockBuilder {
   }
 
   setBytes(at: number, source: Uint8Array): void {
-    this.#bytes.set(source, at);
+    copyShared(source, this.#bytes, at);
   }
 
   /** One byte a character. */

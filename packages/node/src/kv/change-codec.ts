@@ -1,3 +1,4 @@
+import { unclearedBytes } from "@quorate/wire";
 import { checkPassedBytes } from "../passed-bytes.ts";
 import {
   FLAG_CONDITION,
@@ -26,8 +27,8 @@ type Change = KeyChange & CommandEnvelope;
 
 /** @throws TypeError when key or value are no Uint8Array. */
 export function encodeChange(change: Change): Uint8Array {
-  const data = new Uint8Array(sizeOf(change));
-  write(new DataView(data.buffer), 0, change);
+  const data = unclearedBytes(sizeOf(change));
+  write(data, new DataView(data.buffer), 0, change);
   return data;
 }
 
@@ -38,12 +39,12 @@ export function encodeChanges({
 }: ChangeList & CommandEnvelope): Uint8Array {
   let sizeBytes = HEADER_BYTES;
   for (const change of changes) sizeBytes += LENGTH_BYTES + sizeOf(change);
-  const data = new Uint8Array(sizeBytes);
+  const data = unclearedBytes(sizeBytes);
   const view = new DataView(data.buffer);
   writeHeader(view, 0, { version: 4, kind: 1, flags: 0, clusterTimeMs });
   let at = HEADER_BYTES;
   for (const change of changes) {
-    const end = write(view, at + LENGTH_BYTES, change);
+    const end = write(data, view, at + LENGTH_BYTES, change);
     view.setUint32(at, end - at - LENGTH_BYTES);
     at = end;
   }
@@ -59,7 +60,7 @@ function sizeOf(change: Change): number {
 }
 
 /** Returns where the change ends. */
-function write(view: DataView<ArrayBuffer>, at: number, change: Change): number {
+function write(data: Uint8Array, view: DataView, at: number, change: Change): number {
   const { key, session, ifRevision = null, clusterTimeMs } = change;
   const flags = flagsOf(change);
   writeHeader(view, at, { version: 2, kind: KINDS.indexOf(change.kind) + 1, flags, clusterTimeMs });
@@ -67,7 +68,6 @@ function write(view: DataView<ArrayBuffer>, at: number, change: Change): number 
   const keyAt = at + prefixBytesOf(flags);
   if (session !== null) writeSession(view, keyAt - SESSION_BYTES, session);
   view.setUint16(keyAt, key.length);
-  const data = new Uint8Array(view.buffer);
   data.set(key, keyAt + 2);
   const valueAt = keyAt + 2 + key.length;
   if (change.kind === "delete") return valueAt;
@@ -134,7 +134,7 @@ function decodeKey(
   kind: KeyChange["kind"],
   data: Uint8Array,
   at: number,
-  prefix: CommandEnvelope & { readonly ifRevision: number | null },
+  { clusterTimeMs, session, ifRevision }: CommandEnvelope & { readonly ifRevision: number | null },
 ): DecodedCommand {
   const high = data[at];
   const low = data[at + 1];
@@ -149,10 +149,10 @@ function decodeKey(
   const key = data.subarray(keyAt, keyAt + keyBytes);
   if (kind === "delete") {
     return valueBytes === 0
-      ? { kind, key, ...prefix }
+      ? { kind, key, clusterTimeMs, session, ifRevision }
       : invalid(`${valueBytes} bytes after the key of a delete`);
   }
   return isValueSize(valueBytes)
-    ? { kind, key, value: data.subarray(keyAt + keyBytes), ...prefix }
+    ? { kind, key, value: data.subarray(keyAt + keyBytes), clusterTimeMs, session, ifRevision }
     : invalid(`a value of ${valueBytes} bytes`);
 }

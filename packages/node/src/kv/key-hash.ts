@@ -1,4 +1,4 @@
-/** Who does not know the seed cannot find keys that collide. */
+/** Without the seed nobody can find keys that collide. */
 export type HashSeed = readonly [number, number];
 
 const DIGEST_SEED: HashSeed = [0x51756f72, 0x6174654b];
@@ -8,11 +8,13 @@ const DIGEST_SEED: HashSeed = [0x51756f72, 0x6174654b];
  * could choose a million with the same one. The key may lie in a larger buffer.
  */
 export function keyHash(
-  [k0, k1]: HashSeed,
+  seed: HashSeed,
   bytes: Uint8Array,
   start = 0,
   length: number = bytes.length,
 ): number {
+  const k0 = seed[0];
+  const k1 = seed[1];
   let v0 = k0;
   let v1 = k1;
   let v2 = 0x6c796765 ^ k0;

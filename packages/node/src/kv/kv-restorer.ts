@@ -1,4 +1,5 @@
 import { crc32 } from "node:zlib";
+import { SequenceMap } from "@quorate/wire";
 import type { StateRestorer } from "../ports/state-machine.ts";
 import { isKeySize, isValueSize } from "./kv-command.ts";
 import type { ChangeResult } from "./kv-result.ts";
@@ -187,7 +188,7 @@ export class KvRestorer implements StateRestorer {
       lastActiveIndex: reader.safeInteger(),
       lastActiveMs: reader.safeInteger(),
       ackedBelow: reader.safeInteger(),
-      responses: new Map<number, ChangeResult>(),
+      responses: new SequenceMap<ChangeResult>(),
     };
     for (let left = reader.u8(); left > 0; left--) {
       const serial = reader.safeInteger();

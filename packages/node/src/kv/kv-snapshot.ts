@@ -367,7 +367,7 @@ function writeSession(block: BlockBuilder, session: Session): void {
   }
   view.setUint8(at, responses.size);
   at += 1;
-  for (const [serial, response] of responses) {
+  for (const [serial, response] of responses.entries()) {
     const { kind, revision, detail, index, term } = responseFields(response);
     setSafeInteger(view, at, serial);
     view.setUint8(at + 8, kind);

@@ -1,4 +1,5 @@
 import type { LogIndex, RequestErrorCode, Term } from "@quorate/wire";
+import { SequenceMap } from "@quorate/wire";
 import type { ChangeResult } from "./kv-result.ts";
 import type { HashSums, StateHash } from "./state-hash.ts";
 
@@ -36,14 +37,14 @@ export interface Session {
   /** Cluster time of that command. */
   readonly lastActiveMs: number;
   readonly ackedBelow: number;
-  readonly responses: ReadonlyMap<number, ChangeResult>;
+  readonly responses: Pick<SequenceMap<ChangeResult>, "get" | "size" | "entries">;
 }
 
 interface LiveSession extends Session {
   lastActiveIndex: number;
   lastActiveMs: number;
   ackedBelow: number;
-  readonly responses: Map<number, ChangeResult>;
+  readonly responses: SequenceMap<ChangeResult>;
   /** Its part in the hash; null: it changed since that was made. */
   sums: HashSums | null;
 }
@@ -121,7 +122,7 @@ export class SessionTable {
       lastActiveIndex: index,
       lastActiveMs: clusterTimeMs,
       ackedBelow: 0,
-      responses: new Map(),
+      responses: new SequenceMap(),
       sums: null,
     });
     this.#noneEndsBeforeMs = Math.min(this.#noneEndsBeforeMs, clusterTimeMs + ttlMs);
@@ -132,8 +133,8 @@ export class SessionTable {
     const session = this.#sessions.get(id);
     if (session === undefined) return null;
     this.beforeChange?.(session);
+    if (session.sums !== null) this.#unhashed.add(session);
     this.#unhash(session);
-    this.#unhashed.add(session);
     session.lastActiveIndex = moment.index;
     session.lastActiveMs = moment.clusterTimeMs;
     this.#dropAcknowledged(session, ackedBelow);
@@ -161,7 +162,7 @@ export class SessionTable {
   /** Adds a session of a snapshot; false: it is there already, and nothing was done. */
   restore(session: Session): boolean {
     if (this.#sessions.has(session.id)) return false;
-    this.#add({ ...session, responses: new Map(session.responses), sums: null });
+    this.#add({ ...session, responses: new SequenceMap(session.responses.entries()), sums: null });
     return true;
   }
 
@@ -181,7 +182,7 @@ export class SessionTable {
     if (ackedBelow - before <= responses.size) {
       for (let serial = before; serial < ackedBelow; serial++) responses.delete(serial);
     } else {
-      for (const serial of responses.keys()) if (serial < ackedBelow) responses.delete(serial);
+      for (const [serial] of responses.entries()) if (serial < ackedBelow) responses.delete(serial);
     }
   }
 
@@ -226,7 +227,7 @@ export class SessionTable {
     member[4] = session.lastActiveIndex;
     member[5] = session.lastActiveMs;
     yield member;
-    for (const [serial, response] of session.responses) {
+    for (const [serial, response] of session.responses.entries()) {
       yield this.#responseMemberOf(session.id, serial, response);
     }
   }

@@ -1,14 +1,14 @@
 import { crc32 } from "node:zlib";
 
 /** From here on the call of zlib costs less than it saves. */
-const SHORT_MAX_BYTES = 256;
+const SHORT_MAX_BYTES = 128;
 /** Eight tables of 256 numbers: eight bytes are looked up at once. */
 const TABLES: Int32Array = makeTables();
 
 /** CRC-32 (IEEE 802.3, as zlib's) of the bytes from `start` to before `end`. */
 export function crcOf(bytes: Uint8Array, start: number, end: number): number {
-  const isShort = end - start <= SHORT_MAX_BYTES;
-  return isShort ? shortCrcOf(bytes, start, end) : crc32(bytes.subarray(start, end));
+  if (end - start <= SHORT_MAX_BYTES) return shortCrcOf(bytes, start, end);
+  return crc32(end - start === bytes.length ? bytes : bytes.subarray(start, end));
 }
 
 function shortCrcOf(bytes: Uint8Array, start: number, end: number): number {

@@ -200,7 +200,7 @@ export class TransactionRun {
       const value = ignoreValue && before !== NONE ? this.#store.valueOf(before) : step.value;
       const lease =
         ignoreLease && before !== NONE ? leaseIdOf(this.#store.fieldsOf(before)) : step.lease;
-      this.#state.put(key, value, { ...this.#nextChange(), lease });
+      this.#state.put(key, value, { revision: this.#revision + 1, sub: this.#changes, lease });
     }
     this.#changes += 1;
     return told;
@@ -244,7 +244,12 @@ function tooLarge(limit: string): StoreRefusal {
 
 /** The steps that are taken, nested ones in their places. */
 function stepsOf({ steps }: Plan): Step[] {
-  return steps.flatMap((step) => ("kind" in step ? [step] : stepsOf(step)));
+  const taken: Step[] = [];
+  for (const step of steps) {
+    if ("kind" in step) taken.push(step);
+    else taken.push(...stepsOf(step));
+  }
+  return taken;
 }
 
 /** Bytes that the steps write: any range behind them may have all of them in its answer. */

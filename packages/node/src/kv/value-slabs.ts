@@ -1,3 +1,4 @@
+import { copyShared } from "@quorate/wire";
 import { assert } from "../raft/index.ts";
 import { noteDropped } from "./dropped-memory.ts";
 import { isKeySize, isValueSize } from "./kv-command.ts";
@@ -26,7 +27,7 @@ export interface PairRun {
   readonly count: number;
 }
 
-/** Who holds the locations: compaction asks whether a value is still meant, and tells its move. */
+/** Holds the locations: compaction asks whether a value is still meant, and tells its move. */
 export interface SlabOwner {
   locationOf(slot: number): number;
   moved(slot: number, location: number): void;
@@ -78,7 +79,7 @@ export class ValueSlabs {
     const slab = this.#slabFor(sizeOf(key.length + value.length));
     const at = slab.end + PAIR_HEADER_BYTES;
     slab.bytes.set(key, at);
-    slab.bytes.set(value, at + key.length);
+    copyShared(value, slab.bytes, at + key.length);
     return this.#take(slab, slot, key.length, value.length);
   }
 
@@ -131,7 +132,12 @@ export class ValueSlabs {
    */
   lastingAt(location: number): Uint8Array {
     const value = this.viewAt(location);
-    return this.#slabAt(location).isShared ? value.slice() : value;
+    if (!this.#slabAt(location).isShared) return value;
+    // From Node's pool: memory of its own would cost a small value more than the rest of its read.
+    const { buffer, byteOffset } = Buffer.allocUnsafe(value.length);
+    const copy = new Uint8Array(buffer, byteOffset, value.length);
+    copyShared(value, copy, 0);
+    return copy;
   }
 
   /** The key at `location` and its value behind it: a view that holds until the next change. */
@@ -282,7 +288,7 @@ export class ValueSlabs {
 
 /** Copies pairs that have room there to the end of a slab. */
 function append(slab: Slab, { bytes }: PairRun, from: number, to: number): void {
-  slab.bytes.set(bytes.subarray(from, to), slab.end);
+  copyShared(bytes.subarray(from, to), slab.bytes, slab.end);
   slab.end += to - from;
   slab.liveBytes += to - from;
 }

@@ -223,19 +223,15 @@ export class VersionStore {
 
   /** What `version` is, to be kept: see {@link valueOf}. */
   recordOf(version: number, isValueWanted = true): KeyRecord {
-    const {
-      createRevision,
-      modRevision,
-      version: count,
-      ...lease
-    } = this.#versions.fieldsOf(version);
+    const fields = this.#versions.fieldsOf(version);
+    const { createRevision, modRevision, version: count } = fields;
     return {
       key: this.keyOf(version).slice(),
       createRevision,
       modRevision,
       version: count,
-      value: isValueWanted ? this.valueOf(version) : new Uint8Array(0),
-      lease: leaseIdOf(lease),
+      value: isValueWanted ? this.valueOf(version) : NO_BYTES,
+      lease: leaseIdOf(fields),
     };
   }
 

@@ -46,7 +46,13 @@ function hasMajority(voters: readonly NodeId[], holds: (id: NodeId) => boolean):
 }
 
 function majorityReached(voters: readonly NodeId[], reached: (id: NodeId) => number): number {
-  if (voters.length === 0) return 0;
-  const descending = voters.map(reached).sort((a, b) => b - a);
-  return descending[majorityOf(voters.length) - 1] ?? 0;
+  // Among a handful of voters, counting is faster than sorting.
+  const numbers = voters.map(reached);
+  let highest = 0;
+  for (const number of numbers) {
+    let count = 0;
+    for (const other of numbers) if (other >= number) count += 1;
+    if (count >= majorityOf(voters.length)) highest = Math.max(highest, number);
+  }
+  return highest;
 }

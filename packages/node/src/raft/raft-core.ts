@@ -103,7 +103,13 @@ export interface RaftView {
 /** What is asked for with each request, and read where it is: it changes with the core's next input. */
 export type LiveView = Pick<
   RaftView,
-  "role" | "currentTerm" | "commitIndex" | "configuration" | "configurationIndex" | "isStalled"
+  | "role"
+  | "currentTerm"
+  | "commitIndex"
+  | "configuration"
+  | "configurationIndex"
+  | "isStalled"
+  | "confirmedRound"
 >;
 
 /**
@@ -290,6 +296,10 @@ export class RaftCore implements LiveView {
     return this.#state.configurations.currentIndex;
   }
 
+  get confirmedRound(): number {
+    return this.#state.leader?.confirmedRound ?? 0;
+  }
+
   get isStalled(): boolean {
     return this.#state.isStalled;
   }
@@ -315,7 +325,7 @@ export class RaftCore implements LiveView {
       snapshotIndex: state.snapshot.lastIncludedIndex,
       isStalled: state.isStalled,
       voteFloor: state.voteFloor,
-      confirmedRound: state.leader?.confirmedRound ?? 0,
+      confirmedRound: this.confirmedRound,
       round: state.leader?.round ?? 0,
       votesGranted: this.#votesGranted(),
       electionTicksLeft: Math.max(0, state.electionTimeoutTicks - state.electionElapsedTicks),

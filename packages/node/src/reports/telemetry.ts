@@ -16,7 +16,7 @@ import {
   snapshotTaken,
 } from "./snapshot-events.ts";
 
-/** Who is told that there is something new; it fetches it when it can. */
+/** Is told that there is something new, and fetches it when it can. */
 export interface TelemetryListener {
   onStateChanged(): void;
   onEvents(): void;

@@ -1,5 +1,5 @@
 import type { Configuration, LogEntry, LogIndex, NodeId, RaftMessage } from "@quorate/wire";
-import type { RaftView } from "../raft/index.ts";
+import type { LiveView, RaftView } from "../raft/index.ts";
 import type { PeerAddress } from "../transport/tcp-transport.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import { membersOf } from "./node-setup.ts";
@@ -11,7 +11,7 @@ export interface MemberWatchOptions {
   readonly toldOf: (id: NodeId) => string | null;
   readonly setPeers: (peers: readonly PeerAddress[], retired: readonly NodeId[]) => void;
   readonly freshness: ReadFreshness;
-  readonly view: () => RaftView;
+  readonly view: () => LiveView;
   readonly lastApplied: () => LogIndex;
   /** Entries or a snapshot have changed the store. */
   readonly onApplied: () => void;

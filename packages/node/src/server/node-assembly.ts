@@ -355,7 +355,7 @@ export class NodeAssembly {
       status: () => this.status(),
       // A client is sent where the leader was met, should the members have a wrong address of it.
       addressOf: (id) => this.transport.contact(id).address ?? this.#addressOf(id),
-      ageMs: () => this.#freshness.ageMs(this.driver.view(), this.driver.lastApplied),
+      ageMs: () => this.#freshness.ageMs(this.driver.live, this.driver.lastApplied),
       missingWrite: (key, isFound) => {
         const { lastApplied } = this.driver;
         const { commitIndex, lastLogIndex, configuration } = this.driver.view();
@@ -450,7 +450,7 @@ export class NodeAssembly {
       toldOf: (id) => this.#toldOf(id),
       setPeers: (peers, retired) => this.transport.setPeers(peers, retired),
       freshness: this.#freshness,
-      view: () => this.driver.view(),
+      view: () => this.driver.live,
       lastApplied: () => this.driver.lastApplied,
       onApplied: () => {
         this.router.applied();

@@ -1,14 +1,14 @@
 import * as fs from "node:fs";
 import { dirname } from "node:path";
 
-import { decodeEntries } from "@quorate/wire";
-import type { EntryId, LogEntry, LogIndex } from "@quorate/wire";
+import { visitRecords } from "@quorate/wire";
+import type { EntryId, LogIndex } from "@quorate/wire";
 import SqliteDatabase from "better-sqlite3";
 import type { Database, Statement } from "better-sqlite3";
 
 import { assert } from "../raft/index.ts";
 import type { SnapshotSwitch } from "../raft/index.ts";
-import { entryChecksum, rowChecksum } from "./checksum.ts";
+import { rowChecksum } from "./checksum.ts";
 import { Compaction } from "./compaction.ts";
 import { LogReader } from "./log-reader.ts";
 import { migrate } from "./migration.ts";
@@ -290,7 +290,7 @@ export class LogDatabase {
         if (write.hardState !== null) {
           this.#statements.setHardState.run(...hardStateValues(write.hardState));
         }
-        if (write.records !== null) this.#replaceLog(decodeEntries(write.records));
+        if (write.records !== null) this.#replaceLog(write.records);
     }
   }
 
@@ -309,18 +309,19 @@ export class LogDatabase {
     this.#bounds = bounds;
   }
 
-  #replaceLog(entries: readonly LogEntry[]): void {
-    const [first] = entries;
-    if (first === undefined) return;
-    assert(first.index <= this.#lastIndex + 1, `entry ${first.index} would leave a gap`);
-    if (first.index <= this.#lastIndex) this.#statements.truncateLog.run(first.index);
-    this.#lastIndex = first.index - 1;
-    for (const entry of entries) {
+  /** A row has the checksum of its record: it covers the way between the threads as well. */
+  #replaceLog(records: Uint8Array): void {
+    let isFirst = true;
+    visitRecords(records, ({ index, term, kind, data }, checksum) => {
+      if (isFirst && index <= this.#lastIndex) {
+        this.#statements.truncateLog.run(index);
+        this.#lastIndex = index - 1;
+      }
+      isFirst = false;
       this.#lastIndex += 1;
-      assert(entry.index === this.#lastIndex, `entry ${entry.index} is out of order`);
-      const { index, term, kind, data } = entry;
-      this.#statements.insertEntry.run(index, term, kind, data, entryChecksum(entry));
-    }
+      assert(index === this.#lastIndex, `entry ${index} would leave a gap`);
+      this.#statements.insertEntry.run(index, term, kind, data, checksum);
+    });
   }
 }
 

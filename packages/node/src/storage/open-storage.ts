@@ -14,6 +14,7 @@ import { DATABASE_FILE, SNAPSHOTS_FOLDER } from "./schema.ts";
 import { SqliteStorage } from "./sqlite-storage.ts";
 import type { OpenedDirectory } from "./sqlite-storage.ts";
 import { fromErrorRecord, StorageError } from "./storage-error.ts";
+import { channelMemory } from "./thread-channel.ts";
 import type { ExpectedIdentity, StorageReport, StorageThreadOptions } from "./thread-messages.ts";
 
 export interface OpenStorageOptions {
@@ -55,7 +56,8 @@ export async function openStorage(options: OpenStorageOptions): Promise<SqliteSt
   const directory = resolve(options.directory);
   checkDirectory(directory);
   removeUnfinishedBootstraps(directory);
-  const worker = startThread({
+  const memory = channelMemory();
+  const worker = startThread(memory, {
     databasePath: join(directory, DATABASE_FILE),
     expect: options.expect ?? {},
     sizeMaxBytes: options.sizeMaxBytes ?? null,
@@ -64,7 +66,7 @@ export async function openStorage(options: OpenStorageOptions): Promise<SqliteSt
     const snapshotsFolder = join(directory, SNAPSHOTS_FOLDER);
     const opened = await readDirectory(worker, snapshotsFolder, options.listener ?? DEAF);
     const lock = await DirectoryLock.announce(directory, opened.identity);
-    return new SqliteStorage(worker, opened, lock, options.onFailure);
+    return new SqliteStorage({ worker, memory }, opened, lock, options.onFailure);
   } catch (error) {
     await worker.terminate();
     const isLocked = error instanceof StorageError && error.code === "locked";
@@ -72,9 +74,9 @@ export async function openStorage(options: OpenStorageOptions): Promise<SqliteSt
   }
 }
 
-function startThread(options: StorageThreadOptions): Worker {
+function startThread(memory: SharedArrayBuffer, options: StorageThreadOptions): Worker {
   const entryPoint = new URL(import.meta.resolve("#storage-thread"));
-  return new Worker(entryPoint, { name: "storage", workerData: options });
+  return new Worker(entryPoint, { name: "storage", workerData: { options, memory } });
 }
 
 const DEAF: DirectoryListener = {

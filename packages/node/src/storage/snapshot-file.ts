@@ -86,7 +86,7 @@ export async function readHeader(handle: FileHandle): Promise<SnapshotHeader | n
 
 /**
  * Whether the content is what the header names: nothing more, nothing less. Reads the file in
- * steps, off the loop, and hands each on: who takes them must forget them where the answer is no.
+ * steps, off the loop, and hands each on: the caller must forget them where the answer is no.
  * Where `onContent` returns false nothing more is read, and the answer is no.
  */
 export async function isSoundContent(

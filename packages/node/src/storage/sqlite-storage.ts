@@ -1,6 +1,5 @@
 import type { Worker } from "node:worker_threads";
 
-import { encodeEntries } from "@quorate/wire";
 import type { NodeId } from "@quorate/wire";
 
 import type { Storage } from "../ports/storage.ts";
@@ -14,12 +13,8 @@ import type { FoundSnapshots } from "./snapshot-store.ts";
 import type { Shortage } from "./shortage.ts";
 import { FORMAT_NEWEST } from "./schema.ts";
 import { fromErrorRecord } from "./storage-error.ts";
-import type {
-  DirectoryIdentity,
-  PeerIdentity,
-  StorageReport,
-  StorageRequest,
-} from "./thread-messages.ts";
+import { RequestSender } from "./thread-channel.ts";
+import type { DirectoryIdentity, PeerIdentity, StorageReport } from "./thread-messages.ts";
 
 interface Waiting {
   readonly ticket: number;
@@ -50,6 +45,7 @@ export class SqliteStorage implements Storage {
   readonly #peers: Map<NodeId, PeerIdentity>;
   readonly #addresses: Map<NodeId, string>;
   readonly #worker: Worker;
+  readonly #requests: RequestSender;
   readonly #lock: DirectoryLock;
   readonly #onFailure: (error: Error) => void;
   readonly #order: BatchOrder;
@@ -63,7 +59,7 @@ export class SqliteStorage implements Storage {
 
   /** By {@link openStorage} only. */
   constructor(
-    worker: Worker,
+    { worker, memory }: { readonly worker: Worker; readonly memory: SharedArrayBuffer },
     opened: OpenedDirectory,
     lock: DirectoryLock,
     onFailure: (error: Error) => void,
@@ -76,11 +72,14 @@ export class SqliteStorage implements Storage {
     this.#sizeBytes = opened.sizeBytes;
     this.#order = new BatchOrder(opened.recovered);
     this.#worker = worker;
+    this.#requests = new RequestSender(worker, memory);
     this.#lock = lock;
     this.#onFailure = onFailure;
     this.#disk = new SnapshotDisk(opened.snapshotsFolder, (error) => this.#fail(error));
     this.snapshots = new FileSnapshotStore(this.#disk, opened.snapshots);
-    worker.on("message", (report: StorageReport) => this.#onReport(report));
+    worker.on("message", (report: StorageReport | number) =>
+      this.#onReport(typeof report === "number" ? { kind: "durable", ticket: report } : report),
+    );
     worker.on("error", (error) => this.#fail(asError(error)));
     worker.on("exit", () => this.#onExit());
   }
@@ -94,13 +93,12 @@ export class SqliteStorage implements Storage {
     const point = batch.snapshot?.point;
     assert(point === undefined || this.snapshots.holds(point), "the snapshot's file is not there");
     this.#order.check(batch);
-    const records = batch.entries.length > 0 ? encodeEntries(batch.entries) : null;
+    const isAlone = this.#state === "open" && this.#waiting.length === 0;
     const ticket = this.#nextTicket(() => {
       if (point !== undefined) this.snapshots.switched(point);
       done();
     });
-    const { hardState, snapshot = null, clearsVoteFloor = false } = batch;
-    this.#request({ kind: "persist", ticket, hardState, records, snapshot, clearsVoteFloor });
+    this.#requests.sendBatch(batch, ticket, isAlone);
   }
 
   /**
@@ -111,7 +109,7 @@ export class SqliteStorage implements Storage {
     return new Promise((resolveDurable) => {
       const ticket = this.#nextTicket(resolveDurable);
       this.#addresses.set(nodeId, address);
-      this.#request({ kind: "persistAddress", ticket, nodeId, address });
+      this.#requests.send({ kind: "persistAddress", ticket, nodeId, address });
     });
   }
 
@@ -124,7 +122,7 @@ export class SqliteStorage implements Storage {
   rememberPeer(nodeId: NodeId, peer: PeerIdentity, done: () => void): void {
     const ticket = this.#nextTicket(done);
     this.#peers.set(nodeId, peer);
-    this.#request({ kind: "rememberPeer", ticket, nodeId, peer });
+    this.#requests.send({ kind: "rememberPeer", ticket, nodeId, peer });
   }
 
   /**
@@ -133,7 +131,7 @@ export class SqliteStorage implements Storage {
    */
   refuseFirstRelease(): void {
     if (this.identity.formatVersion === FORMAT_NEWEST) return;
-    this.#request({ kind: "refuseFirstRelease", ticket: this.#nextTicket(() => undefined) });
+    this.#requests.send({ kind: "refuseFirstRelease", ticket: this.#nextTicket(() => undefined) });
   }
 
   /**
@@ -151,7 +149,7 @@ export class SqliteStorage implements Storage {
 
   /** Sets `sizeMaxBytes` anew; what found no room is tried again at once. */
   limitSize(sizeMaxBytes: number): void {
-    this.#request({ kind: "limitSize", sizeMaxBytes });
+    this.#requests.send({ kind: "limitSize", sizeMaxBytes });
   }
 
   sizeBytes(): number {
@@ -169,7 +167,7 @@ export class SqliteStorage implements Storage {
     this.#state = "closing";
     await new Promise<void>((resolveClosed) => {
       this.#finishClosing = resolveClosed;
-      this.#request({ kind: "close" });
+      this.#requests.send({ kind: "close" });
     });
     await this.snapshots.close();
   }
@@ -181,16 +179,9 @@ export class SqliteStorage implements Storage {
     return this.#ticket;
   }
 
-  #request(request: StorageRequest): void {
-    const records = request.kind === "persist" ? request.records : null;
-    const transfer = records === null ? [] : [records.buffer as ArrayBuffer];
-    this.#worker.postMessage(request, transfer);
-  }
-
   #onReport(report: StorageReport): void {
     switch (report.kind) {
       case "durable":
-        this.#sizeBytes = report.sizeBytes;
         this.#callDone(report.ticket);
         return;
       case "size":

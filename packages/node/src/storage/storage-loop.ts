@@ -15,6 +15,10 @@ import type {
 const CHECKPOINT_IDLE_BYTES = 1024 * 1024;
 /** A log of this size is checkpointed at once: the prefilled file must have room for more. */
 const CHECKPOINT_BYTES = 4 * 1024 * 1024;
+/** Measuring the files takes as long as a small write: it is done after so many bytes. */
+const UNMEASURED_MAX_BYTES = 256 * 1024;
+/** What a write takes of the log beside its entries: a page or two. */
+const WRITE_OVERHEAD_BYTES = 8 * 1024;
 /** No write for this long means that none waits. */
 const IDLE_MS = 20;
 /** Pause between two steps of a compaction while idle: a write that comes waits for one step. */
@@ -43,6 +47,11 @@ export class StorageLoop {
   #idleTimer: Timer | null = null;
   /** Writes that found no room, oldest first. */
   #kept: StorageWrite[] = [];
+  /** About what was written since the files were measured. */
+  #unmeasuredBytes = 0;
+  #reportedBytes = 0;
+  /** Whether a request came since the idle timer was set. */
+  #wasAsked = false;
   #isFull = false;
   #retryTimer: Timer | null = null;
 
@@ -69,14 +78,14 @@ export class StorageLoop {
       host.report({ kind: "refused", error: toErrorRecord(this.#toStorageError(error)) });
       return;
     }
-    this.#idleTimer = host.after(IDLE_MS, () => this.#tidyUpIdle());
+    this.#awaitIdle(IDLE_MS);
   }
 
   /** A request that was waited for; others may wait behind it. */
   onRequest(first: StorageRequest): void {
     const database = this.#database;
     if (database === null) return;
-    this.#stopIdling();
+    this.#wasAsked = true;
     try {
       const { writes, isClosing } = this.#takeWaiting(first, database);
       this.#kept.push(...writes);
@@ -112,9 +121,17 @@ export class StorageLoop {
       this.#waitForRoom(database);
       return false;
     }
+    for (const write of this.#kept) this.#unmeasuredBytes += bytesOf(write);
     this.#kept = [];
-    this.#host.report({ kind: "durable", ticket: last.ticket, sizeBytes: database.sizeBytes() });
+    if (this.#unmeasuredBytes >= UNMEASURED_MAX_BYTES) this.#reportSize(database);
+    this.#host.report({ kind: "durable", ticket: last.ticket });
     return true;
+  }
+
+  #reportSize(database: LogDatabase): void {
+    const sizeBytes = database.sizeBytes();
+    if (sizeBytes !== this.#reportedBytes) this.#host.report({ kind: "size", sizeBytes });
+    this.#reportedBytes = sizeBytes;
   }
 
   #waitForRoom({ shortage }: LogDatabase): void {
@@ -142,21 +159,33 @@ export class StorageLoop {
   /** What nobody waits for, a step at a time: one between two batches, more while idle. */
   #tidyUp(database: LogDatabase, isIdle: boolean): void {
     const compacted = database.compact(isIdle);
-    const walBytes = database.walBytes();
+    const isMeasured = isIdle || compacted || this.#unmeasuredBytes >= UNMEASURED_MAX_BYTES;
+    if (isMeasured) this.#unmeasuredBytes = 0;
+    const walBytes = isMeasured ? database.walBytes() : 0;
     const isDue = walBytes >= CHECKPOINT_BYTES || (isIdle && walBytes >= CHECKPOINT_IDLE_BYTES);
     if (isDue && !database.checkpoint()) {
       this.#waitForRoom(database);
       return;
     }
     this.#foundRoom();
-    if (compacted) this.#host.report({ kind: "size", sizeBytes: database.sizeBytes() });
-    if (isIdle && !compacted) return;
-    const delayMs = isIdle ? COMPACTION_PAUSE_MS : IDLE_MS;
-    this.#idleTimer = this.#host.after(delayMs, () => this.#tidyUpIdle());
+    if (compacted || isIdle) this.#reportSize(database);
+    if (!isIdle || compacted) this.#awaitIdle(isIdle ? COMPACTION_PAUSE_MS : IDLE_MS);
+  }
+
+  /** One timer serves many requests: it is set again where any came meanwhile. */
+  #awaitIdle(delayMs: number): void {
+    if (this.#idleTimer !== null) return;
+    this.#wasAsked = false;
+    this.#idleTimer = this.#host.after(delayMs, () => {
+      this.#idleTimer = null;
+      // What waits for room has a timer of its own.
+      if (this.#isFull) return;
+      if (this.#wasAsked) this.#awaitIdle(IDLE_MS);
+      else this.#tidyUpIdle();
+    });
   }
 
   #tidyUpIdle(): void {
-    this.#idleTimer = null;
     try {
       if (this.#database !== null) this.#tidyUp(this.#database, true);
     } catch (error) {
@@ -164,14 +193,10 @@ export class StorageLoop {
     }
   }
 
-  #stopIdling(): void {
-    this.#idleTimer?.cancel();
-    this.#idleTimer = null;
-  }
-
   /** What found no room is not stored: nobody was told that it was. */
   #close(database: LogDatabase): void {
     this.#database = null;
+    this.#idleTimer?.cancel();
     this.#retryTimer?.cancel();
     this.#retryTimer = null;
     database.close();
@@ -187,4 +212,8 @@ export class StorageLoop {
   #toStorageError(error: unknown): StorageError {
     return fromSystemError(this.#options.databasePath, "writing to it", error);
   }
+}
+
+function bytesOf(write: StorageWrite): number {
+  return WRITE_OVERHEAD_BYTES + (write.kind === "persist" ? (write.records?.length ?? 0) : 0);
 }

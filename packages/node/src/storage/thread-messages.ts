@@ -93,8 +93,8 @@ export type StorageReport =
   | { readonly kind: "opened"; readonly contents: DirectoryContents; readonly sizeBytes: number }
   | { readonly kind: "refused"; readonly error: StorageErrorRecord }
   /** Every write with a ticket up to this one would survive a power cut. */
-  | { readonly kind: "durable"; readonly ticket: number; readonly sizeBytes: number }
-  /** What a snapshot replaced was given back. */
+  | { readonly kind: "durable"; readonly ticket: number }
+  /** The files have another size. */
   | { readonly kind: "size"; readonly sizeBytes: number }
   /** No room: what waits is kept, and tried again until there is some. */
   | { readonly kind: "full"; readonly shortage: Shortage | null }

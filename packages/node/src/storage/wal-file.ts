@@ -18,7 +18,11 @@ const SALTS_OFFSET = 8;
 const CHECKSUMS_OFFSET = 16;
 /** A disk writes so many bytes whole or not at all. */
 const SECTOR_BYTES = 512;
-const PREFILL_STEP_BYTES = 1024 * 1024;
+/**
+ * Linux caches a file in units as large as the writes that made it, and goes through a whole unit for each
+ * block that is written or synced later.
+ */
+const PREFILL_STEP_BYTES = 64 * 1024;
 
 /** Last bit set: the checksums are of big-endian words (sqlite.org/fileformat2.html §4.1). */
 const MAGIC_LITTLE_ENDIAN = 0x377f0682;

@@ -45,14 +45,19 @@ function bytesOf(name: string, source: unknown, maxBytes: number): Uint8Array | 
 }
 
 function utf8Of(name: string, text: string, maxBytes: number): Uint8Array | number {
-  const sizeBytes = Buffer.byteLength(text, "utf8");
-  if (sizeBytes > maxBytes) return sizeBytes;
+  // A code unit has three bytes at most: short text need not be measured.
+  if (3 * text.length > maxBytes) {
+    const sizeBytes = Buffer.byteLength(text, "utf8");
+    if (sizeBytes > maxBytes) return sizeBytes;
+  }
   // Half a surrogate pair has no UTF-8. All such halves would become the same three bytes.
   if (text.isWellFormed()) return Buffer.from(text, "utf8");
   throw invalidArgument(name, text, "text without half a surrogate pair (pass its bytes instead)");
 }
 
 function viewOf(name: string, source: unknown): Uint8Array {
+  if (source instanceof Uint8Array && ArrayBuffer.isView(source) && source.length > 0)
+    return source;
   if (isAnyArrayBuffer(source)) {
     if (!isDetached(source)) return new Uint8Array(source);
   } else if (ArrayBuffer.isView(source)) {

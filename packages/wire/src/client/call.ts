@@ -74,7 +74,7 @@ export interface CallContext {
   readonly underWay: CallsUnderWay;
 }
 
-/** Who is told what came of a call: one of both, once. */
+/** Is told what came of a call: by one of its methods, once. */
 export interface CallOwner<Result> {
   done(result: Result): void;
   failed(error: unknown): void;
@@ -139,14 +139,16 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   readonly #context: CallContext;
   readonly #owner: CallOwner<Result>;
   readonly #log: AttemptLog = new AttemptLog();
+  /** Among the calls that are under way. */
+  #number = 0;
   #deadlineMs = Infinity;
   #onAbort: (() => void) | null = null;
   #attempt: CurrentAttempt | null = null;
   #stopWaiting: (() => void) | null = null;
   #pause: StackTimer | null = null;
   #retryCount = 0;
-  /** Where this was sent to since the last retry. */
-  #visited: string[] = [];
+  /** The nodes that refused this or were given up since the last retry; null: none. */
+  #visited: string[] | null = null;
   #failedAt: string | null = null;
   #lastAnswer: AnswerError | null = null;
   /** Whether an attempt that has ended may have had an effect, or may still have one. */
@@ -167,7 +169,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     const { timeoutMs, signal } = this.#options;
     const nowMs = platform.stack.nowMs();
     this.#deadlineMs = nowMs + timeoutMs;
-    underWay.add(this);
+    this.#number = underWay.add(this);
     underWay.expect(this.#deadlineMs, nowMs);
     if (signal !== null) {
       this.#onAbort = () => this.interrupt("canceled", "the caller gave it up");
@@ -178,7 +180,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       }
     }
     try {
-      this.#next();
+      this.#next(nowMs);
     } catch (error) {
       this.#settle();
       throw error;
@@ -207,12 +209,12 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     this.#fail(code, this.#presentOutcome(), why);
   }
 
-  #next(): void {
+  #next(nowMs?: number): void {
     this.#pause = null;
-    this.#visited = [];
+    this.#visited = null;
     const endpoint = this.#request.pinnedTo ?? this.#choose();
     if (endpoint !== null) {
-      this.#send(endpoint);
+      this.#send(endpoint, nowMs);
       return;
     }
     const { search } = this.#context;
@@ -234,14 +236,12 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       : this.#context.nodes.leader;
   }
 
-  #send(endpoint: string): void {
-    const { platform, nodes, underWay } = this.#context;
+  #send(endpoint: string, beganMs: number = this.#context.platform.stack.nowMs()): void {
+    const { nodes, underWay } = this.#context;
     const link = nodes.link(endpoint);
-    const beganMs = platform.stack.nowMs();
     const { isConnected: isOnOldConnection } = link;
     const attempt = new CurrentAttempt(this, endpoint, { beganMs, isOnOldConnection });
     this.#attempt = attempt;
-    this.#visited.push(endpoint);
     const limitMs = this.#attemptLimitMs();
     if (limitMs !== null) {
       attempt.lookMs = beganMs + Math.min(DOUBT_MS, limitMs);
@@ -287,6 +287,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       return;
     }
     if (reply.outcome === "unknown") this.#mayHaveEffect = true;
+    (this.#visited ??= []).push(endpoint);
     const redirect = this.#redirectOf(reply);
     if (redirect !== null) {
       this.#send(redirect);
@@ -313,7 +314,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   #redirectOf({ leaderId, leaderAddress }: ErrorReply): string | null {
     if (leaderAddress === null || this.#request.need === "any") return null;
     const endpoint = this.#context.nodes.leaderNamed(leaderId, leaderAddress);
-    if (!this.#visited.includes(endpoint)) return endpoint;
+    if (this.#visited?.includes(endpoint) !== true) return endpoint;
     this.#context.nodes.forgetLeader(endpoint);
     return null;
   }
@@ -394,6 +395,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
         // It leads and says so: it is slow, and not stuck.
         if (found === endpoint) return;
         this.#giveUp(attempt, `no answer, and ${found} leads`);
+        (this.#visited ??= []).push(endpoint);
         this.#send(found);
       },
     });
@@ -485,7 +487,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
 
   #settle(): void {
     this.#settled = true;
-    this.#context.underWay.delete(this);
+    this.#context.underWay.delete(this.#number);
     if (this.#onAbort !== null) this.#options.signal?.removeEventListener("abort", this.#onAbort);
     this.#pause?.cancel();
     this.#stopWaiting?.();

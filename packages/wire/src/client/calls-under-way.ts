@@ -1,4 +1,5 @@
 import type { NetworkStack, StackTimer } from "../net/index.ts";
+import { SequenceMap } from "../sequence-map.ts";
 import { afterLong } from "./long-timer.ts";
 import type { RequestError } from "./request-error.ts";
 
@@ -26,7 +27,8 @@ const PAUSE_MIN_MS = 1;
  */
 export class CallsUnderWay {
   readonly #stack: NetworkStack;
-  readonly #calls: Set<TimedCall> = new Set();
+  readonly #calls = new SequenceMap<TimedCall>();
+  #lastNumber = 0;
   #timer: StackTimer | null = null;
   #timerMs = Infinity;
 
@@ -34,12 +36,15 @@ export class CallsUnderWay {
     this.#stack = stack;
   }
 
-  add(call: TimedCall): void {
-    this.#calls.add(call);
+  /** Returns the number by which it is deleted. */
+  add(call: TimedCall): number {
+    this.#lastNumber += 1;
+    this.#calls.set(this.#lastNumber, call);
+    return this.#lastNumber;
   }
 
-  delete(call: TimedCall): void {
-    this.#calls.delete(call);
+  delete(number: number): void {
+    this.#calls.delete(number);
   }
 
   /** A call that was added wants to be woken then: perhaps sooner than all others. */
@@ -54,7 +59,7 @@ export class CallsUnderWay {
   }
 
   close(why: string): void {
-    for (const call of this.#calls) call.interrupt("closed", why);
+    for (const call of this.#calls.values()) call.interrupt("closed", why);
     this.#timer?.cancel();
   }
 
@@ -63,9 +68,10 @@ export class CallsUnderWay {
     this.#timer = null;
     const nowMs = this.#stack.nowMs();
     let nextMs = Infinity;
-    for (const call of this.#calls) {
-      if (call.dueMs <= nowMs) call.wake(nowMs);
-      if (this.#calls.has(call)) nextMs = Math.min(nextMs, call.dueMs);
+    for (const [number, call] of this.#calls.entries()) {
+      // One call may end another.
+      if (call.dueMs <= nowMs && this.#calls.get(number) === call) call.wake(nowMs);
+      if (this.#calls.get(number) === call) nextMs = Math.min(nextMs, call.dueMs);
     }
     this.expect(nextMs, nowMs);
   }

@@ -196,7 +196,7 @@ export class ClientCalls {
   /** @throws RequestError `closed`, or `invalid` where there is no node to ask. */
   #begin<Result>(asked: AskedCall<Result>): Call<Result> {
     if (this.#closed) throw closedError();
-    if (asked.request.pinnedTo === null && this.context.nodes.endpoints.length === 0) {
+    if (asked.request.pinnedTo === null && this.context.nodes.isEmpty) {
       throw invalidArgument("endpoints", [], "at least one host:port");
     }
     const call = new Call(this.context, asked);

@@ -6,6 +6,7 @@ import { NodeLink, type LinkOptions } from "./node-link.ts";
 export class KnownNodes {
   readonly #linkOptions: Omit<LinkOptions, "endpoint" | "onConnected" | "onLost">;
   readonly #links: Map<string, NodeLink> = new Map();
+  readonly #inOrder: NodeLink[] = [];
   readonly #nodeIds: Map<string, NodeId> = new Map();
   #leader: string | null = null;
   /** Highest term that is known to have a leader: one of an earlier term leads no more. */
@@ -25,9 +26,17 @@ export class KnownNodes {
     return [...this.#links.keys()];
   }
 
+  get isEmpty(): boolean {
+    return this.#links.size === 0;
+  }
+
   /** Endpoint of the leader, as far as is known. */
   get leader(): string | null {
     return this.#leader;
+  }
+
+  has(endpoint: string): boolean {
+    return this.#links.has(endpoint);
   }
 
   nodeIdAt(endpoint: string): NodeId | null {
@@ -45,16 +54,22 @@ export class KnownNodes {
       onLost: () => this.#lost(endpoint),
     });
     this.#links.set(endpoint, link);
+    this.#inOrder.push(link);
     return link;
   }
 
   /** The next connected endpoint, in turn; `avoid` only if there is no other; null if there is none. */
   anyConnected(avoid: string | null = null): string | null {
-    const connected = [...this.#links.values()].filter((link) => link.isConnected);
-    const others = connected.filter((link) => link.endpoint !== avoid);
-    const links = others.length > 0 ? others : connected;
-    this.#turn += 1;
-    return links[this.#turn % links.length]?.endpoint ?? null;
+    const links = this.#inOrder;
+    let avoided: string | null = null;
+    for (let left = links.length; left > 0; left -= 1) {
+      this.#turn = (this.#turn + 1) % links.length;
+      const link = links[this.#turn];
+      if (link?.isConnected !== true) continue;
+      if (link.endpoint !== avoid) return link.endpoint;
+      avoided = avoid;
+    }
+    return avoided;
   }
 
   /** Learns from a status who the members are, and whether `endpoint` leads. */

@@ -11,6 +11,7 @@ import {
   type NetworkStack,
 } from "../net/index.ts";
 import { CLIENT_REQUESTS } from "../requests/index.ts";
+import { SequenceMap } from "../sequence-map.ts";
 import type { Transaction } from "../store.ts";
 import type { WireMessage } from "../wire-message.ts";
 
@@ -76,11 +77,13 @@ export class LinkRequest {
 export class NodeLink {
   readonly endpoint: string;
   readonly #options: LinkOptions;
-  readonly #requests: Map<RequestId, LinkRequest> = new Map();
+  readonly #requests = new SequenceMap<LinkRequest>();
   /** Large ones that are not sent yet, in order. */
   readonly #unsent: Set<LinkRequest> = new Set();
   /** When the node last answered a request of the kind. */
   readonly #answeredAtMs: Map<ClientRequest["type"], number> = new Map();
+  /** Answers that are read together came at one time: that of this kind is noted. */
+  #notedType: ClientRequest["type"] | null = null;
   #connection: Connection | null = null;
   #dialing: Dialing | null = null;
   #lastRequestId = 0;
@@ -139,7 +142,9 @@ export class NodeLink {
       queueMaxBytes: Infinity,
       handlers: {
         onMessage: (message) => this.#receive(message),
-        onBatchEnd: () => undefined,
+        onBatchEnd: () => {
+          this.#notedType = null;
+        },
         onDrain: () => this.#drained(),
         onClose: (error) => this.#lost(error),
       },
@@ -197,7 +202,7 @@ export class NodeLink {
   }
 
   #failAll(error: ConnectionError): void {
-    const failed = [...this.#requests.values()];
+    const failed = this.#requests.values();
     this.#requests.clear();
     this.#unsent.clear();
     for (const request of failed) request.handlers.onFailure(error, request.sent);
@@ -250,10 +255,11 @@ export class NodeLink {
     // The request was given up, so nobody waits for this answer.
     const request = this.#requests.get(message.requestId);
     if (request === undefined) return;
-    const isLast = message.type === "ErrorReply" || !STREAMS.has(request.message.type);
-    if (isLast) {
+    const { type } = request.message;
+    if (message.type === "ErrorReply" || !STREAMS.has(type)) {
       this.#requests.delete(message.requestId);
-      this.#answeredAtMs.set(request.message.type, this.#options.stack.nowMs());
+      if (type !== this.#notedType) this.#answeredAtMs.set(type, this.#options.stack.nowMs());
+      this.#notedType = type;
     }
     request.handlers.onReply(message);
   }

@@ -34,7 +34,7 @@ function isSlip(name: string, option: string): boolean {
  * left out mean the default. Read at the call: what the program changes later changes nothing.
  */
 export class PassedOptions {
-  readonly #options: Readonly<Record<string, unknown>>;
+  readonly #options: Readonly<Record<string, unknown>> | null;
 
   /**
    * @param known every option that the call takes, or that calls of its kind take: one object may
@@ -45,7 +45,7 @@ export class PassedOptions {
    */
   constructor(options: unknown, known: readonly string[]) {
     if (options === undefined || options === null) {
-      this.#options = {};
+      this.#options = null;
       return;
     }
     if (typeof options !== "object" || Array.isArray(options)) {
@@ -59,9 +59,14 @@ export class PassedOptions {
     }
   }
 
+  /** Whether the program passed no object. */
+  get isEmpty(): boolean {
+    return this.#options === null;
+  }
+
   /** Null: not given. */
   get(name: string): unknown {
-    return this.#options[name] ?? null;
+    return this.#options?.[name] ?? null;
   }
 
   /** Whether a choice was made that is not the default: neither null nor false. */

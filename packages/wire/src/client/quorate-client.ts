@@ -124,7 +124,7 @@ export class QuorateClient {
   }
 
   /** Reads a key. */
-  get(key: ByteSource, options: GetOptions = {}): Promise<ValueResult> {
+  get(key: ByteSource, options?: GetOptions): Promise<ValueResult> {
     return orRejected(() => this.#parts.reads.get(key, options));
   }
 
@@ -144,7 +144,7 @@ export class QuorateClient {
   }
 
   /** Sets a key. */
-  put(key: ByteSource, value: ByteSource, options: PutOptions = {}): Promise<PutResult> {
+  put(key: ByteSource, value: ByteSource, options?: PutOptions): Promise<PutResult> {
     return orRejected(() => this.#parts.writes.put(key, value, options));
   }
 

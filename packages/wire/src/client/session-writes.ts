@@ -56,7 +56,7 @@ export class SessionWrites {
    * session has ended, it is sent again in a new one.
    */
   run<Result>(limits: RequestLimits, send: SendWrite<Result>, owner: CallOwner<Result>): void {
-    new SessionWrite(this, this.#options.stack, { limits, send, owner }).begin();
+    new SessionWrite(this, this.#options.stack, { limits, send, owner }).begin(limits);
   }
 
   /** Gives up what waits; the session itself ends by its time. */
@@ -128,7 +128,7 @@ class SessionWrite<Result> implements CallOwner<Result> {
     this.#deadlineMs = stack.nowMs() + asked.limits.timeoutMs;
   }
 
-  begin(): void {
+  begin(limits: RequestLimits): void {
     const session = this.#writes.opened;
     const serial = session?.takeNow() ?? null;
     if (session === null || serial === null) {
@@ -138,7 +138,7 @@ class SessionWrite<Result> implements CallOwner<Result> {
     this.#session = session;
     this.#serial = serial;
     try {
-      this.#send(session, serial);
+      this.#send(session, serial, limits);
     } catch (error) {
       this.failed(error);
     }
@@ -155,7 +155,7 @@ class SessionWrite<Result> implements CallOwner<Result> {
     if (isOver && this.#session !== null) this.#writes.forget(this.#session);
     this.#end();
     const mayRepeat = isOver && error.outcome !== "unknown";
-    if (mayRepeat && this.#stack.nowMs() < this.#deadlineMs) this.begin();
+    if (mayRepeat && this.#stack.nowMs() < this.#deadlineMs) this.begin(this.#limitsLeft());
     else this.#asked.owner.failed(error);
   }
 
@@ -163,11 +163,11 @@ class SessionWrite<Result> implements CallOwner<Result> {
     const session = await this.#writes.current(this.#limitsLeft());
     this.#session = session;
     this.#serial = await session.begin(this.#limitsLeft());
-    this.#send(session, this.#serial);
+    this.#send(session, this.#serial, this.#limitsLeft());
   }
 
-  #send(session: Session, serial: number): void {
-    this.#asked.send(() => session.operation(serial), this.#limitsLeft(), this);
+  #send(session: Session, serial: number, limits: RequestLimits): void {
+    this.#asked.send(() => session.operation(serial), limits, this);
   }
 
   /** The write's outcome is known, or given up: its answer need not be kept. */
@@ -190,11 +190,13 @@ interface Waiter {
 
 class Session {
   readonly sessionId: number;
-  readonly #outstanding: Set<number> = new Set();
+  /** Whether a write of the window has no answer yet, at its serial modulo {@link WINDOW}. */
+  readonly #isOutstanding = new Uint8Array(WINDOW);
   readonly #waiters: Set<Waiter> = new Set();
   readonly #stack: NetworkStack;
   #timer: StackTimer | null = null;
   #lastSerial = 0;
+  #ackedBelow = 1;
 
   constructor(stack: NetworkStack, sessionId: number, keepMs: number, keep: () => void) {
     this.#stack = stack;
@@ -236,12 +238,18 @@ class Session {
   }
 
   operation(serial: number): SessionOperation {
-    return { sessionId: this.sessionId, serial, ackedBelow: this.#ackedBelow() };
+    return { sessionId: this.sessionId, serial, ackedBelow: this.#ackedBelow };
   }
 
   /** The write's outcome is known, or given up: its answer need not be kept. */
   end(serial: number): void {
-    this.#outstanding.delete(serial);
+    this.#isOutstanding[serial % WINDOW] = 0;
+    while (
+      this.#ackedBelow <= this.#lastSerial &&
+      this.#isOutstanding[this.#ackedBelow % WINDOW] === 0
+    ) {
+      this.#ackedBelow += 1;
+    }
     for (const waiter of this.#waiters) {
       if (!this.#hasRoom()) return;
       this.#waiters.delete(waiter);
@@ -259,18 +267,12 @@ class Session {
   }
 
   #hasRoom(): boolean {
-    return this.#lastSerial + 1 < this.#ackedBelow() + WINDOW;
+    return this.#lastSerial + 1 < this.#ackedBelow + WINDOW;
   }
 
   #take(): number {
     this.#lastSerial += 1;
-    this.#outstanding.add(this.#lastSerial);
+    this.#isOutstanding[this.#lastSerial % WINDOW] = 1;
     return this.#lastSerial;
-  }
-
-  /** Serials are added in their order: the first is the smallest. */
-  #ackedBelow(): number {
-    const [oldest] = this.#outstanding;
-    return oldest ?? this.#lastSerial + 1;
   }
 }

@@ -1,9 +1,11 @@
+import { unclearedBytes } from "../bytes.ts";
 import { EncodeError } from "../errors.ts";
 import { FRAME_PREFIX_BYTES } from "../limits.ts";
 
 /*
  * Fields as MessagePack: numbers, text, bytes, true, false, null, arrays and plain objects, each in its
- * shortest form. Sizes are counted first, so a frame is written once into memory of its own size.
+ * shortest form. A small frame is written straight into a block that it shares with others. A large one
+ * is measured first, and written once into memory of its own size.
  */
 
 /** From this size on, a frame in parts has bytes as they are: below it, a copy costs less. */
@@ -16,6 +18,17 @@ const SHARED_BYTES_MIN: number = 64 * 1024;
  * @throws EncodeError where the body would have more than `bodyMaxBytes`.
  */
 export function packFrame(fields: readonly unknown[], bodyMaxBytes: number): Uint8Array {
+  return packSmall(fields, bodyMaxBytes) ?? packMeasured(fields, bodyMaxBytes);
+}
+
+/** Null: it is not small. */
+function packSmall(fields: readonly unknown[], bodyMaxBytes: number): Uint8Array | null {
+  if (block === null || block.leftBytes < FRAME_PREFIX_BYTES + SMALL_BYTES)
+    block = new BodyWriter(BLOCK_BYTES, true);
+  return block.tryFrame(fields, Math.min(bodyMaxBytes, SMALL_BYTES));
+}
+
+function packMeasured(fields: readonly unknown[], bodyMaxBytes: number): Uint8Array {
   const bodyBytes = checkedSizeOf(fields, bodyMaxBytes);
   const writer = new BodyWriter(FRAME_PREFIX_BYTES + bodyBytes);
   writer.writePrefix(bodyBytes);
@@ -30,10 +43,11 @@ export function packFrame(fields: readonly unknown[], bodyMaxBytes: number): Uin
  * @throws EncodeError as {@link packFrame}.
  */
 export function packFrameParts(fields: readonly unknown[], bodyMaxBytes: number): Uint8Array[] {
-  let at = fields.length - 1;
-  while (at >= 0 && !isShared(fields[at])) at -= 1;
+  const small = packSmall(fields, bodyMaxBytes);
+  if (small !== null) return [small];
+  const at = fields.findLastIndex(isShared);
   const shared = fields[at];
-  if (!isShared(shared)) return [packFrame(fields, bodyMaxBytes)];
+  if (!isShared(shared)) return [packMeasured(fields, bodyMaxBytes)];
   const bodyBytes = checkedSizeOf(fields, bodyMaxBytes);
   const behind = fields.slice(at + 1);
   let tailBytes = 0;
@@ -127,20 +141,7 @@ function listHeaderBytes(length: number): number {
 /** Small frames are cut from blocks of this size: memory of its own would cost each more than its bytes. */
 const BLOCK_BYTES: number = 64 * 1024;
 const SMALL_BYTES: number = BLOCK_BYTES / 8;
-let block = new ArrayBuffer(0);
-let blockUsedBytes = 0;
-
-/** Memory that nobody else has. Not a Buffer, whose slice() would share it where all others copy. */
-function allocate(sizeBytes: number): Uint8Array<ArrayBuffer> {
-  if (sizeBytes > SMALL_BYTES) return new Uint8Array(Buffer.allocUnsafeSlow(sizeBytes).buffer);
-  if (blockUsedBytes + sizeBytes > block.byteLength) {
-    block = new ArrayBuffer(BLOCK_BYTES);
-    blockUsedBytes = 0;
-  }
-  const bytes = new Uint8Array(block, blockUsedBytes, sizeBytes);
-  blockUsedBytes += sizeBytes;
-  return bytes;
-}
+let block: BodyWriter | null = null;
 
 const UTF_8 = new TextEncoder();
 const DOUBLE = new DataView(new ArrayBuffer(8));
@@ -149,8 +150,31 @@ class BodyWriter {
   readonly bytes: Uint8Array<ArrayBuffer>;
   #at = 0;
 
-  constructor(sizeBytes: number) {
-    this.bytes = allocate(sizeBytes);
+  /** Nothing that would end behind this is copied: the frame is given up. */
+  #limit: number;
+
+  /** `isBlock`: not all of it will be written, so it is cleared. */
+  constructor(sizeBytes: number, isBlock = false) {
+    this.#limit = sizeBytes;
+    this.bytes = isBlock ? new Uint8Array(sizeBytes) : unclearedBytes(sizeBytes);
+  }
+
+  get leftBytes(): number {
+    return this.bytes.length - this.#at;
+  }
+
+  /** Appends a frame, for which there is room; null: its body is larger, and nothing was appended. */
+  tryFrame(fields: readonly unknown[], bodyMaxBytes: number): Uint8Array | null {
+    const start = this.#at;
+    this.#at += FRAME_PREFIX_BYTES;
+    this.#limit = this.#at + bodyMaxBytes;
+    this.#writeArray(fields);
+    const end = this.#at;
+    this.#at = start;
+    if (end > this.#limit) return null;
+    this.writePrefix(end - start - FRAME_PREFIX_BYTES);
+    this.#at = end;
+    return this.bytes.subarray(start, end);
   }
 
   writePrefix(bodyBytes: number): void {
@@ -158,23 +182,12 @@ class BodyWriter {
   }
 
   write(value: unknown): void {
-    switch (typeof value) {
-      case "number":
-        this.#writeNumber(value);
-        break;
-      case "string":
-        this.#writeText(value);
-        break;
-      case "object":
-        if (value === null) this.#writeByte(0xc0);
-        else this.#writeObject(value);
-        break;
-      case "boolean":
-        this.#writeByte(value ? 0xc3 : 0xc2);
-        break;
-      default:
-        this.#writeByte(0xc0);
-    }
+    if (typeof value === "number") this.#writeNumber(value);
+    else if (value === null || value === undefined) this.#writeByte(0xc0);
+    else if (typeof value === "object") this.#writeObject(value);
+    else if (typeof value === "boolean") this.#writeByte(value ? 0xc3 : 0xc2);
+    else if (typeof value === "string") this.#writeText(value);
+    else throw new TypeError(`a message has no ${typeof value}`);
   }
 
   writeArrayHeader(length: number): void {
@@ -188,16 +201,23 @@ class BodyWriter {
   }
 
   #writeObject(value: object): void {
-    if (value instanceof Uint8Array) {
-      this.writeBytesHeader(value.byteLength);
-      this.bytes.set(value, this.#at);
-      this.#at += value.byteLength;
-    } else if (Array.isArray(value)) {
-      this.writeArrayHeader(value.length);
-      for (const element of value) this.write(element);
-    } else {
-      this.#writeMap(value as Readonly<Record<string, unknown>>);
+    if (Array.isArray(value)) this.#writeArray(value);
+    else if (value instanceof Uint8Array) this.#writeBytes(value);
+    else this.#writeMap(value as Readonly<Record<string, unknown>>);
+  }
+
+  #writeArray(elements: readonly unknown[]): void {
+    this.writeArrayHeader(elements.length);
+    for (let at = 0; at < elements.length && this.#at <= this.#limit; at += 1) {
+      this.write(elements[at]);
     }
+  }
+
+  #writeBytes(bytes: Uint8Array): void {
+    const { length } = bytes;
+    this.writeBytesHeader(length);
+    if (this.#at + length <= this.#limit) this.bytes.set(bytes, this.#at);
+    this.#at += length;
   }
 
   #writeMap(map: Readonly<Record<string, unknown>>): void {
@@ -215,7 +235,8 @@ class BodyWriter {
     if (length < 32) this.#writeByte(0xa0 | length);
     else if (length <= 0xff) this.#writeTwo(0xd9, length);
     else this.#writeLength(length, 0xda);
-    if (length === text.length) this.#writeAscii(text);
+    if (this.#at + length > this.#limit) this.#at += length;
+    else if (length === text.length) this.#writeAscii(text);
     else this.#at += UTF_8.encodeInto(text, this.bytes.subarray(this.#at)).written;
   }
 

@@ -10,6 +10,7 @@
  *       24      1  kind      0 noop, 1 command, 2 configuration
  *       25      …  data
  */
+import { copyShared, unclearedBytes } from "../bytes.ts";
 import { DecodeError, EncodeError } from "../errors.ts";
 import { ENTRY_DATA_MAX_BYTES } from "../limits.ts";
 import type { EntryKind, LogEntry } from "../log-entry.ts";
@@ -47,11 +48,39 @@ function entryRecordBytes(entry: LogEntry): number {
 export function encodeEntries(entries: readonly LogEntry[]): Uint8Array {
   let sizeBytes = 0;
   for (const entry of entries) sizeBytes += entryRecordBytes(entry);
-  const bytes = new Uint8Array(sizeBytes);
-  const view = new DataView(bytes.buffer);
+  const bytes = unclearedBytes(sizeBytes);
+  encodeEntriesInto(entries, bytes, new DataView(bytes.buffer));
+  return bytes;
+}
+
+/**
+ * As {@link encodeEntries}, to the beginning of `bytes`, which `view` shows. Returns the size of the records;
+ * null: they have no room there.
+ */
+export function encodeEntriesInto(
+  entries: readonly LogEntry[],
+  bytes: Uint8Array,
+  view: DataView,
+): number | null {
+  let sizeBytes = 0;
+  for (const entry of entries) sizeBytes += entryRecordBytes(entry);
+  if (sizeBytes > bytes.length) return null;
   let at = 0;
   for (const entry of entries) at = writeRecord(bytes, view, at, entry);
-  return bytes;
+  return sizeBytes;
+}
+
+/** Hands out the entries of records that this process has made, each with the checksum that it has there. */
+export function visitRecords(
+  bytes: Uint8Array,
+  visit: (entry: LogEntry, checksum: number) => void,
+): void {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  for (let at = 0; at < bytes.byteLength;) {
+    const entry = readRecord(bytes, view, at, true);
+    visit(entry, view.getUint32(at + CHECKSUM_AT));
+    at += entryRecordBytes(entry);
+  }
 }
 
 /** Writes records one after the other, where entries come one by one. */
@@ -136,7 +165,7 @@ function writeRecord(bytes: Uint8Array, view: DataView, at: number, entry: LogEn
   writeUint64(view, at + INDEX_AT, entry.index);
   writeUint64(view, at + TERM_AT, entry.term);
   bytes[at + KIND_AT] = KINDS.indexOf(entry.kind);
-  bytes.set(entry.data, at + HEADER_BYTES);
+  copyShared(entry.data, bytes, at + HEADER_BYTES);
   view.setUint32(at + CHECKSUM_AT, checksumOf(bytes.subarray(at + CHECKED_FROM, end)));
   return end;
 }

@@ -77,19 +77,30 @@ function checkRun(
   }
 }
 
-export const appendEntriesReplyCodec: Codec<AppendEntriesReply> = plainCodec(
-  "AppendEntriesReply",
-  0x15,
-  {
-    term: asInteger,
-    success: asBoolean,
-    prevLogIndex: asInteger,
-    matchIndex: asInteger,
-    conflictTerm: asIntegerOrNull,
-    conflictIndex: asInteger,
-    round: asInteger,
-  },
-);
+/** By hand: each write and each round of reads has one of every follower. */
+export const appendEntriesReplyCodec: Codec<AppendEntriesReply> = {
+  code: 0x15,
+  toFields: (m, code) => [
+    code,
+    m.term,
+    m.success,
+    m.prevLogIndex,
+    m.matchIndex,
+    m.conflictTerm,
+    m.conflictIndex,
+    m.round,
+  ],
+  fromFields: (fields) => ({
+    type: "AppendEntriesReply",
+    term: asInteger(fields[1], "AppendEntriesReply.term"),
+    success: asBoolean(fields[2], "AppendEntriesReply.success"),
+    prevLogIndex: asInteger(fields[3], "AppendEntriesReply.prevLogIndex"),
+    matchIndex: asInteger(fields[4], "AppendEntriesReply.matchIndex"),
+    conflictTerm: asIntegerOrNull(fields[5], "AppendEntriesReply.conflictTerm"),
+    conflictIndex: asInteger(fields[6], "AppendEntriesReply.conflictIndex"),
+    round: asInteger(fields[7], "AppendEntriesReply.round"),
+  }),
+};
 
 export const readIndexCodec: Codec<ReadIndex> = plainCodec("ReadIndex", 0x17, {
   term: asInteger,

@@ -81,8 +81,11 @@ const getReplyCodec: Codec<GetReply> = {
   code: 0x30,
   toFields: (m, code) => {
     const { createRevision, modRevision, version, value } = m.found ?? NOT_FOUND;
-    const fields = [m.revision, m.appliedIndex, createRevision, modRevision, version, value];
-    return withoutDefaults([code, m.requestId, ...fields, m.ageMs], [0]);
+    const { requestId, revision, appliedIndex, ageMs } = m;
+    return withoutDefaults(
+      [code, requestId, revision, appliedIndex, createRevision, modRevision, version, value, ageMs],
+      [0],
+    );
   },
   fromFields: (fields) => ({
     type: "GetReply",

@@ -1,9 +1,9 @@
-import { asBoolean, asBytes, asInteger } from "../codec/checks.ts";
-import type { Codec } from "../codec/codec.ts";
+import { asBoolean, asBytes, asInteger, asIntegerOrNull } from "../codec/checks.ts";
+import { type Codec, fieldOr } from "../codec/codec.ts";
 import type { RequestId } from "../ids.ts";
 import type { RequestDefinition } from "./definition.ts";
 import type { SessionOperation, WritePosition } from "./write.ts";
-import { conditionAt, withCondition } from "./write.ts";
+import { asSessionOperation, withCondition } from "./write.ts";
 
 /** Sets a key. */
 export interface PutRequest {
@@ -36,7 +36,8 @@ const putCodec: Codec<PutRequest> = {
     requestId: asInteger(fields[1], "Put.requestId"),
     key: asBytes(fields[2], "Put.key"),
     value: asBytes(fields[3], "Put.value"),
-    ...conditionAt(fields, 4, "Put"),
+    ifRevision: asIntegerOrNull(fieldOr(fields, 4, null), "Put.ifRevision"),
+    session: asSessionOperation(fieldOr(fields, 5, null), "Put.session"),
   }),
 };
 

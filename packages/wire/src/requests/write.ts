@@ -1,7 +1,8 @@
 /* What the writes to the store have in common. */
-import { asArray, asInteger, asIntegerOrNull } from "../codec/checks.ts";
+import { asInteger, asIntegerOrNull } from "../codec/checks.ts";
 import type { Fields } from "../codec/codec.ts";
 import { fieldOr, withoutDefaults } from "../codec/codec.ts";
+import { asFields } from "../codec/records.ts";
 import type { LogIndex, Term } from "../ids.ts";
 
 /** Names a write within its session, so that it takes effect once however often it is sent. */
@@ -56,10 +57,18 @@ export function sessionFields(session: SessionOperation | null): readonly number
 
 export function asSessionOperation(value: unknown, field: string): SessionOperation | null {
   if (value === null) return null;
-  const parts = asArray(value, field, (part) => part);
+  const parts = asFields(value, field);
+  const [sessionId, serial, ackedBelow] = parts;
+  // Each write has one: the names of its parts are put together only where one may be wrong.
+  if (isCount(sessionId) && isCount(serial) && isCount(ackedBelow))
+    return { sessionId, serial, ackedBelow };
   return {
     sessionId: asInteger(parts[0], `${field}.sessionId`),
     serial: asInteger(parts[1], `${field}.serial`),
     ackedBelow: asInteger(parts[2], `${field}.ackedBelow`),
   };
+}
+
+function isCount(value: unknown): value is number {
+  return Number.isSafeInteger(value) && Number(value) > 0;
 }

@@ -334,7 +334,6 @@ export class SqliteSimStorage implements CrashableStorage {
     const { coverage, process, onFailure } = this.#context;
     switch (report.kind) {
       case "durable":
-        this.#sizeBytes = report.sizeBytes;
         this.#durable(report.ticket);
         return;
       case "size":

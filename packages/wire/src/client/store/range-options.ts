@@ -2,6 +2,7 @@ import type { ReadConsistency } from "../../client-messages.ts";
 import type { KeyRange, RangeSelection, SortOrder, SortTarget } from "../../store.ts";
 import { SORT_ORDERS, SORT_TARGETS } from "../../store.ts";
 import type { RequestOptions } from "../client-options.ts";
+import type { KnownNodes } from "../known-nodes.ts";
 import { endpointArgument } from "../endpoint-argument.ts";
 import type { PassedOptions } from "../options-argument.ts";
 
@@ -91,8 +92,10 @@ export interface Reading {
 }
 
 /** @throws RequestError `invalid`. */
-export function readingArgument(passed: PassedOptions): Reading {
+export function readingArgument(passed: PassedOptions, known: Pick<KnownNodes, "has">): Reading {
   const endpoint = passed.get("endpoint");
-  const pinnedTo = endpoint === null ? null : endpointArgument("endpoint", endpoint);
-  return { ...passed.freshness(), pinnedTo };
+  const isKnown = typeof endpoint === "string" && known.has(endpoint);
+  const pinnedTo = endpoint === null || isKnown ? endpoint : endpointArgument("endpoint", endpoint);
+  const { consistency, maxStalenessMs } = passed.freshness();
+  return { consistency, maxStalenessMs, pinnedTo };
 }

@@ -1,6 +1,5 @@
-import type { GetReply } from "../../client-messages.ts";
+import type { ClientReply } from "../../client-messages.ts";
 import { type ByteSource, keyArgument } from "../byte-argument.ts";
-import { callRequest } from "../call-request.ts";
 import type { ClientCalls } from "../client-calls.ts";
 import type { GetOptions, GetResult } from "../client-options.ts";
 import { REQUEST_OPTIONS } from "../known-options.ts";
@@ -31,47 +30,56 @@ export class Reads {
     this.#calls = calls;
   }
 
-  get(key: ByteSource, options: GetOptions): Promise<ValueResult> {
+  get(key: ByteSource, options?: GetOptions): Promise<ValueResult> {
     const keyBytes = keyArgument(key);
     const passed = new PassedOptions(options, REQUEST_OPTIONS);
-    const { consistency, maxStalenessMs, pinnedTo } = readingArgument(passed);
-    const request = callRequest("Get", {
+    const { consistency, maxStalenessMs, pinnedTo } = readingArgument(
+      passed,
+      this.#calls.context.nodes,
+    );
+    // Written out, unlike rarer requests: `callRequest` copies a message field by field.
+    return this.#calls.call(keyBytes.byteLength, this.#calls.limitsOf(passed), {
       verb: "get",
-      say: () => ({
+      build: (requestId) => ({
+        type: "Get",
+        requestId,
         key: keyBytes,
         consistency,
         maxStalenessMs,
         minRevision: this.#calls.revision,
       }),
-      read: (reply) => {
-        this.#calls.saw(reply.revision);
-        return getResult(reply);
-      },
-    });
-    return this.#calls.call(keyBytes.byteLength, this.#calls.limitsOf(passed), {
-      ...request,
+      read: this.#readGet,
+      effect: "read",
       need: consistency === "stale" ? "any" : "led",
       pinnedTo,
     });
   }
 
+  readonly #readGet = (reply: ClientReply): ValueResult | null => {
+    if (reply.type !== "GetReply") return null;
+    const { found, revision, appliedIndex, ageMs } = reply;
+    this.#calls.saw(revision);
+    return { found: found === null ? null : storedValue(found), revision, appliedIndex, ageMs };
+  };
+
   list(keys: Keys, options: ListOptions): Promise<ListResult> {
     const range = keysArgument(keys);
     const passed = new PassedOptions(options, LIST_OPTIONS);
     const selection = selectionArgument(range, passed);
-    return list(this.#calls, selection, readingArgument(passed), this.#calls.limitsOf(passed));
+    return list(
+      this.#calls,
+      selection,
+      readingArgument(passed, this.#calls.context.nodes),
+      this.#calls.limitsOf(passed),
+    );
   }
 
   range(keys: Keys, options: RangeOptions): RecordStream {
     const range = keysArgument(keys);
     const passed = new PassedOptions(options, RANGE_OPTIONS);
     const selection = selectionArgument(range, passed);
-    const reading = readingArgument(passed);
+    const reading = readingArgument(passed, this.#calls.context.nodes);
     const limits = this.#calls.limitsOf(passed);
     return new RangeReader(this.#calls, { selection, reading, limits });
   }
-}
-
-function getResult({ found, revision, appliedIndex, ageMs }: GetReply): ValueResult {
-  return { found: found === null ? null : storedValue(found), revision, appliedIndex, ageMs };
 }

@@ -66,7 +66,8 @@ export function storedRecord(record: KeyRecord): StoredRecord {
  * the plain object that it was.
  */
 export function storedValue(found: KeyValue): StoredValue {
-  const own = { ...found, value: new Uint8Array(found.value) };
+  const { createRevision, modRevision, version } = found;
+  const own = { value: new Uint8Array(found.value), createRevision, modRevision, version };
   // One by one they take half the time that they take together.
   Object.defineProperty(own, "text", TEXT_READER);
   return Object.defineProperty(own, "json", JSON_READER) as unknown as StoredValue;

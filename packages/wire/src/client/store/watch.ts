@@ -141,7 +141,7 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     const { nodes, search, platform } = this.#calls.context;
     this.#stopLooking = null;
     this.#deadline ??= atDeadline(platform.stack, this.#options.timeoutMs, () => this.#timeOut());
-    // Who has lost a node looks for one that has a leader: others may be cut off as well, or removed.
+    // After a loss it takes a node that has a leader: others may be cut off as well, or removed.
     const connected = this.#failedAt === null ? nodes.anyConnected() : null;
     if (connected !== null) {
       this.#open(connected);

@@ -1,4 +1,4 @@
-import type { WritePosition } from "../../client-messages.ts";
+import type { ClientReply, WritePosition } from "../../client-messages.ts";
 import type { Compare } from "../../store.ts";
 import { type ByteSource, keyArgument, valueArgument } from "../byte-argument.ts";
 import { callRequest } from "../call-request.ts";
@@ -38,27 +38,40 @@ export class Writes {
     this.#calls = calls;
   }
 
-  put(key: ByteSource, value: ByteSource, options: PutOptions): Promise<PutResult> {
+  put(key: ByteSource, value: ByteSource, options?: PutOptions): Promise<PutResult> {
     const keyBytes = keyArgument(key);
     const valueBytes = valueArgument(value);
     const passed = new PassedOptions(options, PUT_OPTIONS);
     const ifRevision = passed.count("ifRevision", 0);
     const limits = this.#calls.limitsOf(passed);
-    if (PUT_CHOICES.some((name) => passed.isChosen(name))) {
+    if (!passed.isEmpty && PUT_CHOICES.some((name) => passed.isChosen(name))) {
       const step = putStep(keyBytes, valueBytes, passed);
       return this.#putWith(keyBytes, step, ifRevision, limits);
     }
-    return this.#calls.write(keyBytes.byteLength + valueBytes.byteLength, limits, (session) =>
-      callRequest("Put", {
-        verb: "put",
-        say: () => ({ key: keyBytes, value: valueBytes, ifRevision, session: session() }),
-        read: (reply) => {
-          this.#calls.saw(reply.revision);
-          return { ...positionOf(reply), created: reply.created };
-        },
+    // Written out, unlike rarer requests: `callRequest` copies a message field by field.
+    return this.#calls.write(keyBytes.byteLength + valueBytes.byteLength, limits, (session) => ({
+      verb: "put",
+      build: (requestId) => ({
+        type: "Put",
+        requestId,
+        key: keyBytes,
+        value: valueBytes,
+        ifRevision,
+        session: session(),
       }),
-    );
+      read: this.#readPut,
+      effect: "write",
+      need: "leader",
+      pinnedTo: null,
+    }));
   }
+
+  readonly #readPut = (reply: ClientReply): PutResult | null => {
+    if (reply.type !== "PutReply") return null;
+    const { index, term, revision, created } = reply;
+    this.#calls.saw(revision);
+    return { index, term, revision, created };
+  };
 
   delete(key: ByteSource, options: DeleteOptions): Promise<DeleteResult> {
     const keyBytes = keyArgument(key);

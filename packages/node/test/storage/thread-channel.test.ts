@@ -1,0 +1,58 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MessageChannel } from "node:worker_threads";
+import { decodeEntries } from "@quorate/wire";
+import type { PersistBatch } from "../../src/raft/index.ts";
+import { channelMemory, RequestReceiver, RequestSender } from "../../src/storage/thread-channel.ts";
+import { eventually } from "../harness/eventually.ts";
+
+function batchAt(index: number, count = 1, bytes = 200): PersistBatch {
+  const data = new Uint8Array(bytes).fill(index);
+  const entries = Array.from(
+    { length: count },
+    (_, at) => ({ index: index + at, term: 1, kind: "command", data }) as const,
+  );
+  return { sequence: index, hardState: null, entries };
+}
+
+test("thread channel: shared batches and messages come whole and in the order of their sending", (t) => {
+  const { port1, port2 } = new MessageChannel();
+  t.after(() => port1.close());
+  const memory = channelMemory();
+  const sender = new RequestSender(port1, memory);
+  const receiver = new RequestReceiver(port2, memory);
+  const expect = (batch: PersistBatch, isShared: boolean): void => {
+    const request = receiver.take();
+    assert.ok(request?.kind === "persist" && request.records !== null);
+    assert.equal(request.ticket, batch.sequence);
+    assert.equal(request.records.buffer === memory, isShared);
+    assert.deepEqual(decodeEntries(request.records), batch.entries);
+    assert.deepEqual(request.hardState, batch.hardState);
+  };
+  sender.send({ kind: "limitSize", sizeMaxBytes: 1 });
+  sender.sendBatch(batchAt(1), 1, true);
+  sender.sendBatch(batchAt(2), 2, false);
+  assert.equal(receiver.take()?.kind, "limitSize");
+  expect(batchAt(1), true);
+  expect(batchAt(2), false);
+  const withVote = { ...batchAt(3), hardState: { currentTerm: 1, votedFor: "n1", commitIndex: 0 } };
+  for (const batch of [withVote, batchAt(4, 17, 1024 * 1024)]) {
+    sender.sendBatch(batch, batch.sequence, true);
+    expect(batch, false);
+  }
+  assert.equal(receiver.take(), null);
+});
+
+test("thread channel: a batch that comes just before the thread stops looking is not left behind", async (t) => {
+  const { port1, port2 } = new MessageChannel();
+  t.after(() => port1.close());
+  const memory = channelMemory();
+  const sender = new RequestSender(port1, memory);
+  let taken = 0;
+  new RequestReceiver(port2, memory).listen(() => {
+    taken += 1;
+    if (taken < 200) sender.sendBatch(batchAt(taken + 1), taken + 1, true);
+  });
+  sender.sendBatch(batchAt(1), 1, true);
+  await eventually("all batches", () => (taken === 200 ? true : null));
+});
