@@ -74,6 +74,8 @@ export type HousekeepingResult =
       readonly revision: number;
       /** This node's state at the index of the leader's check, where it was another one. */
       readonly difference: StateCheck | null;
+      /** Set if the two states were compared and equal. Without it and a difference, nothing is known. */
+      readonly isConfirmed?: true;
     }
   | { readonly kind: "upgraded"; readonly revision: number };
 

@@ -371,10 +371,12 @@ export class KvStateMachine implements StateMachine<KvResult> {
       versions.compact(compactRevision);
     }
     const own = this.#lastCheck;
-    const isComparable = check?.index === own?.index && check?.hashVersion === own?.hashVersion;
-    const isDifferent = isComparable && check?.stateHash !== own?.stateHash;
     this.#lastCheck = { index, hashVersion: HASH_VERSION, stateHash: state.digest() };
-    return { kind: "maintained", revision, difference: isDifferent ? own : null };
+    const result = { kind: "maintained", revision, difference: null } as const;
+    if (own === null || check === null) return result;
+    if (check.index !== own.index || check.hashVersion !== own.hashVersion) return result;
+    const isEqual = check.stateHash === own.stateHash;
+    return isEqual ? { ...result, isConfirmed: true } : { ...result, difference: own };
   }
 }
 

@@ -16,7 +16,7 @@ export interface StoreWatchOptions {
 /** Tells when the store fills up, and when its state is not that of the leader. */
 export class StoreWatch {
   readonly #options: StoreWatchOptions;
-  /** The leader whose state was another one at the same entry; null: none was. */
+  /** The leader whose state was another one at the last check that could be compared; null: none. */
   differsFrom: NodeId | null = null;
   #toldLevel = 0;
 
@@ -27,8 +27,9 @@ export class StoreWatch {
   onApplied({ index }: LogEntry, result: KvResult | null): void {
     if (result?.kind !== "maintained") return;
     this.#tellLevel();
+    if (result.isConfirmed === true) this.#clear(index);
     const leaderId = this.#options.leaderId();
-    if (result.difference === null || this.differsFrom !== null || leaderId === null) return;
+    if (result.difference === null || leaderId === null || this.differsFrom === leaderId) return;
     this.differsFrom = leaderId;
     const { stateHash } = result.difference;
     this.#options.emit({
@@ -44,6 +45,21 @@ export class StoreWatch {
   /** A leader's whole state has taken the place of this one. */
   replaced(): void {
     this.differsFrom = null;
+  }
+
+  /**
+   * A leader passes its own check, so this also clears the alarm of a wrong member that has come to
+   * lead. The same entry raises the alarm on the others, and they name it.
+   */
+  #clear(index: number): void {
+    if (this.differsFrom === null) return;
+    this.differsFrom = null;
+    this.#options.emit({
+      kind: "snapshotDamaged",
+      severity: "good",
+      text: `its state matches the leader's check in entry ${index} of the log`,
+      details: { index },
+    });
   }
 
   #tellLevel(): void {

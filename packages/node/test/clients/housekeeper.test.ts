@@ -5,7 +5,7 @@ import { Housekeeper } from "../../src/clients/housekeeper.ts";
 import type { Refusal } from "../../src/clients/refusal.ts";
 import { StoreQuota } from "../../src/clients/store-quota.ts";
 import { encodeCommand } from "../../src/kv/command-codec.ts";
-import type { KvCommand } from "../../src/kv/kv-command.ts";
+import type { KvCommand, StateCheck } from "../../src/kv/kv-command.ts";
 import type { KvResult } from "../../src/kv/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { StoreLimits } from "../../src/kv/store-limits.ts";
@@ -151,6 +151,36 @@ test("StoreWatch: a member whose state is another one than the leader's says so,
   assert.equal(watch.differsFrom, "n1");
   assert.equal(told.length, 1);
   assert.match(told[0] ?? "", /has another state than n1 at entry/u);
+});
+
+test("StoreWatch: the alarm names the latest leader, and only an equal check clears it", () => {
+  const member = new Leader();
+  const told: string[] = [];
+  let leaderId = "n1";
+  const watch = new StoreWatch({
+    store: member.store,
+    maxBytes: LIMITS.maxBytes,
+    leaderId: () => leaderId,
+    emit: ({ severity }) => told.push(severity),
+  });
+  const alarmAfter = (changes: Partial<StateCheck> | null): string | null => {
+    const own = member.store.lastCheck;
+    const check = own === null || changes === null ? null : { ...own, ...changes };
+    const result = member.do({ kind: "maintain", compactRevision: 0, check });
+    watch.onApplied({ index: 1, term: 1, kind: "command", data: bytes("") }, result);
+    return watch.differsFrom;
+  };
+  const other = { stateHash: new KvStateMachine().stateHash() };
+  assert.equal(alarmAfter(null), null);
+  assert.equal(alarmAfter(other), "n1");
+  for (const incomparable of [null, { index: 99 }, { hashVersion: 99 }]) {
+    assert.equal(alarmAfter(incomparable), "n1");
+  }
+  leaderId = "n2";
+  assert.equal(alarmAfter(other), "n2");
+  assert.equal(alarmAfter({}), null);
+  assert.equal(alarmAfter({}), null);
+  assert.deepEqual(told, ["bad", "bad", "good"]);
 });
 
 test("StoreQuota: a full store refuses puts, takes deletes, and then takes puts again", () => {
