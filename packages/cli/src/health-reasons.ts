@@ -4,6 +4,7 @@ import type { ClusterReport, NodeReport } from "./cluster-report.ts";
 import { describeCuts } from "./line-cuts.ts";
 import type { NodeHealth } from "./node-health.ts";
 import { refusalOf, statusOf } from "./node-health.ts";
+import { stateSplits } from "./state-splits.ts";
 
 /** What is known of a cluster before it is judged. */
 type Facts = Omit<ClusterReport, "health" | "reasons">;
@@ -48,20 +49,18 @@ function fullStore({ leader }: Facts): string[] {
   return [`the store is ${percent} % full; ${then}: delete keys, or quorate compact`];
 }
 
-/**
- * Members whose state is not that of a leader. If several differ from one, it is that one which is
- * wrong.
- */
+/** Replacing a member deletes its data, so that is advised only against a majority of all members. */
 function differences(nodes: readonly NodeReport[]): string[] {
-  const differing = nodes.filter((node) => (statusOf(node)?.differsFrom ?? null) !== null);
-  const leaders = new Set(differing.map((node) => statusOf(node)?.differsFrom ?? ""));
-  return [...leaders].map((leaderId) => {
-    const found = differing.filter((node) => statusOf(node)?.differsFrom === leaderId);
-    const isLeaderWrong = found.length > 1 && found.length >= nodes.length - 1;
-    const wrong = isLeaderWrong ? leaderId : namesOf(found);
-    const remedy = isLeaderWrong ? leaderId : (found[0]?.id ?? "");
-    return `the state of ${wrong} is not that of the others: quorate member replace ${remedy}`;
+  const reasons = stateSplits(nodes).map((sides) => {
+    const majority = sides.find((side) => side.length > nodes.length / 2);
+    if (majority === undefined) {
+      const names = sides.map(namesOf).join(" against ");
+      return `the states differ (${names}), and no majority shows which is right`;
+    }
+    const wrong = sides.filter((side) => side !== majority).flat();
+    return `the state of ${namesOf(wrong)} is not that of the others: quorate member replace ${wrong[0]?.id}`;
   });
+  return [...new Set(reasons)];
 }
 
 function missing(nodes: readonly NodeReport[]): string[] {

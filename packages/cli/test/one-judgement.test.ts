@@ -185,3 +185,62 @@ test("status and the dashboard: the same health, leader and reasons for any clus
   );
   assert.deepEqual(seen.size, 5, "every kind of health was met");
 });
+
+const blamed = (node: string): string =>
+  `the state of ${node} is not that of the others: quorate member replace ${node}`;
+const undecided = (sides: string): string =>
+  `the states differ (${sides}), and no majority shows which is right`;
+const ALARM = { differsFrom: "n2" };
+const [A, B, C] = [{ stateHash: "a" }, { stateHash: "b" }, { stateHash: "c" }];
+
+/** What n1, n2 (the leader), … say, null for one that is down; and the reasons about the store. */
+const STORES: readonly (readonly [string, (Partial<NodeStatus> | null)[], string[]])[] = [
+  ["a follower differs", [{}, {}, ALARM], [blamed("n3")]],
+  ["the leader differs", [ALARM, {}, ALARM], [blamed("n2")]],
+  ["the leader differs while a member is down", [ALARM, {}, ALARM, ALARM, null], [blamed("n2")]],
+  ["one against one", [ALARM, {}, null], [undecided("n2 against n1")]],
+  [
+    "three states",
+    [{ ...A, ...ALARM }, B, { ...C, ...ALARM }],
+    [undecided("n1 against n2 against n3")],
+  ],
+  ["the wrong member is down", [null, A, { ...A, differsFrom: "n1" }], [blamed("n1")]],
+  ["an idle cluster after the remedy", [{ ...A, ...ALARM }, A, { ...A, ...ALARM }], []],
+  ["an alarm about a removed member", [{ differsFrom: "n5" }, {}, {}], []],
+  ["an idle cluster differs without an alarm", [A, B, A], [blamed("n2")]],
+  [
+    "hashes of other entries or versions",
+    [A, { ...B, lastApplied: 9 }, { ...C, softwareVersion: "9.0.0" }],
+    [],
+  ],
+  ["a store with room", [{}, { storeBytes: 79 }, {}], []],
+  [
+    "a nearly full store",
+    [{}, { storeBytes: 80 }, {}],
+    ["the store is 80 % full; then puts are refused: delete keys, or quorate compact"],
+  ],
+  [
+    "a full store",
+    [{}, { storeBytes: 100 }, {}],
+    ["the store is 100 % full; puts are refused: delete keys, or quorate compact"],
+  ],
+];
+
+for (const [title, nodes, expected] of STORES) {
+  test(`status and the dashboard: ${title}`, async () => {
+    const ids = IDS.slice(0, nodes.length);
+    const known = ids.map((node) => ({ id: node, address: addressOf(node), local: null }));
+    const there = new Map<string, There>();
+    for (const [at, node] of ids.entries()) {
+      const told = nodes[at] ?? null;
+      if (told === null) continue;
+      there.set(addressOf(node), statusOf(node, ids, { storeMaxBytes: 100, ...told }));
+    }
+    const shown = await drawn({ known, there });
+    assert.deepEqual(
+      shown.reasons.filter((reason) => !reason.includes("is down")),
+      expected,
+    );
+    assert.deepEqual(await printed({ known, there }), shown);
+  });
+}
