@@ -2,9 +2,16 @@ import type { ChildProcess } from "node:child_process";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
 
 import { CommandError } from "./errors.ts";
 import type { Environment } from "./local-cluster/state-directory.ts";
+import { ProcessFamily } from "./process-family.ts";
+
+/** How often it is looked whether processes have ended. */
+const LOOK_MS = 50;
+/** SIGKILL is repeated for processes that were started meanwhile, but another user's never end by it. */
+const KILL_ROUNDS = 20;
 
 export interface ChildOptions {
   readonly environment: Environment;
@@ -12,6 +19,8 @@ export interface ChildOptions {
   readonly input: Uint8Array | null;
   /** In a group of its own, so that a signal reaches whatever it starts. */
   readonly isApart: boolean;
+  /** A `NAME=value` of `environment` that no other command has: it tells what this one started. */
+  readonly mark?: string;
 }
 
 /** A command that somebody put behind `--`. */
@@ -20,10 +29,12 @@ export class ChildCommand {
   readonly ended: Promise<number>;
   readonly #child: ChildProcess;
   readonly #isApart: boolean;
+  readonly #family: ProcessFamily | null;
 
-  private constructor(child: ChildProcess, isApart: boolean) {
+  private constructor(child: ChildProcess, { isApart, mark }: ChildOptions) {
     this.#child = child;
     this.#isApart = isApart;
+    this.#family = child.pid === undefined ? null : new ProcessFamily(child.pid, mark ?? null);
     this.ended = once(child, "exit").then(([code, signal]) => exitCode(code, signal));
   }
 
@@ -37,7 +48,7 @@ export class ChildCommand {
         detached: isApart,
         stdio: [input === null ? "inherit" : "pipe", "inherit", "inherit"],
       });
-      const command = new ChildCommand(child, isApart);
+      const command = new ChildCommand(child, options);
       command.ended.catch(() => undefined);
       // A command need not read what it is given.
       child.stdin?.on("error", () => undefined);
@@ -49,15 +60,47 @@ export class ChildCommand {
     }
   }
 
-  /** Sends a signal to it and, if it is apart, to all that it started. */
+  /** Sends a signal to it and to all that it started, once to each. */
   signal(name: NodeJS.Signals): void {
     const { pid } = this.#child;
     if (pid === undefined) return;
-    try {
-      process.kill(this.#isApart ? -pid : pid, name);
-    } catch {
-      // It has ended.
+    // Look first: once a parent has ended, nothing leads to its children.
+    const family = this.#family?.running(this.#hasEnded()) ?? [];
+    if (this.#isApart) send(-pid, name);
+    else if (!this.#hasEnded()) send(pid, name);
+    for (const member of family) {
+      const isReached = (this.#isApart ? member.groupId : member.pid) === pid;
+      if (!isReached) send(member.pid, name);
     }
+  }
+
+  /** Ends it and all that it started: SIGTERM, and SIGKILL for what is left after `graceMs`. */
+  async terminate(graceMs: number): Promise<void> {
+    const killAtMs = performance.now() + graceMs;
+    this.signal("SIGTERM");
+    while (this.#isAnyLeft() && performance.now() < killAtMs) await sleep(LOOK_MS);
+    for (let round = 0; round < KILL_ROUNDS && this.#isAnyLeft(); round++) {
+      this.signal("SIGKILL");
+      await sleep(LOOK_MS);
+    }
+    await this.ended;
+  }
+
+  #hasEnded(): boolean {
+    return this.#child.exitCode !== null || this.#child.signalCode !== null;
+  }
+
+  #isAnyLeft(): boolean {
+    const hasEnded = this.#hasEnded();
+    return (this.#family?.running(hasEnded).length ?? 0) > 0 || !hasEnded;
+  }
+}
+
+function send(pid: number, name: NodeJS.Signals): void {
+  try {
+    process.kill(pid, name);
+  } catch {
+    // It has ended, or belongs to another user.
   }
 }
 

@@ -25,9 +25,9 @@ Those who want the lock get it in the order in which they came. The exit code is
 
 The command has two variables: QUORATE_LOCK_KEY, the holder's key, and QUORATE_LOCK_TOKEN, a number
 that grows with each holder (ETCD_LOCK_KEY and ETCD_LOCK_REV as of etcdctl). If the lock is lost, the
-command is sent SIGTERM, and SIGKILL after --grace. In this time somebody else may hold the lock. So
-hand the token to whatever the lock protects, and refuse there what comes with a smaller one than was
-seen before.
+command and all that it started are sent SIGTERM, and SIGKILL after --grace. In this time somebody
+else may hold the lock. So hand the token to whatever the lock protects, and refuse there what comes
+with a smaller one than was seen before.
 `;
 
 interface LockFlags {
@@ -105,25 +105,19 @@ async function runWith(
     },
     input: null,
     isApart,
+    mark: `QUORATE_LOCK_KEY=${key}`,
   });
-  let killer: NodeJS.Timeout | null = null;
-  const end = (): void => {
-    child.signal("SIGTERM");
-    killer = setTimeout(() => child.signal("SIGKILL"), grace);
-  };
-  held.signal.addEventListener("abort", end);
-  if (held.signal.aborted) end();
   context.interrupts.leaveToCommand();
   const relay = new SignalRelay((signal) => child.signal(signal), { isApart });
   // What came while it started has reached nobody.
   if (interrupted.aborted) child.signal("SIGTERM");
   try {
-    const code = await child.ended;
-    if (killer !== null) throw lostError(held.signal);
-    return code;
+    const lost = held.signal;
+    if (!lost.aborted) await Promise.race([child.ended, once(lost, "abort")]);
+    if (!held.signal.aborted) return await child.ended;
+    await child.terminate(grace);
+    throw lostError(lost);
   } finally {
-    held.signal.removeEventListener("abort", end);
-    if (killer !== null) clearTimeout(killer);
     relay.end();
   }
 }
