@@ -100,6 +100,14 @@ test("lease: its time counts from when it was first asked for", async (t) => {
   assert.equal(lease.signal.aborted, true);
 });
 
+test("lease: a revoke that failed can be repeated", async (t) => {
+  const { client, group } = await granting(t, TTL_MS);
+  const lease = await client.grantLease(TTL_MS);
+  await assert.rejects(lease.revoke({ signal: AbortSignal.abort() }));
+  await Promise.all([lease.revoke(), lease.revoke()]);
+  assert.equal(group.node(0).count("LeaseRevoke"), 1);
+});
+
 test("lease: given back once, and never used after", async (t) => {
   const { client, group } = await granting(t, TTL_MS);
   const lease = await client.grantLease(TTL_MS);

@@ -25,7 +25,10 @@ export interface Lease extends AsyncDisposable {
    * process was stopped for a while.
    */
   readonly signal: AbortSignal;
-  /** Ends it and deletes its keys, as one change. Fulfilled, too, where it is over already. */
+  /**
+   * Ends it and deletes its keys, as one change. Fulfilled, too, where it is over already. After a
+   * failure it is no longer kept alive, and the call may be repeated.
+   */
   revoke(options?: RequestOptions): Promise<void>;
   /** The time that it has left, as the cluster counts it. */
   timeToLive(options?: TimeToLiveOptions): Promise<TimeToLive>;
@@ -70,7 +73,10 @@ export class ClientLease implements Lease, ClientPart {
   }
 
   revoke(options: RequestOptions = {}): Promise<void> {
-    this.#revoked ??= this.#leases.revoke(this.id, options);
+    this.#revoked ??= this.#leases.revoke(this.id, options).catch((error: unknown) => {
+      this.#revoked = null;
+      throw error;
+    });
     // From now on it may end at any moment.
     this.end(leaseLost(`lease ${this.id} was given back`));
     return this.#revoked;
