@@ -35,6 +35,35 @@ export function jsonLine(kind: string, fields: Readonly<Record<string, JsonValue
   return `${inertJson({ apiVersion: API_VERSION, kind, ...fields })}\n`;
 }
 
+/** A field of a document that may be too long for memory. */
+interface LongList<Item> {
+  readonly name: string;
+  readonly items: AsyncIterable<Item> | Iterable<Item>;
+  readonly toJson: (item: Item) => JsonValue;
+}
+
+const PIECE_LENGTH: number = 64 * 1024;
+
+/** The text of {@link jsonDocument}, piece by piece. `fields` has `[]` in the place of the list. */
+export async function* jsonDocumentInPieces<Item>(
+  kind: string,
+  fields: Readonly<Record<string, JsonValue>>,
+  { name, items, toJson }: LongList<Item>,
+): AsyncGenerator<string> {
+  const opening = `\n  "${name}": [`;
+  const [head = "", tail = ""] = jsonDocument(kind, fields).split(opening);
+  let piece = head + opening;
+  let isEmpty = true;
+  for await (const item of items) {
+    piece += `${isEmpty ? "" : ","}\n${inertJson(toJson(item), 2)}`.replaceAll("\n", "\n    ");
+    isEmpty = false;
+    if (piece.length < PIECE_LENGTH) continue;
+    yield piece;
+    piece = "";
+  }
+  yield `${piece}${isEmpty ? "" : "\n  "}${tail}`;
+}
+
 /** One of many lines that say together, elsewhere, what they are. */
 export function plainJsonLine(fields: Readonly<Record<string, JsonValue>>): string {
   return `${inertJson(fields)}\n`;

@@ -1,0 +1,73 @@
+import type {
+  Keys,
+  QuorateClient,
+  RangeOptions,
+  SelectOptions,
+  StoredRecord,
+} from "@quorate/wire/client";
+
+/** So many records are held in memory to turn their order round. */
+export const PAGE_KEYS = 500;
+
+type Compare = (a: StoredRecord, b: StoredRecord) => number;
+
+const COMPARE: Readonly<Record<"version" | "create" | "mod" | "value", Compare>> = {
+  version: (a, b) => a.version - b.version,
+  create: (a, b) => a.createRevision - b.createRevision,
+  mod: (a, b) => a.modRevision - b.modRevision,
+  value: (a, b) => Buffer.compare(a.value, b.value),
+};
+
+/** The records of a range in any order, all of one revision. The timeout is for each part of them. */
+export function orderedRange(
+  client: QuorateClient,
+  keys: Keys,
+  { order, sortBy = "key", countOnly: _countOnly, ...options }: SelectOptions & RangeOptions,
+): AsyncIterable<StoredRecord> {
+  if (sortBy === "key") {
+    return order === "descend" ? downwards(client, keys, options) : client.range(keys, options);
+  }
+  const sign = order === "descend" ? -1 : 1;
+  const keysOnly = options.keysOnly === true && sortBy !== "value";
+  const all = client.range(keys, { ...options, limit: 0, keysOnly });
+  return sorted(all, (a, b) => sign * COMPARE[sortBy](a, b), options);
+}
+
+/** A stream only goes upwards. So one pass notes where pages begin, and the last page is read first. */
+async function* downwards(
+  client: QuorateClient,
+  keys: Keys,
+  { limit = 0, ...options }: RangeOptions,
+): AsyncGenerator<StoredRecord> {
+  const names = client.range(keys, { ...options, keysOnly: true });
+  const starts: Uint8Array[] = [];
+  let count = 0;
+  for await (const { key } of names) {
+    if (count % PAGE_KEYS === 0) starts.push(new Uint8Array(key));
+    count += 1;
+  }
+  let left = limit === 0 ? count : limit;
+  for (let from = starts.pop(); from !== undefined && left > 0; from = starts.pop()) {
+    const size = Math.min(PAGE_KEYS, count - starts.length * PAGE_KEYS);
+    const page = client.range({ from }, { ...options, revision: names.revision, limit: size });
+    const records: StoredRecord[] = [];
+    for await (const record of page) records.push(record);
+    yield* records.reverse().slice(0, left);
+    left -= size;
+  }
+}
+
+/** Holds twice the limit in memory, and without one all. Equal records stay in the order of their keys. */
+async function* sorted(
+  records: AsyncIterable<StoredRecord>,
+  compare: Compare,
+  { limit = 0 }: RangeOptions,
+): AsyncGenerator<StoredRecord> {
+  const max = limit === 0 ? Infinity : limit;
+  let first: StoredRecord[] = [];
+  for await (const record of records) {
+    first.push(record);
+    if (first.length >= 2 * max) first = first.sort(compare).slice(0, max);
+  }
+  yield* first.sort(compare).slice(0, max);
+}
