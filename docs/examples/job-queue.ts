@@ -2,24 +2,29 @@
 import { startCluster } from "quorate/node";
 import type { Application } from "quorate/node";
 
-type Command = { readonly add: string } | { readonly take: string } | { readonly finish: string };
+type Command =
+  | { readonly add: string }
+  | { readonly take: string }
+  | { readonly finish: string; readonly worker: string };
 
 /** Jobs that wait, and who works on which of the others. All nodes apply the same commands in order. */
 class JobQueue implements Application {
   #waiting: string[] = [];
-  #taken: Record<string, string> = {};
+  /** The job of each worker that has one. */
+  #taken = new Map<string, string>();
 
   apply(command: Uint8Array): Uint8Array {
     return encode(this.#do(JSON.parse(Buffer.from(command).toString()) as Command));
   }
 
   save(): Uint8Array {
-    return encode([this.#waiting, this.#taken]);
+    return encode([this.#waiting, [...this.#taken]]);
   }
 
   load(state: Uint8Array): void {
-    const saved = JSON.parse(Buffer.from(state).toString()) as [string[], Record<string, string>];
-    [this.#waiting, this.#taken] = saved;
+    const saved = JSON.parse(Buffer.from(state).toString()) as [string[], [string, string][]];
+    this.#waiting = saved[0];
+    this.#taken = new Map(saved[1]);
   }
 
   #do(command: Command): string | null {
@@ -28,11 +33,12 @@ class JobQueue implements Application {
       return command.add;
     }
     if ("finish" in command) {
-      delete this.#taken[command.finish];
+      if (this.#taken.get(command.worker) === command.finish) this.#taken.delete(command.worker);
       return command.finish;
     }
-    const job = this.#waiting.shift() ?? null;
-    if (job !== null) this.#taken[job] = command.take;
+    // An answer can be lost. A worker that asks again gets the same job until it has finished it.
+    const job = this.#taken.get(command.take) ?? this.#waiting.shift() ?? null;
+    if (job !== null) this.#taken.set(command.take, job);
     return job;
   }
 }
@@ -57,3 +63,6 @@ console.log(
     .join(", ")}`,
 );
 console.log(`workers without one: ${jobs.filter((job) => job === null).length}`);
+
+const again = await Promise.all(workers.map((worker) => ask(0, { take: worker })));
+console.log(`asking again gives the same jobs: ${again.every((job, at) => job === jobs[at])}`);

@@ -26,9 +26,11 @@ refused: by the worker, after it was frozen
 `,
   "job-queue.ts": `jobs taken: dry, fold, wash
 workers without one: 1
+asking again gives the same jobs: true
 `,
 };
 
+// Rules: S30
 for (const file of readdirSync(EXAMPLES).filter((name) => name.endsWith(".ts"))) {
   test(`docs/examples/${file}: runs as it stands, on a cluster in its own process`, async () => {
     assert.deepEqual(await runFile(join(EXAMPLES, file)), [0, "", PRINTED[file]]);
