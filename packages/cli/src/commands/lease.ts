@@ -25,6 +25,8 @@ The cluster's own clock counts the time: it goes on through changes of the leade
 
 /** The part of its time after which a lease is kept alive again. */
 const KEEP_PART = 1 / 3;
+/** A timer that is to wait longer fires at once. */
+const PAUSE_MAX_MS: number = 2 ** 31 - 1;
 
 async function grant(context: CommandContext, ttlMs: number): Promise<void> {
   const { printer } = context;
@@ -48,7 +50,7 @@ async function keepAlive(
       printer.line(`lease ${id} keepalived with TTL(${inSeconds(ttlMs)})`);
       await printer.entry("LeaseKeepAlive", { id, ttlMs });
       if (once) return;
-      const pauseMs = ttlMs * KEEP_PART;
+      const pauseMs = Math.min(ttlMs * KEEP_PART, PAUSE_MAX_MS);
       await sleep(pauseMs);
       ttlMs = await client.keepLeaseAlive(id, { timeoutMs: ttlMs - pauseMs });
     }

@@ -61,6 +61,17 @@ test("transactions, leases, watches, locks and elections, from a shell", async (
     await quorate.fail(3, "get", "leased");
   });
 
+  await context.test("lease keep-alive: pauses also for a lease of 100 days", async () => {
+    const [, id = ""] = (await quorate.succeed("lease", "grant", "8640000")).split(" ");
+    const child = quorate.spawn(["lease", "keep-alive", id]);
+    const lines = linesOf(child);
+    await lineOf(lines);
+    // A timer that overflowed would fire during this command, and a second line would follow.
+    await quorate.runApart(["lease", "revoke", id]);
+    child.kill("SIGINT");
+    assert.equal((await lines.next()).done, true);
+  });
+
   await context.test("watch: a command hears of each change until it fails", async () => {
     const { revision } = JSON.parse(
       await quorate.succeed("put", "w", "first", "-o", "json"),
