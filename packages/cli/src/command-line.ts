@@ -34,6 +34,7 @@ interface RawGlobalOptions {
   readonly name?: string;
   readonly timeout: number;
   readonly output: OutputFormat;
+  readonly hex: boolean;
   readonly color: boolean;
   readonly quiet: boolean;
   readonly verbose: boolean;
@@ -111,10 +112,19 @@ function addGlobalOptions(program: Command): void {
         .default("simple")
         .argParser(outputArgument),
     )
+    .option("-w, --write-out <format>", "etcdctl's name for --output", outputArgument)
+    .option("--command-timeout <time>", "etcdctl's name for --timeout", timeoutArgument)
+    .option("--hex", "print keys and values as \\x68\\x69, except in JSON", false)
     .option("--no-color", "no colours (env NO_COLOR)")
     .option("-q, --quiet", "only results and errors", false)
     .option("-v, --verbose", "on stderr: which endpoints were chosen, and why", false)
     .helpOption("-h, --help", "show the help of a command");
+  program.on("option:write-out", (text: string) =>
+    program.setOptionValueWithSource("output", outputArgument(text), "cli"),
+  );
+  program.on("option:command-timeout", (text: string) =>
+    program.setOptionValueWithSource("timeout", timeoutArgument(text), "cli"),
+  );
 }
 
 /** Flags, and for those that were not given the environment. @throws CommandError `usage`. */
@@ -133,6 +143,7 @@ function globalOptionsOf(program: Command, environment: Environment): GlobalOpti
     clusterNameFlagged: isFlagged("name"),
     timeoutMs: orFromEnvironment("timeout", raw.timeout, "QUORATE_TIMEOUT", timeoutArgument),
     output: orFromEnvironment("output", raw.output, "QUORATE_OUTPUT", outputArgument),
+    hex: raw.hex,
     color: raw.color,
     quiet: raw.quiet,
     verbose: raw.verbose,
@@ -154,6 +165,7 @@ function printerFor(surroundings: Surroundings, options: GlobalOptions, hints: H
     quiet,
     verbose,
     format: options.output,
+    hex: options.hex,
   });
 }
 
@@ -172,7 +184,7 @@ function usageError(
   const command = args.find((argument) => program.commands.some((c) => c.name() === argument));
   const helpCommand = command === undefined ? "quorate help" : `quorate ${command} --help`;
   const remedies = [
-    ...sameAsInEtcdctl(first),
+    ...sameAsInEtcdctl(first, command),
     ...suggestions.map((name) => describeSuggestion(name, command)),
     helpCommand,
   ];

@@ -12,6 +12,7 @@ export interface GlobalOptions {
   readonly clusterNameFlagged: boolean;
   readonly timeoutMs: number;
   readonly output: OutputFormat;
+  readonly hex: boolean;
   readonly color: boolean;
   readonly quiet: boolean;
   readonly verbose: boolean;

@@ -86,7 +86,9 @@ test("usage: help exit-codes prints the table", async (context) => {
 const WRONG: readonly (readonly [readonly string[], RegExp, RegExp])[] = [
   [["sttaus"], /unknown command 'sttaus'/u, /quorate status/u],
   [["get", "k", "--vale-only"], /unknown option '--vale-only'/u, /--value-only/u],
-  [["get", "k", "--write-out=json"], /unknown option '--write-out=json'/u, /-o json/u],
+  [["get", "k", "--write-out=fields"], /"fields" is not an output format/u, /-o json/u],
+  [["get", "k", "--command-timeout=0s"], /"0s" leaves no time/u, /500ms/u],
+  [["watch", "-i"], /unknown option '-i'/u, /one command for each key/u],
   [["endpoint", "health"], /unknown command 'endpoint'/u, /quorate status/u],
   [["get"], /missing required argument 'key'/u, /quorate get --help/u],
   [["get", "k", "m", "extra"], /too many arguments/u, /quorate get --help/u],
@@ -139,6 +141,7 @@ test("environment: an empty variable is not set, and a wrong one is named with i
   for (const [variable, value, flag] of [
     ["QUORATE_CLUSTER", "a/b", ["--name", "demo"]],
     ["QUORATE_TIMEOUT", "5", ["--timeout", "5s"]],
+    ["QUORATE_TIMEOUT", "5", ["--command-timeout", "5s"]],
     ["QUORATE_TIMEOUT", "0s", ["--timeout", "5s"]],
     ["QUORATE_OUTPUT", "xml", ["-o", "simple"]],
   ] as const) {

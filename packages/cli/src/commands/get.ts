@@ -9,6 +9,7 @@ import type { CommandContext } from "../context.ts";
 import { formatDuration } from "../durations.ts";
 import { CommandError } from "../errors.ts";
 import { jsonBytes, jsonCount } from "../output/json.ts";
+import { hexText } from "../output/record-text.ts";
 import { getRange } from "./get-range.ts";
 import { describeKey, keyWords } from "./key-argument.ts";
 import { requestKeys } from "./keys.ts";
@@ -141,7 +142,8 @@ async function getKey(
   const { printer } = context;
   if (printer.format !== "json" || valueOnly) {
     const isExact = valueOnly || !printer.isTerminal;
-    printer.bytes(isExact ? found.value : shownValue(found.value));
+    if (printer.isHex) printer.bytes(hexText(found.value));
+    else printer.bytes(isExact ? found.value : shownValue(found.value));
     // On a terminal the prompt must not stick to the value; in a pipe only its bytes count.
     if (!valueOnly || printer.isTerminal) printer.bytes("\n");
     if (ageMs === UNKNOWN_AGE_MS) printer.note(`(one node's state, ${describeAge(ageMs)})`);

@@ -7,6 +7,7 @@ import type { CommandLine } from "../command-line.ts";
 import type { CommandContext } from "../context.ts";
 import { CommandError } from "../errors.ts";
 import { jsonBytes } from "../output/json.ts";
+import { hexText } from "../output/record-text.ts";
 import { textOfBytes } from "@quorate/wire/text";
 import { requestKeys } from "./keys.ts";
 import { leaseIdArgument } from "./lease-id.ts";
@@ -90,7 +91,7 @@ async function timeToLive(
   if (ttlMs === null) printer.line(`lease ${id} already expired`);
   else {
     const times = `TTL(${inSeconds(grantedTtlMs)}s), remaining(${Math.floor(ttlMs / 1_000)}s)`;
-    const names = keys.map(textOfBytes).join(" ");
+    const names = keys.map(printer.isHex ? hexText : textOfBytes).join(" ");
     const attached = isWithKeys ? `, attached keys([${names}])` : "";
     printer.line(`lease ${id} granted with ${times}${attached}`);
   }

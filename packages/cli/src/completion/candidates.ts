@@ -148,6 +148,7 @@ function valuesOf(option: Option, known: KnownNames): Completion {
   switch (option.long) {
     case "--name":
       return plain(known.clusterNames());
+    case "--write-out":
     case "--output":
       return plain(OUTPUT_FORMATS);
     case "--faults":

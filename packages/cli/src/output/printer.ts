@@ -24,6 +24,8 @@ interface PrinterOptions {
   readonly stderr: TextSink;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly format: OutputFormat;
+  /** Keys and values are printed in hexadecimal. */
+  readonly hex?: boolean;
   readonly color: boolean;
   readonly hints: Hints;
   /** Only results and errors. */
@@ -49,6 +51,7 @@ function inert(text: string, paint: Painter, show = visibleLines): string {
 export class Printer {
   readonly format: OutputFormat;
   readonly isTerminal: boolean;
+  readonly isHex: boolean;
   readonly paint: Painter;
   readonly paintError: Painter;
   /** Makes the commands in a text of this program ready to be pasted. */
@@ -58,6 +61,7 @@ export class Printer {
   constructor(options: PrinterOptions) {
     this.#options = options;
     this.format = options.format;
+    this.isHex = options.hex === true;
     this.hints = options.hints;
     this.isTerminal = options.stdout.isTTY === true;
     this.paint = painterFor(options.stdout, options.environment, options.color);

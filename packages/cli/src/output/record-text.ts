@@ -7,6 +7,11 @@ import type { Printer } from "./printer.ts";
 const PIECE_BYTES: number = 64 * 1024;
 const LINE_END: Uint8Array = Buffer.from("\n");
 
+/** Bytes as etcdctl prints them with `--hex`: `\x68\x69`. */
+export function hexText(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString("hex").replaceAll(/../gu, "\\x$&");
+}
+
 /**
  * Keys and values as etcdctl prints them, each followed by a line end: exactly their bytes, but on a
  * terminal as text that does nothing there. However many there are, memory holds a few of them.
@@ -26,28 +31,20 @@ export class RecordText {
   }
 
   async key(key: Uint8Array): Promise<void> {
-    await this.#add(this.#printer.isTerminal ? Buffer.from(visibleText(textOfBytes(key))) : key);
+    await this.#add(this.#shown(key, visibleText));
   }
 
   async value(value: Uint8Array): Promise<void> {
-    await this.#add(
-      this.#printer.isTerminal ? Buffer.from(visibleLines(textOfBytes(value))) : value,
-    );
+    await this.#add(this.#shown(value, visibleLines));
   }
 
-  async record(
-    { key, value }: StoredRecord,
-    { valueOnly = false }: { readonly valueOnly?: boolean } = {},
-  ): Promise<void> {
-    if (!valueOnly) await this.key(key);
+  async record({ key, value }: StoredRecord): Promise<void> {
+    await this.key(key);
     await this.value(value);
   }
 
-  async records(
-    records: Iterable<StoredRecord>,
-    options: { readonly valueOnly?: boolean } = {},
-  ): Promise<void> {
-    for (const record of records) await this.record(record, options);
+  async records(records: Iterable<StoredRecord>): Promise<void> {
+    for (const record of records) await this.record(record);
   }
 
   /** Writes what is left. */
@@ -56,6 +53,11 @@ export class RecordText {
     this.#pieces = [];
     this.#bytes = 0;
     if (pieces.length > 0) await this.#printer.flow(Buffer.concat(pieces));
+  }
+
+  #shown(bytes: Uint8Array, visible: (text: string) => string): Uint8Array {
+    if (this.#printer.isHex) return Buffer.from(hexText(bytes));
+    return this.#printer.isTerminal ? Buffer.from(visible(textOfBytes(bytes))) : bytes;
   }
 
   async #add(bytes: Uint8Array): Promise<void> {

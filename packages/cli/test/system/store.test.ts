@@ -29,6 +29,13 @@ test("the store's commands take etcdctl's words, and print what it prints", asyn
     await quorate.fail(2, "get", "a", "--sort-by", "size");
   });
 
+  await context.test("-w, --hex and --command-timeout, before or behind the command", async () => {
+    assert.equal(await run("-w json --command-timeout=20s get a c"), await run("get a c -o json"));
+    assert.equal(await run("get a -o json --write-out=simple"), "9\n");
+    assert.equal(await run("get a --hex"), "\\x39\n");
+    assert.equal(await run("--hex get a b"), "\\x61\n\\x39\n");
+  });
+
   await context.test("get --rev: what there was, until it is compacted", async () => {
     await run("put a new");
     assert.equal(await run("get a --rev 4"), "9\n");
