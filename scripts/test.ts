@@ -121,9 +121,9 @@ async function main(): Promise<number> {
     process.stdout.write(HELP);
     return 0;
   }
-  const { unit, system, alone } = await findTests(await choiceOf(values, positionals), values.long);
+  const { unit, system } = await findTests(await choiceOf(values, positionals), values.long);
   const units = values.system ? [] : unit;
-  const systems = values.unit ? [] : [...system, ...alone];
+  const systems = values.unit ? [] : system;
   if (units.length + systems.length === 0) {
     if (values.changed || values.since !== undefined) {
       process.stdout.write("no test can notice what changed\n");
@@ -145,18 +145,13 @@ async function main(): Promise<number> {
   process.env["NODE_COMPILE_CACHE"] = COMPILE_CACHE;
   await runSharing(run, units, UNIT_CONCURRENCY);
   useTemporaryFolderIn(disk);
-  const together = systems.filter((file) => !alone.includes(file));
   if (values.long) {
     // Figures to quote are those of daemons that start as a user's do, while nothing else runs.
     delete process.env["NODE_COMPILE_CACHE"];
-    await run.run(together, 1);
+    await run.run(systems, 1);
   } else {
-    await runSharing(run, together, SYSTEM_CONCURRENCY);
+    await runSharing(run, systems, SYSTEM_CONCURRENCY);
   }
-  await run.run(
-    systems.filter((file) => alone.includes(file)),
-    1,
-  );
   return await run.close();
 }
 

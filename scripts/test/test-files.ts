@@ -7,14 +7,11 @@ export interface TestFiles {
   readonly unit: readonly string[];
   /** Real processes, which mostly wait: several at a time. */
   readonly system: readonly string[];
-  /** What measures time or fills the machine: nothing else runs then. */
-  readonly alone: readonly string[];
 }
 
 const EVERY = ["packages/*/test/**/*.test.ts", "scripts/**/*.test.ts"];
 /** They show that the simulator and the fuzzer find bugs, and take minutes: npm run prove -- bugs. */
 const PROOF = "/proof/";
-const ALONE = "/system/alone/";
 const SYSTEM = "/system/";
 /** What a test file says that changes its process for others, or measures what others leave there. */
 const OWN_PROCESS =
@@ -48,8 +45,7 @@ export async function findTests(
   files.sort().sort((one, other) => rank(one) - rank(other));
   return {
     unit: files.filter((file) => !file.includes(SYSTEM)),
-    system: files.filter((file) => file.includes(SYSTEM) && !file.includes(ALONE)),
-    alone: files.filter((file) => file.includes(ALONE)),
+    system: files.filter((file) => file.includes(SYSTEM)),
   };
 }
 
