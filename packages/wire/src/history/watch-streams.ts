@@ -242,12 +242,18 @@ class KnownChanges {
     return null;
   }
 
-  #noteTransaction(operation: Operation, { succeeded, revision }: TransactionAnswer): void {
+  #noteTransaction(operation: Operation, answer: TransactionAnswer): void {
+    const { succeeded, results, revision } = answer;
     if (operation.op.kind !== "txn" || revision === undefined) return;
-    const last = new Map<string, { readonly key: HistoryBytes; readonly value: HistoryBytes }>();
-    for (const step of succeeded ? operation.op.success : operation.op.failure) {
-      if (step.kind === "put") last.set(bytesIdentity(step.key), step);
-      if (step.kind === "delete") last.delete(bytesIdentity(step.key));
+    const last = new Map<string, Pick<Change, "key" | "value">>();
+    for (const [at, step] of (succeeded ? operation.op.success : operation.op.failure).entries()) {
+      const name = bytesIdentity(step.key);
+      if (step.kind === "put") last.set(name, step);
+      if (step.kind !== "delete" || last.get(name)?.value === null) continue;
+      // A key that the transaction itself put may be as absent as it was before.
+      const wasPutHere = last.delete(name);
+      const existed = (results?.[at] as WriteAnswer | undefined)?.deleted === true;
+      if (existed && !wasPutHere) last.set(name, { key: step.key, value: null });
     }
     for (const { key, value } of last.values()) this.#note(key, value, revision, operation);
   }

@@ -125,3 +125,20 @@ test("watch: what one stream tells of an indeterminate write, another must not l
   const other = watch({ events: ALL, throughRevision: 6 }, "other");
   assert.equal(problemOf(check(unknown, one, other)), "watchGap");
 });
+
+test("watch: a transaction's delete is missed where its answer says that the key existed", () => {
+  const problemWith = (putKey: string, deletedKey: string, told: object): string => {
+    const success = [
+      { kind: "put", key: putKey, value: "6" },
+      { kind: "delete", key: deletedKey },
+    ];
+    const txn = { kind: "txn", compares: [], success, failure: [] };
+    const events = putKey === deletedKey ? ALL : [...ALL, put(6, putKey, "6")];
+    const done = write(6, txn, { succeeded: true, results: [{}, told] });
+    return problemOf(check(done, watch({ events, throughRevision: 6 })));
+  };
+  assert.equal(problemWith("d", "a", { deleted: true }), "watchGap");
+  assert.equal(problemWith("d", "b", { deleted: false }), "linearizable");
+  assert.equal(problemWith("d", "b", {}), "linearizable");
+  assert.equal(problemWith("d", "d", { deleted: true }), "linearizable");
+});
