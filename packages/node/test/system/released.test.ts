@@ -4,9 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
-import { setTimeout } from "node:timers/promises";
 import type { MembersChange } from "@quorate/wire";
-import { op, QuorateClient, RequestError } from "@quorate/wire/client";
+import { QuorateClient, RequestError } from "@quorate/wire/client";
 import { releasedPrograms } from "../released/released-programs.ts";
 import { freePorts } from "../harness/free-ports.ts";
 import type { LogLine } from "../harness/daemon.ts";
@@ -89,91 +88,6 @@ const COLOURS = { n1: "blue", n2: "red" };
 
 const saysApart = ({ msg }: LogLine): boolean =>
   typeof msg === "string" && /have data of two clusters.*starts with --join/u.test(msg);
-
-test(
-  "a cluster of the first release is upgraded one node at a time, and keeps serving",
-  {
-    skip,
-  },
-  async (t) => {
-    const cluster = await Daemons.start(t, { size: 3, program: FIRST });
-    const client = new QuorateClient({ endpoints: cluster.endpoints, clientName: "upgrade" });
-    t.after(() => client.close());
-    const writer = new Writer(client);
-    for (const node of cluster.nodes) {
-      const before = await cluster.status(await cluster.leader());
-      assert.equal(before.configurationIndex, 0, "a release that cannot read an origin gets none");
-      assert.equal(await refusalOfTransaction(client), "notUpgraded");
-      await node.end("SIGTERM");
-      node.launch({ program: QUORATED });
-      await writer.pause();
-      // Snapshots and hashes are those of the first release as long as it has a member.
-      const statuses = await cluster.converged();
-      assert.equal(new Set(statuses.map(({ stateHash }) => stateHash)).size, 1);
-      writer.goOn();
-    }
-    await client.txn({ success: [op.put("new", "1")] });
-    await writer.pause();
-    const { count } = await client.list({ prefix: "written " });
-    assert.equal(count, writer.count);
-    await cluster.converged();
-
-    const back = cluster.node("n1");
-    await back.end("SIGTERM");
-    back.launch({ program: FIRST, mayEnd: true });
-    await back.awaitEnd();
-    assert.match(back.lastWords, /has format 3.*reads up to 2/u);
-    back.launch({ program: QUORATED });
-    const statuses = await cluster.converged();
-    assert.equal(new Set(statuses.map(({ stateHash }) => stateHash)).size, 1);
-  },
-);
-
-/** Why no transaction is possible yet. A busy machine may take longer for it than this waits. */
-async function refusalOfTransaction(client: QuorateClient): Promise<string> {
-  return await eventually("a refusal", async () => {
-    const asked = client.txn({ success: [op.put("early", "1")] }, { timeoutMs: 300 });
-    const code = await asked.then(
-      () => "none",
-      (error: unknown) => (error instanceof RequestError ? error.code : "no RequestError"),
-    );
-    return code === "timeout" ? null : code;
-  });
-}
-
-/** Enough to notice what is lost, without taking a core from the nodes. */
-const WRITE_EVERY_MS = 5;
-
-/** Writes one key after the other; each is acknowledged before the next. */
-class Writer {
-  readonly #client: QuorateClient;
-  count = 0;
-  #isPaused = false;
-  #running: Promise<void>;
-
-  constructor(client: QuorateClient) {
-    this.#client = client;
-    this.#running = this.#write();
-  }
-
-  pause(): Promise<void> {
-    this.#isPaused = true;
-    return this.#running;
-  }
-
-  goOn(): void {
-    this.#isPaused = false;
-    this.#running = this.#write();
-  }
-
-  async #write(): Promise<void> {
-    while (!this.#isPaused) {
-      await this.#client.put(`written ${this.count}`, "1", { timeoutMs: 30_000 });
-      this.count += 1;
-      await setTimeout(WRITE_EVERY_MS);
-    }
-  }
-}
 
 test("members may come and go in the middle of an upgrade", { skip }, async (t) => {
   const cluster = await Daemons.start(t, { size: 3, program: FIRST });

@@ -1,0 +1,202 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setTimeout } from "node:timers/promises";
+import type { PutReply } from "@quorate/wire";
+import { op, QuorateClient, RequestError } from "@quorate/wire/client";
+import type { Daemon } from "../harness/daemon.ts";
+import { Daemons } from "../harness/daemons.ts";
+import { eventually } from "../harness/eventually.ts";
+import { QUORATED } from "../harness/quorated.ts";
+import { releasedPrograms } from "../released/released-programs.ts";
+import { DirectSender } from "./twice-sender.ts";
+
+const RELEASED = releasedPrograms();
+const skip = typeof RELEASED === "string" ? RELEASED : false;
+const { quorated: FIRST = "" } = typeof RELEASED === "string" ? {} : RELEASED;
+
+const FLAGS = ["--snapshot-log-bytes=4096", "--trailing-entries=10"];
+/** Enough to notice what is lost, without taking a core from the nodes. */
+const WRITE_EVERY_MS = 5;
+const VALUE = "v".repeat(100);
+
+test(
+  "a cluster of the first release is upgraded one node at a time, and keeps serving",
+  { skip },
+  async (t) => {
+    const cluster = await Daemons.start(t, { size: 3, program: FIRST, flags: FLAGS });
+    await using client = new QuorateClient({ endpoints: cluster.endpoints, timeoutMs: 30_000 });
+    using session = new Session(cluster);
+    const { index: sessionIndex } = await session.write();
+    const writer = new Writer(client);
+    for (const node of cluster.nodes) {
+      if (node === cluster.nodes.at(-1)) {
+        await catchUpBySnapshot(cluster, node);
+        await writer.pausedFor(() => requireOneHash(cluster));
+      }
+      const before = await cluster.status(await cluster.leader());
+      assert.equal(before.configurationIndex, 0, "a release that cannot read an origin gets none");
+      assert.equal(await refusalOfTransaction(client), "notUpgraded");
+      await eventually(
+        `${node.id} to have the session in a snapshot and in the log behind it`,
+        async () => {
+          const { index } = await session.write();
+          const { snapshotIndex, lastLogIndex, sessions } = await cluster.status(node);
+          const isBehind = snapshotIndex < index && index <= lastLogIndex;
+          return sessions > 0 && snapshotIndex >= sessionIndex && isBehind ? true : null;
+        },
+        undefined,
+        100,
+      );
+      await node.end("SIGTERM");
+      node.launch({ program: QUORATED });
+      await appliesNewWrites(cluster, node);
+      // Snapshots and hashes are those of the first release as long as it has a member.
+      await writer.pausedFor(() => requireOneHash(cluster));
+    }
+    await client.txn({ success: [op.put("new", "1")] });
+    await session.repeatAll();
+    await session.write();
+    assert.equal((await client.get(Session.KEY)).found?.version, session.count);
+
+    const back = cluster.node("n1");
+    await appliesNewWrites(cluster, back);
+    await back.end("SIGTERM");
+    back.launch({ program: FIRST, mayEnd: true });
+    await back.awaitEnd();
+    assert.match(back.lastWords, /has format 3.*reads up to 2/u);
+    back.launch({ program: QUORATED });
+    await writer.stop();
+    await requireOneHash(cluster);
+    const { kvs } = await client.list({ prefix: "written " });
+    assert.equal(kvs.length, writer.count);
+    assert.ok(kvs.every((record) => record.version === 1 && record.text() === VALUE));
+  },
+);
+
+async function requireOneHash(cluster: Daemons): Promise<void> {
+  const statuses = await cluster.converged();
+  assert.equal(new Set(statuses.map(({ stateHash }) => stateHash)).size, 1);
+}
+
+/** Waits until the node answers, and has applied something that was written after that. */
+async function appliesNewWrites(cluster: Daemons, node: Daemon): Promise<void> {
+  await cluster.answers(node);
+  const { lastLogIndex } = await cluster.status(await cluster.leader());
+  await eventually(`${node.id} to catch up`, async () =>
+    (await cluster.status(node)).lastApplied > lastLogIndex ? true : null,
+  );
+}
+
+/** The last old node is away until only a snapshot helps it. Whoever sends that is upgraded. */
+async function catchUpBySnapshot(cluster: Daemons, old: Daemon): Promise<void> {
+  await old.end("SIGTERM");
+  const { lastLogIndex } = await cluster.status(await cluster.leader());
+  await eventually("the others to cut their logs", async () => {
+    const statuses = await cluster.statuses();
+    return statuses.every(({ firstLogIndex }) => firstLogIndex > lastLogIndex + 2) ? true : null;
+  });
+  old.launch({ program: FIRST });
+  await old.logged(({ event }) => event === "snapshotInstalled");
+  await appliesNewWrites(cluster, old);
+}
+
+/** Why no transaction is possible yet. A busy machine may take longer for it than this waits. */
+async function refusalOfTransaction(client: QuorateClient): Promise<string> {
+  return await eventually("a refusal", async () => {
+    const asked = client.txn({ success: [op.put("early", "1")] }, { timeoutMs: 300 });
+    const code = await asked.then(
+      () => "none",
+      (error: unknown) => (error instanceof RequestError ? error.code : "no RequestError"),
+    );
+    return code === "timeout" ? null : code;
+  });
+}
+
+/** A session that acknowledges no answer, so that each of its writes can be sent again. */
+class Session {
+  static readonly KEY = Buffer.from("once");
+  readonly #cluster: Daemons;
+  readonly #sender = new DirectSender();
+  readonly #replies: PutReply[] = [];
+  #id: number | null = null;
+
+  constructor(cluster: Daemons) {
+    this.#cluster = cluster;
+  }
+
+  get count(): number {
+    return this.#replies.length;
+  }
+
+  async write(): Promise<PutReply> {
+    const reply = await this.#put(this.count + 1);
+    this.#replies.push(reply);
+    return reply;
+  }
+
+  /** Each is answered as it was the first time. */
+  async repeatAll(): Promise<void> {
+    for (const [at, reply] of this.#replies.entries()) {
+      assert.deepEqual(await this.#put(at + 1), reply);
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#sender.close();
+  }
+
+  async #put(serial: number): Promise<PutReply> {
+    this.#id ??= await eventually("a session", async () => {
+      const { address } = await this.#cluster.leader();
+      const reply = await this.#sender.ask(address, { type: "OpenSession" });
+      return reply?.type === "SessionReply" ? reply.sessionId : null;
+    });
+    const session = { sessionId: this.#id, serial, ackedBelow: 1 };
+    const put = { key: Session.KEY, value: Buffer.from(`${serial}`), ifRevision: null, session };
+    return await eventually(`write ${serial} to be answered`, async () => {
+      const { address } = await this.#cluster.leader();
+      const reply = await this.#sender.ask(address, { type: "Put", ...put });
+      if (reply?.type === "ErrorReply") assert.notEqual(reply.code, "sessionExpired");
+      return reply?.type === "PutReply" ? { ...reply, requestId: 0 } : null;
+    });
+  }
+}
+
+/** Writes one key after the other; each is acknowledged before the next. It ends with its client. */
+class Writer {
+  readonly #client: QuorateClient;
+  count = 0;
+  #isStopped = false;
+  #running: Promise<void> = Promise.resolve();
+
+  constructor(client: QuorateClient) {
+    this.#client = client;
+    this.#start();
+  }
+
+  /** Rejects where a write has failed. */
+  stop(): Promise<void> {
+    this.#isStopped = true;
+    return this.#running;
+  }
+
+  async pausedFor(look: () => Promise<void>): Promise<void> {
+    await this.stop();
+    await look();
+    this.#start();
+  }
+
+  #start(): void {
+    this.#isStopped = false;
+    this.#running = this.#write();
+    this.#running.catch(() => undefined);
+  }
+
+  async #write(): Promise<void> {
+    while (!this.#isStopped) {
+      await this.#client.put(`written ${this.count}`, VALUE);
+      this.count += 1;
+      await setTimeout(WRITE_EVERY_MS);
+    }
+  }
+}
