@@ -2,6 +2,10 @@ import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 
+import type { QuorateClient } from "@quorate/wire/client";
+import { op } from "@quorate/wire/client";
+
+import { Daemons } from "../../../node/test/harness/daemons.ts";
 import { releasedPrograms } from "../../../node/test/released/released-programs.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 import { type Program, runHere, TODAY } from "./run-here.ts";
@@ -125,3 +129,57 @@ test(
     }
   },
 );
+
+/** The client library of the first release, on a store at revision 1 that has the key `leased`. */
+async function useFirstLibrary(cluster: Daemons): Promise<void> {
+  assert.ok(typeof RELEASED !== "string");
+  const library = (await import(RELEASED.client)) as { QuorateClient: typeof QuorateClient };
+  // It has to understand the follower's redirect.
+  const { address } = cluster.otherThan(await cluster.leader());
+  const client = new library.QuorateClient({ endpoints: [address], timeoutMs: 20_000 });
+  try {
+    const keys = Array.from({ length: 50 }, (_, at) => `key ${at}`);
+    const puts = await Promise.all(keys.map((key) => client.put(key, `of ${key}`)));
+    const gets = await Promise.all(keys.map((key) => client.get(key)));
+    assert.ok(puts.every(({ created }) => created));
+    assert.deepEqual(
+      gets.map(({ found }) => [Buffer.from(found?.value ?? []).toString(), found?.modRevision]),
+      puts.map(({ revision }, at) => [`of key ${at}`, revision]),
+    );
+    assert.equal((await client.get("leased")).found?.modRevision, 1);
+    const refusal = { code: "conditionFailed", outcome: "notApplied" };
+    await assert.rejects(client.put("key 0", "again", { ifRevision: 0 }), refusal);
+    assert.equal((await client.delete("key 0")).deleted, true);
+    assert.equal((await client.delete("key 0")).deleted, false);
+    assert.equal((await client.get("key 0")).found, null);
+    await cluster.converged();
+    for (const node of cluster.nodes) {
+      const { nodeId, revision, keyCount } = await client.status(node.address);
+      assert.deepEqual([nodeId, revision, keyCount], [node.id, 52, 50]);
+    }
+  } finally {
+    await client.close();
+  }
+}
+
+test("the first release's library and command work with today's nodes", { skip }, async (t) => {
+  const cluster = await Daemons.start(t, { size: 3 });
+  // The store uses what the first release does not know.
+  const lease = await cluster.client.grantLease(600_000, { keepAlive: false });
+  await cluster.client.txn({ success: [op.put("leased", "1", { lease })] });
+  await useFirstLibrary(cluster);
+
+  const first = await firstRelease();
+  const quorate = (...args: string[]): Promise<Answer> =>
+    run(first, cluster.directory, ["--endpoints", cluster.endpoints.join(","), ...args]);
+  assert.equal((await quorate("put", "colour", "blue")).code, 0);
+  assert.deepEqual(await quorate("get", "colour"), { code: 0, printed: "blue\n" });
+  assert.equal((await quorate("del", "colour")).code, 0);
+  assert.equal((await cluster.client.get("colour")).found, null);
+  await cluster.converged();
+  const { code, printed } = await quorate("status");
+  assert.equal(code, 0, printed);
+  for (const id of cluster.ids) {
+    assert.match(printed, new RegExp(`^${id}\tok\t(leader|follower)`, "mu"));
+  }
+});

@@ -26,6 +26,8 @@ export interface ReleasedPrograms {
   readonly quorated: string;
   /** The command. */
   readonly quorate: string;
+  /** The module of the client library, to be imported. */
+  readonly client: string;
 }
 
 /**
@@ -46,6 +48,7 @@ export function releasedPrograms(): ReleasedPrograms | string {
   return {
     quorated: join(folder, "packages/node/bin/quorated.js"),
     quorate: join(folder, "packages/cli/bin/quorate.js"),
+    client: join(folder, "packages/wire/dist/client/index.js"),
   };
 }
 
