@@ -6,9 +6,9 @@ import type {
   Compare as QuorateCompare,
   Operation,
   RangeSelection,
-  RequestErrorCode,
   Transaction,
 } from "@quorate/wire";
+import type { ClientErrorCode } from "@quorate/wire/client";
 import type { ModelRecord } from "../../src/testing/store/model-store.ts";
 import type { ModelTransactionAnswer } from "../../src/testing/store/model-transaction.ts";
 import type { ModelEvent } from "../../src/testing/store/store-model.ts";
@@ -226,7 +226,7 @@ export function responsesOf(
   });
 }
 
-const ERRORS: Partial<Record<RequestErrorCode, EtcdError>> = {
+const ERRORS: Partial<Record<ClientErrorCode, EtcdError>> = {
   keyNotFound: "KeyNotFound",
   tooManyOperations: "TooManyOps",
   duplicateKey: "DupKey",
@@ -242,6 +242,6 @@ const INVALID: Readonly<Record<string, EtcdError>> = {
   "lease is provided": "LeaseProvided",
 };
 
-export function errorOf(code: RequestErrorCode, message = ""): string {
+export function errorOf(code: ClientErrorCode, message = ""): string {
   return ERRORS[code] ?? INVALID[message] ?? `${code}: ${message}`;
 }

@@ -12,7 +12,13 @@ const ANSWER_TIMEOUT_MS = 1000;
 export class DirectSender {
   readonly #connections: Map<string, Promise<Connection>> = new Map();
   readonly #waiting: Map<number, (reply: ClientReply | null) => void> = new Map();
+  readonly #timeoutMs: number;
   #lastRequestId = 0;
+
+  /** `timeoutMs`: after how long a node counts as silent. */
+  constructor(timeoutMs: number = ANSWER_TIMEOUT_MS) {
+    this.#timeoutMs = timeoutMs;
+  }
 
   /** The answer; null: the node could not be reached, went away, or is silent. */
   async ask(address: string, request: Unnumbered<ClientRequest>): Promise<ClientReply | null> {
@@ -21,7 +27,7 @@ export class DirectSender {
     this.#lastRequestId += 1;
     const requestId = this.#lastRequestId;
     const { promise, resolve } = Promise.withResolvers<ClientReply | null>();
-    const timer = setTimeout(() => resolve(null), ANSWER_TIMEOUT_MS);
+    const timer = setTimeout(() => resolve(null), this.#timeoutMs);
     this.#waiting.set(requestId, resolve);
     connection.send({ ...request, requestId } as ClientRequest);
     const reply = await promise;
@@ -49,7 +55,7 @@ export class DirectSender {
     const { connected } = dial({
       address,
       hello: clientHello({ from: "twice" }),
-      connectTimeoutMs: 500,
+      connectTimeoutMs: this.#timeoutMs / 2,
       handlers: {
         onMessage: (message) => {
           assert.ok("requestId" in message);
