@@ -9,6 +9,8 @@ import { Daemons } from "../harness/daemons.ts";
 test("a server and the client library answer 2,000 operations as etcd did", async (t) => {
   const cluster = await Daemons.start(t);
   await using server = new ServerAsEtcd(cluster.node("n1").address);
+  // A new store keeps history from when it takes transactions, a moment after its election.
+  await server.client.txn({});
   const { operations } = readRecorded();
   let compared = 0;
   for (const [at, { operation, answer }] of operations.entries()) {
