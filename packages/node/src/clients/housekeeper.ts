@@ -99,7 +99,8 @@ export class Housekeeper implements DriverObserver<KvResult> {
   /** The first revision that is not to be forgotten; 0: there is nothing to forget. */
   #oldestToKeep(): number {
     const { store, limits, clock } = this.#options;
-    const { revision, compactRevision, historyBytes } = store;
+    const { revision, historyBytes } = store;
+    const compactRevision = Math.max(0, store.compactRevision);
     const tooOldMs = clock.nowMs() - limits.historyMs;
     const aged = this.#samples.findLast(({ atMs }) => atMs <= tooOldMs)?.revision ?? 0;
     const byAge = Math.min(aged, revision - limits.historyRevisions);

@@ -367,7 +367,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const state = this.#state;
     for (const { id } of state.leases.dueAt(state.clusterTimeMs)) state.endLease(id);
     const { versions, revision } = state;
-    if (compactRevision > versions.compactRevision && compactRevision <= revision) {
+    if (compactRevision > Math.max(0, versions.compactRevision) && compactRevision <= revision) {
       versions.compact(compactRevision);
     }
     const own = this.#lastCheck;

@@ -82,7 +82,7 @@ test("Housekeeper: forgets what is older than both limits, and nothing younger",
   const leader = new Leader();
   for (let at = 0; at < 50; at++) leader.put("a", String(at));
   leader.clock.pass(30_000);
-  assert.equal(leader.store.compactRevision, 0, "all of it is young");
+  assert.equal(leader.store.compactRevision, -1, "all of it is young");
   for (let at = 0; at < 5; at++) leader.put("a", String(at));
   leader.clock.pass(45_000);
   assert.equal(leader.store.compactRevision, 45, "the ten newest of 55 stay, whatever their age");

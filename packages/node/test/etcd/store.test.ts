@@ -49,3 +49,11 @@ test("KvStateMachine: is as the model of etcd, its events too, across snapshots"
     }
   }
 });
+
+test("housekeeping that has nothing to forget is no compaction", () => {
+  for (const asked of [new AskedMachine(), new AskedModel()]) {
+    const store = new StoreAsEtcd(asked);
+    store.advance(1000);
+    assert.deepEqual(store.apply({ kind: "compact", revision: 1 }), { header: { revision: 1 } });
+  }
+});

@@ -175,7 +175,7 @@ export class StoreModel {
           this.onLeaseEnded(lease, term);
           this.#endLease(index, lease.id);
         }
-        if (command.compactRevision <= this.revision) {
+        if (command.compactRevision > 0 && command.compactRevision <= this.revision) {
           this.#compactRevision = Math.max(this.#compactRevision, command.compactRevision);
         }
         return done({ kind: "maintained", difference: null });
