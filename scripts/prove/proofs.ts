@@ -24,6 +24,8 @@ const LONG = [
   "system/transfer",
   "package-list",
   "exactly-once",
+  "compaction-kill",
+  "store-history",
   "real-data",
   "failover",
   "stale-read",

@@ -1,3 +1,4 @@
+import { setFlagsFromString } from "node:v8";
 import { SOFTWARE_VERSION } from "@quorate/wire";
 import { ListenError } from "@quorate/wire/net";
 import { visibleLines } from "@quorate/wire/text";
@@ -29,6 +30,9 @@ function readArguments(args: readonly string[]): CommandLine | null {
 }
 
 async function run(config: NodeConfig): Promise<void> {
+  // The heap is small, since values lie outside of it, and V8 would collect all of it after every few
+  // megabytes of entries: a fifth of a busy node's time. A process that embeds a node keeps its own flags.
+  setFlagsFromString("--heap-growing-percent=300");
   const lines = openLines(config);
   if (lines === null) return;
   const log = createLogger(config, lines);

@@ -85,7 +85,10 @@ class ListParts {
     this.#count += part.count;
     for (const record of part.kvs) this.#kvs.push(storedRecord(record));
     if (this.#first === null) this.#first = part;
-    else if (!isInKeyOrder) this.#kvs = this.#kvs.sort(this.#compare).slice(0, this.#max);
+    else if (!isInKeyOrder && (part.rest === null || this.#kvs.length >= 2 * this.#max)) {
+      // Not after each part: the time would grow with the square of the range.
+      this.#kvs = this.#kvs.sort(this.#compare).slice(0, this.#max);
+    }
     if (part.rest === null) return null;
     const missing = isInKeyOrder ? this.#max - this.#kvs.length : this.#max;
     this.wanted = {
