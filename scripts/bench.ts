@@ -3,15 +3,18 @@ import "./terminal/closed-output.ts";
 import { existsSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { CeilingSystem } from "./bench/ceiling-system.ts";
+import { cloneAt } from "./bench/commit-clone.ts";
 import { EtcdSystem } from "./bench/etcd-system.ts";
 import { QuorateSystem } from "./bench/quorate-system.ts";
-import { describe } from "./bench/report.ts";
+import { describe, lossesOf } from "./bench/report.ts";
 import { runBench } from "./bench/run.ts";
+import { findUnsyncedAnswers } from "./bench/sync-check.ts";
 import type { System } from "./bench/system.ts";
 import type { Workload } from "./bench/workloads.ts";
 import { WORKLOADS } from "./bench/workloads.ts";
 import { readOptions } from "./terminal/read-options.ts";
 
+const ROOT = resolve(import.meta.dirname, "..");
 const NAMES = WORKLOADS.map(({ name }) => name);
 
 const HELP = `Usage: npm run bench [-- [options] [workload ...]]
@@ -21,8 +24,9 @@ medians: requests a second, how long they take, and what one costs the nodes. Wi
 
   ${NAMES.join(" ")}
 
-  --against <what>  etcd, ceiling (the same sockets and disk writes without Raft), or the folder of
-                    another built clone; several allowed
+  --against <what>  etcd, ceiling (the same sockets and disk writes without Raft), a commit, or the
+                    folder of another built clone; several allowed
+  --no-loss         exit 1 where this clone is 15 % behind one of them in every round
   --rounds <n>      default: 3
   --json <file>     every single measurement goes there
   --base-port <n>   first of the ports that it uses; default: 7640
@@ -39,6 +43,7 @@ interface Asked {
   readonly systems: readonly System[];
   readonly workloads: readonly Workload[];
   readonly rounds: number;
+  readonly isLossFailure: boolean;
   readonly file: string | null;
 }
 
@@ -49,6 +54,7 @@ function readArguments(): Asked | string | null {
     options: {
       against: { type: "string", multiple: true, default: [] },
       rounds: { type: "string", default: "3" },
+      "no-loss": { type: "boolean", default: false },
       json: { type: "string" },
       "base-port": { type: "string", default: "7640" },
       help: { type: "boolean", default: false },
@@ -60,9 +66,7 @@ function readArguments(): Asked | string | null {
   const [rounds, basePort] = [Number(values.rounds), Number(values["base-port"])];
   if (!Number.isSafeInteger(rounds) || rounds < 1) return "--rounds takes a whole number from 1 on";
   if (!Number.isSafeInteger(basePort) || basePort < 1) return "--base-port takes a port";
-  const systems: System[] = [
-    new QuorateSystem("quorate", resolve(import.meta.dirname, ".."), basePort),
-  ];
+  const systems: System[] = [new QuorateSystem("quorate", ROOT, basePort)];
   for (const name of values.against) {
     const system = systemNamed(name, basePort + systems.length * PORTS_EACH);
     if (typeof system === "string") return system;
@@ -71,7 +75,13 @@ function readArguments(): Asked | string | null {
   const workloads = WORKLOADS.filter(
     ({ name }) => positionals.length === 0 || positionals.includes(name),
   );
-  return { systems, workloads, rounds, file: values.json ?? null };
+  return {
+    systems,
+    workloads,
+    rounds,
+    isLossFailure: values["no-loss"],
+    file: values.json ?? null,
+  };
 }
 
 function systemNamed(name: string, basePort: number): System | string {
@@ -81,7 +91,9 @@ function systemNamed(name: string, basePort: number): System | string {
   if (existsSync(join(clone, "node_modules/.bin/quorate"))) {
     return new QuorateSystem(basename(clone), clone, basePort);
   }
-  return `--against takes etcd, ceiling or the folder of a built clone, not "${name}"`;
+  const built = cloneAt(ROOT, name);
+  if (built !== null) return new QuorateSystem(name, built, basePort);
+  return `--against takes etcd, ceiling, a commit or the folder of a built clone, not "${name}"`;
 }
 
 async function main(): Promise<number> {
@@ -94,6 +106,11 @@ async function main(): Promise<number> {
     process.stderr.write(`error: ${asked}\n  try:  npm run bench -- --help\n`);
     return 2;
   }
+  const unsynced = findUnsyncedAnswers(ROOT);
+  if (unsynced !== null) {
+    process.stderr.write(`${unsynced}error: it is not shown that answers wait for the disk\n`);
+    return 1;
+  }
   const { workloads, rounds, file } = asked;
   const systems = asked.systems.filter((system) => {
     const why = system.whyMissing();
@@ -105,7 +122,10 @@ async function main(): Promise<number> {
   const names = systems.map(({ name }) => name);
   process.stdout.write(`${describe(measured, names)}\n`);
   if (file !== null) writeFileSync(file, `${JSON.stringify(measured, null, 2)}\n`);
-  return 0;
+  if (!asked.isLossFailure) return 0;
+  const losses = names.slice(1).flatMap((other) => lossesOf(measured, "quorate", other));
+  if (losses.length > 0) process.stderr.write(`error: a clear loss in ${losses.join(", ")}\n`);
+  return losses.length === 0 ? 0 : 1;
 }
 
 process.exitCode = await main();

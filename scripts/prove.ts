@@ -28,7 +28,7 @@ others before that; 2 when it does not understand its arguments; 130 after Ctrl-
 const INTERRUPTED = 130;
 
 function describe({ name, what, whole, part }: Proof): string {
-  const minutes = [whole.minutes, part("0").minutes].map((one) => String(one).padStart(4));
+  const minutes = [whole.minutes, part?.("0").minutes ?? "-"].map((one) => String(one).padStart(4));
   return `  ${name.padEnd(9)}${minutes.join(" /")} min  ${what}`;
 }
 
@@ -61,8 +61,8 @@ function readArguments(): { proofs: readonly Proof[]; seed: string | null } | st
   const { seed } = values;
   if (seed !== undefined && !/^\d{1,15}$/u.test(seed)) return "--seed takes a whole number";
   const isPart = values.part || seed !== undefined;
-  const proofs = PROOFS.filter(
-    ({ name }) => positionals.length === 0 || positionals.includes(name),
+  const proofs = PROOFS.filter(({ name, part }) =>
+    positionals.length === 0 ? !isPart || part !== undefined : positionals.includes(name),
   );
   return { proofs, seed: isPart ? (seed ?? commitSeed()) : null };
 }
@@ -87,7 +87,7 @@ async function main(): Promise<number> {
   let failed = 0;
   for (const { name, whole, part } of proofs) {
     if (isInterrupted) break;
-    const { command, minutes } = seed === null ? whole : part(seed);
+    const { command, minutes } = seed === null ? whole : (part?.(seed) ?? whole);
     process.stdout.write(`\n${name}: about ${minutes} min\n`);
     const began = performance.now();
     const code = await runScript(command);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { describe } from "./report.ts";
+import { describe, lossesOf } from "./report.ts";
 import type { Measurement } from "./run.ts";
 
 function measured(system: string, round: number, perSecond: number): Measurement {
@@ -23,4 +23,10 @@ test("bench: a ratio is the median of those of each round, not of two medians", 
   const text = describe([...ours, ...theirs], ["a", "b"]);
   assert.match(text, /^put-1\n {2}a +300\/s \(60 to 330\) {2}p50 1\.0 ms/u);
   assert.match(text, /\n {2}a to b: 3\.00$/u);
+});
+
+test("bench: a loss is clear where every round shows it", () => {
+  const others = [measured("b", 1, 100), measured("b", 2, 100), measured("a", 1, 50)];
+  assert.deepEqual(lossesOf([...others, measured("a", 2, 80)], "a", "b"), ["put-1"]);
+  assert.deepEqual(lossesOf([...others, measured("a", 2, 95)], "a", "b"), []);
 });

@@ -27,19 +27,33 @@ export function describe(measured: readonly Measurement[], systems: readonly str
         ...present.map((system) => `  ${system.padEnd(12)}${describeOne(of(system))}`),
         ...others
           .filter((other) => present.includes(other) && present.includes(first))
-          .map((other) => `  ${first} to ${other}: ${ratioOf(of(first), of(other)).toFixed(2)}`),
+          .map(
+            (other) => `  ${first} to ${other}: ${ratioOf(of(first), of(other)).median.toFixed(2)}`,
+          ),
       ];
     })
     .join("\n");
 }
 
-/** Of requests a second: the median of the rounds' ratios, which saw the same machine each. */
-function ratioOf(ours: readonly Measurement[], theirs: readonly Measurement[]): number {
+/** Two runs of one version differ by less than this, in one round at least. */
+const CLEAR_LOSS = 0.85;
+
+/** The workloads in which requests to `ours` failed, or it was clearly behind `theirs` in every round. */
+export function lossesOf(measured: readonly Measurement[], ours: string, theirs: string): string[] {
+  return [...Map.groupBy(measured, ({ workload }) => workload)].flatMap(([workload, all]) => {
+    const of = (name: string): Measurement[] => all.filter(({ system }) => system === name);
+    const hasFailed = of(ours).some(({ figures }) => figures.failed > 0);
+    return hasFailed || ratioOf(of(ours), of(theirs)).most < CLEAR_LOSS ? [workload] : [];
+  });
+}
+
+/** Of requests a second, round by round: in a round both saw the same machine. */
+function ratioOf(ours: readonly Measurement[], theirs: readonly Measurement[]): Spread {
   const ratios = ours.flatMap(({ round, figures }) => {
     const other = theirs.find((one) => one.round === round);
     return other === undefined ? [] : [figures.perSecond / other.figures.perSecond];
   });
-  return spreadOf(ratios).median;
+  return spreadOf(ratios);
 }
 
 function describeOne(measured: readonly Measurement[]): string {

@@ -11,8 +11,8 @@ export interface Proof {
   readonly name: string;
   readonly what: string;
   readonly whole: Run;
-  /** Some of it, drawn by `seed`. */
-  readonly part: (seed: string) => Run;
+  /** Some of it, drawn by `seed`. Absent: it needs a quiet machine, which CI does not have. */
+  readonly part?: (seed: string) => Run;
 }
 
 /** Tests that have a long form (`npm test -- --long`), as parts of their paths. */
@@ -89,6 +89,14 @@ export const PROOFS: readonly Proof[] = [
       minutes: 0.5,
       command: ["mutants.ts", "--random", "10", "--seed", seed],
     }),
+  },
+  {
+    name: "speed",
+    what: "puts and reads are not clearly slower than those of the commit before",
+    whole: {
+      minutes: 2,
+      command: ["bench.ts", "put-256", "get-256", "--against", "HEAD~1", "--no-loss"],
+    },
   },
 ];
 

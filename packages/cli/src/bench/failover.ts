@@ -11,12 +11,14 @@ import type { LocalCluster } from "../local-cluster/local-cluster.ts";
 import type { NotedProcess } from "../local-cluster/process-identity.ts";
 import type { Latencies } from "./latencies.ts";
 
-/** What happens to the leader: its process ends at once, freezes, or is asked to end. */
+/** What happens to the node: its process ends at once, freezes, or is asked to end. */
 export type FailoverSignal = "SIGKILL" | "SIGSTOP" | "SIGTERM";
 
 export interface FailoverPlan {
   readonly rounds: number;
-  readonly kind: FailoverSignal;
+  /** `cut`: what it and the other nodes send to each other is lost, and no connection closes. */
+  readonly kind: FailoverSignal | "cut";
+  readonly victim: "leader" | "follower";
   readonly key: string;
   readonly signal: AbortSignal;
 }
@@ -28,8 +30,8 @@ const CLIENT_TIMEOUT_MS = 30_000;
 const WHOLE_TIMEOUT_MS = 60_000;
 
 /**
- * Takes the leader away again and again. Adds to `gaps` how long each time the next write took, from the
- * signal to its answer.
+ * Takes a node away again and again. Adds to `gaps` how long each time the next write took, from the
+ * fault to its answer.
  */
 export async function measureFailover(
   context: CommandContext,
@@ -41,6 +43,10 @@ export async function measureFailover(
   try {
     while (gaps.count < plan.rounds) {
       const leader = await whenWhole(watch, plan.signal);
+      const { nodes } = watch.report();
+      const victim = nodes.find(({ id }) => (id === leader) === (plan.victim === "leader"));
+      if (victim === undefined) continue;
+      const peers = nodes.filter((node) => node !== victim).map(({ id }) => id);
       const client = new QuorateClient({
         endpoints: [...targetOf(cluster).endpoints],
         timeoutMs: CLIENT_TIMEOUT_MS,
@@ -49,13 +55,16 @@ export async function measureFailover(
       try {
         for (let write = 0; write < WRITES_BEFORE; write++) await client.put(plan.key, "before");
         const beganMs = performance.now();
-        const noted = cluster.signal(leader, plan.kind);
-        if (noted === null) continue;
+        const undo =
+          plan.kind === "cut"
+            ? await cutOff(client, victim.address, peers)
+            : sendSignal(context, cluster, victim.id, plan.kind);
+        if (undo === null) continue;
         try {
           await client.put(plan.key, "after");
           gaps.add(performance.now() - beganMs);
         } finally {
-          await bringBack(context, cluster, { id: leader, noted, kind: plan.kind });
+          await undo();
         }
       } finally {
         await client.close();
@@ -66,6 +75,32 @@ export async function measureFailover(
   }
 }
 
+type Undo = () => Promise<unknown>;
+
+/** The cut ends by itself, should this command be killed. */
+async function cutOff(
+  client: QuorateClient,
+  address: string,
+  peers: readonly NodeId[],
+): Promise<Undo> {
+  const rules = peers.flatMap((peer) =>
+    (["to", "from"] as const).map((direction) => ({ peer, direction, dropRate: 1, delayMs: 0 })),
+  );
+  await client.setFaults(address, rules, CLIENT_TIMEOUT_MS);
+  return () => client.setFaults(address, [], CLIENT_TIMEOUT_MS);
+}
+
+/** Null: its process is gone already. */
+function sendSignal(
+  context: CommandContext,
+  cluster: LocalCluster,
+  id: NodeId,
+  kind: FailoverSignal,
+): Undo | null {
+  const noted = cluster.signal(id, kind);
+  return noted === null ? null : () => bringBack(context, cluster, { id, noted, kind });
+}
+
 /** The leader, once every member follows it and has what it has. */
 async function whenWhole(watch: ClusterWatch, signal: AbortSignal): Promise<NodeId> {
   const look = (report: ClusterReport): NodeId | null => {
@@ -73,10 +108,12 @@ async function whenWhole(watch: ClusterWatch, signal: AbortSignal): Promise<Node
     const isWhole = nodes.every(
       (node) => node.role !== null && (node.commitIndex ?? 0) >= (leader?.commitIndex ?? 0),
     );
-    return isWhole ? (leader?.id ?? null) : null;
+    // A node that was just away may not count yet. Fewer than three never bear a loss.
+    const isSettled = nodes.length < 3 || (report.lossesSafe ?? 0) > 0;
+    return isWhole && isSettled ? (leader?.id ?? null) : null;
   };
   const leader = await watch.until(look, WHOLE_TIMEOUT_MS, signal);
-  if (leader !== null && (watch.report().lossesSafe ?? 0) > 0) return leader;
+  if (leader !== null && watch.report().nodes.length >= 3) return leader;
   if (leader !== null) {
     throw new CommandError("failed", "without its leader this cluster has no majority", {
       try: ["quorate up -n 3 --name three", "quorate add-node"],

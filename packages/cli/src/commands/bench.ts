@@ -55,6 +55,8 @@ interface KeyFlags extends LoadFlags {
 interface FailoverFlags {
   readonly rounds: number;
   readonly signal: FailoverSignal;
+  readonly cut?: true;
+  readonly follower?: true;
   readonly prefix: string;
 }
 
@@ -151,18 +153,18 @@ async function benchWatch(
   });
 }
 
-async function benchFailover(
-  context: CommandContext,
-  { rounds, signal: kind, prefix }: FailoverFlags,
-): Promise<void> {
+async function benchFailover(context: CommandContext, flags: FailoverFlags): Promise<void> {
+  const { rounds, prefix } = flags;
+  const kind = flags.cut === true ? "cut" : flags.signal;
+  const victim = flags.follower === true ? "follower" : "leader";
   const { measureFailover } = await import("../bench/failover.ts");
   const cluster = requireLocalCluster(context);
   const gaps = new Latencies();
   const progress = new ProgressLine(context.stderr, context.options.quiet);
-  progress.show(() => `${kind} to the leader: ${gaps.count} of ${rounds} times`);
+  progress.show(() => `${kind}, ${victim}: ${gaps.count} of ${rounds} times`);
   const signal = context.interrupts.claim();
   const keys = new BenchKeys(prefix, prefix.length + 1, 1);
-  const plan = { rounds, kind, key: keys.at(0), signal };
+  const plan = { rounds, kind, victim, key: keys.at(0), signal } as const;
   await withKeys(context, targetOf(cluster), keys, async () => {
     try {
       await measureFailover(context, cluster, plan, gaps);
@@ -171,10 +173,11 @@ async function benchFailover(
     }
   });
   const { printer } = context;
-  printer.line(`writes stopped for ${describeTimes(gaps)} (${rounds} times ${kind})`);
+  printer.line(`writes stopped for ${describeTimes(gaps)} (${rounds} times ${kind}, ${victim})`);
   printer.document("BenchResult", {
     workload: "failover",
-    signal: kind,
+    fault: kind,
+    victim,
     rounds,
     ...timesOf(gaps),
   });
@@ -237,7 +240,7 @@ function describeTimes(latencies: Latencies): string {
 
 function timesOf(latencies: Latencies): Record<string, JsonValue> {
   const us = (share: number): number => Math.round(latencies.at(share) * 1_000);
-  return { p50Us: us(0.5), p90Us: us(0.9), p99Us: us(0.99), maxUs: us(1) };
+  return { p50Us: us(0.5), p90Us: us(0.9), p95Us: us(0.95), p99Us: us(0.99), maxUs: us(1) };
 }
 
 interface LoadDefaults {
@@ -303,6 +306,12 @@ export function addBenchCommand({ program, act }: CommandLine): void {
         .choices(["SIGKILL", "SIGSTOP", "SIGTERM"])
         .default("SIGKILL"),
     )
+    .addOption(
+      new Option("--cut", "instead of a signal: its messages are lost, silently").conflicts(
+        "signal",
+      ),
+    )
+    .option("--follower", "it happens to a follower")
     .option("--prefix <text>", PREFIX_HELP, PREFIX)
     .action((flags: FailoverFlags) => act((context) => benchFailover(context, flags)));
 }

@@ -56,8 +56,9 @@ function utf8Of(name: string, text: string, maxBytes: number): Uint8Array | numb
 }
 
 function viewOf(name: string, source: unknown): Uint8Array {
-  if (source instanceof Uint8Array && ArrayBuffer.isView(source) && source.length > 0)
+  if (source instanceof Uint8Array && ArrayBuffer.isView(source) && source.length > 0) {
     return source;
+  }
   if (isAnyArrayBuffer(source)) {
     if (!isDetached(source)) return new Uint8Array(source);
   } else if (ArrayBuffer.isView(source)) {

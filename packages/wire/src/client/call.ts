@@ -1,4 +1,4 @@
-import type { ClientReply, ErrorReply, Outcome, RequestErrorCode } from "../client-messages.ts";
+import type { ClientReply, ErrorReply, Outcome } from "../client-messages.ts";
 import { ConnectionError, type StackTimer } from "../net/index.ts";
 import { AttemptLog } from "./attempt-log.ts";
 import type { CallsUnderWay, TimedCall } from "./calls-under-way.ts";
@@ -8,6 +8,7 @@ import type { KnownNodes } from "./known-nodes.ts";
 import type { LinkRequest, LinkRequestHandlers } from "./node-link.ts";
 import type { NodeSearch } from "./node-search.ts";
 import type { RequestLimits } from "./options-argument.ts";
+import { FINAL_CODES, PASSING_CODES } from "./refusal-codes.ts";
 import {
   AnswerError,
   type ClientErrorCode,
@@ -32,39 +33,6 @@ const DOUBT_MS = 300;
 
 /** Even a request without a time limit must not wait for ever for one node that is stuck. */
 const ATTEMPT_MAX_MS = 60_000;
-
-/** Refusals that every node would repeat, at any time. */
-const FINAL_CODES: ReadonlySet<RequestErrorCode> = new Set([
-  "tooLarge",
-  "invalid",
-  "transferFailed",
-  "conditionFailed",
-  "sessionExpired",
-  "conflict",
-  "quorumAtRisk",
-  "compacted",
-  "futureRevision",
-  "keyNotFound",
-  "leaseNotFound",
-  "leaseExists",
-  "leaseTtlTooLarge",
-  "tooManyOperations",
-  "duplicateKey",
-]);
-
-/**
- * Refusals that pass by themselves or at another node. They are reported only when time is over.
- */
-const PASSING_CODES: ReadonlySet<RequestErrorCode> = new Set([
-  "overloaded",
-  "behind",
-  "tooStale",
-  "changeInProgress",
-  "notReady",
-  "storageFull",
-  // Clusters are upgraded one node at a time.
-  "notUpgraded",
-]);
 
 /** What all calls of a client share. */
 export interface CallContext {
@@ -392,13 +360,22 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       avoid: endpoint,
       onFound: (found) => {
         attempt.stopLooking = null;
-        // It leads and says so: it is slow, and not stuck.
-        if (found === endpoint) return;
+        if (found === endpoint) {
+          this.#lookAgain(attempt);
+          return;
+        }
         this.#giveUp(attempt, `no answer, and ${found} leads`);
         (this.#visited ??= []).push(endpoint);
         this.#send(found);
       },
     });
+  }
+
+  /** The node says that it leads. It may be slow, or cut off from the others and about to find out. */
+  #lookAgain(attempt: CurrentAttempt): void {
+    const nowMs = this.#context.platform.stack.nowMs();
+    attempt.lookMs = Math.min(attempt.lookMs, nowMs + (nowMs - attempt.beganMs) / 4);
+    this.#context.underWay.expect(attempt.lookMs, nowMs);
   }
 
   #tooSlow(attempt: CurrentAttempt, limitMs: number): void {

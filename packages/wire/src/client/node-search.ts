@@ -15,6 +15,9 @@ export type NodeNeed = "leader" | "led" | "any";
 const EAGER_MS = 1000;
 const EAGER_PAUSE_MS = 10;
 const PATIENT_PAUSE_MS = 100;
+/** After a leader's death it takes only some tens, and a pause would be a large part of that. */
+const HURRIED_MS = 60;
+const HURRIED_PAUSE_MS = 3;
 
 /** A request that waits for a node. */
 export interface Waiter {
@@ -118,8 +121,7 @@ export class NodeSearch {
     probe.request = null;
     if (this.#probes.get(endpoint) !== probe) return;
     const { stack, random } = this.#platform;
-    const isEager = stack.nowMs() - this.#startedAt < EAGER_MS;
-    const pauseMs = isEager ? EAGER_PAUSE_MS : PATIENT_PAUSE_MS;
+    const pauseMs = pauseAfter(stack.nowMs() - this.#startedAt);
     probe.pause = stack.after(pauseMs * (1 + random()), () => this.#ask(endpoint, probe));
   }
 
@@ -141,6 +143,11 @@ export class NodeSearch {
   }
 }
 
+function pauseAfter(searchedMs: number): number {
+  if (searchedMs < HURRIED_MS) return HURRIED_PAUSE_MS;
+  return searchedMs < EAGER_MS ? EAGER_PAUSE_MS : PATIENT_PAUSE_MS;
+}
+
 /** Whether a node that does not lead will do. */
 function meets(need: NodeNeed, { leaderId, nodeId }: NodeStatus): boolean {
   switch (need) {
@@ -153,7 +160,7 @@ function meets(need: NodeNeed, { leaderId, nodeId }: NodeStatus): boolean {
   }
 }
 
-/** Why a node is of no use to who needs the leader. */
+/** Why a node is of no use to a request that needs the leader. */
 export function notLeading({
   leaderId,
   members,

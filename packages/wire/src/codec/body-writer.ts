@@ -23,8 +23,9 @@ export function packFrame(fields: readonly unknown[], bodyMaxBytes: number): Uin
 
 /** Null: it is not small. */
 function packSmall(fields: readonly unknown[], bodyMaxBytes: number): Uint8Array | null {
-  if (block === null || block.leftBytes < FRAME_PREFIX_BYTES + SMALL_BYTES)
+  if (block === null || block.leftBytes < FRAME_PREFIX_BYTES + SMALL_BYTES) {
     block = new BodyWriter(BLOCK_BYTES, true);
+  }
   return block.tryFrame(fields, Math.min(bodyMaxBytes, SMALL_BYTES));
 }
 

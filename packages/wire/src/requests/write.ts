@@ -60,8 +60,9 @@ export function asSessionOperation(value: unknown, field: string): SessionOperat
   const parts = asFields(value, field);
   const [sessionId, serial, ackedBelow] = parts;
   // Each write has one: the names of its parts are put together only where one may be wrong.
-  if (isCount(sessionId) && isCount(serial) && isCount(ackedBelow))
+  if (isCount(sessionId) && isCount(serial) && isCount(ackedBelow)) {
     return { sessionId, serial, ackedBelow };
+  }
   return {
     sessionId: asInteger(parts[0], `${field}.sessionId`),
     serial: asInteger(parts[1], `${field}.serial`),

@@ -100,6 +100,23 @@ test("session: a write stays with a leader that is slow, and says that it leads"
   assert.deepEqual([slow.count("Put"), group.node(1).count("Put")], [1, 0]);
 });
 
+test("session: a write leaves a leader that said once that it leads, and was replaced after", async (t) => {
+  const group = await cluster(t);
+  const client = new QuorateClient({ endpoints: group.endpoints, timeoutMs: Infinity });
+  t.after(() => client.close());
+  const cutOff = group.node(0);
+  cutOff.react = (request) => {
+    if (request.type === "Put") return "silence";
+    if (request.type === "Status" && cutOff.count("Put") > 0) {
+      setTimeout(() => Object.assign(group, { leader: group.node(1), term: 4 }), 30);
+    }
+    return group.answer(cutOff, request);
+  };
+  // Without another look it would wait for a minute.
+  await client.put("k", "v", { signal: AbortSignal.timeout(20_000) });
+  assert.equal(group.node(1).count("Put"), 1);
+});
+
 test("session: an answer that tells nothing of the outcome is no reason to give up", async (t) => {
   const group = await cluster(t);
   const client = clientOf(t, group);

@@ -1,0 +1,18 @@
+import { execFileSync, spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+/** A built clone of `root` at this revision, until this process ends; null: there is no such commit. */
+export function cloneAt(root: string, revision: string): string | null {
+  const words = ["rev-parse", "--verify", "--end-of-options", `${revision}^{commit}`];
+  const found = spawnSync("git", words, { cwd: root, encoding: "utf8" });
+  if (found.status !== 0) return null;
+  process.stderr.write(`building ${revision}\n`);
+  const clone = mkdtempSync(join(tmpdir(), "quorate-bench-clone-"));
+  process.once("exit", () => rmSync(clone, { recursive: true, force: true }));
+  execFileSync("git", ["clone", "--quiet", "--no-checkout", root, clone]);
+  execFileSync("git", ["checkout", "--quiet", found.stdout.trim()], { cwd: clone });
+  execFileSync("npm", ["run", "build"], { cwd: clone });
+  return clone;
+}
