@@ -10,6 +10,10 @@ import { errorCode, fromSystemError } from "./storage-error.ts";
 /** How often what found no room, or no descriptor, is tried again. */
 const SHORTAGE_RETRY_MS = 500;
 
+/** A removed file shrinks by so much at a time: faster than snapshots are written. */
+const FREED_BYTES = 4 * 1024 * 1024;
+const FREEING_PAUSE_MS = 10;
+
 /**
  * What may fail about the files of a snapshot folder: each failure is reported once, for good,
  * but a shortage is waited out. A sync is never tried again, whatever it fails with.
@@ -60,6 +64,24 @@ export class SnapshotDisk {
   /** Closes a file that {@link create} or {@link adopt} took in, unless it was closed already. */
   async release(handle: FileHandle): Promise<void> {
     if (this.#handles.delete(handle)) await handle.close();
+  }
+
+  /**
+   * As {@link release}, of a file whose name was removed. Its room is given back a part at a time: while a
+   * file system frees hundreds of megabytes at once, the log's syncs wait as long as an election takes.
+   */
+  async releaseRemoved(handle: FileHandle): Promise<void> {
+    try {
+      const { size, nlink } = await handle.stat();
+      // Somebody's backup may be another name of the same file.
+      for (let left = size - FREED_BYTES; nlink === 0 && left > 0; left -= FREED_BYTES) {
+        await handle.truncate(left);
+        await delay(FREEING_PAUSE_MS, undefined, { signal: this.#stop.signal });
+      }
+    } catch {
+      // The storage stops, or the file was opened for reading only. Closing frees the rest.
+    }
+    await this.release(handle);
   }
 
   path(name: string): string {

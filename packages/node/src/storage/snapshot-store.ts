@@ -22,8 +22,8 @@ import {
 } from "./snapshot-file.ts";
 import type { SnapshotHeader } from "./snapshot-file.ts";
 
-/** As much is written between two syncs, so that the last one has little left to do. */
-const SYNC_BYTES = 8 * 1024 * 1024;
+/** As much is written between two syncs, which the log's own syncs have to wait behind. */
+const SYNC_BYTES = 2 * 1024 * 1024;
 
 /** A whole, durable file. Open until it was replaced and nobody reads it. */
 export interface StoredSnapshot extends SnapshotHeader {
@@ -173,15 +173,17 @@ export class FileSnapshotStore implements SnapshotStore {
     const { lastIncludedIndex, lastIncludedTerm } = stored.name;
     const fileName = snapshotFileName(lastIncludedIndex, lastIncludedTerm);
     this.#finished.delete(fileName);
-    stored.isReplaced = true;
-    this.#closeUnused(stored);
     const path = this.#disk.path(fileName);
-    this.#disk.run("removing a snapshot", () => this.#disk.remove(path), nothing);
+    const removed = (): void => {
+      stored.isReplaced = true;
+      this.#closeUnused(stored);
+    };
+    this.#disk.run("removing a snapshot", () => this.#disk.remove(path), removed);
   }
 
   #closeUnused(stored: StoredSnapshot): void {
     if (!stored.isReplaced || stored.readers > 0) return;
-    this.#disk.run("closing a snapshot", () => this.#disk.release(stored.handle), nothing);
+    this.#disk.run("closing a snapshot", () => this.#disk.releaseRemoved(stored.handle), nothing);
   }
 
   #drop(part: PartFile): void {
