@@ -1,5 +1,7 @@
 import { readFileSync } from "node:fs";
 
+import { isIdentifier } from "@quorate/wire";
+
 import { CommandError } from "../errors.ts";
 import { onFileIfThere } from "./file-failure.ts";
 
@@ -31,6 +33,13 @@ export class JsonFields {
     return value;
   }
 
+  /** The id of a node or cluster. It becomes the name of a folder, so it may lead to no other. */
+  identifier(name: string): string {
+    const value = this.string(name);
+    if (!isIdentifier(value)) throw damaged(this.#path, `${name} is no id`);
+    return value;
+  }
+
   stringOrNull(name: string): string | null {
     return this.#fields[name] === null ? null : this.string(name);
   }
@@ -49,10 +58,11 @@ export class JsonFields {
     return value;
   }
 
-  strings(name: string): string[] {
+  identifiers(name: string): string[] {
     const value = this.#fields[name];
-    const isList = Array.isArray(value) && value.every((item) => typeof item === "string");
-    if (!isList) throw damaged(this.#path, `${name} is not a list of texts`);
+    const isList =
+      Array.isArray(value) && value.every((item) => typeof item === "string" && isIdentifier(item));
+    if (!isList) throw damaged(this.#path, `${name} is not a list of ids`);
     return value as string[];
   }
 

@@ -42,7 +42,7 @@ function endsOfLog(path: string): string {
 function memberFrom(path: string, fields: JsonFields): Omit<LocalNode, "joining"> {
   const address = parseAddress(fields.string("address"));
   if (address === null) throw new DamagedFileError("failed", `${path} names no address`);
-  return { id: fields.string("id"), host: address.host, port: address.port };
+  return { id: fields.identifier("id"), host: address.host, port: address.port };
 }
 
 function startIn(path: string, line: string): LoggedStart | null {
@@ -52,7 +52,7 @@ function startIn(path: string, line: string): LoggedStart | null {
     if (config === null) return null;
     return {
       time: record.string("time"),
-      clusterId: config.string("clusterId"),
+      clusterId: config.identifier("clusterId"),
       dataDirectory: config.path("dataDirectory"),
       members: config.objects("initialCluster").map((fields) => memberFrom(path, fields)),
     };

@@ -71,14 +71,14 @@ export function readStoredCluster(folder: string, name: string): StoredCluster |
   }
   return {
     name,
-    clusterId: fields.string("clusterId"),
+    clusterId: fields.identifier("clusterId"),
     createdAt: fields.string("createdAt"),
     directory: fields.path("directory"),
     bootstrapped: fields.boolean("bootstrapped"),
-    removedIds: formatVersion === FIXED_NODES_FORMAT ? [] : fields.strings("removedIds"),
+    removedIds: formatVersion === FIXED_NODES_FORMAT ? [] : fields.identifiers("removedIds"),
     home: homeOf(fields),
     nodes: fields.objects("nodes").map((node) => ({
-      id: node.string("id"),
+      id: node.identifier("id"),
       host: node.string("host"),
       port: node.integer("port"),
       joining: node.has("joining") && node.boolean("joining"),
