@@ -22,7 +22,7 @@ const SECTOR_BYTES = 512;
  * Linux caches a file in units as large as the writes that made it, and goes through a whole unit for each
  * block that is written or synced later.
  */
-const PREFILL_STEP_BYTES = 64 * 1024;
+const PREFILL_STEP_BYTES = 256 * 1024;
 
 /** Last bit set: the checksums are of big-endian words (sqlite.org/fileformat2.html §4.1). */
 const MAGIC_LITTLE_ENDIAN = 0x377f0682;

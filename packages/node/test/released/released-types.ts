@@ -200,7 +200,8 @@ function asUsed(declarations: string): string {
     const [, given] = /^ {4}constructor(\(.*\));$/u.exec(line) ?? [];
     if (given !== undefined) {
       const types = parameters === "" ? "" : `<${parameters}>`;
-      return `${line}\n    static readonly made: ${types}${given} => ${name}${types};`;
+      const names = types.replaceAll(/ extends \w+/gu, "");
+      return `${line}\n    static readonly made: ${types}${given} => ${name}${names};`;
     }
     const method = /^( +(?:static )?)(?!constructor|get |set )(\w+\??)((?:<.*?>)?\(.*\)): /u;
     return line.replace(method, "$1$2: $3 => ");
