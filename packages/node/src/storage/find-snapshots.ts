@@ -1,3 +1,4 @@
+import { existsSync, readdirSync, rmSync } from "node:fs";
 import * as fs from "node:fs/promises";
 import type { FileHandle } from "node:fs/promises";
 import { join } from "node:path";
@@ -57,7 +58,13 @@ export async function findSnapshots(
   }
 }
 
-/** Null: there is no folder yet. */
+/** Nothing refers to them: they are written or received again. With the directory's lock only. */
+export function removeUnfinishedSnapshots(folder: string): void {
+  const names = existsSync(folder) ? readdirSync(folder) : [];
+  for (const name of names) if (name.endsWith(".part")) rmSync(join(folder, name), { force: true });
+}
+
+/** None where there is no folder yet. */
 async function namesIn(folder: string): Promise<string[]> {
   try {
     return await fs.readdir(folder);

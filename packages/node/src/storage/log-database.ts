@@ -1,5 +1,5 @@
 import * as fs from "node:fs";
-import { dirname } from "node:path";
+import { dirname, join } from "node:path";
 
 import { visitRecords } from "@quorate/wire";
 import type { EntryId, LogIndex } from "@quorate/wire";
@@ -10,6 +10,7 @@ import { assert } from "../raft/index.ts";
 import type { SnapshotSwitch } from "../raft/index.ts";
 import { rowChecksum } from "./checksum.ts";
 import { Compaction } from "./compaction.ts";
+import { removeUnfinishedSnapshots } from "./find-snapshots.ts";
 import { LogReader } from "./log-reader.ts";
 import { migrate } from "./migration.ts";
 import { writeNewDatabase } from "./new-database.ts";
@@ -22,7 +23,7 @@ import {
   peerValues,
   snapshotValues,
 } from "./rows.ts";
-import { FORMAT_NEWEST, UNFINISHED_SUFFIX } from "./schema.ts";
+import { FORMAT_NEWEST, SNAPSHOTS_FOLDER, UNFINISHED_SUFFIX } from "./schema.ts";
 import { shortageOf } from "./shortage.ts";
 import type { Shortage } from "./shortage.ts";
 import { damaged, errorCode, fromSystemError, isLocked } from "./storage-error.ts";
@@ -51,6 +52,11 @@ interface LogBounds {
 /** Opens the write-ahead log of a database by its path. */
 export type OpenWal = (path: string) => WalFile;
 
+interface OpenedDatabase {
+  readonly database: LogDatabase;
+  readonly contents: DirectoryContents;
+}
+
 type Values = (string | number | Uint8Array | null)[];
 
 /**
@@ -77,7 +83,8 @@ export class LogDatabase {
    * Locks the database, reads it with `onEntries` (as {@link Recovery.contents} does) and prepares
    * it for writes. What was read is durable on return: after a crash it may have been in the
    * system's memory only, and the node is about to act on it. A damaged log is cut, for good,
-   * before its damage; then `onAgain` says that what was handed out before is void.
+   * before its damage; then `onAgain` says that what was handed out before is void. On a full disk,
+   * unfinished snapshots give up their room.
    *
    * @throws StorageError `locked`, `newerFormat`, `otherCluster`, `otherNode`, `damaged`, `io`.
    */
@@ -85,7 +92,25 @@ export class LogDatabase {
     options: StorageThreadOptions,
     listener: RecoveryListener & { onAgain(): void },
     openWal: OpenWal = (walPath) => new WalFile(walPath),
-  ): { readonly database: LogDatabase; readonly contents: DirectoryContents } {
+  ): OpenedDatabase {
+    try {
+      return LogDatabase.#open(options, listener, openWal);
+    } catch (error) {
+      if (errorCode(error) !== "full") throw error;
+    }
+    listener.onAgain();
+    // The write-ahead log is opened under the lock: no other process is writing those files.
+    return LogDatabase.#open(options, listener, (walPath) => {
+      removeUnfinishedSnapshots(join(dirname(walPath), SNAPSHOTS_FOLDER));
+      return openWal(walPath);
+    });
+  }
+
+  static #open(
+    options: StorageThreadOptions,
+    listener: RecoveryListener & { onAgain(): void },
+    openWal: OpenWal,
+  ): OpenedDatabase {
     const path = options.databasePath;
     const openings: Opening[] = [];
     try {

@@ -131,3 +131,26 @@ test("FileSnapshotStore: waits on a full disk, and goes on when there is room", 
   assertEntries(reopened.recovered.entries, entriesOf(1, 1, 1));
   await reopened.close();
 });
+
+test("openStorage: an unfinished snapshot that fills the disk gives up its room", async (t) => {
+  const disk = smallDisk(t);
+  if (disk === null) {
+    t.skip("takes the right to mount a tmpfs");
+    return;
+  }
+  const directory = join(disk, "data");
+  bootstrapDirectory(bootstrapOptions(directory));
+  const storage = await open(directory);
+  const hardState = { currentTerm: 1, votedFor: "n1", commitIndex: 0 };
+  await persist(storage, { sequence: 1, hardState, entries: entriesOf(1, 1, 2) });
+  await storage.close();
+  fs.mkdirSync(join(directory, "snapshots"), { recursive: true });
+  const ballast = join(disk, "ballast");
+  const { bavail, bsize } = fs.statfsSync(disk);
+  fs.writeFileSync(ballast, new Uint8Array(bavail * bsize));
+  await assert.rejects(open(directory), { code: "full" });
+  fs.renameSync(ballast, join(directory, "snapshots", "2-1.part"));
+  const reopened = await open(directory);
+  assertEntries(reopened.recovered.entries, entriesOf(1, 1, 2));
+  await reopened.close();
+});
