@@ -7,13 +7,17 @@ import type { WallClock } from "./wall-clock.ts";
 /** Levels of the log, as words: what is wrong, and what ends the process. */
 const GRAVE_LEVELS = ["warn", "error", "fatal"];
 
-/** Frequent snapshots and a short log: those who were away get a snapshot. */
+/**
+ * Frequent snapshots and a short log, so that a node that was away gets a snapshot. A short history, so
+ * that two snapshots fit the small disks however long the run is.
+ */
 const FLAGS = [
   "--cluster-id=chaos",
   "--heartbeat-ms=100",
   "--election-timeout-ms=500",
   "--snapshot-log-bytes=400000",
   "--trailing-entries=500",
+  "--history-bytes=1000000",
   "--allow-faults",
 ];
 

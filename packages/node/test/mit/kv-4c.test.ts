@@ -117,6 +117,8 @@ mitTest(
       await group.checkGet(clerk, "x", value);
     }
     assert.ok(group.raft.logSize() <= 8 * MAX_RAFT_STATE, `${group.raft.logSize()} bytes of log`);
+    // A state machine has one snapshot open at a time: the servers finish theirs first.
+    await group.raft.run(1000);
     for (const server of group.raft.servers) {
       const snapshot = group.raft.machine(server)?.snapshot();
       assert(snapshot !== undefined);

@@ -28,6 +28,9 @@ mitTest(
 
 mitTest("TestRPCBytes3B: each command is sent to each peer once", async (seed) => {
   const group = new RaftGroup(3, { seed });
+  // The first leader has entries of its own, which may follow the first command.
+  await group.one("98", 3, false);
+  await group.run(ELECTION_TIMEOUT_MS);
   let index = await group.one("99", 3, false);
   const before = group.meter.bytes;
   let sent = 0;
