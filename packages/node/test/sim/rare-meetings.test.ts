@@ -17,8 +17,6 @@ const MEETINGS: readonly {
   readonly claim: string;
   readonly mark: CoverageMark;
   readonly overrides: PlanOverrides;
-  /** The first seed; default: 1. */
-  readonly from?: number;
   readonly runs: number;
   readonly provokes: (plan: SimulationPlan) => boolean;
 }[] = [
@@ -45,8 +43,8 @@ const MEETINGS: readonly {
     claim: "a follower is asked to read at once what was written (Diss. §6.4)",
     mark: "readsBehindWrites",
     overrides: { fabric: "streams", storage: "model", ...QUIET },
-    from: 100,
-    runs: 4,
+    // A read that joins an earlier round is seen in about one run of four.
+    runs: 24,
     provokes: ({ promptReadShare }) => promptReadShare > 0.1,
   },
   {
@@ -58,10 +56,10 @@ const MEETINGS: readonly {
   },
 ];
 
-for (const { claim, mark, overrides, from = 1, runs, provokes } of MEETINGS) {
+for (const { claim, mark, overrides, runs, provokes } of MEETINGS) {
   test(`simulator: ${claim}`, async () => {
     let met = 0;
-    for (let seed = from, left = runs; left > 0 && met === 0; seed++) {
+    for (let seed = 1, left = runs; left > 0; seed++) {
       if (!provokes(planOf(seed, overrides))) continue;
       left--;
       const { failure, coverage } = await simulate(seed, { overrides });
