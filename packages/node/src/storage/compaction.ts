@@ -5,10 +5,10 @@ import type { Database, Statement } from "better-sqlite3";
 const STEP_ROWS = 500;
 const STEP_BYTES = 2 * 1024 * 1024;
 
-/** A step gives at most this many pages back to the file system. */
-const STEP_PAGES = 256;
-/** As many free pages are kept: the log grows again. */
-const SPARE_PAGES = 1024;
+/** A step gives at most this many bytes back to the file system. */
+const SHRINK_STEP_BYTES = 1024 * 1024;
+/** So much free room is kept: the log grows again. */
+const SPARE_BYTES = 4 * 1024 * 1024;
 
 /**
  * Removes the rows that a snapshot replaced, and gives their pages back, in steps of a few
@@ -20,11 +20,13 @@ export class Compaction {
   readonly #oldest: Statement<[LogIndex], { idx: LogIndex; bytes: number }>;
   readonly #remove: Statement<[LogIndex]>;
   readonly #freePages: Statement<[], number>;
+  readonly #pageBytes: number;
   #beforeFirstIndex: LogIndex;
   #hasRows = true;
 
   constructor(database: Database, beforeFirstIndex: LogIndex) {
     this.#database = database;
+    this.#pageBytes = Number(database.pragma("page_size", { simple: true }));
     this.#beforeFirstIndex = beforeFirstIndex;
     this.#oldest = database.prepare(
       `SELECT idx, length(data) bytes FROM log WHERE idx <= ? ORDER BY idx LIMIT ${STEP_ROWS}`,
@@ -57,9 +59,9 @@ export class Compaction {
 
   /** Gives some free pages back, in one transaction; false: none is worth it. */
   shrink(): boolean {
-    const spare = (this.#freePages.get() ?? 0) - SPARE_PAGES;
-    if (spare < STEP_PAGES) return false;
-    this.#database.pragma(`incremental_vacuum(${STEP_PAGES})`);
+    const freeBytes = (this.#freePages.get() ?? 0) * this.#pageBytes;
+    if (freeBytes < SPARE_BYTES + SHRINK_STEP_BYTES) return false;
+    this.#database.pragma(`incremental_vacuum(${SHRINK_STEP_BYTES / this.#pageBytes})`);
     return true;
   }
 }

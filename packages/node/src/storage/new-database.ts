@@ -12,7 +12,7 @@ import {
   peerValues,
   snapshotValues,
 } from "./rows.ts";
-import { APPLICATION_ID, SCHEMA } from "./schema.ts";
+import { APPLICATION_ID, PAGE_BYTES, SCHEMA } from "./schema.ts";
 import type { DirectoryContents } from "./thread-messages.ts";
 
 /** The small tables of a database. */
@@ -30,6 +30,7 @@ export function writeNewDatabase(
 ): void {
   const database = new SqliteDatabase(path);
   try {
+    database.pragma(`page_size = ${PAGE_BYTES}`);
     database.pragma("auto_vacuum = INCREMENTAL");
     database.pragma("journal_mode = MEMORY");
     // Not synced here: until the file has its final name nobody relies on it.

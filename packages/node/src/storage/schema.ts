@@ -15,6 +15,13 @@ export const UNFINISHED_SUFFIX = ".bootstrap-";
 /** Folder of the snapshot files, beside the database. */
 export const SNAPSHOTS_FOLDER = "snapshots";
 
+/**
+ * Of a new database; older ones keep their 4 KiB.
+ * SQLite calls the system four times for each page that it stores. With its usual 4 KiB that is half of what a
+ * large value costs the storage thread; with more than this, a single small write takes longer.
+ */
+export const PAGE_BYTES: number = 16 * 1024;
+
 /** "Qrte": what `file(1)` and `PRAGMA application_id` show. */
 export const APPLICATION_ID = 0x51727465;
 

@@ -8,6 +8,7 @@ import type { EntryId } from "@quorate/wire";
 import SqliteDatabase from "better-sqlite3";
 
 import { entryChecksum } from "../../src/storage/checksum.ts";
+import { PAGE_BYTES } from "../../src/storage/schema.ts";
 import {
   assertEntries,
   entriesOf,
@@ -203,22 +204,23 @@ const PAGE_DAMAGE: readonly (readonly [string, (database: Buffer, log: LogPages)
   ],
   [
     "another page is taken for the last one of the log",
-    (database, { root, leaves }) => database.writeUInt32BE(1 + (leaves[5] ?? 0) / 4096, root + 8),
+    (database, { root, leaves }) =>
+      database.writeUInt32BE(1 + (leaves[5] ?? 0) / PAGE_BYTES, root + 8),
   ],
   [
     "the log seems to begin on another page",
     (database, { root, leaves }) => {
       // In the schema's row, before the text.
       const place = database.indexOf("CREATE TABLE log (") - 1;
-      assert.equal(database.readUInt8(place), 1 + root / 4096);
-      database.writeUInt8(1 + (leaves[0] ?? 0) / 4096, place);
+      assert.equal(database.readUInt8(place), 1 + root / PAGE_BYTES);
+      database.writeUInt8(1 + (leaves[0] ?? 0) / PAGE_BYTES, place);
     },
   ],
 ];
 
 for (const [what, damage] of PAGE_DAMAGE) {
   test(`openStorage: refuses a database in which ${what}`, async (t) => {
-    const directory = await withLog(t, 2000);
+    const directory = await withLog(t, 8000);
     const path = join(directory, "raft.db");
     const database = fs.readFileSync(path);
     damage(database, logPages(path));
@@ -297,12 +299,12 @@ function logPages(path: string): LogPages {
   database.close();
   for (const suffix of ["-wal", "-shm"]) fs.rmSync(path + suffix, { force: true });
   const file = fs.readFileSync(path);
-  const root = ((rootPage ?? assert.fail("no log")) - 1) * 4096;
+  const root = ((rootPage ?? assert.fail("no log")) - 1) * PAGE_BYTES;
   assert.equal(file[root], 5, "the root has other pages below it");
   const count = file.readUInt16BE(root + 3);
   const cells = Array.from({ length: count }, (_, cell) => file.readUInt16BE(root + 12 + 2 * cell));
   const children = [...cells.map((cell) => root + cell), root + 8];
-  return { root, leaves: children.map((place) => (file.readUInt32BE(place) - 1) * 4096) };
+  return { root, leaves: children.map((place) => (file.readUInt32BE(place) - 1) * PAGE_BYTES) };
 }
 
 test("openStorage: a directory that it refuses keeps every file (rule 58)", async (t) => {

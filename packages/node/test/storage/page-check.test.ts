@@ -9,14 +9,13 @@ import { decodeEntries, encodeEntries } from "@quorate/wire";
 
 import type { PersistBatch } from "../../src/raft/index.ts";
 import { LogDatabase } from "../../src/storage/log-database.ts";
-import { DATABASE_FILE } from "../../src/storage/schema.ts";
+import { DATABASE_FILE, PAGE_BYTES } from "../../src/storage/schema.ts";
 import { StorageError } from "../../src/storage/storage-error.ts";
 import type { DirectoryContents, StorageWrite } from "../../src/storage/thread-messages.ts";
 import { WalFile } from "../../src/storage/wal-file.ts";
 import { entriesOf, pointAt } from "../../src/testing/disk/storage-suite.ts";
 import { bootstrapped, flipByte } from "./data-place.ts";
 
-const PAGE_BYTES = 4096;
 /** Of the file, before the header of its first page. */
 const DATABASE_HEADER_BYTES = 100;
 /** Of a page: what it is, how many cells it has, where they are. */
@@ -56,7 +55,7 @@ function filled(t: TestContext): string {
   const { database } = openDatabase(path);
   const hardState = { currentTerm: 2, votedFor: "n1", commitIndex: LOG_END - 10 };
   const peer = { incarnation: "1".repeat(32), bootNumber: 1, bootId: "2".repeat(32) };
-  const data = new Uint8Array(500).fill(7);
+  const data = new Uint8Array(PAGE_BYTES / 8).fill(7);
   const entries = entriesOf(1, 2, LOG_END).map((entry) => ({ ...entry, data }));
   const snapshot = {
     point: pointAt(40, 2),

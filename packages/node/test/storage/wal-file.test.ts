@@ -9,7 +9,7 @@ import { encodeEntries } from "@quorate/wire";
 
 import { LogDatabase } from "../../src/storage/log-database.ts";
 import type { OpenWal } from "../../src/storage/log-database.ts";
-import { DATABASE_FILE } from "../../src/storage/schema.ts";
+import { DATABASE_FILE, PAGE_BYTES } from "../../src/storage/schema.ts";
 import { StorageError } from "../../src/storage/storage-error.ts";
 import type {
   DirectoryContents,
@@ -26,12 +26,12 @@ const FRAME_HEADER_BYTES = 24;
 const COMMIT_OFFSET = 4;
 const SALTS_OFFSET = 8;
 const CHECKSUMS_OFFSET = 16;
-const PAGE_FRAME_BYTES = FRAME_HEADER_BYTES + 4096;
+const PAGE_FRAME_BYTES = FRAME_HEADER_BYTES + PAGE_BYTES;
 const SECTOR_BYTES = 512;
 /** The first frame, from 0, between whose commit and salts a sector ends. */
 const SPLIT_FRAME = 41;
 /** The log without most of the zeros behind it. */
-const WAL_BYTES = 512 * 1024;
+const WAL_BYTES = 1152 * 1024;
 const MEBIBYTE = 1024 * 1024;
 /** A name for each file that this process has open. */
 const DESCRIPTORS = "/proc/self/fd";

@@ -6,12 +6,11 @@ import SqliteDatabase from "better-sqlite3";
 import type { Database } from "better-sqlite3";
 
 import { writeNewDatabase } from "../../storage/new-database.ts";
-import { DATABASE_FILE } from "../../storage/schema.ts";
+import { DATABASE_FILE, PAGE_BYTES } from "../../storage/schema.ts";
 import type { SeededRandom } from "../machine/seeded-random.ts";
 
 /** A disk writes so many bytes whole or not at all. */
 const SECTOR_BYTES = 512;
-const PAGE_BYTES = 4096;
 /** Of the whole database, before the header of its first page. */
 const DATABASE_HEADER_BYTES = 100;
 const PAGE_HEADER_BYTES = 12;

@@ -5,6 +5,7 @@ import { configurationOf, decodeEntries, encodeEntries } from "@quorate/wire";
 import type { PersistBatch, RecoveredState } from "../../raft/index.ts";
 import { assert, isAsUpToDate } from "../../raft/index.ts";
 import { BatchOrder } from "../../storage/batch-order.ts";
+import { PAGE_BYTES } from "../../storage/schema.ts";
 import { fromErrorRecord } from "../../storage/storage-error.ts";
 import { StorageLoop } from "../../storage/storage-loop.ts";
 import type {
@@ -24,8 +25,6 @@ import type { DirectoryImage, SqliteDirectory } from "./sqlite-directory.ts";
 import { tearDatabase, tearWal } from "./sqlite-directory.ts";
 
 const SECOND_PROCESS_CHANCE = 0.2;
-
-const PAGE_BYTES = 4096;
 
 interface WaitingBatch {
   readonly ticket: number;
