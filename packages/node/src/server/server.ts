@@ -87,6 +87,7 @@ async function serve(
   try {
     const server = new QuorateServer(config, storage, dependencies, restoredStore());
     await server.open();
+    storage.forgetRecoveredEntries();
     return server;
   } catch (error) {
     await storage.close();

@@ -36,7 +36,7 @@ export interface OpenedDirectory {
 /** Figure 2's persistent state in one SQLite file, written by a thread of its own. */
 export class SqliteStorage implements Storage {
   readonly identity: DirectoryIdentity;
-  readonly recovered: RecoveredState;
+  #recovered: RecoveredState;
   /** Damage that this start found and cut off, as one sentence for people; null: none. */
   readonly warning: string | null;
   /** The files that batches with a `snapshot` switch to. Closed with the storage. */
@@ -65,7 +65,7 @@ export class SqliteStorage implements Storage {
     onFailure: (error: Error) => void,
   ) {
     this.identity = opened.identity;
-    this.recovered = opened.recovered;
+    this.#recovered = opened.recovered;
     this.warning = opened.warning;
     this.#addresses = new Map(opened.addresses);
     this.#peers = new Map(opened.peers);
@@ -82,6 +82,15 @@ export class SqliteStorage implements Storage {
     );
     worker.on("error", (error) => this.#fail(asError(error)));
     worker.on("exit", () => this.#onExit());
+  }
+
+  get recovered(): RecoveredState {
+    return this.#recovered;
+  }
+
+  /** The core has the recovered entries: from now on `recovered` has none, so that a snapshot frees them. */
+  forgetRecoveredEntries(): void {
+    this.#recovered = { ...this.#recovered, entries: [] };
   }
 
   /** Where each member is reached, as it was last stored: at bootstrap or since. */

@@ -5,6 +5,7 @@ import { KEY_MAX_BYTES, ORIGIN_CAPABILITY, VALUE_MAX_BYTES } from "@quorate/wire
 import { ConnectionError } from "@quorate/wire/net";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { startServer } from "../../src/server/server.ts";
+import { SqliteStorage } from "../../src/storage/sqlite-storage.ts";
 import { StorageError } from "../../src/storage/index.ts";
 import { eventually } from "../harness/eventually.ts";
 import { leaderOf, localConfigs, startOne, startServers } from "./local-servers.ts";
@@ -439,4 +440,20 @@ test("server: reads that are taken back while they wait make room for what follo
   await client.until(() => (answeredTo("DeleteReply") === 500 ? true : undefined));
   assert.ok(answeredTo("GetReply") < 10, `${answeredTo("GetReply")} values were sent in vain`);
   client.close();
+});
+
+test("server: the storage does not hold on to the log that it read at the start", async (t) => {
+  const [config] = await localConfigs(t, 1);
+  assert.ok(config !== undefined);
+  const first = await startOne(t, config);
+  await leaderOf([first]);
+  const client = await RawClient.connect(first.listenAddress);
+  replyOf(await client.ask({ type: "Put", key: bytes("a"), value: bytes("1") }), "PutReply");
+  await first.stop();
+  const asked = t.mock.getter(SqliteStorage.prototype, "recovered");
+  await startOne(t, { ...config, bootstrap: false });
+  const [call] = asked.mock.calls;
+  assert.ok(call?.this instanceof SqliteStorage);
+  assert.notDeepEqual(call.result?.entries, []);
+  assert.deepEqual(call.this.recovered.entries, []);
 });
