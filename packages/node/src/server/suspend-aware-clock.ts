@@ -1,11 +1,13 @@
 import type { Clock, Timer } from "../ports/clock.ts";
 
 /**
- * How often it is looked whether the machine was suspended, in ms. The system stops every process
- * before it stops the monotonic clock, and wakes them only after its devices, which takes far longer
- * than this: so the first reading after a suspension always looks.
+ * After so many ms without a reading, the clock checks whether the machine was suspended. The system stops
+ * every process before it stops the monotonic clock, and wakes them only after its devices, which takes far
+ * longer than this: so the first reading after a suspension always checks.
  */
-const LOOK_INTERVAL_MS = 1;
+const PAUSE_MS = 1;
+/** A clock that is read without a pause checks this often all the same. */
+const LOOK_INTERVAL_MS = 10;
 /** What /proc/uptime counts in, in ms: what is found may be wrong by as much, either way. */
 const UPTIME_STEP_MS = 10;
 /** At the start, the least disturbed of so many readings counts. */
@@ -26,6 +28,7 @@ export class SuspendAwareClock implements Clock {
   readonly #aheadMs: number;
   #suspendedMs = 0;
   #lookedMs: number;
+  #readMs: number;
 
   /** `awake` stands still while the machine is suspended; its timers and turns are used as they are. */
   constructor(awake: Clock, readUptime: ReadUptime) {
@@ -33,11 +36,15 @@ export class SuspendAwareClock implements Clock {
     this.#readUptime = readUptime;
     this.#aheadMs = this.#measure();
     this.#lookedMs = awake.nowMs();
+    this.#readMs = this.#lookedMs;
   }
 
   nowMs(): number {
     const awakeMs = this.#awake.nowMs();
-    if (awakeMs - this.#lookedMs < LOOK_INTERVAL_MS) return awakeMs + this.#suspendedMs;
+    const isDue =
+      awakeMs - this.#readMs >= PAUSE_MS || awakeMs - this.#lookedMs >= LOOK_INTERVAL_MS;
+    this.#readMs = awakeMs;
+    if (!isDue) return awakeMs + this.#suspendedMs;
     this.#lookedMs = awakeMs;
     const uptimeMs = this.#readUptime();
     // After the uptime: a process that is stopped between the two was not suspended.
