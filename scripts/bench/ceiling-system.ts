@@ -19,8 +19,8 @@ export class CeilingSystem implements System {
     return null;
   }
 
-  takes({ operation, valueBytes }: Workload): boolean {
-    return operation === "put" && valueBytes <= VALUE_MAX_BYTES;
+  takes({ operation, valueBytes, rate }: Workload): boolean {
+    return operation === "put" && valueBytes <= VALUE_MAX_BYTES && rate === undefined;
   }
 
   async start(): Promise<RunningSystem> {

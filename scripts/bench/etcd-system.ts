@@ -112,6 +112,8 @@ class EtcdMembers implements RunningSystem {
       `-connections=${workload.connections}`,
       `-clients=${workload.clients}`,
       `-warm-up=${workload.warmUp}`,
+      `-warm-up-max=${workload.warmUpMaxMs}ms`,
+      `-rate=${workload.rate ?? 0}`,
       `-total=${workload.total}`,
       `-value-bytes=${workload.valueBytes}`,
     ];

@@ -1,4 +1,5 @@
 /* The clients of a benchmark, with the client library of any clone. Started by `quorate-system.ts`. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { Latencies } from "../../packages/cli/src/bench/latencies.ts";
 import type { LoadFigures } from "./system.ts";
@@ -9,7 +10,7 @@ const { QuorateClient } = (await import(
   pathToFileURL(library).href
 )) as typeof import("@quorate/wire/client");
 const workload = JSON.parse(asked) as Workload;
-const { operation, connections, clients, valueBytes } = workload;
+const { operation, connections, clients, valueBytes, rate } = workload;
 const endpoints = addresses.split(",");
 const value = Buffer.alloc(valueBytes, "v");
 const READ_KEY = keyOf(0);
@@ -34,12 +35,24 @@ function request({ client, stale }: Line, number: number): Promise<unknown> {
 let next = 0;
 let failed = 0;
 
-async function repeat(line: Line, end: number, latencies: Latencies): Promise<void> {
+interface Run {
+  readonly first: number;
+  readonly end: number;
+  readonly beganMs: number;
+  readonly untilMs: number;
+}
+
+async function repeat(line: Line, run: Run, latencies: Latencies): Promise<void> {
   let lastMs = performance.now();
-  while (next < end) {
+  while (next < run.end && lastMs < run.untilMs) {
     next += 1;
+    const number = next;
+    if (rate !== undefined) {
+      lastMs = run.beganMs + (1000 * (number - run.first)) / rate;
+      while (performance.now() < lastMs) await sleep(Math.max(1, lastMs - performance.now()));
+    }
     try {
-      await request(line, next);
+      await request(line, number);
     } catch {
       failed += 1;
     }
@@ -49,13 +62,13 @@ async function repeat(line: Line, end: number, latencies: Latencies): Promise<vo
   }
 }
 
-async function load(total: number): Promise<LoadFigures> {
+async function load(total: number, limitMs: number): Promise<LoadFigures> {
   const latencies = new Latencies();
-  const end = next + total;
   const users = Array.from({ length: clients }).flatMap((_, at) => lines[at % connections] ?? []);
   const before = process.cpuUsage();
   const beganMs = performance.now();
-  await Promise.all(users.map((line) => repeat(line, end, latencies)));
+  const run = { first: next, end: next + total, beganMs, untilMs: beganMs + limitMs };
+  await Promise.all(users.map((line) => repeat(line, run, latencies)));
   const seconds = (performance.now() - beganMs) / 1000;
   const { user, system } = process.cpuUsage(before);
   return {
@@ -69,7 +82,7 @@ async function load(total: number): Promise<LoadFigures> {
 }
 
 for (const { client } of lines) await client.put(READ_KEY, value);
-for (const total of [workload.warmUp, workload.total]) {
-  process.stdout.write(`${JSON.stringify(await load(total))}\n`);
-}
+await load(workload.warmUp, workload.warmUpMaxMs);
+process.stdout.write("warm\n");
+process.stdout.write(`${JSON.stringify(await load(workload.total, Infinity))}\n`);
 await Promise.all(lines.map(({ client }) => client.close()));

@@ -15,7 +15,7 @@ export interface LoadFigures {
 export interface RunningSystem {
   /** Its nodes: the leader comes first. */
   pids(): readonly number[];
-  /** The program that makes the load. It prints {@link LoadFigures} as a line: of the warm-up, then of the rest. */
+  /** The program that makes the load. It prints a line after the warm-up, then {@link LoadFigures} as one. */
   loadCommand(workload: Workload): readonly [string, ...string[]];
   stop(): Promise<void>;
 }

@@ -7,19 +7,47 @@ export interface Workload {
   readonly clients: number;
   /** Requests before those that count: meanwhile nodes and clients compile their code. */
   readonly warmUp: number;
+  /** The warm-up ends after so long in any case. */
+  readonly warmUpMaxMs: number;
   readonly total: number;
   readonly valueBytes: number;
+  /**
+   * Requests that are due each second, whether or not earlier ones were answered; their time counts from
+   * then. Absent: a client asks again when it has its answer.
+   */
+  readonly rate?: number;
+}
+
+/** With one client it takes longest until each function was called often enough to be optimised. */
+function warmUpMaxMsOf(clients: number): number {
+  return clients === 1 ? 12_000 : 4000;
 }
 
 function put(name: string, load: readonly [number, number, number], valueBytes = 256): Workload {
   const [connections, clients, total] = load;
-  return { name, operation: "put", connections, clients, warmUp: total / 2, total, valueBytes };
+  return {
+    name,
+    operation: "put",
+    connections,
+    clients,
+    warmUp: total / 2,
+    warmUpMaxMs: warmUpMaxMsOf(clients),
+    total,
+    valueBytes,
+  };
 }
 
 /** Both kinds of reads, of one key. */
 function gets(suffix: string, load: readonly [number, number, number]): readonly Workload[] {
   const [connections, clients, total] = load;
-  const given = { connections, clients, warmUp: total / 2, total, valueBytes: 256 };
+  const given = {
+    connections,
+    clients,
+    warmUp: 3 * total,
+    warmUpMaxMs: warmUpMaxMsOf(clients),
+    total,
+    valueBytes: 256,
+  };
   return [
     { name: `get-${suffix}`, operation: "get", ...given },
     { name: `stale-${suffix}`, operation: "getStale", ...given },
@@ -27,10 +55,11 @@ function gets(suffix: string, load: readonly [number, number, number]): readonly
 }
 
 export const WORKLOADS: readonly Workload[] = [
-  put("put-1", [1, 1, 6000]),
-  put("put-16", [1, 16, 24_000]),
+  { ...put("put-1", [1, 1, 4000]), warmUp: 12_000 },
+  { ...put("put-16", [1, 16, 24_000]), warmUp: 48_000 },
   put("put-256", [16, 256, 60_000]),
   put("put-1000", [64, 1000, 60_000]),
+  { ...put("put-open", [16, 1000, 20_000]), rate: 5000 },
   put("put-4k", [4, 16, 8000], 4096),
   put("put-64k", [4, 16, 1500], 65_536),
   put("put-1m", [4, 16, 160], 1_000_000),

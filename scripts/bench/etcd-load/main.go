@@ -25,7 +25,9 @@ var (
 	connections = flag.Int("connections", 1, "")
 	clients     = flag.Int("clients", 1, "requests that are under way at a time")
 	warmUp      = flag.Int64("warm-up", 100, "requests before those that count")
+	warmUpMax   = flag.Duration("warm-up-max", time.Minute, "")
 	total       = flag.Int64("total", 1000, "requests")
+	rate        = flag.Int64("rate", 0, "requests that are due each second; 0: one after each answer")
 	valueBytes  = flag.Int("value-bytes", 256, "")
 )
 
@@ -48,11 +50,11 @@ func main() {
 		_, err := client.Get(context.Background(), readKey)
 		must(err)
 	}
-	load(pool, value, 0, *warmUp)
-	load(pool, value, *warmUp, *total)
+	load(pool, value, 0, *warmUp, *warmUpMax)
+	load(pool, value, *warmUp, *total, time.Hour)
 }
 
-func load(pool []*clientv3.Client, value string, first, total int64) {
+func load(pool []*clientv3.Client, value string, first, total int64, limit time.Duration) {
 	tookMs := make([]float64, total)
 	var next, failed int64
 	var users sync.WaitGroup
@@ -63,6 +65,13 @@ func load(pool []*clientv3.Client, value string, first, total int64) {
 			defer users.Done()
 			for number := atomic.AddInt64(&next, 1) - 1; number < total; number = atomic.AddInt64(&next, 1) - 1 {
 				at := time.Now()
+				if at.Sub(began) > limit {
+					return
+				}
+				if *rate > 0 {
+					at = began.Add(time.Duration(number) * time.Second / time.Duration(*rate))
+					time.Sleep(time.Until(at))
+				}
 				if request(client, first+number, value) != nil {
 					atomic.AddInt64(&failed, 1)
 				}
