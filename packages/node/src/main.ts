@@ -33,6 +33,8 @@ async function run(config: NodeConfig): Promise<void> {
   // The heap is small, since values lie outside of it, and V8 would collect all of it after every few
   // megabytes of entries: a fifth of a busy node's time. A process that embeds a node keeps its own flags.
   setFlagsFromString("--heap-growing-percent=300");
+  setFlagsFromString("--external-memory-accounted-in-global-limit");
+  setFlagsFromString("--external-memory-max-growing-factor=1.1");
   const lines = openLines(config);
   if (lines === null) return;
   const log = createLogger(config, lines);

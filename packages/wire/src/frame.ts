@@ -1,5 +1,6 @@
 import { unclearedBytes } from "./bytes.ts";
 import { FrameError } from "./errors.ts";
+import { markLasting } from "./lasting-memory.ts";
 import { FRAME_PREFIX_BYTES } from "./limits.ts";
 
 /** First buffer for a body that does not arrive in one chunk. It grows as bytes arrive, so that
@@ -39,8 +40,8 @@ export class FrameDecoder {
 
   /**
    * Takes the next bytes of the stream and calls `onBody` for each body that they complete, in
-   * order, before it returns. A body is valid until the chunk's owner changes the chunk. An
-   * exception from `onBody` passes through and loses the rest of the chunk: give the decoder up.
+   * order, before it returns. A body is valid until the chunk's owner changes the chunk, and is
+   * only to be read. An exception from `onBody` passes through and loses the rest of the chunk: give the decoder up.
    *
    * @throws FrameError where a prefix announces an empty body or one over `bodyMaxBytes`; nothing
    * is allocated for it, and every later call throws the same error.
@@ -102,7 +103,7 @@ export class FrameDecoder {
   }
 
   #finishBuffered(onBody: (body: Uint8Array) => void): void {
-    const body = this.#buffer.subarray(0, this.#bodyBytes);
+    const body = markLasting(this.#buffer.subarray(0, this.#bodyBytes));
     this.#buffer = NOTHING;
     this.#buffered = 0;
     this.#bodyBytes = 0;

@@ -32,11 +32,13 @@ export { isLeaseId } from "./codec/records.ts";
 export { decodeTransaction, encodeTransaction } from "./codec/transaction.ts";
 export {
   decodeEntries,
+  decodeKeptEntries,
   encodeEntries,
   encodeEntriesInto,
   EntryWriter,
   visitRecords,
 } from "./codec/entries.ts";
+export { isLasting, markLasting } from "./lasting-memory.ts";
 export { FrameDecoder } from "./frame.ts";
 export type { DecodeErrorCode, EncodeErrorCode, FrameErrorCode } from "./errors.ts";
 export { DecodeError, EncodeError, FrameError, QuorateError } from "./errors.ts";

@@ -1,3 +1,4 @@
+import { markLasting } from "@quorate/wire";
 import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import { encodeCommand } from "../kv/command-codec.ts";
@@ -63,7 +64,7 @@ export class GatheredChanges {
     const data = isAlone
       ? encodeCommand(first, { clusterTimeMs, session: first.session })
       : encodeCommand({ kind: "changes", changes }, { clusterTimeMs, session: null });
-    this.#driver.propose(data, (outcome) => {
+    this.#driver.propose(markLasting(data), (outcome) => {
       if (outcome.kind !== "applied" || outcome.result.kind !== "changes") {
         for (const settle of settlers) settle(outcome);
         return;

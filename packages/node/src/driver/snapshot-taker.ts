@@ -24,6 +24,13 @@ const OVERDUE = 4;
 const STATE_SHARE = 1 / 4;
 
 /**
+ * Large values that the state still shares with the log make no snapshot due: it would write them again, and
+ * free neither memory nor disk. But a start reads a log more slowly, so that holds only up to this many times
+ * the limit. Of a large state that is four times its snapshot, the factor of Diss. §5.1.3.
+ */
+const BORROWED_MAX = 16;
+
+/**
  * Bytes of applied entries after which a snapshot is due: `logBytes`, or the share of a newest
  * snapshot of `snapshotBytes` where that is more.
  */
@@ -33,7 +40,7 @@ export function dueBytes(logBytes: number, snapshotBytes: number): number {
 
 export interface SnapshotTakerOptions {
   readonly store: SnapshotStore;
-  readonly stateMachine: Pick<StateMachine<unknown>, "snapshot">;
+  readonly stateMachine: Pick<StateMachine<unknown>, "snapshot" | "borrowedBytes">;
   readonly clock: Clock;
   /** Bytes of applied entries after which a snapshot is due, of a state that is not large. */
   readonly logBytes: number;
@@ -93,6 +100,8 @@ export class SnapshotTaker {
     if (this.#appliedBytes < limitBytes || this.#taking !== null || this.#lastApplied === null) {
       return;
     }
+    const freedBytes = this.#appliedBytes - (this.#options.stateMachine.borrowedBytes ?? 0);
+    if (freedBytes < limitBytes && this.#appliedBytes < BORROWED_MAX * limitBytes) return;
     const bytes = this.#options.awaitedBytes();
     if (bytes !== null && this.#appliedBytes < Math.max(OVERDUE * limitBytes, bytes)) return;
     this.#start(this.#lastApplied);

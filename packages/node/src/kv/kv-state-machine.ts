@@ -85,9 +85,14 @@ export class KvStateMachine implements StateMachine<KvResult> {
   snapshot(): StateSnapshot {
     assert(!this.#isSnapshotOpen, "a snapshot was begun while another is open");
     this.#isSnapshotOpen = true;
+    this.#state.versions.loans.forgetLenders();
     return new KvSnapshot(this.#state, this.#application?.save() ?? null, () => {
       this.#isSnapshotOpen = false;
     });
+  }
+
+  get borrowedBytes(): number {
+    return this.#state.versions.loans.borrowedBytes;
   }
 
   /** Its `finish` throws a `KvSnapshotError`. */

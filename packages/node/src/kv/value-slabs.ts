@@ -1,4 +1,4 @@
-import { copyShared } from "@quorate/wire";
+import { copyShared, isLasting } from "@quorate/wire";
 import { assert } from "../raft/index.ts";
 import { noteDropped } from "./dropped-memory.ts";
 import { isKeySize, isValueSize } from "./kv-command.ts";
@@ -44,6 +44,8 @@ interface Slab {
   /** Bytes of values that are not freed, headers included. */
   liveBytes: number;
   isDrained: boolean;
+  /** Its one pair, in the memory of the entry that brought it. Then `bytes` has only the header and the key. */
+  borrowed: Uint8Array | null;
 }
 
 /**
@@ -64,6 +66,9 @@ export class ValueSlabs {
   #scanOffset = 0;
   #current: Slab | null = null;
   #reservedBytes = 0;
+  /** Slabs that count as {@link borrowedBytes}. */
+  #borrowers = new Set<Slab>();
+  #borrowedBytes = 0;
 
   constructor(owner: SlabOwner) {
     this.#owner = owner;
@@ -74,8 +79,20 @@ export class ValueSlabs {
     return this.#reservedBytes;
   }
 
-  /** Stores copies of the key and value of the record in `slot`, and returns where. */
+  /** Bytes of living pairs that lie in the memory of entries, of those stored since {@link forgetLenders}. */
+  get borrowedBytes(): number {
+    return this.#borrowedBytes;
+  }
+
+  /** The entries so far are about to leave the log: their memory is the store's alone then. */
+  forgetLenders(): void {
+    this.#borrowers = new Set();
+    this.#borrowedBytes = 0;
+  }
+
+  /** Stores the key and value of the record in `slot`, and returns where. They are copied unless they last. */
   store(slot: number, key: Uint8Array, value: Uint8Array): number {
+    if (isLasting(value) && isRightBefore(key, value)) return this.#borrow(slot, key, value);
     const slab = this.#slabFor(sizeOf(key.length + value.length));
     const at = slab.end + PAIR_HEADER_BYTES;
     slab.bytes.set(key, at);
@@ -121,6 +138,7 @@ export class ValueSlabs {
   /** The value at `location`: a view that holds until the next change of any value. */
   viewAt(location: number): Uint8Array {
     const slab = this.#slabAt(location);
+    if (slab.borrowed !== null) return slab.borrowed.subarray(this.keyBytesAt(location));
     const offset = location % SLAB_BYTES;
     const start = offset + PAIR_HEADER_BYTES + slab.view.getUint32(offset + 4);
     return slab.bytes.subarray(start, start + slab.view.getUint32(offset + 8));
@@ -143,6 +161,7 @@ export class ValueSlabs {
   /** The key at `location` and its value behind it: a view that holds until the next change. */
   pairAt(location: number): Uint8Array {
     const slab = this.#slabAt(location);
+    if (slab.borrowed !== null) return slab.borrowed;
     const offset = location % SLAB_BYTES;
     const start = offset + PAIR_HEADER_BYTES;
     const pairBytes = slab.view.getUint32(offset + 4) + slab.view.getUint32(offset + 8);
@@ -226,6 +245,16 @@ export class ValueSlabs {
     this.#release(slab);
   }
 
+  #borrow(slot: number, key: Uint8Array, value: Uint8Array): number {
+    const slab = this.#open(new SharedArrayBuffer(sizeOf(key.length)), false);
+    slab.bytes.set(key, PAIR_HEADER_BYTES);
+    slab.borrowed = new Uint8Array(key.buffer, key.byteOffset, key.length + value.length);
+    this.#borrowers.add(slab);
+    this.#borrowedBytes += slab.borrowed.length;
+    this.#reservedBytes += slab.borrowed.length;
+    return this.#take(slab, slot, key.length, value.length);
+  }
+
   /** The pair behind the end of `slab` is that of the record in `slot`. */
   #take(slab: Slab, slot: number, keyBytes: number, valueBytes: number): number {
     const offset = slab.end;
@@ -253,7 +282,16 @@ export class ValueSlabs {
     const number = this.#freeNumbers.pop() ?? this.#slabs.length;
     const bytes = new Uint8Array(buffer);
     const view = new DataView(buffer);
-    const slab: Slab = { number, bytes, view, isShared, end: 0, liveBytes: 0, isDrained: false };
+    const slab: Slab = {
+      number,
+      bytes,
+      view,
+      isShared,
+      end: 0,
+      liveBytes: 0,
+      isDrained: false,
+      borrowed: null,
+    };
     this.#slabs[number] = slab;
     this.#reservedBytes += buffer.byteLength;
     return slab;
@@ -273,10 +311,12 @@ export class ValueSlabs {
   #release(slab: Slab): void {
     this.#slabs[slab.number] = null;
     this.#freeNumbers.push(slab.number);
-    this.#reservedBytes -= slab.bytes.byteLength;
+    const borrowedBytes = slab.borrowed?.length ?? 0;
+    if (this.#borrowers.delete(slab)) this.#borrowedBytes -= borrowedBytes;
+    this.#reservedBytes -= slab.bytes.byteLength + borrowedBytes;
     const isSpare = slab.isShared && slab.bytes.byteLength === SLAB_BYTES;
     if (isSpare && this.#spares.length < SPARES_MAX) this.#spares.push(slab.bytes.buffer);
-    else noteDropped(slab.bytes.byteLength);
+    else noteDropped(slab.bytes.byteLength + borrowedBytes);
   }
 
   #slabAt(location: number): Slab {
@@ -284,6 +324,10 @@ export class ValueSlabs {
     assert(slab !== undefined && slab !== null, "no slab has this number");
     return slab;
   }
+}
+
+function isRightBefore(key: Uint8Array, value: Uint8Array): boolean {
+  return key.buffer === value.buffer && key.byteOffset + key.length === value.byteOffset;
 }
 
 /** Copies pairs that have room there to the end of a slab. */

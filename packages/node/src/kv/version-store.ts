@@ -110,6 +110,11 @@ export class VersionStore {
     return parts.reduce((sum, { reservedBytes }) => sum + reservedBytes, 0);
   }
 
+  /** What large values share with entries of the log. */
+  get loans(): Pick<ValueSlabs, "borrowedBytes" | "forgetLenders"> {
+    return this.#values;
+  }
+
   /** The newest version of `key`, or {@link NONE} where the key does not exist. */
   find(key: Uint8Array): number {
     const slot = this.#index.find(key, keyHash(this.#seed, key));

@@ -36,6 +36,11 @@ export interface StateMachine<Result> {
   apply(entry: LogEntry): Result;
   /** Everything that `apply` depends on, as of the last applied entry. At most one at a time; O(1). */
   snapshot(): StateSnapshot;
+  /**
+   * Bytes that the state shares with entries which were applied since the last snapshot began: a snapshot
+   * would free none of them. Absent: it shares nothing.
+   */
+  readonly borrowedBytes?: number;
   /** Begins to take in a snapshot of another server of this state machine, or an earlier one. */
   restore(): StateRestorer;
 }

@@ -1,7 +1,7 @@
 import { join, resolve } from "node:path";
 import { Worker } from "node:worker_threads";
 
-import { decodeEntries } from "@quorate/wire";
+import { decodeKeptEntries, markLasting } from "@quorate/wire";
 import type { LogEntry } from "@quorate/wire";
 
 import type { SnapshotPoint } from "../raft/index.ts";
@@ -123,7 +123,7 @@ function readDatabase(
       onSnapshot(report.point);
     } else if (report.kind === "entries") {
       // The storage thread has just compared each with its row.
-      for (const entry of decodeEntries(report.records, true)) entries.push(entry);
+      for (const entry of decodeKeptEntries(markLasting(report.records), true)) entries.push(entry);
       bytes += report.records.length;
       onBytes(bytes);
     } else if (report.kind === "opened") {

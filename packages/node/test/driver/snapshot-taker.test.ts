@@ -11,7 +11,7 @@ const STATE_BYTES = 300 * 1024;
 class Scene {
   readonly clock = new SimClock();
   readonly files = new SimSnapshotFiles();
-  readonly machine = new TapeMachine();
+  readonly machine = Object.assign(new TapeMachine(), { borrowedBytes: 0 });
   readonly taken: number[] = [];
   readonly calls: (() => void)[] = [];
   awaitedBytes: number | null = null;
@@ -152,4 +152,24 @@ test("SnapshotTaker: a small state waits for the whole of the log that it was al
   assert.equal(scene.taker.takingIndex, null);
   scene.apply(8, 100);
   assert.equal(scene.taker.takingIndex, 8);
+});
+
+test("SnapshotTaker: what the state shares with the log counts once the state lets go of it", () => {
+  const scene = new Scene();
+  scene.machine.borrowedBytes = 5000;
+  scene.apply(1, 5000);
+  assert.equal(scene.taker.takingIndex, null);
+  scene.machine.borrowedBytes = 0;
+  scene.apply(2, 1);
+  assert.equal(scene.taker.takingIndex, 2);
+});
+
+test("SnapshotTaker: a log of 16 times its limit is compacted, whatever the state shares", () => {
+  const scene = new Scene();
+  scene.machine.borrowedBytes = 15_000;
+  scene.apply(1, 15_000);
+  assert.equal(scene.taker.takingIndex, null);
+  scene.machine.borrowedBytes = 16_000;
+  scene.apply(2, 1000);
+  assert.equal(scene.taker.takingIndex, 2);
 });

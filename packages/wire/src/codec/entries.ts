@@ -12,6 +12,7 @@
  */
 import { copyShared, unclearedBytes } from "../bytes.ts";
 import { DecodeError, EncodeError } from "../errors.ts";
+import { LASTING_MIN_BYTES, toLasting } from "../lasting-memory.ts";
 import { ENTRY_DATA_MAX_BYTES } from "../limits.ts";
 import type { EntryKind, LogEntry } from "../log-entry.ts";
 
@@ -31,6 +32,19 @@ let zlib: typeof import("node:zlib") | null = null;
 function checksumOf(bytes: Uint8Array): number {
   zlib ??= process.getBuiltinModule("node:zlib");
   return zlib.crc32(bytes);
+}
+
+/**
+ * Checksums of large entries that were written or checked before. An entry never changes, so a node goes
+ * through its data once, and not again for its disk and for each follower.
+ */
+const knownChecksums = new WeakMap<LogEntry, number>();
+/** Below this, a checksum costs less than keeping it. */
+const KNOWN_FROM_BYTES = 4096;
+
+function noteChecksum(entry: LogEntry, checksum: number): number {
+  if (entry.data.length >= KNOWN_FROM_BYTES) knownChecksums.set(entry, checksum);
+  return checksum;
 }
 
 /** Size of one entry's record, in bytes. */
@@ -153,6 +167,26 @@ export function decodeEntries(bytes: Uint8Array, isChecked = false): LogEntry[] 
   return entries;
 }
 
+/**
+ * As {@link decodeEntries}, for a log: the entries outlive `bytes`, and nobody may change them. Small ones
+ * share one copy. Large ones have memory each, so that a store can keep one without the others.
+ */
+export function decodeKeptEntries(bytes: Uint8Array, isChecked = false): LogEntry[] {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const entries = decodeEntries(bytes, isChecked);
+  const hasLarge = entries.some(({ data }) => data.length >= LASTING_MIN_BYTES);
+  const together = hasLarge ? null : toLasting(bytes);
+  let at = 0;
+  return entries.map(({ index, term, kind, data }) => {
+    const end = at + HEADER_BYTES + data.length;
+    const kept = together?.subarray(at + HEADER_BYTES, end) ?? toLasting(data);
+    const entry = { index, term, kind, data: kept };
+    noteChecksum(entry, view.getUint32(at + CHECKSUM_AT));
+    at = end;
+    return entry;
+  });
+}
+
 function writeRecord(bytes: Uint8Array, view: DataView, at: number, entry: LogEntry): number {
   if (!isPosition(entry.index) || !isPosition(entry.term)) {
     throw new EncodeError("badField", `entry ${entry.index} of term ${entry.term} has no encoding`);
@@ -166,7 +200,10 @@ function writeRecord(bytes: Uint8Array, view: DataView, at: number, entry: LogEn
   writeUint64(view, at + TERM_AT, entry.term);
   bytes[at + KIND_AT] = KINDS.indexOf(entry.kind);
   copyShared(entry.data, bytes, at + HEADER_BYTES);
-  view.setUint32(at + CHECKSUM_AT, checksumOf(bytes.subarray(at + CHECKED_FROM, end)));
+  const checksum =
+    knownChecksums.get(entry) ??
+    noteChecksum(entry, checksumOf(bytes.subarray(at + CHECKED_FROM, end)));
+  view.setUint32(at + CHECKSUM_AT, checksum);
   return end;
 }
 

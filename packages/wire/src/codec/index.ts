@@ -96,7 +96,7 @@ export function encodeFrameParts(message: WireMessage): Uint8Array[] {
 /**
  * The message in one frame's body. Every field is checked; fields behind those that this version
  * knows are ignored. Keys and values are views of `body`: copy what outlives it. Entries of an
- * AppendEntries share one copy of their own.
+ * AppendEntries share memory that outlives it.
  *
  * @throws DecodeError for anything else; it is then unsafe to go on with the connection.
  */

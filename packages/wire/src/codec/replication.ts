@@ -19,7 +19,7 @@ import {
   badField,
 } from "./checks.ts";
 import type { Codec, Fields } from "./codec.ts";
-import { decodeEntries } from "./entries.ts";
+import { decodeKeptEntries } from "./entries.ts";
 import { recordsOf } from "./entries-memo.ts";
 import { plainCodec } from "./plain-codec.ts";
 
@@ -43,9 +43,7 @@ function decodeAppendEntries(fields: Fields): AppendEntries {
   const prevLogIndex = asInteger(fields[3], "AppendEntries.prevLogIndex");
   const prevLogTerm = asInteger(fields[4], "AppendEntries.prevLogTerm");
   const records = asBytes(fields[7], "AppendEntries.entries");
-  // A follower keeps entries for long: one copy for the run, so that they hold on to their own
-  // bytes and not to the socket's whole chunk.
-  const entries = records.byteLength === 0 ? [] : decodeEntries(new Uint8Array(records));
+  const entries = records.byteLength === 0 ? [] : decodeKeptEntries(records);
   checkRun(entries, prevLogIndex, prevLogTerm, term);
   return {
     type: "AppendEntries",

@@ -1,0 +1,60 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { decodeKeptEntries, encodeEntries, markLasting } from "@quorate/wire";
+import type { LogEntry } from "@quorate/wire";
+import { encodeCommand } from "../../src/kv/command-codec.ts";
+import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
+import { bytes, readAll } from "./store-under-test.ts";
+
+const LARGE = 100_000;
+
+function valueOf(index: number, sizeBytes = LARGE): Uint8Array {
+  return Uint8Array.from({ length: sizeBytes }, (_, at) => (at + index) % 251);
+}
+
+function put(index: number, key: string, sizeBytes = LARGE): LogEntry {
+  const data = encodeCommand({ kind: "put", key: bytes(key), value: valueOf(index, sizeBytes) });
+  return { index, term: 1, kind: "command", data };
+}
+
+function lasting(entry: LogEntry): LogEntry {
+  markLasting(entry.data);
+  return entry;
+}
+
+test("KvStateMachine: values that it shares with the log make the same state as copies", () => {
+  const [copying, borrowing] = [new KvStateMachine(), new KvStateMachine()];
+  const entries = [put(1, "a"), put(2, "small", 10), put(3, "bb"), put(4, "a")];
+  const records = encodeEntries(entries);
+  const kept = decodeKeptEntries(records);
+  records.fill(0);
+  for (const entry of kept) borrowing.apply(entry);
+  for (const entry of entries) {
+    copying.apply(entry);
+    entry.data.fill(0);
+  }
+  assert.equal(copying.borrowedBytes, 0);
+  const value = borrowing.read(bytes("bb"))?.value;
+  assert.deepEqual(value, valueOf(3));
+  assert.ok(value.buffer === kept[2]?.data.buffer, "it was copied");
+  assert.ok(value.buffer.byteLength < 1.1 * LARGE, "it holds on to other entries");
+  assert.equal(borrowing.stateHash(), copying.stateHash());
+  assert.deepEqual(readAll(borrowing.snapshot()), readAll(copying.snapshot()));
+});
+
+test("KvStateMachine: a value counts as shared until it is forgotten, or a snapshot begins", () => {
+  const store = new KvStateMachine();
+  store.apply(lasting(put(1, "a")));
+  store.apply(lasting(put(2, "b")));
+  assert.equal(store.borrowedBytes, 2 * (LARGE + 1));
+  store.apply(put(3, "a", 1));
+  store.apply(put(4, "a", 1));
+  assert.equal(store.borrowedBytes, LARGE + 1);
+  store.snapshot().release();
+  assert.equal(store.borrowedBytes, 0);
+  const { reservedBytes } = store;
+  store.apply(put(5, "b", 1));
+  store.apply(put(6, "b", 1));
+  assert.equal(store.borrowedBytes, 0);
+  assert.ok(store.reservedBytes <= reservedBytes - LARGE);
+});
