@@ -52,6 +52,10 @@ interface LogBounds {
 /** Opens the write-ahead log of a database by its path. */
 export type OpenWal = (path: string) => WalFile;
 
+interface Repair {
+  warning: string | null;
+}
+
 interface OpenedDatabase {
   readonly database: LogDatabase;
   readonly contents: DirectoryContents;
@@ -93,14 +97,16 @@ export class LogDatabase {
     listener: RecoveryListener & { onAgain(): void },
     openWal: OpenWal = (walPath) => new WalFile(walPath),
   ): OpenedDatabase {
+    // A repair is told also where the attempt that made it fails afterwards.
+    const repair: Repair = { warning: null };
     try {
-      return LogDatabase.#open(options, listener, openWal);
+      return LogDatabase.#open(options, listener, repair, openWal);
     } catch (error) {
       if (errorCode(error) !== "full") throw error;
     }
     listener.onAgain();
     // The write-ahead log is opened under the lock: no other process is writing those files.
-    return LogDatabase.#open(options, listener, (walPath) => {
+    return LogDatabase.#open(options, listener, repair, (walPath) => {
       removeUnfinishedSnapshots(join(dirname(walPath), SNAPSHOTS_FOLDER));
       return openWal(walPath);
     });
@@ -109,6 +115,7 @@ export class LogDatabase {
   static #open(
     options: StorageThreadOptions,
     listener: RecoveryListener & { onAgain(): void },
+    repair: Repair,
     openWal: OpenWal,
   ): OpenedDatabase {
     const path = options.databasePath;
@@ -118,6 +125,7 @@ export class LogDatabase {
       const { warning } = found.contents;
       if (warning !== null) {
         replaceDamaged(found, path);
+        repair.warning = warning;
         listener.onAgain();
         found = openChecked(options, openings, listener, openWal);
         assert(found.contents.warning === null, "the repaired database is damaged");
@@ -125,7 +133,7 @@ export class LogDatabase {
       }
       const database = new LogDatabase(path, found.connection, found.wal, found.contents);
       const identity = database.#prepareForWrites(options.sizeMaxBytes, found.contents.identity);
-      return { database, contents: { ...found.contents, identity, warning } };
+      return { database, contents: { ...found.contents, identity, ...repair } };
     } catch (error) {
       for (const opening of openings) opening.close();
       throw fromSystemError(path, "opening it", error);
