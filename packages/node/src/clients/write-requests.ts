@@ -13,7 +13,7 @@ import type {
   SessionOperation,
   TxnRequest,
 } from "@quorate/wire";
-import { CLIENT_REQUESTS, ENTRY_DATA_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
+import { CLIENT_REQUESTS, ENTRY_DATA_MAX_BYTES, markLasting, VALUE_MAX_BYTES } from "@quorate/wire";
 import { encodeCommand } from "../kv/command-codec.ts";
 import type { CommandEnvelope, KeyChange, KvCommand } from "../kv/kv-command.ts";
 import {
@@ -107,7 +107,7 @@ export class WriteRequests {
     const clusterTimeMs = clusterClock.stamp(driver.live.currentTerm);
     const data = encodeCommand(command, { clusterTimeMs, session });
     if (data.length > ENTRY_DATA_MAX_BYTES) done({ code: "tooLarge" });
-    else driver.propose(data, settle);
+    else driver.propose(markLasting(data), settle);
   }
 
   /** A member of the first release knows no entry with several changes. */

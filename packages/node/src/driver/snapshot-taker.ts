@@ -100,10 +100,12 @@ export class SnapshotTaker {
     if (this.#appliedBytes < limitBytes || this.#taking !== null || this.#lastApplied === null) {
       return;
     }
-    const freedBytes = this.#appliedBytes - (this.#options.stateMachine.borrowedBytes ?? 0);
-    if (freedBytes < limitBytes && this.#appliedBytes < BORROWED_MAX * limitBytes) return;
-    const bytes = this.#options.awaitedBytes();
-    if (bytes !== null && this.#appliedBytes < Math.max(OVERDUE * limitBytes, bytes)) return;
+    const awaitedBytes = this.#options.awaitedBytes();
+    const allowedBytes =
+      awaitedBytes === null ? limitBytes : Math.max(OVERDUE * limitBytes, awaitedBytes);
+    const { borrowedBytes = 0 } = this.#options.stateMachine;
+    const uncountedBytes = Math.min(borrowedBytes, (BORROWED_MAX - 1) * limitBytes);
+    if (this.#appliedBytes - uncountedBytes < allowedBytes) return;
     this.#start(this.#lastApplied);
   }
 

@@ -173,3 +173,13 @@ test("SnapshotTaker: a log of 16 times its limit is compacted, whatever the stat
   scene.apply(2, 1000);
   assert.equal(scene.taker.takingIndex, 2);
 });
+
+test("SnapshotTaker: what the state shares takes nothing of a follower's time to catch up", () => {
+  const scene = new Scene();
+  scene.awaitedBytes = 1;
+  scene.machine.borrowedBytes = 18_000;
+  scene.apply(1, 18_000);
+  assert.equal(scene.taker.takingIndex, null);
+  scene.apply(2, 1000);
+  assert.equal(scene.taker.takingIndex, 2);
+});
