@@ -71,7 +71,7 @@ ${table(["setting", "value", "default", "meaning"], settingRows())}
 
 An election timeout is drawn anew each time, from \`election-timeout-ms\` up to twice as much. Give all
 members the same times. A snapshot is taken when the log has grown by \`snapshot-log-bytes\` or by a
-quarter of the last snapshot, whichever is more.
+quarter of the last snapshot, whichever is more ([large values count later](data-directory.md#limits)).
 
 \`lease-reads\` stays correct only while no member's clock runs more than a tenth faster than another's
 and no machine is suspended. Three more flags have no key: \`--config FILE\`, \`--version\`, \`--help\`.
