@@ -15,6 +15,9 @@ export const QUEUE_MAX_BYTES: number = 2 * FRAME_BODY_MAX_BYTES;
  */
 const PIECE_BYTES: number = 256 * 1024;
 
+/** After so many single frames, each behind a read, the next does not wait for company. */
+const LOCKSTEP_FRAMES = 32;
+
 /** How long a socket that was ended waits for the other side to end it too. */
 const LINGER_MS = 1000;
 
@@ -48,6 +51,9 @@ export class FramedSocket {
   #error: ConnectionError | null | undefined;
   #state: "open" | "ending" | "closed" = "open";
   #isFull = false;
+  /** Whether something came since the last frame was written, and for how many frames in a row that held. */
+  #wasRead = false;
+  #lockstepFrames = 0;
 
   constructor(
     socket: ByteStream,
@@ -96,10 +102,17 @@ export class FramedSocket {
     this.#decoder.bodyMaxBytes = bytes;
   }
 
-  /** Queues `frame` until {@link flush} or the end of this turn. Dropped when not open. */
+  /**
+   * Queues `frame` until {@link flush} or the end of this turn; where the two sides take turns, it leaves at
+   * once. Dropped when not open.
+   */
   write(frame: Uint8Array): void {
     if (this.#state !== "open") return;
     this.#outgoing.add(frame);
+    const isInStep = this.#wasRead && this.#flushTimer === null;
+    this.#lockstepFrames = isInStep ? this.#lockstepFrames + 1 : 0;
+    this.#wasRead = false;
+    if (this.#lockstepFrames > LOCKSTEP_FRAMES) this.flush();
     // What the system takes at once does not wait for the other side.
     if (this.queuedBytes > this.#queueMaxBytes) this.flush();
     if (this.queuedBytes > this.#queueMaxBytes) {
@@ -107,7 +120,9 @@ export class FramedSocket {
       this.destroy(new ConnectionError("overflow", this.address, { message }));
       return;
     }
-    if (!this.#isFull) this.#flushTimer ??= this.#stack.soon(this.#flushLater);
+    if (!this.#isFull && this.#outgoing.sizeBytes > 0) {
+      this.#flushTimer ??= this.#stack.soon(this.#flushLater);
+    }
   }
 
   /** Writes what is queued now, in one call to the system where it takes it. */
@@ -177,6 +192,7 @@ export class FramedSocket {
   }
 
   #receive(chunk: Uint8Array): void {
+    this.#wasRead = true;
     this.#deliver(() => this.#decoder.push(chunk, (body) => this.#handOver(body)));
   }
 
