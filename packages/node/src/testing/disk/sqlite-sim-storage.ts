@@ -43,15 +43,24 @@ const PREFILL_BYTES = 64 * 1024;
 
 /** A write-ahead log whose syncs may fail. */
 class FailingWal extends WalFile {
-  readonly #fails: () => boolean;
+  readonly #fails: (isTakingBack: boolean) => boolean;
+  #isTakingBack = false;
 
-  constructor(path: string, fails: () => boolean) {
+  constructor(path: string, fails: (isTakingBack: boolean) => boolean) {
     super(path, PREFILL_BYTES);
     this.#fails = fails;
   }
 
+  override forgetAfter(frames: number): void {
+    this.#isTakingBack = true;
+    super.forgetAfter(frames);
+    this.#isTakingBack = false;
+  }
+
   override sync(): void {
-    if (this.#fails()) throw Object.assign(new Error("EIO: i/o error, fdatasync"), { code: "EIO" });
+    if (this.#fails(this.#isTakingBack)) {
+      throw Object.assign(new Error("EIO: i/o error, fdatasync"), { code: "EIO" });
+    }
     super.sync();
   }
 }
@@ -115,7 +124,7 @@ export class SqliteSimStorage implements CrashableStorage {
         after: (delayMs, fn) => process.after(delayMs, () => this.#tidyUp(fn)),
       },
       { databasePath: directory.databasePath, expect: {}, sizeMaxBytes: null },
-      (path) => new FailingWal(path, () => this.#failsThisSync()),
+      (path) => new FailingWal(path, (isTakingBack) => this.#failsThisSync(isTakingBack)),
     );
     requireNoSecondBootstrap(directory);
     context.coverage.add("secondBootstrapsRefused");
@@ -283,7 +292,7 @@ export class SqliteSimStorage implements CrashableStorage {
     this.#beforeFailure = null;
   }
 
-  #failsThisSync(): boolean {
+  #failsThisSync(isTakingBack: boolean): boolean {
     if (this.#failing === "second") {
       // The write is in the log, and its sync will do what it is for.
       this.#beforeFailure = this.#directory.read();
@@ -296,6 +305,8 @@ export class SqliteSimStorage implements CrashableStorage {
     this.#failing = "none";
     this.#context.disk.trouble.failsNextTidying = false;
     this.#hasSyncFailed = true;
+    // A write that found no room is not in the log, so it cannot survive.
+    this.#failsTidying ||= isTakingBack;
     return true;
   }
 
