@@ -70,7 +70,8 @@ function listeningInodes(port: number): Set<string> {
 
 function readLines(path: string): string[] {
   try {
-    return readFileSync(path, "utf8").split("\n");
+    // Not read as text: Node.js 26.10 was seen to abort on that, with much input of unknown size.
+    return readFileSync(path).toString().split("\n");
   } catch {
     return [];
   }
