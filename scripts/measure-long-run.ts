@@ -27,8 +27,9 @@ const CLIENTS = 256;
 const QUIET_MS = 5000;
 const DASHBOARDS = 5;
 const WATCHES = 1000;
-const WATCHED_ROUNDS = 5;
-const WATCHED_PUTS = 100_000;
+/** Many short ones: the median then leaves out those that met a snapshot. */
+const WATCHED_ROUNDS = 31;
+const WATCHED_PUTS = 10_000;
 const VALUE = new Uint8Array(256);
 
 const { values } = readOptions("scripts/measure-long-run.ts", {
@@ -75,13 +76,13 @@ function watchAll({ endpoints }: LocalNodes): QuorateClient {
 
 async function measureWatched(nodes: LocalNodes, pids: readonly number[]): Promise<void> {
   const costOfPut = async (): Promise<number> => {
-    await sleep(500);
+    await sleep(200);
     const before = countCosts(pids);
     await putAll(nodes, WATCHED_PUTS);
     const { leaderUs, followerUs } = costsSince(before, pids, WATCHED_PUTS);
     return leaderUs + 2 * followerUs;
   };
-  await costOfPut();
+  await putAll(nodes, 10 * WATCHED_PUTS);
   const percents: number[] = [];
   for (let round = 0; round < WATCHED_ROUNDS; round += 1) {
     const aloneUs = await costOfPut();

@@ -34,7 +34,6 @@ async function run(config: NodeConfig): Promise<void> {
   // megabytes of entries: a fifth of a busy node's time. A process that embeds a node keeps its own flags.
   setFlagsFromString("--heap-growing-percent=300");
   setFlagsFromString("--external-memory-accounted-in-global-limit");
-  setFlagsFromString("--external-memory-max-growing-factor=1.1");
   const lines = openLines(config);
   if (lines === null) return;
   const log = createLogger(config, lines);

@@ -2,7 +2,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
 /** So many bytes may wait for the collector. */
-const DROPPED_MAX_BYTES = 64 * 1024 * 1024;
+const DROPPED_MAX_BYTES = 32 * 1024 * 1024;
 
 type Collect = (options: {
   readonly type: "major";

@@ -13,6 +13,8 @@ const FIRST_SLAB_BYTES = SHARED_MAX_BYTES;
 export const PAIR_HEADER_BYTES = 12;
 /** Empty slabs that are kept for the next values instead of given back. */
 const SPARES_MAX = 4;
+/** A large store keeps this share of its memory instead: it forgets old values many slabs at a time. */
+const SPARES_SHARE = 1 / 8;
 /** One step of compaction looks at no more values, and copies about no more bytes, than this. */
 const STEP_VALUES = 16;
 const STEP_BYTES = 32 * 1024;
@@ -315,8 +317,10 @@ export class ValueSlabs {
     if (this.#borrowers.delete(slab)) this.#borrowedBytes -= borrowedBytes;
     this.#reservedBytes -= slab.bytes.byteLength + borrowedBytes;
     const isSpare = slab.isShared && slab.bytes.byteLength === SLAB_BYTES;
-    if (isSpare && this.#spares.length < SPARES_MAX) this.#spares.push(slab.bytes.buffer);
+    if (isSpare) this.#spares.push(slab.bytes.buffer);
     else noteDropped(slab.bytes.byteLength + borrowedBytes);
+    const sparesMax = Math.max(SPARES_MAX, (SPARES_SHARE * this.#reservedBytes) / SLAB_BYTES);
+    noteDropped(this.#spares.splice(sparesMax).length * SLAB_BYTES);
   }
 
   #slabAt(location: number): Slab {

@@ -47,6 +47,8 @@ import { knownMembersOf } from "./node-hello.ts";
 import { lastIndexOf } from "./node-setup.ts";
 import { assembleStatus } from "../reports/node-status.ts";
 import type { NodeGauges, NodeIdentity } from "../reports/node-status.ts";
+import { dueBytes } from "../driver/snapshot-taker.ts";
+import { noteDropped } from "../kv/dropped-memory.ts";
 import { Observers } from "../reports/observers.ts";
 import { RaftDriver } from "../driver/raft-driver.ts";
 import type { CreateCore } from "../driver/raft-driver.ts";
@@ -331,6 +333,8 @@ export class NodeAssembly {
             this.#storeWatch.onApplied(entry, result);
             if (result?.kind === "upgraded") directory.refuseFirstRelease();
           },
+          // The log that it replaces has lived long: only a full collection frees it.
+          onSnapshotTaken: (_name, { bytes }) => noteDropped(dueBytes(0, bytes)),
           onSnapshotInstalled: () => {
             this.#storeWatch.replaced();
             if (this.store.level > 1) directory.refuseFirstRelease();

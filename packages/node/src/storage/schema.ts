@@ -16,9 +16,8 @@ export const UNFINISHED_SUFFIX = ".bootstrap-";
 export const SNAPSHOTS_FOLDER = "snapshots";
 
 /**
- * Of a new database; older ones keep their 4 KiB.
- * SQLite calls the system four times for each page that it stores. With its usual 4 KiB that is half of what a
- * large value costs the storage thread; with more than this, a single small write takes longer.
+ * Of a new database; older ones keep their 4 KiB. SQLite calls the system four times for each page that it
+ * stores, so large values want large pages. A single small put pays 4 % for this size.
  */
 export const PAGE_BYTES: number = 16 * 1024;
 
