@@ -34,7 +34,7 @@ medians: requests a second, how long they take, and what one costs the nodes. Wi
 
   npm run bench -- put-256 get-256 --against etcd --against ceiling
 
-Compare only what was measured in one run. About 2 minutes for each system and round.
+Compare only what was measured in one run. About 2 to 3 minutes for each system and round.
 `;
 
 const PORTS_EACH = 10;

@@ -51,9 +51,9 @@ export const PROOFS: readonly Proof[] = [
   {
     name: "simulate",
     what: "1,000 simulated clusters under every fault; all invariants after every event",
-    whole: { minutes: 15, command: ["simulate.ts", "--seeds", "1000"] },
+    whole: { minutes: 3.5, command: ["simulate.ts", "--seeds", "1000"] },
     part: (seed) => ({
-      minutes: 3,
+      minutes: 1,
       command: ["simulate.ts", "--seeds", "200", "--from", seed],
     }),
   },
@@ -72,7 +72,7 @@ export const PROOFS: readonly Proof[] = [
   {
     name: "long",
     what: "the tests that have a long form: power cuts, large states, the course's labs",
-    whole: { minutes: 20, command: ["test.ts", "--long", ...LONG] },
+    whole: { minutes: 17, command: ["test.ts", "--long", ...LONG] },
     part: (seed) => ({ minutes: 1, command: ["test.ts", "--long", pick(LONG, seed)] }),
   },
   {
