@@ -102,7 +102,7 @@ export class LogDatabase {
     try {
       return LogDatabase.#open(options, listener, repair, openWal);
     } catch (error) {
-      if (errorCode(error) !== "full") throw error;
+      if (errorCode(error) !== "full" || isOfSync(error)) throw error;
     }
     listener.onAgain();
     // The write-ahead log is opened under the lock: no other process is writing those files.
@@ -399,6 +399,13 @@ function prepareStatements(database: Database): Readonly<Record<StatementName, S
     setAddress: prepare("setAddress"),
     setPeer: prepare("setPeer"),
   };
+}
+
+/** A sync is never tried again, whatever it failed with: the system may have dropped what it had to write. */
+function isOfSync(error: unknown): boolean {
+  if (!(error instanceof Error)) return false;
+  const { syscall } = error as NodeJS.ErrnoException;
+  return syscall === "fsync" || syscall === "fdatasync" || isOfSync(error.cause);
 }
 
 function connect(path: string): Database {

@@ -437,3 +437,15 @@ test("LogDatabase: that the log was cut is on the disk before it is filled up ag
   database.close();
   assert.deepEqual(sizes.slice(1, 3), ["synced at 0", "filled from 0"]);
 });
+
+test("LogDatabase: a start whose sync fails for want of room is not tried again", (t) => {
+  let syncs = 0;
+  class FullWal extends WalFile {
+    override sync(): void {
+      syncs += 1;
+      throw Object.assign(new Error("no space left"), { code: "ENOSPC", syscall: "fdatasync" });
+    }
+  }
+  assert.throws(() => new Place(t).open({}, (path) => new FullWal(path)), { code: "full" });
+  assert.equal(syncs, 1);
+});
