@@ -6,6 +6,7 @@ import type { CallRequest } from "./call-request.ts";
 import type { ClientPlatform } from "./client-platform.ts";
 import type { KnownNodes } from "./known-nodes.ts";
 import type { LinkRequest, LinkRequestHandlers } from "./node-link.ts";
+import type { MemberSync } from "./member-sync.ts";
 import type { NodeSearch } from "./node-search.ts";
 import type { RequestLimits } from "./options-argument.ts";
 import { FINAL_CODES, PASSING_CODES } from "./refusal-codes.ts";
@@ -39,6 +40,7 @@ export interface CallContext {
   readonly platform: ClientPlatform;
   readonly nodes: KnownNodes;
   readonly search: NodeSearch;
+  readonly members: MemberSync;
   readonly underWay: CallsUnderWay;
 }
 

@@ -112,6 +112,7 @@ export class ClientCalls {
     for (const part of this.#parts) part.end(closedError());
     this.#parts.clear();
     this.#endSession();
+    this.context.members.stop();
     this.context.underWay.close("the client was closed");
   }
 
@@ -199,6 +200,8 @@ export class ClientCalls {
     if (asked.request.pinnedTo === null && this.context.nodes.isEmpty) {
       throw invalidArgument("endpoints", [], "at least one host:port");
     }
+    // A client that only asks nodes by name connects to no others.
+    if (asked.request.pinnedTo === null) this.context.members.start();
     const call = new Call(this.context, asked);
     call.start();
     return call;

@@ -27,6 +27,7 @@ import { endpointArgument, endpointsArgument } from "./endpoint-argument.ts";
 import { invalidArgument } from "./invalid-argument.ts";
 import { LIMIT_OPTIONS, REQUEST_OPTIONS } from "./known-options.ts";
 import { KnownNodes } from "./known-nodes.ts";
+import { MemberSync } from "./member-sync.ts";
 import { NodeSearch } from "./node-search.ts";
 import { PassedOptions } from "./options-argument.ts";
 import type { Keys } from "./store/keys.ts";
@@ -106,7 +107,8 @@ export class QuorateClient {
     });
     const search = new NodeSearch(this.#nodes, platform);
     const underWay = new CallsUnderWay(platform.stack);
-    const context = { platform, nodes: this.#nodes, search, underWay };
+    const members = new MemberSync(this.#nodes, platform.stack);
+    const context = { platform, nodes: this.#nodes, search, members, underWay };
     const sessions = passed.flag("sessions", true);
     this.#calls = new ClientCalls(context, { timeoutMs, sessions });
     this.#parts = {

@@ -82,6 +82,7 @@ export class ScriptedNode {
 /** A cluster of scripted nodes: the test names the leader, and there is no election. */
 export class ScriptedCluster {
   readonly nodes: readonly ScriptedNode[];
+  members: readonly ScriptedNode[];
   leader: ScriptedNode | null;
   term = 3;
   revision = 0;
@@ -90,6 +91,7 @@ export class ScriptedCluster {
 
   constructor(nodes: readonly ScriptedNode[]) {
     this.nodes = nodes;
+    this.members = nodes;
     this.leader = nodes[0] ?? null;
     for (const node of nodes) node.react = (request) => this.answer(node, request);
   }
@@ -150,7 +152,7 @@ export class ScriptedCluster {
       role: node === this.leader ? "leader" : "follower",
       leaderId: this.leader?.id ?? null,
       currentTerm: this.term,
-      members: this.nodes.map(({ id, address }) => ({
+      members: this.members.map(({ id, address }) => ({
         id,
         address,
         voter: true,

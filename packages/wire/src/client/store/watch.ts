@@ -74,6 +74,7 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     // Not everybody asks.
     this.opened.catch(() => undefined);
     calls.add(this);
+    calls.context.members.start();
     options.signal?.addEventListener("abort", this.#onAbort);
     if (options.signal?.aborted === true) this.#onAbort();
     else this.#look();
