@@ -18,7 +18,7 @@ where the text to be broken is not in the source any more.
 
   --list         one line for each break; runs nothing
   --name <text>  only the breaks whose names contain it
-  --rule <n>     only the break of this rule
+  --rule <n>     only the break of this rule or row: 17, S8d
   --random <n>   so many of them, drawn
   --seed <n>     the dice of --random; default: any, printed
   --help         this text
@@ -50,7 +50,7 @@ function select({ name, rule, random, seed }: Options): readonly Mutant[] {
 }
 
 function describe({ rule, name }: Mutant): string {
-  return `rule ${String(rule).padStart(2)}  ${name.padEnd(42)}`;
+  return `rule ${String(rule).padStart(5)}  ${name.padEnd(42)}`;
 }
 
 function outcomeOf(attempt: Attempt): string {

@@ -16,10 +16,8 @@ test("mutants: each has text that stands in its file exactly once, and tests tha
   assert.deepEqual(unfit, []);
 });
 
-test("mutants: each rule that has tests is broken", async () => {
+test("mutants: each rule and row that has tests is broken", async () => {
   const names = [...(await readRuleTests()).keys()];
-  const rules = names.filter((name) => !name.startsWith("S")).map(Number);
-  const broken = new Set(MUTANTS.flatMap(({ rule }) => (rule === "store" ? [] : [rule])));
-  const byNumber = (one: number, other: number): number => one - other;
-  assert.deepEqual([...broken].sort(byNumber), rules.sort(byNumber));
+  const broken = new Set(MUTANTS.flatMap(({ rule }) => (rule === "store" ? [] : [String(rule)])));
+  assert.deepEqual([...broken].sort(), names.sort());
 });

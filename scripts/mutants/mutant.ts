@@ -4,10 +4,10 @@
  */
 export interface Mutant {
   /**
-   * The rule of docs/raft-rules.md that it breaks: the tests of that rule must notice it. Those of the
+   * The rule or row of docs/raft-rules.md that it breaks: its tests must notice it. Those of the
    * store have no numbers: each says its test.
    */
-  readonly rule: number | "store";
+  readonly rule: number | `S${string}` | "store";
   /** What is wrong with it, in lower case, with hyphens. */
   readonly name: string;
   /** From the root of the repository. */

@@ -14,6 +14,18 @@ interface Change {
 /** What is built runs from its source instead: the break is in the source. */
 const BUILT = /\/packages\/(?<name>wire|node|cli)\/dist\/(?<path>[^?]+)\.js$/u;
 
+/** The bundles that an application imports, and their sources. */
+const BUNDLED = new Map(
+  [
+    ["dist/client.js", "packages/wire/src/client/index.ts"],
+    ["dist/node.js", "packages/node/src/embedding/index.ts"],
+  ].map(([bundle = "", source = ""]) => [urlOf(bundle), urlOf(source)]),
+);
+
+function urlOf(path: string): string {
+  return new URL(`../../${path}`, import.meta.url).href;
+}
+
 function note(line: string): void {
   const proof = process.env[PROOF_VARIABLE];
   if (proof !== undefined) appendFileSync(proof, `${line}\n`);
@@ -21,7 +33,7 @@ function note(line: string): void {
 
 function sourceOf(url: string): string | null {
   const match = BUILT.exec(url);
-  if (match === null) return null;
+  if (match === null) return BUNDLED.get(url) ?? null;
   const source = url.replace(BUILT, "/packages/$<name>/src/$<path>.ts");
   return existsSync(fileURLToPath(source)) ? source : null;
 }

@@ -1,5 +1,6 @@
 import type { Mutant } from "../mutant.ts";
 import { ELECTION_MUTANTS } from "./elections.ts";
+import { rowMutants } from "./founding-rows.ts";
 import { MEMBER_MUTANTS } from "./members.ts";
 import { RARE_MEETING_MUTANTS } from "./rare-meetings.ts";
 import { REPLICATION_MUTANTS } from "./replication.ts";
@@ -8,8 +9,7 @@ import { SNAPSHOT_AND_READ_MUTANTS } from "./snapshots-and-reads.ts";
 import { STORAGE_MUTANTS } from "./storage.ts";
 import { STORE_MUTANTS } from "./store.ts";
 
-/** One break of each rule of docs/raft-rules.md, and some of what judges the others. */
-export const MUTANTS: readonly Mutant[] = [
+const OF_RULES: readonly Mutant[] = [
   ...ELECTION_MUTANTS,
   ...REPLICATION_MUTANTS,
   ...MEMBER_MUTANTS,
@@ -19,3 +19,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...SIMULATOR_MUTANTS,
   ...STORE_MUTANTS,
 ];
+
+/** One break of each rule and row of docs/raft-rules.md, and some of what judges the others. */
+export const MUTANTS: readonly Mutant[] = [...OF_RULES, ...rowMutants(OF_RULES)];

@@ -158,6 +158,30 @@ test("Committed C_old,new: only servers that have it can be elected (§6)", () =
   assert.equal(server.core.view().votedFor, "n2");
 });
 
+// Rules: S23e
+test("Crash with C_new committed: a server that knows only C_old cannot undo it (§6)", () => {
+  const voters = ["n1", "n2", "n3", "n4", "n5"];
+  const cluster = new Cluster({
+    logs: Object.fromEntries(voters.map((id) => [id, []])),
+    voters: ["n1", "n2", "n3"],
+  });
+  cluster.elect("n1");
+  cluster.tick(TICKS.heartbeatTicks);
+  cluster.crash("n3");
+  cluster.changeMembers("n1", { voters }, { force: true });
+  cluster.tick(TICKS.electionTicks);
+  cluster.crash("n1");
+  // After a start n2 is loyal to nobody. With its vote n3 would have a majority of C_old.
+  cluster.crash("n2");
+  for (const id of ["n2", "n3"]) cluster.restart(id);
+  cluster.campaign("n3");
+  cluster.settle();
+  assert.notEqual(cluster.view("n3").role, "leader");
+  cluster.elect("n2");
+  cluster.tick(TICKS.heartbeatTicks);
+  assert.deepEqual(cluster.view("n3").configuration.voters, voters);
+});
+
 // Rules: S23a, S23c, S23d, S23e
 test("Crash at each point of a change: it is finished or undone as a whole (§6)", () => {
   const ids = ["n1", "n2", "n3", "n4", "n5"];
