@@ -1,6 +1,7 @@
 import type {
   ClientReply,
   GetRequest,
+  PutRequest,
   RangeRequest,
   RequestId,
   SubscribeRequest,
@@ -93,8 +94,11 @@ export class ClientSession implements ConnectionHandlers {
         this.#watches.cancel(message.requestId);
         if (this.#answers.cancel(message.requestId)) this.#end();
         break;
+      case "Put":
+        this.#put(message);
+        break;
       default:
-        this.#begin(message.type === "Put" ? message.value.length : 0);
+        this.#begin(0);
         this.#handle(message);
     }
   }
@@ -126,6 +130,13 @@ export class ClientSession implements ConnectionHandlers {
     this.#options.connection.pauseReading();
   }
 
+  /** Apart from `#handle`, whose closures would keep the value's frame until the answer. */
+  #put(request: PutRequest): void {
+    const { length } = request.value;
+    this.#begin(length);
+    this.#options.router.handle(request, (reply) => this.#answer(reply, length), this.#writer);
+  }
+
   #handle(request: AnsweredRequest): void {
     const { router } = this.#options;
     const { requestId } = request;
@@ -138,9 +149,6 @@ export class ClientSession implements ConnectionHandlers {
       const own = this.#answers.isWaiting ? withOwnKeys(request) : request;
       const whenRoom = (answer: () => void): void => this.#answers.whenRoom(requestId, answer);
       router.handle(own, this.#reply, { whenRoom });
-    } else if (request.type === "Put") {
-      const { length } = request.value;
-      router.handle(request, (reply) => this.#answer(reply, length), this.#writer);
     } else {
       router.handle(request, this.#reply, this.#writer);
     }

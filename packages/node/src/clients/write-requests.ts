@@ -2,6 +2,8 @@ import { AssertionError } from "node:assert/strict";
 import type {
   ApplyRequest,
   ClientReply,
+  LeaseId,
+  RequestId,
   CloseSessionRequest,
   CompactRequest,
   DeleteRequest,
@@ -89,10 +91,13 @@ export class WriteRequests {
     // Changes of one entry take the same time: the first one measures it.
     const proposedMs = isGathered && !this.#gathered.isEmpty ? null : clock.nowMs();
     const session = sessionOf(request);
+    // Not the request itself: its frame would live until the answer, and then wait for a full collection.
+    const { requestId } = request;
+    const leaseId = "leaseId" in request ? request.leaseId : "";
     const settle = (outcome: ProposalOutcome<KvResult>): void => {
       if (outcome.kind === "applied") {
         if (proposedMs !== null) noteCommit(clock.nowMs() - proposedMs);
-        done(answerOf(request, outcome));
+        done(answerOf(requestId, leaseId, outcome));
       } else {
         const { code, leaderId, kind } = outcome;
         done({ code, leaderId, outcome: kind });
@@ -194,8 +199,7 @@ function sessionOf(request: WriteRequest): SessionOperation | null {
   return "session" in request ? request.session : null;
 }
 
-function answerOf(request: WriteRequest, applied: Applied): ClientReply | Refusal {
-  const { requestId } = request;
+function answerOf(requestId: RequestId, leaseId: LeaseId, applied: Applied): ClientReply | Refusal {
   const { result } = applied;
   const { revision } = result;
   switch (result.kind) {
@@ -241,7 +245,6 @@ function answerOf(request: WriteRequest, applied: Applied): ClientReply | Refusa
       return { type: "CompactReply", requestId, revision };
     case "leaseGranted":
     case "leaseRevoked": {
-      const leaseId = "leaseId" in request ? request.leaseId : "";
       const ttlMs = result.kind === "leaseGranted" ? result.ttlMs : 0;
       return { type: "LeaseReply", requestId, revision, leaseId, ttlMs };
     }

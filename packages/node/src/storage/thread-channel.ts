@@ -57,14 +57,15 @@ export class RequestSender {
   sendBatch(batch: PersistBatch, ticket: number, isAlone: boolean): void {
     const { entries, hardState, snapshot = null, clearsVoteFloor = false } = batch;
     const isPlain = hardState === null && snapshot === null && !clearsVoteFloor;
-    const sizeBytes =
-      isAlone && isPlain ? encodeEntriesInto(entries, this.#records, this.#view) : null;
-    if (sizeBytes === null) {
-      const records = entries.length > 0 ? encodeEntries(entries) : null;
-      const transfer = records === null ? [] : [records.buffer as ArrayBuffer];
+    const sizeBytes = isAlone ? encodeEntriesInto(entries, this.#records, this.#view) : null;
+    if (sizeBytes === null || !isPlain) {
+      // A message that refers to shared memory does not copy it.
+      const bytes =
+        sizeBytes === null ? encodeEntries(entries) : this.#records.subarray(0, sizeBytes);
+      const records = entries.length > 0 ? bytes : null;
       this.send(
         { kind: "persist", ticket, hardState, records, snapshot, clearsVoteFloor },
-        transfer,
+        sizeBytes === null ? [bytes.buffer as ArrayBuffer] : [],
       );
       return;
     }

@@ -1,6 +1,7 @@
 import { unclearedBytes } from "../bytes.ts";
 import { EncodeError } from "../errors.ts";
 import { FRAME_PREFIX_BYTES } from "../limits.ts";
+import { ByteParts } from "./byte-parts.ts";
 
 /*
  * Fields as MessagePack: numbers, text, bytes, true, false, null, arrays and plain objects, each in its
@@ -58,10 +59,11 @@ export function packFrameParts(fields: readonly unknown[], bodyMaxBytes: number)
   head.writeArrayHeader(fields.length);
   for (const field of fields.slice(0, at)) head.write(field);
   head.writeBytesHeader(shared.byteLength);
-  if (tailBytes === 0) return [head.bytes, shared];
+  const parts = shared instanceof ByteParts ? shared.parts : [shared];
+  if (tailBytes === 0) return [head.bytes, ...parts];
   const tail = new BodyWriter(tailBytes);
   for (const field of behind) tail.write(field);
-  return [head.bytes, shared, tail.bytes];
+  return [head.bytes, ...parts, tail.bytes];
 }
 
 /** MessagePack of `value` alone, owned by the caller. */
@@ -77,7 +79,8 @@ function checkedSizeOf(fields: readonly unknown[], bodyMaxBytes: number): number
   throw new EncodeError("tooLarge", `a body of ${bodyBytes} bytes, at most ${bodyMaxBytes}`);
 }
 
-function isShared(field: unknown): field is Uint8Array {
+function isShared(field: unknown): field is Uint8Array | ByteParts {
+  if (field instanceof ByteParts) return true;
   return field instanceof Uint8Array && field.byteLength >= SHARED_BYTES_MIN;
 }
 
@@ -120,7 +123,9 @@ function sizeWithHeader(length: number, shortLength: number): number {
 }
 
 function sizeOfObject(value: object): number {
-  if (value instanceof Uint8Array) return sizeWithHeader(value.byteLength, 0);
+  if (value instanceof Uint8Array || value instanceof ByteParts) {
+    return sizeWithHeader(value.byteLength, 0);
+  }
   if (Array.isArray(value)) {
     let sizeBytes = listHeaderBytes(value.length);
     for (const element of value) sizeBytes += sizeOf(element);
@@ -204,6 +209,7 @@ class BodyWriter {
   #writeObject(value: object): void {
     if (Array.isArray(value)) this.#writeArray(value);
     else if (value instanceof Uint8Array) this.#writeBytes(value);
+    else if (value instanceof ByteParts) this.#writeParts(value);
     else this.#writeMap(value as Readonly<Record<string, unknown>>);
   }
 
@@ -215,8 +221,17 @@ class BodyWriter {
   }
 
   #writeBytes(bytes: Uint8Array): void {
+    this.writeBytesHeader(bytes.length);
+    this.#copy(bytes);
+  }
+
+  #writeParts({ parts, byteLength }: ByteParts): void {
+    this.writeBytesHeader(byteLength);
+    for (const part of parts) this.#copy(part);
+  }
+
+  #copy(bytes: Uint8Array): void {
     const { length } = bytes;
-    this.writeBytesHeader(length);
     if (this.#at + length <= this.#limit) this.bytes.set(bytes, this.#at);
     this.#at += length;
   }

@@ -15,6 +15,7 @@ import { DecodeError, EncodeError } from "../errors.ts";
 import { LASTING_MIN_BYTES, toLasting } from "../lasting-memory.ts";
 import { ENTRY_DATA_MAX_BYTES } from "../limits.ts";
 import type { EntryKind, LogEntry } from "../log-entry.ts";
+import { ByteParts } from "./byte-parts.ts";
 
 const HEADER_BYTES = 25;
 const CHECKSUM_AT = 4;
@@ -29,9 +30,10 @@ const KINDS: readonly EntryKind[] = ["noop", "command", "configuration"];
 /** Loaded with the first entry: a client never sees one, and waits for this longer than it runs. */
 let zlib: typeof import("node:zlib") | null = null;
 
-function checksumOf(bytes: Uint8Array): number {
+function checksumOf(bytes: Uint8Array, before = 0): number {
   zlib ??= process.getBuiltinModule("node:zlib");
-  return zlib.crc32(bytes);
+  // Empty bytes may have no address, and for that zlib forgets what came before (zlib.h).
+  return bytes.length === 0 ? before : zlib.crc32(bytes, before);
 }
 
 /**
@@ -41,6 +43,8 @@ function checksumOf(bytes: Uint8Array): number {
 const knownChecksums = new WeakMap<LogEntry, number>();
 /** Below this, a checksum costs less than keeping it. */
 const KNOWN_FROM_BYTES = 4096;
+/** Below this, a copy costs less than one more part of a write. */
+const APART_FROM_BYTES = 8192;
 
 function noteChecksum(entry: LogEntry, checksum: number): number {
   if (entry.data.length >= KNOWN_FROM_BYTES) knownChecksums.set(entry, checksum);
@@ -82,6 +86,26 @@ export function encodeEntriesInto(
   let at = 0;
   for (const entry of entries) at = writeRecord(bytes, view, at, entry);
   return sizeBytes;
+}
+
+/** The bytes of {@link encodeEntries} without a copy of the data; null: the entries are too small for that to pay. */
+export function recordPartsOf(entries: readonly LogEntry[]): ByteParts | null {
+  let dataBytes = 0;
+  for (const { data } of entries) dataBytes += data.length;
+  if (dataBytes <= entries.length * APART_FROM_BYTES) return null;
+  const parts: Uint8Array[] = [];
+  for (const entry of entries) {
+    const header = Buffer.allocUnsafe(HEADER_BYTES);
+    const view = new DataView(header.buffer, header.byteOffset, HEADER_BYTES);
+    writeHeader(view, 0, entry);
+    const checksum =
+      knownChecksums.get(entry) ??
+      noteChecksum(entry, checksumOf(entry.data, checksumOf(header.subarray(CHECKED_FROM))));
+    view.setUint32(CHECKSUM_AT, checksum);
+    parts.push(header);
+    if (entry.data.length > 0) parts.push(entry.data);
+  }
+  return new ByteParts(parts);
 }
 
 /** Hands out the entries of records that this process has made, each with the checksum that it has there. */
@@ -187,7 +211,8 @@ export function decodeKeptEntries(bytes: Uint8Array, isChecked = false): LogEntr
   });
 }
 
-function writeRecord(bytes: Uint8Array, view: DataView, at: number, entry: LogEntry): number {
+/** All of it but the checksum. Returns where the record ends. */
+function writeHeader(view: DataView, at: number, entry: LogEntry): number {
   if (!isPosition(entry.index) || !isPosition(entry.term)) {
     throw new EncodeError("badField", `entry ${entry.index} of term ${entry.term} has no encoding`);
   }
@@ -198,7 +223,12 @@ function writeRecord(bytes: Uint8Array, view: DataView, at: number, entry: LogEn
   view.setUint32(at, end - at - CHECKED_FROM);
   writeUint64(view, at + INDEX_AT, entry.index);
   writeUint64(view, at + TERM_AT, entry.term);
-  bytes[at + KIND_AT] = KINDS.indexOf(entry.kind);
+  view.setUint8(at + KIND_AT, KINDS.indexOf(entry.kind));
+  return end;
+}
+
+function writeRecord(bytes: Uint8Array, view: DataView, at: number, entry: LogEntry): number {
+  const end = writeHeader(view, at, entry);
   copyShared(entry.data, bytes, at + HEADER_BYTES);
   const checksum =
     knownChecksums.get(entry) ??

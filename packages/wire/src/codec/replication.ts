@@ -19,7 +19,7 @@ import {
   badField,
 } from "./checks.ts";
 import type { Codec, Fields } from "./codec.ts";
-import { decodeKeptEntries } from "./entries.ts";
+import { decodeKeptEntries, recordPartsOf } from "./entries.ts";
 import { recordsOf } from "./entries-memo.ts";
 import { plainCodec } from "./plain-codec.ts";
 
@@ -33,7 +33,7 @@ export const appendEntriesCodec: Codec<AppendEntries> = {
     m.prevLogTerm,
     m.leaderCommit,
     m.round,
-    recordsOf(m.entries),
+    recordPartsOf(m.entries) ?? recordsOf(m.entries),
   ],
   fromFields: decodeAppendEntries,
 };
