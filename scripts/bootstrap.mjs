@@ -178,9 +178,12 @@ function isBundleOld() {
   const changedAt = (path) => statSync(join(ROOT, path), { throwIfNoEntry: false })?.mtimeMs ?? 0;
   const bundledAt = changedAt("dist/quorate.js");
   const compiled = [...PROJECTS, "packages/node/dist/raft"].map((p) => `${p}/tsconfig.tsbuildinfo`);
-  return ["node_modules/.quorate-installed", "scripts/bundle.ts", ...compiled].some(
-    (path) => changedAt(path) > bundledAt,
-  );
+  return [
+    "node_modules/.quorate-installed",
+    "scripts/bundle.ts",
+    "scripts/bundle/late-messages.ts",
+    ...compiled,
+  ].some((path) => changedAt(path) > bundledAt);
 }
 
 /** Brings every dist/ up to date; the compiler itself knows what changed. */

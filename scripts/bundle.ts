@@ -16,6 +16,7 @@ import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { InputOptions, OutputChunk, Plugin } from "rolldown";
 import { rolldown } from "rolldown";
+import { withLateMessages } from "./bundle/late-messages.ts";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const OUTPUT = join(ROOT, "dist");
@@ -51,6 +52,14 @@ const sqliteBesideBundle: Plugin = {
   name: "sqlite-beside-bundle",
   resolveId: (id) =>
     id === SQLITE ? { id: `./${SQLITE}/lib/index.js`, external: "relative" } : null,
+};
+
+const lateMessages: Plugin = {
+  name: "late-messages",
+  transform: (code, id) =>
+    id.startsWith(join(ROOT, "packages")) && code.includes("assert(")
+      ? withLateMessages(id, code)
+      : null,
 };
 
 /** An application has one client library, so that the nodes take what its functions make. */
@@ -110,7 +119,7 @@ async function bundlePrograms(
   await using build = await rolldown({
     ...COMMON,
     input: { ...input },
-    plugins: [sqliteBesideBundle, builtinsByName, ...plugins],
+    plugins: [sqliteBesideBundle, builtinsByName, lateMessages, ...plugins],
     treeshake: { propertyReadSideEffects: false },
   });
   const groups = [{ name: "shared", minShareCount: SHARING_CHUNKS_MIN }];

@@ -1,0 +1,16 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { runInNewContext } from "node:vm";
+import { withLateMessages } from "./late-messages.ts";
+
+test("bundle: an assertion fails as in the source, and makes its message only then", () => {
+  const code = withLateMessages(
+    "one.ts",
+    "// §5.3 ≪\nif (n > 0) assert(n > 1 ? false : true, `entry ${print(n)}`); else print(0);",
+  );
+  const printed: number[] = [];
+  const print = (n: number): number => (printed.push(n), n);
+  for (const n of [0, 1]) runInNewContext(code, { assert, print, n });
+  assert.throws(() => runInNewContext(code, { assert, print, n: 2 }), { message: "entry 2" });
+  assert.deepEqual(printed, [0, 2]);
+});
