@@ -1,5 +1,6 @@
 import type { InstallSnapshot, LogEntry, NodeId } from "@quorate/wire";
 import type { Clock } from "../ports/clock.ts";
+import type { Random } from "../ports/random.ts";
 import type { SnapshotName, SnapshotStore } from "../ports/snapshot-store.ts";
 import type { StateMachine } from "../ports/state-machine.ts";
 import type { Output, RaftCore, RaftView, SnapshotPoint } from "../raft/index.ts";
@@ -19,6 +20,7 @@ export interface DriverSnapshotsOptions {
   readonly store: SnapshotStore;
   readonly stateMachine: StateMachine<unknown>;
   readonly clock: Clock;
+  readonly random: Random;
   /** Bytes of applied entries after which the log is compacted: more where the state is large. */
   readonly logBytes: number;
   readonly sendBytesPerSecond: number;
@@ -73,6 +75,7 @@ export class DriverSnapshots {
       store,
       stateMachine: options.stateMachine,
       clock,
+      random: options.random,
       logBytes: options.logBytes,
       snapshotBytes: () => this.#storedBytes,
       awaitedBytes: () => this.#sender.awaitedBytes,

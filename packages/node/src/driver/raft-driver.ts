@@ -355,6 +355,7 @@ export class RaftDriver<Result> {
         store: options.snapshots,
         stateMachine,
         clock,
+        random: options.random,
         logBytes: options.snapshotLogBytes,
         sendBytesPerSecond: options.snapshotSendBytesPerSecond,
         pieceMaxBytes: options.snapshotPieceMaxBytes ?? PIECE_MAX_BYTES,

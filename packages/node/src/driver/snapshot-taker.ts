@@ -1,11 +1,19 @@
 import type { EntryId, LogEntry, LogIndex } from "@quorate/wire";
 import type { Clock } from "../ports/clock.ts";
+import type { Random } from "../ports/random.ts";
 import type { SnapshotName, SnapshotStore, SnapshotWriter } from "../ports/snapshot-store.ts";
 import type { StateMachine, StateSnapshot } from "../ports/state-machine.ts";
 import type { SnapshotWork } from "./driver-outcomes.ts";
 
 /** Read from the state machine in one turn of the loop. */
 const PIECE_BYTES = 128 * 1024;
+
+/**
+ * Under load pieces are larger, so that a snapshot is written this many times as fast as the log grows:
+ * until it ends, neither the log nor old values leave the memory.
+ */
+const PACE = 16;
+const PACED_MAX_BYTES = 512 * 1024;
 
 /** What an entry takes beside its data, about. */
 const ENTRY_OVERHEAD_BYTES = 32;
@@ -17,7 +25,7 @@ const ENTRY_OVERHEAD_BYTES = 32;
 const OVERDUE = 4;
 
 /**
- * Of a large state only a log of this share of it makes a snapshot due: at most four times what was
+ * Of a large state only a log of this share of it makes a snapshot due: four or five times what was
  * applied is written again, however large the state is (Diss. §5.1.3). Not more: the log is held in
  * memory, and an entry of it takes longer to read at a start than a key of a snapshot.
  */
@@ -38,10 +46,18 @@ export function dueBytes(logBytes: number, snapshotBytes: number): number {
   return Math.max(logBytes, snapshotBytes * STATE_SHARE);
 }
 
+/**
+ * Members apply the same bytes, so all would write their snapshots at the same time, and every majority
+ * would be slow (Diss. §5.1.3). After a snapshot of this size the next is due up to a fifth sooner, by chance.
+ */
+const SPREAD_FROM_BYTES = 64 * 1024 * 1024;
+const SPREAD_PERCENT = 20;
+
 export interface SnapshotTakerOptions {
   readonly store: SnapshotStore;
   readonly stateMachine: Pick<StateMachine<unknown>, "snapshot" | "borrowedBytes">;
   readonly clock: Clock;
+  readonly random: Random;
   /** Bytes of applied entries after which a snapshot is due, of a state that is not large. */
   readonly logBytes: number;
   /** Size of the newest snapshot; 0: there is none. */
@@ -76,6 +92,7 @@ interface Taking {
 export class SnapshotTaker {
   readonly #options: SnapshotTakerOptions;
   #appliedBytes = 0;
+  #spread = 1;
   #lastApplied: EntryId | null = null;
   #taking: Taking | null = null;
 
@@ -96,7 +113,8 @@ export class SnapshotTaker {
 
   /** Begins a snapshot of the state as it is now, if one is due. */
   startIfDue(): void {
-    const limitBytes = dueBytes(this.#options.logBytes, this.#options.snapshotBytes());
+    const limitBytes =
+      this.#spread * dueBytes(this.#options.logBytes, this.#options.snapshotBytes());
     if (this.#appliedBytes < limitBytes || this.#taking !== null || this.#lastApplied === null) {
       return;
     }
@@ -149,7 +167,8 @@ export class SnapshotTaker {
 
   #writePiece(taking: Taking): void {
     const { snapshot, writer } = taking;
-    const piece = snapshot?.read(PIECE_BYTES) ?? null;
+    const behindBytes = Math.min(PACE * this.#appliedBytes - taking.bytes, PACED_MAX_BYTES);
+    const piece = snapshot?.read(Math.max(PIECE_BYTES, behindBytes)) ?? null;
     if (piece === null) {
       release(taking);
       this.#call(
@@ -177,10 +196,12 @@ export class SnapshotTaker {
   }
 
   #finished(taking: Taking): void {
-    const { clock, onTaken } = this.#options;
+    const { clock, random, onTaken } = this.#options;
     const { writer, bytes, startedMs } = taking;
     this.#taking = null;
     taking.isOver = true;
+    const percent = bytes < SPREAD_FROM_BYTES ? 0 : random.below(SPREAD_PERCENT + 1);
+    this.#spread = 1 - percent / 100;
     const isOfUse = onTaken(writer.name, { bytes, durationMs: clock.nowMs() - startedMs });
     if (!isOfUse) writer.abort();
   }

@@ -356,7 +356,8 @@ test("snapshots: a former leader waits for no follower that has one, and compact
 
 test("snapshots: one that is due when another ends needs no further write (§7)", () => {
   const cluster = new SnapshotCluster(["n1"], { snapshotLogBytes: 1024 * KIB });
-  const { driver } = cluster.start("n1");
+  const { driver, machine } = cluster.start("n1");
+  machine.tape = Buffer.alloc(3500 * KIB);
   cluster.write(25, 50 * KIB);
   const { takingIndex } = driver.snapshotStatus();
   assert.ok(takingIndex !== null, "the first is under way");

@@ -25,6 +25,7 @@ class Scene {
     }),
     stateMachine: this.machine,
     clock: this.clock,
+    random: { below: (exclusiveMax) => exclusiveMax - 1 },
     logBytes: 1000,
     snapshotBytes: () => this.snapshotBytes,
     awaitedBytes: () => this.awaitedBytes,
@@ -182,4 +183,30 @@ test("SnapshotTaker: what the state shares takes nothing of a follower's time to
   assert.equal(scene.taker.takingIndex, null);
   scene.apply(2, 1000);
   assert.equal(scene.taker.takingIndex, 2);
+});
+
+test("SnapshotTaker: pieces grow while the log does, up to a limit", () => {
+  const callsWith = (appliedBytes: number): number => {
+    const scene = new Scene();
+    scene.machine.tape = Buffer.alloc(2048 * 1024);
+    scene.apply(7, 1000);
+    scene.apply(8, appliedBytes);
+    scene.clock.pass(1);
+    let calls = 0;
+    for (; scene.calls.length > 0; calls++) scene.endCall();
+    return calls;
+  };
+  assert.deepEqual([callsWith(0), callsWith(1_000_000)], [16 + 1, 4 + 1]);
+});
+
+test("SnapshotTaker: after a large one, chance makes the next due up to a fifth sooner", () => {
+  const scene = new Scene();
+  scene.machine.tape = Buffer.alloc(64 * 1024 * 1024);
+  scene.apply(7, 1000);
+  scene.clock.pass(1);
+  while (scene.calls.length > 0) scene.endCall();
+  scene.apply(8, 750);
+  assert.equal(scene.taker.takingIndex, null);
+  scene.apply(9, 0);
+  assert.equal(scene.taker.takingIndex, 9);
 });
