@@ -79,6 +79,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
     const { clock, store } = this.#options;
     this.#timer = clock.after(LOOK_MS, () => this.#look());
     this.#sample();
+    this.#sweep();
     if (store.level < 2 || this.#isProposing) return;
     const compactRevision = this.#oldestToKeep();
     const isDue = this.#isLeaseDue();
@@ -99,19 +100,28 @@ export class Housekeeper implements DriverObserver<KvResult> {
   /** The first revision that is not to be forgotten; 0: there is nothing to forget. */
   #oldestToKeep(): number {
     const { store, limits, clock } = this.#options;
-    const { revision, historyBytes } = store;
+    const { revision } = store;
     const compactRevision = Math.max(0, store.compactRevision);
     const tooOldMs = clock.nowMs() - limits.historyMs;
     const aged = this.#samples.findLast(({ atMs }) => atMs <= tooOldMs)?.revision ?? 0;
     const byAge = Math.min(aged, revision - limits.historyRevisions);
-    // A tenth at a time: it is an entry of the log.
-    const byBytes =
-      historyBytes > Math.min(limits.historyBytes, limits.maxBytes / 4)
-        ? Math.ceil(compactRevision + Math.max(1, (revision - compactRevision) / 10))
-        : 0;
+    const byBytes = this.#oldestWithinBytes();
     const oldest = Math.min(revision, Math.max(byAge, byBytes));
     const isWorthIt = oldest - compactRevision > limits.historyRevisions / 10 || byBytes > 0;
     return oldest > compactRevision && isWorthIt ? oldest : 0;
+  }
+
+  /** The same by the limit of bytes alone, as if all revisions were of one size. */
+  #oldestWithinBytes(): number {
+    const { store, limits } = this.#options;
+    const { revision, historyBytes, isSweepBehind } = store;
+    const limitBytes = Math.min(limits.historyBytes, limits.maxBytes / 4);
+    // Bytes that the last compaction will free must not cause the next.
+    if (historyBytes <= limitBytes || isSweepBehind) return 0;
+    const oldest = Math.max(0, store.compactRevision);
+    // At least a tenth: it is an entry of the log.
+    const share = Math.max(0.1, 1 - limitBytes / historyBytes);
+    return Math.ceil(oldest + Math.max(1, (revision - oldest) * share));
   }
 
   #sample(): void {

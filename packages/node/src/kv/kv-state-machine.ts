@@ -169,6 +169,12 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return versions.keyOf(versions.changes.versionAt(place));
   }
 
+  /** `digestOf` that key. */
+  changedDigestAt(place: number): number {
+    const { versions } = this.#state;
+    return versions.keyDigestOf(versions.changes.versionAt(place));
+  }
+
   /** The change at `place` as watchers are told it. */
   eventAt(place: number, isPreviousWanted: boolean): WatchEvent {
     const { versions } = this.#state;
@@ -190,6 +196,12 @@ export class KvStateMachine implements StateMachine<KvResult> {
   /** Forgets a little of what nobody can read any more; returns whether there may be more. */
   sweep(): boolean {
     return this.#state.versions.sweep(SWEPT_PER_ENTRY * 16, this.#heldFrom);
+  }
+
+  /** Whether values that nobody can read any more still count as history: a snapshot or a watch holds them. */
+  get isSweepBehind(): boolean {
+    const { changes, compactRevision } = this.#state.versions;
+    return changes.start < changes.end && changes.revisionAt(changes.start) < compactRevision;
   }
 
   /** What the state can do: see {@link StoreLevel}. */

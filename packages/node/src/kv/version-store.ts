@@ -190,6 +190,10 @@ export class VersionStore {
     return this.#values.keyAt(this.#versions.locationOf(version));
   }
 
+  keyDigestOf(version: number): number {
+    return this.#versions.keyDigestOf(version);
+  }
+
   modRevisionOf(version: number): number {
     return this.#versions.modRevisionOf(version);
   }

@@ -98,6 +98,17 @@ test("Housekeeper: forgets the oldest values sooner where they take much memory"
   assert.equal(leader.store.keyCount, 1);
 });
 
+test("Housekeeper: a long snapshot costs no more of the history than its limit does", () => {
+  const leader = new Leader();
+  for (let at = 0; at < 200; at++) leader.put("a", "x".repeat(99));
+  const snapshot = leader.store.snapshot();
+  leader.clock.pass(20_000);
+  snapshot.release();
+  leader.clock.pass(1000);
+  const share = leader.store.historyBytes / LIMITS.historyBytes;
+  assert.ok(share > 0.85 && share <= 1, `${share} of the limit is left`);
+});
+
 test("Housekeeper: ends a lease when its time is over, and says nothing while there is nothing to say", () => {
   const leader = new Leader();
   leader.do({ kind: "leaseGrant", leaseId: "a1", ttlMs: 10_000 });
