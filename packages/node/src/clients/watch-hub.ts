@@ -118,7 +118,7 @@ export class WatchHub {
 
   /** Entries were applied: their changes are handed out at the end of this turn of the loop. */
   applied(): void {
-    if (this.#isScheduled || this.#watchers.size === 0) return;
+    if (this.#isScheduled || this.#watchers.size === 0 || this.#passUnwatched()) return;
     this.#isScheduled = true;
     this.#clock.soon(() => {
       this.#isScheduled = false;
@@ -216,9 +216,21 @@ export class WatchHub {
     this.#index.remove(watcher);
   }
 
+  /** Whether no new change can be for anybody: then they count as handed out, without another turn. */
+  #passUnwatched(): boolean {
+    const { end } = this.#store.changes;
+    for (let place = this.#next; place < end; place++) {
+      if (this.#index.mayWatch(this.#store.changedDigestAt(place))) return false;
+    }
+    this.#next = end;
+    this.#handedRevision = this.#store.revision;
+    return true;
+  }
+
   #handOut(): void {
     const { changes } = this.#store;
     for (let place = this.#next; place < changes.end; place++) {
+      if (!this.#index.mayWatch(this.#store.changedDigestAt(place))) continue;
       const revision = changes.revisionAt(place);
       this.#index.visit(this.#store.changedKeyAt(place), (watcher) => {
         // It begins later, or has looked at it while it was behind.

@@ -1,4 +1,5 @@
 import type { KeyRange } from "@quorate/wire";
+import { digestOf } from "../kv/key-hash.ts";
 import { endOf, isOneKey } from "../kv/key-range.ts";
 
 /** What is watched, by a watcher that holds it as long as it is in the index. */
@@ -13,6 +14,9 @@ interface Interval<W> {
   readonly watchers: Set<W>;
 }
 
+/** The bits of a key's digest that are its class: a number that a map finds at once. */
+const CLASS_MASK = 0x3fff_ffff;
+
 /** Bytes as text of one character each: it has their order, and can be the key of a map. */
 function keyText(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString("latin1");
@@ -25,6 +29,8 @@ function keyText(key: Uint8Array): string {
  */
 export class WatcherIndex<W extends Watched> {
   readonly #byKey = new Map<string, Set<W>>();
+  /** How many watched keys are in a class, for those that have any. */
+  readonly #keysInClass = new Map<number, number>();
   readonly #byRange = new Map<string, Interval<W>>();
   /** Null: ranges have come or gone since they were sorted. */
   #sorted: { readonly intervals: Interval<W>[]; readonly furthest: (string | null)[] } | null =
@@ -35,6 +41,7 @@ export class WatcherIndex<W extends Watched> {
     const start = keyText(key);
     if (isOneKey(watcher.range)) {
       const watchers = this.#byKey.get(start);
+      if (watchers === undefined) this.#count(key, 1);
       if (watchers === undefined) this.#byKey.set(start, new Set([watcher]));
       else watchers.add(watcher);
       return;
@@ -61,7 +68,9 @@ export class WatcherIndex<W extends Watched> {
     if (isOneKey(watcher.range)) {
       const watchers = this.#byKey.get(start);
       watchers?.delete(watcher);
-      if (watchers?.size === 0) this.#byKey.delete(start);
+      if (watchers?.size !== 0) return;
+      this.#byKey.delete(start);
+      this.#count(key, -1);
       return;
     }
     const name = nameOf(start, rangeEnd);
@@ -72,9 +81,13 @@ export class WatcherIndex<W extends Watched> {
     this.#sorted = null;
   }
 
+  /** False: nobody watches a key with this digest. That takes a fraction of the time of a visit. */
+  mayWatch(digest: number): boolean {
+    return this.#byRange.size > 0 || this.#keysInClass.has(digest & CLASS_MASK);
+  }
+
   /** Calls `visit` for everybody who watches `key`. */
   visit(key: Uint8Array, visit: (watcher: W) => void): void {
-    if (this.#byKey.size + this.#byRange.size === 0) return;
     const text = keyText(key);
     for (const watcher of this.#byKey.get(text) ?? []) visit(watcher);
     if (this.#byRange.size === 0) return;
@@ -86,6 +99,13 @@ export class WatcherIndex<W extends Watched> {
       if (interval === undefined || (interval.end !== null && interval.end <= text)) continue;
       for (const watcher of interval.watchers) visit(watcher);
     }
+  }
+
+  #count(key: Uint8Array, change: number): void {
+    const itsClass = digestOf(key) & CLASS_MASK;
+    const count = (this.#keysInClass.get(itsClass) ?? 0) + change;
+    if (count === 0) this.#keysInClass.delete(itsClass);
+    else this.#keysInClass.set(itsClass, count);
   }
 
   #sort(): { readonly intervals: Interval<W>[]; readonly furthest: (string | null)[] } {

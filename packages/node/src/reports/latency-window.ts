@@ -1,7 +1,13 @@
+/** To sort a full window takes longer than the rest of a status: its order may be this old. */
+const SORTED_MAX_AGE_MS = 500;
+
 /** The newest durations of some kind, for percentiles that forget the past. */
 export class LatencyWindow {
   readonly #samples: Float64Array;
   #count = 0;
+  #sorted = new Float64Array(0);
+  #sortedCount = 0;
+  #sortedMs = Number.NEGATIVE_INFINITY;
 
   /** @param capacity - how many durations it remembers, at least 1 */
   constructor(capacity = 1000) {
@@ -14,13 +20,18 @@ export class LatencyWindow {
   }
 
   /** The nearest-rank percentiles, in the order asked for; null before the first duration. */
-  percentiles(percents: readonly number[]): (number | null)[] {
+  percentiles(percents: readonly number[], nowMs: number): (number | null)[] {
     const filled = Math.min(this.#count, this.#samples.length);
     if (filled === 0) return percents.map(() => null);
-    const sorted = this.#samples.slice(0, filled).sort();
+    const isOld = this.#sortedCount < this.#count && nowMs - this.#sortedMs >= SORTED_MAX_AGE_MS;
+    if (isOld || this.#sorted.length < filled) {
+      this.#sorted = this.#samples.slice(0, filled).sort();
+      this.#sortedCount = this.#count;
+      this.#sortedMs = nowMs;
+    }
     return percents.map((percent) => {
       const rank = Math.max(1, Math.ceil((percent / 100) * filled));
-      return roundMs(sorted[rank - 1] ?? 0);
+      return roundMs(this.#sorted[rank - 1] ?? 0);
     });
   }
 }

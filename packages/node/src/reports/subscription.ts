@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { NodeStatus, RequestId, StreamMessage, SubscribeRequest } from "@quorate/wire";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { EventRing } from "./event-ring.ts";
+import type { SharedStatus } from "./shared-status.ts";
 import type { TelemetryListener } from "./telemetry.ts";
 
 /** Where a stream's messages go, and how much waits there to be read. */
@@ -16,7 +17,7 @@ export interface SubscriptionOptions {
   readonly sink: StreamSink;
   readonly clock: Clock;
   readonly events: EventRing;
-  readonly status: () => NodeStatus;
+  readonly status: SharedStatus;
 }
 
 /** A sign of life goes out after this long without another message. */
@@ -125,18 +126,19 @@ export class Subscription implements TelemetryListener {
   }
 
   #sendWholeState(): void {
-    const status = this.#takeStatus();
+    const status = this.#takeStatus(0);
     this.#send({ type: "StreamState", requestId: this.#requestId, status });
   }
 
   #sendDelta(before: NodeStatus): void {
-    const changed = changedFields(before, this.#takeStatus());
+    // What a shared status lacks comes with the next: each tick of the node counts as a change.
+    const changed = changedFields(before, this.#takeStatus(this.#stateIntervalMs / 2));
     if (Object.keys(changed).length === 0) return;
     this.#send({ type: "StreamDelta", requestId: this.#requestId, changed });
   }
 
-  #takeStatus(): NodeStatus {
-    const status = this.#options.status();
+  #takeStatus(maxAgeMs: number): NodeStatus {
+    const status = this.#options.status(maxAgeMs);
     this.#lastStatus = status;
     this.#lastStateMs = this.#options.clock.nowMs();
     this.#stateIsOld = false;
@@ -174,8 +176,10 @@ export class Subscription implements TelemetryListener {
 
 /** The fields of `after` that are not as they were in `before`. */
 function changedFields(before: NodeStatus, after: NodeStatus): Partial<NodeStatus> {
-  const changed = Object.entries(after).filter(
-    ([name, value]) => !isDeepStrictEqual(value, before[name as keyof NodeStatus]),
-  );
-  return Object.fromEntries(changed);
+  const changed: Record<string, unknown> = {};
+  for (const name of Object.keys(after) as (keyof NodeStatus)[]) {
+    const [was, is] = [before[name], after[name]];
+    if (was !== is && !isDeepStrictEqual(was, is)) changed[name] = is;
+  }
+  return changed;
 }

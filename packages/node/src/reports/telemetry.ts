@@ -111,8 +111,9 @@ export class Telemetry implements DriverObserver<KvResult> {
 
   /** What was counted and measured since the process started. */
   counters(): TelemetryCounters {
-    const [persistP50Ms = null, persistP99Ms = null] = this.#persistMs.percentiles([50, 99]);
-    const [commitP50Ms = null, commitP99Ms = null] = this.#commitMs.percentiles([50, 99]);
+    const nowMs = this.#options.clock.nowMs();
+    const [persistP50Ms = null, persistP99Ms = null] = this.#persistMs.percentiles([50, 99], nowMs);
+    const [commitP50Ms = null, commitP99Ms = null] = this.#commitMs.percentiles([50, 99], nowMs);
     return {
       subscribers: this.#listeners.size,
       writesApplied: this.#writesApplied,

@@ -47,6 +47,7 @@ import { knownMembersOf } from "./node-hello.ts";
 import { lastIndexOf } from "./node-setup.ts";
 import { assembleStatus } from "../reports/node-status.ts";
 import type { NodeGauges, NodeIdentity } from "../reports/node-status.ts";
+import { type SharedStatus, shareStatus } from "../reports/shared-status.ts";
 import { dueBytes } from "../driver/snapshot-taker.ts";
 import { noteDropped } from "../kv/dropped-memory.ts";
 import { Observers } from "../reports/observers.ts";
@@ -151,6 +152,7 @@ export class NodeAssembly {
   readonly #unread = new UnreadAnswers();
   readonly #shortages: ShortageWatch;
   readonly #watches: WatchHub;
+  readonly #sharedStatus: SharedStatus;
   readonly #housekeeper: Housekeeper;
   readonly #storeLimits: StoreLimits;
   readonly #storeWatch: StoreWatch;
@@ -189,6 +191,7 @@ export class NodeAssembly {
       () => directory.shortage(),
       (draft) => this.telemetry.emit(draft),
     );
+    this.#sharedStatus = shareStatus(() => this.status(), clock);
     this.#watches = new WatchHub(store, clock);
     this.driver = this.#createDriver();
     this.#membership = this.#createMembership();
@@ -396,7 +399,7 @@ export class NodeAssembly {
         bootId: this.#options.identity.bootId,
         clock: this.#options.clock,
         events: this.telemetry.events,
-        status: () => this.status(),
+        status: this.#sharedStatus,
       },
     });
   }

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import type { NodeEvent, NodeStatus, StreamMessage } from "@quorate/wire";
 import { EventRing } from "../../src/reports/event-ring.ts";
 import { LatencyWindow } from "../../src/reports/latency-window.ts";
+import { shareStatus } from "../../src/reports/shared-status.ts";
 import { Subscription } from "../../src/reports/subscription.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
@@ -185,7 +186,23 @@ test("EventRing: numbers from 1, keeps the newest, counts what it lost", () => {
 
 test("LatencyWindow: nearest-rank percentiles of the newest, null before the first", () => {
   const window = new LatencyWindow(100);
-  assert.deepEqual(window.percentiles([50, 99]), [null, null]);
+  assert.deepEqual(window.percentiles([50, 99], 0), [null, null]);
   for (let at = 1; at <= 200; at += 1) window.add(at);
-  assert.deepEqual(window.percentiles([50, 99, 100]), [150, 199, 200]);
+  assert.deepEqual(window.percentiles([50, 99, 100], 0), [150, 199, 200]);
+  window.add(900);
+  assert.deepEqual(window.percentiles([100], 499), [200]);
+  assert.deepEqual(window.percentiles([100], 500), [900]);
+});
+
+test("shareStatus: streams share a status while it is younger than they ask for", () => {
+  const clock = new SimClock();
+  let commitIndex = 0;
+  const status = shareStatus(() => ({ commitIndex: ++commitIndex }) as NodeStatus, clock);
+  const told = [status(50), status(50), status(0)];
+  clock.pass(50);
+  told.push(status(51), status(50));
+  assert.deepEqual(
+    told.map((one) => one.commitIndex),
+    [1, 1, 2, 2, 3],
+  );
 });
