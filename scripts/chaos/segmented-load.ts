@@ -60,6 +60,8 @@ export class SegmentedLoad {
       clientName: "chaos-reader",
       timeoutMs: OPERATION_TIMEOUT_MS,
     });
+    // A client follows the members from its first request on, and all may be replaced within a minute.
+    this.#client.get("first", { timeoutMs: Infinity }).catch(() => undefined);
     this.#current = this.#begin(1);
     this.#timer = setInterval(() => {
       this.#turning = this.#turning.then(() => this.#turn());

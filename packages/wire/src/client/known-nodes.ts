@@ -8,6 +8,7 @@ export class KnownNodes {
   readonly #links: Map<string, NodeLink> = new Map();
   readonly #inOrder: NodeLink[] = [];
   readonly #nodeIds: Map<string, NodeId> = new Map();
+  readonly #passedOver: Set<string> = new Set();
   #leader: string | null = null;
   /** Highest term that is known to have a leader: one of an earlier term leads no more. */
   #leaderTerm: Term = 0;
@@ -65,15 +66,27 @@ export class KnownNodes {
     for (let left = links.length; left > 0; left -= 1) {
       this.#turn = (this.#turn + 1) % links.length;
       const link = links[this.#turn];
-      if (link?.isConnected !== true) continue;
+      if (link?.isConnected !== true || this.#passedOver.has(link.endpoint)) continue;
       if (link.endpoint !== avoid) return link.endpoint;
       avoided = avoid;
     }
     return avoided;
   }
 
+  /** False: the node belongs to another cluster than those that have answered so far. */
+  isOfCluster({ clusterId }: NodeStatus): boolean {
+    return this.#clusterId === null || clusterId === this.#clusterId;
+  }
+
+  /** No request goes to this endpoint only because it is connected, until a status of it is learnt. */
+  passOver(endpoint: string): void {
+    this.#passedOver.add(endpoint);
+    this.forgetLeader(endpoint);
+  }
+
   /** Learns from a status who the members are, and whether `endpoint` leads. */
   learn(endpoint: string, status: NodeStatus): void {
+    this.#passedOver.delete(endpoint);
     this.#nodeIds.set(endpoint, status.nodeId);
     for (const member of status.members) this.link(this.#endpointOf(member.id, member.address));
     if (status.clusterId !== this.#clusterId) {

@@ -1,4 +1,5 @@
 import type { NetworkStack, StackTimer } from "../net/index.ts";
+import type { NodeStatus } from "../node-status.ts";
 import type { KnownNodes } from "./known-nodes.ts";
 
 /** Far less than it takes to replace every member of a cluster, one after the other. */
@@ -32,23 +33,33 @@ export class MemberSync {
   #askLater(): void {
     this.#timer = this.#stack.after(INTERVAL_MS, () => {
       this.#askLater();
-      // Any node but the leader may have been removed, or be cut off.
-      const { leader, endpoints } = this.#nodes;
-      for (const endpoint of leader === null ? endpoints : [leader]) this.#ask(endpoint);
+      // A client that was given one node nearby keeps reading there: it dials others only where it must.
+      const endpoint = this.#nodes.leader ?? this.#nodes.anyConnected();
+      if (endpoint === null) this.#askAll();
+      else this.#ask(endpoint, () => this.#askAll());
     });
     this.#timer.unref();
   }
 
-  #ask(endpoint: string): void {
+  #askAll(): void {
+    for (const endpoint of this.#nodes.endpoints) this.#ask(endpoint);
+  }
+
+  /** `onDoubt`: the node may not know who the members are. */
+  #ask(endpoint: string, onDoubt?: () => void): void {
     if (this.#asked.has(endpoint)) return;
     this.#asked.add(endpoint);
+    const end = (status: NodeStatus | null): void => {
+      // Another cluster may have taken the address of a former member.
+      const isOurs = status !== null && this.#nodes.isOfCluster(status);
+      if (isOurs) this.#nodes.learn(endpoint, status);
+      else if (status !== null) this.#nodes.passOver(endpoint);
+      if (!isOurs || status.retired || status.leaderId === null) onDoubt?.();
+      this.#asked.delete(endpoint);
+    };
     this.#nodes.link(endpoint).request((requestId) => ({ type: "Status", requestId }), {
-      onReply: (reply) => {
-        this.#asked.delete(endpoint);
-        if (reply.type === "StatusReply") this.#nodes.learn(endpoint, reply.status);
-        else this.#nodes.forgetLeader(endpoint);
-      },
-      onFailure: () => this.#asked.delete(endpoint),
+      onReply: (reply) => end(reply.type === "StatusReply" ? reply.status : null),
+      onFailure: () => end(null),
     });
   }
 }

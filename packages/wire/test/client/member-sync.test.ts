@@ -34,7 +34,7 @@ for (const former of ["ends", "runs on"]) {
       }
       group.members = [next];
       group.leader = next;
-      const status = group.statusOf(old);
+      const status = { ...group.statusOf(old), retired: true };
       old.react = ({ requestId }) => ({ type: "StatusReply", requestId, status });
       if (former === "ends") await old.stop();
     }
@@ -49,4 +49,29 @@ test("a client that only asks nodes by name asks nothing by itself", async (t) =
   await client.status(group.node(0).address);
   await pause(50);
   assert.equal(group.node(0).count("Status"), 1);
+});
+
+test("a client that reads at one follower dials no other node while that one is well", async (t) => {
+  const { group, client } = await hurried(t);
+  group.members = group.nodes;
+  group.leader = group.node(1);
+  await client.get("a", { consistency: "stale" });
+  for (let round = 0; round < 5; round += 1) await group.node(0).next("Status");
+  assert.deepEqual(
+    group.nodes.map(({ connections }) => connections.length),
+    [1, 0, 0, 0],
+  );
+});
+
+test("an idle client does not go over to another cluster at a member's address", async (t) => {
+  const { group, client } = await hurried(t);
+  const stranger = group.node(1);
+  group.members = [group.node(0), stranger];
+  await client.put("a", "1");
+  const status = { ...group.statusOf(stranger), clusterId: "other", role: "leader" as const };
+  stranger.react = ({ requestId }) => ({ type: "StatusReply", requestId, status });
+  group.leader = null;
+  for (let round = 0; round < 2; round += 1) await stranger.next("Status");
+  for (const key of ["a", "b", "c"]) await client.get(key, { consistency: "stale" });
+  assert.equal(stranger.count("Get"), 0);
 });
