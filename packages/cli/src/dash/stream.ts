@@ -18,6 +18,8 @@ export type Subscribe = (
   options: SubscribeOptions,
 ) => Subscription;
 
+type ToldMembers = Pick<NodeStatus, "nodeId" | "members">;
+
 /** What the streams need from their surroundings. */
 export interface NodeStreamsOptions {
   readonly subscribe: Subscribe;
@@ -71,7 +73,7 @@ export class NodeStreams {
    * Follows the member list. If a node answers at its address there, the address that was typed
    * needs no stream.
    */
-  #discover(from: string, status: NodeStatus): void {
+  #discover(from: string, status: ToldMembers): void {
     const addresses = new Set(status.members.map((member) => member.address));
     for (const member of status.members) {
       this.watch(member.address, member.id);
@@ -91,7 +93,7 @@ class NodeStream {
   nodeId: NodeId | null = null;
   readonly #address: string;
   readonly #options: NodeStreamsOptions;
-  readonly #onMembers: (status: NodeStatus) => void;
+  readonly #onMembers: (status: ToldMembers) => void;
   #subscription: Subscription | null = null;
   #retry: NodeJS.Timeout | null = null;
   #failures = 0;
@@ -105,7 +107,7 @@ class NodeStream {
   constructor(
     address: string,
     options: NodeStreamsOptions,
-    onMembers: (status: NodeStatus) => void,
+    onMembers: (status: ToldMembers) => void,
   ) {
     this.#address = address;
     this.#options = options;
@@ -135,6 +137,7 @@ class NodeStream {
       onDelta: (changed) => {
         this.#pastIsNext = false;
         this.#report({ kind: "delta", changed });
+        if (changed.members !== undefined) this.#noteMembers(changed.members);
       },
       onEvents: (events) => {
         this.#sequence = Math.max(this.#sequence, events.at(-1)?.sequence ?? 0);
@@ -165,10 +168,14 @@ class NodeStream {
       this.#pastIsNext = this.#options.eventBacklogMax > 0;
     }
     this.#report({ kind: "state", status });
-    if (this.#membersSeen === null || !sameMembers(this.#membersSeen, status.members)) {
-      this.#membersSeen = status.members;
-      this.#onMembers(status);
-    }
+    this.#noteMembers(status.members);
+  }
+
+  #noteMembers(members: NodeStatus["members"]): void {
+    if (this.#isClosed || this.nodeId === null) return;
+    if (this.#membersSeen !== null && sameMembers(this.#membersSeen, members)) return;
+    this.#membersSeen = members;
+    this.#onMembers({ nodeId: this.nodeId, members });
   }
 
   #lose(error: Error): void {
