@@ -1,5 +1,6 @@
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
+import { freemem } from "node:os";
 import { createInterface } from "node:readline";
 import type { Costs } from "./costs.ts";
 import { costsSince, countCosts } from "./costs.ts";
@@ -34,6 +35,7 @@ export async function runBench(plan: BenchPlan): Promise<Measurement[]> {
         plan.onProgress(`round ${round} of ${plan.rounds}: ${workload.name}, ${system.name}`);
         const running = await system.start();
         try {
+          warmMemory(workload);
           const result = await measure(running, workload);
           measured.push({ system: system.name, workload: workload.name, round, ...result });
         } finally {
@@ -43,6 +45,19 @@ export async function runBench(plan: BenchPlan): Promise<Measurement[]> {
     }
   }
   return measured;
+}
+
+/** Of a value in the memory and the cached files of three nodes, about. */
+const COPIES = 9;
+
+/**
+ * A virtual machine gives idle memory back to its host, and pays for it again at the next use. A system that
+ * ran right after another was a third faster with large values for that. So each finds memory that was just used.
+ */
+function warmMemory({ operation, warmUp, total, valueBytes }: Workload): void {
+  if (operation !== "put") return;
+  const bytes = Math.min(COPIES * (warmUp + total) * valueBytes, freemem() / 2);
+  execFileSync(process.execPath, ["--eval", `Buffer.alloc(${bytes}, 1)`]);
 }
 
 type Result = Pick<Measurement, "figures" | "costs">;

@@ -10,6 +10,7 @@ test("noteDropped: a process that allocates nothing still gives the memory back,
     import { noteDropped } from ${JSON.stringify(MODULE)};
     for (let round = 0; round < 2; round++) {
       const dropped = new WeakRef(new SharedArrayBuffer(2 ** 25));
+      await pause(1);
       noteDropped(2 ** 25);
       await pause(1100);
       console.log(dropped.deref() === undefined);
