@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { readdirSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
@@ -36,6 +37,13 @@ for (const file of readdirSync(EXAMPLES).filter((name) => name.endsWith(".ts")))
     assert.deepEqual(await runFile(join(EXAMPLES, file)), [0, "", PRINTED[file]]);
   });
 }
+
+test("an example also runs when it is piped to node --input-type", () => {
+  const input = readFileSync(join(EXAMPLES, "configuration.ts"));
+  const options = { input, cwd: REPOSITORY, timeout: 60_000 };
+  const printed = execFileSync(process.execPath, ["--input-type=module-typescript"], options);
+  assert.equal(printed.toString(), PRINTED["configuration.ts"]);
+});
 
 test("docs/embedding.md: a cluster for a test answers, and leaves nothing that keeps a process alive", async (context) => {
   const [source = ""] = programsOf("docs/embedding.md");

@@ -75,7 +75,9 @@ export async function openStorage(options: OpenStorageOptions): Promise<SqliteSt
 }
 
 function startThread(memory: SharedArrayBuffer, options: StorageThreadOptions): Worker {
-  const entryPoint = new URL(import.meta.resolve("#storage-thread"));
+  // A thread inherits the options of its process, and with --input-type Node.js starts no file.
+  const program = `import ${JSON.stringify(import.meta.resolve("#storage-thread"))}`;
+  const entryPoint = new URL(`data:text/javascript,${encodeURIComponent(program)}`);
   return new Worker(entryPoint, { name: "storage", workerData: { options, memory } });
 }
 
