@@ -84,7 +84,7 @@ export const PROOFS: readonly Proof[] = [
   {
     name: "mutants",
     what: "each rule of docs/raft-rules.md is broken once, and something notices",
-    whole: { minutes: 3, command: ["mutants.ts"] },
+    whole: { minutes: 4, command: ["mutants.ts"] },
     part: (seed) => ({
       minutes: 0.5,
       command: ["mutants.ts", "--random", "10", "--seed", seed],
