@@ -10,6 +10,11 @@ export interface FuzzVector {
 /** Inputs that the fuzzer found, and that are tried again for ever. */
 export const FUZZ_VECTORS: readonly FuzzVector[] = [
   {
+    target: "storage",
+    was: "the last entry was lost in silence among the rows that a snapshot replaced",
+    input: "0444f5b8d21c",
+  },
+  {
     target: "core",
     was: "a follower went over to a second leader of the term",
     input:

@@ -39,13 +39,12 @@ const NUMBERS = [0, 1, 2, 5, 6, 9, 12, 13, 2 ** 31, 2 ** 32, Number.MAX_SAFE_INT
 
 /**
  * What a hand or a bad disk does behind SQLite's back; `?` is a number. No row is taken from the
- * end of the log that was not committed: that is what a log without it would be. Nor is it
- * moved before entry 4, among the rows that the snapshot replaced: nobody reads those.
+ * end of the log that was not committed: that is what a log without it would be.
  */
 const CHANGES = [
   "UPDATE log SET term = ? WHERE idx = 8",
   "UPDATE log SET checksum = ? WHERE idx = 9",
-  "UPDATE OR REPLACE log SET idx = max(?, 4) WHERE idx = 12",
+  "UPDATE OR REPLACE log SET idx = ? WHERE idx = 12",
   "UPDATE log SET kind = 'configuration' WHERE idx = 1 + ?",
   "UPDATE log SET data = zeroblob(min(?, 100000)) WHERE idx = 10",
   "DELETE FROM log WHERE idx BETWEEN ? AND 9",

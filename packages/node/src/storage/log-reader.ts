@@ -80,7 +80,10 @@ export class LogReader {
   read(): LogReading {
     const { lastIncludedIndex: index, lastIncludedTerm: term } = this.#around.snapshot;
     let damage = this.#scan();
-    if (damage === null) this.#requireSoundLastRow();
+    if (damage === null) {
+      this.#requireSoundLastRow();
+      this.#requireNoMovedEnd();
+    }
     let lostEnd = damage === null ? null : this.#findEnd();
     if (damage !== null && this.#last.index < index) {
       // The snapshot has what is damaged: the log begins after it.
@@ -137,6 +140,18 @@ export class LogReader {
     const row = this.#lastRow();
     if (row === undefined || isSound(row)) return;
     throw damaged(this.#path, `the last row of table log does not match its checksum`);
+  }
+
+  /** Rows that the snapshot replaced are left only for moments. None may be the entry behind the log's end. */
+  #requireNoMovedEnd(): void {
+    const index = this.#last.index + 1;
+    const replaced = this.#database.prepare<[LogIndex, number], LogRow>(
+      "SELECT idx, term, kind, data, checksum FROM log WHERE idx <= ? AND term >= ?",
+    );
+    for (const row of replaced.iterate(this.#beforeFirst.index, this.#last.term)) {
+      if (!isSound({ ...row, idx: index })) continue;
+      throw damaged(this.#path, `entry ${index} has the place of entry ${row.idx}`);
+    }
   }
 
   /**
