@@ -35,7 +35,8 @@ for (const former of ["ends", "runs on"]) {
       group.members = [next];
       group.leader = next;
       const status = { ...group.statusOf(old), retired: true };
-      old.react = ({ requestId }) => ({ type: "StatusReply", requestId, status });
+      old.react = ({ type, requestId }) =>
+        type === "Status" ? { type: "StatusReply", requestId, status } : group.notLeader(requestId);
       if (former === "ends") await old.stop();
     }
     await group.node(3).next("Status");
