@@ -39,12 +39,16 @@ const DAEMON = {
   "storage-thread": "packages/node/src/storage/storage-thread.ts",
 };
 
+/** The simulator and the replay, which the command starts. A daemon loads nothing of them. */
+const LAB = { lab: "packages/node/src/lab/main.ts" };
+
 /** Nodes in an application's own process. */
 const EMBEDDED = { node: "packages/node/src/embedding/index.ts" };
 
 /** One file each, that imports only what Node has: applications bundle the client again. */
 const ALONE = {
   client: "packages/wire/src/client/index.ts",
+  replay: "packages/node/src/lab/replay/index.ts",
   "history-check": "packages/cli/src/verify/history-check.ts",
 };
 
@@ -193,6 +197,7 @@ rmSync(UNFINISHED, { recursive: true, force: true });
 const bundles = [
   bundlePrograms(COMMAND),
   bundlePrograms(DAEMON),
+  bundlePrograms(LAB),
   bundlePrograms(EMBEDDED, clientBesideBundle),
   ...Object.entries(ALONE).map(([name, path]) => bundleAlone(name, path)),
 ];
@@ -201,5 +206,6 @@ writeLicenses(chunks);
 copySqlite();
 copyTypes("wire", "client/index.d.ts");
 copyTypes("node", "embedding/index.d.ts");
+copyTypes("node", "lab/replay/index.d.ts");
 rmSync(OUTPUT, { recursive: true, force: true });
 renameSync(UNFINISHED, OUTPUT);

@@ -10,7 +10,8 @@ import type { NodeConfig } from "./config/node-config.ts";
 import type { LogFile, StandardOutput } from "./reports/log-file.ts";
 import { createLogger, openDestination } from "./reports/log.ts";
 import { endOnDiskFailure, endOnUnhandled, EXIT, SignalHandler } from "./server/process-end.ts";
-import { startServer } from "./server/server.ts";
+import { saveLastTrace } from "./server/last-trace.ts";
+import { type QuorateServer, startServer } from "./server/server.ts";
 import { StorageError } from "./storage/index.ts";
 
 const asked = readArguments(process.argv.slice(2));
@@ -37,11 +38,12 @@ async function run(config: NodeConfig): Promise<void> {
   const lines = openLines(config);
   if (lines === null) return;
   const log = createLogger(config, lines);
-  endOnUnhandled(log);
+  let server: QuorateServer | null = null;
+  endOnUnhandled(log, () => (server === null ? null : saveLastTrace(server)));
   const signals = new SignalHandler(log, () => lines.reopen());
   log.info({ config }, "starting");
   try {
-    const server = await startServer(config, {
+    server = await startServer(config, {
       log,
       onFailure: (error) => endOnDiskFailure(log, error),
     });

@@ -16,6 +16,9 @@ export const ORIGIN_CAPABILITY = "origin";
  */
 export const STORE_CAPABILITY = "etcd-store";
 
+/** Among the capabilities of a node that knows AimFault, ReadLog, ReadTrace and Measure. */
+export const LAB_CAPABILITY = "lab";
+
 /**
  * Among the capabilities of a client that expects writes that came together to share an entry of the log:
  * to all others the index of each write is its own.

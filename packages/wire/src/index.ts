@@ -14,6 +14,7 @@ export type * from "./raft-messages.ts";
 export type { ConnectionRole, Hello, HelloRefusalCode, HelloRefused } from "./hello.ts";
 export {
   HELLO_REFUSAL_CODES,
+  LAB_CAPABILITY,
   ORIGIN_CAPABILITY,
   PROTOCOL_VERSION,
   SHARED_ENTRIES_CAPABILITY,
@@ -21,6 +22,7 @@ export {
 } from "./hello.ts";
 export type * from "./client-messages.ts";
 export type * from "./store.ts";
+export * from "./aimed-fault.ts";
 export { NODE_EVENT_KINDS } from "./node-event.ts";
 export { REQUEST_ERROR_CODES } from "./requests/error-reply.ts";
 export type { MessageOf, MessageType, WireMessage } from "./wire-message.ts";

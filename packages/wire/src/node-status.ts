@@ -1,3 +1,4 @@
+import type { AimedFault } from "./aimed-fault.ts";
 import type { ClusterId, Incarnation, LogIndex, NodeId, Term } from "./ids.ts";
 import type { LinkFault } from "./requests/set-faults.ts";
 
@@ -123,4 +124,6 @@ export interface NodeStatus {
   readonly faultsAllowed: boolean;
   /** Faults that were set on its lines. */
   readonly faults: readonly LinkFault[];
+  /** Those of `AimFault`. Its weak lines are among `faults` too. */
+  readonly aimedFaults?: readonly AimedFault[];
 }

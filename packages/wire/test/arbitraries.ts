@@ -165,6 +165,27 @@ const linkFault: fc.Arbitrary<LinkFault> = record({
   delayMs: measure,
 });
 
+const aimedFault = fc.oneof(
+  fc
+    .tuple(linkFault, measure)
+    .map(([link, jitterMs]) => ({ kind: "link" as const, ...link, jitterMs })),
+  record({
+    kind: fc.constant("disk"),
+    trouble: fc.constantFrom("slow", "full", "failing"),
+    delayMs: measure,
+  }),
+  record({
+    kind: fc.constant("gate"),
+    action: fc.constantFrom("hold", "drop", "crash"),
+    direction: fc.constantFrom("to", "from"),
+    message: fc.constantFrom("AppendEntries", "PreVote", "PutReply"),
+    peer: orNull(identifier),
+    index: orNull(integer),
+    commit: orNull(integer),
+    term: orNull(integer),
+  }),
+);
+
 const NODE_STATUS: Shape<NodeStatus> = {
   clusterId: identifier,
   nodeId: identifier,
@@ -250,6 +271,7 @@ const NODE_STATUS: Shape<NodeStatus> = {
   watches: integer,
   faultsAllowed: fc.boolean(),
   faults: fc.array(linkFault, { maxLength: 3 }),
+  aimedFaults: fc.array(aimedFault, { maxLength: 3 }),
 };
 
 /** Every field of a status. */
@@ -530,6 +552,36 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     requestId: integer,
     rules: fc.array(linkFault, { maxLength: 4 }),
     ttlMs: measure,
+  }),
+  AimFault: message("AimFault", { requestId: integer, fault: orNull(aimedFault), ttlMs: measure }),
+  AimFaultReply: message("AimFaultReply", { requestId: integer }),
+  ReadLog: message("ReadLog", { requestId: integer, lastIndex: orNull(integer), count: integer }),
+  ReadLogReply: message("ReadLogReply", {
+    requestId: integer,
+    entries: fc.array(record({ index: integer, term: integer, kind: name, text: prose }), {
+      maxLength: 3,
+    }),
+  }),
+  ReadTrace: message("ReadTrace", {
+    requestId: integer,
+    bootId: orNull(identifier),
+    position: integer,
+  }),
+  ReadTraceReply: message("ReadTraceReply", {
+    requestId: integer,
+    bootId: identifier,
+    position: integer,
+    isFresh: fc.boolean(),
+    hasMore: fc.boolean(),
+    line: bytes(64),
+  }),
+  Measure: message("Measure", { requestId: integer, durationMs: measure }),
+  MeasureReply: message("MeasureReply", {
+    requestId: integer,
+    wallMs: measure,
+    loopDelayMaxMs: orNull(measure),
+    syncP50Ms: orNull(measure),
+    syncMaxMs: orNull(measure),
   }),
   Status: message("Status", { requestId: integer }),
   MoveLeader: message("MoveLeader", { requestId: integer, target: orNull(identifier) }),

@@ -59,6 +59,7 @@ const LATER_STATUS = {
   watches: 0,
   faultsAllowed: false,
   faults: [],
+  aimedFaults: [],
 } as const;
 const LATER_PEER = {
   snapshotOffset: null,

@@ -1,7 +1,7 @@
 import type { ClientReply, RequestId } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
 import { ConnectionError } from "@quorate/wire/net";
-import type { AnswerSource, AnswerTurns } from "./answer-turns.ts";
+import { type AnswerSource, type AnswerTurns, TURN_BYTES } from "./answer-turns.ts";
 import type { UnreadAnswers, UnreadLine } from "./unread-answers.ts";
 
 /** With more than this unread by the client, its next large answer is not even made. */
@@ -70,6 +70,14 @@ export class AnswerQueue implements AnswerSource, UnreadLine {
     if (isUrgent) this.#waiting.unshift({ requestId, answer });
     else this.#waiting.push({ requestId, answer });
     this.#turns.add(this);
+  }
+
+  /** As {@link whenRoom}, for an answer that takes long to make however small it is: it uses up its turn. */
+  inOwnTurn(requestId: RequestId, answer: () => void): void {
+    this.whenRoom(requestId, () => {
+      answer();
+      this.#sentBytes += TURN_BYTES;
+    });
   }
 
   /** Nobody wants the answer to `requestId` any more; false: it does not wait here. */

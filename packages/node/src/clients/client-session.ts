@@ -144,6 +144,12 @@ export class ClientSession implements ConnectionHandlers {
       // It tells whether the node is well: that does not wait behind values.
       const answer = (): void => router.handle(request, this.#reply);
       this.#answers.whenRoom(requestId, answer, true);
+    } else if (request.type === "AimFault") {
+      // The fault may end the process before this turn does.
+      router.handle(request, this.#reply);
+      this.#options.connection.flush();
+    } else if (request.type === "ReadLog" || request.type === "ReadTrace") {
+      this.#answers.inOwnTurn(requestId, () => router.handle(request, this.#reply));
     } else if (request.type === "Get" || request.type === "Range") {
       // One that will wait must not hold on to all that was read with it.
       const own = this.#answers.isWaiting ? withOwnKeys(request) : request;

@@ -25,6 +25,8 @@ export class FaultSwitch {
   readonly #options: FaultSwitchOptions;
   #expiry: Timer | null = null;
   #isStopped = false;
+  #rules: readonly LinkFault[] = [];
+  #aimed: readonly LinkFault[] = [];
 
   constructor(options: FaultSwitchOptions) {
     this.#options = options;
@@ -36,10 +38,10 @@ export class FaultSwitch {
     if (this.#isStopped) return { kind: "refused", message: "the node is stopping" };
     const fault = this.#faultOf(rules, ttlMs);
     if (fault !== null) return { kind: "refused", message: fault };
-    const { clock, log, apply } = this.#options;
+    const { clock, log } = this.#options;
     this.#expiry?.cancel();
     this.#expiry = null;
-    apply(rules);
+    this.#apply(rules);
     if (rules.length === 0) {
       log.warn("its lines are well again: a client said so");
       return { kind: "set", ttlMs: 0 };
@@ -49,9 +51,22 @@ export class FaultSwitch {
     return { kind: "set", ttlMs };
   }
 
+  /** Weak lines that have times of their own. On the same line, a rule of {@link set} goes first. */
+  setAimed(links: readonly LinkFault[]): void {
+    this.#aimed = links;
+    this.#apply(this.#rules);
+  }
+
+  #apply(rules: readonly LinkFault[]): void {
+    this.#rules = rules;
+    const isFree = ({ peer, direction }: LinkFault): boolean =>
+      !rules.some((rule) => rule.peer === peer && rule.direction === direction);
+    this.#options.apply([...rules, ...this.#aimed.filter(isFree)]);
+  }
+
   /** In steps: a timer stands still while the machine is suspended, and the faults' time does not. */
   #waitUntil(endMs: number): void {
-    const { clock, log, apply } = this.#options;
+    const { clock, log } = this.#options;
     this.#expiry = clock.after(Math.min(endMs - clock.nowMs(), LOOK_INTERVAL_MS), () => {
       this.#expiry = null;
       if (clock.nowMs() < endMs) {
@@ -59,7 +74,7 @@ export class FaultSwitch {
         return;
       }
       log.warn("its lines are well again: the time of the faults is over");
-      apply([]);
+      this.#apply([]);
     });
   }
 

@@ -20,6 +20,8 @@ import type { Clock } from "../ports/clock.ts";
 import type { Shortage } from "../storage/index.ts";
 import { ClusterClock, timeOfWaiting } from "./cluster-clock.ts";
 import type { FaultsOutcome } from "./fault-switch.ts";
+import type { Gates } from "../faults/gates.ts";
+import type { LabRequests } from "./lab-requests.ts";
 import { LeaseRequests } from "./lease-requests.ts";
 import type { Membership } from "./membership.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
@@ -66,6 +68,9 @@ export interface RouterOptions {
   readonly storageShortage: () => Shortage | null;
   /** Null: clients may not. */
   readonly setFaults: ((rules: readonly LinkFault[], ttlMs: number) => FaultsOutcome) | null;
+  readonly lab: LabRequests;
+  /** Absent: the node takes no faults. */
+  readonly gates?: Gates | undefined;
   /** This node is a member no more: it answers nothing but its status. */
   readonly isRetired: () => boolean;
 }
@@ -110,6 +115,10 @@ export class RequestRouter {
     LeaseKeepAlive: (request, done) => this.#leases.keepAlive(request, done),
     LeaseTimeToLive: (request, done) => this.#leases.timeToLive(request, done),
     Leases: (request, done) => this.#leases.list(request, done),
+    AimFault: (request, done) => done(this.#options.lab.aimFault(request)),
+    ReadLog: (request, done) => done(this.#options.lab.readLog(request)),
+    ReadTrace: (request, done) => done(this.#options.lab.readTrace(request)),
+    Measure: (request, done) => this.#options.lab.measure(request, done),
     Status: ({ requestId }, done) =>
       done({ type: "StatusReply", requestId, status: this.#options.status() }),
   };
@@ -153,6 +162,17 @@ export class RequestRouter {
 
   /** Calls `reply` once, now or later. */
   handle(request: AnsweredRequest, reply: Reply, asker: Asker = {}): void {
+    const { gates } = this.#options;
+    if (gates === undefined || gates.areNone) this.#route(request, reply, asker);
+    else this.#routeThrough(gates, request, reply, asker);
+  }
+
+  #routeThrough(gates: Gates, request: AnsweredRequest, reply: Reply, asker: Asker): void {
+    const gated: Reply = (answer) => gates.meet("to", null, answer, reply);
+    gates.meet("from", null, request, (passed) => this.#route(passed, gated, asker));
+  }
+
+  #route(request: AnsweredRequest, reply: Reply, asker: Asker): void {
     const { requestId, type } = request;
     const done: Done = (answer) => {
       reply("type" in answer ? answer : this.refuse(requestId, answer));

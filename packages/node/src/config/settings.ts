@@ -207,7 +207,7 @@ export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> }
   },
   "allow-faults": {
     placeholder: null,
-    description: "clients may cut its lines to other nodes, to try out failures",
+    description: "clients may cut it off, stall its disk or crash it, for trials",
     parse: toggle,
   },
   "log-level": {

@@ -14,6 +14,8 @@ interface Placed {
   readonly configuration: Configuration;
 }
 
+export type ConfigurationsImage = readonly [base: Placed, placed: Placed[], proven: Origin | null];
+
 /**
  * The configurations in the log. A server uses the latest one in its log, committed or not
  * (Raft §6); when that entry is cut, the one before it is in force again.
@@ -105,6 +107,14 @@ export class ConfigurationLog {
   startAt(base: Placed, lastIncludedIndex: LogIndex): void {
     this.#base = base;
     this.#placed = this.#placed.filter((placed) => placed.index > lastIncludedIndex);
+  }
+
+  image(): ConfigurationsImage {
+    return [this.#base, this.#placed, this.#provenOrigin];
+  }
+
+  load(image: ConfigurationsImage): void {
+    [this.#base, this.#placed, this.#provenOrigin] = image;
   }
 
   get #last(): Placed {

@@ -28,3 +28,4 @@ export { checkState, checkTransition } from "./invariants.ts";
 export { allMembers, allVoters, hasQuorum, isVoter, majorityOf, quorumReached } from "./quorum.ts";
 export { isAsUpToDate } from "./raft-log.ts";
 export { addWaiting } from "./outbox.ts";
+export type { CoreImage } from "./core-image.ts";

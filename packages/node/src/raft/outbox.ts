@@ -17,7 +17,7 @@ export class Outbox {
   snapshotChunks: SnapshotChunk[] = [];
   snapshotsToSend: NodeId[] = [];
   snapshotAcks: SnapshotAck[] = [];
-  #deferred: DeferredEnvelope[] = [];
+  deferred: DeferredEnvelope[] = [];
 
   /** Whether there is anything to take, now that batches up to `handedSequence` are handed out. */
   isEmpty(handedSequence: number): boolean {
@@ -29,7 +29,7 @@ export class Outbox {
       this.snapshotChunks.length === 0 &&
       this.snapshotsToSend.length === 0 &&
       this.snapshotAcks.length === 0 &&
-      !this.#deferred.some(({ afterSequence }) => afterSequence <= handedSequence)
+      !this.deferred.some(({ afterSequence }) => afterSequence <= handedSequence)
     );
   }
 
@@ -46,9 +46,9 @@ export class Outbox {
 
   /** Takes the messages whose batch is handed out. Until it is, what they promise may be cut. */
   takeDeferred(handedSequence: number): DeferredEnvelope[] {
-    const taken = this.#deferred.filter(({ afterSequence }) => afterSequence <= handedSequence);
+    const taken = this.deferred.filter(({ afterSequence }) => afterSequence <= handedSequence);
     if (taken.length > 0) {
-      this.#deferred = this.#deferred.filter(({ afterSequence }) => afterSequence > handedSequence);
+      this.deferred = this.deferred.filter(({ afterSequence }) => afterSequence > handedSequence);
     }
     return taken;
   }
@@ -58,7 +58,7 @@ export class Outbox {
    * `handedSequence`, would promise entries that no disk will ever see.
    */
   dropAcknowledgements(index: LogIndex, handedSequence: number): void {
-    this.#deferred = this.#deferred.filter(
+    this.deferred = this.deferred.filter(
       ({ afterSequence, message }) =>
         afterSequence <= handedSequence ||
         message.type !== "AppendEntriesReply" ||
@@ -68,7 +68,7 @@ export class Outbox {
 
   /** Adds a message that waits for a batch. */
   defer(envelope: DeferredEnvelope): void {
-    addWaiting(this.#deferred, envelope);
+    addWaiting(this.deferred, envelope);
   }
 }
 

@@ -16,6 +16,19 @@ interface InFlightBatch {
   lastIndex: LogIndex;
 }
 
+export interface PersistenceImage {
+  readonly durableIndex: LogIndex;
+  readonly durable: HardState;
+  readonly handedHardState: HardState;
+  readonly firstUnhandedIndex: LogIndex;
+  readonly inFlight: InFlightBatch | null;
+  readonly inFlightTicks: number;
+  readonly commitPointLagTicks: number;
+  readonly nextSequence: number;
+  readonly snapshot: SnapshotSwitch | null;
+  readonly clearsVoteFloor: boolean;
+}
+
 /**
  * Keeps account of what is durable. One batch is in flight at most; all that changes meanwhile is
  * the next one (group commit). Batches are named by sequence, not by (term, index), so that an
@@ -147,6 +160,34 @@ export class Persistence {
     this.#inFlightTicks = 0;
     this.durableIndex = Math.max(this.durableIndex, batch.lastIndex);
     if (batch.hardState !== null) this.durable = batch.hardState;
+  }
+
+  image(): PersistenceImage {
+    return {
+      durableIndex: this.durableIndex,
+      durable: this.durable,
+      handedHardState: this.#handedHardState,
+      firstUnhandedIndex: this.#firstUnhandedIndex,
+      inFlight: this.#inFlight,
+      inFlightTicks: this.#inFlightTicks,
+      commitPointLagTicks: this.#commitPointLagTicks,
+      nextSequence: this.#nextSequence,
+      snapshot: this.#snapshot,
+      clearsVoteFloor: this.#clearsVoteFloor,
+    };
+  }
+
+  load(image: PersistenceImage): void {
+    this.durableIndex = image.durableIndex;
+    this.durable = image.durable;
+    this.#handedHardState = image.handedHardState;
+    this.#firstUnhandedIndex = image.firstUnhandedIndex;
+    this.#inFlight = image.inFlight;
+    this.#inFlightTicks = image.inFlightTicks;
+    this.#commitPointLagTicks = image.commitPointLagTicks;
+    this.#nextSequence = image.nextSequence;
+    this.#snapshot = image.snapshot;
+    this.#clearsVoteFloor = image.clearsVoteFloor;
   }
 
   #mustWrite(hardState: HardState): boolean {

@@ -14,6 +14,12 @@ interface CatchUp {
   elapsedTicks: number;
 }
 
+export interface ProgressImage {
+  /** Every public field, also those that this type does not name. */
+  readonly plain: Pick<Progress, "id" | "nextIndex">;
+  readonly inFlight: readonly InFlight[];
+}
+
 /**
  * What a leader knows of one follower (Raft Figure 2, volatile state on leaders).
  *
@@ -51,6 +57,17 @@ export class Progress {
   constructor(id: NodeId, nextIndex: LogIndex) {
     this.id = id;
     this.nextIndex = nextIndex;
+  }
+
+  static from({ plain, inFlight }: ProgressImage): Progress {
+    const progress = Object.assign(new Progress(plain.id, plain.nextIndex), plain);
+    progress.#inFlight = [...inFlight];
+    progress.#inFlightBytes = inFlight.reduce((sum, { bytes }) => sum + bytes, 0);
+    return progress;
+  }
+
+  image(): ProgressImage {
+    return { plain: this, inFlight: this.#inFlight };
   }
 
   get inFlightMessages(): number {

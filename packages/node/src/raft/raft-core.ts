@@ -14,6 +14,7 @@ import type {
 } from "@quorate/wire";
 import { dispatch } from "./dispatch.ts";
 import type { ConfigurationCodec } from "./configuration-log.ts";
+import { type CoreImage, imageOf, loadImage } from "./core-image.ts";
 import { countOwnVote, hurryElection, tickElection } from "./election.ts";
 import { acknowledgeChunk, compactLog, installSnapshot } from "./install-snapshot.ts";
 import { advanceCommitIndex, loseFollower, tickLeader } from "./leader.ts";
@@ -119,7 +120,6 @@ export type LiveView = Pick<
  */
 export class RaftCore implements LiveView {
   readonly #state: RaftState;
-  #applyingIsPaused = false;
 
   /** Starts as a follower with what the disk held (Raft §5.2). */
   constructor(
@@ -205,7 +205,7 @@ export class RaftCore implements LiveView {
    * the output after the one with `installed` is taken.
    */
   pauseApplying(isPaused: boolean): void {
-    this.#applyingIsPaused = isPaused;
+    this.#state.applyingIsPaused = isPaused;
   }
 
   /** Asks for a linearizable read; an output answers it by this id, at once or later, or aborts it. */
@@ -239,7 +239,7 @@ export class RaftCore implements LiveView {
     this.#prepare();
     return (
       !state.outbox.isEmpty(state.persistence.handedSequence) ||
-      (state.lastApplied < state.commitIndex && !this.#applyingIsPaused) ||
+      (state.lastApplied < state.commitIndex && !state.applyingIsPaused) ||
       state.persistence.isReady(state.hardState(), state.log)
     );
   }
@@ -335,6 +335,16 @@ export class RaftCore implements LiveView {
     };
   }
 
+  /** All its state but the entries and an output that was not taken yet. */
+  image(): CoreImage {
+    return imageOf(this.#state);
+  }
+
+  /** For a replay: goes on from the image of a core that had the same entries. */
+  load(image: CoreImage): void {
+    loadImage(this.#state, image);
+  }
+
   /** The entry at `index`; null below the snapshot and beyond the end. */
   entryAt(index: LogIndex): LogEntry | null {
     return this.#state.log.entryAt(index);
@@ -411,7 +421,7 @@ export class RaftCore implements LiveView {
   #takeCommitted(): LogEntry[] {
     const state = this.#state;
     // A snapshot in this output comes first; the driver pauses while it takes it in.
-    const isBlocked = this.#applyingIsPaused || state.outbox.installed !== null;
+    const isBlocked = state.applyingIsPaused || state.outbox.installed !== null;
     if (isBlocked || state.lastApplied === state.commitIndex) return [];
     const fromIndex = state.lastApplied + 1;
     const entries = state.log.rangeWithin(fromIndex, state.commitIndex, state.config.applyMaxBytes);

@@ -86,6 +86,8 @@ export class RaftState {
   commitIndex: LogIndex;
   /** Highest index handed out for applying. Invariant: lastApplied <= commitIndex. */
   lastApplied: LogIndex;
+  /** The state machine takes in a snapshot. */
+  applyingIsPaused = false;
   role: Role = "follower";
   /** The leader of `currentTerm`, once it was heard. */
   leaderId: NodeId | null = null;

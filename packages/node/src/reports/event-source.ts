@@ -1,9 +1,15 @@
 import type { LogIndex, NodeId, PreVote, RaftMessage, RequestVote } from "@quorate/wire";
 import type { Clock, Timer } from "../ports/clock.ts";
-import type { PersistBatch, RaftView } from "../raft/index.ts";
+import { allVoters, type PersistBatch, type RaftView } from "../raft/index.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import type { EventDraft } from "./event-text.ts";
-import { campaignText, formatDuration, formatRange, refusalReason } from "./event-text.ts";
+import {
+  campaignText,
+  formatDuration,
+  formatRange,
+  reasonToStepDown,
+  refusalReason,
+} from "./event-text.ts";
 import { memberEvents } from "./member-events.ts";
 
 export interface EventSourceOptions {
@@ -190,7 +196,7 @@ export class EventSource implements DriverObserver {
     this.#ledSinceMs = nowMs;
     this.#voters.add(this.#options.nodeId);
     const voters = [...this.#voters].toSorted();
-    const total = after.configuration.voters.length;
+    const total = allVoters(after.configuration).length;
     const durationMs = nowMs - this.#campaignBeganMs;
     const text =
       `leads term ${after.currentTerm} with ${voters.length} of ${total} votes ` +
@@ -207,7 +213,9 @@ export class EventSource implements DriverObserver {
   #steppedDown(before: RaftView, after: RaftView, nowMs: number): void {
     const ledMs = nowMs - this.#ledSinceMs;
     const sawTerm = after.currentTerm > before.currentTerm;
-    const why = sawTerm ? `saw term ${after.currentTerm}` : "heard from no majority";
+    const why = sawTerm
+      ? `saw term ${after.currentTerm}`
+      : reasonToStepDown(this.#options.nodeId, after);
     const text = `stepped down: ${why} (led term ${before.currentTerm} for ${formatDuration(ledMs)})`;
     this.#emit("steppedDown", sawTerm ? "info" : "warning", text, {
       term: after.currentTerm,

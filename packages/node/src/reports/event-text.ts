@@ -7,7 +7,7 @@ import type {
   RequestVote,
   Term,
 } from "@quorate/wire";
-import type { RaftView } from "../raft/index.ts";
+import { isVoter, type RaftView } from "../raft/index.ts";
 
 /** An event before it has its number and its times. */
 export interface EventDraft {
@@ -43,6 +43,12 @@ export function campaignText(
   if (leaderGone) return `found ${leaderId}'s process gone`;
   if (silenceMs === null) return `never heard from ${leaderId}`;
   return `heard nothing from ${leaderId} for ${formatDuration(silenceMs)}`;
+}
+
+/** Why a leader stopped leading although it saw no later term. */
+export function reasonToStepDown(nodeId: NodeId, { isStalled, configuration }: RaftView): string {
+  if (isStalled) return "its disk takes nothing";
+  return isVoter(configuration, nodeId) ? "heard from no majority" : "it is no voter any more";
 }
 
 /** Why this node refused a vote, told from its own log, vote and leader (Raft §5.2, §5.4.1). */

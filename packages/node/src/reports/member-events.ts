@@ -66,7 +66,8 @@ function membersChanged(before: RaftView, after: RaftView): EventDraft {
   };
 }
 
-function memberText({ voters, votersOutgoing, learners }: Configuration): string {
+/** `n1 n2 n3 to n1 n2 n4, n5 without a vote`. */
+export function memberText({ voters, votersOutgoing, learners }: Configuration): string {
   const from = votersOutgoing.length === 0 ? "" : `${votersOutgoing.join(" ")} to `;
   const learning = learners.length === 0 ? "" : `, ${learners.join(" ")} without a vote`;
   return `${from}${voters.join(" ")}${learning}`;

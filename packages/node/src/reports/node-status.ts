@@ -1,4 +1,5 @@
 import type {
+  AimedFault,
   Configuration,
   LinkFault,
   MemberRole,
@@ -73,6 +74,7 @@ export interface StatusSources {
   readonly watches: number;
   readonly faultsAllowed: boolean;
   readonly faults: readonly LinkFault[];
+  readonly aimedFaults: readonly AimedFault[];
   readonly addressOf: (id: NodeId) => string | null;
   readonly contactOf: (id: NodeId) => PeerContact;
 }
@@ -114,6 +116,7 @@ export function assembleStatus(sources: StatusSources): NodeStatus {
     watches: sources.watches,
     faultsAllowed: sources.faultsAllowed,
     faults: sources.faults,
+    aimedFaults: sources.aimedFaults,
   };
 }
 

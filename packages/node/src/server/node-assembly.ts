@@ -7,13 +7,7 @@ import type {
   NodeStatus,
   StorageState,
 } from "@quorate/wire";
-import type {
-  Connection,
-  ConnectionError,
-  ConnectionHandlers,
-  Listener,
-  NetworkStack,
-} from "@quorate/wire/net";
+import type { Connection, ConnectionError, ConnectionHandlers, Listener } from "@quorate/wire/net";
 import { listen } from "@quorate/wire/net";
 import type { KvResult } from "../kv/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
@@ -21,22 +15,17 @@ import { STORE_LIMITS } from "../kv/store-limits.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
 import { StoreQuota } from "../clients/store-quota.ts";
 import { StoreWatch } from "../reports/store-watch.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { Random } from "../ports/random.ts";
-import type { SnapshotStore } from "../ports/snapshot-store.ts";
-import type { Storage } from "../ports/storage.ts";
-import type { RaftConfig } from "../raft/index.ts";
 import type { Shortage } from "../storage/index.ts";
 import type { PeerStart } from "../transport/peer-admission.ts";
-import type { PeerLinkLimits } from "../transport/peer-link.ts";
 import { TcpTransport } from "../transport/tcp-transport.ts";
 import { AnswerTurns } from "../clients/answer-turns.ts";
 import { Housekeeper } from "../clients/housekeeper.ts";
 import { WatchHub } from "../clients/watch-hub.ts";
 import { ClientSession } from "../clients/client-session.ts";
-import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import { FaultSwitch } from "../clients/fault-switch.ts";
-import type { Log } from "../reports/log.ts";
+import { LabRequests } from "../clients/lab-requests.ts";
+import { AimedFaults } from "../faults/aimed-faults.ts";
+import type { NodeAssemblyOptions } from "./assembly-options.ts";
 import { Introductions } from "./introductions.ts";
 import { elsewhereEvent } from "../reports/member-events.ts";
 import { MemberProbe } from "../clients/member-probe.ts";
@@ -46,13 +35,12 @@ import { describeMissingWrite } from "../clients/missing-writes.ts";
 import { knownMembersOf } from "./node-hello.ts";
 import { lastIndexOf } from "./node-setup.ts";
 import { assembleStatus } from "../reports/node-status.ts";
-import type { NodeGauges, NodeIdentity } from "../reports/node-status.ts";
+import type { NodeGauges } from "../reports/node-status.ts";
 import { type SharedStatus, shareStatus } from "../reports/shared-status.ts";
 import { dueBytes } from "../driver/snapshot-taker.ts";
 import { noteDropped } from "../kv/dropped-memory.ts";
 import { Observers } from "../reports/observers.ts";
 import { RaftDriver } from "../driver/raft-driver.ts";
-import type { CreateCore } from "../driver/raft-driver.ts";
 import { askWithOrigin } from "./origin-check.ts";
 import { OriginKeeper } from "./origin-keeper.ts";
 import { ReadFreshness } from "../clients/read-freshness.ts";
@@ -63,73 +51,6 @@ import { UnreadAnswers } from "../clients/unread-answers.ts";
 
 /** Newest entries of the log that a status describes. */
 const LOG_TAIL_ENTRIES = 256;
-
-/** What a node keeps on disk. */
-export interface NodeDirectory extends Storage {
-  /** Counts the starts of the directory. */
-  readonly identity: { readonly bootNumber: number };
-  readonly snapshots: SnapshotStore;
-  /** Where members are reached, as far as this node was told when it was started. */
-  readonly addresses: ReadonlyMap<NodeId, string>;
-  /** Null: it was never remembered. */
-  peerIdentity(id: NodeId): PeerStart | null;
-  /** Durable when `done` is called. */
-  rememberPeer(id: NodeId, start: PeerStart, done: () => void): void;
-  /** Older releases may not open the directory any more: they do not know all that it holds. */
-  refuseFirstRelease(): void;
-  state(): "ok" | "full";
-  /** What something waits for that the machine has none of now; null: for nothing. */
-  shortage(): Shortage | null;
-}
-
-/** Sockets of a node's port, and when they are given up. */
-export interface PortLimits {
-  /** Sockets at once, of peers, clients and strangers. */
-  readonly connectionsMax: number;
-  /** A socket without a hello is closed after this. */
-  readonly helloTimeoutMs: number;
-  /** A client that was not heard, or has not read its answers, for `silenceMs` is let go. */
-  readonly keepAlive: { readonly intervalMs: number; readonly silenceMs: number };
-}
-
-export const PORT_LIMITS: PortLimits = {
-  connectionsMax: 4096,
-  helloTimeoutMs: 5000,
-  keepAlive: { intervalMs: 2000, silenceMs: 10_000 },
-};
-
-export interface NodeAssemblyOptions {
-  readonly identity: NodeIdentity;
-  readonly directory: NodeDirectory;
-  readonly store: KvStateMachine;
-  /** The store has the state of the directory's snapshot already. Default: it is empty. */
-  readonly isRestored?: boolean;
-  readonly raft: RaftConfig;
-  readonly tickIntervalMs: number;
-  readonly snapshotLogBytes: number;
-  readonly snapshotSendBytesPerSecond: number;
-  /** Default: the driver's. */
-  readonly snapshotPieceMaxBytes?: number;
-  /** How long clients' sessions last in which nothing happens. Default: ten minutes. */
-  readonly sessionTtlMs?: number;
-  /** Default: {@link STORE_LIMITS}. */
-  readonly storeLimits?: StoreLimits;
-  readonly port: PortLimits;
-  readonly links: PeerLinkLimits;
-  /** Lines to peers can be made to fail, so that failures can be tried out. */
-  readonly allowFaults: boolean;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly stack: NetworkStack;
-  readonly log: Log;
-  /** Wall clock in ms since 1970, for people: it decides nothing. */
-  readonly wallMs: () => number;
-  readonly residentBytes: () => number;
-  /** Told what the driver does after the node's own parts. */
-  readonly observers?: readonly DriverObserver<KvResult>[];
-  /** Default: the core as it is. */
-  readonly createCore?: CreateCore;
-}
 
 /**
  * One node, put together from its parts: the driver on its directory, the connections to its
@@ -148,6 +69,8 @@ export class NodeAssembly {
   readonly #membership: Membership;
   readonly #freshness: ReadFreshness;
   readonly #faults: FaultSwitch;
+  readonly #aimed: AimedFaults | null;
+  readonly #lab: LabRequests;
   readonly #answerTurns: AnswerTurns;
   readonly #unread = new UnreadAnswers();
   readonly #shortages: ShortageWatch;
@@ -188,11 +111,19 @@ export class NodeAssembly {
       recoveredLastIndex: lastIndexOf(directory),
     });
     this.#shortages = new ShortageWatch(
-      () => directory.shortage(),
+      () => this.#shortage(),
       (draft) => this.telemetry.emit(draft),
     );
     this.#sharedStatus = shareStatus(() => this.status(), clock);
     this.#watches = new WatchHub(store, clock);
+    this.#aimed = this.#createAimedFaults();
+    this.#lab = new LabRequests({
+      driver: () => this.driver,
+      clock,
+      wallMs: options.wallMs,
+      trace: options.trace ?? null,
+      faults: this.#aimed,
+    });
     this.driver = this.#createDriver();
     this.#membership = this.#createMembership();
     this.router = this.#createRouter();
@@ -266,7 +197,7 @@ export class NodeAssembly {
       contactOf: (id) => this.transport.contact(id),
       gauges: this.#gauges(),
       storageState: this.#storageState(),
-      storageShortage: this.#options.directory.shortage()?.what ?? null,
+      storageShortage: this.#shortage()?.what ?? null,
       retired: this.#introductions.isRetired,
       sessions: this.store.sessionCount,
       stateHash: this.store.stateHash(),
@@ -278,11 +209,13 @@ export class NodeAssembly {
       watches: this.#watches.watcherCount,
       faultsAllowed: this.#options.allowFaults,
       faults: this.transport.faults,
+      aimedFaults: this.#aimed?.all ?? [],
     });
   }
 
   /** Ends everything in order, but for the directory: that is its owner's. */
   async stop(): Promise<void> {
+    this.#aimed?.stop();
     this.#housekeeper.stop();
     this.#watches.stop();
     // What finds no room was promised to nobody, and may never find any.
@@ -309,13 +242,26 @@ export class NodeAssembly {
     });
   }
 
+  #createAimedFaults(): AimedFaults | null {
+    const { identity, clock, directory, allowFaults, endings } = this.#options;
+    if (!allowFaults || endings === undefined) return null;
+    return new AimedFaults({
+      nodeId: identity.nodeId,
+      clock,
+      storage: directory,
+      endings,
+      setLinks: (links) => this.#faults.setAimed(links),
+      emit: (draft) => this.telemetry.emit(draft),
+    });
+  }
+
   #createDriver(): RaftDriver<KvResult> {
     const { directory, observers = [], createCore, snapshotPieceMaxBytes } = this.#options;
     return new RaftDriver<KvResult>({
       config: this.#options.raft,
       tickIntervalMs: this.#options.tickIntervalMs,
-      storage: directory,
-      transport: this.transport,
+      storage: this.#aimed?.disk ?? directory,
+      transport: this.#aimed?.gates.around(this.transport) ?? this.transport,
       clock: this.#options.clock,
       random: this.#options.random,
       stateMachine: this.store,
@@ -326,6 +272,7 @@ export class NodeAssembly {
       observer: new Observers<KvResult>([
         this.telemetry.source,
         this.telemetry,
+        this.#lab,
         this.#watchMembers(),
         this.#createOriginKeeper(),
         // The driver comes before the parts that use it.
@@ -372,10 +319,12 @@ export class NodeAssembly {
         return describeMissingWrite(key, isFound, { isMember, ...log });
       },
       storageState: () => this.#storageState(),
-      storageShortage: () => this.#options.directory.shortage(),
+      storageShortage: () => this.#shortage(),
       setFaults: this.#options.allowFaults
         ? (rules, ttlMs) => this.#faults.set(rules, ttlMs)
         : null,
+      lab: this.#lab,
+      gates: this.#aimed?.gates,
       isRetired: () => this.#introductions.isRetired,
     });
   }
@@ -446,7 +395,12 @@ export class NodeAssembly {
     return this.#options.directory.addresses.get(id) ?? null;
   }
 
+  #shortage(): Shortage | null {
+    return this.#aimed?.disk.shortage ?? this.#options.directory.shortage();
+  }
+
   #storageState(): StorageState {
+    if (this.#aimed !== null && this.#aimed.disk.shortage !== null) return "full";
     const state = this.#options.directory.state();
     return state === "ok" && this.driver.live.isStalled ? "stalled" : state;
   }

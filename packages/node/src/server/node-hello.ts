@@ -1,11 +1,16 @@
 import type { Founder, Hello, NodeId, OriginId } from "@quorate/wire";
-import { ORIGIN_CAPABILITY, PROTOCOL_VERSION, STORE_CAPABILITY } from "@quorate/wire";
+import {
+  LAB_CAPABILITY,
+  ORIGIN_CAPABILITY,
+  PROTOCOL_VERSION,
+  STORE_CAPABILITY,
+} from "@quorate/wire";
 import type { RaftView } from "../raft/index.ts";
 import { BULK_CAPABILITY } from "../transport/inbound.ts";
 import type { KnownMembers } from "../transport/peer-admission.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
 
-const CAPABILITIES: readonly string[] = [ORIGIN_CAPABILITY, STORE_CAPABILITY];
+const CAPABILITIES: readonly string[] = [ORIGIN_CAPABILITY, STORE_CAPABILITY, LAB_CAPABILITY];
 
 /** Who speaks, and what it knows at this moment. */
 export interface Speaker {

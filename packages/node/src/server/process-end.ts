@@ -17,11 +17,11 @@ export const EXIT = {
 
 /**
  * Ends the process on everything that nobody handles, with one line of the reason: after a bug
- * nothing may be promised any more. Call it first.
+ * nothing may be promised any more. Call it first. `saveTrace` returns the file that the line names.
  */
-export function endOnUnhandled(log: Logger): void {
+export function endOnUnhandled(log: Logger, saveTrace: () => string | null = () => null): void {
   const end = (error: unknown): void => {
-    log.fatal({ err: error, exitCode: EXIT.bug }, "ended by a bug");
+    log.fatal({ err: error, exitCode: EXIT.bug, trace: saveTrace() }, "ended by a bug");
     process.exit(EXIT.bug);
   };
   process.on("uncaughtException", end);

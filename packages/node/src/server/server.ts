@@ -10,11 +10,13 @@ import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import { assert } from "../raft/index.ts";
 import type { SqliteStorage } from "../storage/index.ts";
+import { NodeTrace } from "../trace/node-trace.ts";
 import { PEER_LINK_DEFAULTS } from "../transport/tcp-transport.ts";
 import { connectionsWithin } from "./descriptor-limit.ts";
 import { handOver } from "./hand-over.ts";
 import { silentLogger } from "../reports/log.ts";
-import { NodeAssembly, PORT_LIMITS } from "./node-assembly.ts";
+import { PORT_LIMITS } from "./assembly-options.ts";
+import { NodeAssembly } from "./node-assembly.ts";
 import { identityOf, raftConfigOf } from "./node-setup.ts";
 import { openDirectory } from "./open-directory.ts";
 import { ResidentMemory } from "../reports/resident-memory.ts";
@@ -51,7 +53,7 @@ export async function startServer(
   dependencies: ServerDependencies = {},
 ): Promise<QuorateServer> {
   checkNodeConfig(config);
-  const onFailure = dependencies.onFailure ?? ((): void => process.abort());
+  const onFailure = dependencies.onFailure ?? abort;
   const { application = null, clock = systemClock, log = silentLogger() } = dependencies;
   const progress = new StartProgress(config.dataDirectory, clock);
   const store = new KvStateMachine(application);
@@ -71,6 +73,10 @@ export async function startServer(
   } finally {
     progress.end(isOpen);
   }
+}
+
+function abort(): void {
+  process.abort();
 }
 
 async function serve(
@@ -103,6 +109,7 @@ export class QuorateServer {
   readonly #log: Logger;
   readonly #node: NodeAssembly;
   readonly #bootId: string;
+  readonly #trace: NodeTrace;
   #stopped: Promise<void> | null = null;
 
   /** By {@link startServer} only. */
@@ -119,6 +126,7 @@ export class QuorateServer {
     const identity = identityOf(config, storage);
     this.#bootId = identity.bootId;
     const memory = new ResidentMemory(this.#clock);
+    this.#trace = new NodeTrace({ ...identity, wallMs: () => Date.now() });
     this.#node = new NodeAssembly({
       identity,
       directory: storage,
@@ -132,6 +140,12 @@ export class QuorateServer {
       links: PEER_LINK_DEFAULTS,
       storeLimits: config.storeLimits ?? STORE_LIMITS,
       allowFaults: config.allowFaults,
+      endings: {
+        crash: () => process.kill(process.pid, "SIGKILL"),
+        failDisk: dependencies.onFailure ?? abort,
+      },
+      trace: this.#trace,
+      createCore: (...given) => this.#trace.createCore(...given),
       clock: this.#clock,
       random: dependencies.random ?? systemRandom,
       stack: systemStack,
@@ -164,6 +178,11 @@ export class QuorateServer {
     assert(address !== null, `${this.#config.listenAddress} went through the checks`);
     await this.#node.listen(address.host, address.port);
     this.#node.begin();
+  }
+
+  /** The newest of what its core was told and did, as lines of a recording, and whose data it runs on. */
+  trace(): { readonly incarnation: string; readonly lines: Uint8Array } {
+    return { incarnation: this.#storage.identity.incarnation, lines: this.#trace.whole() };
   }
 
   /** Everything that this server reports about itself. */

@@ -19,7 +19,7 @@ export class LineFaults {
   readonly #clock: Clock;
   readonly #random: Random;
   #rules: readonly LinkFault[] = [];
-  readonly #byLine = new Map<string, LinkFault>();
+  readonly #byLine = new Map<string, LinkFault & { readonly jitterMs?: number }>();
   /** Of the lines on which something waits. */
   readonly #queues = new Map<string, Queue>();
 
@@ -68,11 +68,12 @@ export class LineFaults {
   /** Calls `pass` now, later or never. Messages of one line keep their order. */
   apply(peer: NodeId, direction: Direction, pass: () => void): void {
     const line = keyOf(peer, direction);
-    const { dropRate, delayMs } = this.#byLine.get(line) ?? { dropRate: 0, delayMs: 0 };
+    const { dropRate = 0, delayMs = 0, jitterMs = 0 } = this.#byLine.get(line) ?? {};
     if (dropRate > 0 && this.#random.below(GRAIN) < dropRate * GRAIN) return;
     const queue = this.#queues.get(line);
+    const offMs = jitterMs === 0 ? 0 : jitterMs * ((2 * this.#random.below(GRAIN)) / GRAIN - 1);
     if (queue === undefined && delayMs === 0) pass();
-    else this.#enqueue(line, queue, { dueMs: this.#clock.nowMs() + delayMs, pass });
+    else this.#enqueue(line, queue, { dueMs: this.#clock.nowMs() + delayMs + offMs, pass });
   }
 
   #enqueue(line: string, known: Queue | undefined, message: Queue["waiting"][number]): void {
@@ -91,7 +92,8 @@ export class LineFaults {
     const { dueMs } = first;
     queue.timer = this.#clock.after(Math.max(0, dueMs - this.#clock.nowMs()), () => {
       queue.timer = null;
-      this.#passUntil(line, queue, dueMs);
+      // All that is due by now: with a timer for each, a busy line would fall ever further behind.
+      this.#passUntil(line, queue, Math.max(dueMs, this.#clock.nowMs()));
     });
   }
 

@@ -15,6 +15,7 @@ import { systemClock } from "../../src/server/system-clock.ts";
 import { Telemetry } from "../../src/reports/telemetry.ts";
 import { viewOf } from "../testing/checkers/view-of.ts";
 import { bytes, clientHello, RawClient } from "../server/raw-client.ts";
+import { UNASKED_LAB } from "./unasked-lab.ts";
 
 type Done = (outcome: ProposalOutcome<KvResult>) => void;
 
@@ -34,6 +35,7 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
   });
   const store = new KvStateMachine();
   const router = new RequestRouter({
+    lab: UNASKED_LAB,
     driver: {
       atTurnEnd: (propose) => propose(),
       live: view(),

@@ -8,6 +8,7 @@ import { RequestRouter } from "../../src/clients/request-router.ts";
 import { shortageOf } from "../../src/storage/index.ts";
 import { viewOf } from "../testing/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";
+import { UNASKED_LAB } from "./unasked-lab.ts";
 
 const KEY = new Uint8Array(1);
 
@@ -27,6 +28,7 @@ function answersOf(role: Role, state: StorageState): (request: AnsweredRequest) 
   const data = encodeCommand({ kind: "upgrade", level: 2 });
   store.apply({ index: 1, term: 1, kind: "command", data });
   const router = new RequestRouter({
+    lab: UNASKED_LAB,
     driver: {
       atTurnEnd: (propose) => propose(),
       live: viewOf({ role, currentTerm: 3 }),

@@ -8,6 +8,7 @@ import { RequestRouter } from "../../src/clients/request-router.ts";
 import type { RaftView } from "../../src/raft/index.ts";
 import { viewOf } from "../testing/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";
+import { UNASKED_LAB } from "./unasked-lab.ts";
 
 const leaderView = (): RaftView => viewOf({ role: "leader", currentTerm: 3 });
 
@@ -15,6 +16,7 @@ const leaderView = (): RaftView => viewOf({ role: "leader", currentTerm: 3 });
 function routerOf(outcome: ProposalOutcome<KvResult>): RequestRouter {
   const unused = (): never => assert.fail("nobody asked for that");
   return new RequestRouter({
+    lab: UNASKED_LAB,
     driver: {
       atTurnEnd: (propose) => propose(),
       live: leaderView(),

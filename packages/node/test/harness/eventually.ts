@@ -18,3 +18,8 @@ export async function eventually<T>(
   }
   throw new InVain(`waited ${timeoutMs / 1000} s in vain for ${what}`);
 }
+
+/** Asks again until the answer is yes. */
+export async function until(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
+  await eventually(what, async () => ((await holds()) ? true : null), 30_000, 50);
+}

@@ -3,7 +3,9 @@ import { encodeCommand } from "../../src/kv/command-codec.ts";
 import type { KvCommand } from "../../src/kv/kv-command.ts";
 import type { KvResult } from "../../src/kv/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import type { StateSnapshot } from "../../src/ports/state-machine.ts";
+import { readAll, restoreInto } from "../../src/testing/store/whole-snapshot.ts";
+
+export { readAll, restoreInto };
 
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -53,25 +55,4 @@ export class StoreUnderTest {
   delete(key: string): KvResult {
     return this.apply({ kind: "delete", key: bytes(key) });
   }
-}
-
-/** Reads a snapshot to its end. */
-export function readAll(snapshot: StateSnapshot, pieceBytes = 100): Buffer {
-  const pieces: Uint8Array[] = [];
-  for (let piece = snapshot.read(pieceBytes); piece !== null; piece = snapshot.read(pieceBytes)) {
-    pieces.push(piece.slice());
-  }
-  return Buffer.concat(pieces);
-}
-
-/** Restores `stream`, cut into pieces of `pieceBytes`, into `machine`. */
-export function restoreInto(machine: KvStateMachine, stream: Uint8Array, pieceBytes = 7): void {
-  const restorer = machine.restore();
-  for (let at = 0; at < stream.length; at += pieceBytes) {
-    // A copy that is wiped: a restorer that keeps a view of a piece is found out.
-    const piece = Uint8Array.from(stream.subarray(at, at + pieceBytes));
-    restorer.write(piece);
-    piece.fill(0xee);
-  }
-  restorer.finish();
 }

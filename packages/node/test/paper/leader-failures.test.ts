@@ -5,7 +5,7 @@ import { encodeCommand } from "../../src/kv/command-codec.ts";
 import type { KvCommand } from "../../src/kv/kv-command.ts";
 import type { KvResult } from "../../src/kv/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { Cluster } from "../harness/hand-driven/cluster.ts";
+import { Cluster } from "../../src/testing/stepped/cluster.ts";
 import { TICKS } from "../harness/hand-driven/server-under-test.ts";
 
 const KEY = new TextEncoder().encode("k");

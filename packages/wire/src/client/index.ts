@@ -14,6 +14,7 @@ export type {
   WriteOptions,
 } from "./client-options.ts";
 export type { LeaseId, Compare, SortOrder, SortTarget } from "../store.ts";
+export type { NodeInspector } from "./node-inspector.ts";
 export { QuorateClient } from "./quorate-client.ts";
 export {
   AnswerError,

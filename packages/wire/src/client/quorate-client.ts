@@ -28,6 +28,7 @@ import { invalidArgument } from "./invalid-argument.ts";
 import { LIMIT_OPTIONS, REQUEST_OPTIONS } from "./known-options.ts";
 import { KnownNodes } from "./known-nodes.ts";
 import { MemberSync } from "./member-sync.ts";
+import { NodeInspector } from "./node-inspector.ts";
 import { NodeSearch } from "./node-search.ts";
 import { PassedOptions } from "./options-argument.ts";
 import type { Keys } from "./store/keys.ts";
@@ -357,6 +358,17 @@ export class QuorateClient {
       const passed = new PassedOptions(options, REQUEST_OPTIONS);
       return this.#call(passed, { ...request, pinnedTo });
     });
+  }
+
+  /**
+   * The log, trace, timings and faults of the node at `endpoint` (`host:port`). `options` hold for each call.
+   *
+   * @throws RequestError `invalid`.
+   */
+  inspect(endpoint: string, options: RequestOptions = {}): NodeInspector {
+    const pinnedTo = endpointArgument("endpoint", endpoint);
+    const passed = new PassedOptions(options, REQUEST_OPTIONS);
+    return new NodeInspector((request) => this.#call(passed, { ...request, pinnedTo }));
   }
 
   /** The members as `endpoint` (`host:port`) knows them. Asked once. */

@@ -12,6 +12,7 @@ import type {
   StorageState,
   TermRun,
 } from "../node-status.ts";
+import { asAimedFault } from "../requests/aim-fault.ts";
 import type { LinkFault } from "../requests/set-faults.ts";
 import { asLinkFaults } from "../requests/set-faults.ts";
 import type { Check } from "./checks.ts";
@@ -130,6 +131,7 @@ const NODE_STATUS: Shape<NodeStatus> = {
   watches: orAbsent(asInteger, 0),
   faultsAllowed: orAbsent(asBoolean, false),
   faults: orAbsent<readonly LinkFault[]>(asLinkFaults, []),
+  aimedFaults: orAbsent((value, field) => asArray(value, field, asAimedFault), []),
 };
 
 /** A whole status. */

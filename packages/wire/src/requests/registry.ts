@@ -21,3 +21,7 @@ export { leaseKeepAliveRequest as LeaseKeepAlive } from "./lease-keep-alive.ts";
 export { leaseTimeToLiveRequest as LeaseTimeToLive } from "./lease-time-to-live.ts";
 export { leasesRequest as Leases } from "./leases.ts";
 export { applyRequest as Apply } from "./apply.ts";
+export { aimFaultRequest as AimFault } from "./aim-fault.ts";
+export { readLogRequest as ReadLog } from "./read-log.ts";
+export { readTraceRequest as ReadTrace } from "./read-trace.ts";
+export { measureRequest as Measure } from "./measure.ts";

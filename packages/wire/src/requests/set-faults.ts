@@ -47,7 +47,7 @@ export interface SetFaultsReply {
 
 const DIRECTIONS: readonly LinkFault["direction"][] = ["to", "from"];
 
-const LINK_FAULT: Shape<LinkFault> = {
+export const LINK_FAULT: Shape<LinkFault> = {
   peer: asIdentifier,
   direction: (value, field) => asWord(value, field, DIRECTIONS),
   dropRate: asFraction,

@@ -2,7 +2,7 @@ import type { NodeId } from "@quorate/wire";
 import type { SnapshotStore } from "../../ports/snapshot-store.ts";
 import type { Storage } from "../../ports/storage.ts";
 import type { PersistBatch, RecoveredState } from "../../raft/index.ts";
-import type { NodeDirectory } from "../../server/node-assembly.ts";
+import type { NodeDirectory } from "../../server/assembly-options.ts";
 import { shortageOf } from "../../storage/index.ts";
 import type { Shortage } from "../../storage/index.ts";
 import type { PeerStart } from "../../transport/peer-admission.ts";

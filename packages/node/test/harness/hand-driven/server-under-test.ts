@@ -4,7 +4,6 @@ import type {
   AppendEntriesReply,
   Configuration,
   EntryId,
-  InstallSnapshot,
   InstallSnapshotReply,
   LogEntry,
   LogIndex,
@@ -14,10 +13,8 @@ import type {
   RequestVote,
   Term,
 } from "@quorate/wire";
-import { configurationOf, decodeConfiguration, encodeConfiguration } from "@quorate/wire";
+import { configurationOf, encodeConfiguration } from "@quorate/wire";
 import type {
-  ConfigurationCodec,
-  ConfigurationTarget,
   DeferredEnvelope,
   HardState,
   Output,
@@ -26,17 +23,11 @@ import type {
   RecoveredState,
 } from "../../../src/raft/index.ts";
 import { checkState, checkTransition, RaftCore } from "../../../src/raft/index.ts";
+import { CODEC, targetOf, TICKS } from "../../../src/testing/stepped/inputs.ts";
 
-/** The wire's own encoding of configurations. */
-export const CODEC: ConfigurationCodec = {
-  encode: encodeConfiguration,
-  decode: decodeConfiguration,
-};
+export * from "../../../src/testing/stepped/inputs.ts";
 
 const NO_ENTRY: EntryId = { index: 0, term: 0 };
-
-/** Small numbers: the shortest election timeout is ten ticks, and dice of 0 draw that one. */
-export const TICKS = { heartbeatTicks: 2, electionTicks: 10 } as const;
 
 /** What is not told is the default: n1 of three voters, an empty log, term 0, dice of 0. */
 export interface Start {
@@ -88,32 +79,6 @@ export function configurationEntry(
   parts: Parameters<typeof configurationOf>[0],
 ): LogEntry {
   return { index, term, kind: "configuration", data: encodeConfiguration(configurationOf(parts)) };
-}
-
-/** What a change of members asks for, if nothing but these lists. */
-export function targetOf(
-  parts: Partial<ConfigurationTarget> & Pick<ConfigurationTarget, "voters">,
-): ConfigurationTarget {
-  return { learners: [], staging: [], addresses: [], ...parts };
-}
-
-/** The first or only piece of a snapshot of n2, if not told otherwise. */
-export function installSnapshot(
-  parts: Partial<InstallSnapshot> & Pick<InstallSnapshot, "term" | "lastIncludedIndex">,
-): InstallSnapshot {
-  return {
-    type: "InstallSnapshot",
-    leaderId: "n2",
-    lastIncludedTerm: parts.term,
-    configuration: configurationOf({ voters: ["n1", "n2", "n3"] }),
-    configurationIndex: 0,
-    snapshotId: "s1",
-    totalBytes: 8,
-    offset: 0,
-    data: new Uint8Array(8),
-    done: true,
-    ...parts,
-  };
 }
 
 /** An answer to a piece of a snapshot. */

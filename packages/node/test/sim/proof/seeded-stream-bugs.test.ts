@@ -9,7 +9,7 @@ import type { KvResult } from "../../../src/kv/kv-result.ts";
 import { RaftDriver } from "../../../src/driver/raft-driver.ts";
 import type { EventsSince } from "../../../src/reports/event-ring.ts";
 import { EventRing } from "../../../src/reports/event-ring.ts";
-import { PORT_LIMITS } from "../../../src/server/node-assembly.ts";
+import { PORT_LIMITS } from "../../../src/server/assembly-options.ts";
 import { ReadRequests } from "../../../src/clients/read-requests.ts";
 import { Subscription } from "../../../src/reports/subscription.ts";
 import { Admission } from "../../../src/transport/peer-admission.ts";

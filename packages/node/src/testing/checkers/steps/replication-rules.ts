@@ -99,7 +99,7 @@ export function checkReplyStep(
   step: Step,
   from: NodeId,
   reply: AppendEntriesReply,
-  { world, termAt }: { readonly world: StepWorld; readonly termAt: TermAt },
+  { world, termAt }: { readonly world: Pick<StepWorld, "hasLostEntries">; readonly termAt: TermAt },
 ): void {
   const { node, before, after } = step;
   const peerBefore = peerOf(before, from);

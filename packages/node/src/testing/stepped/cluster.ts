@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import type { LogEntry, LogIndex, NodeId, RaftMessage, RequestId, Term } from "@quorate/wire";
-import type { KvResult } from "../../../src/kv/kv-result.ts";
-import type { ChangeOptions, ChangeResult, RaftCore, RaftView } from "../../../src/raft/index.ts";
-import { Coverage } from "../../../src/testing/campaign/coverage.ts";
-import { ClusterChecker } from "../../../src/testing/checkers/cluster-checker.ts";
-import { requireInvariant } from "../../../src/testing/checkers/invariant-violation.ts";
+import type { KvResult } from "../../kv/kv-result.ts";
+import type { ChangeOptions, ChangeResult, RaftCore, RaftView } from "../../raft/index.ts";
+import { Coverage } from "../campaign/coverage.ts";
+import { ClusterChecker } from "../checkers/cluster-checker.ts";
+import { requireInvariant } from "../checkers/invariant-violation.ts";
 import type { ClusterStart } from "./cluster-start.ts";
 import { bootstrapOf, serversOf } from "./cluster-start.ts";
-import { targetOf, TICKS } from "./server-under-test.ts";
+import { targetOf, TICKS } from "./inputs.ts";
 import type { ServerObserver } from "./cluster-server.ts";
 import { ClusterServer } from "./cluster-server.ts";
 
@@ -35,7 +35,7 @@ const STEPS_MAX = 100_000;
  * After every step the simulator's checkers look at all memories, disks and messages.
  */
 export class Cluster implements ServerObserver {
-  readonly coverage = new Coverage();
+  readonly coverage: Coverage = new Coverage();
   readonly checker: ClusterChecker;
   readonly ids: readonly NodeId[];
   /** Sent, and neither delivered nor lost yet; oldest first. */

@@ -8,8 +8,8 @@ import type {
   RaftMessage,
   RequestId,
 } from "@quorate/wire";
-import type { KvResult } from "../../../src/kv/kv-result.ts";
-import { KvStateMachine } from "../../../src/kv/kv-state-machine.ts";
+import type { KvResult } from "../../kv/kv-result.ts";
+import { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type {
   DeferredEnvelope,
   HardState,
@@ -19,14 +19,14 @@ import type {
   Random,
   SnapshotChunk,
   SnapshotPoint,
-} from "../../../src/raft/index.ts";
-import type { RaftCore } from "../../../src/raft/index.ts";
-import type { Coverage } from "../../../src/testing/campaign/coverage.ts";
-import type { ClusterChecker } from "../../../src/testing/checkers/cluster-checker.ts";
-import { requireInvariant } from "../../../src/testing/checkers/invariant-violation.ts";
-import { SimDisk } from "../../../src/testing/disk/sim-disk.ts";
-import { readAll, restoreInto } from "../../kv/store-under-test.ts";
-import { CODEC, installSnapshot } from "./server-under-test.ts";
+} from "../../raft/index.ts";
+import type { RaftCore } from "../../raft/index.ts";
+import type { Coverage } from "../campaign/coverage.ts";
+import type { ClusterChecker } from "../checkers/cluster-checker.ts";
+import { requireInvariant } from "../checkers/invariant-violation.ts";
+import { SimDisk } from "../disk/sim-disk.ts";
+import { readAll, restoreInto } from "../store/whole-snapshot.ts";
+import { CODEC, installSnapshot } from "./inputs.ts";
 
 /** An observer that is told what a server does. */
 export interface ServerObserver {
@@ -50,6 +50,7 @@ export interface ServerStart {
   readonly hardState: HardState;
   readonly entries: readonly LogEntry[];
   readonly diskPace: DiskPace;
+  readonly isChecked: boolean;
 }
 
 /** When writes end: at once, when the cluster settles, or only when a test says so. */
@@ -80,6 +81,7 @@ export class ClusterServer {
   isUp = false;
   readonly #start: ServerStart;
   readonly #observer: ServerObserver;
+  readonly #checker: ClusterChecker | null;
   /** Snapshots, each as the one message that brings it to a follower. */
   readonly #files = new Map<LogIndex, InstallSnapshot>();
   #snapshotIndex: LogIndex = 0;
@@ -91,10 +93,11 @@ export class ClusterServer {
     this.#start = start;
     this.#observer = observer;
     const { checker } = observer;
+    this.#checker = start.isChecked ? checker : null;
     this.disk = new SimDisk(
       start.configuration,
       (before, disk) => {
-        checker.becameDurable(this.id, before, disk);
+        this.#checker?.becameDurable(this.id, before, disk);
         this.#checkSnapshot();
       },
       (index) => checker.ledger.chainHashAt(index),
@@ -138,7 +141,7 @@ export class ClusterServer {
   crash(survives = false): void {
     this.isUp = false;
     this.disk.crash(survives ? this.disk.unsyncedBatches : 0);
-    this.#observer.checker.nodeCrashed(this.id);
+    this.#checker?.nodeCrashed(this.id);
   }
 
   /** One input, and everything that follows from it. */
@@ -191,22 +194,22 @@ export class ClusterServer {
     const empty = { lastApplied: 0, isRestoring: false, batch: null };
     const life: Life = { core, machine, ...empty, held: [], files: [] };
     this.isUp = true;
-    this.#observer.checker.nodeStarted(this.id, core);
+    this.#checker?.nodeStarted(this.id, core);
     this.#restore(life, this.disk.snapshot);
     return life;
   }
 
   #drain(): void {
     const life = this.#running;
-    this.#observer.checker.nodeTurned(this.id);
+    this.#checker?.nodeTurned(this.id);
     for (;;) {
       while (life.core.hasOutput()) {
         this.#take(life, life.core.takeOutput());
-        this.#observer.checker.nodeTurned(this.id);
+        this.#checker?.nodeTurned(this.id);
       }
       if (this.diskPace !== "atOnce" || !this.hasWrite) break;
       this.#finish(life, this.isWriting("file") ? "file" : "batch");
-      this.#observer.checker.nodeTurned(this.id);
+      this.#checker?.nodeTurned(this.id);
     }
     this.#observer.stepped(this.id);
   }
@@ -245,7 +248,7 @@ export class ClusterServer {
   }
 
   #post(to: NodeId, message: RaftMessage): void {
-    this.#observer.checker.messageSent(this.id, to, message);
+    this.#checker?.messageSent(this.id, to, message);
     this.#observer.posted(this.id, to, message);
   }
 
@@ -253,7 +256,7 @@ export class ClusterServer {
     assert(!life.isRestoring, `${this.id} applies while it restores a snapshot`);
     const result = entry.kind === "command" ? life.machine.apply(entry) : null;
     life.lastApplied = entry.index;
-    this.#observer.checker.applied(this.id, entry, result, life.machine.stateHash());
+    this.#checker?.applied(this.id, entry, result, life.machine.stateHash());
     this.#observer.entryApplied(this.id, entry, result);
   }
 
@@ -290,7 +293,7 @@ export class ClusterServer {
     const { machine } = life;
     restoreInto(machine, this.#files.get(lastIncludedIndex)?.data ?? new Uint8Array(0), 4096);
     life.lastApplied = lastIncludedIndex;
-    this.#observer.checker.restored(this.id, lastIncludedIndex, machine.stateHash());
+    this.#checker?.restored(this.id, lastIncludedIndex, machine.stateHash());
   }
 
   /** A log may follow a snapshot only when the whole file would survive a power cut. */

@@ -1,11 +1,11 @@
 import type { Configuration, LogEntry, LogIndex, NodeId, Term } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
-import { encodeCommand } from "../../../src/kv/command-codec.ts";
-import type { RaftConfig } from "../../../src/raft/index.ts";
-import { RaftCore } from "../../../src/raft/index.ts";
-import type { Bounds } from "../../../src/testing/checkers/bounds.ts";
+import { encodeCommand } from "../../kv/command-codec.ts";
+import type { RaftConfig } from "../../raft/index.ts";
+import { RaftCore } from "../../raft/index.ts";
+import type { Bounds } from "../checkers/bounds.ts";
 import type { DiskPace, ServerStart } from "./cluster-server.ts";
-import { TICKS } from "./server-under-test.ts";
+import { TICKS } from "./inputs.ts";
 
 export interface ClusterStart {
   /** Term of each entry of each server's log, by name: a figure of the paper can be set up. */
@@ -30,6 +30,8 @@ export interface ClusterStart {
   /** For tests of the checker: cores that are not right, and what it bounds. */
   readonly coreClass?: typeof RaftCore;
   readonly bounds?: Bounds;
+  /** False: no checker looks at the servers. */
+  readonly isChecked?: boolean;
 }
 
 /** Small numbers, which a test soon reaches. */
@@ -48,7 +50,7 @@ const CONFIG: Omit<RaftConfig, "nodeId"> = {
 const READ_IDS = 2 ** 48;
 
 /** An entry of a log that a server begins with; its value says which one it is. */
-function entryOf(index: LogIndex, term: Term): LogEntry {
+export function preparedEntry(index: LogIndex, term: Term): LogEntry {
   const value = Buffer.from(`${index}@${term}`);
   const data = encodeCommand({ kind: "put", key: Buffer.from("log"), value });
   return { index, term, kind: "command", data };
@@ -76,7 +78,8 @@ export function serversOf(start: ClusterStart): ServerStart[] {
         votedFor: start.votedFor?.[nodeId] ?? null,
         commitIndex: 0,
       },
-      entries: log.map((term, offset) => entryOf(offset + 1, term)),
+      entries: log.map((term, offset) => preparedEntry(offset + 1, term)),
+      isChecked: start.isChecked ?? true,
       diskPace: start.diskPace ?? "whenSettled",
     };
   });

@@ -1,0 +1,26 @@
+/**
+ * What the `quorate` command needs of this package beside the daemon. It is started with a job and its
+ * arguments, and prints the result as JSON, or the reason of its failure on stderr.
+ */
+import { type PreparedLogs, prepareLogs } from "./prepare-logs.ts";
+import { exportTest } from "./replay/export-test.ts";
+import { simulateStory } from "./simulated-stories.ts";
+
+async function run([
+  job,
+  first = "",
+  second = "",
+  third = "",
+]: readonly string[]): Promise<unknown> {
+  if (job === "prepare") return await prepareLogs(JSON.parse(first) as PreparedLogs);
+  if (job === "simulate") return simulateStory(first, second === "with-rule");
+  if (job === "export-test") return await exportTest(first, second, third);
+  throw new Error("this program is started by quorate lab and quorate record");
+}
+
+try {
+  process.stdout.write(JSON.stringify((await run(process.argv.slice(2))) ?? null));
+} catch (error) {
+  process.stderr.write(error instanceof Error ? error.message : String(error));
+  process.exitCode = 1;
+}

@@ -1,0 +1,47 @@
+import type { LogIndex, NodeId, Term } from "@quorate/wire";
+import { configurationOf } from "@quorate/wire";
+import { bootstrapDirectory, openStorage } from "../storage/index.ts";
+import { preparedEntry } from "../testing/stepped/cluster-start.ts";
+
+/** A cluster as a figure of the paper draws it. */
+export interface PreparedLogs {
+  readonly clusterId: string;
+  readonly currentTerm: Term;
+  readonly commitIndex: LogIndex;
+  readonly nodes: readonly {
+    readonly id: NodeId;
+    readonly address: string;
+    /** New or empty. */
+    readonly directory: string;
+    /** The term of each entry. */
+    readonly log: readonly Term[];
+  }[];
+}
+
+/** Makes the data directories. They are durable on return. */
+export async function prepareLogs({
+  clusterId,
+  currentTerm,
+  commitIndex,
+  nodes,
+}: PreparedLogs): Promise<void> {
+  const configuration = configurationOf({ voters: nodes.map(({ id }) => id) });
+  const addresses = new Map(nodes.map(({ id, address }) => [id, address]));
+  const prepared = nodes.map(async ({ id: nodeId, directory, log }) => {
+    bootstrapDirectory({ directory, clusterId, nodeId, configuration, addresses });
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    const storage = await openStorage({
+      directory,
+      expect: { clusterId, nodeId },
+      onFailure: reject,
+    });
+    const entries = log.map((term, at) => preparedEntry(at + 1, term));
+    storage.persist(
+      { sequence: 1, hardState: { currentTerm, votedFor: null, commitIndex }, entries },
+      resolve,
+    );
+    await promise;
+    await storage.close();
+  });
+  await Promise.all(prepared);
+}

@@ -1,0 +1,75 @@
+import type { InstallSnapshot, Origin } from "@quorate/wire";
+import { decodeConfiguration, encodeConfiguration } from "@quorate/wire";
+import type { RaftConfig, RaftCore } from "../../raft/index.ts";
+import { entriesOf, type SavedCheckpoint } from "../../trace/checkpoint.ts";
+import { blankBytes, type Cells, messageOf, type Row, rowsOf } from "../../trace/trace-rows.ts";
+import { TracedCore } from "../../trace/traced-core.ts";
+
+/** Today's core in the state of a checkpoint, to be given the inputs that followed. */
+export class CoreReplay {
+  readonly core: TracedCore;
+  readonly config: RaftConfig;
+  readonly #cells: Cells = [];
+  #dice: number[] = [];
+
+  constructor(checkpoint: SavedCheckpoint) {
+    const { plain, beforeFirst } = checkpoint.image;
+    const { config, snapshot, voteFloor } = plain;
+    this.config = config;
+    this.core = new TracedCore(
+      { cells: this.#cells, atRest: () => undefined, beforeTick: () => undefined },
+      config,
+      { hardState: plain, snapshot, voteFloor, beforeFirst, entries: entriesOf(checkpoint) },
+      { below: () => this.#dice.shift() ?? 0 },
+      { encode: encodeConfiguration, decode: decodeConfiguration },
+    );
+    this.core.load(checkpoint.image);
+    this.core.tellState();
+  }
+
+  /** Gives it `input` with the dice among `recorded`. Returns what comes of that today. */
+  step(input: Row, recorded: readonly Row[]): Row[] {
+    this.#dice = recorded.filter(([kind]) => kind === "dice").map(([, rolled]) => Number(rolled));
+    this.#cells.length = 0;
+    give(this.core, input);
+    return rowsOf(this.#cells).slice(1);
+  }
+}
+
+function give(core: RaftCore, [kind, first, ...rest]: Row): unknown {
+  const from = String(first);
+  switch (kind) {
+    case "tick":
+    case "readIndex":
+    case "hasOutput":
+    case "takeOutput":
+    case "takeLastBatch":
+      return core[kind]();
+    case "persisted":
+    case "snapshotTaken":
+      return core[kind](Number(first));
+    case "receive":
+      return core.receive(from, messageOf(rest));
+    case "propose":
+      return core.propose(blankBytes(Number(first)));
+    case "peerDown":
+      return core.peerDown(from);
+    case "pauseApplying":
+      return core.pauseApplying(first === true);
+    case "transferLeadership":
+      return core.transferLeadership(first === null ? null : from);
+    case "changeMembers":
+      return core.changeMembers(...(JSON.parse(from) as Parameters<RaftCore["changeMembers"]>));
+    case "mintOrigin":
+      return core.mintOrigin(JSON.parse(from) as Origin);
+    case "snapshotReceived":
+      return core.snapshotReceived({ from, message: messageOf(rest) as InstallSnapshot });
+    case "snapshotChunkStored":
+      return core.snapshotChunkStored(
+        { from, message: messageOf(rest.slice(1)) as InstallSnapshot },
+        Number(rest[0]),
+      );
+    default:
+      throw new Error(`the trace has an unknown input: ${String(kind)}`);
+  }
+}

@@ -1,0 +1,99 @@
+import type { NodeId, RaftMessage, Term } from "@quorate/wire";
+import { checkState, checkTransition, hasQuorum, isAsUpToDate } from "../../raft/index.ts";
+import { checkPersistedStep } from "../../testing/checkers/steps/commit-rules.ts";
+import {
+  checkAppendEntriesStep,
+  checkReplyStep,
+} from "../../testing/checkers/steps/replication-rules.ts";
+import { requireRule, type Step, type TermAt } from "../../testing/checkers/steps/step.ts";
+import { checkPreVoteStep } from "../../testing/checkers/steps/vote-rules.ts";
+import { messageOf, type Row } from "../../trace/trace-rows.ts";
+import type { CoreReplay } from "./core-replay.ts";
+
+/** Those rules of the simulator that need nothing of what happened before a trace began. */
+export class ReplayRules {
+  readonly #leaders = new Map<Term, NodeId>();
+
+  /** As {@link CoreReplay.step}. @throws where the core breaks a rule. */
+  step(replay: CoreReplay, input: Row, recorded: readonly Row[]): Row[] {
+    const { core, config } = replay;
+    const termAt: TermAt = (index) => core.termAt(index);
+    const before = core.view();
+    const message = input[0] === "receive" ? messageOf(input.slice(2)) : null;
+    const termNamed = message?.type === "AppendEntries" ? termAt(message.prevLogIndex) : null;
+    const effects = replay.step(input, recorded);
+    const after = core.view();
+    const step: Step = {
+      node: config.nodeId,
+      config,
+      input: { kind: "other" },
+      before,
+      after,
+      termNamed,
+    };
+    checkState(core, after);
+    checkTransition(before, after);
+    checkCommit(step, String(input[1]), message, termAt);
+    if (input[0] === "persisted") checkPersistedStep(step, termAt);
+    if (message !== null && input[1] !== step.node) {
+      checkMessage(step, String(input[1]), message, termAt);
+    }
+    if (after.role === "leader") this.#leads(step.node, after.currentTerm);
+    return effects;
+  }
+
+  #leads(id: NodeId, term: Term): void {
+    const known = this.#leaders.get(term) ?? id;
+    requireRule(known === id, () => `${known} and ${id} both lead term ${term} (Raft §5.2)`);
+    this.#leaders.set(term, id);
+  }
+}
+
+/** A leader commits only an entry of its own term that a majority has stored (Raft §5.4.2). */
+function checkCommit(
+  { node, before, after }: Step,
+  from: NodeId,
+  message: RaftMessage | null,
+  termAt: TermAt,
+): void {
+  const index = after.commitIndex;
+  if (
+    before.role !== "leader" ||
+    after.currentTerm !== before.currentTerm ||
+    index === before.commitIndex
+  ) {
+    return;
+  }
+  const holds = (id: NodeId): boolean =>
+    (id === node && after.durableIndex >= index) ||
+    (id === from && message?.type === "AppendEntriesReply" && message.matchIndex >= index) ||
+    before.peers.some((peer) => peer.id === id && peer.matchIndex >= index);
+  requireRule(
+    hasQuorum(before.configuration, holds),
+    () => `${node} committed entry ${index} without a majority (Raft §5.3)`,
+  );
+  requireRule(
+    termAt(index) === after.currentTerm,
+    () => `${node} committed entry ${index}, of an earlier term, by counting (Raft §5.4.2)`,
+  );
+}
+
+function checkMessage(step: Step, from: NodeId, message: RaftMessage, termAt: TermAt): void {
+  const { before, after, node } = step;
+  if (message.type === "AppendEntries") checkAppendEntriesStep(step, from, message);
+  if (message.type === "PreVote") checkPreVoteStep(step, message);
+  if (message.type === "AppendEntriesReply") {
+    // A trace does not tell what happened to other disks.
+    checkReplyStep(step, from, message, { world: { hasLostEntries: () => true }, termAt });
+  }
+  const isNewVote = after.votedFor !== before.votedFor || after.currentTerm !== before.currentTerm;
+  if (message.type === "RequestVote" && isNewVote && after.votedFor === from) {
+    requireRule(
+      isAsUpToDate(
+        { index: message.lastLogIndex, term: message.lastLogTerm },
+        { index: before.lastLogIndex, term: before.lastLogTerm },
+      ),
+      () => `${node} voted for ${from}, whose log is older than its own (Raft §5.4.1)`,
+    );
+  }
+}

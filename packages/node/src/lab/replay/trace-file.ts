@@ -1,0 +1,32 @@
+import { createReadStream } from "node:fs";
+import { pipeline } from "node:stream";
+import { createGunzip } from "node:zlib";
+import { decodeLines } from "@quorate/wire/text";
+import type { TraceLine } from "../../trace/node-trace.ts";
+
+const LINE_MAX_UNITS = 16 * 1024 * 1024;
+
+/** The pages of traces in a recording. Its last line may be cut: its writer may have been killed. */
+export async function* readTraces(path: string): AsyncGenerator<TraceLine> {
+  const file = createReadStream(path);
+  // A failure of either reaches whoever reads the last stream.
+  const bytes = path.endsWith(".gz") ? pipeline(file, createGunzip(), () => undefined) : file;
+  let number = 0;
+  let isCut = false;
+  for await (const text of decodeLines(bytes, LINE_MAX_UNITS)) {
+    if (text.trim() === "") continue;
+    if (isCut) throw new Error(`line ${number} of ${path} is not of a recording`);
+    number += 1;
+    const line = parse(text);
+    isCut = line === null;
+    if (line?.kind === "trace") yield line as TraceLine;
+  }
+}
+
+function parse(text: string): { readonly kind?: unknown } | null {
+  try {
+    return JSON.parse(text) as object | null;
+  } catch {
+    return null;
+  }
+}

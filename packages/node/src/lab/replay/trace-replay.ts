@@ -1,0 +1,60 @@
+import type { NodeId } from "@quorate/wire";
+import { TRACE_VERSION, type TraceLine } from "../../trace/node-trace.ts";
+import { isEffect, type Row } from "../../trace/trace-rows.ts";
+import { CoreReplay } from "./core-replay.ts";
+import { ReplayRules } from "./replay-rules.ts";
+
+/** What today's core makes of recorded traces. */
+export interface ReplayVerdict {
+  inputs: number;
+  /** The first rule that it broke, or the first exception; null: none. */
+  broken: string | null;
+  /** The first input to which it answered otherwise than the recorded core; null: none. */
+  differs: string | null;
+}
+
+const SHOWN_MAX_UNITS = 300;
+
+/** Replays the traces of any number of nodes, page by page. */
+export class TraceReplay {
+  readonly verdict: ReplayVerdict = { inputs: 0, broken: null, differs: null };
+  readonly #rules = new ReplayRules();
+  readonly #cores = new Map<NodeId, CoreReplay>();
+
+  /** @throws Error for a trace of another version. */
+  take({ version, nodeId, checkpoint, rows }: TraceLine): void {
+    if (version !== TRACE_VERSION) {
+      throw new Error(
+        `the trace has version ${version}, and this Quorate replays ${TRACE_VERSION}`,
+      );
+    }
+    if (checkpoint !== undefined) this.#cores.set(nodeId, new CoreReplay(checkpoint));
+    for (const [at, input] of rows.entries()) {
+      const replay = this.#cores.get(nodeId);
+      if (replay === undefined) return;
+      if (isEffect(input[0]) || input[0] === "time") continue;
+      let end = at + 1;
+      while (isEffect(rows[end]?.[0])) end += 1;
+      // Once a core has gone another way, the recorded inputs answer what it never said.
+      if (!this.#step(replay, input, rows.slice(at + 1, end))) this.#cores.delete(nodeId);
+    }
+  }
+
+  #step(replay: CoreReplay, input: Row, recorded: readonly Row[]): boolean {
+    const { verdict } = this;
+    const place = (): string => `${replay.config.nodeId} at ${shown(input)}`;
+    verdict.inputs += 1;
+    try {
+      const today = this.#rules.step(replay, input, recorded);
+      if (JSON.stringify(today) === JSON.stringify(recorded)) return true;
+      verdict.differs ??= `${place()}: recorded ${shown(recorded)}, today ${shown(today)}`;
+    } catch (error) {
+      verdict.broken ??= `${place()}: ${error instanceof Error ? error.message : String(error)}`;
+    }
+    return false;
+  }
+}
+
+function shown(rows: unknown): string {
+  return JSON.stringify(rows).slice(0, SHOWN_MAX_UNITS);
+}

@@ -1,0 +1,62 @@
+import type { EntryId, NodeId, RequestId } from "@quorate/wire";
+import type { ConfigurationsImage } from "./configuration-log.ts";
+import type { DeferredEnvelope } from "./output.ts";
+import type { PersistenceImage } from "./persistence.ts";
+import { Progress, type ProgressImage } from "./progress.ts";
+import type { ForwardedRead, LeaderState, RaftState } from "./raft-state.ts";
+
+/**
+ * All that a core knows beside its entries, as data that JSON can hold. It shares objects with the core:
+ * write it down before the next input.
+ */
+export interface CoreImage {
+  /** Every field that is plain data, also those that this type does not name. */
+  readonly plain: Pick<
+    RaftState,
+    "config" | "currentTerm" | "votedFor" | "commitIndex" | "snapshot" | "voteFloor"
+  >;
+  readonly beforeFirst: EntryId;
+  readonly persistence: PersistenceImage;
+  readonly configurations: ConfigurationsImage;
+  readonly deferred: readonly DeferredEnvelope[];
+  readonly votes: readonly [NodeId, boolean][];
+  readonly forwardedReads: readonly [RequestId, ForwardedRead][];
+  readonly leader: (Omit<LeaderState, "progress"> & { readonly progress: ProgressImage[] }) | null;
+}
+
+export function imageOf(state: RaftState): CoreImage {
+  const {
+    random: _,
+    log,
+    persistence,
+    configurations,
+    outbox,
+    votes,
+    forwardedReads,
+    leader,
+    ...plain
+  } = state;
+  const progress = Array.from(leader?.progress.values() ?? [], (peer) => peer.image());
+  return {
+    plain,
+    beforeFirst: log.beforeFirst,
+    persistence: persistence.image(),
+    configurations: configurations.image(),
+    deferred: outbox.deferred,
+    votes: [...votes],
+    forwardedReads: [...forwardedReads],
+    leader: leader === null ? null : { ...leader, progress },
+  };
+}
+
+export function loadImage(state: RaftState, image: CoreImage): void {
+  const { leader } = image;
+  Object.assign(state, image.plain);
+  state.persistence.load(image.persistence);
+  state.configurations.load(image.configurations);
+  state.outbox.deferred = [...image.deferred];
+  state.votes = new Map(image.votes);
+  state.forwardedReads = new Map(image.forwardedReads);
+  const progress = new Map(leader?.progress.map((peer) => [peer.plain.id, Progress.from(peer)]));
+  state.leader = leader === null ? null : { ...leader, progress };
+}

@@ -1,0 +1,80 @@
+import type { DescribedEntry, LogEntry, Operation } from "@quorate/wire";
+import { decodeConfiguration } from "@quorate/wire";
+import { textOfBytes, visibleText } from "@quorate/wire/text";
+import { decodeCommand } from "../kv/command-codec.ts";
+import type { DecodedCommand, KeyChange } from "../kv/kv-command.ts";
+import { memberText } from "./member-events.ts";
+
+const SHOWN_MAX_BYTES = 40;
+const TEXT_MAX_UNITS = 240;
+const LISTED_MAX = 6;
+
+/** What an entry says, in a line for people. */
+export function describeEntry({ index, term, kind, data }: LogEntry): DescribedEntry {
+  const as = (word: string, text: string): DescribedEntry => ({
+    index,
+    term,
+    kind: word,
+    text: text.slice(0, TEXT_MAX_UNITS).toWellFormed(),
+  });
+  if (kind === "noop") return as("noop", `no-op: term ${term} begins`);
+  if (kind === "configuration") {
+    const members = decodeConfiguration(data);
+    return as(
+      members.votersOutgoing.length > 0 ? "joint" : "members",
+      `members ${memberText(members)}`,
+    );
+  }
+  const command = decodeCommand(data);
+  return as(command.kind, commandText(command));
+}
+
+function commandText(command: DecodedCommand): string {
+  switch (command.kind) {
+    case "put":
+    case "delete":
+      return stepText(command);
+    case "changes":
+      return stepsText(command.changes);
+    case "txn":
+      return `txn: ${stepsText(command.transaction.success)}`;
+    case "openSession":
+      return "a client opens a session";
+    case "keepSession":
+      return `session ${command.sessionId} goes on`;
+    case "closeSession":
+      return `session ${command.sessionId} ends`;
+    case "compact":
+      return `compact before revision ${command.revision}`;
+    case "leaseGrant":
+      return `grant lease ${command.leaseId} for ${command.ttlMs} ms`;
+    case "leaseRevoke":
+      return `revoke lease ${command.leaseId}`;
+    case "leaseKeepAlive":
+      return `keep leases alive: ${command.leaseIds.slice(0, LISTED_MAX).join(" ")}`;
+    case "maintain":
+      return "upkeep: end leases, compare states";
+    case "upgrade":
+      return `all members know level ${command.level} of the store`;
+    case "application":
+      return `apply ${shown(command.command)}`;
+    case "invalid":
+      return `no command: ${command.reason}`;
+  }
+}
+
+function stepsText(steps: readonly (KeyChange | Operation)[]): string {
+  const listed = steps.slice(0, LISTED_MAX).map(stepText).join(", ");
+  return steps.length === 1 ? listed : `${steps.length} steps ${listed}`;
+}
+
+function stepText(step: KeyChange | Operation): string {
+  if (step.kind === "txn") return "txn";
+  if (step.kind === "put") return `put ${shown(step.key)}=${shown(step.value)}`;
+  return `${step.kind === "range" ? "get" : "del"} ${shown(step.key)}`;
+}
+
+function shown(bytes: Uint8Array): string {
+  const text = visibleText(textOfBytes(bytes.subarray(0, SHOWN_MAX_BYTES)));
+  return bytes.length > SHOWN_MAX_BYTES ? `${text}…` : text;
+}

@@ -1,0 +1,49 @@
+/* Cores that lack one safeguard each, so that the lab can show what it is for. No daemon holds them. */
+import type { Configuration, NodeId, RaftMessage } from "@quorate/wire";
+import { type Output, quorumReached, RaftCore } from "../../raft/index.ts";
+
+/** Commits whatever a majority holds, of whichever term (against Raft §5.4.2). */
+export class WithoutCommitRule extends RaftCore {
+  override receive(from: NodeId, message: RaftMessage): void {
+    super.receive(from, message);
+    const { role, configuration, peers, durableIndex } = this.view();
+    if (role !== "leader") return;
+    const commitIndex = quorumReached(
+      configuration,
+      (id) => peers.find((peer) => peer.id === id)?.matchIndex ?? durableIndex,
+    );
+    const image = this.image();
+    if (commitIndex > this.commitIndex) {
+      this.load({ ...image, plain: { ...image.plain, commitIndex } });
+    }
+  }
+}
+
+/** Goes from the old members to the new ones in one entry (against Raft §6). */
+export class WithoutJointConsensus extends RaftCore {
+  constructor(...[config, recovered, random, codec]: ConstructorParameters<typeof RaftCore>) {
+    const encode = (members: Configuration): Uint8Array =>
+      codec.encode({ ...members, votersOutgoing: [] });
+    super(config, recovered, random, { ...codec, encode });
+  }
+}
+
+/** Takes the next term at each timeout, without asking anybody first (against Diss. §9.6). */
+export class WithoutPreVote extends RaftCore {
+  override tick(): void {
+    super.tick();
+    const { currentTerm: term } = this;
+    for (const voter of this.configuration.voters) {
+      if (this.role !== "preCandidate") return;
+      this.receive(voter, { type: "PreVoteReply", term, preVoteTerm: term + 1, voteGranted: true });
+    }
+  }
+
+  override takeOutput(): Output {
+    const output = super.takeOutput();
+    return {
+      ...output,
+      messages: output.messages.filter(({ message }) => message.type !== "PreVote"),
+    };
+  }
+}

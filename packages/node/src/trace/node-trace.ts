@@ -1,0 +1,132 @@
+import type { NodeId, TracePage } from "@quorate/wire";
+import type { RaftCore } from "../raft/index.ts";
+import { assert } from "../raft/index.ts";
+import { Checkpoint, type SavedCheckpoint } from "./checkpoint.ts";
+import { type Cells, END, isEffect, type Row, rowsOf } from "./trace-rows.ts";
+import { TracedCore, type TraceSink } from "./traced-core.ts";
+
+/** A page of a trace, as a line of a recording. */
+export interface TraceLine {
+  readonly kind: "trace";
+  readonly version: number;
+  readonly nodeId: NodeId;
+  /** Absent: the rows follow those of this node's line before. */
+  readonly checkpoint?: SavedCheckpoint;
+  readonly rows: readonly Row[];
+}
+
+/** To be raised when rows or the core's image change their meaning. */
+export const TRACE_VERSION = 1;
+
+interface Segment {
+  /** Cells of all segments before it. */
+  readonly start: number;
+  readonly checkpoint: Checkpoint;
+  readonly cells: Cells;
+}
+
+export interface NodeTraceOptions {
+  readonly nodeId: NodeId;
+  readonly bootId: string;
+  readonly wallMs: () => number;
+  /** Default: 1 MB of them. */
+  readonly segmentCells?: number;
+}
+
+const SEGMENTS_MAX = 4;
+const SEGMENT_CELLS = 128 * 1024;
+/** A page takes a millisecond or two to make. */
+const PAGE_CELLS = 16 * 1024;
+const TICKS_BETWEEN_TIMES = 10;
+
+/** The newest of what one core was told and did, in memory. The oldest segment makes room for the next. */
+export class NodeTrace implements TraceSink {
+  cells: Cells = [];
+  readonly #options: NodeTraceOptions;
+  readonly #segmentCells: number;
+  readonly #segments: Segment[] = [];
+  #ticks = 0;
+
+  constructor(options: NodeTraceOptions) {
+    this.#options = options;
+    this.#segmentCells = options.segmentCells ?? SEGMENT_CELLS;
+  }
+
+  /** Makes the one core that this is the trace of. */
+  createCore(...given: ConstructorParameters<typeof RaftCore>): RaftCore {
+    const core = new TracedCore(this, ...given);
+    core.tellState();
+    this.#beginSegment(core);
+    return core;
+  }
+
+  atRest(core: RaftCore): void {
+    if (this.cells.length >= this.#segmentCells) this.#beginSegment(core);
+  }
+
+  beforeTick(): void {
+    if (this.#ticks % TICKS_BETWEEN_TIMES === 0) {
+      this.cells.push("time", this.#options.wallMs(), END);
+    }
+    this.#ticks += 1;
+  }
+
+  /** What follows `position` of the process `bootId`; where that is not known, the oldest. */
+  page(bootId: string | null, position: number): TracePage {
+    const known = bootId === this.#options.bootId ? this.#segmentAt(position) : undefined;
+    const segment = known ?? this.#segments[0];
+    assert(segment !== undefined, "a trace is read before it has a core");
+    const { start, checkpoint, cells } = segment;
+    const from = known === undefined ? 0 : position - start;
+    let to = Math.min(from + PAGE_CELLS, cells.length);
+    while (!beginsInput(cells, to)) to += 1;
+    const line: TraceLine = {
+      kind: "trace",
+      version: TRACE_VERSION,
+      nodeId: this.#options.nodeId,
+      ...(known === undefined ? { checkpoint: checkpoint.toJSON() } : {}),
+      rows: rowsOf(cells.slice(from, to)),
+    };
+    return {
+      bootId: this.#options.bootId,
+      position: start + to,
+      isFresh: known === undefined,
+      hasMore: cells !== this.cells || to < cells.length,
+      line: Buffer.from(`${JSON.stringify(line)}\n`),
+    };
+  }
+
+  /** All that it remembers, as lines of a recording. */
+  whole(): Uint8Array {
+    let page = this.page(null, 0);
+    const lines = [page.line];
+    while (page.hasMore) {
+      page = this.page(page.bootId, page.position);
+      lines.push(page.line);
+    }
+    return Buffer.concat(lines);
+  }
+
+  #segmentAt(position: number): Segment | undefined {
+    return this.#segments.findLast(
+      ({ start, cells }) =>
+        start <= position &&
+        position <= start + cells.length &&
+        beginsInput(cells, position - start),
+    );
+  }
+
+  #beginSegment(core: RaftCore): void {
+    const last = this.#segments.at(-1);
+    const start = last === undefined ? 0 : last.start + last.cells.length;
+    const checkpoint = new Checkpoint(core, last?.checkpoint ?? null);
+    this.cells = [];
+    this.#segments.push({ start, checkpoint, cells: this.cells });
+    if (this.#segments.length > SEGMENTS_MAX) this.#segments.shift();
+  }
+}
+
+/** A page never parts an input from what came of it. */
+function beginsInput(cells: Cells, at: number): boolean {
+  return cells[at - 1] === END && !isEffect(cells[at]);
+}

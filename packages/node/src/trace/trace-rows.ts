@@ -1,0 +1,131 @@
+/*
+ * A trace is rows of cells; docs/recording.md lists them. What a busy node does all the time is written as
+ * numbers, so that it allocates nothing and keeps no message alive. What is rare is one cell of JSON.
+ */
+import type { LogEntry, RaftMessage } from "@quorate/wire";
+
+export type Cell = string | number | boolean | null;
+export type Row = readonly Cell[];
+
+/** Rows, one after the other, each followed by {@link END}. */
+export type Cells = (Cell | undefined)[];
+export const END = undefined;
+
+/** Rows that tell what came of the input before them. */
+const EFFECTS: ReadonlySet<unknown> = new Set([
+  "dice",
+  "result",
+  "send",
+  "store",
+  "apply",
+  "reads",
+  "snapshots",
+  "state",
+]);
+
+export function isEffect(kind: unknown): boolean {
+  return EFFECTS.has(kind);
+}
+
+export function rowsOf(cells: Cells): Row[] {
+  const rows: Row[] = [];
+  for (let start = 0; start < cells.length;) {
+    const end = cells.indexOf(END, start);
+    rows.push(cells.slice(start, end) as Cell[]);
+    start = end + 1;
+  }
+  return rows;
+}
+
+/**
+ * What the core can tell of an entry's content: a command's length, -1 less a no-op's, or a configuration
+ * in base64. It never reads a command, so no key or value is in a trace.
+ */
+export function contentOf({ kind, data }: LogEntry): number | string {
+  if (kind === "configuration") return Buffer.from(data).toString("base64");
+  return kind === "command" ? data.length : -1 - data.length;
+}
+
+let zeros = new Uint8Array(0);
+
+/** Stands for bytes of which the trace has only the length. */
+export function blankBytes(length: number): Uint8Array {
+  if (length > zeros.length) zeros = new Uint8Array(2 * length);
+  return zeros.subarray(0, length);
+}
+
+export function entryOf(index: number, term: number, content: number | string): LogEntry {
+  if (typeof content === "string") {
+    return { index, term, kind: "configuration", data: Buffer.from(content, "base64") };
+  }
+  return content < 0
+    ? { index, term, kind: "noop", data: blankBytes(-1 - content) }
+    : { index, term, kind: "command", data: blankBytes(content) };
+}
+
+/** Ends the row. */
+export function writeEntries(cells: Cells, entries: readonly LogEntry[]): void {
+  for (const entry of entries) cells.push(entry.index, entry.term, contentOf(entry));
+  cells.push(END);
+}
+
+/** Ends the row. */
+export function writeMessage(cells: Cells, message: RaftMessage): void {
+  if (message.type === "AppendEntries") {
+    const { type, term, leaderId, prevLogIndex, prevLogTerm, leaderCommit, round } = message;
+    cells.push(type, term, leaderId, prevLogIndex, prevLogTerm, leaderCommit, round);
+    writeEntries(cells, message.entries);
+  } else if (message.type === "AppendEntriesReply") {
+    const { type, term, success, prevLogIndex, matchIndex, conflictTerm, conflictIndex } = message;
+    cells.push(
+      type,
+      term,
+      success,
+      prevLogIndex,
+      matchIndex,
+      conflictTerm,
+      conflictIndex,
+      message.round,
+      END,
+    );
+  } else {
+    const told =
+      message.type === "InstallSnapshot" ? { ...message, data: message.data.length } : message;
+    cells.push(message.type, JSON.stringify(told), END);
+  }
+}
+
+/** The message that {@link writeMessage} wrote. */
+export function messageOf([type, ...cells]: Row): RaftMessage {
+  if (type === "AppendEntries") {
+    const [term, leaderId, prevLogIndex, prevLogTerm, leaderCommit, round, ...rest] = cells;
+    const entries = Array.from({ length: rest.length / 3 }, (_, at) =>
+      entryOf(...(rest.slice(3 * at, 3 * at + 3) as Parameters<typeof entryOf>)),
+    );
+    return {
+      type,
+      term,
+      leaderId,
+      prevLogIndex,
+      prevLogTerm,
+      entries,
+      leaderCommit,
+      round,
+    } as RaftMessage;
+  }
+  if (type === "AppendEntriesReply") {
+    const [term, success, prevLogIndex, matchIndex, conflictTerm, conflictIndex, round] = cells;
+    return {
+      type,
+      term,
+      success,
+      prevLogIndex,
+      matchIndex,
+      conflictTerm,
+      conflictIndex,
+      round,
+    } as RaftMessage;
+  }
+  const told = JSON.parse(String(cells[0])) as RaftMessage;
+  return told.type === "InstallSnapshot" ? { ...told, data: blankBytes(Number(told.data)) } : told;
+}

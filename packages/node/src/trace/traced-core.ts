@@ -1,0 +1,202 @@
+import type { LogIndex, NodeId, Origin, RaftMessage, RequestId, Role, Term } from "@quorate/wire";
+import type {
+  ChangeOptions,
+  ChangeResult,
+  ConfigurationTarget,
+  Output,
+  PersistBatch,
+  ProposeResult,
+  SnapshotChunk,
+  SnapshotPoint,
+  TransferResult,
+} from "../raft/index.ts";
+import { RaftCore } from "../raft/index.ts";
+import { type Cells, END, writeEntries, writeMessage } from "./trace-rows.ts";
+
+/** Where a core's rows go. */
+export interface TraceSink {
+  readonly cells: Cells;
+  /** The core has nothing to give out: a replay could begin here. */
+  atRest(core: RaftCore): void;
+  beforeTick(): void;
+}
+
+/** A core that writes down each input, each roll of its dice and each output, in their order. */
+export class TracedCore extends RaftCore {
+  readonly #sink: TraceSink;
+  #toldRole: Role = "follower";
+  #toldTerm: Term = 0;
+
+  constructor(
+    sink: TraceSink,
+    ...[config, recovered, random, codec]: ConstructorParameters<typeof RaftCore>
+  ) {
+    const below = (exclusiveMax: number): number => {
+      const rolled = random.below(exclusiveMax);
+      sink.cells.push("dice", rolled, END);
+      return rolled;
+    };
+    super(config, recovered, { below }, codec);
+    this.#sink = sink;
+  }
+
+  override tick(): void {
+    this.#sink.beforeTick();
+    this.#sink.cells.push("tick", END);
+    super.tick();
+  }
+
+  override receive(from: NodeId, message: RaftMessage): void {
+    this.#sink.cells.push("receive", from);
+    writeMessage(this.#sink.cells, message);
+    super.receive(from, message);
+  }
+
+  override propose(data: Uint8Array): ProposeResult {
+    this.#sink.cells.push("propose", data.length, END);
+    const result = super.propose(data);
+    this.#sink.cells.push("result", result.kind === "accepted" ? result.index : result.kind, END);
+    return result;
+  }
+
+  override readIndex(): RequestId {
+    this.#sink.cells.push("readIndex", END);
+    return super.readIndex();
+  }
+
+  override persisted(sequence: number): void {
+    this.#sink.cells.push("persisted", sequence, END);
+    super.persisted(sequence);
+  }
+
+  override peerDown(peer: NodeId): void {
+    this.#sink.cells.push("peerDown", peer, END);
+    super.peerDown(peer);
+  }
+
+  override changeMembers(target: ConfigurationTarget, options: ChangeOptions): ChangeResult {
+    this.#sink.cells.push("changeMembers", JSON.stringify([target, options]), END);
+    return this.#result(super.changeMembers(target, options));
+  }
+
+  override mintOrigin(origin: Origin): ChangeResult {
+    this.#sink.cells.push("mintOrigin", JSON.stringify(origin), END);
+    return this.#result(super.mintOrigin(origin));
+  }
+
+  override transferLeadership(target: NodeId | null): TransferResult {
+    this.#sink.cells.push("transferLeadership", target, END);
+    return this.#result(super.transferLeadership(target));
+  }
+
+  override snapshotTaken(index: LogIndex): SnapshotPoint | null {
+    this.#sink.cells.push("snapshotTaken", index, END);
+    return this.#result(super.snapshotTaken(index));
+  }
+
+  override snapshotChunkStored(chunk: SnapshotChunk, nextOffset: number): void {
+    this.#sink.cells.push("snapshotChunkStored", chunk.from, nextOffset);
+    writeMessage(this.#sink.cells, chunk.message);
+    super.snapshotChunkStored(chunk, nextOffset);
+  }
+
+  override snapshotReceived(chunk: SnapshotChunk): boolean {
+    this.#sink.cells.push("snapshotReceived", chunk.from);
+    writeMessage(this.#sink.cells, chunk.message);
+    return this.#result(super.snapshotReceived(chunk));
+  }
+
+  override pauseApplying(isPaused: boolean): void {
+    this.#sink.cells.push("pauseApplying", isPaused, END);
+    super.pauseApplying(isPaused);
+  }
+
+  /** An input too: a leader makes its messages when it is asked. */
+  override hasOutput(): boolean {
+    this.#sink.cells.push("hasOutput", END);
+    const has = super.hasOutput();
+    if (!has) this.#rest();
+    return has;
+  }
+
+  override takeOutput(): Output {
+    this.#sink.cells.push("takeOutput", END);
+    const output = super.takeOutput();
+    writeOutput(this.#sink.cells, output);
+    this.#rest();
+    return output;
+  }
+
+  override takeLastBatch(): PersistBatch | null {
+    this.#sink.cells.push("takeLastBatch", END);
+    const batch = super.takeLastBatch();
+    if (batch !== null) writeBatch(this.#sink.cells, batch);
+    return batch;
+  }
+
+  /** Writes role and term, if they are not those that were written last. */
+  tellState(): void {
+    const { role, currentTerm } = this;
+    if (role === this.#toldRole && currentTerm === this.#toldTerm) return;
+    this.#toldRole = role;
+    this.#toldTerm = currentTerm;
+    this.#sink.cells.push("state", role, currentTerm, END);
+  }
+
+  #rest(): void {
+    this.tellState();
+    this.#sink.atRest(this);
+  }
+
+  #result<Result>(result: Result): Result {
+    this.#sink.cells.push("result", JSON.stringify(result), END);
+    return result;
+  }
+}
+
+function writeOutput(cells: Cells, output: Output): void {
+  for (const { to, message } of output.messages) {
+    cells.push("send", to, 0);
+    writeMessage(cells, message);
+  }
+  for (const { to, message, afterSequence } of output.messagesAfterPersist) {
+    cells.push("send", to, afterSequence);
+    writeMessage(cells, message);
+  }
+  if (output.persist !== null) writeBatch(cells, output.persist);
+  if (output.committedEntries.length > 0) {
+    cells.push("apply");
+    writeEntries(cells, output.committedEntries);
+  }
+  for (const { requestId, readIndex } of output.readStates) {
+    cells.push("reads", requestId, readIndex, END);
+  }
+  for (const requestId of output.abortedReads) cells.push("reads", requestId, null, END);
+  const { installed, snapshotChunks, snapshotsToSend, snapshotAcks } = output;
+  if (
+    installed !== null ||
+    snapshotChunks.length + snapshotsToSend.length + snapshotAcks.length > 0
+  ) {
+    const pieces = snapshotChunks.map(({ from, message }) => [
+      from,
+      message.snapshotId,
+      message.offset,
+    ]);
+    cells.push(
+      "snapshots",
+      JSON.stringify({ installed, pieces, snapshotsToSend, snapshotAcks }),
+      END,
+    );
+  }
+}
+
+function writeBatch(cells: Cells, batch: PersistBatch): void {
+  const { sequence, hardState, snapshot, clearsVoteFloor } = batch;
+  const isPlain = hardState === null && snapshot === undefined && clearsVoteFloor === undefined;
+  cells.push(
+    "store",
+    sequence,
+    isPlain ? null : JSON.stringify({ hardState, snapshot, clearsVoteFloor }),
+  );
+  writeEntries(cells, batch.entries);
+}

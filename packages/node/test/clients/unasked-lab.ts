@@ -1,0 +1,12 @@
+import assert from "node:assert/strict";
+import { LabRequests } from "../../src/clients/lab-requests.ts";
+import { systemClock } from "../../src/server/system-clock.ts";
+
+/** For routers of tests that look into no node. */
+export const UNASKED_LAB = new LabRequests({
+  driver: () => assert.fail("the log was read"),
+  clock: systemClock,
+  wallMs: Date.now,
+  trace: null,
+  faults: null,
+});

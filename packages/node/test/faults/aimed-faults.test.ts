@@ -1,0 +1,164 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { AimedFault, Gate, RaftMessage, WeakLink } from "@quorate/wire";
+import { AimedFaults } from "../../src/faults/aimed-faults.ts";
+import type { Clock } from "../../src/ports/clock.ts";
+import type { Storage } from "../../src/ports/storage.ts";
+import { SeededRandom } from "../../src/testing/index.ts";
+import { LineFaults } from "../../src/transport/line-faults.ts";
+import { appendEntries, appendReply, entry } from "../harness/hand-driven/server-under-test.ts";
+
+const GATE: Gate = {
+  kind: "gate",
+  action: "drop",
+  direction: "to",
+  message: "AppendEntries",
+  peer: null,
+  index: null,
+  commit: null,
+  term: null,
+};
+const LINK: WeakLink = {
+  kind: "link",
+  peer: "n2",
+  direction: "to",
+  dropRate: 0,
+  delayMs: 50,
+  jitterMs: 10,
+};
+const BATCH = { sequence: 1, hardState: null, entries: [] };
+
+function bench() {
+  let nowMs = 0;
+  const timers = new Set<{ dueMs: number; fn: () => void }>();
+  const clock: Clock = {
+    nowMs: () => nowMs,
+    soon: (fn) => void clock.after(0, fn),
+    after: (delayMs, fn) => {
+      const timer = { dueMs: nowMs + delayMs, fn };
+      timers.add(timer);
+      return { cancel: () => timers.delete(timer) };
+    },
+  };
+  const pass = (ms: number): void => {
+    for (const endMs = nowMs + ms; nowMs < endMs;) {
+      nowMs += 1;
+      for (const timer of Array.from(timers)) {
+        if (timer.dueMs <= nowMs && timers.delete(timer)) timer.fn();
+      }
+    }
+  };
+  const happened: string[] = [];
+  const told: string[] = [];
+  const passed: RaftMessage[] = [];
+  const faults = new AimedFaults({
+    nodeId: "n1",
+    clock,
+    storage: { persist: () => happened.push(`write at ${nowMs}`) } as unknown as Storage,
+    endings: { crash: () => happened.push("crash"), failDisk: () => happened.push("failure") },
+    setLinks: () => undefined,
+    emit: ({ text }) => told.push(text),
+  });
+  const send = (message: RaftMessage, to = "n2") =>
+    faults.gates.meet("to", to, message, (one) => passed.push(one));
+  return { faults, clock, pass, happened, told, passed, send, timers };
+}
+
+test("aimed faults: each ends at its own time, is told twice, and leaves no timer", () => {
+  const { faults, pass, told, timers } = bench();
+  faults.aim(LINK, 100);
+  faults.aim(GATE, 2500);
+  pass(100);
+  assert.deepEqual(faults.all, [GATE]);
+  pass(2400);
+  assert.deepEqual([faults.all, timers.size], [[], 0]);
+  assert.deepEqual(told, [
+    "has a weak line to n2 (50±10 ms late), on purpose",
+    "drops outgoing AppendEntries, on purpose",
+    "no longer has a weak line to n2 (50±10 ms late)",
+    "no longer drops outgoing AppendEntries",
+  ]);
+});
+
+test("gates: only a message that meets every condition is stopped", () => {
+  const { faults, send, passed } = bench();
+  faults.aim({ ...GATE, peer: "n2", index: 7, commit: 5, term: 3 }, 100);
+  const meant = appendEntries({ term: 3, entries: [entry(7, 3)], leaderCommit: 5 });
+  send(meant);
+  assert.equal(passed.length, 0);
+  for (const other of [
+    { term: 2 },
+    { entries: [] },
+    { entries: [entry(6, 3)] },
+    { leaderCommit: 4 },
+  ]) {
+    send({ ...meant, ...other });
+  }
+  send(meant, "n3");
+  send(appendReply({ term: 3, matchIndex: 7 }));
+  faults.gates.meet("from", "n2", meant, (one) => passed.push(one));
+  assert.equal(passed.length, 7);
+});
+
+test("gates: held messages pass in order when the gate ends, 16 MB of them at most", () => {
+  const { faults, send, passed, pass } = bench();
+  faults.aim({ ...GATE, action: "hold" }, 100);
+  const entries = [{ ...entry(1, 1), data: new Uint8Array(1024 * 1024) }];
+  for (let term = 1; term <= 20; term += 1) send(appendEntries({ term, entries }));
+  faults.aim(LINK, 50);
+  pass(99);
+  assert.equal(passed.length, 0);
+  pass(1);
+  assert.deepEqual(
+    passed.map(({ term }) => term),
+    Array.from({ length: 16 }, (_, at) => at + 1),
+  );
+});
+
+test("disks: a slow one writes late, a full one when the node stops at the latest, a failing one never", () => {
+  for (const [trouble, expected] of [
+    ["slow", "write at 30"],
+    ["full", "write at 60"],
+    ["failing", "failure"],
+  ] as const) {
+    const { faults, pass, happened } = bench();
+    faults.aim({ kind: "disk", trouble, delayMs: 30 }, 1000);
+    faults.disk.persist(BATCH, () => assert.fail("only the storage says that a write is durable"));
+    pass(60);
+    assert.equal(faults.disk.shortage !== null, trouble === "full");
+    faults.stop();
+    assert.deepEqual(happened, [expected]);
+    assert.equal(faults.aim(GATE, 1), "the node is stopping");
+  }
+});
+
+test("aimed faults: what could never act is refused", () => {
+  const { faults } = bench();
+  const wrong: [AimedFault, RegExp][] = [
+    [{ ...LINK, peer: "n1" }, /itself/u],
+    [{ ...LINK, jitterMs: 51 }, /vary/u],
+    [{ ...LINK, delayMs: 60_001 }, /at most/u],
+    [{ ...GATE, message: "PreVote", index: 1 }, /names no entry/u],
+    [{ ...GATE, message: "PreVote", commit: 1 }, /commits nothing/u],
+    [{ ...GATE, message: "PutReply" }, /not be lost/u],
+    [{ ...GATE, action: "hold", message: "Put" }, /only receives/u],
+  ];
+  for (const [fault, words] of wrong) assert.match(faults.aim(fault, 10) ?? "", words);
+  assert.deepEqual(faults.all, []);
+});
+
+test("a weak line: delays vary within the jitter, and a busy line keeps its order and its pace", () => {
+  const { clock, pass } = bench();
+  const line = new LineFaults(clock, new SeededRandom("jitter"));
+  line.set([LINK]);
+  const delays: number[] = [];
+  for (let sent = 0; sent < 1000; sent += 1) {
+    const sentMs = clock.nowMs();
+    line.apply("n2", "to", () => assert.equal(delays.push(clock.nowMs() - sentMs), sent + 1));
+    pass(sent < 100 ? 30 : 0.1);
+  }
+  pass(61);
+  assert.equal(delays.length, 1000);
+  assert.deepEqual([Math.min(...delays) < 45, Math.max(...delays) > 55], [true, true]);
+  assert.ok(delays.every((ms) => ms >= 40 && ms <= 61));
+});

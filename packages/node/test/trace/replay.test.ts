@@ -1,0 +1,109 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { TraceReplay } from "../../src/lab/replay/trace-replay.ts";
+import { simulateStory } from "../../src/lab/simulated-stories.ts";
+import type { RaftCore } from "../../src/raft/index.ts";
+import { simulate } from "../../src/testing/index.ts";
+import { NodeTrace, type TraceLine } from "../../src/trace/node-trace.ts";
+import { scaled } from "../system/scale.ts";
+
+function linesOf(bytes: Uint8Array): TraceLine[] {
+  return Buffer.from(bytes)
+    .toString()
+    .trimEnd()
+    .split("\n")
+    .map((line) => JSON.parse(line) as TraceLine);
+}
+
+function verdictOf(lines: readonly TraceLine[]) {
+  const replay = new TraceReplay();
+  for (const line of lines) replay.take(line);
+  return replay.verdict;
+}
+
+/** All that it remembers is saved after every third of its short segments, so that nothing is left out. */
+class SavedTrace extends NodeTrace {
+  readonly saved: Uint8Array[] = [];
+  #segments = 0;
+
+  override atRest(core: RaftCore): void {
+    const { cells } = this;
+    super.atRest(core);
+    if (cells !== this.cells && (this.#segments += 1) % 3 === 0) this.saved.push(this.whole());
+  }
+}
+
+async function tracesOf(seed: number): Promise<SavedTrace[]> {
+  const traces: SavedTrace[] = [];
+  const createCore: SavedTrace["createCore"] = (...given) => {
+    const trace = new SavedTrace({
+      nodeId: given[0].nodeId,
+      bootId: "b",
+      wallMs: () => 0,
+      segmentCells: 500,
+    });
+    traces.push(trace);
+    return trace.createCore(...given);
+  };
+  const { failure } = await simulate(seed, { parts: { createCore, judgesSteps: true } });
+  assert.equal(failure, null);
+  return traces;
+}
+
+test("a trace replays to the same outputs from any checkpoint, under the simulator's faults", async () => {
+  const kinds = new Set<unknown>();
+  for (let seed = 1; seed <= scaled(4, 60); seed += 1) {
+    for (const bytes of (await tracesOf(seed)).flatMap((trace) => [
+      ...trace.saved,
+      trace.whole(),
+    ])) {
+      const lines = linesOf(bytes);
+      for (const [kind] of lines.flatMap(({ rows }) => rows)) kinds.add(kind);
+      const { broken, differs } = verdictOf(lines);
+      assert.deepEqual({ seed, broken, differs }, { seed, broken: null, differs: null });
+    }
+  }
+  for (const kind of [
+    "propose",
+    "reads",
+    "changeMembers",
+    "snapshotTaken",
+    "snapshotReceived",
+    "peerDown",
+    "state",
+  ]) {
+    assert.ok(kinds.has(kind), kind);
+  }
+});
+
+test("a trace is bounded, tells a reader what it has lost, and a changed output is noticed", async () => {
+  const [trace] = (await tracesOf(1)).toSorted((a, b) => b.saved.length - a.saved.length);
+  assert.ok(trace !== undefined && trace.saved.length > 2);
+  const lines = linesOf(trace.whole());
+  assert.ok(lines.length <= 4);
+  const { position } = trace.page(null, 0);
+  assert.deepEqual(
+    [trace.page("b", position), trace.page("b", 0), trace.page("other", position)].map(
+      ({ isFresh }) => isFresh,
+    ),
+    [false, true, true],
+  );
+  const changed = lines.map((line) => ({
+    ...line,
+    rows: line.rows.map((row) => (row[0] === "send" ? row.with(1, "n9") : row)),
+  }));
+  assert.match(verdictOf(changed).differs ?? "", /recorded .*"n9"/u);
+});
+
+test("the damage in the lab's simulated stories comes from the missing rule alone", () => {
+  const both = (name: string, scene: number) =>
+    [true, false].map((hasRule) => simulateStory(name, hasRule)[scene] ?? []);
+  const leaders = (name: string) =>
+    both(name, 1).map((nodes) => nodes.filter(({ role }) => role === "leader").length);
+  assert.deepEqual(
+    both("figure-8", 0).map(([n1]) => n1?.commitIndex),
+    [0, 2],
+  );
+  assert.deepEqual(leaders("naive-change"), [1, 2]);
+  assert.deepEqual(leaders("slow-link"), [1, 0]);
+});
