@@ -36,6 +36,9 @@ const LONG = [
   "message-soup",
   "kv/many-keys",
   "test/mit/",
+  "system/lab",
+  "system/record",
+  "trace/replay",
 ];
 
 /** Parts of the paths of tests that plant bugs. */
@@ -71,8 +74,8 @@ export const PROOFS: readonly Proof[] = [
   },
   {
     name: "long",
-    what: "the tests that have a long form: power cuts, large states, the course's labs",
-    whole: { minutes: 17, command: ["test.ts", "--long", ...LONG] },
+    what: "the tests that have a long form: power cuts, large states, the course's labs, the stories",
+    whole: { minutes: 22, command: ["test.ts", "--long", ...LONG] },
     part: (seed) => ({ minutes: 1, command: ["test.ts", "--long", pick(LONG, seed)] }),
   },
   {

@@ -1,5 +1,6 @@
 import type { ClusterReport, NodeReport } from "./cluster-report.ts";
 import { areWhat, MISSING_WORDS } from "./health-reasons.ts";
+import { isAimedAt } from "./node-health.ts";
 
 /** `2/3 up; no more loss is safe`. */
 export function describeMargin(report: ClusterReport): string {
@@ -41,7 +42,7 @@ export function repairCommands(nodes: readonly NodeReport[]): string[] {
     ...(down.length > 0 ? [`quorate start ${down.join(" ")}`] : []),
     ...lost.map((id) => `quorate member replace ${id}`),
     ...(paused.length > 0 ? [`quorate resume ${paused.join(" ")}`] : []),
-    ...(nodes.some((node) => node.cutFrom.length > 0) ? ["quorate heal"] : []),
+    ...(nodes.some((node) => node.cutFrom.length > 0 || isAimedAt(node)) ? ["quorate heal"] : []),
   ];
 }
 

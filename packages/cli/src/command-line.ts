@@ -218,6 +218,20 @@ function helpFormat(): Partial<Help> {
   };
 }
 
+/** With `record`, `-o` may name the file as well as the format. */
+function withRecordFile(args: readonly string[], isCommand: (name: string) => boolean): string[] {
+  const command = args.findIndex((word, at) => isCommand(word) && args[at - 1] !== "--name");
+  if (args[command] !== "record") return [...args];
+  return args.flatMap((word, at) => {
+    const joined = /^(?:-o|--output=|--output$)(.*)$/su.exec(word)?.[1];
+    const value = joined === "" ? args[at + 1] : joined;
+    if (at < command || joined === undefined || OUTPUT_FORMATS.some((format) => format === value)) {
+      return word;
+    }
+    return joined === "" ? "--file" : ["--file", joined];
+  });
+}
+
 /** Runs a command line. Resolves with the exit code after everything was written. */
 export async function runCommandLine(
   args: readonly string[],
@@ -253,7 +267,7 @@ export async function runCommandLine(
   addGlobalOptions(program);
   await addCommands(line, args);
   try {
-    await program.parseAsync([...args], { from: "user" });
+    await program.parseAsync(withRecordFile(args, isCommand), { from: "user" });
     return exitCode;
   } catch (error) {
     if (isHelpOrVersion(error)) return exitCodeOf("done");

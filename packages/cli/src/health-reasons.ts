@@ -1,4 +1,4 @@
-import type { NodeId } from "@quorate/wire";
+import { describeFault, type NodeId } from "@quorate/wire";
 
 import type { ClusterReport, NodeReport } from "./cluster-report.ts";
 import { describeCuts } from "./line-cuts.ts";
@@ -33,6 +33,11 @@ export function reasonsOf(facts: Facts): string[] {
     ...misunderstandings(nodes, facts),
     ...wrongPlaces(nodes, facts),
     ...lineFaults(nodes, facts),
+    ...nodes.flatMap((node) =>
+      (statusOf(node)?.aimedFaults ?? []).map(
+        (fault) => `${node.id} ${describeFault(fault)}, on purpose`,
+      ),
+    ),
     ...differences(nodes),
     ...fullStore(facts),
   ];
@@ -128,9 +133,14 @@ function wrongPlaces(nodes: readonly NodeReport[], { leader }: Facts): string[] 
 }
 
 function lineFaults(nodes: readonly NodeReport[], facts: Facts): string[] {
-  const weak = nodes.filter((node) =>
-    (statusOf(node)?.faults ?? []).some(({ dropRate }) => dropRate < 1),
-  );
+  const weak = nodes.filter((node) => {
+    const { faults = [], aimedFaults = [] } = statusOf(node) ?? {};
+    // Aimed ones are told one by one.
+    return (
+      faults.some(({ dropRate }) => dropRate < 1) &&
+      !aimedFaults.some(({ kind }) => kind === "link")
+    );
+  });
   return [
     ...(facts.cuts.length === 0 ? [] : [describePartition(facts)]),
     ...(weak.length === 0 ? [] : [`lines of ${namesOf(weak)} lose or delay messages on purpose`]),

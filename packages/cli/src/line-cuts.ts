@@ -52,10 +52,18 @@ export function setCuts(
   cuts: readonly LineCut[],
   ttlMs: number,
 ): Promise<CutOutcome[]> {
+  return askEach(nodes, ({ id, address }) => client.setFaults(address, rulesAt(id, cuts), ttlMs));
+}
+
+/** Asks all at once, and tells who obeyed. */
+export function askEach(
+  nodes: readonly NodeAddress[],
+  ask: (node: NodeAddress) => Promise<unknown>,
+): Promise<CutOutcome[]> {
   return Promise.all(
     nodes.map(async ({ id, address }) => {
       try {
-        await client.setFaults(address, rulesAt(id, cuts), ttlMs);
+        await ask({ id, address });
         return { id, address, error: null };
       } catch (error) {
         if (!(error instanceof RequestError)) throw error;

@@ -55,6 +55,11 @@ export function statusOf(node: NodeObservation): NodeStatus | null {
   return node.answer.kind === "answered" ? node.answer.status : null;
 }
 
+/** Whether it says that it has a weak line, a troubled disk or a gate on purpose. */
+export function isAimedAt(node: NodeObservation): boolean {
+  return (statusOf(node)?.aimedFaults ?? []).length > 0;
+}
+
 /**
  * Why the other nodes refuse it, and what helps; null: they do not. Both sides of a connection
  * report a refusal. The leader and its followers are not the ones that are refused.

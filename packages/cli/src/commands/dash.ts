@@ -1,16 +1,24 @@
+import { writeFileSync } from "node:fs";
 import type { NodeId } from "@quorate/wire";
 
 import type { CommandLine } from "../command-line.ts";
-import { wholeNumberArgument } from "../command-line.ts";
+import { durationArgument, wholeNumberArgument } from "../command-line.ts";
 import type { CommandContext } from "../context.ts";
-import type { LocalActionResult, LocalActions, LocalNode } from "../dash/index.ts";
+import type { DashOptions, LocalActionResult, LocalActions, LocalNode } from "../dash/index.ts";
 import { CommandError } from "../errors.ts";
+import { openInput, pathOf } from "../input-file.ts";
+import { onFile } from "../local-cluster/file-failure.ts";
 import { launchNodes } from "../local-cluster/launch.ts";
 import type { ClusterLock } from "../local-cluster/cluster-lock.ts";
 import { lockCluster } from "../local-cluster/cluster-lock.ts";
 import type { LocalCluster, LocalNodeReport } from "../local-cluster/local-cluster.ts";
 import { startProgressOf } from "../local-cluster/start-progress.ts";
+import { loadReplay } from "../recording/load-replay.ts";
+import { readRecording } from "../recording/recording-file.ts";
 import { resolveTarget } from "../target.ts";
+import { runForKey, takeTour } from "./dash-commands.ts";
+import { dashDefaults } from "./dash-defaults.ts";
+import { checkOutputs } from "./recording-run.ts";
 import { LOCK_TIMEOUT_MS } from "./lifecycle.ts";
 
 const EXAMPLES = `
@@ -18,6 +26,8 @@ Examples:
   quorate dash                in the terminal, until q
   quorate dash --once         one picture of now, for a bug report
   quorate dash --read-only    no key changes anything
+  quorate dash --once --svg now.svg
+  quorate dash --replay run.jsonl --at 40s
 
 Leaving the dashboard leaves the nodes running.
 `;
@@ -28,6 +38,10 @@ interface DashFlags {
   readonly ascii: boolean;
   readonly readOnly: boolean;
   readonly fps: number;
+  readonly mouse: boolean;
+  readonly svg?: string;
+  readonly replay?: string;
+  readonly at?: number;
 }
 
 const STOP_GRACE_MS = 5_000;
@@ -121,31 +135,57 @@ function localActionsOf(cluster: LocalCluster, hint: (text: string) => string): 
   };
 }
 
-async function dash(context: CommandContext, flags: DashFlags): Promise<number> {
-  if (context.printer.format === "json") {
-    throw new CommandError("usage", "dash draws for people: it has no JSON", {
-      try: ["quorate status -o json"],
-    });
-  }
+function liveOptions(context: CommandContext, base: DashOptions): DashOptions {
   const target = resolveTarget(context);
   const { cluster } = target;
-  const addresses = cluster?.nodes().map((node) => node.address);
+  const isGreeted = cluster !== null && !base.once && !base.readOnly && base.stdin.isTTY;
+  return {
+    ...base,
+    endpoints: cluster?.nodes().map((node) => node.address) ?? target.endpoints,
+    clusterName: cluster === null ? target.endpoints.join(",") : cluster.name,
+    localActions: cluster === null ? null : localActionsOf(cluster, base.hint),
+    runCommand: (words) => runForKey(context, target, words),
+    ...(isGreeted ? { greeting: "New here? T shows a failover, a split brain and a repair" } : {}),
+  };
+}
+
+async function optionsOf(
+  context: CommandContext,
+  { svg, replay: file, at, ...flags }: DashFlags,
+): Promise<DashOptions> {
+  let base: DashOptions = { ...dashDefaults(context), ...flags };
+  if (svg !== undefined) {
+    checkOutputs([svg], /\.svg$/iu.test(svg), file);
+    const savePicture = (picture: string): void => {
+      onFile(svg, "written", () => writeFileSync(pathOf(svg), picture));
+      context.printer.line(`✓ Wrote ${svg}.`);
+    };
+    base = { ...base, once: true, savePicture };
+  }
+  if (file === undefined) {
+    if (at === undefined) return liveOptions(context, base);
+    throw new CommandError("usage", "--at names a time in a recording", {
+      try: ["quorate dash --replay run.jsonl --at 40s"],
+    });
+  }
+  context.printer.progress("reading the recording");
+  const replay = await loadReplay(
+    readRecording(await openInput(context, file), file),
+    at ?? (base.once ? Infinity : 0),
+  );
+  return { ...base, replay, clusterName: replay.clusterName };
+}
+
+async function dash(context: CommandContext, flags: DashFlags): Promise<number> {
+  const options = await optionsOf(context, flags);
   context.interrupts.leaveToCommand();
-  const hint = (text: string): string => context.printer.hints.in(text);
   // Ink takes a quarter of a second to load, so only this command loads it.
   const { runDash } = await import("../dash/index.ts");
-  return runDash({
-    ...flags,
-    endpoints: addresses ?? target.endpoints,
-    clusterName: cluster === null ? target.endpoints.join(",") : cluster.name,
-    localActions: cluster === null ? null : localActionsOf(cluster, hint),
-    hint,
-    noColor: !context.options.color || (context.environment["NO_COLOR"] ?? "") !== "",
-    stdin: process.stdin,
-    stdout: process.stdout,
-    stderr: process.stderr,
-    env: context.environment,
-  });
+  for (;;) {
+    const ending = await runDash(options);
+    if (ending !== "tour") return ending;
+    await takeTour(context);
+  }
 }
 
 export function addDashCommand({ program, act }: CommandLine): void {
@@ -153,8 +193,14 @@ export function addDashCommand({ program, act }: CommandLine): void {
     .command("dash")
     .alias("top")
     .summary("watch the cluster live in the terminal")
-    .description("Shows roles, terms, logs and events live; keys kill, restart and pause nodes.")
+    .description(
+      "Shows roles, terms, logs and events live; keys break and mend the cluster, and rewind.",
+    )
     .option("--once", "print one frame and end", false)
+    .option("--svg <file>", "draw that frame as a picture")
+    .option("--replay <file>", "step through a recording instead")
+    .option("--at <duration>", "open it this long after its start", durationArgument)
+    .option("--no-mouse", "leave the mouse to the terminal, to select text")
     .option("--plain", "lines of text instead of a screen", false)
     .option("--ascii", "only ASCII characters", false)
     .option("--read-only", "no key changes anything", false)

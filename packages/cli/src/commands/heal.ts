@@ -4,11 +4,11 @@ import { describeHealth, repairCommands } from "../cluster-wording.ts";
 import type { CommandLine } from "../command-line.ts";
 import type { CommandContext } from "../context.ts";
 import { CommandError } from "../errors.ts";
-import type { NodeAddress } from "../line-cuts.ts";
-import type { NodeHealth } from "../node-health.ts";
+import { askEach, type NodeAddress } from "../line-cuts.ts";
+import { isAimedAt, type NodeHealth } from "../node-health.ts";
 import { observeCluster } from "../observe.ts";
 import type { AskedCluster } from "./line-request.ts";
-import { failureOf, look, tell } from "./line-request.ts";
+import { clientOf, failureOf, look } from "./line-request.ts";
 
 const HEAL_EXAMPLES = `
 Examples:
@@ -27,7 +27,9 @@ function toHeal({ nodes, report }: AskedCluster): NodeAddress[] {
     const node = report.nodes.find((other) => other.id === id);
     // A process that has ended took its cuts with it.
     if (node === undefined || ENDED.has(node.health)) return false;
-    return node.answer.kind !== "answered" || node.answer.status.faults.length > 0;
+    return (
+      node.answer.kind !== "answered" || node.answer.status.faults.length > 0 || isAimedAt(node)
+    );
   });
 }
 
@@ -37,7 +39,13 @@ function reportsOf({ report }: AskedCluster, nodes: readonly NodeAddress[]): Nod
 
 async function heal(context: CommandContext): Promise<void> {
   const asked = await look(context);
-  const outcomes = await tell(asked, toHeal(asked), [], 0);
+  await using client = clientOf(asked);
+  const outcomes = await askEach(toHeal(asked), async ({ address }) => {
+    await client.setFaults(address, [], 0);
+    // Only where there are any: a node of the first release does not know the request.
+    const { aimedFaults = [] } = await client.status(address);
+    if (aimedFaults.length > 0) await client.inspect(address).aim(null, 0);
+  });
   const healed = outcomes.filter(({ error }) => error === null).map(({ id }) => id);
   // A node that refuses cuts has none.
   const failed = outcomes.filter(
@@ -58,8 +66,8 @@ async function heal(context: CommandContext): Promise<void> {
     );
   }
   const { printer } = context;
-  const what =
-    healed.length === 0 ? "No line was cut." : `Healed the lines of ${healed.join(", ")}.`;
+  const deed = asked.report.nodes.some(isAimedAt) ? "Ended the faults" : "Healed the lines";
+  const what = healed.length === 0 ? "No line was cut." : `${deed} of ${healed.join(", ")}.`;
   const report = reportCluster(await observeCluster(asked.target, context.options.timeoutMs));
   printer.line(`${what} ${describeHealth(report).text}`);
   printer.document("HealResult", { healed });
@@ -68,8 +76,8 @@ async function heal(context: CommandContext): Promise<void> {
 export function addHealCommand({ program, act }: CommandLine): void {
   program
     .command("heal")
-    .summary("heal all lines that partition cut")
-    .description("Heals every line between nodes that was cut.")
+    .summary("undo partition, link, disk and gate")
+    .description("Heals every line between nodes, and ends the faults of disks and all gates.")
     .addHelpText("after", HEAL_EXAMPLES)
     .action(() => act((context) => heal(context)));
 }

@@ -36,6 +36,9 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
         names: ["partition"],
         load: async () => (await import("./partition.ts")).addPartitionCommand,
       },
+      { names: ["link"], load: async () => (await import("./link.ts")).addLinkCommand },
+      { names: ["disk"], load: async () => (await import("./disk.ts")).addDiskCommand },
+      { names: ["gate"], load: async () => (await import("./gate.ts")).addGateCommand },
       { names: ["heal"], load: async () => (await import("./heal.ts")).addHealCommand },
       { names: ["add-node"], load: async () => (await import("./add-node.ts")).addAddNodeCommand },
       {
@@ -80,6 +83,16 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
         aliases: ["top"],
         load: async () => (await import("./dash.ts")).addDashCommand,
       },
+    ],
+  },
+  {
+    title: "Understand:",
+    files: [
+      { names: ["tour", "lab"], load: async () => (await import("./lab.ts")).addLabCommands },
+      { names: ["why"], load: async () => (await import("./why.ts")).addWhyCommand },
+      { names: ["doctor"], load: async () => (await import("./doctor.ts")).addDoctorCommand },
+      { names: ["record"], load: async () => (await import("./record.ts")).addRecordCommand },
+      { names: ["report"], load: async () => (await import("./report.ts")).addReportCommand },
     ],
   },
   {

@@ -1,8 +1,10 @@
+import type { NodeId } from "@quorate/wire";
 import { QuorateClient } from "@quorate/wire/client";
 
 import type { ClusterReport } from "../cluster-report.ts";
 import { reportCluster } from "../cluster-report.ts";
 import type { CommandContext, Target } from "../context.ts";
+import { CommandError } from "../errors.ts";
 import type { ExitReason } from "../exit-codes.ts";
 import type { CutOutcome, LineCut, NodeAddress } from "../line-cuts.ts";
 import { setCuts } from "../line-cuts.ts";
@@ -28,23 +30,37 @@ export async function look(context: CommandContext): Promise<AskedCluster> {
   return { context, target, report, nodes: members.map(({ id, address }) => ({ id, address })) };
 }
 
-/** Asks these nodes, one by one, with a client of its own. */
-export async function tell(
-  { context, target }: AskedCluster,
-  nodes: readonly NodeAddress[],
-  cuts: readonly LineCut[],
-  ttlMs: number,
-): Promise<CutOutcome[]> {
-  const client = new QuorateClient({
+/** The member that a name, or the word `leader`, means. */
+export function resolveMember(name: string, { report, nodes }: AskedCluster): NodeId {
+  if (name === "leader" && report.leader !== null) return report.leader.id;
+  if (nodes.some(({ id }) => id === name)) return name;
+  throw new CommandError("notFound", `there is no node "${name}"`, {
+    why: [`nodes: ${nodes.map(({ id }) => id).join(", ")}; or leader`],
+    try: ["quorate status"],
+  });
+}
+
+/** A client for questions to single nodes, which answer at once or not at all. */
+export function clientOf({
+  context,
+  target,
+}: Pick<AskedCluster, "context" | "target">): QuorateClient {
+  return new QuorateClient({
     endpoints: [...target.endpoints],
     timeoutMs: Math.min(REQUEST_TIMEOUT_MS, context.options.timeoutMs),
     clientName: "quorate",
   });
-  try {
-    return await setCuts(client, nodes, cuts, ttlMs);
-  } finally {
-    await client.close();
-  }
+}
+
+/** Asks these nodes, one by one, with a client of its own. */
+export async function tell(
+  asked: AskedCluster,
+  nodes: readonly NodeAddress[],
+  cuts: readonly LineCut[],
+  ttlMs: number,
+): Promise<CutOutcome[]> {
+  await using client = clientOf(asked);
+  return await setCuts(client, nodes, cuts, ttlMs);
 }
 
 /** Those that answer. */

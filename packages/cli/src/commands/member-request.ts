@@ -1,8 +1,11 @@
 import type { MembersChange } from "@quorate/wire";
 import type { ChangeMembersOptions, ChangeMembersResult } from "@quorate/wire/client";
 
+import type { ClusterReport } from "../cluster-report.ts";
+import { ClusterWatch } from "../cluster-watch.ts";
 import type { CommandContext, Target } from "../context.ts";
 import { CommandError } from "../errors.ts";
+import { statusOf } from "../node-health.ts";
 import type { JsonValue } from "../output/json.ts";
 import { jsonCount } from "../output/json.ts";
 import { requestFrom } from "./keys.ts";
@@ -34,6 +37,33 @@ export async function requestChange(
     );
   } catch (error) {
     throw error instanceof CommandError ? explained(error) : error;
+  }
+}
+
+/** The leader answers when C_old,new is committed. Who leaves may be stopped only once C_new is (Raft §6). */
+export async function waitForNewMembers(
+  { options, printer }: CommandContext,
+  target: Target,
+  begun: ChangeMembersResult,
+): Promise<void> {
+  const look = ({ nodes }: ClusterReport): object | null =>
+    nodes
+      .flatMap((node) => statusOf(node) ?? [])
+      .find(
+        ({ configurationIndex: index, commitIndex, members, retired }) =>
+          index >= begun.configurationIndex &&
+          (retired || (commitIndex >= index && members.every(({ role }) => role !== "leaving"))),
+      ) ?? null;
+  const watch = new ClusterWatch(target);
+  try {
+    if ((await watch.until(look, options.timeoutMs, null)) !== null) return;
+    printer.note(
+      printer.hints.in(
+        "The change will be finished, but is not yet. Stop no node until quorate member list shows it.",
+      ),
+    );
+  } finally {
+    await watch.close();
   }
 }
 

@@ -17,7 +17,7 @@ import { noNodeAnswers } from "../unreachable.ts";
 import { ADD_AND_WAIT, growByOne } from "./add-node.ts";
 import { lock } from "./lifecycle.ts";
 import type { ChangeFlags } from "./member-request.ts";
-import { printChange, requestChange } from "./member-request.ts";
+import { printChange, requestChange, waitForNewMembers } from "./member-request.ts";
 import { KEEP_DATA, shrinkByOne } from "./remove-node.ts";
 
 const EXAMPLES = `
@@ -80,7 +80,10 @@ async function change(
   wanted: MembersChange,
   flags: ChangeFlags,
 ): Promise<void> {
-  const result = await requestChange(context, resolveTarget(context), wanted, flags);
+  const target = resolveTarget(context);
+  const result = await requestChange(context, target, wanted, flags);
+  const mayBeJoint = wanted.kind === "remove" || wanted.kind === "replace";
+  if (mayBeJoint && !flags.dryRun) await waitForNewMembers(context, target, result);
   printChange(context, wanted, flags, result);
 }
 

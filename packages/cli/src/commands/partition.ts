@@ -1,17 +1,16 @@
 import type { NodeId } from "@quorate/wire";
-import { Option } from "commander";
 
 import { repairCommands } from "../cluster-wording.ts";
 import type { CommandLine } from "../command-line.ts";
-import { durationArgument } from "../command-line.ts";
 import type { CommandContext } from "../context.ts";
 import { formatDuration } from "../durations.ts";
 import { CommandError } from "../errors.ts";
 import type { CutOutcome, LineCut } from "../line-cuts.ts";
 import { cutsBetween, cutsOneWay, describeCuts, hasObeyed, uncutLines } from "../line-cuts.ts";
 import type { JsonValue } from "../output/json.ts";
+import { forOption } from "./fault-request.ts";
 import type { AskedCluster } from "./line-request.ts";
-import { failureOf, look, reachable, tell } from "./line-request.ts";
+import { failureOf, look, reachable, resolveMember, tell } from "./line-request.ts";
 
 const PARTITION_EXAMPLES = `
 Examples:
@@ -31,24 +30,6 @@ Undo: quorate heal
 interface PartitionOptions {
   readonly oneWay: boolean;
   readonly for: number;
-}
-
-function ttlArgument(text: string): number {
-  const ttlMs = durationArgument(text);
-  if (ttlMs >= 1) return ttlMs;
-  throw new CommandError("usage", `--for: "${text}" is too short for a partition`, {
-    why: ["it lasts 1ms or more, at most 24h"],
-    try: ["quorate partition n1 --for 30s", "quorate heal"],
-  });
-}
-
-function resolveMember(name: string, { report, nodes }: AskedCluster): NodeId {
-  if (name === "leader" && report.leader !== null) return report.leader.id;
-  if (nodes.some(({ id }) => id === name)) return name;
-  throw new CommandError("notFound", `there is no node "${name}"`, {
-    why: [`nodes: ${nodes.map(({ id }) => id).join(", ")}; or leader`],
-    try: ["quorate status"],
-  });
 }
 
 /** The sides that the arguments name. All other nodes form one more side. */
@@ -188,11 +169,7 @@ export function addPartitionCommand({ program, act }: CommandLine): void {
     .description("Cuts the lines between groups of nodes, as a broken network would.")
     .argument("[groups...]", "nodes of one side, with commas between; several sides allowed")
     .option("--one-way", "lose only what the first side sends", false)
-    .addOption(
-      new Option("--for <duration>", "heal by itself after this long")
-        .default(600_000, "10m")
-        .argParser(ttlArgument),
-    )
+    .addOption(forOption("partition"))
     .addHelpText("after", PARTITION_EXAMPLES)
     .action((groups: string[], options: PartitionOptions) =>
       act((context) => partition(context, groups, options)),

@@ -8,6 +8,7 @@ import { ClusterWatch } from "../cluster-watch.ts";
 import type { CommandContext, Target } from "../context.ts";
 import { formatDuration } from "../durations.ts";
 import { CommandError } from "../errors.ts";
+import { printPlan } from "../loss-plan.ts";
 import { observeCluster } from "../observe.ts";
 import { healthLine, reportFields, statusTable } from "../output/status-table.ts";
 import { resolveTarget } from "../target.ts";
@@ -27,6 +28,7 @@ type Awaited = "healthy" | "leader";
 
 interface StatusOptions {
   readonly wait?: Awaited;
+  readonly plan: boolean;
 }
 
 const CONDITIONS: Readonly<Record<Awaited, (report: ClusterReport) => boolean>> = {
@@ -52,7 +54,7 @@ async function waitFor(context: CommandContext, target: Target, wait: Awaited): 
   }
 }
 
-function printReport(context: CommandContext, report: ClusterReport): void {
+function printReport(context: CommandContext, report: ClusterReport, hasPlan = false): void {
   const { printer } = context;
   printer.table(statusTable(report, printer));
   if (printer.isTerminal || printer.format === "table") {
@@ -60,14 +62,15 @@ function printReport(context: CommandContext, report: ClusterReport): void {
   } else if (printer.format === "simple") {
     printer.note(healthLine(report, printer.paintError, printer.hints));
   }
-  printer.document("ClusterStatus", reportFields(report));
+  const plan = hasPlan && report.members.length > 0 ? { plan: printPlan(printer, report) } : {};
+  printer.document("ClusterStatus", { ...reportFields(report), ...plan });
 }
 
 async function status(context: CommandContext, options: StatusOptions): Promise<void> {
   const target = resolveTarget(context);
   if (options.wait !== undefined) await waitFor(context, target, options.wait);
   const report = reportCluster(await observeCluster(target, context.options.timeoutMs));
-  printReport(context, report);
+  printReport(context, report, options.plan);
   if (report.health !== "unreachable") return;
   const isStarting = report.nodes.some(({ health }) => health === "starting");
   if (isStarting) {
@@ -90,6 +93,7 @@ export function addStatusCommand({ program, act }: CommandLine): void {
         "leader",
       ]),
     )
+    .option("--plan", "also the votes, the majority, and what each loss would leave", false)
     .addHelpText("after", EXAMPLES)
     .action((options: StatusOptions) => act((context) => status(context, options)));
 }

@@ -185,7 +185,7 @@ function printRunning(
   const starts = describeStarts(nodes);
   if (starts !== "") printer.line(`${printer.paint("warning", "!")} ${starts}`);
   printer.table(startedTable(nodes, report?.nodes ?? []), "readable");
-  const next = ["put hello world", "get hello", "kill leader --wait", "dash", "down"];
+  const next = ["put hello world", "get hello", "kill leader --wait", "dash", "tour", "down"];
   const commands = next.map((words) => printer.hints.in(`quorate ${words}`));
   printer.line(`Next:  ${commands.join("  ·  ")}`);
   printer.document("UpResult", {

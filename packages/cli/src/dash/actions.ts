@@ -1,16 +1,13 @@
-import { reportCluster } from "../cluster-report.ts";
+import { withoutNode } from "../loss-plan.ts";
 import type { LocalActionResult, LocalActions } from "./local-actions.ts";
 import type { ClusterView, NodeRow } from "./select.ts";
-import type { Fault, StatusMessage } from "./ui-state.ts";
-import type { KeyAction } from "./keymap.ts";
-
-/** Keys that act on one node's process. */
-export type FaultAction = "kill" | "killLeader" | "startOrRestart" | "pauseOrResume";
+import type { Deed, Fault, StatusMessage } from "./ui-state.ts";
+import type { FaultAction, KeyAction } from "./keymap.ts";
 
 /** What a key will do: something at once, something after a yes, or nothing, and why. */
 export type Plan =
-  | { readonly kind: "run"; readonly fault: Fault }
-  | { readonly kind: "ask"; readonly fault: Fault; readonly question: string }
+  | { readonly kind: "run"; readonly deed: Deed }
+  | { readonly kind: "ask"; readonly deed: Deed; readonly question: string }
   | { readonly kind: "refuse"; readonly why: string };
 
 /** What this dashboard may change. */
@@ -18,6 +15,7 @@ export interface Permissions {
   readonly readOnly: boolean;
   readonly hasLocalActions: boolean;
   readonly isFrozen: boolean;
+  readonly isReplay?: boolean;
 }
 
 /** Whether `action` acts on a node's process. */
@@ -27,6 +25,7 @@ export function isFaultAction(action: KeyAction): action is FaultAction {
 
 /** Why all keys that change something are disabled; null: they are enabled. */
 export function changesRefused(permissions: Permissions): string | null {
+  if (permissions.isReplay === true) return "this is a recording";
   if (permissions.isFrozen) return "the screen is frozen at an earlier moment; space goes on live";
   return permissions.readOnly ? "this dashboard is read-only" : null;
 }
@@ -67,25 +66,23 @@ export function planFault(
       return ask({ kind: "kill", nodeId }, `kill ${nodeId} with SIGKILL`, row, view);
     case "startOrRestart":
       return state === "stopped"
-        ? { kind: "run", fault: { kind: "start", nodeId } }
+        ? { kind: "run", deed: { kind: "start", nodeId } }
         : ask({ kind: "restart", nodeId }, `restart ${nodeId}`, row, view);
     case "pauseOrResume":
-      return { kind: "run", fault: { kind: state === "paused" ? "resume" : "pause", nodeId } };
+      return state === "paused"
+        ? { kind: "run", deed: { kind: "resume", nodeId } }
+        : ask({ kind: "pause", nodeId }, `pause ${nodeId}`, row, view);
   }
 }
 
 function ask(fault: Fault, what: string, row: NodeRow, view: ClusterView): Plan {
   const leads = row.condition === "leader" ? ", the leader" : "";
-  return { kind: "ask", fault, question: `${what}${leads}? ${effectOfLosing(row, view)}` };
+  return { kind: "ask", deed: fault, question: `${what}${leads}? ${effectOfLosing(row, view)}` };
 }
 
 /** What remains without `row`: "leaves 2/3 up: no more loss is safe". */
 export function effectOfLosing(row: NodeRow, { report }: ClusterView): string {
-  const gone = { answer: { kind: "refused" }, localState: "down" } as const;
-  const left = reportCluster(
-    report.nodes.map((node) => (node.id === row.id ? { ...node, ...gone } : node)),
-  );
-  const { up, size, lossesSafe } = left;
+  const { up, size, lossesSafe } = withoutNode(report, row.id);
   const leaves = `leaves ${up}/${size} up`;
   if (lossesSafe < 0) return `${leaves}: no quorum, writes stop`;
   if (lossesSafe === 0) return `${leaves}: no more loss is safe`;

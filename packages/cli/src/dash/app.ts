@@ -1,7 +1,15 @@
-import { Box, Text, useInput, useWindowSize } from "ink";
-import { createElement, memo, type ReactElement, useRef, useSyncExternalStore } from "react";
+import { Box, Text, useInput, usePaste, useStdin, useWindowSize } from "ink";
+import {
+  createElement,
+  memo,
+  type ReactElement,
+  useEffect,
+  useRef,
+  useSyncExternalStore,
+} from "react";
 import type { Dashboard } from "./dashboard.ts";
 import type { FrameScheduler } from "./frame-scheduler.ts";
+import { pointedAt } from "./mouse.ts";
 import { type DrawingStyle, frameLines } from "./screens/frame.ts";
 
 /** What the root component draws from. */
@@ -24,7 +32,7 @@ export function App(props: AppProps): ReactElement {
   // A Windows console scrolls when its last cell is written.
   const rows = process.platform === "win32" ? size.rows - 1 : size.rows;
   const lines = frameLines(dashboard.model(), { columns: size.columns, rows }, style);
-  const keys = hasKeys ? createElement(Keys, { key: "keys", dashboard }) : null;
+  const keys = hasKeys ? createElement(Keys, { key: "keys", dashboard, lines }) : null;
   return createElement(
     Box,
     { flexDirection: "column", width: size.columns, height: rows, overflow: "hidden" },
@@ -38,7 +46,25 @@ const Line = memo(function Line({ text }: { readonly text: string }): ReactEleme
 });
 
 /** Listens to the keyboard; only mounted on a terminal, where raw mode works. */
-function Keys({ dashboard }: { readonly dashboard: Dashboard }): null {
+function Keys({
+  dashboard,
+  lines,
+}: {
+  readonly dashboard: Dashboard;
+  readonly lines: readonly string[];
+}): null {
+  const { stdin } = useStdin();
+  const drawn = useRef(lines);
+  drawn.current = lines;
   useInput((input, key) => dashboard.press(input, key));
+  usePaste((text) => dashboard.paste(text));
+  useEffect(() => {
+    // Ink drops the reports of the mouse. What it reads is told to this listener too.
+    const onData = (data: string | Buffer): void => {
+      for (const at of pointedAt(data.toString(), drawn.current)) dashboard.point(at);
+    };
+    stdin.on("data", onData);
+    return () => void stdin.off("data", onData);
+  }, [stdin, dashboard]);
   return null;
 }

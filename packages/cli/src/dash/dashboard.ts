@@ -1,29 +1,41 @@
 import type { NodeId } from "@quorate/wire";
+import type { Replay } from "../recording/load-replay.ts";
 import {
   changesRefused,
   isFaultAction,
   parseAssignment,
   planFault,
   runFault,
-  type FaultAction,
   type Permissions,
+  type Plan,
 } from "./actions.ts";
-import { graphemesOf } from "./format.ts";
+import { planCommand } from "./cluster-actions.ts";
+import { History, type Moment } from "./history.ts";
 import {
   bindingOf,
   characterKeyName,
+  type FaultAction,
   type KeyAction,
   type PressedKey,
   specialKeyName,
 } from "./keymap.ts";
 import type { LocalActions } from "./local-actions.ts";
+import { type Lookups, NO_LOOKUPS } from "./lookups.ts";
+import type { Pointed } from "./mouse.ts";
+import type { Narration } from "./narration.ts";
+import { navigate } from "./navigation.ts";
 import type { ScreenModel } from "./screens/overview.ts";
-import { type ClusterView, type NodeRow, selectView } from "./select.ts";
+import { selectView } from "./select.ts";
 import { type ClusterState, type DashInput, emptyCluster, reduce } from "./store.ts";
-import { type Fault, INITIAL_UI, type StatusMessage, type UiState } from "./ui-state.ts";
+import { type Deed, type Fault, INITIAL_UI, type StatusMessage, type UiState } from "./ui-state.ts";
 
 /** Longest key=value that the prompt takes: beyond it, `quorate put` reads from a file. */
 const DRAFT_MAX_LENGTH = 4_096;
+
+/** Moments that one can go back to: a quarter of an hour under load. */
+const MOMENTS_MAX = 1000;
+
+export type Leaving = "quit" | "tour";
 
 /** What the dashboard's state needs from its surroundings. */
 export interface DashboardOptions {
@@ -38,7 +50,14 @@ export interface DashboardOptions {
   readonly write: (key: string, value: string) => Promise<StatusMessage>;
   readonly nowMs: () => number;
   /** Called when the user asks to leave. */
-  readonly onQuit: () => void;
+  readonly onQuit: (leaving: Leaving) => void;
+  /** Runs `quorate` with these words and says what came of it; never rejects. Absent: no key can. */
+  readonly runCommand?: (words: readonly string[]) => Promise<StatusMessage>;
+  /** Shown instead of a cluster. */
+  readonly replay?: Replay;
+  readonly narration?: Narration;
+  /** On the status line, until a key has something to say. */
+  readonly greeting?: string;
 }
 
 /**
@@ -49,17 +68,29 @@ export class Dashboard {
   readonly #options: DashboardOptions;
   readonly #listeners: Set<() => void> = new Set();
   #cluster: ClusterState;
-  #ui: UiState = INITIAL_UI;
-  #version = 0;
+  #ui: UiState;
+  #lookups: Lookups = NO_LOOKUPS;
+  /** The commands of keys that run, by what they change. */
+  readonly #commands = new Map<"lines" | "members", Promise<void>>();
+  readonly #history: History;
 
   constructor(options: DashboardOptions) {
+    const { replay, greeting } = options;
+    const text = replay?.warning ?? greeting;
     this.#options = options;
-    this.#cluster = emptyCluster(options.nowMs());
+    this.#cluster = replay?.first.cluster ?? emptyCluster(options.nowMs());
+    this.#history = replay?.history ?? new History(MOMENTS_MAX);
+    const message = text === undefined ? null : ({ severity: "info", text } as const);
+    this.#ui = { ...INITIAL_UI, frozen: replay?.first ?? null, message };
   }
 
-  /** A number that grows with every change that can change a frame. */
-  get version(): number {
-    return this.#version;
+  get ui(): UiState {
+    return this.#ui;
+  }
+
+  /** Resolves when no command of a key runs any more; null: none does. */
+  get commandsEnded(): Promise<unknown> | null {
+    return this.#commands.size === 0 ? null : Promise.all(this.#commands.values());
   }
 
   get cluster(): ClusterState {
@@ -73,17 +104,46 @@ export class Dashboard {
   }
 
   dispatch(input: DashInput): void {
-    this.#cluster = reduce(this.#cluster, input, this.#options.nowMs());
+    const atMs = this.#options.nowMs();
+    this.#cluster = reduce(this.#cluster, input, atMs);
+    this.#history.offer({ atMs, cluster: this.#cluster });
     this.#changed();
+  }
+
+  found(lookups: Lookups): void {
+    this.#lookups = lookups;
+    this.#changed();
+  }
+
+  /** Lets time pass in a recording, if it is playing. */
+  play(passedMs: number): void {
+    if (!this.#ui.isPlaying) return;
+    const { moments } = this.#history;
+    const atMs = this.#shown().atMs + passedMs;
+    const moment = moments[this.#history.placeOf(atMs)] ?? this.#shown();
+    const isPlaying = moment !== moments.at(-1);
+    this.#setUi({ frozen: isPlaying ? { ...moment, atMs } : moment, isPlaying });
+  }
+
+  /** A click selects a node, and a second one opens it. */
+  point(at: Pointed): void {
+    const { view, selected, ui } = this.model();
+    if ("key" in at) this.#pressKey(at.key);
+    else if (at.nodeId === selected?.id && ui.mode === "browse") this.#pressKey("enter");
+    else if (view.rows.some(({ id }) => id === at.nodeId)) this.#setUi({ selectedId: at.nodeId });
   }
 
   /** What to draw now. While the screen is frozen, this is what it showed then. */
   model(): ScreenModel {
-    const view = this.#view();
+    const { cluster, atMs } = this.#shown();
+    const view = selectView(cluster, atMs);
     return {
       view,
       ui: this.#ui,
-      selected: this.#selectedRow(view),
+      selected: view.rows.find((row) => row.id === this.#ui.selectedId) ?? view.rows[0] ?? null,
+      lookups: this.#lookups,
+      narration: this.#options.narration ?? null,
+      place: `${this.#history.placeOf(atMs) + 1}/${this.#history.moments.length}`,
       permissions: this.#permissions(),
       clusterName: this.#options.clusterName,
       hint: this.#options.hint,
@@ -91,7 +151,7 @@ export class Dashboard {
     };
   }
 
-  /** Takes what Ink reports of a key press, or of text that was pasted. */
+  /** Takes what Ink reports of key presses. */
   press(input: string, key: PressedKey): void {
     const special = specialKeyName(input, key);
     if (special !== null) {
@@ -99,12 +159,19 @@ export class Dashboard {
       return;
     }
     for (const character of input) {
-      if (this.#ui.mode === "write" && character !== "\r" && character !== "\n") {
+      const isTyping = this.#ui.mode === "write" || this.#ui.mode === "filter";
+      if (isTyping && character !== "\r" && character !== "\n") {
         this.#type(character);
       } else {
         this.#pressKey(character === "\r" ? "enter" : characterKeyName(character));
       }
     }
+  }
+
+  /** Pasted text is no keys: "body" would say yes to a removal. A prompt takes its first line. */
+  paste(text: string): void {
+    const { mode } = this.#ui;
+    if (mode === "write" || mode === "filter") this.press(text.split(/[\r\n]/u)[0] ?? "", {});
   }
 
   /** Looks again which processes this machine runs. Never rejects. */
@@ -119,16 +186,8 @@ export class Dashboard {
     }
   }
 
-  #view(): ClusterView {
-    const { frozen } = this.#ui;
-    return frozen === null
-      ? selectView(this.#cluster, this.#options.nowMs())
-      : selectView(frozen.cluster, frozen.atMs);
-  }
-
-  #selectedRow(view: ClusterView): NodeRow | null {
-    const { selectedId } = this.#ui;
-    return view.rows.find((row) => row.id === selectedId) ?? view.rows[0] ?? null;
+  #shown(): Moment {
+    return this.#ui.frozen ?? { atMs: this.#options.nowMs(), cluster: this.#cluster };
   }
 
   #permissions(): Permissions {
@@ -136,6 +195,7 @@ export class Dashboard {
       readOnly: this.#options.readOnly,
       hasLocalActions: this.#options.localActions !== null,
       isFrozen: this.#ui.frozen !== null,
+      isReplay: this.#options.replay !== undefined,
     };
   }
 
@@ -143,84 +203,87 @@ export class Dashboard {
     const found = bindingOf(this.#ui.mode, name);
     if (found === null) {
       // Every key but yes means no, so that nobody confirms by accident.
-      if (this.#ui.mode === "confirm") this.#cancel();
+      if (this.#ui.mode === "confirm") this.#act("cancel", name);
       return;
     }
-    this.#act(found.action, found.changes);
+    const { action, changes } = found;
+    const why = changes ? changesRefused(this.#permissions()) : null;
+    if (why !== null) this.#follow({ kind: "refuse", why });
+    else if (isFaultAction(action)) this.#startFault(action);
+    else this.#act(action, name);
   }
 
-  #act(action: KeyAction, changes: boolean): void {
-    const refused = changes ? changesRefused(this.#permissions()) : null;
-    if (refused !== null) {
-      this.#say({ severity: "warning", text: refused });
-    } else if (isFaultAction(action)) {
-      this.#startFault(action);
-    } else {
-      this.#change(action);
-    }
-  }
-
-  #change(action: Exclude<KeyAction, FaultAction>): void {
+  #act(action: Exclude<KeyAction, FaultAction>, key: string): void {
+    const model = this.model();
     switch (action) {
-      case "selectPrevious":
-        return this.#select(-1);
-      case "selectNext":
-        return this.#select(1);
       case "write":
-        return this.#setUi({ mode: "write", draft: "", message: null });
-      case "freeze":
-        return this.#toggleFreeze();
-      case "help":
-        return this.#setUi({ mode: "help" });
+      case "partition":
+        return this.#setUi({ mode: action, draft: "", message: null });
       case "quit":
-        return this.#options.onQuit();
+        return this.#options.onQuit("quit");
       case "confirm":
-        return this.#confirm();
-      case "cancel":
-        return this.#cancel();
+        return this.#do(model.ui.asked?.deed ?? null);
       case "submit":
         return this.#submit();
-      case "erase":
-        return this.#setUi({ draft: graphemesOf(this.#ui.draft).slice(0, -1).join("") });
+      case "goOn":
+        this.#options.narration?.goOn();
+        return this.#setUi({ anchor: null });
+      case "heal":
+      case "applyPartition":
+      case "moveLeader":
+      case "addNode":
+      case "removeNode":
+      case "tour":
+        return this.#follow(planCommand(action, model));
+      default:
+        return this.#setUi(
+          navigate(action, { key, model, history: this.#history, shown: this.#shown() }),
+        );
     }
-  }
-
-  #select(step: 1 | -1): void {
-    const { rows } = this.#view();
-    const selected = this.#selectedRow(this.#view());
-    const at = rows.findIndex((row) => row.id === selected?.id);
-    const next = rows[Math.min(rows.length - 1, Math.max(0, at + step))];
-    this.#setUi({ selectedId: next?.id ?? null });
-  }
-
-  #toggleFreeze(): void {
-    const frozen =
-      this.#ui.frozen === null ? { atMs: this.#options.nowMs(), cluster: this.#cluster } : null;
-    this.#setUi({ frozen, message: null });
   }
 
   /** Judges by the last look at the processes. They are checked again before a signal. */
   #startFault(action: FaultAction): void {
-    const view = this.#view();
-    const row =
-      action === "killLeader"
-        ? (view.rows.find(({ condition }) => condition === "leader") ?? null)
-        : this.#selectedRow(view);
-    const plan = planFault(action, row, view, this.#permissions());
-    switch (plan.kind) {
-      case "refuse":
-        return this.#say({ severity: "warning", text: plan.why });
-      case "ask":
-        return this.#setUi({ mode: "confirm", asked: plan, message: null });
-      case "run":
-        void this.#run(plan.fault);
-    }
+    const { view, selected, permissions } = this.model();
+    const leader = view.rows.find(({ condition }) => condition === "leader") ?? null;
+    this.#follow(planFault(action, action === "killLeader" ? leader : selected, view, permissions));
   }
 
-  #confirm(): void {
-    const fault = this.#ui.asked?.fault ?? null;
+  #follow(plan: Plan): void {
+    if (plan.kind === "refuse") this.#say({ severity: "warning", text: plan.why });
+    else if (plan.kind === "ask") this.#setUi({ mode: "confirm", asked: plan, message: null });
+    else this.#do(plan.deed);
+  }
+
+  #do(deed: Deed | null): void {
     this.#setUi({ mode: "browse", asked: null });
-    if (fault !== null) void this.#run(fault);
+    if (deed?.kind === "tour") this.#options.onQuit("tour");
+    else if (deed?.kind === "command") this.#begin(deed.words);
+    else if (deed !== null) void this.#run(deed);
+  }
+
+  /** A heal follows its partition. A change of members does not wait: its effect was told for now. */
+  #begin(words: readonly string[]): void {
+    const what = words[0] === "heal" || words[0] === "partition" ? "lines" : "members";
+    const before = this.#commands.get(what);
+    if (before !== undefined && what === "members") {
+      this.#follow({ kind: "refuse", why: "nothing was done: the last change is still under way" });
+      return;
+    }
+    const running = Promise.resolve(before).then(async () => {
+      await this.#command(words);
+      if (this.#commands.get(what) === running) this.#commands.delete(what);
+    });
+    this.#commands.set(what, running);
+  }
+
+  async #command(words: readonly string[]): Promise<void> {
+    const { runCommand } = this.#options;
+    if (runCommand === undefined) return;
+    const command = `quorate ${words.filter((word) => word !== "--").join(" ")}`;
+    this.#tell(null, `you ran ${command}`);
+    this.#say({ severity: "info", text: `${command} …` });
+    this.#say(await runCommand(words));
   }
 
   async #run(fault: Fault): Promise<void> {
@@ -247,21 +310,13 @@ export class Dashboard {
       .then((message) => this.#say(message));
   }
 
-  #cancel(): void {
-    const wasAsking = this.#ui.mode === "confirm" || this.#ui.mode === "write";
-    const message: StatusMessage | null = wasAsking
-      ? { severity: "info", text: "nothing was done" }
-      : this.#ui.message;
-    this.#setUi({ mode: "browse", asked: null, draft: "", message });
-  }
-
   #type(character: string): void {
     if (this.#ui.draft.length < DRAFT_MAX_LENGTH) {
       this.#setUi({ draft: this.#ui.draft + character });
     }
   }
 
-  #tell(subject: NodeId, text: string): void {
+  #tell(subject: NodeId | null, text: string): void {
     this.dispatch({ kind: "note", note: { subject, severity: "info", text } });
   }
 
@@ -275,7 +330,6 @@ export class Dashboard {
   }
 
   #changed(): void {
-    this.#version += 1;
     for (const listener of this.#listeners) {
       listener();
     }

@@ -1,6 +1,6 @@
 import type { EventSeverity, NodeEvent, NodeId } from "@quorate/wire";
 
-/** Lines kept: more than any screen shows. */
+/** Lines kept. Old commits go first, so that a night of writes does not push out its one election. */
 const FEED_MAX = 500;
 
 /** Commits and repeats fold into one line within this time. */
@@ -19,7 +19,7 @@ export interface FeedNote {
 
 /** One line of the feed. */
 export interface FeedLine extends FeedNote {
-  /** Counts up with each new line; a fold keeps its line's number, past events change them. */
+  /** Counts up with each new line; it stays, also where past events come to stand before it. */
   readonly number: number;
   /**
    * When the dashboard first heard of it. For events from before that, the time that the node
@@ -67,10 +67,10 @@ export function insertPastEvents(
     const { severity, text, wallMs } = event;
     return appendNote(lines, { subject: node, severity, text }, Math.min(wallMs, nowMs));
   }, []);
-  return [...past, ...feed]
+  const first = nextNumber(feed);
+  return [...past.map((line, at) => ({ ...line, number: first + at })), ...feed]
     .toSorted((a, b) => a.atMs - b.atMs)
-    .slice(-FEED_MAX)
-    .map((line, offset) => ({ ...line, number: offset + 1 }));
+    .slice(-FEED_MAX);
 }
 
 /** The feed with a new sentence. If the same one is less than a second old, it becomes "×n". */
@@ -133,7 +133,33 @@ function findFold(
   return -1;
 }
 
+function nextNumber(feed: readonly FeedLine[]): number {
+  return feed.reduce((most, { number }) => Math.max(most, number), 0) + 1;
+}
+
+/** The place of the line with that number, or of the last before it; with null, the last place. */
+export function placeIn(feed: readonly FeedLine[], wanted: number | null): number {
+  const place = feed.findIndex(({ number }) => number === wanted);
+  return place >= 0 ? place : feed.findLastIndex(({ number }) => number <= (wanted ?? Infinity));
+}
+
 function push(feed: readonly FeedLine[], line: Omit<FeedLine, "number">): readonly FeedLine[] {
-  const number = (feed.at(-1)?.number ?? 0) + 1;
-  return [...feed.slice(1 - FEED_MAX), { ...line, number }];
+  const number = nextNumber(feed);
+  const oldCommit = feed.findIndex(({ committed }, at) => committed !== null && at < FEED_MAX - 10);
+  const kept = feed.length < FEED_MAX ? feed : feed.toSpliced(Math.max(0, oldCommit), 1);
+  return [...kept, { ...line, number }];
+}
+
+/** The lines that have every word of `filter`, and none that it has after a `!`. */
+export function filterFeed(feed: readonly FeedLine[], filter: string): readonly FeedLine[] {
+  const words = filter
+    .toLowerCase()
+    .split(" ")
+    .filter((word) => word !== "" && word !== "!");
+  return feed.filter(({ subject, text }) => {
+    const line = `${subject ?? "all"} ${text}`.toLowerCase();
+    return words.every((word) =>
+      word.startsWith("!") ? !line.includes(word.slice(1)) : line.includes(word),
+    );
+  });
 }

@@ -1,11 +1,16 @@
+import type { DashboardOptions } from "./dashboard.ts";
 import type { LocalActions } from "./local-actions.ts";
 import { DashSession } from "./session.ts";
-import { runInk, runOnce, runPlain } from "./run.ts";
+import { runInk, runOnce, runPlain, tellReplay } from "./run.ts";
 
 export type { LocalActionResult, LocalActions, LocalNode } from "./local-actions.ts";
+export { Narration } from "./narration.ts";
 
 /** How the dashboard is shown and what it may do. */
-export interface DashOptions {
+export interface DashOptions extends Pick<
+  DashboardOptions,
+  "runCommand" | "replay" | "narration" | "greeting"
+> {
   /** `host:port` of at least one node; the others are found from their member lists. */
   readonly endpoints: readonly string[];
   /** As people call the cluster: "demo". */
@@ -16,6 +21,10 @@ export interface DashOptions {
   readonly hint: (text: string) => string;
   /** Print one frame and end. */
   readonly once: boolean;
+  /** With `once`: takes the frame as an SVG, instead of the terminal. */
+  readonly savePicture?: (svg: string) => void;
+  /** Clicks and the wheel act. Default: no. */
+  readonly mouse?: boolean;
   /** Lines of text instead of a screen. */
   readonly plain: boolean;
   /** Only ASCII characters. */
@@ -36,9 +45,9 @@ export interface DashOptions {
 /**
  * Shows a cluster live until the user leaves, and resolves with the exit code: 0 left, 4 no node
  * answered (`once`), 1 a fault of the dashboard, 143 SIGTERM, 129 SIGHUP, 130 SIGINT. The terminal
- * is then as it was. The nodes are never stopped by leaving.
+ * is then as it was. The nodes are never stopped by leaving. `tour`: the user asked for it.
  */
-export async function runDash(options: DashOptions): Promise<number> {
+export async function runDash(options: DashOptions): Promise<number | "tour"> {
   const why = options.once ? null : whyPlain(options);
   // Lines of text are written as things happen, so earlier events would come too late.
   const session = new DashSession(options, why === null);
@@ -46,6 +55,7 @@ export async function runDash(options: DashOptions): Promise<number> {
     if (options.once) return await runOnce(session, options);
     if (why === null) return await runInk(session, options);
     if (why !== "") options.stderr.write(`note: ${why}: printing events as lines\n`);
+    if (options.replay !== undefined) return tellReplay(options.replay, options);
     return await runPlain(session, options);
   } finally {
     await session.close();
@@ -53,7 +63,7 @@ export async function runDash(options: DashOptions): Promise<number> {
 }
 
 /** Why there is no screen. "": the user asked for none. Null: there is one. */
-function whyPlain({ plain, stdout, env }: DashOptions): string | null {
+export function whyPlain({ plain, stdout, env }: DashOptions): string | null {
   if (plain || env["INK_SCREEN_READER"] === "true") return "";
   if (stdout.isTTY !== true) return "the output is not a terminal";
   return env["TERM"] === "dumb" ? "the terminal cannot move its cursor (TERM=dumb)" : null;

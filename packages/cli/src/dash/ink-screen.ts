@@ -3,6 +3,7 @@ import { createElement } from "react";
 import { App } from "./app.ts";
 import type { Dashboard } from "./dashboard.ts";
 import { FrameScheduler } from "./frame-scheduler.ts";
+import { MOUSE_OFF, MOUSE_ON } from "./mouse.ts";
 import type { DrawingStyle } from "./screens/frame.ts";
 
 /** A terminal, and how to draw on it. */
@@ -11,6 +12,7 @@ export interface InkScreenOptions {
   readonly style: DrawingStyle;
   readonly framesPerSecond: number;
   readonly hasKeys: boolean;
+  readonly hasMouse: boolean;
   readonly stdin: NodeJS.ReadStream;
   readonly stdout: NodeJS.WriteStream;
   readonly stderr: NodeJS.WriteStream;
@@ -41,12 +43,19 @@ export async function drawWithInk(options: InkScreenOptions): Promise<void> {
     patchConsole: false,
     exitOnCtrlC: false,
   });
+  const releaseMouse = (): void => {
+    if (options.hasMouse) stdout.write(MOUSE_OFF);
+  };
+  if (options.hasMouse) stdout.write(MOUSE_ON);
+  process.once("exit", releaseMouse);
   try {
     const gone = screen.waitUntilExit();
     await Promise.race([options.ended, gone]);
     screen.unmount();
     await gone;
   } finally {
+    process.off("exit", releaseMouse);
+    releaseMouse();
     stopListening();
     scheduler.stop();
     screen.cleanup();

@@ -3,6 +3,7 @@ import { appendNote, type FeedNote } from "./event-feed.ts";
 import type { NodeLink } from "./node-link.ts";
 import { observationsOf } from "./observations.ts";
 import type { ClusterState } from "./store.ts";
+import { extendTimeline } from "./timeline.ts";
 
 /** A cluster without a leader says so in the feed after this long. */
 const NO_LEADER_NOTE_MS = 1_000;
@@ -14,7 +15,12 @@ const NO_LEADER_NOTE_MS = 1_000;
 export function judge(before: ClusterState, changed: ClusterState, atMs: number): ClusterState {
   const report = hasNews(before, changed) ? reportCluster(observationsOf(changed)) : before.report;
   const undecided = undecidedIn(changed.links, report);
-  const next = noteQuorum({ ...changed, report, undecided }, atMs);
+  const timeline =
+    report === before.report ? before.timeline : extendTimeline(before.timeline, report, atMs);
+  const next = noteQuorum(
+    noteCuts({ ...changed, report, undecided, timeline }, before, atMs),
+    atMs,
+  );
   if (report.leader !== null || !hasHeard(next)) {
     return { ...next, leaderSeenMs: atMs, noLeaderNoted: false };
   }
@@ -56,6 +62,14 @@ function undecidedIn(links: ClusterState["links"], { members, nodes }: ClusterRe
     return !voteless.has(id) && answer.kind !== "answered" && verdict === "connecting";
   });
   return open.length;
+}
+
+/** Nodes report their ends of a partition one by one, so only its beginning and its end are told. */
+function noteCuts(state: ClusterState, before: ClusterState, atMs: number): ClusterState {
+  const isCut = state.report.cuts.length > 0;
+  if (isCut === before.report.cuts.length > 0) return state;
+  const text = isCut ? "lines were cut on purpose" : "no line is cut any more";
+  return withNote(state, atMs, { subject: null, severity: isCut ? "warning" : "good", text });
 }
 
 function noteQuorum(state: ClusterState, atMs: number): ClusterState {

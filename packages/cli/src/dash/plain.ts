@@ -1,16 +1,16 @@
-import type { Dashboard } from "./dashboard.ts";
 import { canStillFold, type FeedLine } from "./event-feed.ts";
 import { printable, timeOfDay } from "./format.ts";
 import { sentences } from "./screens/sentences.ts";
+import type { Moment } from "./history.ts";
+import { type ClusterView, selectView } from "./select.ts";
 import { toAscii } from "./widgets/ascii.ts";
 import { severityGlyph } from "./widgets/event-lines.ts";
 
 /** How {@link PlainLog} writes. */
 export interface PlainLogOptions {
-  readonly dashboard: Dashboard;
+  readonly hint: (text: string) => string;
   readonly ascii: boolean;
   readonly write: (line: string) => void;
-  readonly nowMs: () => number;
 }
 
 /**
@@ -26,28 +26,24 @@ export class PlainLog {
     this.#options = options;
   }
 
-  /** Writes what can no longer change since the last call. */
-  update(): void {
-    const nowMs = this.#options.nowMs();
-    for (const line of this.#options.dashboard.cluster.feed) {
-      if (line.number > this.#written && canStillFold(line, nowMs)) break;
-      if (line.number > this.#written) {
-        this.#written = line.number;
-        this.#write(feedText(line));
-      }
+  /** Writes what can no longer change since the last call; with `isFinal`, all that is new. */
+  update({ cluster, atMs: nowMs }: Moment, isFinal = false): void {
+    for (const line of cluster.feed.filter(({ number }) => number > this.#written)) {
+      if (!isFinal && canStillFold(line, nowMs)) break;
+      this.#written = Math.max(this.#written, line.number);
+      this.#write(feedText(line));
     }
-    this.#summarize(nowMs);
+    this.#summarize(selectView(cluster, nowMs));
   }
 
-  #summarize(nowMs: number): void {
-    const model = this.#options.dashboard.model();
-    const { view } = model;
+  #summarize(view: ClusterView): void {
+    const model = { view, hint: this.#options.hint };
     const conditions = view.rows.map((row) => `${row.id} ${row.condition}`).join(" ");
     const { reasons, term, up, size } = view.report;
     const summary = [view.health, term, up, size, conditions, ...reasons].join(" ");
     if (summary !== this.#summary && view.isSettled) {
       this.#summary = summary;
-      this.#write(`${timeOfDay(nowMs, "ms")} = all ${sentences(model).join(" ")}`);
+      this.#write(`${timeOfDay(view.nowMs, "ms")} = all ${sentences(model).join(" ")}`);
     }
   }
 

@@ -1,19 +1,23 @@
+import type { Replay } from "../recording/load-replay.ts";
 import type { Dashboard } from "./dashboard.ts";
 import type { DashOptions } from "./index.ts";
 import { PlainLog } from "./plain.ts";
 import { type DrawingStyle, frameLines } from "./screens/frame.ts";
-import { type DashSession, nowMs } from "./session.ts";
+import type { DashSession } from "./session.ts";
+import { nowMs } from "./streams-of.ts";
+import { svgOf } from "./svg.ts";
 import { colourDepthOf } from "./widgets/paint.ts";
 
 /** `--once` waits this long for nodes that give no answer at all. */
 const ONCE_WAIT_MS = 1_500;
 
 const ONCE_ROWS = 24;
+const PICTURE = { columns: 120, rows: 36 } as const;
 
 const EXIT_UNREACHABLE = 4;
 
 /** What ends a run, as the number to add to 128. */
-const SIGNALS = { SIGHUP: 1, SIGINT: 2, SIGTERM: 15 } as const;
+const SIGNALS = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGTERM: 15 } as const;
 
 /** Draws one frame, once every node has answered or is known to be silent. */
 export async function runOnce(session: DashSession, options: DashOptions): Promise<number> {
@@ -24,23 +28,43 @@ export async function runOnce(session: DashSession, options: DashOptions): Promi
     if (dashboard.model().view.isSettled && havePast(dashboard)) settled.resolve();
   });
   await session.open();
-  await settled.promise;
+  if (options.replay === undefined) await settled.promise;
   stop();
   clearTimeout(timer);
-  const { stdout } = options;
-  const columns = stdout.columns ?? positiveInteger(options.env["COLUMNS"]) ?? 80;
-  const rows = Math.max(ONCE_ROWS, dashboard.model().view.rows.length + 12);
-  const lines = frameLines(dashboard.model(), { columns, rows }, styleOf(options, stdout.isTTY));
-  const last = lines.findLastIndex((line) => line.trim() !== "");
-  await write(
-    stdout,
-    `${lines
-      .slice(0, last + 1)
-      .map((line) => line.trimEnd())
-      .join("\n")}\n`,
-  );
+  const model = dashboard.model();
+  const { stdout, savePicture, clusterName, ascii } = options;
+  if (savePicture === undefined) {
+    const columns = stdout.columns ?? positiveInteger(options.env["COLUMNS"]) ?? 80;
+    const rows = Math.max(ONCE_ROWS, model.view.rows.length + 12);
+    await write(
+      stdout,
+      `${trimmed(frameLines(model, { columns, rows }, styleOf(options, stdout.isTTY))).join("\n")}\n`,
+    );
+  } else {
+    const rows = Math.max(PICTURE.rows, 3 * model.view.rows.length + 16);
+    const lines = trimmed(frameLines(model, { ...PICTURE, rows }, { colours: "256", ascii }));
+    savePicture(svgOf(lines, PICTURE.columns, `quorate dash: ${clusterName}`));
+  }
   const anyLive = [...dashboard.cluster.links.values()].some(({ verdict }) => verdict === "live");
-  return anyLive ? 0 : EXIT_UNREACHABLE;
+  return anyLive || options.replay !== undefined ? 0 : EXIT_UNREACHABLE;
+}
+
+function trimmed(lines: readonly string[]): string[] {
+  return lines
+    .slice(0, lines.findLastIndex((line) => line.trim() !== "") + 1)
+    .map((line) => line.trimEnd());
+}
+
+function plainLog({ stdout, ascii, hint }: DashOptions): PlainLog {
+  return new PlainLog({ hint, ascii, write: (line) => stdout.write(`${line}\n`) });
+}
+
+/** A recording as lines of text. */
+export function tellReplay({ history, warning }: Replay, options: DashOptions): number {
+  const log = plainLog(options);
+  for (const moment of history.moments) log.update(moment, true);
+  if (warning !== null) options.stderr.write(`note: ${warning}\n`);
+  return 0;
 }
 
 /** Whether every live node has reported its earlier events. There is at least one: its start. */
@@ -51,17 +75,14 @@ function havePast({ cluster }: Dashboard): boolean {
 
 /** Lines of text until a signal, or until nobody reads them. */
 export async function runPlain(session: DashSession, options: DashOptions): Promise<number> {
-  const { stdout, ascii } = options;
+  const { stdout } = options;
   const closed = Promise.withResolvers<number>();
   const onError = () => closed.resolve(0);
   stdout.once("error", onError);
-  const log = new PlainLog({
-    dashboard: session.dashboard,
-    ascii,
-    write: (line) => stdout.write(`${line}\n`),
-    nowMs,
-  });
-  const stop = session.dashboard.onChange(() => log.update());
+  const log = plainLog(options);
+  const stop = session.dashboard.onChange(() =>
+    log.update({ cluster: session.dashboard.cluster, atMs: nowMs() }),
+  );
   using signals = listenToSignals();
   await session.open();
   const code = await Promise.race([signals.code, closed.promise]);
@@ -72,7 +93,7 @@ export async function runPlain(session: DashSession, options: DashOptions): Prom
 }
 
 /** The screen, until the user leaves, a signal or a fault of the dashboard. */
-export async function runInk(session: DashSession, options: DashOptions): Promise<number> {
+export async function runInk(session: DashSession, options: DashOptions): Promise<number | "tour"> {
   const { stdin, stdout, stderr, onFrame } = options;
   const { drawWithInk } = await importInProduction();
   using signals = listenToSignals();
@@ -80,13 +101,18 @@ export async function runInk(session: DashSession, options: DashOptions): Promis
   const onError = () => terminalGone.resolve(128 + SIGNALS.SIGHUP);
   stdout.once("error", onError);
   await session.open();
-  const ending = Promise.race([session.quit.then(() => 0), signals.code, terminalGone.promise]);
+  const ending = Promise.race([
+    session.quit.then((leaving) => (leaving === "tour" ? leaving : 0)),
+    signals.code,
+    terminalGone.promise,
+  ]);
   try {
     await drawWithInk({
       dashboard: session.dashboard,
       style: styleOf(options, true),
       framesPerSecond: Math.min(30, Math.max(1, options.fps)),
       hasKeys: stdin.isTTY,
+      hasMouse: stdin.isTTY && options.mouse === true,
       stdin,
       stdout,
       stderr,
@@ -102,8 +128,10 @@ export async function runInk(session: DashSession, options: DashOptions): Promis
   } finally {
     stdout.off("error", onError);
   }
-  await write(stdout, farewell(options));
-  return await ending;
+  const code = await ending;
+  const hasOwnNodes = (options.replay ?? options.narration) === undefined;
+  if (hasOwnNodes && code !== "tour") await write(stdout, farewell(options));
+  return code;
 }
 
 function farewell({ localActions, hint }: DashOptions): string {

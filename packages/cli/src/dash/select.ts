@@ -1,12 +1,14 @@
-import type { NodeId, NodeStatus, PeerStatus, TermRun } from "@quorate/wire";
+import type { NodeId, NodeStatus, PeerStatus } from "@quorate/wire";
 import type { ClusterHealth, ClusterReport, NodeReport } from "../cluster-report.ts";
 import { statusOf } from "../node-health.ts";
+import { roundTripBetween } from "../round-trip.ts";
 import type { FeedLine } from "./event-feed.ts";
 import { lastWitness } from "./link-wording.ts";
 import type { LocalNode } from "./local-actions.ts";
 import type { NodeLink } from "./node-link.ts";
 import { hasHeard } from "./judge.ts";
 import type { ClusterState } from "./store.ts";
+import type { Timeline } from "./timeline.ts";
 import { recentRate, type TrafficSample } from "./traffic.ts";
 
 /** How the cluster as a whole stands. `connecting`: nodes had no time to answer yet. */
@@ -59,14 +61,11 @@ export interface NodeRow {
 /** Where and what entries are, for comparing logs on one scale. */
 export interface LogScale {
   readonly lastIndex: number;
-  /** The leader's newest entries: what the others' entries must agree with. */
-  readonly leaderLog: LogTail | null;
-}
-
-/** The newest entries of one log. */
-export interface LogTail {
-  readonly lastIndex: number;
-  readonly runs: readonly TermRun[];
+  /** Whose entries the others' must agree with. */
+  readonly leader: NodeStatus | null;
+  /** Entries of the last ten seconds. */
+  readonly recentEntries: number;
+  readonly termStarts: Timeline["termStarts"];
 }
 
 /** Everything that a screen shows. */
@@ -86,6 +85,7 @@ export interface ClusterView {
     readonly leader: NodeStatus | null;
     readonly samples: readonly TrafficSample[];
   };
+  readonly timeline: Timeline;
   readonly feed: readonly FeedLine[];
   /** What was tried, while no node answers. */
   readonly attempts: readonly NodeLink[];
@@ -103,7 +103,8 @@ export function selectView(state: ClusterState, nowMs: number): ClusterView {
     isSettled: links.length > 0 && !isConnecting(links) && state.undecided === 0,
     noLeaderForMs: report.leader === null ? nowMs - state.leaderSeenMs : 0,
     rows: report.nodes.map((node) => rowOf(state, node, leader, nowMs)),
-    scale: scaleOf(links, leader),
+    scale: scaleOf(state, leader),
+    timeline: state.timeline,
     traffic: {
       writesPerSecond: recentRate(state.samples, "writesPerSecond"),
       readsPerSecond: recentRate(state.samples, "readsPerSecond"),
@@ -151,7 +152,7 @@ function rowOf(
     isStale: !isLive,
     status,
     lag: lagOf(status, leader, peer),
-    roundTripMs: isLive ? (peer?.roundTripMs ?? null) : null,
+    roundTripMs: isLive ? roundTripBetween(leader, id, status) : null,
     progress: progressOf(peer),
     local,
     ...absenceOf(state, isLive ? null : link, nowMs),
@@ -247,10 +248,19 @@ function noteOf(state: ClusterState, link: NodeLink, nowMs: number): string | nu
   return link.problem === null ? null : `${link.problem}${retry}`;
 }
 
-function scaleOf(links: readonly NodeLink[], leader: NodeStatus | null): LogScale {
-  const last = links.map((link) => link.status?.lastLogIndex ?? 0);
+/** Ten seconds of them. */
+const RECENT_SAMPLES = 20;
+
+function scaleOf({ links, samples, timeline }: ClusterState, leader: NodeStatus | null): LogScale {
+  const lastIndex = Math.max(
+    0,
+    ...Array.from(links.values(), (link) => link.status?.lastLogIndex ?? 0),
+  );
+  const earlier = samples.slice(-RECENT_SAMPLES).find((sample) => sample.lastIndex > 0);
   return {
-    lastIndex: Math.max(0, ...last),
-    leaderLog: leader === null ? null : { lastIndex: leader.lastLogIndex, runs: leader.logTail },
+    lastIndex,
+    leader,
+    recentEntries: lastIndex - (earlier?.lastIndex ?? lastIndex),
+    termStarts: timeline.termStarts,
   };
 }

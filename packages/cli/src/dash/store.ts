@@ -11,6 +11,7 @@ import { lossText, lostEvents, returnText } from "./link-wording.ts";
 import type { LocalNode } from "./local-actions.ts";
 import type { LinkProblem, LinkVerdict, NodeLink } from "./node-link.ts";
 import { judge } from "./judge.ts";
+import { EMPTY_TIMELINE, type Timeline } from "./timeline.ts";
 import { addSample, type TrafficSample } from "./traffic.ts";
 
 /** A live link without any message for this long is silent: three missed ticks of 500 ms. */
@@ -23,6 +24,7 @@ export interface ClusterState {
   readonly localAtMs: number;
   readonly feed: readonly FeedLine[];
   readonly samples: readonly TrafficSample[];
+  readonly timeline: Timeline;
   /** The judgement of the cluster, from everything that was heard. */
   readonly report: ClusterReport;
   /** Voters of which it is not known yet whether they answer. */
@@ -61,6 +63,7 @@ export function emptyCluster(atMs: number): ClusterState {
     localAtMs: atMs,
     feed: [],
     samples: [],
+    timeline: EMPTY_TIMELINE,
     report: reportCluster([]),
     undecided: 0,
     leaderSeenMs: atMs,

@@ -31,6 +31,8 @@ export interface NodeStreamsOptions {
   readonly random: () => number;
   /** States a node may send in a second. */
   readonly stateRateMaxHz: number;
+  /** Default: {@link RETRY_MAX_MS}. */
+  readonly retryMaxMs?: number | undefined;
   /** How many earlier events to begin with. */
   readonly eventBacklogMax: number;
 }
@@ -180,7 +182,10 @@ class NodeStream {
 
   #lose(error: Error): void {
     if (this.#isClosed) return;
-    const pauseMs = Math.min(RETRY_MAX_MS, RETRY_MIN_MS * 2 ** Math.min(this.#failures, 10));
+    const pauseMs = Math.min(
+      this.#options.retryMaxMs ?? RETRY_MAX_MS,
+      RETRY_MIN_MS * 2 ** Math.min(this.#failures, 10),
+    );
     const delayMs = pauseMs * (0.75 + this.#options.random() / 2);
     this.#failures += 1;
     this.#report({

@@ -1,3 +1,5 @@
+import type { LogIndex, NodeId } from "@quorate/wire";
+import { roundTripBetween } from "../round-trip.ts";
 import type { NodeLink } from "./node-link.ts";
 
 /** One bucket of the sparklines. */
@@ -19,6 +21,10 @@ export interface TrafficSample {
   readonly readsPerSecond: number | null;
   readonly commitP99Ms: number | null;
   readonly persistP99Ms: number | null;
+  /** From the leader to each follower. */
+  readonly roundTripsMs: ReadonlyMap<NodeId, number | null>;
+  /** Of the longest log; 0: none is known. */
+  readonly lastIndex: LogIndex;
   /** By `bootId`, so that a restart is not read as a negative rate. */
   readonly counters: ReadonlyMap<string, ProcessCounters>;
 }
@@ -43,30 +49,35 @@ function takeSample(
   const seconds = last === undefined ? 0 : (atMs - last.atMs) / 1000;
   let writes: number | null = null;
   let reads: number | null = null;
-  let leaderTerm = -1;
-  let commitP99Ms: number | null = null;
-  let persistP99Ms: number | null = null;
-  for (const { verdict, status } of links) {
-    if (verdict !== "live" || status === null) continue;
-    counters.set(status.bootId, status);
+  const statuses = [...links].flatMap(({ verdict, status }) =>
+    verdict === "live" ? (status ?? []) : [],
+  );
+  const [leader = null] = statuses
+    .filter(({ role }) => role === "leader")
+    .toSorted((a, b) => b.currentTerm - a.currentTerm);
+  for (const status of statuses) {
+    counters.set(status.bootId, {
+      writesApplied: status.writesApplied,
+      readsServed: status.readsServed,
+    });
     const before = last?.counters.get(status.bootId);
     if (before !== undefined && seconds > 0) {
-      // Every node applies every write: the furthest ahead tells the cluster's rate.
+      // Every node applies every write, but one that catches up does so all at once.
       const applied = Math.max(0, status.writesApplied - before.writesApplied);
-      writes = Math.max(writes ?? 0, applied / seconds);
+      if (leader === null || status === leader) writes = Math.max(writes ?? 0, applied / seconds);
       reads = (reads ?? 0) + Math.max(0, status.readsServed - before.readsServed) / seconds;
-    }
-    if (status.role === "leader" && status.currentTerm > leaderTerm) {
-      leaderTerm = status.currentTerm;
-      ({ commitP99Ms, persistP99Ms } = status);
     }
   }
   return {
     atMs,
     writesPerSecond: writes,
     readsPerSecond: reads,
-    commitP99Ms,
-    persistP99Ms,
+    commitP99Ms: leader?.commitP99Ms ?? null,
+    persistP99Ms: leader?.persistP99Ms ?? null,
+    roundTripsMs: new Map(
+      statuses.map((peer) => [peer.nodeId, roundTripBetween(leader, peer.nodeId, peer)]),
+    ),
+    lastIndex: Math.max(0, ...statuses.map(({ lastLogIndex }) => lastLogIndex)),
     counters,
   };
 }

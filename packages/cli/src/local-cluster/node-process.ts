@@ -33,7 +33,7 @@ export interface SpawnedNode {
  */
 const CONFLICT_EXIT_CODE = 9;
 
-function daemonPath(): string {
+export function daemonPath(): string {
   return fileURLToPath(import.meta.resolve("#quorated"));
 }
 

@@ -130,6 +130,7 @@ function statusFields(node: NodeReport): JsonValue {
     watches: status.watches ?? 0,
     faultsAllowed: status.faultsAllowed,
     faults: status.faults.map((fault) => ({ ...fault })),
+    aimedFaults: (status.aimedFaults ?? []).map((fault) => ({ ...fault })),
     revision: jsonCount(status.revision),
     keyCount: jsonCount(status.keyCount),
   };

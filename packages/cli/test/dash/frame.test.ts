@@ -6,24 +6,41 @@ import { describe, it } from "node:test";
 import { stripVTControlCharacters } from "node:util";
 import type { Permissions } from "../../src/dash/actions.ts";
 import { widthOf } from "../../src/dash/format.ts";
+import { NO_LOOKUPS } from "../../src/dash/lookups.ts";
 import { type DrawingStyle, frameLines } from "../../src/dash/screens/frame.ts";
 import type { ScreenModel } from "../../src/dash/screens/overview.ts";
 import { selectView } from "../../src/dash/select.ts";
 import { INITIAL_UI, type UiState } from "../../src/dash/ui-state.ts";
+import { afterFailover, busySecond, driven } from "./driven.ts";
+import { MemoryTerminal } from "./terminal.ts";
 import { eventOf, statusOf, SyntheticCluster } from "./synthetic.ts";
 
 const SIZES = [
   [79, 23],
   [80, 24],
   [81, 25],
+  [60, 15],
   [60, 16],
   [40, 8],
   [120, 40],
+  [200, 60],
 ] as const;
 
 const PLAIN: DrawingStyle = { colours: "none", ascii: false };
 const LOCAL: Permissions = { readOnly: false, hasLocalActions: true, isFrozen: false };
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];
+
+const CONTENTS = {
+  ...NO_LOOKUPS,
+  nodeId: "n2",
+  entries: [1045, 1046, 1047].map((index) => ({
+    index,
+    term: 7,
+    kind: "put",
+    text: `put k=${index}`,
+  })),
+  keys: [{ key: "k", modRevision: 1040, version: 3, value: "1045 \u001B[2J" }],
+};
 
 function modelOf(cluster: SyntheticCluster, ui: Partial<UiState> = {}): ScreenModel {
   const view = selectView(cluster.state, cluster.atMs);
@@ -31,6 +48,9 @@ function modelOf(cluster: SyntheticCluster, ui: Partial<UiState> = {}): ScreenMo
     view,
     ui: { ...INITIAL_UI, ...ui },
     selected: view.rows[1] ?? null,
+    lookups: NO_LOOKUPS,
+    narration: null,
+    place: "1/1",
     permissions: LOCAL,
     clusterName: "demo",
     hint: (text) => text,
@@ -148,6 +168,42 @@ const STATES: Readonly<Record<string, () => ScreenModel>> = {
     cluster.pass(1_000);
     return modelOf(cluster);
   },
+  partition: () => {
+    const { cluster, press } = driven();
+    const faults = ["n1", "n2", "n3"].flatMap((peer) =>
+      (["to", "from"] as const).map((direction) => ({ peer, direction, dropRate: 1, delayMs: 0 })),
+    );
+    cluster.report(["n4", "n5"], { faults, leaderId: null });
+    return press();
+  },
+  snapshot: () => {
+    const { cluster, press } = driven();
+    cluster.report(FIVE, {
+      snapshotIndex: 1040,
+      firstLogIndex: 1038,
+      logTail: [{ term: 7, count: 10 }],
+    });
+    cluster.report(["n5"], {
+      lastLogIndex: 1030,
+      commitIndex: 1030,
+      lastApplied: 1030,
+      logTail: [{ term: 6, count: 256 }],
+    });
+    return press();
+  },
+  busy: () => {
+    const { cluster, press } = driven();
+    for (let second = 0; second < 14; second += 1) busySecond(cluster, second, second < 10 ? 7 : 8);
+    return press();
+  },
+  history: () => afterFailover().press("[", "left"),
+  compare: () => afterFailover().press("m", "home", "c"),
+  events: () => afterFailover().press("3"),
+  speed: () => afterFailover().press("4"),
+  editor: () => driven().press("P", "right", "down", "right"),
+  node: () => ({ ...driven().press("down", "enter"), lookups: CONTENTS }),
+  log: () => ({ ...driven().press("down", "2"), lookups: CONTENTS }),
+  keys: () => ({ ...driven().press("down", "5"), lookups: CONTENTS }),
   unreachable: () => {
     const cluster = new SyntheticCluster(["n1"]);
     cluster.end("n1", "refused", "connection refused");
@@ -157,7 +213,7 @@ const STATES: Readonly<Record<string, () => ScreenModel>> = {
     const model = STATES["healthy"]?.();
     assert.ok(model !== undefined);
     const question = "kill n2 with SIGKILL, the leader? leaves 4/5 up: 1 more loss is safe";
-    const asked = { fault: { kind: "kill", nodeId: "n2" }, question } as const;
+    const asked = { deed: { kind: "kill", nodeId: "n2" }, question } as const;
     return { ...model, ui: { ...INITIAL_UI, mode: "confirm", asked } };
   },
   writing: () => {
@@ -180,14 +236,31 @@ function assertFits(lines: readonly string[], columns: number, rows: number): vo
   }
 }
 
-describe("frame: golden pictures", () => {
-  for (const [name, model] of Object.entries(STATES)) {
-    it(`draws ${name} on every size as it was approved`, (t) => {
-      const pictures = SIZES.map(([columns, rows]) => {
-        const lines = frameLines(model(), { columns, rows }, PLAIN);
+/** Further pages are approved at the smallest size and the usual one. */
+const PAGES = ["compare", "events", "speed", "editor", "node", "log", "keys"];
+const COLOURED: DrawingStyle = { colours: "256", ascii: false };
+
+describe("frame: golden pictures, as a terminal emulator shows them", () => {
+  const cases = Object.entries(STATES).flatMap(([name, model]) => [
+    { name, model, style: COLOURED },
+    ...(name === "down" ? [{ name: "ascii", model, style: { ...COLOURED, ascii: true } }] : []),
+    ...(name === "two-leaders" ? [{ name: "no-color", model, style: PLAIN }] : []),
+  ]);
+  for (const { name, model: make, style } of cases) {
+    it(`draws ${name} on every size as it was approved`, async (t) => {
+      const model = make();
+      const pictures = [];
+      for (const [columns, rows] of SIZES) {
+        if (PAGES.includes(name) && rows !== 15 && rows !== 24) continue;
+        const lines = frameLines(model, { columns, rows }, style);
         assertFits(lines, columns, rows);
-        return [`${columns}x${rows}`, ...lines.map((line) => line.trimEnd())].join("\n");
-      });
+        const terminal = new MemoryTerminal(columns, rows);
+        terminal.stdout.write(lines.join("\n"));
+        await terminal.settled();
+        pictures.push(
+          [`${columns}x${rows}`, ...terminal.lines().map((line) => line.trimEnd())].join("\n"),
+        );
+      }
       const path = join(import.meta.dirname, "frames", `${name}.txt`);
       t.assert.fileSnapshot(`${pictures.join("\n\n")}\n`, path, { serializers: [String] });
     });

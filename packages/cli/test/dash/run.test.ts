@@ -75,7 +75,7 @@ interface Started {
   readonly terminal: MemoryTerminal;
   readonly nodes: readonly ScriptedNode[];
   readonly processes: ScriptedProcesses;
-  readonly ended: Promise<number>;
+  readonly ended: Promise<number | "tour">;
 }
 
 interface Setting {
@@ -248,7 +248,7 @@ describe("dash: keys", () => {
   it("a refusal of the local cluster is told, not thrown", async (t) => {
     const { terminal, processes } = await start(t);
     await terminal.shows(/3\/3 up/u);
-    terminal.press("p");
+    terminal.press("py");
     await terminal.shows(/✗ could not pause n1: not on this system/u);
     assert.deepEqual(processes.calls, ["pause n1"]);
   });

@@ -8,12 +8,13 @@ import { test } from "node:test";
 import { readClusterFile } from "../../src/local-cluster/cluster-file.ts";
 import { checkShape, createCluster } from "../../src/local-cluster/create.ts";
 import { findFreeBasePort, findPortOwner } from "../../src/local-cluster/ports.ts";
+import { claimPorts } from "../../../node/test/harness/free-ports.ts";
 import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 
 const HOST = "127.0.0.1";
 
 async function freeBasePort(): Promise<number> {
-  const port = await findFreeBasePort(HOST, 3, 20_000 + (process.pid % 100) * 100);
+  const port = await findFreeBasePort(HOST, 3, (await claimPorts(10_000, 20_000, 100)).first);
   assert.ok(port !== null);
   return port;
 }

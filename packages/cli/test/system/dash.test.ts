@@ -28,7 +28,7 @@ async function leaderOf(quorate: LocalQuorate): Promise<string> {
 
 async function assertRestored(terminal: Tmux, exitCode: number): Promise<void> {
   await terminal.shows(new RegExp(`^exit code ${exitCode}$`, "mu"));
-  assert.deepEqual(terminal.pane(), { isAlternate: false, isCursorShown: true });
+  assert.deepEqual(terminal.pane(), { isAlternate: false, isCursorShown: true, hasMouse: false });
 }
 
 test("dash: on one cluster of three", async (context) => {
@@ -88,6 +88,45 @@ test("dash: on one cluster of three", async (context) => {
   );
 
   await context.test(
+    "dash: kills, partitions, heals, rewinds and quits; shows entries and keys at a click",
+    { skip },
+    async (inner) => {
+      await quorate.succeed("put", "colour", "teal");
+      const terminal = await startDash(inner, quorate);
+      const after = async (keys: string, pattern: RegExp): Promise<void> => {
+        terminal.press(...keys.split(" "));
+        await terminal.shows(pattern);
+      };
+      await after("2", /yes +n1 n2 n3 +put colour=teal/u);
+      assert.ok(terminal.pane().hasMouse);
+      terminal.type("\u001B[<0;42;22M");
+      await terminal.shows(/colour +\d+ +1 +teal/u);
+      await after("1 x y", /n1 +✗ down[^]*r start/u);
+      await after("r", /✓ HEALTHY[^]*started n1/u);
+      await after("P Right Enter", /Partitioned: \{n1\} \| \{n2 n3\}[^]*n1 +≠ cut off/u);
+      await after("m H y", /✓ HEALTHY[^]*Healed/u);
+      await after("c", /n1 +cutOff→/u);
+      await after("1 Home", /■ FROZEN.* 1\/\d+/u);
+      await after("Right", /■ FROZEN.* 2\/\d+/u);
+      terminal.press("q");
+      await assertRestored(terminal, 0);
+    },
+  );
+
+  await context.test(
+    "dash: Ctrl-C, SIGINT, SIGHUP and SIGQUIT restore the terminal",
+    { skip },
+    async (inner) => {
+      for (const signal of [0, 1, 2, 3]) {
+        const terminal = await startDash(inner, quorate);
+        if (signal === 0) terminal.press("C-c");
+        else process.kill(terminal.pid, signal);
+        await assertRestored(terminal, signal === 0 ? 0 : 128 + signal);
+      }
+    },
+  );
+
+  await context.test(
     "dash: x and y kill a node, r starts it, p pauses and resumes it, w writes, q leaves all running",
     { skip },
     async (inner) => {
@@ -104,7 +143,7 @@ test("dash: on one cluster of three", async (context) => {
       await terminal.shows(/✓ started n3/u, 20_000);
       await terminal.shows(/✓ HEALTHY {2}3\/3 up/u);
       assert.notEqual(quorate.runFile("n3").pid, pid);
-      terminal.press("p");
+      terminal.press("p", "y");
       await terminal.shows(/✓ paused n3/u);
       await terminal.shows(/n3 +‖ (?:paused|silent)/u);
       terminal.press("p");
@@ -114,7 +153,7 @@ test("dash: on one cluster of three", async (context) => {
       await terminal.shows(/write key=value:/u);
       terminal.type("greeting=hello=world");
       terminal.press("Enter");
-      await terminal.shows(/✓ wrote greeting \(revision 1, /u);
+      await terminal.shows(/✓ wrote greeting \(revision 2, /u);
       assert.equal(await quorate.succeed("get", "greeting"), "hello=world\n");
       terminal.press("q");
       await assertRestored(terminal, 0);

@@ -2,7 +2,6 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 
 /** Whether this machine has a terminal emulator for tests. */
@@ -15,6 +14,7 @@ const LOOK_EVERY_MS = 100;
 export interface PaneState {
   readonly isAlternate: boolean;
   readonly isCursorShown: boolean;
+  readonly hasMouse: boolean;
 }
 
 /** A real terminal of its own tmux server, with one command in it. It ends with the test. */
@@ -29,7 +29,7 @@ export class Tmux {
 
   /** Runs `command` in a terminal of that size; what it exits with is printed below it. */
   static start(
-    context: TestContext,
+    context: { after(end: () => void): void },
     command: readonly string[],
     options: {
       readonly columns: number;
@@ -65,9 +65,17 @@ export class Tmux {
   }
 
   pane(): PaneState {
-    const flags = this.#run("display-message", "-p", "#{alternate_on} #{cursor_flag}").trim();
-    const [alternate, cursor] = flags.split(" ");
-    return { isAlternate: alternate === "1", isCursorShown: cursor === "1" };
+    const flags = this.#run(
+      "display-message",
+      "-p",
+      "#{alternate_on} #{cursor_flag} #{mouse_any_flag}",
+    ).trim();
+    const [alternate, cursor, mouse] = flags.split(" ");
+    return {
+      isAlternate: alternate === "1",
+      isCursorShown: cursor === "1",
+      hasMouse: mouse === "1",
+    };
   }
 
   /** Presses keys by tmux's names: "x", "Enter", "C-c". */

@@ -1,19 +1,27 @@
+import { effectOfPartition } from "../cluster-actions.ts";
 import { printable, timeOfDay, truncate } from "../format.ts";
 import type { NodeLink } from "../node-link.ts";
 import { toAscii } from "../widgets/ascii.ts";
 import { eventLines } from "../widgets/event-lines.ts";
 import { type ColourDepth, createPaint, type Paint } from "../widgets/paint.ts";
 import { rule } from "../widgets/rule.ts";
+import { comparePage } from "./compare-page.ts";
 import { helpLines } from "./help.ts";
+import { eventsPage, keysPage } from "./list-pages.ts";
+import { logPage } from "./log-page.ts";
+import { nodePage } from "./node-page.ts";
 import {
   blanks,
   bottomLines,
+  eventSection,
   header,
   overviewLines,
   type ScreenModel,
   type ScreenSize,
 } from "./overview.ts";
+import { partitionEditor } from "./partition-editor.ts";
 import { sentences, wrapWords } from "./sentences.ts";
+import { speedPage } from "./speed-page.ts";
 
 /** How lines are drawn on this terminal. */
 export interface DrawingStyle {
@@ -23,7 +31,17 @@ export interface DrawingStyle {
 }
 
 /** Smallest screen with a table of nodes. */
-const TABLE_MIN: ScreenSize = { columns: 60, rows: 16 };
+const TABLE_MIN: ScreenSize = { columns: 60, rows: 15 };
+
+const PAGES = {
+  nodes: null,
+  log: logPage,
+  events: eventsPage,
+  speed: speedPage,
+  keys: keysPage,
+  node: nodePage,
+  compare: comparePage,
+} as const;
 
 /**
  * One picture of the dashboard: at most `size.rows` lines of at most `size.columns` columns,
@@ -43,7 +61,18 @@ function screenLines(model: ScreenModel, size: ScreenSize, paint: Paint): readon
   if (size.columns < TABLE_MIN.columns || size.rows < TABLE_MIN.rows) {
     return smallScreen(model, size, paint);
   }
-  if (model.ui.mode === "help") return withChrome(model, size, paint, helpLines);
+  const { mode, page, anchor } = model.ui;
+  if (mode === "help") {
+    return withChrome(model, size, paint, (room) => helpLines(room, paint, anchor ?? 0));
+  }
+  const draw = mode === "partition" ? partitionEditor : PAGES[page];
+  if (draw !== null) return withChrome(model, size, paint, (room) => draw(model, room, paint));
+  if (model.narration?.isSimulated === true) {
+    return withChrome(model, size, paint, (room) =>
+      eventSection(model, { ...room, rows: room.rows - 1 }, paint),
+    );
+  }
+  if (model.narration !== null) return overviewLines(model, size, paint);
   const nothingKnown = model.view.health === "unreachable" && model.view.rows.length === 0;
   return nothingKnown || (model.view.health === "unreachable" && !hasStatus(model))
     ? withChrome(model, size, paint, (room) => unreachableCard(model, room, paint))
@@ -93,13 +122,19 @@ function attemptText(link: NodeLink, nowMs: number): string {
 
 function smallScreen(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { ui } = model;
-  const isAsking = ui.mode === "confirm" || ui.mode === "write" || ui.message !== null;
+  const isAsking = ui.mode !== "browse" || ui.message !== null;
   const status = isAsking ? bottomLines(model, size, paint).slice(0, 1) : [];
   const rows = size.rows - status.length;
   const { columns } = size;
   const hint = `enlarge to ${TABLE_MIN.columns}x${TABLE_MIN.rows} for the table; q quits`;
   const clock = ui.frozen === null ? "" : `frozen at ${timeOfDay(ui.frozen.atMs, "s")}.`;
-  const texts = [...sentences(model), ...(clock === "" ? [] : [clock]), hint];
+  const texts = [
+    ...(ui.mode === "partition"
+      ? [`partition: ${effectOfPartition(model)}. Esc cancels.`]
+      : sentences(model)),
+    ...(clock === "" ? [] : [clock]),
+    hint,
+  ];
   const lines = wrapWords(texts, { columns, rows });
   return [...lines, ...blanks(rows - lines.length), ...status];
 }

@@ -7,6 +7,7 @@ import { rule } from "../widgets/rule.ts";
 export function helpLines(
   size: { readonly columns: number; readonly rows: number },
   paint: Paint,
+  firstRow = 0,
 ): readonly string[] {
   const lines = [
     rule("Keys", "Esc leaves this page", size.columns, paint),
@@ -16,7 +17,9 @@ export function helpLines(
     rule("Log: a column an entry, a colour a term", "", size.columns, paint),
     ...LOG_SIGNS,
   ];
-  return lines.slice(0, size.rows).map((line) => (line.startsWith(" ") ? cut(line, size) : line));
+  return lines
+    .slice(firstRow, firstRow + size.rows)
+    .map((line) => (line.startsWith(" ") ? cut(line, size) : line));
 }
 
 function cut(line: string, size: { readonly columns: number }): string {
@@ -24,7 +27,7 @@ function cut(line: string, size: { readonly columns: number }): string {
 }
 
 function keyLine({ keys, help }: Binding): string {
-  return ` ${fit(keys.map(keyLabel).join(" "), 10)} ${help}`;
+  return ` ${fit(keys.map(keyLabel).join(" "), 14)} ${help}`;
 }
 
 const NODE_SIGNS = [
@@ -34,6 +37,10 @@ const NODE_SIGNS = [
 ];
 
 const LOG_SIGNS = [
-  " 7 committed, term 7 (last digit)   ⁷ not committed   · missing   ░ not reported",
+  " 7 committed, term 7 (last digit)   ⁷ not committed   · missing   ░ snapshot",
+  " Under load a column is many entries:  T7 ━━ committed   ╌╌ not committed",
   " ! not the leader's entry: it will be replaced   c commit  m match  n next  * c and m",
 ];
+
+/** Lines of the whole page. */
+export const HELP_ROWS: number = KEYMAP.browse.length + NODE_SIGNS.length + LOG_SIGNS.length + 3;

@@ -1,10 +1,15 @@
+import { passageLines } from "../../lab/passage-lines.ts";
 import type { Permissions } from "../actions.ts";
 import { fit, printable, truncate } from "../format.ts";
+import type { Lookups } from "../lookups.ts";
+import type { Narration } from "../narration.ts";
 import type { ClusterView, NodeRow } from "../select.ts";
-import type { UiState } from "../ui-state.ts";
+import { TABS, type UiState } from "../ui-state.ts";
 import { eventLines } from "../widgets/event-lines.ts";
 import { footerLines, statusLine } from "../widgets/footer.ts";
 import { headerLine } from "../widgets/header.ts";
+import { note } from "../widgets/grid.ts";
+import { leaderBand } from "../widgets/leader-band.ts";
 import { logMarks, logStrip, logWindow } from "../widgets/log-strip.ts";
 import { nodeTable, type TableDetail } from "../widgets/node-table.ts";
 import type { Paint } from "../widgets/paint.ts";
@@ -16,6 +21,10 @@ export interface ScreenModel {
   readonly view: ClusterView;
   readonly ui: UiState;
   readonly selected: NodeRow | null;
+  readonly lookups: Lookups;
+  readonly narration: Pick<Narration, "passages" | "prompt" | "isSimulated"> | null;
+  /** Which moment of how many is shown. */
+  readonly place: string;
   readonly permissions: Permissions;
   readonly clusterName: string;
   /** Makes the commands in a text of this program ready to be pasted. */
@@ -31,7 +40,7 @@ export interface ScreenSize {
 }
 
 /** Lines kept for events, before nodes scroll. */
-const EVENTS_MIN = 3;
+const EVENTS_MIN = 2;
 
 /** The overview: nodes, their logs, traffic and events. Exactly `size.rows` lines. */
 export function overviewLines(
@@ -41,7 +50,10 @@ export function overviewLines(
 ): readonly string[] {
   const detail = detailOf(size);
   const top = [header(model, size, paint), ...reasonLines(model, size.columns, paint)];
-  const traffic = detail === "compact" ? [] : trafficSection(model.view, size.columns, paint);
+  const traffic =
+    detail === "compact" || model.narration !== null
+      ? []
+      : trafficSection(model.view, size.columns, paint);
   const bottom = bottomLines(model, size, paint);
   const room = size.rows - top.length - traffic.length - bottom.length;
   const perNode = detail === "wide" ? 3 : 1;
@@ -59,11 +71,35 @@ export function overviewLines(
     ...(detail === "wide" ? logSection(model.view, rows, size.columns, paint) : []),
   ];
   const eventRows = Math.max(0, room - nodes.length - 1);
-  const events = eventLines(model.view.feed, { columns: size.columns, rows: eventRows }, paint);
+  const events = eventSection(model, { columns: size.columns, rows: eventRows }, paint);
   const middle = detail === "wide" ? [...traffic, ...nodes] : [...nodes, ...traffic];
-  const lines = [...top, ...middle, rule("Events", "", size.columns, paint), ...events];
+  const lines = [...top, ...middle, ...events];
   const padded = [...lines, ...blanks(size.rows - lines.length - bottom.length), ...bottom];
   return padded.slice(0, size.rows);
+}
+
+/** Below its rule. A story of the lab takes the place of the events. */
+export function eventSection(
+  { view, narration, ui }: ScreenModel,
+  size: ScreenSize,
+  paint: Paint,
+): string[] {
+  const { columns, rows } = size;
+  if (narration === null) {
+    return [rule("Events", "", columns, paint), ...eventLines(view.feed, size, paint)];
+  }
+  const lines = narration.passages
+    .slice(0, ui.anchor ?? Infinity)
+    .flatMap((passage) => passageLines(passage, columns - 2));
+  return [
+    rule(
+      lines.length > rows || ui.anchor !== null ? "Story (↑↓ scroll)" : "Story",
+      narration.prompt,
+      columns,
+      paint,
+    ),
+    ...lines.slice(Math.max(0, lines.length - rows)).map((line) => note(line, columns)),
+  ];
 }
 
 function detailOf({ columns, rows }: ScreenSize): TableDetail {
@@ -76,7 +112,9 @@ export function header(model: ScreenModel, size: ScreenSize, paint: Paint): stri
   const facts = {
     clusterName: model.clusterName,
     frozenAtMs: model.ui.frozen?.atMs ?? null,
-    readOnly: model.permissions.readOnly,
+    place: model.place,
+    isReplay: model.permissions.isReplay === true,
+    readOnly: model.permissions.readOnly && model.permissions.isReplay !== true,
   };
   return headerLine(model.view, facts, size.columns, paint);
 }
@@ -94,11 +132,14 @@ export function bottomLines(model: ScreenModel, size: ScreenSize, paint: Paint):
   if (!model.hasKeys) {
     return model.ui.message === null ? [] : [statusLine(model.ui, size.columns, paint)];
   }
+  const tabs = TABS.map((page, at) =>
+    page === model.ui.page ? `[${at + 1} ${page}]` : `${at + 1} ${page}`,
+  );
   const rows = size.rows >= 24 ? 2 : 1;
   const keys = footerLines(model, { columns: size.columns, rows }, paint);
   return [
     statusLine(model.ui, size.columns, paint),
-    rule("", "", size.columns, paint),
+    rule(model.ui.mode === "browse" ? tabs.join("  ") : "", "", size.columns, paint),
     ...keys,
     ...blanks(rows - keys.length),
   ];
@@ -116,11 +157,15 @@ function standardLogColumns(columns: number): number {
 }
 
 function trafficSection(view: ClusterView, columns: number, paint: Paint): readonly string[] {
-  return [rule("Traffic", "last 30 s", columns, paint), ...trafficLines(view, columns, paint)];
+  return [
+    rule("Traffic", "last 30 s", columns, paint),
+    ...trafficLines(view, columns, paint),
+    leaderBand(view, columns, paint),
+  ];
 }
 
 /** Every log on one scale, with the leader's bookkeeping below each. */
-function logSection(
+export function logSection(
   view: ClusterView,
   rows: readonly NodeRow[],
   columns: number,
@@ -128,7 +173,8 @@ function logSection(
 ): readonly string[] {
   const nameColumns = Math.max(4, ...rows.map((row) => Math.min(12, row.id.length)));
   const window = logWindow(view.scale, columns - nameColumns - 4);
-  const title = "Replicated log: a cell is a term, ⁷ not committed, c commit m match n next * both";
+  const cells = window.step === 1 ? "a cell is a term, ⁷" : `a cell is ${window.step} entries, ╌`;
+  const title = `Replicated log: ${cells} not committed, c commit m match n next * both`;
   return [
     rule(title, `${window.from}…${window.to}`, columns, paint),
     ...rows.flatMap((row) => {
@@ -146,7 +192,7 @@ function logSection(
 }
 
 /** As many rows as fit: the leader first, then a window around the selected one. */
-function visibleRows(model: ScreenModel, fits: number): readonly NodeRow[] {
+export function visibleRows(model: ScreenModel, fits: number): readonly NodeRow[] {
   const { rows } = model.view;
   if (rows.length <= fits) return rows;
   const leader = rows.find((row) => row.condition === "leader");

@@ -56,26 +56,39 @@ function wrapItems(items: readonly FooterItem[], columns: number): readonly Foot
 
 function footerItems(facts: FooterFacts): FooterItem[] {
   let label = "";
-  return KEYMAP[facts.ui.mode].flatMap((binding) => {
-    label += keyLabel(binding.keys[0] ?? "");
-    if (binding.footer === null || binding.footer === "") {
-      label = binding.footer === null ? "" : label;
-      return [];
-    }
-    const word = wordOf(binding, facts);
-    const text = `${label} ${word}`;
-    label = "";
-    const isOff = isDisabled(binding, facts);
-    return [{ text: isOff ? `(${text})` : text, isOff }];
-  });
+  // In the past nothing can be changed, and the keys that move in time need the room.
+  return KEYMAP[facts.ui.mode]
+    .filter(({ changes }) => !changes || facts.ui.frozen === null)
+    .flatMap((binding) => {
+      label += keyLabel(binding.keys[0] ?? "");
+      if (binding.footer === null || binding.footer === "") {
+        label = binding.footer === null ? "" : label;
+        return [];
+      }
+      const word = wordOf(binding, facts);
+      const text = `${label} ${word}`;
+      label = "";
+      const isOff = isDisabled(binding, facts);
+      return [{ text: isOff ? `(${text})` : text, isOff }];
+    });
 }
 
 /** `r` and `p` do the opposite for a node that is stopped or paused. */
-function wordOf(binding: Binding, { selected, ui }: FooterFacts): string {
-  if (binding.action === "startOrRestart" && selected?.local?.state === "stopped") return "start";
-  if (binding.action === "pauseOrResume" && selected?.local?.state === "paused") return "resume";
-  if (binding.action === "freeze" && ui.frozen !== null) return "live";
-  return binding.footer ?? "";
+function wordOf({ action, footer }: Binding, { selected, ui, permissions }: FooterFacts): string {
+  const state = selected?.local?.state;
+  switch (action) {
+    case "startOrRestart":
+      return state === "stopped" ? "start" : "restart";
+    case "pauseOrResume":
+      return state === "paused" ? "resume" : "pause";
+    case "freeze":
+      if (permissions.isReplay === true) return ui.isPlaying ? "halt" : "play";
+      return ui.frozen === null ? "freeze" : "live";
+    default:
+      return action === "move" && ui.mode === "browse" && ui.page !== "nodes"
+        ? "scroll"
+        : (footer ?? "");
+  }
 }
 
 function isDisabled(binding: Binding, facts: FooterFacts): boolean {
@@ -94,14 +107,20 @@ const STATUS_MIN_COLUMNS = 24;
 /** The line that asks, takes what is typed, and tells results. */
 export function statusLine(ui: UiState, columns: number, paint: Paint): string {
   if (columns < STATUS_MIN_COLUMNS) return "";
-  if (ui.mode === "write") {
-    const prompt = " write key=value: ";
+  if (ui.mode === "write" || ui.mode === "filter") {
+    const prompt = ui.mode === "write" ? " write key=value: " : " /";
     const room = columns - prompt.length - 1;
     return `${paint.tone("bold", prompt)}${tail(printable(ui.draft), room)}█`;
   }
   if (ui.mode === "confirm" && ui.asked !== null) {
     const keys = "  y/n";
-    const question = truncate(` ? ${printable(ui.asked.question)}`, columns - keys.length);
+    const whole = ` ? ${printable(ui.asked.question)}`;
+    // On a narrow screen the effect matters more than the details of the deed.
+    const fitting =
+      widthOf(whole + keys) <= columns
+        ? whole
+        : whole.replace(/^( \? \S+ [^\s,?]+)[^?]*\?/u, "$1?");
+    const question = truncate(fitting, columns - keys.length);
     return paint.tone("warning", question + keys);
   }
   if (ui.message === null) return "";

@@ -7,6 +7,9 @@ export interface HeaderFacts {
   readonly clusterName: string;
   /** Set while the screen stands still: when it was frozen. */
   readonly frozenAtMs: number | null;
+  /** Which moment of how many. */
+  readonly place: string;
+  readonly isReplay: boolean;
   readonly readOnly: boolean;
 }
 
@@ -25,7 +28,7 @@ export function headerLine(
     ...countParts(view, columns).map((text): Part => ({ text, tone: "plain" })),
   ];
   const clock = clockWord(view, facts);
-  const short = facts.frozenAtMs === null ? "● LIVE" : "■ FROZEN";
+  const short = facts.frozenAtMs === null ? "● LIVE" : `${stillWord(facts)} ${facts.place}`;
   const shortest = facts.frozenAtMs === null ? "" : short;
   // The least important goes first where there is no room for all.
   const variants: readonly (readonly [readonly Part[], string])[] = [
@@ -109,5 +112,9 @@ function plural(number: number): string {
 function clockWord(view: ClusterView, facts: HeaderFacts): string {
   return facts.frozenAtMs === null
     ? `● LIVE ${timeOfDay(view.nowMs, "s")}`
-    : `■ FROZEN ${timeOfDay(facts.frozenAtMs, "s")}`;
+    : `${stillWord(facts)} ${timeOfDay(facts.frozenAtMs, "s")} ${facts.place}`;
+}
+
+function stillWord({ isReplay }: HeaderFacts): string {
+  return isReplay ? "■ REPLAY" : "■ FROZEN";
 }

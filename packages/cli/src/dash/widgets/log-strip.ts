@@ -1,12 +1,15 @@
 import type { NodeStatus, Term } from "@quorate/wire";
-import type { LogScale, LogTail } from "../select.ts";
+import { reportedTermAt } from "../../log-tail.ts";
+import type { LogScale } from "../select.ts";
 import type { Paint } from "./paint.ts";
 
-/** The indexes that a strip shows, one a column. */
+/** The indexes that a strip shows. */
 export interface LogWindow {
   readonly from: number;
   readonly to: number;
   readonly columns: number;
+  /** Entries in a column, which shows the last of them. */
+  readonly step: number;
 }
 
 /** A log and where it is looked at. */
@@ -18,29 +21,33 @@ export interface LogPicture {
 
 const SUPERSCRIPTS = ["⁰", "¹", "²", "³", "⁴", "⁵", "⁶", "⁷", "⁸", "⁹"] as const;
 
-/** The newest entries of any log, as many as fit. */
-export function logWindow(scale: LogScale, columns: number): LogWindow {
-  const to = scale.lastIndex;
-  return { from: Math.max(1, to - columns + 1), to, columns };
+/** With more in ten seconds, single entries would rush by unread. */
+const CALM_ENTRIES_MAX = 200;
+
+/** The newest entries of any log: as many as fit, or under load those of about ten seconds. */
+export function logWindow({ lastIndex: to, recentEntries }: LogScale, columns: number): LogWindow {
+  const step =
+    recentEntries <= CALM_ENTRIES_MAX
+      ? 1
+      : Math.max(2, 2 ** Math.floor(Math.log2(recentEntries / columns)));
+  return { from: to - step * (Math.min(columns, Math.ceil(to / step)) - 1), to, columns, step };
 }
 
 /**
  * One node's log, a column an entry: the last digit of its term, on the term's colour where the
- * node knows it committed, as a superscript where not; `·` missing, `░` before what is reported,
+ * node knows it committed, as a superscript where not; `·` missing, `░` in a snapshot or not reported,
  * `!` another term than the leader's entry there (it will be truncated, Raft §5.3). A stale strip
- * is from before contact was lost, and is dim.
+ * is from before contact was lost, and is dim. Under load each term is a band with its name.
  */
 export function logStrip(
   { status, scale, window }: LogPicture,
   isStale: boolean,
   paint: Paint,
 ): string {
-  const own = termsIn({ lastIndex: status.lastLogIndex, runs: status.logTail }, window);
-  const leader = scale.leaderLog === null ? null : termsIn(scale.leaderLog, window);
   const runs: Cell[] = [];
-  for (let index = window.from; index <= window.to; index += 1) {
-    const term = own.get(index) ?? null;
-    const cell = cellOf(index, term, leader?.get(index) ?? null, status);
+  for (let index = window.from; index <= window.to; index += window.step) {
+    const leaderTerm = scale.leader === null ? null : termIn(scale.leader, index, scale);
+    const cell = cellOf(index, termIn(status, index, scale), leaderTerm, status);
     const last = runs.at(-1);
     if (last !== undefined && last.term === cell.term && last.fill === cell.fill) {
       runs[runs.length - 1] = { ...last, text: last.text + cell.text };
@@ -48,10 +55,24 @@ export function logStrip(
       runs.push(cell);
     }
   }
+  const shown = window.step === 1 ? runs : runs.map(asBand);
+  const text = shown.map((run) => run.text).join("");
   const painted = isStale
-    ? paint.tone("dim", runs.map((run) => run.text).join(""))
-    : runs.map((run) => paintCell(run, paint)).join("");
-  return painted + " ".repeat(Math.max(0, window.columns - (window.to - window.from + 1)));
+    ? paint.tone("dim", text)
+    : shown.map((run) => paintCell(run, paint)).join("");
+  return painted + " ".repeat(Math.max(0, window.columns - text.length));
+}
+
+function asBand(run: Cell): Cell {
+  const {
+    term,
+    text: { length },
+    fill,
+  } = run;
+  if (term === null) return run;
+  const label =
+    [`T${term} `, `T${term}`].find((name) => name.length <= length && fill === "solid") ?? "";
+  return { ...run, text: label.padEnd(length, fill === "solid" ? "━" : "╌") };
 }
 
 interface Cell {
@@ -85,20 +106,15 @@ function paintCell(cell: Cell, paint: Paint): string {
     : paint.term(cell.term, cell.text, cell.fill);
 }
 
-/** The terms of the reported entries that the window shows. */
-function termsIn(tail: LogTail, window: LogWindow): ReadonlyMap<number, Term> {
-  const terms = new Map<number, Term>();
-  let endExclusive = tail.lastIndex + 1;
-  for (const run of tail.runs.toReversed()) {
-    const start = endExclusive - run.count;
-    const last = Math.min(endExclusive - 1, window.to);
-    for (let index = Math.max(start, window.from); index <= last; index += 1) {
-      terms.set(index, run.term);
-    }
-    endExclusive = start;
-    if (start <= window.from) break;
-  }
-  return terms;
+/** The term of a node's entry at `index`; null: it has none there, or that is not known. */
+export function termIn(status: NodeStatus, index: number, { termStarts }: LogScale): Term | null {
+  if (index > status.lastLogIndex || index < status.firstLogIndex) return null;
+  const reported = reportedTermAt(status, index);
+  if (reported !== null) return reported;
+  // What is committed is the same in every log.
+  return index > status.commitIndex
+    ? null
+    : (termStarts.findLast((known) => known.index <= index)?.term ?? null);
 }
 
 /** Below a strip: `c` the node's commitIndex, `m` match and `n` next as the leader has them. */
@@ -109,7 +125,7 @@ export function logMarks(
 ): string {
   const cells = Array.from({ length: window.columns }, () => " ");
   const mark = (index: number, letter: string) => {
-    const at = index - window.from;
+    const at = Math.floor((index - window.from) / window.step);
     if (at >= 0 && at < cells.length) cells[at] = cells[at] === " " ? letter : "*";
   };
   mark(status.commitIndex, "c");

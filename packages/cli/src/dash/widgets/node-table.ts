@@ -33,7 +33,13 @@ export function nodeTable(
   const used = usedColumns(table);
   const logColumns = layout.detail === "standard" ? Math.max(0, layout.columns - used) : 0;
   const titles = table.map(({ title, columns, align }) => fit(title, columns, align));
-  const legend = logColumns === 0 ? "" : fit("LOG (⁷ uncommitted)", logColumns);
+  const legend =
+    logColumns === 0
+      ? ""
+      : fit(
+          `LOG (${logWindow(view.scale, logColumns).step === 1 ? "⁷" : "╌"} uncommitted)`,
+          logColumns,
+        );
   return [
     paint.tone("dim", fit(`  ${titles.join(" ")} ${legend}`, layout.columns)),
     ...rows.map((row) => {
@@ -62,7 +68,7 @@ function usedColumns(table: readonly Column[]): number {
 function logCell(view: ClusterView, row: NodeRow, columns: number, paint: Paint): string {
   if (columns === 0) return "";
   if (row.status === null || row.condition === "lost") {
-    return paint.tone("dim", fit(row.note ?? "", columns));
+    return paint.tone("dim", fit(printable(row.note ?? ""), columns));
   }
   const strip = { status: row.status, scale: view.scale, window: logWindow(view.scale, columns) };
   return logStrip(strip, row.isStale, paint);
@@ -215,7 +221,7 @@ const WORDS: Readonly<Record<NodeCondition, string>> = {
 };
 
 /** A node's condition as a glyph and a word: "★ LEADER", "✗ down 12s", "◐ cand 2/3". */
-function conditionWords(row: NodeRow, long: boolean): string {
+export function conditionWords(row: NodeRow, long: boolean): string {
   const glyph = GLYPHS[row.condition];
   if (row.votes !== null) {
     const word = long && row.condition === "candidate" ? "candidate" : WORDS[row.condition];

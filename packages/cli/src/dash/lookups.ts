@@ -1,0 +1,86 @@
+import type { DescribedEntry, NodeId } from "@quorate/wire";
+import { ALL_KEYS, type QuorateClient, RequestError } from "@quorate/wire/client";
+import { textOfBytes, visibleText } from "@quorate/wire/text";
+import type { NodeRow } from "./select.ts";
+import type { UiState } from "./ui-state.ts";
+
+export interface ShownKey {
+  readonly key: string;
+  readonly modRevision: number;
+  readonly version: number;
+  /** Its beginning; null: it was not fetched. */
+  readonly value: string | null;
+}
+
+/** What no stream carries: it is asked of the selected node while a page shows it. */
+export interface Lookups {
+  readonly nodeId: NodeId | null;
+  readonly entries: readonly DescribedEntry[];
+  readonly keys: readonly ShownKey[];
+  readonly problem: string | null;
+}
+
+export const NO_LOOKUPS: Lookups = { nodeId: null, entries: [], keys: [], problem: null };
+
+/** As many as the tallest screen shows. */
+const ROWS = 56;
+export const KEYS_MAX = 1000;
+const SHOWN_MAX_BYTES = 200;
+/** Values that one look fetches; the next goes on. */
+const FETCHED_MAX_BYTES = 1024 * 1024;
+
+/** Looks up what the page needs. A node that does not answer is a `problem`. */
+export async function lookUp(
+  client: QuorateClient,
+  ui: UiState,
+  { id, address, status }: NodeRow,
+  before: Lookups,
+): Promise<Lookups> {
+  const found = { ...NO_LOOKUPS, nodeId: id };
+  try {
+    return ui.page === "keys"
+      ? { ...found, keys: await lookUpKeys(client, ui, address, before.keys) }
+      : {
+          ...found,
+          entries: await client.inspect(address).log(ROWS, ui.anchor ?? status?.lastLogIndex),
+        };
+  } catch (error) {
+    if (!(error instanceof RequestError)) throw error;
+    return { ...found, problem: error.message };
+  }
+}
+
+async function lookUpKeys(
+  client: QuorateClient,
+  { prefix, anchor }: UiState,
+  endpoint: string,
+  before: readonly ShownKey[],
+): Promise<ShownKey[]> {
+  const reading = { consistency: "stale", endpoint } as const;
+  const first = anchor ?? 0;
+  const limit = Math.min(KEYS_MAX, first + ROWS);
+  const keys: ShownKey[] = [];
+  let fetchedBytes = 0;
+  for await (const record of client.range(prefix === "" ? ALL_KEYS : { prefix }, {
+    ...reading,
+    limit,
+    keysOnly: true,
+  })) {
+    const { modRevision, version } = record;
+    const key = shown(record.key);
+    let value =
+      before.find((old) => old.key === key && old.modRevision === modRevision)?.value ?? null;
+    if (value === null && keys.length >= first && fetchedBytes < FETCHED_MAX_BYTES) {
+      const { found } = await client.get(record.key, reading);
+      if (found === null) continue;
+      fetchedBytes += found.value.length;
+      value = shown(found.value);
+    }
+    keys.push({ key, modRevision, version, value });
+  }
+  return keys;
+}
+
+function shown(bytes: Uint8Array): string {
+  return visibleText(textOfBytes(bytes.subarray(0, SHOWN_MAX_BYTES)));
+}

@@ -1,0 +1,159 @@
+/* What keys do that change only what is shown. Pure. */
+import { SIDES } from "./cluster-actions.ts";
+import { filterFeed, placeIn } from "./event-feed.ts";
+import { graphemesOf } from "./format.ts";
+import type { History, Moment } from "./history.ts";
+import type { ViewAction } from "./keymap.ts";
+import { HELP_ROWS } from "./screens/help.ts";
+import type { ScreenModel } from "./screens/overview.ts";
+import { TABS, type UiState } from "./ui-state.ts";
+
+type Change = Partial<UiState>;
+
+/** A key press, and where it happens. */
+export interface Press {
+  readonly key: string;
+  readonly model: ScreenModel;
+  readonly history: History;
+  /** The moment that is shown. */
+  readonly shown: Moment;
+}
+
+/** How far a key moves, and which way. */
+const STEPS: Readonly<Record<string, number>> = {
+  up: -1,
+  k: -1,
+  pageup: -10,
+  pagedown: 10,
+  left: -1,
+  "shift+left": -10,
+  "shift+right": 10,
+  "[": -1,
+  home: -Infinity,
+};
+
+export function navigate(action: ViewAction, press: Press): Change {
+  const { key, model, history, shown } = press;
+  const { ui } = model;
+  const steps = STEPS[key] ?? 1;
+  switch (action) {
+    case "move":
+      return move(model, steps);
+    case "nextNode":
+      return select(model, model.selected === model.view.rows.at(-1) ? -Infinity : 1);
+    case "page":
+      return { page: TABS[Number(key) - 1] ?? "nodes", anchor: null };
+    case "inspect":
+      return { page: "node", anchor: null };
+    case "back":
+      return { page: "nodes", anchor: null, filter: "", message: null };
+    case "help":
+      return { mode: "help", anchor: null };
+    case "filter":
+      return ui.page === "keys"
+        ? { mode: "filter", draft: ui.prefix }
+        : { mode: "filter", page: "events", anchor: null, draft: ui.filter };
+    case "applyFilter":
+      return { mode: "browse", anchor: null, [ui.page === "keys" ? "prefix" : "filter"]: ui.draft };
+    case "erase":
+      return { draft: graphemesOf(ui.draft).slice(0, -1).join("") };
+    case "side":
+      return changeSide(model, steps);
+    case "cancel":
+      return cancel(ui);
+    case "freeze":
+      return freeze(press);
+    case "step":
+      return at(history.step(shown, steps));
+    case "election":
+      return at(history.election(shown, steps < 0 ? -1 : 1));
+    case "live":
+      return model.permissions.isReplay === true
+        ? at(history.step(shown, Infinity))
+        : { frozen: null, anchor: null, message: null };
+    case "mark":
+      return {
+        mark: shown,
+        message: { severity: "info", text: "marked: go to another moment, and c compares the two" },
+      };
+    case "compare":
+      return ui.mark === null
+        ? warn("m marks the first of the two moments")
+        : { page: "compare", anchor: null, message: null };
+  }
+}
+
+function warn(text: string): Change {
+  return { message: { severity: "warning", text } };
+}
+
+function at(frozen: Moment | null): Change {
+  return frozen === null
+    ? warn("no change of leader is known in that direction")
+    : { frozen, isPlaying: false, anchor: null, message: null };
+}
+
+function freeze({ model: { ui, permissions }, shown }: Press): Change {
+  if (permissions.isReplay === true) return { isPlaying: !ui.isPlaying, message: null };
+  return { frozen: ui.frozen === null ? shown : null, message: null };
+}
+
+function cancel({ mode }: UiState): Change {
+  const back = { mode: "browse", asked: null, draft: "" } as const;
+  if (mode === "help" || mode === "filter") return { ...back, anchor: null };
+  return { ...back, message: { severity: "info", text: "nothing was done" } };
+}
+
+function within(value: number, least: number, most: number): number {
+  return Math.max(least, Math.min(value, most));
+}
+
+function select({ view: { rows }, selected }: ScreenModel, steps: number): Change {
+  const place = rows.findIndex((row) => row.id === selected?.id);
+  return { selectedId: rows[within(place + steps, 0, rows.length - 1)]?.id ?? null };
+}
+
+function changeSide({ ui, selected }: ScreenModel, steps: number): Change {
+  if (selected === null) return {};
+  const side = within((ui.sides.get(selected.id) ?? 0) + steps, 0, SIDES.length - 1);
+  return { sides: new Map(ui.sides).set(selected.id, side), message: null };
+}
+
+/** Scrolls what the page lists. At the end of a log or of the events, it follows them again. */
+function move(model: ScreenModel, steps: number): Change {
+  const { ui, lookups } = model;
+  const amongLines = (count: number): Change => ({
+    anchor: within((ui.anchor ?? 0) + steps, 0, count - 1),
+  });
+  if (ui.mode === "help") return amongLines(HELP_ROWS);
+  if (ui.mode === "partition") return select(model, steps);
+  switch (ui.page) {
+    case "nodes":
+      return model.narration === null
+        ? select(model, steps)
+        : moveInStory(ui, model.narration.passages.length, steps);
+    case "keys":
+      return amongLines(lookups.keys.length);
+    case "events":
+      return moveInEvents(model, steps);
+    case "log":
+    case "node": {
+      const { firstLogIndex = 1, lastLogIndex = 0 } = model.selected?.status ?? {};
+      const index = (ui.anchor ?? lastLogIndex) + steps;
+      return { anchor: index >= lastLogIndex ? null : Math.max(firstLogIndex, index) };
+    }
+    default:
+      return select(model, steps);
+  }
+}
+
+function moveInStory({ anchor }: UiState, passages: number, steps: number): Change {
+  const shown = (anchor ?? passages) + steps;
+  return { anchor: shown >= passages ? null : Math.max(1, shown) };
+}
+
+function moveInEvents({ ui, view }: ScreenModel, steps: number): Change {
+  const lines = filterFeed(view.feed, ui.filter);
+  const place = placeIn(lines, ui.anchor) + steps;
+  return { anchor: place >= lines.length - 1 ? null : (lines[Math.max(0, place)]?.number ?? null) };
+}

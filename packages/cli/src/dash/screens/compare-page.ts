@@ -1,0 +1,46 @@
+import { timeOfDay } from "../format.ts";
+import { type NodeRow, selectView } from "../select.ts";
+import { eventLines } from "../widgets/event-lines.ts";
+import { grid } from "../widgets/grid.ts";
+import type { Paint } from "../widgets/paint.ts";
+import { rule } from "../widgets/rule.ts";
+import type { ScreenModel, ScreenSize } from "./overview.ts";
+
+const FACTS: Readonly<Record<string, (row: NodeRow) => string | number | null | undefined>> = {
+  ROLE: ({ condition }) => condition,
+  TERM: ({ status }) => status?.currentTerm,
+  COMMIT: ({ status }) => status?.commitIndex,
+  "LOG ENDS AT": ({ status }) =>
+    status === null ? null : `${status.lastLogIndex}@${status.lastLogTerm}`,
+  VOTE: ({ status }) => status?.votedFor,
+};
+
+/** What changed between the marked moment and the shown one, and what happened in between. */
+export function comparePage(
+  { view, ui }: ScreenModel,
+  { columns, rows }: ScreenSize,
+  paint: Paint,
+): string[] {
+  const marked = ui.mark === null ? view : selectView(ui.mark.cluster, ui.mark.atMs);
+  const [first, second] = marked.nowMs <= view.nowMs ? [marked, view] : [view, marked];
+  const ids = new Set([...first.rows, ...second.rows].map(({ id }) => id));
+  const lines = Array.from(ids, (id) => {
+    const both = [first, second].map((moment) => moment.rows.find((row) => row.id === id));
+    const cells = Object.values(FACTS).map((of) =>
+      [...new Set(both.map((row) => (row === undefined ? null : of(row)) ?? "-"))].join("→"),
+    );
+    return [id, ...cells];
+  });
+  const between = second.feed.filter(({ atMs }) => atMs > first.nowMs);
+  const top = [
+    rule(
+      `${timeOfDay(first.nowMs, "ms")} → ${timeOfDay(second.nowMs, "ms")}`,
+      "←→ step, Esc back",
+      columns,
+      paint,
+    ),
+    ...grid([["NODE", ...Object.keys(FACTS)], ...lines], columns, paint),
+    rule(`Events in between: ${between.length}`, "", columns, paint),
+  ];
+  return [...top, ...eventLines(between, { columns, rows: rows - top.length }, paint)];
+}

@@ -1,0 +1,45 @@
+import { QuorateClient } from "@quorate/wire/client";
+import type { DashInput } from "./store.ts";
+import { NodeStreams } from "./stream.ts";
+
+/** After this time a node that does not say hello counts as silent or lost. */
+const CONNECT_TIMEOUT_MS = 1_000;
+
+/** States asked for in a second: as many as frames are drawn. */
+const STATE_RATE_HZ = 10;
+
+/** Events of before that each node is asked for, in one message: elections that nobody watched. */
+const EVENT_BACKLOG_MAX = 256;
+
+/** Milliseconds since the Unix epoch on a clock that never goes back. */
+export function nowMs(): number {
+  return performance.timeOrigin + performance.now();
+}
+
+export function watchingClient(endpoints: readonly string[]): QuorateClient {
+  return new QuorateClient({
+    endpoints: [...endpoints],
+    timeoutMs: CONNECT_TIMEOUT_MS,
+    clientName: "quorate-dash",
+  });
+}
+
+/** Listens to every node of the client's cluster. `hasPast`: beginning with what happened before. */
+export function openStreams(
+  client: QuorateClient,
+  dispatch: (input: DashInput) => void,
+  hasPast: boolean,
+  retryMaxMs?: number,
+): NodeStreams {
+  const streams = new NodeStreams({
+    subscribe: (address, handlers, settings) => client.subscribe(address, handlers, settings),
+    dispatch,
+    nowMs,
+    retryMaxMs,
+    random: Math.random,
+    stateRateMaxHz: STATE_RATE_HZ,
+    eventBacklogMax: hasPast ? EVENT_BACKLOG_MAX : 0,
+  });
+  for (const endpoint of client.endpoints) streams.watch(endpoint, null);
+  return streams;
+}

@@ -1,0 +1,60 @@
+import type { LogIndex, NodeId, Term } from "@quorate/wire";
+import type { ClusterReport } from "../cluster-report.ts";
+import { leaderStatus } from "../member-progress.ts";
+
+/** From `atMs` on, a node had this role, or was missing in this way. */
+export interface Stint {
+  readonly atMs: number;
+  readonly id: NodeId;
+  readonly role: string;
+  readonly term: Term | null;
+}
+
+/** From `atMs` on, this node led; null: nobody. */
+export interface Reign {
+  readonly atMs: number;
+  readonly id: NodeId | null;
+  readonly term: Term;
+}
+
+/** What changed over time, oldest first. */
+export interface Timeline {
+  readonly stints: readonly Stint[];
+  readonly reigns: readonly Reign[];
+  /** The first committed entry that was seen of each term: nodes report only the ends of their logs. */
+  readonly termStarts: readonly { readonly index: LogIndex; readonly term: Term }[];
+}
+
+export const EMPTY_TIMELINE: Timeline = { stints: [], reigns: [], termStarts: [] };
+
+const CHANGES_MAX = 300;
+
+/** Lists in which nothing changed stay the same objects. */
+export function extendTimeline(before: Timeline, report: ClusterReport, atMs: number): Timeline {
+  const { stints, reigns, termStarts } = before;
+  if (stints.length === 0 && report.members.length === 0) return before;
+  const begun = report.nodes
+    .map(({ id, role, health, term }) => ({ atMs, id, role: role ?? health, term }))
+    .filter(({ id, role, term }) => {
+      const last = stints.findLast((stint) => stint.id === id);
+      // A node that was not heard yet may only be a moment late.
+      return last === undefined ? role !== "unreachable" : last.role !== role || last.term !== term;
+    });
+  const reign = { atMs, id: report.leader?.id ?? null, term: report.leader?.term ?? 0 };
+  return {
+    stints: extended(stints, begun),
+    reigns: extended(reigns, (reigns.at(-1)?.term ?? 0) === reign.term ? [] : [reign]),
+    termStarts: extended(termStarts, startsAfter(termStarts.at(-1)?.term ?? 0, report)),
+  };
+}
+
+function startsAfter(knownTerm: Term, report: ClusterReport): Timeline["termStarts"] {
+  const { logTail = [], lastLogIndex = 0, commitIndex = 0 } = leaderStatus(report) ?? {};
+  let index = lastLogIndex + 1;
+  const starts = logTail.toReversed().map(({ term, count }) => ({ term, index: (index -= count) }));
+  return starts.filter((start) => start.term > knownTerm && start.index <= commitIndex).reverse();
+}
+
+function extended<T>(list: readonly T[], more: readonly T[]): readonly T[] {
+  return more.length === 0 ? list : [...list, ...more].slice(-CHANGES_MAX);
+}

@@ -1,0 +1,25 @@
+import { fit, printable, truncate, widthOf } from "../format.ts";
+import type { Paint } from "./paint.ts";
+
+/** Rows of cells under the first, their headings. The last column has what room is left. */
+export function grid(
+  rows: readonly (readonly (string | number | null)[])[],
+  columns: number,
+  paint: Paint,
+): string[] {
+  const texts = rows.map((cells) => cells.map((cell) => printable(String(cell ?? "-"))));
+  const widths = (texts[0] ?? []).map((_, at) =>
+    Math.min(Math.floor(columns / 3), Math.max(...texts.map((cells) => widthOf(cells[at] ?? "")))),
+  );
+  return texts.map((cells, row) => {
+    const fitted = cells.map((cell, at) =>
+      at === cells.length - 1 ? cell : fit(cell, widths[at] ?? 0),
+    );
+    return paint.tone(row === 0 ? "dim" : "plain", truncate(`  ${fitted.join("  ")}`, columns));
+  });
+}
+
+/** A line of words, which may come from anywhere. */
+export function note(text: string, columns: number): string {
+  return truncate(` ${printable(text)}`, columns);
+}

@@ -1,0 +1,36 @@
+import { fit, span } from "../format.ts";
+import type { ClusterView } from "../select.ts";
+import type { Paint } from "./paint.ts";
+
+const TITLE = " leaders ";
+const SPAN_COLUMNS = 5;
+const SHOWN_MS = { least: 30_000, most: 600_000 } as const;
+
+/** Who led when, up to now at the right. However short a time without a leader was, it has its `✗`. */
+export function leaderBand(
+  { timeline, nowMs }: ClusterView,
+  columns: number,
+  paint: Paint,
+): string {
+  const { reigns } = timeline;
+  const room = columns - TITLE.length - SPAN_COLUMNS - 1;
+  const shownMs = Math.min(
+    SHOWN_MS.most,
+    Math.max(SHOWN_MS.least, nowMs - (reigns[0]?.atMs ?? nowMs)),
+  );
+  let band = "";
+  let used = 0;
+  for (const { atMs, id, term } of reigns.toReversed()) {
+    const width = Math.min(
+      room - used,
+      Math.max(1, Math.round((room * (nowMs - atMs)) / shownMs) - used),
+    );
+    const label = [`${id} T${term} `, `${id}`].find(({ length }) => length <= width) ?? "";
+    band =
+      (id === null
+        ? paint.tone("bad", "✗".repeat(width))
+        : paint.term(term, label.padEnd(width, "━"), "solid")) + band;
+    used += width;
+  }
+  return `${TITLE}${paint.tone("dim", fit(`-${span(shownMs)}`, SPAN_COLUMNS))}${" ".repeat(room - used)}${band}`;
+}

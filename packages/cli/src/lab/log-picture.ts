@@ -1,0 +1,69 @@
+import type { DescribedEntry, NodeStatus } from "@quorate/wire";
+
+/** One node at a moment of a story. Of one that is down: as it was seen last. */
+export interface NodePicture extends Pick<
+  NodeStatus,
+  "nodeId" | "role" | "currentTerm" | "leaderId" | "commitIndex"
+> {
+  /** The simulator tells neither. */
+  readonly members?: NodeStatus["members"];
+  readonly retired?: boolean;
+  readonly isUp: boolean;
+  readonly entries: readonly DescribedEntry[];
+}
+
+export const LOG_LEGEND =
+  "Each row is the end of a node's log, the numbered list of writes that all must agree on. An entry shows the term in which it was made, then its content. In (parentheses), this node does not know it to be committed, that is, safe for ever. A no-op begins a leader's term; members and * are bookkeeping.";
+
+const COLUMNS_MAX = 76;
+const LABEL_MAX_UNITS = 8;
+
+/** The logs below each other: as many of the newest entries as fit. */
+export function logLines(nodes: readonly NodePicture[]): string[] {
+  const heads = aligned(["entry:".padStart(19), ...nodes.map(headOf)]);
+  const indexes = new Set(nodes.flatMap(({ entries }) => entries.map(({ index }) => index)));
+  let tails = heads.map(() => "");
+  for (const index of [...indexes].toSorted((a, b) => b - a)) {
+    const column = aligned([` ${index}`, ...nodes.map((node) => cellOf(node, index))]);
+    if (`${heads[0]} ${column[0]}${tails[0]}`.length > COLUMNS_MAX) break;
+    tails = tails.map((tail, at) => `${column[at]}${tail}`);
+  }
+  return heads.map((head, at) => {
+    const last = nodes[at - 1]?.entries.at(-1);
+    const isOutOfSight = last !== undefined && tails[at]?.trim() === "";
+    return `${head} ${isOutOfSight ? ` its log ends at entry ${last.index}` : tails[at]}`.trimEnd();
+  });
+}
+
+function headOf(node: NodePicture): string {
+  return `${node.nodeId} ${wordOf(node).padEnd(9)} term ${node.currentTerm}`;
+}
+
+function wordOf({ nodeId, isUp, role, leaderId, members, retired }: NodePicture): string {
+  if (!isUp) return "down";
+  if (role === "leader") return "LEADER";
+  if (role === "candidate") return role;
+  if (retired === true) return "removed";
+  if (members?.length === 0) return "new";
+  if (members?.find(({ id }) => id === nodeId)?.voter === false) return "learner";
+  return leaderId === null ? "no leader" : "follower";
+}
+
+function cellOf({ entries, commitIndex }: NodePicture, index: number): string {
+  const entry = entries.find((one) => one.index === index);
+  if (entry === undefined) return "";
+  const text = `${entry.term}${labelOf(entry)}`;
+  return index <= commitIndex ? ` ${text} ` : `(${text})`;
+}
+
+function labelOf({ kind, text }: DescribedEntry): string {
+  // A prepared entry says nothing but its term, as in the paper's figures.
+  if (text.startsWith("put log=")) return "";
+  if (text.startsWith("put ")) return `:${text.slice(4, 4 + LABEL_MAX_UNITS)}`;
+  return { noop: ":no-op", joint: ":old+new", members: ":members" }[kind] ?? ":*";
+}
+
+function aligned(cells: readonly string[]): string[] {
+  const width = Math.max(...cells.map(({ length }) => length));
+  return cells.map((cell) => cell.padEnd(width));
+}

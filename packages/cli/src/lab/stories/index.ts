@@ -1,0 +1,30 @@
+import type { Story } from "../story.ts";
+import { outdatedCandidate, slowLink, splitVote } from "./elections.ts";
+import { figure7, figure8 } from "./figures.ts";
+import { CHANGE_CRASHES, jointConsensus } from "./joint-changes.ts";
+import { LEADER_CRASHES } from "./leader-crashes.ts";
+import { learner, naiveChange, removedServer, removeLeader } from "./members.ts";
+import { evenCluster, minority, splitBrain, staleRead } from "./partitions.ts";
+import { compaction, farBehind } from "./snapshots.ts";
+
+/** In the order in which they build on each other. */
+export const STORIES: readonly Story[] = [
+  splitVote,
+  ...LEADER_CRASHES,
+  splitBrain,
+  minority,
+  evenCluster,
+  staleRead,
+  figure7,
+  outdatedCandidate,
+  figure8,
+  slowLink,
+  compaction,
+  farBehind,
+  naiveChange,
+  jointConsensus,
+  ...CHANGE_CRASHES,
+  learner,
+  removeLeader,
+  removedServer,
+];

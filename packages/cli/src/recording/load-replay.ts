@@ -1,0 +1,45 @@
+import { History, type Moment } from "../dash/history.ts";
+import { formatDuration } from "../durations.ts";
+import type { Recorded } from "./recording-file.ts";
+import { refuseBeyond } from "./run-summary.ts";
+
+/** A recording, ready to be stepped through. */
+export interface Replay {
+  readonly clusterName: string;
+  readonly history: History;
+  /** Where it opens. */
+  readonly first: Moment;
+  /** What of it was left out; null: nothing. */
+  readonly warning: string | null;
+}
+
+/** About 100 MB of them. */
+const MOMENTS_MAX = 5000;
+
+/** The moments around `wantedMs` after the start; with Infinity, those up to the end. */
+export async function loadReplay(
+  recording: AsyncIterable<Recorded>,
+  wantedMs: number,
+): Promise<Replay> {
+  const history = new History(MOMENTS_MAX);
+  let last: Recorded | undefined;
+  let first: Moment | undefined;
+  for await (last of recording) {
+    if (first !== undefined && history.isFull && history.placeOf(first.atMs) <= MOMENTS_MAX / 2) {
+      break;
+    }
+    history.offer(last);
+    if (last.atMs - last.startMs >= wantedMs && history.moments.length > 0) first ??= last;
+  }
+  if (last === undefined) throw new Error("the recording is empty");
+  if (wantedMs < Infinity) refuseBeyond(last, wantedMs);
+  history.keep(last);
+  const { startMs, clusterName } = last;
+  const [from, to] = [history.moments[0] ?? last, last].map(({ atMs }) =>
+    formatDuration(atMs - startMs),
+  );
+  const warning = history.isFull
+    ? `only ${from} to ${to} is loaded; --at opens another part`
+    : null;
+  return { clusterName, history, first: first ?? last, warning };
+}

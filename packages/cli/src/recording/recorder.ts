@@ -1,0 +1,103 @@
+import { closeSync, fstatSync, fsyncSync, openSync, writeFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { TracePage } from "@quorate/wire";
+import { type QuorateClient, RequestError } from "@quorate/wire/client";
+
+import type { DashInput } from "../dash/store.ts";
+import { nowMs, openStreams } from "../dash/streams-of.ts";
+import { pathOf } from "../input-file.ts";
+import { fileFailure, onFile } from "../local-cluster/file-failure.ts";
+import { RECORDING_VERSION } from "./recording-file.ts";
+
+const POLL_MS = 250;
+/** More than a node remembers: one that writes faster than it is read does not hold up the end. */
+const LAST_PAGES_MAX = 64;
+
+/** Writes what a dashboard would hear, and the nodes' traces. Whatever ends it, the file can be read. */
+export class Recorder {
+  bytes = 0;
+  events = 0;
+  /** How often a node had forgotten a part of its trace before it was read. */
+  gaps = 0;
+  readonly #client: QuorateClient;
+  readonly #path: string;
+  readonly #file: number;
+  readonly #addresses = new Map<string, string>();
+  readonly #failed = new AbortController();
+
+  /** Replaces the file at `path`. */
+  constructor(client: QuorateClient, path: string) {
+    this.#client = client;
+    this.#path = path;
+    this.#file = onFile(path, "written", () => openSync(pathOf(path), "w"));
+  }
+
+  /** Records until `end` aborts. The file is durable on return. */
+  async run(clusterName: string, end: AbortSignal): Promise<void> {
+    const signal = AbortSignal.any([end, this.#failed.signal]);
+    const traces = new Map<string, Promise<void>>();
+    const hear = (input: DashInput): void => {
+      this.#write(`${JSON.stringify({ kind: "input", atMs: nowMs(), input })}\n`);
+      if (input.kind !== "link") return;
+      const { report, address } = input;
+      if (report.kind === "events") this.events += report.events.length;
+      if (report.kind !== "state") return;
+      // One reader a node, at whichever of its addresses was heard last.
+      this.#addresses.set(report.status.nodeId, address);
+      const id = report.status.nodeId;
+      if (!traces.has(id)) traces.set(id, this.#follow(id, signal));
+    };
+    this.#write(
+      `${JSON.stringify({ kind: "recording", version: RECORDING_VERSION, clusterName, atMs: nowMs() })}\n`,
+    );
+    const streams = openStreams(this.#client, hear, true, POLL_MS);
+    while (!signal.aborted) {
+      await sleep(POLL_MS);
+      hear({ kind: "clock" });
+    }
+    streams.stop();
+    await Promise.all(traces.values());
+    this.#failed.signal.throwIfAborted();
+    if (fstatSync(this.#file).isFile()) onFile(this.#path, "written", () => fsyncSync(this.#file));
+  }
+
+  [Symbol.dispose](): void {
+    closeSync(this.#file);
+  }
+
+  async #follow(id: string, signal: AbortSignal): Promise<void> {
+    let last: TracePage | null = null;
+    for (let pagesAfterEnd = 0; pagesAfterEnd < LAST_PAGES_MAX;) {
+      const hadEnded = signal.aborted;
+      const page = await this.#readPage(id, last);
+      last = page ?? last;
+      if (hadEnded) pagesAfterEnd += 1;
+      if (page?.hasMore === true) continue;
+      if (hadEnded) return;
+      await sleep(POLL_MS);
+    }
+  }
+
+  /** Null: the node is down, or of the first release. */
+  async #readPage(id: string, last: TracePage | null): Promise<TracePage | null> {
+    try {
+      const page = await this.#client.inspect(this.#addresses.get(id) ?? "").trace(last);
+      if (page.isFresh && page.bootId === last?.bootId) this.gaps += 1;
+      this.#write(page.line);
+      return page;
+    } catch (error) {
+      if (error instanceof RequestError) return null;
+      throw error;
+    }
+  }
+
+  #write(line: string | Uint8Array): void {
+    if (this.#failed.signal.aborted) return;
+    try {
+      writeFileSync(this.#file, line);
+      this.bytes += Buffer.byteLength(line);
+    } catch (error) {
+      this.#failed.abort(fileFailure(this.#path, "written", error));
+    }
+  }
+}

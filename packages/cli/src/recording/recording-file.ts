@@ -1,0 +1,133 @@
+import type { WireMessage } from "@quorate/wire";
+import { decodeBody, encodeFrame, FRAME_PREFIX_BYTES, isIdentifier } from "@quorate/wire";
+import { decodeLines, visibleText } from "@quorate/wire/text";
+
+import type { Moment } from "../dash/history.ts";
+import { type DashInput, emptyCluster, type LinkReport, reduce } from "../dash/store.ts";
+import { CommandError } from "../errors.ts";
+import type { Input } from "../input-file.ts";
+
+export const RECORDING_VERSION = 1;
+
+const LINE_MAX_UNITS = 16 * 1024 * 1024;
+
+/** The cluster after one line of a recording. */
+export interface Recorded extends Moment {
+  readonly clusterName: string;
+  /** When the recording began. */
+  readonly startMs: number;
+  readonly input: DashInput;
+}
+
+interface Line {
+  readonly kind: string;
+  readonly version: unknown;
+  readonly clusterName: string;
+  readonly atMs: number;
+  readonly input: DashInput;
+}
+
+/**
+ * What a dashboard would have known, line by line. The last line may be cut: its writer may have been killed.
+ *
+ * @throws CommandError where the file is no recording, or is damaged.
+ */
+export async function* readRecording(pieces: Input, name: string): AsyncGenerator<Recorded> {
+  let last: Recorded | null = null;
+  let damage: CommandError | null = null;
+  let number = 0;
+  for await (const text of decodeLines(pieces, LINE_MAX_UNITS)) {
+    number += 1;
+    if (text.trim() === "") continue;
+    if (damage !== null) throw damage;
+    if (last === null) {
+      last = beginning(text, name);
+    } else if (!text.startsWith('{"kind":"trace"')) {
+      try {
+        last = after(last, JSON.parse(text) as Line);
+      } catch (error) {
+        const why = [
+          error instanceof Error ? error.message : "",
+          "the lines before it are a whole recording",
+        ];
+        damage = new CommandError("failed", `line ${number} of ${name} is damaged`, { why });
+      }
+      yield last;
+    }
+  }
+  if ((last?.cluster.timeline.stints.length ?? 0) === 0) {
+    throw new CommandError("failed", `${name} holds nothing of any node`, { try: [HOW] });
+  }
+}
+
+const HOW = "quorate record -o run.jsonl";
+
+function beginning(text: string, name: string): Recorded {
+  let why = "it does not begin as one";
+  try {
+    const { kind, version, clusterName, atMs } = JSON.parse(text) as Line;
+    if (kind === "recording" && version === RECORDING_VERSION && Number.isFinite(atMs)) {
+      return {
+        clusterName: visibleText(clusterName),
+        startMs: atMs,
+        atMs,
+        cluster: emptyCluster(atMs),
+        input: { kind: "clock" },
+      };
+    }
+    if (kind === "recording") {
+      why = `it has version ${String(version)}, and this Quorate reads ${RECORDING_VERSION}`;
+    }
+    if (kind === "trace") why = "it holds only a trace, which record --from turns into a test";
+  } catch {
+    // It is no JSON: said below.
+  }
+  throw new CommandError("failed", `${name} is no recording that can be shown`, {
+    why: [why],
+    try: [HOW],
+  });
+}
+
+function after(last: Recorded, { kind, atMs, input: unchecked }: Line): Recorded {
+  if (kind !== "input") return last;
+  if (!Number.isFinite(atMs) || atMs < last.atMs) throw new Error("its time is wrong");
+  const input = checkedInput(unchecked);
+  return { ...last, atMs, input, cluster: reduce(last.cluster, input, atMs) };
+}
+
+/** A file may come from anybody, and screens rely on what the wire's checks guarantee. */
+function checkedInput(input: DashInput): DashInput {
+  switch (input.kind) {
+    case "clock":
+      return input;
+    case "watch":
+      if (input.nodeId !== null && !isIdentifier(input.nodeId)) throw new Error("it names no node");
+      return { ...input, address: visibleText(input.address) };
+    case "forget":
+      return { ...input, address: visibleText(input.address) };
+    case "link":
+      return { ...input, address: visibleText(input.address), report: checkedReport(input.report) };
+    default:
+      throw new Error("its kind is unknown");
+  }
+}
+
+function checkedReport(report: LinkReport): LinkReport {
+  const requestId = 1;
+  switch (report.kind) {
+    case "state":
+      return { ...report, ...decoded({ type: "StreamState", requestId, status: report.status }) };
+    case "delta":
+      return { ...report, ...decoded({ type: "StreamDelta", requestId, changed: report.changed }) };
+    case "events":
+      return { ...report, ...decoded({ type: "StreamEvents", requestId, events: report.events }) };
+    case "ended":
+      return { ...report, problem: { ...report.problem, text: visibleText(report.problem.text) } };
+    default:
+      return report;
+  }
+}
+
+function decoded<M extends WireMessage>(message: M): M {
+  return decodeBody(encodeFrame(message).subarray(FRAME_PREFIX_BYTES)) as M;
+}

@@ -1,0 +1,121 @@
+import type { NodeId } from "@quorate/wire";
+
+import type { Moment } from "../dash/history.ts";
+import type { Stint } from "../dash/timeline.ts";
+import { formatDuration } from "../durations.ts";
+import { CommandError } from "../errors.ts";
+import { leaderStatus } from "../member-progress.ts";
+import type { Recorded } from "./recording-file.ts";
+
+export interface Sample {
+  readonly atMs: number;
+  readonly p50Ms: number | null;
+  readonly p99Ms: number | null;
+  readonly writesPerSecond: number | null;
+}
+
+/** What a report shows of a recording. */
+export interface RunSummary {
+  readonly last: Recorded;
+  readonly stints: readonly Stint[];
+  readonly elections: readonly {
+    readonly atMs: number;
+    readonly id: NodeId;
+    readonly text: string;
+  }[];
+  readonly samples: readonly Sample[];
+  readonly moments: readonly Moment[];
+}
+
+/** Without chosen moments: shortly after each of the first leaders came, and the end. */
+const AFTER_ELECTION_MS = 1000;
+const MOMENTS_MAX = 6;
+/** A page with more is of no use, and a day of samples is about as many. */
+const MARKS_MAX = 200_000;
+
+/** `chosenMs`: times since the start at which the logs are drawn. */
+export async function summarize(
+  recording: AsyncIterable<Recorded>,
+  chosenMs: readonly number[],
+): Promise<RunSummary> {
+  const stints = new Set<Stint>();
+  const elections: RunSummary["elections"][number][] = [];
+  const samples: Sample[] = [];
+  const moments: Moment[] = [];
+  const dueMs = chosenMs.toSorted((a, b) => a - b);
+  let last: Recorded | null = null;
+  for await (const now of recording) {
+    const before = (last ?? now).cluster;
+    const { timeline, report } = now.cluster;
+    const sinceMs = now.atMs - now.startMs;
+    if (timeline.stints !== before.timeline.stints) {
+      for (const stint of timeline.stints) stints.add(stint);
+    }
+    if (now.cluster.samples !== before.samples) samples.push(sampleOf(now));
+    elections.push(...electionsIn(now));
+    const isNewLeader = timeline.reigns !== before.timeline.reigns && report.leader !== null;
+    if (chosenMs.length === 0 && isNewLeader && moments.length + dueMs.length < MOMENTS_MAX) {
+      dueMs.push(sinceMs + AFTER_ELECTION_MS);
+    }
+    if (isDue(now, dueMs)) {
+      dueMs.shift();
+      moments.push(now);
+    }
+    refuseTooMany(stints.size + samples.length);
+    last = now;
+  }
+  return finished(last, { stints: [...stints], elections, samples, moments }, chosenMs);
+}
+
+function isDue(
+  { atMs, startMs, cluster }: Recorded,
+  [firstMs = Infinity]: readonly number[],
+): boolean {
+  return atMs - startMs >= firstMs && cluster.timeline.stints.length > 0 && cluster.undecided === 0;
+}
+
+function refuseTooMany(marks: number): void {
+  if (marks <= MARKS_MAX) return;
+  throw new CommandError("failed", "the recording is too long for one page", {
+    why: ["a report takes about a day; the first lines of a recording are one too"],
+  });
+}
+
+function finished(
+  last: Recorded | null,
+  found: Omit<RunSummary, "last">,
+  chosenMs: readonly number[],
+): RunSummary {
+  if (last === null) throw new CommandError("failed", "the recording is empty");
+  refuseBeyond(last, Math.max(0, ...chosenMs));
+  const hasAll = chosenMs.length > 0 && found.moments.length === chosenMs.length;
+  return { ...found, last, moments: hasAll ? found.moments : [...found.moments, last] };
+}
+
+/** @throws CommandError `usage` where `--at` names a time after the `last` line. */
+export function refuseBeyond({ atMs, startMs }: Recorded, wantedMs: number): void {
+  if (wantedMs <= atMs - startMs) return;
+  throw new CommandError(
+    "usage",
+    `--at ${formatDuration(wantedMs)}: the recording lasts only ${formatDuration(atMs - startMs)}`,
+  );
+}
+
+function sampleOf({ atMs, cluster }: Recorded): Sample {
+  const { commitP50Ms = null, commitP99Ms = null } = leaderStatus(cluster.report) ?? {};
+  return {
+    atMs,
+    p50Ms: commitP50Ms,
+    p99Ms: commitP99Ms,
+    writesPerSecond: cluster.samples.at(-1)?.writesPerSecond ?? null,
+  };
+}
+
+function electionsIn({ input, atMs, startMs, cluster }: Recorded): RunSummary["elections"] {
+  if (input.kind !== "link" || input.report.kind !== "events") return [];
+  const { events, arePast } = input.report;
+  const id = cluster.links.get(input.address)?.nodeId ?? input.address;
+  return events
+    .filter(({ kind, wallMs }) => kind === "electionWon" && (!arePast || wallMs >= startMs))
+    .map(({ text, wallMs }) => ({ atMs: arePast ? Math.min(wallMs, atMs) : atMs, id, text }));
+}

@@ -1,0 +1,16 @@
+import type { NodeId, NodeStatus } from "@quorate/wire";
+
+/** From a node to its peer and back, in ms. Pings pass beside a weak line, so its delays are added. */
+export function roundTripBetween(
+  from: NodeStatus | null,
+  peerId: NodeId,
+  peer: NodeStatus | null,
+): number | null {
+  const measuredMs = from?.peers.find(({ id }) => id === peerId)?.roundTripMs ?? null;
+  if (from === null || measuredMs === null) return null;
+  const faults = [
+    ...from.faults.filter((fault) => fault.peer === peerId),
+    ...(peer?.faults ?? []).filter((fault) => fault.peer === from.nodeId),
+  ];
+  return faults.reduce((sum, { delayMs }) => sum + delayMs, measuredMs);
+}

@@ -1,0 +1,129 @@
+import type { Measurement, NodeId, NodeStatus } from "@quorate/wire";
+
+import { formatDuration } from "../durations.ts";
+
+/** What was measured of one node, in ms. Null: it could not be. */
+export interface NodeTiming extends Omit<Measurement, "wallMs"> {
+  readonly status: NodeStatus;
+  /** To the slowest of its peers. */
+  readonly roundTripMs: number | null;
+  /** By how much its clock is ahead of this machine's, and how exact that is. */
+  readonly clock: { readonly aheadMs: number; readonly errorMs: number } | null;
+  /** How long ago each election was that it won. */
+  readonly wonAgoMs: readonly number[];
+}
+
+export interface TimingCheck {
+  readonly name: "broadcastTime" | "pauses" | "mtbf" | "settings" | "clocks";
+  readonly text: string;
+  /** Null: it holds. */
+  readonly advice: string | null;
+}
+
+/** "Much less" is an order of magnitude (Raft §5.6). */
+const MUCH = 10;
+/** And between failures, two. */
+const FAR = 100;
+const CLOCKS_APART_MAX_MS = 1000;
+const RECENT_MS = 600_000;
+
+/** Holds the timings of at least one node against broadcastTime ≪ electionTimeout ≪ MTBF (Raft §5.6). */
+export function checkTiming(nodes: readonly NodeTiming[]): TimingCheck[] {
+  const timeoutMs = Math.min(...nodes.map(({ status }) => status.electionTimeoutMs));
+  return [
+    checkBroadcast(nodes, timeoutMs),
+    checkPauses(nodes, timeoutMs),
+    checkFailures(nodes, timeoutMs),
+    checkSettings(nodes),
+    checkClocks(nodes),
+  ];
+}
+
+function worst(
+  nodes: readonly NodeTiming[],
+  of: (node: NodeTiming) => number | null,
+): [NodeId, number] {
+  const figures = nodes.map((node): [NodeId, number] => [node.status.nodeId, of(node) ?? 0]);
+  return figures.reduce((a, b) => (b[1] > a[1] ? b : a));
+}
+
+function raiseTo(timeoutMs: number): string {
+  return `start every node with --election-timeout-ms ${100 * Math.ceil(timeoutMs / 100)}`;
+}
+
+function checkBroadcast(nodes: readonly NodeTiming[], timeoutMs: number): TimingCheck {
+  const [diskOf, syncMs] = worst(nodes, (node) => node.syncP50Ms);
+  const [lineOf, tripMs] = worst(nodes, (node) => node.roundTripMs);
+  const broadcastMs = syncMs + tripMs;
+  const holds = MUCH * broadcastMs <= timeoutMs;
+  const part = syncMs > tripMs ? `give ${diskOf} a faster disk` : `give ${lineOf} faster lines`;
+  return {
+    name: "broadcastTime",
+    text: `broadcastTime ${formatDuration(broadcastMs)} (a round trip and a sync) ${holds ? "≪" : "is over a tenth of"} electionTimeout ${formatDuration(timeoutMs)}`,
+    advice: holds ? null : `${part}, or ${raiseTo(MUCH * broadcastMs)}`,
+  };
+}
+
+function checkPauses(nodes: readonly NodeTiming[], timeoutMs: number): TimingCheck {
+  const [id, pauseMs] = worst(nodes, (node) =>
+    Math.max(node.loopDelayMaxMs ?? 0, node.syncMaxMs ?? 0),
+  );
+  return {
+    name: "pauses",
+    text: `the longest pause of a loop or a disk was ${formatDuration(pauseMs)}, at ${id}`,
+    advice:
+      2 * pauseMs <= timeoutMs
+        ? null
+        : `that comes close to an election: take other work off its machine, or ${raiseTo(3 * pauseMs)}`,
+  };
+}
+
+/** The time between elections stands for that between failures: it is what the nodes can know of them. */
+function checkFailures(nodes: readonly NodeTiming[], timeoutMs: number): TimingCheck {
+  const watchedMs = Math.min(RECENT_MS, worst(nodes, ({ status }) => status.uptimeMs)[1]);
+  const elections = nodes
+    .flatMap(({ wonAgoMs }) => wonAgoMs)
+    .filter((agoMs) => agoMs < watchedMs).length;
+  const holds = elections <= 2 || watchedMs / elections >= FAR * timeoutMs;
+  return {
+    name: "mtbf",
+    text: `electionTimeout ${holds ? "≪" : "is close to"} the time between failures: ${elections} ${elections === 1 ? "election" : "elections"} in the last ${formatDuration(watchedMs)}`,
+    advice: holds ? null : "unless you caused them, see in quorate dash why leaders step down",
+  };
+}
+
+function checkSettings(nodes: readonly NodeTiming[]): TimingCheck {
+  const groups = Map.groupBy(
+    nodes,
+    ({ status }) =>
+      `heartbeat ${status.heartbeatIntervalMs} ms, election timeout ${status.electionTimeoutMs} ms`,
+  );
+  return {
+    name: "settings",
+    text: [...groups]
+      .map(([text, group]) => `${text} at ${group.map(({ status }) => status.nodeId).join(", ")}`)
+      .join("; "),
+    advice:
+      groups.size === 1 ? null : "give all nodes the same --heartbeat-ms and --election-timeout-ms",
+  };
+}
+
+function checkClocks(nodes: readonly NodeTiming[]): TimingCheck {
+  const clocks = nodes.flatMap(({ clock }) => clock ?? []);
+  const latestMs = Math.max(...clocks.map(({ aheadMs, errorMs }) => aheadMs - errorMs));
+  const apartMs = Math.max(
+    0,
+    latestMs - Math.min(...clocks.map(({ aheadMs, errorMs }) => aheadMs + errorMs)),
+  );
+  return {
+    name: "clocks",
+    text:
+      clocks.length === 0
+        ? "no node told its clock"
+        : `the clocks are ${formatDuration(apartMs)} apart`,
+    advice:
+      apartMs <= CLOCKS_APART_MAX_MS
+        ? null
+        : "synchronise them (NTP): safety does not depend on it, but the order of events in logs does",
+  };
+}

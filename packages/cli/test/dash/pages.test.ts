@@ -1,0 +1,113 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { serialize } from "node:v8";
+
+import { History } from "../../src/dash/history.ts";
+import { KEYMAP } from "../../src/dash/keymap.ts";
+import { pointedAt } from "../../src/dash/mouse.ts";
+import { Narration } from "../../src/dash/narration.ts";
+import { afterFailover, busySecond, driven } from "./driven.ts";
+import { eventOf } from "./synthetic.ts";
+
+test("rewind: steps and elections lead back and forth, while the cluster goes on", () => {
+  const { press, cluster } = afterFailover();
+  const leaderAfter = (...keys: string[]) => press(...keys).view.report.leader?.id ?? null;
+  assert.deepEqual(
+    [leaderAfter("["), leaderAfter("["), leaderAfter("left"), leaderAfter("]", "]")],
+    ["n4", null, "n2", "n4"],
+  );
+  cluster.refuse("n4");
+  assert.deepEqual(
+    [leaderAfter(), leaderAfter("home", "left"), leaderAfter("L")],
+    ["n4", "n2", null],
+  );
+});
+
+test("events: a scrolled page stays, and filters keep or hide", () => {
+  const { press, cluster, screen, dashboard } = driven();
+  cluster.events("n1", [eventOf(1, "first"), eventOf(2, "second")]);
+  press("3", "up");
+  cluster.events("n4", [eventOf(1, "of before", { wallMs: cluster.atMs - 1000 })], true);
+  cluster.events("n3", [eventOf(1, "third")]);
+  assert.match(screen(), /2 newer.*\n.*of before\n.*first\n\n/u);
+  dashboard.press("/N1 !first\r", {});
+  assert.match(screen(), /1 of 4.*\n.*second\n\n/u);
+});
+
+test("no key runs a command before it has said the effect, nor read-only, nor in the past", async () => {
+  const { press, commands, screen, dashboard } = driven();
+  const steps = [
+    [["t"], /make n1 the leader\? it has the whole log/u, "y", "move-leader -- n1"],
+    [["d"], /remove n1 for ever\? then 4\/4 up, 1 may be lost/u, "y", "member remove -- n1"],
+    [["H"], /heal\? ends all/u, "y", "heal"],
+    [
+      ["P", "down", "right"],
+      /\{n1 n3 n4 n5\} elects a new leader/u,
+      "enter",
+      "partition -- n1,n3,n4,n5 n2",
+    ],
+  ] as const;
+  for (const [keys, effect, yes, command] of steps) {
+    press(...keys);
+    await dashboard.commandsEnded;
+    assert.match(screen(), effect);
+    assert.equal(commands.length, 0);
+    press(yes);
+    await dashboard.commandsEnded;
+    assert.equal(commands.pop(), command);
+  }
+  dashboard.paste("body");
+  assert.equal(dashboard.commandsEnded, null);
+  press("space");
+  for (const { keys } of KEYMAP.browse.filter(({ changes }) => changes)) {
+    assert.match(press(...keys).ui.message?.text ?? "", /frozen/u);
+    assert.match(driven({ readOnly: true }).press(...keys).ui.message?.text ?? "", /read-only/u);
+  }
+});
+
+test("a story stands below the nodes, scrolls, and waits for n; a simulated scene has the screen", async () => {
+  const narration = new Narration(true);
+  const { press, screen } = driven({ narration });
+  for (const text of ["first", "second"]) narration.hear({ kind: "text", text });
+  const paused = narration.pause();
+  press("up");
+  assert.match(screen(), /LEADER[^]*n goes on ─\n first\n\n/u);
+  press("n");
+  await paused;
+  narration.hear({ kind: "simulated", text: "logs" });
+  assert.match(screen(), /^.*\n─ Story.*\n first\n second\n +logs/u);
+});
+
+test("mouse: clicks meet nodes, tabs and keys, and the wheel scrolls", () => {
+  const screen = driven().lines();
+  const clickOn = (text: string) => {
+    const row = screen.findIndex((line) => line.includes(text));
+    return pointedAt(`\u001B[<0;${(screen[row]?.indexOf(text) ?? 0) + 1};${row + 1}M`, screen);
+  };
+  assert.deepEqual([":7003", "speed", "heal", "open", "→ rewind", "HEALTHY"].flatMap(clickOn), [
+    { nodeId: "n3" },
+    { key: "4" },
+    { key: "H" },
+    { key: "enter" },
+    { key: "right" },
+  ]);
+  assert.deepEqual(pointedAt("\u001B[<64;1;1M\u001B[<0;3;9m\u001B[<65;1;1M", screen), [
+    { key: "up" },
+    { key: "down" },
+  ]);
+});
+
+test("what is remembered does not grow over an hour, and an early event stays", () => {
+  const { cluster, press } = driven();
+  const history = new History(50);
+  cluster.events("n1", [eventOf(1, "the one that matters")]);
+  const sizes = [];
+  for (let second = 0; second <= 3600; second += 1) {
+    busySecond(cluster, second, 7 + Math.floor(second / 5), 1);
+    history.offer({ atMs: cluster.atMs, cluster: cluster.state });
+    if (second > 0 && second % 1800 === 0) sizes.push(serialize(history.moments).length);
+  }
+  assert.ok((sizes[1] ?? Infinity) < 1.02 * (sizes[0] ?? 0), sizes.join());
+  assert.equal(press().place, "1000/1000");
+  assert.equal(cluster.state.feed[0]?.text, "the one that matters");
+});

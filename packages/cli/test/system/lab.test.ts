@@ -1,0 +1,62 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { readdirSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { test } from "node:test";
+
+import { until } from "../../../node/test/harness/eventually.ts";
+import { scaled } from "../../../node/test/system/scale.ts";
+import { STORIES } from "../../src/lab/stories/index.ts";
+import { LocalQuorate } from "./local-quorate.ts";
+
+test("lab: stories end as the paper says, and tell their logs and their rule", async (t) => {
+  const quorate = await LocalQuorate.prepare(t);
+  const isLong = scaled(0, 1) === 1;
+  const { code, stdout, stderr } = await quorate.runApart([
+    "lab",
+    "run",
+    isLong ? "--all" : "leader-crash-2",
+    "-o",
+    "json",
+  ]);
+  assert.equal(code, 0, stderr);
+  const { stories } = JSON.parse(stdout) as {
+    stories: { narration: { kind: string; text: string }[] }[];
+  };
+  assert.equal(stories.length, isLong ? STORIES.length : 1);
+  for (const { narration } of stories) {
+    assert.ok(["logs", "check"].every((wanted) => narration.some(({ kind }) => kind === wanted)));
+    assert.match(narration.at(-2)?.text ?? "", /^The rule: /u);
+  }
+});
+
+test("lab: lists its stories, and names those that were meant", async (t) => {
+  const quorate = await LocalQuorate.prepare(t);
+  assert.equal((await quorate.succeed("lab", "list")).trim().split("\n").length, 27);
+  assert.match((await quorate.fail(3, "lab", "run", "figure8")).stderr, /lab run figure-8/u);
+  await quorate.fail(2, "lab", "run");
+});
+
+for (const signal of ["SIGINT", "SIGKILL"] as const) {
+  test(`lab: no node outlives a ${signal}`, async (t) => {
+    const quorate = await LocalQuorate.prepare(t);
+    const lab = quorate.spawn(["lab", "run", "even-cluster", "--step"], {
+      TMPDIR: quorate.stateHome,
+    });
+    t.after(() => lab.kill("SIGKILL"));
+    const daemons = (): number =>
+      spawnSync("ps", ["axww"], { encoding: "utf8" }).stdout.split(
+        `--data-dir ${quorate.stateHome}`,
+      ).length - 1;
+    await until("its nodes run", () => daemons() === 2);
+    lab.kill(signal);
+    const [code] = await once(lab, "exit");
+    await until("its nodes are gone", () => daemons() === 0);
+    if (signal === "SIGINT") {
+      assert.deepEqual(
+        [code, readdirSync(quorate.stateHome).filter((name) => name.startsWith("quorate-lab"))],
+        [130, []],
+      );
+    }
+  });
+}

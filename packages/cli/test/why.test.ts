@@ -1,0 +1,96 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { NodeStatus } from "@quorate/wire";
+
+import { whyNoLeader, whyNotCommitted, whyReadOnly, whySlow } from "../src/why/answers.ts";
+import { checkTiming, type NodeTiming } from "../src/why/timing.ts";
+import { eventOf, NOON, statusOf, SyntheticCluster } from "./dash/synthetic.ts";
+
+const IDS = ["n1", "n2", "n3"];
+
+function evidenceOf(changes: Record<string, Partial<NodeStatus>> = {}) {
+  const cluster = new SyntheticCluster(IDS);
+  for (const id of IDS) cluster.report([id], changes[id]);
+  return { report: cluster.state.report, events: new Map() };
+}
+
+test("why: a healthy cluster is told to be so", () => {
+  const well = evidenceOf();
+  for (const { isSo, causes } of [
+    whyNoLeader(well),
+    whyReadOnly(well),
+    whySlow(well, NOON),
+    whyNotCommitted(well, 1045),
+  ]) {
+    assert.deepEqual([isSo, causes], [false, []]);
+  }
+});
+
+test("why not-committed: too few copies, no such entry, or an earlier term", () => {
+  assert.match(whyNotCommitted(evidenceOf(), 1046).verdict, /stored by n2: 1 of the 2 voters/u);
+  assert.match(whyNotCommitted(evidenceOf(), 1048).verdict, /has no entry 1048/u);
+  const replaced = { commitIndex: 1047, logTail: [{ term: 8, count: 2 }] };
+  assert.match(
+    whyNotCommitted(evidenceOf({ n1: replaced, n3: replaced }), 1046).verdict,
+    /of n2 will never be committed/u,
+  );
+  const early = { commitIndex: 1000 };
+  assert.match(
+    whyNotCommitted(evidenceOf({ n1: early, n2: early, n3: early }), 1031).verdict,
+    /earlier term/u,
+  );
+});
+
+test("why no-leader: a firewall shows by the missing connections, and old refusals are left out", () => {
+  const peers = statusOf("n1", IDS).peers.map((peer) => ({ ...peer, connected: false }));
+  const evidence = evidenceOf({ n1: { peers }, n2: { role: "follower" } });
+  evidence.events.set("n3", [
+    eventOf(1, "old"),
+    eventOf(2, "", { kind: "electionWon" }),
+    eventOf(3, "refused n1", { kind: "voteRefused" }),
+  ]);
+  const { causes, facts } = whyNoLeader(evidence);
+  assert.match(causes[0]?.text ?? "", /^n1 has no connection to n2, n3/u);
+  assert.deepEqual(facts, ["n3 refused n1"]);
+});
+
+test("why read-only names a full store, and why slow the slowest disk first", () => {
+  assert.equal(
+    whyReadOnly(evidenceOf({ n2: { storeBytes: 9, storeMaxBytes: 9 } })).causes[0]?.code,
+    "storeFull",
+  );
+  const { causes } = whySlow(
+    evidenceOf({ n1: { persistP50Ms: 20 }, n3: { persistP50Ms: 40 } }),
+    NOON,
+  );
+  assert.deepEqual(
+    causes.map(({ text }) => text.slice(0, 14)),
+    ["the disk of n3", "the disk of n1"],
+  );
+});
+
+test("doctor: each broken rule of timing gets its advice, and no other does", () => {
+  const well: NodeTiming = {
+    status: statusOf("n1", IDS),
+    syncP50Ms: 1,
+    syncMaxMs: 5,
+    roundTripMs: 1,
+    loopDelayMaxMs: 3,
+    clock: { aheadMs: 0, errorMs: 1 },
+    wonAgoMs: [9000],
+  };
+  const advised = (changes: Partial<NodeTiming>): string =>
+    checkTiming([well, { ...well, ...changes }])
+      .flatMap(({ name, advice }) => (advice === null ? [] : `${name}: ${advice}`))
+      .join("\n");
+  assert.equal(advised({}), "");
+  assert.equal(advised({ clock: { aheadMs: 3000, errorMs: 2500 } }), "");
+  assert.match(
+    advised({ roundTripMs: 80 }),
+    /^broadcastTime: .*lines.*--election-timeout-ms 900$/u,
+  );
+  assert.match(advised({ loopDelayMaxMs: 200 }), /^pauses: .*$/u);
+  assert.match(advised({ wonAgoMs: Array.from({ length: 12 }, () => 5000) }), /^mtbf: .*$/u);
+  assert.match(advised({ clock: { aheadMs: -3000, errorMs: 1 } }), /^clocks: .*$/u);
+  assert.match(advised({ status: { ...well.status, electionTimeoutMs: 600 } }), /^settings: .*$/u);
+});

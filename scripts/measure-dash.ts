@@ -1,0 +1,127 @@
+/** Measures the dashboard and the way through the tour, in a real terminal. */
+import "./terminal/closed-output.ts";
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
+import { busySecond, driven } from "../packages/cli/test/dash/driven.ts";
+import { Tmux } from "../packages/cli/test/system/tmux.ts";
+import { threadsNs } from "./bench/costs.ts";
+import { printFigure } from "./measure/print.ts";
+import { readOptions } from "./terminal/read-options.ts";
+
+const USAGE = `Usage: node --expose-gc --conditions=@quorate/source scripts/measure-dash.ts [options]
+
+  --base-port N  first of five free ports  (default: 7660)
+  --help         print this
+
+Needs tmux. Prints the time from npm start to the repaired log of the tour, without a key that hurries it; the
+processor time of a dashboard of 120x40 on five nodes under full load; and its heap over a simulated hour.`;
+
+const ROOT = resolve(import.meta.dirname, "..");
+const PROGRAM = join(ROOT, "bin/quorate.js");
+const PATIENCE_MS = 300_000;
+const PAGE_MS = 10_000;
+
+const { values } = readOptions("scripts/measure-dash.ts", {
+  options: {
+    "base-port": { type: "string", default: "7660" },
+    help: { type: "boolean", default: false },
+  },
+});
+
+/** Does only what the screen offers. */
+async function measureTour(terminal: Tmux): Promise<void> {
+  const beganMs = performance.now();
+  await terminal.shows(/New here\? T shows/u, PATIENCE_MS);
+  terminal.press("T");
+  await terminal.shows(/take the tour\?.*y\/n/u);
+  terminal.press("y");
+  for (const seen of ["a failover", "a split brain", "the logs are repaired"]) {
+    await terminal.shows(new RegExp(`✓ ${seen}`, "u"), PATIENCE_MS);
+    printFigure(seen, `${Math.round((performance.now() - beganMs) / 1000)} s after npm start`);
+  }
+  await terminal.shows(/Enter goes back/u);
+  terminal.press("Enter");
+  await terminal.shows(/HEALTHY/u);
+  terminal.press("q");
+  await terminal.shows(/exit code 0/u);
+}
+
+async function measurePages(terminal: Tmux): Promise<void> {
+  await sleep(PAGE_MS);
+  for (const page of ["1", "2", "3", "4", "5", "Enter"]) {
+    terminal.press(page);
+    const beforeNs = threadsNs(terminal.pid);
+    await sleep(PAGE_MS);
+    printFigure(
+      `page ${page}`,
+      `${((threadsNs(terminal.pid) - beforeNs) / PAGE_MS / 1e4).toFixed(0)} % of a core`,
+    );
+  }
+}
+
+async function measureInTerminal(): Promise<void> {
+  await using cleanUp = new AsyncDisposableStack();
+  const environment = { XDG_STATE_HOME: mkdtempSync(join(tmpdir(), "quorate-measure-")) };
+  const env = { ...process.env, ...environment };
+  cleanUp.defer(async () => {
+    await promisify(execFile)(process.execPath, [PROGRAM, "down"], { env });
+    rmSync(environment.XDG_STATE_HOME, { recursive: true });
+  });
+  const open = (...command: string[]): Tmux =>
+    Tmux.start({ after: (end) => cleanUp.defer(end) }, command, {
+      columns: 120,
+      rows: 40,
+      environment,
+    });
+  await measureTour(
+    open(
+      "npm",
+      "--prefix",
+      ROOT,
+      "start",
+      "--",
+      "--nodes",
+      "5",
+      "--base-port",
+      values["base-port"],
+    ),
+  );
+  const load = spawn(
+    process.execPath,
+    [PROGRAM, "bench", "put", "--clients", "256", "--total", "5000000"],
+    { env, stdio: "ignore" },
+  );
+  const ended = once(load, "exit");
+  cleanUp.defer(async () => {
+    load.kill("SIGKILL");
+    await ended;
+  });
+  await measurePages(open(process.execPath, PROGRAM, "dash"));
+  if (load.exitCode !== null) throw new Error("the load has ended too soon");
+}
+
+function measureMemory(): void {
+  const { cluster, screen } = driven();
+  for (let second = 1; second <= 3600; second += 1) {
+    busySecond(cluster, second, 7 + Math.floor(second / 60), 10);
+    screen();
+    if (second % 600 !== 0) continue;
+    globalThis.gc?.();
+    printFigure(
+      `heap after ${second / 60} minutes`,
+      `${(process.memoryUsage().heapUsed / 1e6).toFixed(1)} MB`,
+    );
+  }
+}
+
+if (values.help) {
+  process.stdout.write(`${USAGE}\n`);
+} else {
+  await measureInTerminal();
+  measureMemory();
+}
