@@ -9,7 +9,7 @@ import type { NodeId, Term } from "@quorate/wire";
 
 import { CommandError } from "../errors.ts";
 import { onFile } from "../local-cluster/file-failure.ts";
-import { daemonPath } from "../local-cluster/node-process.ts";
+import { daemonProgram } from "../local-cluster/node-process.ts";
 import { firstTakenPort } from "../local-cluster/ports.ts";
 import { runLabProgram } from "./lab-program.ts";
 
@@ -113,7 +113,8 @@ export class Daemons {
     const founders = this.ids.slice(0, voters);
     const known = [...new Set([...founders, id])].map((one) => `${one}=${this.addressOf(one)}`);
     const args = [
-      ["--import", LIFELINE, daemonPath(), "--name", id, "--data-dir", this.#directoryOf(id)],
+      ["--import", LIFELINE, ...daemonProgram()],
+      ["--name", id, "--data-dir", this.#directoryOf(id)],
       ["--cluster-id", this.#clusterId, "--initial-cluster", known.join(","), "--allow-faults"],
       ["--election-timeout-ms", String(id === patient ? PATIENT_TIMEOUT_MS : ELECTION_TIMEOUT_MS)],
       ["--tick-ms", "25", "--log-level", "silent", ...flags],

@@ -33,8 +33,12 @@ export interface SpawnedNode {
  */
 const CONFLICT_EXIT_CODE = 9;
 
-export function daemonPath(): string {
-  return fileURLToPath(import.meta.resolve("#quorated"));
+/**
+ * What Node.js is given to run the daemon, as `bin/quorated.js` does. A daemon's heap is small: V8's four
+ * helper threads take the processors from its loop, which waits twice as long for them as for one.
+ */
+export function daemonProgram(): string[] {
+  return ["--v8-pool-size=1", fileURLToPath(import.meta.resolve("#quorated"))];
 }
 
 function daemonArguments(cluster: ClusterFile, node: LocalNode, dataDirectory: string): string[] {
@@ -69,7 +73,7 @@ export function spawnNode(
   let child: ChildProcess;
   try {
     const flags = daemonArguments(cluster, node, dataDirectory);
-    child = spawn(process.execPath, [daemonPath(), ...flags], {
+    child = spawn(process.execPath, [...daemonProgram(), ...flags], {
       cwd: nodeDirectory,
       detached: true,
       // The daemon opens the log file itself. Only what the runtime prints in a crash goes here.

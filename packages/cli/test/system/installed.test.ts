@@ -107,6 +107,14 @@ process.stdout.write(JSON.stringify({ pid: process.pid, word: words.at(-2) }) + 
   assert.deepEqual([code, JSON.parse(told)], [2, { pid: child.pid, word }]);
 });
 
+test("installed: the daemon has one helper thread of V8, and the command Node.js's own number", () => {
+  const hook = writeProgram("tell-flags.mjs", "console.log(process.execArgv); process.exit();");
+  const env = { PATH: SYSTEM_PROGRAMS, NODE_OPTIONS: `--import ${hook}`, node_flags: "--nonsense" };
+  const flagsOf = (program: string): string => execFileSync(program, { env, encoding: "utf8" });
+  assert.equal(flagsOf(join(installed.home, "bin/quorated.js")), "[ '--v8-pool-size=1' ]\n");
+  assert.equal(flagsOf(installed.quorate), "[]\n");
+});
+
 test("installed: the package holds what runs and its types, and no script that must be allowed", () => {
   const { home, files } = installed;
   const needless = /\.(?:map|tsbuildinfo|cc|cpp|c|h)$|(?<!\.d)\.ts$|test|win32/u;
