@@ -33,6 +33,7 @@ export { decodeConfiguration, encodeConfiguration } from "./codec/configuration.
 export { isLeaseId } from "./codec/records.ts";
 export { decodeTransaction, encodeTransaction } from "./codec/transaction.ts";
 export {
+  checksumOfEnd,
   decodeEntries,
   decodeKeptEntries,
   encodeEntries,

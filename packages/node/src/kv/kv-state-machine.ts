@@ -313,7 +313,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     }
   }
 
-  #change(command: (KeyChange | StoreChange) & CommandEnvelope, entry: EntryId): KvResult {
+  #change(command: (KeyChange | StoreChange) & CommandEnvelope, entry: LogEntry): KvResult {
     const { session } = command;
     return session === null
       ? changeStore(this.#state, command, entry).told
@@ -323,7 +323,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   #changeOnce(
     command: KeyChange | StoreChange,
     operation: SessionOperation,
-    entry: EntryId,
+    entry: LogEntry,
   ): KvResult {
     const state = this.#state;
     const { sessions, revision, clusterTimeMs } = state;

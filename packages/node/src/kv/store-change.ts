@@ -1,4 +1,5 @@
-import type { EntryId, Transaction } from "@quorate/wire";
+import type { EntryId, LogEntry, Transaction } from "@quorate/wire";
+import { checksumOfEnd } from "@quorate/wire";
 import type { KeyChange, StoreChange } from "./kv-command.ts";
 import type { ChangeResult, KvResult, StoreRefusal } from "./kv-result.ts";
 import type { KvState } from "./kv-state.ts";
@@ -18,11 +19,11 @@ export interface Changed {
 export function changeStore(
   state: KvState,
   command: KeyChange | StoreChange,
-  { index, term }: EntryId,
+  entry: LogEntry,
 ): Changed {
-  const at = { index, term };
+  const at = { index: entry.index, term: entry.term };
   const isKeyChange = command.kind === "put" || command.kind === "delete";
-  const outcome = isKeyChange ? changeKey(state, command, at) : doChange(state, command, at);
+  const outcome = isKeyChange ? changeKey(state, command, at, entry) : doChange(state, command, at);
   if ("told" in outcome) return outcome;
   if ("kind" in outcome) return { kept: outcome, told: outcome };
   const { revision } = state;
@@ -53,7 +54,7 @@ export function repeatAnswer(
   return { kind: "refusal", revision, refusal: { code: "invalid", outcome: "unknown", message } };
 }
 
-function changeKey(state: KvState, command: KeyChange, at: EntryId): ChangeResult {
+function changeKey(state: KvState, command: KeyChange, at: EntryId, entry: LogEntry): ChangeResult {
   const { versions } = state;
   const { key, ifRevision = null } = command;
   const found = ifRevision === null && command.kind === "put" ? NONE : versions.find(key);
@@ -66,7 +67,8 @@ function changeKey(state: KvState, command: KeyChange, at: EntryId): ChangeResul
   if (command.kind === "put") {
     state.revision += 1;
     const { revision } = state;
-    const created = state.put(key, command.value, { revision, sub: 0, lease: null });
+    const valueCrc = checksumOfEnd(entry, command.value);
+    const created = state.put(key, command.value, { revision, sub: 0, lease: null, valueCrc });
     return { kind: "put", revision, created, at };
   }
   const deleted = found !== NONE;

@@ -28,6 +28,8 @@ export interface Moment {
 /** One change: the `sub`-th of its revision. */
 export interface Change extends Moment {
   readonly lease: LeaseId | null;
+  /** The CRC-32 of its value, where that is known without reading the value. */
+  readonly valueCrc?: number | null;
 }
 
 interface Pair {
@@ -245,7 +247,7 @@ export class VersionStore {
   }
 
   /** Sets `key` to a copy of `value`; returns whether the key is new. */
-  put(key: Uint8Array, value: Uint8Array, { revision, sub, lease }: Change): boolean {
+  put(key: Uint8Array, value: Uint8Array, { revision, sub, lease, valueCrc }: Change): boolean {
     const versions = this.#versions;
     const hash = keyHash(this.#seed, key);
     const slot = this.#index.find(key, hash);
@@ -257,7 +259,7 @@ export class VersionStore {
       createRevision: isNew ? revision : versions.createRevisionOf(newest),
       modRevision: revision,
       version: isNew ? 1 : versions.countOf(newest) + 1,
-      valueCrc: crcOf(value, 0, value.length),
+      valueCrc: valueCrc ?? crcOf(value, 0, value.length),
       keyDigest: newest === NONE ? digestOf(key) : versions.keyDigestOf(newest),
       keySlot,
       leaseHigh,
