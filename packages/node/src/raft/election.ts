@@ -115,8 +115,10 @@ export function hurryElection(state: RaftState, peer: NodeId): void {
   const place = allVoters(state.configuration)
     .filter((id) => id !== peer)
     .indexOf(state.nodeId);
+  const jitterTicks = state.random.below(2);
   state.electionElapsedTicks = 0;
-  state.electionTimeoutTicks = 1 + 2 * Math.max(0, place) + state.random.below(2);
+  // The first in the order has nobody to keep clear of, and every write waits for it.
+  state.electionTimeoutTicks = place > 0 ? 1 + 2 * place + jitterTicks : 1;
 }
 
 function countVote(state: RaftState, from: NodeId, granted: boolean): void {

@@ -301,13 +301,16 @@ test("Joint consensus: an election needs a majority of each half (Raft §6)", ()
 });
 
 test("Lost leader: PreVote starts within a few ticks, and at the others a little later", () => {
-  const waits = FIVE.slice(1).map((id) => {
-    const server = new ServerUnderTest({ id, voters: FIVE, currentTerm: 1 });
-    server.receive("n1", appendEntries({ term: 1, leaderId: "n1" }));
-    server.step((core) => core.peerDown("n1"));
-    return server.core.view().electionTicksLeft;
-  });
-  assert.deepEqual(waits, [1, 3, 5, 7]);
+  const waits = (die: number) =>
+    FIVE.slice(1).map((id) => {
+      const dice = Array.from({ length: 10 }, () => die);
+      const server = new ServerUnderTest({ id, voters: FIVE, currentTerm: 1, dice });
+      server.receive("n1", appendEntries({ term: 1, leaderId: "n1" }));
+      server.step((core) => core.peerDown("n1"));
+      return server.core.view().electionTicksLeft;
+    });
+  assert.deepEqual(waits(0), [1, 3, 5, 7]);
+  assert.deepEqual(waits(1), [1, 4, 6, 8]);
 });
 
 test("Lost leader: only a voter that saw the leader go grants at once (Diss. §4.2.3)", () => {
