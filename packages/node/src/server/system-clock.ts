@@ -8,7 +8,8 @@ const awakeClock: Clock = {
   nowMs: () => performance.now(),
 
   after(delayMs: number, fn: () => void): Timer {
-    const timeout = setTimeout(fn, delayMs);
+    // Node.js drops the fraction: whoever waits for a moment would be woken before it, and once more.
+    const timeout = setTimeout(fn, Math.ceil(delayMs));
     return { cancel: () => clearTimeout(timeout) };
   },
 

@@ -53,3 +53,9 @@ test("systemClock: runs with the machine's own, and never back", () => {
   const passedMs = performance.now() - beganMs;
   assert.ok(systemClock.nowMs() - firstMs >= passedMs);
 });
+
+test("systemClock: a delay keeps its fraction, which Node.js would drop", (t) => {
+  const { mock } = t.mock.method(globalThis, "setTimeout");
+  systemClock.after(9.2, () => undefined).cancel();
+  assert.equal(mock.calls[0]?.arguments[1], 10);
+});
