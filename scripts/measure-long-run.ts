@@ -8,6 +8,7 @@ import { ClientPool } from "../packages/cli/src/bench/client-pool.ts";
 import type { LoadResult } from "../packages/cli/src/bench/load.ts";
 import { Load } from "../packages/cli/src/bench/load.ts";
 import { costsSince, countCosts, countWakeUps, threadsNs } from "./bench/costs.ts";
+import { spreadOf } from "./bench/report.ts";
 import { percentile } from "./measure/load.ts";
 import { LocalNodes } from "./measure/local-nodes.ts";
 import { printFigure } from "./measure/print.ts";
@@ -49,18 +50,24 @@ interface Pass extends LoadResult {
 }
 
 async function putAll(pool: ClientPool, total: number): Promise<Pass> {
-  const { signal } = new AbortController();
+  const failed = new AbortController();
+  const { signal } = failed;
   let stallMs = 0;
   let answeredMs = performance.now();
   const result = await new Load({ clients: CLIENTS, total, ratePerSecond: null, signal }).run(
     async (number, client) => {
-      await pool.of(client).put(String(number).padStart(16, "0"), VALUE);
+      try {
+        await pool.of(client).put(String(number).padStart(16, "0"), VALUE);
+      } catch (error) {
+        // Without a quorum each of a million puts would wait out its time.
+        failed.abort(error);
+      }
       const nowMs = performance.now();
       stallMs = Math.max(stallMs, nowMs - answeredMs);
       answeredMs = nowMs;
     },
   );
-  if (result.firstFailure !== null) throw result.firstFailure;
+  signal.throwIfAborted();
   return { ...result, stallMs };
 }
 
@@ -108,10 +115,17 @@ async function measureWatched(nodes: LocalNodes, pool: ClientPool): Promise<void
   printFigure("dashboards and watches add", `${median} % (the middle half: ${least} to ${most})`);
 }
 
-async function measure(nodes: LocalNodes, pool: ClientPool): Promise<void> {
-  const pids = (await nodes.statuses()).map(({ pid }) => pid);
-  await measureWatched(nodes, pool);
+/** Of the later half of the passes that overwrite to the earlier, by medians: single ones differ by chance. */
+function printDrift([, ...rates]: readonly number[]): void {
+  const half = Math.floor(rates.length / 2);
+  if (half === 0) return;
+  const ratio = spreadOf(rates.slice(-half)).median / spreadOf(rates.slice(0, half)).median;
+  printFigure("later passes to earlier ones", ratio.toFixed(2));
+}
+
+async function measurePasses(nodes: LocalNodes, pool: ClientPool): Promise<void> {
   const keys = Number(values.keys);
+  const rates: number[] = [];
   for (let pass = 1; pass <= Number(values.passes); pass += 1) {
     const { tookMs, latencies, stallMs } = await putAll(pool, keys);
     const statuses = await nodes.statuses();
@@ -119,8 +133,17 @@ async function measure(nodes: LocalNodes, pool: ClientPool): Promise<void> {
       (Math.max(...statuses.map((status) => status[field] ?? 0)) / 1e6).toFixed(0);
     const times = `p99 ${latencies.at(0.99).toFixed(0)} ms, at most ${latencies.at(1).toFixed(0)} ms, stall ${stallMs.toFixed(0)} ms`;
     const memory = `${megabytes("residentBytes")} MB for a store of ${megabytes("storeBytes")} MB`;
-    printFigure(`pass ${pass}`, `${Math.round((1000 * keys) / tookMs)}/s, ${times}; ${memory}`);
+    const rate = Math.round((1000 * keys) / tookMs);
+    rates.push(rate);
+    printFigure(`pass ${pass}`, `${rate}/s, ${times}; ${memory}`);
   }
+  printDrift(rates);
+}
+
+async function measure(nodes: LocalNodes, pool: ClientPool): Promise<void> {
+  const pids = (await nodes.statuses()).map(({ pid }) => pid);
+  await measureWatched(nodes, pool);
+  await measurePasses(nodes, pool);
   // The last snapshot and what it replaced take their time.
   await pool.close();
   await sleep(3 * QUIET_MS);

@@ -1,13 +1,13 @@
 import type { Measurement } from "./run.ts";
 
 /** The median of all rounds, with the smallest and the largest. */
-interface Spread {
+export interface Spread {
   readonly median: number;
   readonly least: number;
   readonly most: number;
 }
 
-function spreadOf(values: readonly number[]): Spread {
+export function spreadOf(values: readonly number[]): Spread {
   const sorted = values.toSorted((a, b) => a - b);
   const at = (part: number): number => sorted[Math.floor((sorted.length - 1) * part)] ?? Number.NaN;
   return { median: at(0.5), least: at(0), most: at(1) };

@@ -59,7 +59,8 @@ export const WORKLOADS: readonly Workload[] = [
   { ...put("put-16", [1, 16, 24_000]), warmUp: 48_000 },
   put("put-256", [16, 256, 60_000]),
   put("put-1000", [64, 1000, 60_000]),
-  { ...put("put-open", [16, 1000, 20_000]), rate: 5000 },
+  // V8 compiles the path of a put anew after about 16,000 of them, which holds up the next 500.
+  { ...put("put-open", [16, 1000, 20_000]), rate: 5000, warmUp: 25_000, warmUpMaxMs: 6000 },
   put("put-4k", [4, 16, 8000], 4096),
   put("put-64k", [4, 16, 1500], 65_536),
   put("put-1m", [4, 16, 160], 1_000_000),
