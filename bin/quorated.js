@@ -4,8 +4,8 @@ self=$0
 [ -L "$self" ] && self=$(readlink -f "$self")
 here=${self%/*}
 [ "$here" = "$self" ] && here=.
-# A small heap is collected sooner with one helper thread than with four: docs/performance.md.
-node_flags=--v8-pool-size=1
+# Shorter pauses and less memory for a small heap: docs/performance.md.
+node_flags="--v8-pool-size=1 --max-semi-space-size=8"
 . "$here/own-node.sh"
 */
 // The shell reads the lines above, and starts this file again with the Node.js that came with it.

@@ -36,9 +36,13 @@ const CONFLICT_EXIT_CODE = 9;
 /**
  * What Node.js is given to run the daemon, as `bin/quorated.js` does. A daemon's heap is small: V8's four
  * helper threads take the processors from its loop, which waits twice as long for them as for one.
+ * And a young generation above 8 MiB takes memory without making it faster.
  */
+export const NODE_FLAGS = ["--v8-pool-size=1", "--max-semi-space-size=8"] as const;
+
+/** The arguments of Node.js before the daemon's own. */
 export function daemonProgram(): string[] {
-  return ["--v8-pool-size=1", fileURLToPath(import.meta.resolve("#quorated"))];
+  return [...NODE_FLAGS, fileURLToPath(import.meta.resolve("#quorated"))];
 }
 
 function daemonArguments(cluster: ClusterFile, node: LocalNode, dataDirectory: string): string[] {

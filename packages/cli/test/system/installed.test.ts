@@ -7,6 +7,7 @@ import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
+import { NODE_FLAGS } from "../../src/local-cluster/node-process.ts";
 import { installPackage } from "./installed-package.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
@@ -107,12 +108,12 @@ process.stdout.write(JSON.stringify({ pid: process.pid, word: words.at(-2) }) + 
   assert.deepEqual([code, JSON.parse(told)], [2, { pid: child.pid, word }]);
 });
 
-test("installed: the daemon has one helper thread of V8, and the command Node.js's own number", () => {
-  const hook = writeProgram("tell-flags.mjs", "console.log(process.execArgv); process.exit();");
+test("installed: the daemon has the flags of Node.js that quorate up gives it, and the command none", () => {
+  const hook = writeProgram("tell-flags.mjs", "console.log(...process.execArgv); process.exit();");
   const env = { PATH: SYSTEM_PROGRAMS, NODE_OPTIONS: `--import ${hook}`, node_flags: "--nonsense" };
   const flagsOf = (program: string): string => execFileSync(program, { env, encoding: "utf8" });
-  assert.equal(flagsOf(join(installed.home, "bin/quorated.js")), "[ '--v8-pool-size=1' ]\n");
-  assert.equal(flagsOf(installed.quorate), "[]\n");
+  assert.equal(flagsOf(join(installed.home, "bin/quorated.js")), `${NODE_FLAGS.join(" ")}\n`);
+  assert.equal(flagsOf(installed.quorate), "\n");
 });
 
 test("installed: the package holds what runs and its types, and no script that must be allowed", () => {
