@@ -3,6 +3,7 @@ import "./terminal/closed-output.ts";
 import assert from "node:assert/strict";
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { NodeStatus } from "@quorate/wire";
 import { QuorateClient } from "@quorate/wire/client";
 import { ClientPool } from "../packages/cli/src/bench/client-pool.ts";
 import type { LoadResult } from "../packages/cli/src/bench/load.ts";
@@ -18,7 +19,7 @@ const USAGE = `Usage: node --conditions=@quorate/source scripts/measure-long-run
 
   --keys N       keys, with values of 256 bytes  (default: 1000000)
   --passes N     times that each is written      (default: 10)
-  --rounds N     of watching one follower        (default: 60)
+  --rounds N     of watching each follower       (default: 12)
   --base-port N  first of three free ports       (default: 7640)
   --help         print this
 
@@ -31,14 +32,15 @@ const CLIENTS = 256;
 const QUIET_MS = 5000;
 const DASHBOARDS = 5;
 const WATCHES = 1000;
-const WATCHED_PUTS = 10_000;
+/** About one snapshot of each node: in less, chance decides which follower has one to write. */
+const WATCHED_PUTS = 100_000;
 const VALUE = new Uint8Array(256);
 
 const { values } = readOptions("scripts/measure-long-run.ts", {
   options: {
     keys: { type: "string", default: "1000000" },
     passes: { type: "string", default: "10" },
-    rounds: { type: "string", default: "60" },
+    rounds: { type: "string", default: "12" },
     "base-port": { type: "string", default: "7640" },
     help: { type: "boolean", default: false },
   },
@@ -89,26 +91,35 @@ function watchAll(endpoint: string): QuorateClient {
   return client;
 }
 
+/** The processor time of `watched` to that of `other`, while the first has all dashboards and watches. */
+async function watchedRatio(
+  watched: NodeStatus,
+  other: NodeStatus,
+  pool: ClientPool,
+): Promise<number> {
+  await using watching = watchAll(watched.address);
+  // What it costs to open and to close the watches is over after this.
+  await putAll(pool, WATCHED_PUTS / 10);
+  const [watchedNs, otherNs] = [threadsNs(watched.pid), threadsNs(other.pid)];
+  await putAll(pool, WATCHED_PUTS);
+  const ratio = (threadsNs(watched.pid) - watchedNs) / (threadsNs(other.pid) - otherNs);
+  const { watches, subscribers } = await watching.status(watched.address);
+  assert.deepEqual([watches, subscribers], [WATCHES, DASHBOARDS]);
+  return ratio;
+}
+
 /**
- * Two followers do the same work at the same time, however the machine's speed changes. One of them has
- * all dashboards and watches, in turn.
+ * Two followers do the same work at the same time, however the machine's speed changes. A round watches one
+ * and then the other, so that it does not matter which of them is faster by itself.
  */
 async function measureWatched(nodes: LocalNodes, pool: ClientPool): Promise<void> {
-  await putAll(pool, 10 * WATCHED_PUTS);
-  const followers = (await nodes.statuses()).filter(({ role }) => role === "follower");
+  await putAll(pool, WATCHED_PUTS);
+  const [one, other] = (await nodes.statuses()).filter(({ role }) => role === "follower");
+  assert(one !== undefined && other !== undefined, "two nodes follow");
   const percents: number[] = [];
   for (let round = 0; round < Number(values.rounds); round += 1) {
-    const [watched, other] = round % 2 === 0 ? followers : followers.toReversed();
-    assert(watched !== undefined && other !== undefined, "two nodes follow");
-    await using watching = watchAll(watched.address);
-    // What it costs to open and to close the watches is over after this.
-    await putAll(pool, WATCHED_PUTS / 2);
-    const [watchedNs, otherNs] = [threadsNs(watched.pid), threadsNs(other.pid)];
-    await putAll(pool, WATCHED_PUTS);
-    const ratio = (threadsNs(watched.pid) - watchedNs) / (threadsNs(other.pid) - otherNs);
-    percents.push(100 * (ratio - 1));
-    const { watches, subscribers } = await watching.status(watched.address);
-    assert.deepEqual([watches, subscribers], [WATCHES, DASHBOARDS]);
+    const product = (await watchedRatio(one, other, pool)) * (await watchedRatio(other, one, pool));
+    percents.push(100 * (Math.sqrt(product) - 1));
   }
   percents.sort((a, b) => a - b);
   const [least, median, most] = [0.25, 0.5, 0.75].map((part) => percentile(percents, part));
