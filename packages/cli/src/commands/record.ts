@@ -52,6 +52,9 @@ async function exportTest(
   if (verdict.broken !== null) printer.line(`! It fails until this is mended: ${verdict.broken}`);
   else if (verdict.differs === null) {
     printer.line("The core replays them to the same outputs, and breaks no rule.");
+    printer.line(
+      "So the test passes now, and fails for a core that answers otherwise: also for one that mends a slow or stuck election.",
+    );
   } else {
     printer.line(
       `! This core is not the recorded one, so the test only demands that it breaks no rule: ${verdict.differs}`,

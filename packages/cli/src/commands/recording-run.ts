@@ -36,6 +36,7 @@ export async function recordTo(
     clearTimeout(timer);
     progress.end();
   }
+  for (const [id, why] of recorder.refusals) context.printer.note(`No trace of ${id}: ${why}`);
   const { bytes, events, gaps } = recorder;
   return { tookMs: Math.round(performance.now() - beganMs), bytes, events, gaps };
 }
@@ -76,6 +77,6 @@ export function checkOutputs(
   );
   if (taken === undefined || force) return;
   throw new CommandError("localConflict", `${taken} is there already`, {
-    try: ["another name", "delete it first"],
+    try: ["another name", "--force replaces it"],
   });
 }

@@ -19,6 +19,8 @@ export class Recorder {
   events = 0;
   /** How often a node had forgotten a part of its trace before it was read. */
   gaps = 0;
+  /** Nodes that answered, but gave no trace, and why. */
+  readonly refusals: Map<string, string> = new Map();
   readonly #client: QuorateClient;
   readonly #path: string;
   readonly #file: number;
@@ -78,7 +80,7 @@ export class Recorder {
     }
   }
 
-  /** Null: the node is down, or of the first release. */
+  /** Null: the node is down, of the first release, or refuses. */
   async #readPage(id: string, last: TracePage | null): Promise<TracePage | null> {
     try {
       const page = await this.#client.inspect(this.#addresses.get(id) ?? "").trace(last);
@@ -86,8 +88,9 @@ export class Recorder {
       this.#write(page.line);
       return page;
     } catch (error) {
-      if (error instanceof RequestError) return null;
-      throw error;
+      if (!(error instanceof RequestError)) throw error;
+      if (error.code === "invalid") this.refusals.set(id, error.message);
+      return null;
     }
   }
 

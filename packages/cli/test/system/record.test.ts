@@ -94,6 +94,8 @@ test("record: a run with faults", async (t) => {
       (await quorate.runApart(["record", "--from", file, "--as-test", at("run.test.mjs")])).stdout,
       /to the same outputs/u,
     );
+    const typo = ["record", "--from", at("typo"), "--as-test", at("run.test.mjs"), "--force"];
+    assert.notEqual((await quorate.runApart(typo)).code, 0);
     assert.equal(await runTest(at("run.test.mjs")), "passed");
     assert.match(
       await runTest(

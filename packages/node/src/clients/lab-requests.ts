@@ -73,6 +73,8 @@ export class LabRequests implements DriverObserver {
   readTrace({ requestId, bootId, position }: ReadTraceRequest): Answer {
     const { trace } = this.#options;
     if (trace === null) return { code: "invalid", message: "this node keeps no trace" };
+    const message = trace.whyNotSent(bootId, position);
+    if (message !== null) return { code: "invalid", message };
     return { type: "ReadTraceReply", requestId, ...trace.page(bootId, position) };
   }
 

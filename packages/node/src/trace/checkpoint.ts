@@ -47,6 +47,10 @@ export class Checkpoint {
     }
   }
 
+  get entryCount(): number {
+    return this.#contents.length;
+  }
+
   toJSON(): SavedCheckpoint {
     return {
       image: JSON.parse(this.#image) as CoreImage,

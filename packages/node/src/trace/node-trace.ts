@@ -31,12 +31,16 @@ export interface NodeTraceOptions {
   readonly wallMs: () => number;
   /** Default: 1 MB of them. */
   readonly segmentCells?: number;
+  /** Default: {@link SENT_ENTRIES_MAX}. */
+  readonly sentEntriesMax?: number;
 }
 
 const SEGMENTS_MAX = 4;
 const SEGMENT_CELLS = 128 * 1024;
 /** A page takes a millisecond or two to make. */
 const PAGE_CELLS = 16 * 1024;
+/** The checkpoint of a longer log may not fit into a frame, and packing it would hold up the heartbeats. */
+const SENT_ENTRIES_MAX = 1_000_000;
 const TICKS_BETWEEN_TIMES = 10;
 
 /** The newest of what one core was told and did, in memory. The oldest segment makes room for the next. */
@@ -69,6 +73,16 @@ export class NodeTrace implements TraceSink {
       this.cells.push("time", this.#options.wallMs(), END);
     }
     this.#ticks += 1;
+  }
+
+  /** Why {@link page} is too large to be sent to a client; null: it is not. */
+  whyNotSent(bootId: string | null, position: number): string | null {
+    const { sentEntriesMax = SENT_ENTRIES_MAX } = this.#options;
+    const isKnown = bootId === this.#options.bootId && this.#segmentAt(position) !== undefined;
+    const entries = this.#segments[0]?.checkpoint.entryCount ?? 0;
+    return isKnown || entries <= sentEntriesMax
+      ? null
+      : `its trace begins with a log of ${entries} entries, and ${sentEntriesMax} can be sent: try again after its next snapshot`;
   }
 
   /** What follows `position` of the process `bootId`; where that is not known, the oldest. */

@@ -4,6 +4,7 @@ import { TraceReplay } from "../../src/lab/replay/trace-replay.ts";
 import { simulateStory } from "../../src/lab/simulated-stories.ts";
 import type { RaftCore } from "../../src/raft/index.ts";
 import { simulate } from "../../src/testing/index.ts";
+import { Cluster } from "../../src/testing/stepped/cluster.ts";
 import { NodeTrace, type TraceLine } from "../../src/trace/node-trace.ts";
 import { scaled } from "../system/scale.ts";
 
@@ -93,6 +94,23 @@ test("a trace is bounded, tells a reader what it has lost, and a changed output 
     rows: line.rows.map((row) => (row[0] === "send" ? row.with(1, "n9") : row)),
   }));
   assert.match(verdictOf(changed).differs ?? "", /recorded .*"n9"/u);
+});
+
+test("a trace that begins with too long a log is not sent, but one that is being read goes on", () => {
+  const options = { nodeId: "n1", bootId: "b", wallMs: () => 0, sentEntriesMax: 2 };
+  const traceOf = (entries: number): NodeTrace => {
+    const trace = new NodeTrace(options);
+    const coreClass = function (...given: ConstructorParameters<typeof RaftCore>) {
+      return trace.createCore(...given);
+    } as unknown as typeof RaftCore;
+    const logs = { n1: Array.from({ length: entries }, () => 1) };
+    assert.equal(new Cluster({ logs, coreClass }).view("n1").lastLogIndex, entries);
+    return trace;
+  };
+  assert.equal(traceOf(2).whyNotSent(null, 0), null);
+  const long = traceOf(3);
+  assert.match(long.whyNotSent(null, 0) ?? "", /a log of 3 entries/u);
+  assert.equal(long.whyNotSent("b", long.page(null, 0).position), null);
 });
 
 test("the damage in the lab's simulated stories comes from the missing rule alone", () => {

@@ -1,4 +1,4 @@
-import { createWriteStream, rmSync, writeFileSync } from "node:fs";
+import { createWriteStream, renameSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
@@ -21,11 +21,13 @@ export async function exportTest(
     }
     if (replay.verdict.inputs === 0) throw new Error(`${recording} holds no trace`);
   }
+  // An incident that is there already stays until the new one is whole.
+  const unfinished = `${tracePath}.${process.pid}.part`;
   try {
-    await pipeline(lines, createGzip(), createWriteStream(tracePath));
-  } catch (error) {
-    rmSync(tracePath, { force: true });
-    throw error;
+    await pipeline(lines, createGzip(), createWriteStream(unfinished, { flush: true }));
+    renameSync(unfinished, tracePath);
+  } finally {
+    rmSync(unfinished, { force: true });
   }
   writeFileSync(testPath, testText(replay.verdict, doorFrom(testPath), basename(tracePath)));
   return replay.verdict;
