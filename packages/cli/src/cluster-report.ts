@@ -12,9 +12,10 @@ import type {
 import { reasonsOf } from "./health-reasons.ts";
 import { identifyNodes } from "./identify-nodes.ts";
 import type { NodeHealth, NodeObservation } from "./node-health.ts";
-import { healthOf, noteOf, statusOf } from "./node-health.ts";
+import { healthOf, isStuck, noteOf, statusOf } from "./node-health.ts";
 import type { LineCut } from "./line-cuts.ts";
 import { cutsIn, sidesOf } from "./line-cuts.ts";
+import { safeLosses, votingGroups } from "./safe-losses.ts";
 
 /** One row of the status table. What an unreachable node would say is null. */
 export interface NodeReport extends NodeObservation {
@@ -67,7 +68,10 @@ export interface ClusterReport {
   readonly together: number;
   /** Lines that were cut on purpose. */
   readonly cuts: readonly LineCut[];
-  /** How many more nodes may fail before the cluster stops; negative: there is no quorum. */
+  /**
+   * How many more nodes may fail, whichever they are, before the cluster stops; negative: it has. Nodes that
+   * are stuck count as failed, and during a change of members the old voters count too.
+   */
   readonly lossesSafe: number;
 }
 
@@ -145,19 +149,25 @@ function countVoters(
   const sides = sidesOf(upIds, cuts);
   const together = sides[0]?.length ?? 0;
   const small = cuts.length === 0 ? [] : sides.filter((side) => side.length < quorum);
-  const counts = { size, up: upIds.length, quorum, together, lossesSafe: together - quorum };
+  const counts = { size, up: upIds.length, quorum, together };
   return { counts, minority: new Set(small.flat()) };
+}
+
+/** Those that answer, and are not stuck. */
+export function workingIds({ nodes }: Pick<ClusterReport, "nodes">): NodeId[] {
+  return nodes.filter((node) => node.role !== null && !isStuck(node)).map(({ id }) => id);
 }
 
 function clusterHealth({
   members,
-  together,
-  quorum,
+  nodes,
+  cuts,
   leader,
   reasons,
 }: Omit<ClusterReport, "health">): ClusterHealth {
   if (members.length === 0) return "unreachable";
-  if (together < quorum) return "noQuorum";
+  const answering = nodes.filter(({ role }) => role !== null).map(({ id }) => id);
+  if (safeLosses(votingGroups(members), answering, cuts) < 0) return "noQuorum";
   if (leader === null) return "noLeader";
   return reasons.length === 0 ? "healthy" : "degraded";
 }
@@ -173,6 +183,7 @@ export function reportCluster(observations: readonly NodeObservation[]): Cluster
   const newest = newestOf(statuses);
   const voters = members.filter(({ role }) => role === "voter").map(({ id }) => id);
   const voterIds = new Set(members.length === 0 ? known.map(({ id }) => id) : voters);
+  const groups = members.length === 0 ? [[...voterIds]] : votingGroups(members);
   const cuts = cutsIn(statuses);
   const { counts, minority } = countVoters(voterIds, statuses, cuts);
   const leader = newestOf(leaders.filter(({ nodeId }) => !minority.has(nodeId)));
@@ -185,6 +196,7 @@ export function reportCluster(observations: readonly NodeObservation[]): Cluster
     leader: nodes.find((node) => node.id === leader?.nodeId) ?? null,
     term: newest?.currentTerm ?? null,
     ...counts,
+    lossesSafe: safeLosses(groups, workingIds({ nodes }), cuts),
     cuts,
   };
   const judged = { ...found, reasons: reasonsOf(found) };

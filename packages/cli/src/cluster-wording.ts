@@ -1,12 +1,27 @@
 import type { ClusterReport, NodeReport } from "./cluster-report.ts";
 import { areWhat, MISSING_WORDS } from "./health-reasons.ts";
-import { isAimedAt } from "./node-health.ts";
+import { isAimedAt, isStuck } from "./node-health.ts";
+import { votingGroups } from "./safe-losses.ts";
+
+/** `2/3 up`, and whatever else decides whether that is enough. */
+function describeVotes({ up, size, together, members, nodes }: ClusterReport): string {
+  const [voters = [], old] = votingGroups(members);
+  const stuck = nodes.filter((node) => isStuck(node) && voters.includes(node.id));
+  const oldUp = nodes.filter(({ id, role }) => role !== null && old?.includes(id) === true);
+  return [
+    `${up}/${size} up`,
+    ...(together < up ? [`${together} on one side`] : []),
+    ...(stuck.length > 0 ? [`${stuck.length} cannot vote`] : []),
+    ...(old === undefined ? [] : [`${oldUp.length}/${old.length} of the old voters`]),
+  ].join(", ");
+}
 
 /** `2/3 up; no more loss is safe`. */
 export function describeMargin(report: ClusterReport): string {
-  const { up, size, quorum, lossesSafe, together } = report;
-  const there = together < up ? `${up}/${size} up, ${together} on one side` : `${up}/${size} up`;
-  if (lossesSafe < 0) return `${there}, ${quorum} are needed: no quorum`;
+  const { quorum, lossesSafe, members } = report;
+  const there = describeVotes(report);
+  const needed = votingGroups(members).length > 1 ? "a majority of both is" : `${quorum} are`;
+  if (lossesSafe < 0) return `${there}, ${needed} needed: no quorum`;
   if (lossesSafe === 0) return `${there}; no more loss is safe`;
   if (lossesSafe === 1) return `${there}; one more loss is safe`;
   return `${there}; ${lossesSafe} more losses are safe`;
@@ -40,9 +55,10 @@ export function repairCommands(nodes: readonly NodeReport[]): string[] {
   const paused = local.filter((node) => node.health === "paused").map((node) => node.id);
   return [
     ...(down.length > 0 ? [`quorate start ${down.join(" ")}`] : []),
-    ...lost.map((id) => `quorate member replace ${id}`),
     ...(paused.length > 0 ? [`quorate resume ${paused.join(" ")}`] : []),
     ...(nodes.some((node) => node.cutFrom.length > 0 || isAimedAt(node)) ? ["quorate heal"] : []),
+    // Last, because it takes the majority that the others bring back.
+    ...lost.map((id) => `quorate member replace ${id}`),
   ];
 }
 

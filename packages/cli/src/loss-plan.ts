@@ -2,8 +2,10 @@ import type { NodeId } from "@quorate/wire";
 
 import { type ClusterReport, reportCluster } from "./cluster-report.ts";
 import { describeMargin } from "./cluster-wording.ts";
+import { isStuck } from "./node-health.ts";
 import type { JsonValue } from "./output/json.ts";
 import type { Printer } from "./output/printer.ts";
+import { votingGroups } from "./safe-losses.ts";
 
 /** The cluster as it would be if `id` were down. */
 export function withoutNode({ nodes }: ClusterReport, id: NodeId): ClusterReport {
@@ -12,13 +14,15 @@ export function withoutNode({ nodes }: ClusterReport, id: NodeId): ClusterReport
 }
 
 /** Prints the votes, the majority, and what the loss of each node would leave. Returns the same for JSON. */
-export function printPlan(printer: Printer, found: ClusterReport): JsonValue {
-  const stuck = found.nodes
-    .filter(({ health }) => ["disk full", "disk stalled", "refused"].includes(health))
-    .map(({ id }) => id);
+export function printPlan(printer: Printer, report: ClusterReport): JsonValue {
+  const stuck = report.nodes.filter(isStuck).map(({ id }) => id);
   if (stuck.length > 0) printer.line(`${stuck.join(", ")} cannot vote now, which counts as down.`);
-  const report = stuck.reduce(withoutNode, found);
-  const voters = found.members.filter(({ role }) => role === "voter").map(({ id }) => id);
+  const [voters = [], old] = votingGroups(report.members);
+  if (old !== undefined) {
+    printer.line(
+      `The members change: it also takes a majority of the old voters, ${old.join(" ")}.`,
+    );
+  }
   printer.line(
     `Votes: ${voters.join(" ")}. A majority is ${report.quorum} of ${report.size}. Now: ${describeMargin(report)}.`,
   );

@@ -50,6 +50,11 @@ export type NodeHealth =
   | "disk stalled"
   | "disk full";
 
+/** It answers, and yet gives no vote and stores no entry. */
+export function isStuck({ health }: { readonly health: NodeHealth }): boolean {
+  return health === "disk full" || health === "disk stalled" || health === "refused";
+}
+
 /** What the node said; null: it did not answer. */
 export function statusOf(node: NodeObservation): NodeStatus | null {
   return node.answer.kind === "answered" ? node.answer.status : null;

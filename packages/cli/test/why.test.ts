@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeStatus } from "@quorate/wire";
 
+import { reportCluster } from "../src/cluster-report.ts";
 import { whyNoLeader, whyNotCommitted, whyReadOnly, whySlow } from "../src/why/answers.ts";
 import { checkTiming, type NodeTiming } from "../src/why/timing.ts";
 import { eventOf, NOON, statusOf, SyntheticCluster } from "./dash/synthetic.ts";
@@ -69,6 +70,26 @@ test("why read-only names a full store, and why slow the slowest disk first", ()
   );
 });
 
+test("why slow: elections count although their winners have crashed, and each once", () => {
+  const follows = (term: number, wallMs = NOON) =>
+    eventOf(term, "", { kind: "leaderChanged", wallMs, details: { leaderId: "n2", term } });
+  const evidence = evidenceOf();
+  evidence.events.set("n1", [follows(4, NOON - 90_000), follows(5), follows(6), follows(7)]);
+  evidence.events.set("n3", [follows(4), follows(7)]);
+  assert.match(whySlow(evidence, NOON).causes[0]?.text ?? "", /there were 3 elections/u);
+});
+
+test("why no-leader: names every command that it takes, and a replacement last", () => {
+  const gone = { answer: { kind: "refused" }, localState: "down", dataLost: true } as const;
+  const changes = [{}, gone, { answer: { kind: "silent" }, localState: "paused" } as const];
+  const { nodes } = evidenceOf().report;
+  const report = reportCluster(nodes.map((node, at) => ({ ...node, ...changes[at] })));
+  assert.equal(
+    whyNoLeader({ report, events: new Map() }).causes[0]?.remedy,
+    "quorate resume n3 && quorate member replace n2",
+  );
+});
+
 test("doctor: each broken rule of timing gets its advice, and no other does", () => {
   const well: NodeTiming = {
     status: statusOf("n1", IDS),
@@ -77,7 +98,8 @@ test("doctor: each broken rule of timing gets its advice, and no other does", ()
     roundTripMs: 1,
     loopDelayMaxMs: 3,
     clock: { aheadMs: 0, errorMs: 1 },
-    wonAgoMs: [9000],
+    elections: [{ term: 7, agoMs: 9000 }],
+    rememberedMs: 240_000,
   };
   const advised = (changes: Partial<NodeTiming>): string =>
     checkTiming([well, { ...well, ...changes }])
@@ -90,7 +112,11 @@ test("doctor: each broken rule of timing gets its advice, and no other does", ()
     /^broadcastTime: .*lines.*--election-timeout-ms 900$/u,
   );
   assert.match(advised({ loopDelayMaxMs: 200 }), /^pauses: .*$/u);
-  assert.match(advised({ wonAgoMs: Array.from({ length: 12 }, () => 5000) }), /^mtbf: .*$/u);
+  const twelve = (term: (at: number) => number) => ({
+    elections: Array.from({ length: 12 }, (_, at) => ({ term: term(at), agoMs: 5000 })),
+  });
+  assert.match(advised(twelve((at) => at)), /^mtbf: .*$/u);
+  assert.equal(advised(twelve(() => 7)), "");
   assert.match(advised({ clock: { aheadMs: -3000, errorMs: 1 } }), /^clocks: .*$/u);
   assert.match(advised({ status: { ...well.status, electionTimeoutMs: 600 } }), /^settings: .*$/u);
 });

@@ -14,6 +14,8 @@ export interface MemberStatus {
   /** Whether it votes now: in either half of a joint configuration. */
   readonly voter: boolean;
   readonly role: MemberRole;
+  /** During a change: it is among the new voters, and not among the old. Absent: it is not so. */
+  readonly incoming?: true;
 }
 
 /** What a leader knows of one peer, or (all but `connected` null) what any other node knows. */

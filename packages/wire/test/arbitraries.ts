@@ -186,6 +186,13 @@ const aimedFault = fc.oneof(
   }),
 );
 
+const MEMBER = {
+  id: identifier,
+  address,
+  voter: fc.boolean(),
+  role: fc.constantFrom("voter", "learner", "staging", "leaving"),
+};
+
 const NODE_STATUS: Shape<NodeStatus> = {
   clusterId: identifier,
   nodeId: identifier,
@@ -211,12 +218,7 @@ const NODE_STATUS: Shape<NodeStatus> = {
   revision: integer,
   keyCount: integer,
   members: fc.array(
-    record({
-      id: identifier,
-      address,
-      voter: fc.boolean(),
-      role: fc.constantFrom("voter", "learner", "staging", "leaving"),
-    }),
+    fc.oneof(record(MEMBER), record({ ...MEMBER, incoming: fc.constant(true as const) })),
     { maxLength: 5 },
   ),
   peers: fc.array(

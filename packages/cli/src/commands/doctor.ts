@@ -10,6 +10,7 @@ import { statusOf } from "../node-health.ts";
 import { pastEvents } from "../past-events.ts";
 import { roundTripBetween } from "../round-trip.ts";
 import { obstacles, statusesIn } from "../why/causes.ts";
+import { electionsIn } from "../why/elections.ts";
 import { checkTiming, type NodeTiming } from "../why/timing.ts";
 import { look } from "./line-request.ts";
 
@@ -61,7 +62,8 @@ async function measure(
   const clock = await readClock(node);
   const status = (await orNull(client.status(address))) ?? before;
   const trips = all.flatMap((peer) => roundTripBetween(status, peer.nodeId, peer) ?? []);
-  const won = (await pastEvents(client, address)).filter(({ kind }) => kind === "electionWon");
+  const events = await pastEvents(client, address);
+  const nowMs = Date.now() + (clock?.aheadMs ?? 0);
   return {
     status,
     syncP50Ms: measured?.syncP50Ms ?? status.persistP50Ms,
@@ -69,7 +71,8 @@ async function measure(
     roundTripMs: trips.length === 0 ? null : Math.max(...trips),
     loopDelayMaxMs: measured?.loopDelayMaxMs ?? null,
     clock,
-    wonAgoMs: won.map(({ wallMs }) => Date.now() + (clock?.aheadMs ?? 0) - wallMs),
+    elections: electionsIn(events, nowMs),
+    rememberedMs: nowMs - (events[0]?.wallMs ?? nowMs),
   };
 }
 
@@ -124,7 +127,11 @@ async function doctor(context: CommandContext): Promise<number> {
     );
   }
   printer.document("DoctorResult", {
-    nodes: nodes.map(({ status, ...figures }) => ({ id: status.nodeId, ...figures })),
+    nodes: nodes.map(({ status, elections, ...figures }) => ({
+      id: status.nodeId,
+      ...figures,
+      elections: elections.map((one) => ({ ...one })),
+    })),
     checks: checks.map((check) => ({ ...check })),
   });
   return exitCodeOf(checks.every(({ advice }) => advice === null) ? "done" : "checkFailed");

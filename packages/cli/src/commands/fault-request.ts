@@ -29,6 +29,13 @@ export function forOption(what: string): Option {
     .argParser(parse);
 }
 
+function endsProcess(fault: AimedFault): boolean {
+  return (
+    (fault.kind === "gate" && fault.action === "crash") ||
+    (fault.kind === "disk" && fault.trouble === "failing")
+  );
+}
+
 /** Gives all of these faults, and says so. If one is refused, all are ended. */
 export async function aimAll(
   asked: AskedCluster,
@@ -52,14 +59,20 @@ export async function aimAll(
         `${aim.id} did not confirm the fault`,
         {
           why: [error.message],
-          try: ["quorate status", "quorate heal"],
+          try:
+            error.code === "faultsNotAllowed"
+              ? [`start ${aim.id} again with --allow-faults`]
+              : ["quorate status", "quorate heal"],
         },
       );
     }
   }
   const { printer } = asked.context;
   for (const { id, fault } of aims) printer.line(`${id} ${describeFault(fault)}.`);
-  const undo = printer.paint("dim", printer.hints.in("Undo: quorate heal"));
+  const doomed = aims.filter(({ fault }) => endsProcess(fault)).map(({ id }) => id);
+  const start =
+    doomed.length === 0 ? "" : `; once it has struck: quorate start ${doomed.join(" ")}`;
+  const undo = printer.paint("dim", printer.hints.in(`Undo: quorate heal${start}`));
   printer.line(
     `That ends by itself after ${formatDuration(ttlMs)}, or with the node's process.   ${undo}`,
   );

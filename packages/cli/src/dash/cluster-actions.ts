@@ -1,11 +1,16 @@
 /* Keys that run a `quorate` command, and what they say of its effect first. */
 import type { NodeId } from "@quorate/wire";
+import { workingIds } from "../cluster-report.ts";
+import { safeLosses, votingGroups } from "../safe-losses.ts";
 import type { Permissions, Plan } from "./actions.ts";
 import type { ClusterAction } from "./keymap.ts";
 import type { ClusterView, NodeRow } from "./select.ts";
 import type { UiState } from "./ui-state.ts";
 
 export const SIDES = ["A", "B", "C"] as const;
+
+/** Stands for a node that is yet to be named: no id has a space. */
+const NEWCOMER = "new node";
 
 interface Situation {
   readonly view: ClusterView;
@@ -15,10 +20,8 @@ interface Situation {
 }
 
 export function planCommand(action: ClusterAction, situation: Situation): Plan {
-  const { view, selected, permissions } = situation;
-  const { size, together } = view.report;
+  const { selected } = situation;
   if (selected === null) return refuse("no node is known");
-  const isLocal = permissions.hasLocalActions;
   switch (action) {
     case "heal":
       return ask(["heal"], "heal? ends all cuts, weak lines, disk faults and gates");
@@ -31,19 +34,8 @@ export function planCommand(action: ClusterAction, situation: Situation): Plan {
     case "moveLeader":
       return planMove(selected);
     case "addNode":
-      if (!isLocal) return refuse("start the node on its host, then: quorate member add");
-      return ask(["add-node"], `add a node? ${votesText(size + 1, together + 1)}`);
-    case "removeNode": {
-      const votes = Number(isVoter(view, selected.id));
-      const left = votesText(
-        size - votes,
-        together - (selected.isStale || selected.condition === "cutOff" ? 0 : votes),
-      );
-      return ask(
-        [...(isLocal ? ["remove-node"] : ["member", "remove"]), "--", selected.id],
-        `remove ${selected.id} for ever? ${left}`,
-      );
-    }
+    case "removeNode":
+      return planMembers(action, selected.id, situation);
     case "tour":
       return {
         kind: "ask",
@@ -69,13 +61,33 @@ function refuse(why: string): Plan {
   return { kind: "refuse", why };
 }
 
-function votesText(voters: number, up: number): string {
-  const safe = up - (Math.floor(voters / 2) + 1);
-  return `then ${up}/${voters} up, ${safe < 0 ? "no quorum" : `${safe} may be lost`}`;
-}
-
-function isVoter({ report }: ClusterView, id: NodeId): boolean {
-  return report.members.some((member) => member.id === id && member.voter);
+function planMembers(
+  action: "addNode" | "removeNode",
+  id: NodeId,
+  { view: { report }, permissions: { hasLocalActions } }: Situation,
+): Plan {
+  if (report.lossesSafe < 0) {
+    return refuse("members change only with a quorum: quorate why no-leader");
+  }
+  const [voters = []] = votingGroups(report.members);
+  const working = workingIds(report);
+  const effectOf = (after: readonly NodeId[], there: readonly NodeId[]): string => {
+    const safe = safeLosses([after], there, report.cuts);
+    const up = after.filter((one) => there.includes(one)).length;
+    return `then ${up}/${after.length} up, ${safe < 0 ? "no quorum" : `${safe} may be lost`}`;
+  };
+  if (action === "removeNode") {
+    const left = voters.filter((one) => one !== id);
+    return ask(
+      [...(hasLocalActions ? ["remove-node"] : ["member", "remove"]), "--", id],
+      `remove ${id} for ever? ${effectOf(left, working)}`,
+    );
+  }
+  if (!hasLocalActions) return refuse("start the node on its host, then: quorate member add");
+  return ask(
+    ["add-node"],
+    `add a node? ${effectOf([...voters, NEWCOMER], [...working, NEWCOMER])}`,
+  );
 }
 
 function groupsOf({ view, ui }: Situation): NodeId[][] {
@@ -90,9 +102,15 @@ export function effectOfPartition(situation: Situation): string {
   const { view } = situation;
   const groups = groupsOf(situation);
   if (groups.length < 2) return "all are on one side: nothing would be cut";
-  const counts = (id: NodeId): boolean =>
-    isVoter(view, id) && view.rows.some((row) => row.id === id && !row.isStale);
-  const majority = groups.find((group) => group.filter(counts).length >= view.report.quorum);
+  const voting = votingGroups(view.report.members);
+  const working = workingIds(view.report);
+  const majority = groups.find(
+    (group) =>
+      safeLosses(
+        voting,
+        group.filter((id) => working.includes(id)),
+      ) >= 0,
+  );
   if (majority === undefined) return "no side has a majority: writes stop";
   const keepsLeader = majority.includes(view.report.leader?.id ?? "");
   return `{${majority.join(" ")}} ${keepsLeader ? "goes on" : "elects a new leader"}; the others cannot write`;

@@ -3,7 +3,9 @@ import type { LogIndex, NodeEventKind, NodeStatus } from "@quorate/wire";
 import { formatDuration } from "../durations.ts";
 import { reportedTermAt } from "../log-tail.ts";
 import { leaderStatus } from "../member-progress.ts";
+import { safeLosses, votingGroups } from "../safe-losses.ts";
 import { type Cause, type Evidence, obstacles, slowParts, statusesIn } from "./causes.ts";
+import { countElections, electionsIn, tellsOfLeader } from "./elections.ts";
 
 export interface Answer {
   /** Whether what was asked about is so. */
@@ -31,10 +33,7 @@ const RESTLESS_ELECTIONS = 3;
 function lastDecisions({ report, events }: Evidence): string[] {
   return statusesIn(report).flatMap(({ nodeId, votesGranted }) => {
     const all = events.get(nodeId) ?? [];
-    const led = all.findLastIndex(
-      ({ kind, details }) =>
-        kind === "electionWon" || (kind === "leaderChanged" && details["leaderId"] !== null),
-    );
+    const led = all.findLastIndex(tellsOfLeader);
     const decided = all.slice(led + 1).filter(({ kind }) => OF_ELECTIONS.includes(kind));
     const texts = [...new Set(decided.map(({ text }) => text).toReversed())]
       .slice(0, FACTS_A_NODE)
@@ -123,19 +122,20 @@ export function whyNotCommitted(evidence: Evidence, index: LogIndex): Answer {
 }
 
 function countCopies(leader: NodeStatus, index: LogIndex, quorum: number): string {
-  const { nodeId, members, peers, durableIndex, lastLogIndex, logTail } = leader;
+  const { nodeId, members, peers, durableIndex } = leader;
   const storedAt = (id: string): LogIndex =>
     id === nodeId ? durableIndex : (peers.find((peer) => peer.id === id)?.matchIndex ?? 0);
   const holders = members
     .filter(({ id, voter }) => voter && storedAt(id) >= index)
     .map(({ id }) => id);
   const counted = `The leader ${nodeId} knows entry ${index} to be stored by ${holders.length === 0 ? "nobody" : holders.join(", ")}`;
-  if (holders.length < quorum) {
-    return `${counted}: ${holders.length} of the ${quorum} voters that it takes.`;
+  const groups = votingGroups(members);
+  if (safeLosses(groups, holders) >= 0) {
+    return `${counted}, but it is of an earlier term: it waits for an entry of this one (Raft §5.4.2).`;
   }
-  return index <= lastLogIndex - (logTail.at(-1)?.count ?? 0)
-    ? `${counted}, but it is of an earlier term: it waits for an entry of this one (Raft §5.4.2).`
-    : `${counted}, but the members change: it takes a majority of the old and of the new (Raft §6).`;
+  return groups.length > 1
+    ? `${counted}, but the members change: it takes a majority of the old and of the new (Raft §6).`
+    : `${counted}: ${holders.length} of the ${quorum} voters that it takes.`;
 }
 
 /** A disk that was made full or failing shows it only at the next write. */
@@ -173,13 +173,10 @@ export function whyReadOnly(evidence: Evidence): Answer {
       facts,
     };
   }
-  const writers = statusesIn(report).filter(
-    (node) =>
-      canWrite(node) &&
-      node.leaderId === nodeId &&
-      report.members.some(({ id, voter }) => voter && id === node.nodeId),
-  );
-  const isSo = !canWrite(leader) || writers.length < report.quorum;
+  const writers = statusesIn(report)
+    .filter((node) => canWrite(node) && node.leaderId === nodeId)
+    .map((node) => node.nodeId);
+  const isSo = !canWrite(leader) || safeLosses(votingGroups(report.members), writers) < 0;
   return {
     isSo,
     verdict: isSo
@@ -199,7 +196,7 @@ export function whySlow(evidence: Evidence, nowMs: number): Answer {
   const recent = [...events].flatMap(([id, all]) =>
     all.filter(({ wallMs }) => nowMs - wallMs < RECENT_MS).map((event) => ({ id, ...event })),
   );
-  const elections = recent.filter(({ kind }) => kind === "electionWon").length;
+  const elections = countElections(electionsIn([...events.values()].flat(), nowMs), RECENT_MS);
   const restless = {
     code: "elections",
     text: `there were ${elections} elections in the last minute, and writes wait during each`,

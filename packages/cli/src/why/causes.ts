@@ -7,6 +7,7 @@ import { describeMissing, repairCommands } from "../cluster-wording.ts";
 import { formatDuration } from "../durations.ts";
 import { describeCuts } from "../line-cuts.ts";
 import { statusOf } from "../node-health.ts";
+import { safeLosses, votingGroups } from "../safe-losses.ts";
 
 /** What the nodes say now, and what they decided last. */
 export interface Evidence {
@@ -36,13 +37,20 @@ function missingNodes(report: ClusterReport): Cause[] {
   const nodes = report.nodes.filter((node) => statusOf(node) === null && isMember(node.id));
   const missing = describeMissing(nodes);
   if (missing === null) return [];
-  const [remedy = "start them again with their data, or mend the way to them"] =
-    repairCommands(nodes);
+  const commands = repairCommands(nodes);
+  const [, old] = votingGroups(members);
+  const ofOld =
+    old === undefined
+      ? ""
+      : `. The members change, so it also takes a majority of ${old.join(" ")}`;
   return [
     {
       code: "nodesDown",
-      text: `${missing}: ${up} of ${size} voters answer, and a majority is ${quorum}`,
-      remedy,
+      text: `${missing}: ${up} of ${size} voters answer, and a majority is ${quorum}${ofOld}`,
+      remedy:
+        commands.length > 0
+          ? commands.join(" && ")
+          : "start them again with their data, or mend the way to them",
     },
   ];
 }
@@ -138,13 +146,15 @@ const SLOW_TAIL_MS = 50;
 /** Disks and lines, the slowest first. */
 export function slowParts(report: ClusterReport): Cause[] {
   const found = statusesIn(report).flatMap(
-    ({ nodeId, role, peers, persistP50Ms, persistP99Ms, dataDirectory }) => {
+    ({ nodeId, role, peers, persistP50Ms, persistP99Ms, dataDirectory, aimedFaults = [] }) => {
       const [usualMs, worstMs] = [persistP50Ms ?? 0, persistP99Ms ?? 0];
       const disk = {
         tookMs: worstMs > SLOW_TAIL_MS ? worstMs : usualMs,
         code: "slowDisk",
-        text: `the disk of ${nodeId} takes ${formatDuration(usualMs)} for a sync (p99 ${formatDuration(worstMs)})`,
-        remedy: `give ${dataDirectory} a faster disk, or one of its own`,
+        text: `the disk of ${nodeId} took ${formatDuration(usualMs)} for each of its last syncs (p99 ${formatDuration(worstMs)})`,
+        remedy: aimedFaults.some(({ kind }) => kind === "disk")
+          ? "quorate heal"
+          : `quorate doctor measures it now; if it is still slow, give ${dataDirectory} a faster disk, or one of its own`,
       };
       const lines = (role === "leader" ? peers : []).map(({ id, roundTripMs, connected }) => ({
         tookMs: connected ? (roundTripMs ?? 0) : 0,
@@ -167,5 +177,8 @@ export function obstacles(report: ClusterReport): Cause[] {
     ...refusedNodes(report),
   ];
   const missing = missingNodes(report);
-  return report.up < report.quorum ? [...missing, ...others] : [...others, ...missing];
+  const answering = statusesIn(report).map(({ nodeId }) => nodeId);
+  return safeLosses(votingGroups(report.members), answering) < 0
+    ? [...missing, ...others]
+    : [...others, ...missing];
 }

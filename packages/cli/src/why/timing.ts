@@ -1,6 +1,7 @@
 import type { Measurement, NodeId, NodeStatus } from "@quorate/wire";
 
 import { formatDuration } from "../durations.ts";
+import { countElections, type Election } from "./elections.ts";
 
 /** What was measured of one node, in ms. Null: it could not be. */
 export interface NodeTiming extends Omit<Measurement, "wallMs"> {
@@ -9,8 +10,9 @@ export interface NodeTiming extends Omit<Measurement, "wallMs"> {
   readonly roundTripMs: number | null;
   /** By how much its clock is ahead of this machine's, and how exact that is. */
   readonly clock: { readonly aheadMs: number; readonly errorMs: number } | null;
-  /** How long ago each election was that it won. */
-  readonly wonAgoMs: readonly number[];
+  readonly elections: readonly Election[];
+  /** How far back its events reach. */
+  readonly rememberedMs: number;
 }
 
 export interface TimingCheck {
@@ -80,10 +82,11 @@ function checkPauses(nodes: readonly NodeTiming[], timeoutMs: number): TimingChe
 
 /** The time between elections stands for that between failures: it is what the nodes can know of them. */
 function checkFailures(nodes: readonly NodeTiming[], timeoutMs: number): TimingCheck {
-  const watchedMs = Math.min(RECENT_MS, worst(nodes, ({ status }) => status.uptimeMs)[1]);
-  const elections = nodes
-    .flatMap(({ wonAgoMs }) => wonAgoMs)
-    .filter((agoMs) => agoMs < watchedMs).length;
+  const watchedMs = Math.min(RECENT_MS, worst(nodes, ({ rememberedMs }) => rememberedMs)[1]);
+  const elections = countElections(
+    nodes.flatMap((node) => node.elections),
+    watchedMs,
+  );
   const holds = elections <= 2 || watchedMs / elections >= FAR * timeoutMs;
   return {
     name: "mtbf",

@@ -65,6 +65,19 @@ test("no key runs a command before it has said the effect, nor read-only, nor in
   }
 });
 
+test("effects count only nodes that can vote, and promise no change without a quorum", () => {
+  const { press, cluster, screen, commands } = driven();
+  cluster.report(["n4", "n5"], { storageState: "full" });
+  press("d");
+  assert.match(screen(), /remove n1 for ever\? then 2\/4 up, no quorum/u);
+  press("n", "P", "right");
+  assert.match(screen(), /no side has a majority/u);
+  cluster.refuse("n3");
+  press("escape", "d", "y");
+  assert.match(screen(), /members change only with a quorum/u);
+  assert.deepEqual(commands, []);
+});
+
 test("a story stands below the nodes, scrolls, and waits for n; a simulated scene has the screen", async () => {
   const narration = new Narration(true);
   const { press, screen } = driven({ narration });

@@ -105,7 +105,7 @@ test("dash: on one cluster of three", async (context) => {
       await after("r", /✓ HEALTHY[^]*started n1/u);
       await after("P Right Enter", /Partitioned: \{n1\} \| \{n2 n3\}[^]*n1 +≠ cut off/u);
       await after("m H y", /✓ HEALTHY[^]*Healed/u);
-      await after("c", /n1 +cutOff→/u);
+      await after("c", /n1 +cut off→/u);
       await after("1 Home", /■ FROZEN.* 1\/\d+/u);
       await after("Right", /■ FROZEN.* 2\/\d+/u);
       terminal.press("q");

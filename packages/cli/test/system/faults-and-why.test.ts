@@ -36,7 +36,7 @@ test("aimed faults, why and doctor: on one cluster of five", async (t) => {
       await says(/n1 has a weak line.*n3 has a slow disk.*heal/u, "status", "-o", "table");
       await says(/has a slow disk \(\+60 ms\), on purpose/u, "logs", "n3");
       assert.match((await quorate.fail(8, "doctor")).stdout, /! broadcastTime .* is over a tenth/u);
-      await says(/the disk of n3 takes/u, "why", "slow");
+      await says(/the disk of n3 took .*\n.*heal/u, "why", "slow");
       assert.equal(await quorate.succeed("ls"), "");
       await healed();
       await says(
@@ -88,7 +88,7 @@ test("aimed faults, why and doctor: on one cluster of five", async (t) => {
         "--index",
         "9999",
       );
-      await quorate.succeed("disk", "n4", "--fail");
+      assert.match(await quorate.succeed("disk", "n4", "--fail"), /quorate start n4/u);
       await quorate.succeed("put", "a", "2", "--timeout", "30s");
       await until("both have ended", async () => {
         const { up, leader } = await quorate.status();

@@ -119,7 +119,9 @@ export class AimedFaults {
   #tell(fault: AimedFault, severity: EventDraft["severity"], text: string): void {
     const ofLine = severity === "good" ? "peerConnected" : "peerDisconnected";
     const kind = fault.kind === "disk" ? "persistSlow" : ofLine;
-    this.#options.emit({ kind, severity, text, details: { fault: fault.kind } });
+    // With the details that those kinds have always had.
+    const usual = fault.kind === "disk" ? { durationMs: fault.delayMs } : { peer: fault.peer };
+    this.#options.emit({ kind, severity, text, details: { ...usual, fault: fault.kind } });
   }
 }
 

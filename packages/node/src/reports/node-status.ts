@@ -129,11 +129,14 @@ export function isRetired(view: LiveView, nodeId: NodeId): boolean {
 function memberStatuses({ view, addressOf }: StatusSources): MemberStatus[] {
   const { voters, votersOutgoing, learners } = view.configuration;
   const voting = new Set([...voters, ...votersOutgoing]);
+  const isIncoming = (id: NodeId): boolean =>
+    votersOutgoing.length > 0 && voters.includes(id) && !votersOutgoing.includes(id);
   return [...new Set([...voting, ...learners])].toSorted().map((id) => ({
     id,
     address: addressOf(id) ?? "",
     voter: voting.has(id),
     role: memberRole(view.configuration, id),
+    ...(isIncoming(id) ? { incoming: true as const } : {}),
   }));
 }
 

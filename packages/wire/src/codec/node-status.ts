@@ -46,7 +46,7 @@ const REPLICATION_STATES = ["probe", "replicate", "snapshot"] as const;
 const MEMBER_ROLES: readonly MemberRole[] = ["voter", "learner", "staging", "leaving"];
 const STORAGE_STATES: readonly StorageState[] = ["ok", "stalled", "full"];
 
-const MEMBER: Shape<Omit<MemberStatus, "role">> = {
+const MEMBER: Shape<Omit<MemberStatus, "role" | "incoming">> = {
   id: asIdentifier,
   address: asAddress,
   voter: asBoolean,
@@ -146,8 +146,14 @@ export function asPartOfNodeStatus(value: unknown, field: string): Partial<NodeS
 
 function asMember(value: unknown, field: string): MemberStatus {
   const member = asShape(value, field, MEMBER);
-  const role = asMap(value, field)["role"] ?? (member.voter ? "voter" : "learner");
-  return { ...member, role: asWord(role, `${field}.role`, MEMBER_ROLES) };
+  const map = asMap(value, field);
+  const role = map["role"] ?? (member.voter ? "voter" : "learner");
+  const incoming = asBoolean(map["incoming"] ?? false, `${field}.incoming`);
+  return {
+    ...member,
+    role: asWord(role, `${field}.role`, MEMBER_ROLES),
+    ...(incoming ? { incoming } : {}),
+  };
 }
 
 /** `check`, or `absent` where the sender knows no such name. */

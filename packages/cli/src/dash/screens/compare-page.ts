@@ -7,7 +7,7 @@ import { rule } from "../widgets/rule.ts";
 import type { ScreenModel, ScreenSize } from "./overview.ts";
 
 const FACTS: Readonly<Record<string, (row: NodeRow) => string | number | null | undefined>> = {
-  ROLE: ({ condition }) => condition,
+  ROLE: ({ condition }) => condition.replaceAll(/[A-Z]/gu, (first) => ` ${first.toLowerCase()}`),
   TERM: ({ status }) => status?.currentTerm,
   COMMIT: ({ status }) => status?.commitIndex,
   "LOG ENDS AT": ({ status }) =>

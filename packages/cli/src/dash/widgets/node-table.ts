@@ -172,7 +172,9 @@ function clampedWidth(texts: readonly string[], least: number, most: number): nu
 
 function timer(row: NodeRow, columns: number): string {
   const { status } = row;
-  if (status === null || row.isStale) return columns > 6 && row.note !== null ? row.note : "-";
+  if (status === null || row.isStale) {
+    return columns > 6 && row.note !== null ? printable(row.note) : "-";
+  }
   if (status.electionTimerLeft === null) {
     const every = `${status.heartbeatIntervalMs}ms`;
     return columns > 6 ? `♥ every ${every}` : `♥ ${every}`;
