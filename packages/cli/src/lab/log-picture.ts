@@ -12,8 +12,23 @@ export interface NodePicture extends Pick<
   readonly entries: readonly DescribedEntry[];
 }
 
-export const LOG_LEGEND =
-  "Each row is the end of a node's log, the numbered list of writes that all must agree on. An entry shows the term in which it was made, then its content. In (parentheses), this node does not know it to be committed, that is, safe for ever. A no-op begins a leader's term; members and * are bookkeeping.";
+/** What a picture may hold, and what a newcomer is told of it. */
+const LEGEND: readonly (readonly [sign: RegExp, meaning: string])[] = [
+  [
+    /entry: +\d/u,
+    "Each row is the end of a node's log, the numbered list of writes that all must agree on. A leader commits its entry once it hears that a majority has stored it: then it is safe for ever, and each node applies it to its keys. In (parentheses), a node does not know that yet.",
+  ],
+  [/term \d+ +\(?\d+[ )]/u, "A bare number is the term in which the entry was made."],
+  [/\d:\S/u, "An entry such as 1:… was made in term 1, and shows its content."],
+  [/:no-op/u, "A no-op is the empty entry with which a leader begins its term."],
+  [/:members/u, "A members entry lists who belongs, and who votes."],
+  [/:\*/u, "A * is bookkeeping."],
+];
+
+/** The sentences that explain what is drawn in `picture`. */
+export function legendOf(picture: string): string[] {
+  return LEGEND.filter(([sign]) => sign.test(picture)).map(([, meaning]) => meaning);
+}
 
 const COLUMNS_MAX = 76;
 const LABEL_MAX_UNITS = 8;

@@ -5,13 +5,13 @@ import { pastEvents } from "../past-events.ts";
 import type { Daemons } from "./daemons.ts";
 import { LabCluster } from "./lab-cluster.ts";
 import { runLabProgram } from "./lab-program.ts";
-import { LOG_LEGEND, logLines, type NodePicture } from "./log-picture.ts";
+import { legendOf, logLines, type NodePicture } from "./log-picture.ts";
 import type { Audience, Story } from "./story.ts";
 
 /** A story's cluster, and the means to tell of it. Logs, quotes and checks are what the nodes report. */
 export class Stage extends LabCluster {
   readonly #audience: Audience;
-  #hasLegend = false;
+  readonly #explained = new Set<string>();
 
   constructor(daemons: Daemons, audience: Audience, signal: AbortSignal) {
     super(daemons, signal);
@@ -39,10 +39,17 @@ export class Stage extends LabCluster {
     pictures: readonly NodePicture[] = this.pictures,
     kind: "logs" | "simulated" = "logs",
   ): Promise<void> {
-    this.#audience.hear({ kind, text: logLines(pictures).join("\n") });
-    if (!this.#hasLegend) this.#audience.hear({ kind: "legend", text: LOG_LEGEND });
-    this.#hasLegend = true;
+    const text = logLines(pictures).join("\n");
+    this.#audience.hear({ kind, text });
+    this.explain(...legendOf(text));
     await this.#audience.pause();
+  }
+
+  /** Tells those of these sentences that this story has not told yet. */
+  explain(...sentences: readonly string[]): void {
+    const untold = sentences.filter((sentence) => !this.#explained.has(sentence));
+    for (const sentence of untold) this.#explained.add(sentence);
+    if (untold.length > 0) this.#audience.hear({ kind: "legend", text: untold.join(" ") });
   }
 
   /** Waits until `id` has told of such an event, and repeats its words. */

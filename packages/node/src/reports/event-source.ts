@@ -269,7 +269,7 @@ export class EventSource implements DriverObserver {
   #truncated(first: LogIndex, last: LogIndex, newTerm: number): void {
     const { leaderId } = this.#options.view();
     const whose = leaderId === null ? "the log" : `leader ${leaderId}`;
-    const text = `dropped ${formatRange(first, last)}: ${whose} has term ${newTerm} there`;
+    const text = `dropped ${first === last ? "entry " : ""}${formatRange(first, last)}: ${whose} has term ${newTerm} there`;
     this.#emit("entriesTruncated", "warning", text, {
       firstIndex: first,
       lastIndex: last,

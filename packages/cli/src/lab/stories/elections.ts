@@ -45,7 +45,7 @@ export const splitVote: Story = {
     for (const id of ["n3", "n4"]) await stage.quote(id, "voteRefused", "had voted");
     await stage.look();
     stage.check(
-      "the votes are 2 to 2: term 1 has no leader",
+      "the votes are 2 to 2: term 1 has no leader, and all logs are still empty",
       stage.nodes.map(({ votedFor }) => votedFor).join(" ") === "n1 n2 n1 n2" &&
         leadersIn(stage.nodes) === "",
     );
@@ -85,8 +85,9 @@ export const outdatedCandidate: Story = {
     await stage.kill("n1");
     await stage.show();
     await loseElection(stage, "n5", ["n2", "n3", "n4"]);
-    stage.say("n2 has all that was committed, and asks next. Then n1 returns with its longer log.");
+    stage.say("n2 has all that was committed, and asks next.");
     await winElection(stage, "n2");
+    stage.say("Only now does n1 return, with its longer log.");
     await stage.start("n1");
     await stage.quote("n1", "entriesTruncated");
     await stage.level("n2");
@@ -121,6 +122,7 @@ export const slowLink: Story = {
     await stage.letCampaign("n3");
     await stage.quote("n3", "roleChanged", `pre-votes of term ${term + 1}`);
     await stage.quote("n2", "voteRefused", "n1 leads");
+    stage.say("Meanwhile a client writes x=2.");
     await client.put("x", "2");
     await stage.level("n1", ["n2"]);
     stage.check(

@@ -1,6 +1,6 @@
 import type { Stage } from "../stage.ts";
 import type { Story } from "../story.ts";
-import { checkSameState, loseElection, termAt, winElection } from "./scenes.ts";
+import { checkSameState, loseElection, NEWER, termAt, winElection } from "./scenes.ts";
 
 const termsOf = (digits: string): number[] => Array.from(digits, Number);
 
@@ -29,9 +29,10 @@ export const figure7: Story = {
     );
     await stage.show();
     stage.say("n1 asks for votes. n4 and n5 have newer logs and refuse, but 4 of 7 are enough.");
+    stage.explain(NEWER);
     await winElection(stage, "n1");
     stage.say(
-      "With each follower n1 finds the last entry that they share. What follows it there was never committed, and goes:",
+      "With each follower n1 finds the last entry that they share. What follows it there was never committed: a committed entry is on a majority, so n1 could not have won without it. It goes:",
     );
     for (const id of ["n4", "n5", "n6", "n7"]) await stage.quote(id, "entriesTruncated");
     await stage.level("n1");
@@ -102,9 +103,11 @@ export const figure8: Story = {
       "entry 2 of term 2 is committed along with the no-op",
       stage.nodes.every((node) => termAt(node, 2) === 2 && node.commitIndex >= 3),
     );
+    stage.say("n1 dies, and n5 returns.");
     await stage.kill("n1");
     await stage.start("n5");
     await loseElection(stage, "n5", ["n2", "n3"]);
+    stage.say("We stop here, without a leader: only n2, n3 or n4 can win, and each keeps entry 2.");
     await stage.show();
 
     const [counted, lost] = await stage.simulate("figure-8", "without-rule");

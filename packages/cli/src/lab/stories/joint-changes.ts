@@ -21,6 +21,8 @@ import {
 const OLD = "n1 n2 n3";
 const NEW = "n1 n2 n4";
 
+const OTHERWISE = "Otherwise each could elect its own leader, and commit different writes.";
+
 interface Change {
   readonly client: QuorateClient;
   /** Where the joint entry will stand; the new members follow it. */
@@ -51,7 +53,7 @@ async function prepareChange(stage: Stage): Promise<Change> {
 export const jointConsensus: Story = {
   name: "joint-consensus",
   title: "members change while the cluster works",
-  rule: "A node goes by the latest members in its log, committed or not. Under old+new neither group can decide alone.",
+  rule: `A node goes by the latest members in its log, committed or not. Under old+new neither group can decide alone. ${OTHERWISE}`,
   read: "Raft §6 and Figure 11",
   async play(stage) {
     const { client, index, ask } = await prepareChange(stage);
@@ -64,9 +66,11 @@ export const jointConsensus: Story = {
     const written = outcomeOf(client.put("x", "2", UNHURRIED));
     await untilStored(stage, index + 1, "n1", "n4");
     await stage.quote("n4", "membersChanged", " to ");
+    stage.say("n4 goes by that entry at once, and so counts among the new voters.");
     stage.check(
       "n1 and n4 are a majority of the new, but not of the old: nothing is committed",
-      stage.node("n1").commitIndex < index,
+      stage.node("n1").commitIndex < index &&
+        stage.node("n1").members.find(({ incoming }) => incoming === true)?.id === "n4",
     );
     await stage.show();
     stage.say("Now n2 and n3 get it too. n1 commits old+new, and then the new members alone.");
@@ -115,8 +119,8 @@ const CRASHES: readonly Crash[] = [
     die: (stage, { index, ask }) => dieAloneWith(stage, index, ask),
   },
   {
-    when: "just as old+new is committed",
-    why: "The picture has n1 an instant before it heard that all have old+new. Only a node with old+new can win, by a majority of both groups. It appends the new members by itself.",
+    when: "when all have old+new, and before it tells anybody of the commit",
+    why: "The picture has n1 an instant before it heard that all have old+new. Only a node with old+new can win, with 2 of the old 3 and 2 of the new 3. It appends the new members by itself.",
     voters: NEW,
     async die(stage, { index, ask }) {
       await stage.gate("n1", { action: "crash", message: "AppendEntries", index: index + 1 });
@@ -135,7 +139,7 @@ const CRASHES: readonly Crash[] = [
   },
   {
     when: "with the new members in its own log only",
-    why: "The others are under old+new, and elect by a majority of both groups. The winner appends the new members again.",
+    why: "The others are under old+new, and elect with 2 of the old 3 and 2 of the new 3. The winner appends the new members again. The last entry of n1 was never committed, and will be overwritten.",
     voters: NEW,
     die: (stage, { index, ask }) => dieAloneWith(stage, index + 1, ask),
   },
@@ -154,7 +158,7 @@ const CRASHES: readonly Crash[] = [
 export const CHANGE_CRASHES: readonly Story[] = CRASHES.map((crash, at) => ({
   name: `change-crash-${at + 1}`,
   title: `the leader dies ${crash.when}`,
-  rule: "A change lives in the log. A new leader that has old+new finishes it, and one that has not undoes it. At no time can the old and the new members both decide alone.",
+  rule: `A change lives in the log. A new leader without old+new keeps the old members; one with it finishes the change; and once the new members are committed, they alone elect. So the old and the new can never both decide alone. ${OTHERWISE}`,
   read: "Raft §6 and Figure 11",
   async play(stage) {
     await crash.die(stage, await prepareChange(stage));

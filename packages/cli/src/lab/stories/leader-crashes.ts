@@ -105,7 +105,7 @@ const CRASHES: readonly Crash[] = [
   },
   {
     title: "the leader dies with a write that only it knows to be committed",
-    rule: `A leader commits an entry of its own term once a majority has stored it. Every later leader then has it, whether or not it heard of the commit. ${ONCE}`,
+    rule: `A leader commits an entry of its own term once a majority has stored it. Every later leader then has it, whether or not it heard of the commit: it needs the votes of a majority, one of whom has the entry and refuses a log without it. ${ONCE}`,
     read: "Raft §5.4.3",
     voters: 3,
     isKept: true,
@@ -171,6 +171,9 @@ async function play(stage: Stage, crash: Crash): Promise<void> {
   if (losesEntry) await stage.quote("n1", "entriesTruncated");
   await stage.level("n2");
   await stage.show();
+  if (crash.isKept) {
+    stage.say("The second x=2 is the retry: it is in the log, but nodes recognise and skip it.");
+  }
   stage.check(
     crash.isKept
       ? `entry ${index} of the dead leader is kept, and committed`
@@ -179,7 +182,7 @@ async function play(stage: Stage, crash: Crash): Promise<void> {
   );
   const { found } = await client.get("x");
   stage.check(
-    "x is 2, at version 2: x=2 took effect exactly once",
+    "x is 2, and was changed twice in all: x=2 took effect exactly once",
     found?.text() === "2" && found.version === 2,
   );
   checkSameState(stage);

@@ -43,7 +43,10 @@ export const naiveChange: Story = {
       "The same WITH the safeguard. The entry names the old and the new members, so n1 also needs 2 of the old 3. (Since its restart, no leader has told it what is committed.)",
     );
     await stage.show(guarded, "simulated");
-    stage.check("only n2 leads", leadersIn(guarded) === "n2");
+    stage.check(
+      "only n2 leads: n1 is not elected, so its client's x=1 is never accepted",
+      leadersIn(guarded) === "n2",
+    );
 
     stage.say(
       "Real nodes always use the safeguard. We grow a real cluster, with n4 and n5 waiting to join.",
@@ -54,6 +57,9 @@ export const naiveChange: Story = {
       await client.changeMembers(adding(stage, id, false));
       await untilVoters(stage, "n1", voters);
     }
+    stage.say(
+      "They join one at a time, with three entries each: as a member without a vote, then old+new, then as a voter.",
+    );
     await stage.show();
     stage.check(
       "each new voter came by an old+new entry",
@@ -70,7 +76,7 @@ export const learner: Story = {
   async play(stage) {
     const client = await openCalmly(stage, { voters: 3, spares: 1 });
     stage.say(
-      "n4 joins as a learner: a member without a vote. Its log is empty, and we keep it so for now. Then n3 dies.",
+      "n4 joins as a learner: a member without a vote. We keep its log empty for now, so it still shows as new. Then n3 dies, and a client writes x=2.",
     );
     const open = await stage.gate("n1", { message: "AppendEntries", peer: "n4" });
     await client.changeMembers(adding(stage, "n4", true));
@@ -99,7 +105,7 @@ export const learner: Story = {
 export const removeLeader: Story = {
   name: "remove-leader",
   title: "the leader removes itself",
-  rule: "A leader that is not among the new members leads on without counting itself, and retires once they are committed.",
+  rule: "A leader that is not among the new members leads on without counting itself, and retires once they are committed. It stays to finish copying that entry; its own copy leaves with it, so that one must not count.",
   read: "Raft §6, and §4.2.2 of the dissertation",
   async play(stage) {
     const client = await openCalmly(stage, { voters: 3 });
@@ -137,13 +143,13 @@ export const removeLeader: Story = {
 export const removedServer: Story = {
   name: "removed-server",
   title: "a removed node that does not know it",
-  rule: "While a node hears a leader, it grants no pre-vote and ignores requests for votes. A node that learns of its removal retires.",
+  rule: "While a node hears a leader, it grants no pre-vote and ignores requests for votes. Otherwise a removed node could begin ever higher terms, and each would depose the leader. A node that learns of its removal retires.",
   read: "Raft §6, and §4.2.3 of the dissertation",
   async play(stage) {
     const client = await openCalmly(stage, { voters: 4 });
     const term = stage.node("n1").currentTerm;
     stage.say(
-      "n4 is cut off, and removed meanwhile. It never gets those entries, hears no leader, and keeps asking who would vote for it.",
+      "n4 is cut off, and removed meanwhile. It misses the two entries that remove it, hears no leader, and keeps asking who would vote for it (a pre-vote).",
     );
     await stage.cutOff("n4");
     await stage.letCampaign("n4");
@@ -152,9 +158,12 @@ export const removedServer: Story = {
     await untilVoters(stage, "n1", "n1 n2 n3");
     stage.check("n4 still counts itself among the voters", votersAt(stage, "n4") === "n1 n2 n3 n4");
     await stage.show();
-    stage.say("Its lines are mended. Nobody votes for it; it is told that it was removed.");
+    stage.say(
+      "Its lines are mended. Nobody votes for it. n1 sends it the entries that it missed, and so it learns of its removal.",
+    );
     await stage.cutOff();
     await stage.quote("n4", "retired");
+    stage.say("A client writes x=2.");
     await client.put("x", "2");
     await stage.level("n1");
     await stage.show();

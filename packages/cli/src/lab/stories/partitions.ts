@@ -79,7 +79,9 @@ export const tour: Story = {
     stage.say("The client finds n4 by itself, and writes x=2.");
     await stage.level("n4");
     await stage.show();
-    stage.say("n5 starts again and catches up. We hand the leadership to n1.");
+    stage.say(
+      "n5 starts again and catches up. We hand the leadership to n1, which begins a new term.",
+    );
     await stage.start("n5");
     await handOver(stage, "n4", "n1");
     await splitAndHeal(stage);
@@ -130,7 +132,7 @@ export const evenCluster: Story = {
   async play(stage) {
     await openCalmly(stage, { voters: 2 });
     stage.say(
-      "The line between them breaks. Both are alive, and both try to lead. Neither can tell a dead partner from a cut line.",
+      "The line between them breaks. Both are alive, and both try to lead. Neither can tell a dead partner from a cut line. Each first asks whether it would win, and begins no new term without a yes.",
     );
     await stage.cutOff("n1");
     await stage.letCampaign("n2");
@@ -168,6 +170,7 @@ export const minority: Story = {
     await stage.quote("n1", "steppedDown");
     await stage.look();
     await stage.show();
+    stage.say("A client asks n1 to write x=2, and then to read x.");
     const client = stage.client("n1");
     stage.check(
       'the write x=2 is refused as "not applied": it is safe to try again',

@@ -12,6 +12,9 @@ export const IN_VAIN = { timeoutMs: 700 } as const;
 /** For a request that stays open while somebody reads. */
 export const UNHURRIED = { timeoutMs: 86_400_000 } as const;
 
+export const NEWER =
+  "Of two logs, the newer one ends in a later term, or in the same term at a higher index.";
+
 /** `leader` leads, x is 1, and the log stands still. Resolves with the client that wrote it. */
 export async function openCalmly(
   stage: Stage,
@@ -136,8 +139,9 @@ export async function loseElection(
 ): Promise<void> {
   await stage.letCampaign(id);
   stage.say(
-    `${id} times out and asks the others whether they would vote for it (a pre-vote). Each compares the last entries (index@term): the later term is newer, and then the higher index.`,
+    `${id} times out and asks the others whether they would vote for it (a pre-vote). Each compares the last entries, written index@term.`,
   );
+  stage.explain(NEWER);
   for (const voter of voters) await stage.quote(voter, "voteRefused", "its log ends");
   await stage.gate(id, { message: "PreVote" });
   await stage.look();
@@ -147,9 +151,8 @@ export async function loseElection(
 export async function winElection(stage: Stage, id: NodeId): Promise<void> {
   await stage.elect(id);
   await stage.quote(id, "electionWon");
-  stage.say(
-    `${id} has won: it asked first, and its log is at least as new as those of its voters.`,
-  );
+  stage.say(`${id} has won: its log is at least as new as those of its voters.`);
+  stage.explain(NEWER);
 }
 
 export function adding(stage: Stage, id: NodeId, asLearner: boolean): MembersChange {

@@ -27,7 +27,7 @@ export const compaction: Story = {
     const client = await openCalmly(stage, { voters: 3, flags: SHORT_LOG });
     await stage.show();
     stage.say(
-      "A log cannot grow for ever. These nodes save all keys and values as a snapshot after every 32 KiB of log, and keep only two entries before it. We write more keys. A snapshot is named by its last entry, as index@term.",
+      "A log cannot grow for ever. These nodes save all keys and values as a snapshot after every 32 KiB of log, and keep only the last two entries that it covers. We write more keys. A snapshot is named by its last entry, as index@term.",
     );
     await fill(stage, client, () => stage.nodes.every(({ firstLogIndex }) => firstLogIndex > 8));
     for (const id of stage.daemons.ids) await stage.quote(id, "snapshotTaken");
@@ -36,11 +36,10 @@ export const compaction: Story = {
     );
     await stage.show();
     const first = stage.node("n3").snapshotIndex;
-    stage.say(
-      "We write on, and a newer snapshot replaces the older. Then n3 is killed, and starts from its snapshot and the rest of its log.",
-    );
+    stage.say("We write on, and a newer snapshot replaces the older.");
     await fill(stage, client, () => stage.node("n3").snapshotIndex > first);
     await stage.quote("n3", "snapshotTaken");
+    stage.say("n3 is killed, and starts from its snapshot and the rest of its log.");
     await stage.kill("n3");
     await stage.start("n3");
     await stage.level("n1");
@@ -80,7 +79,9 @@ export const farBehind: Story = {
     await stage.quote("n3", "snapshotInstalled");
     await client.put("x", "2");
     await stage.level("n1");
-    stage.say("Later entries, such as x=2, reach it in the usual way.");
+    stage.say(
+      `n3 has all up to entry ${stage.node("n3").snapshotIndex} in that snapshot. Later entries, such as x=2, reach it in the usual way.`,
+    );
     await stage.show();
     stage.check(
       "n3 has given up its old log for the snapshot",
