@@ -55,6 +55,15 @@ test("why no-leader: a firewall shows by the missing connections, and old refusa
   assert.deepEqual(facts, ["n3 refused n1"]);
 });
 
+test("why: a leader that has stepped down since it told its status is none", () => {
+  const evidence = evidenceOf();
+  evidence.events.set("n2", [eventOf(1, "stepped down", { kind: "steppedDown" })]);
+  assert.equal(whyNoLeader(evidence).verdict, "There is no leader.");
+  assert.match(whyReadOnly(evidence).verdict, /there is no leader/u);
+  evidence.events.get("n2").push(eventOf(2, "", { kind: "electionWon" }));
+  assert.match(whyNoLeader(evidence).verdict, /^There is a leader: n2/u);
+});
+
 test("why read-only names a full store, and why slow the slowest disk first", () => {
   assert.equal(
     whyReadOnly(evidenceOf({ n2: { storeBytes: 9, storeMaxBytes: 9 } })).causes[0]?.code,

@@ -52,11 +52,20 @@ const ELECTING: Cause = {
   remedy: "quorate status --wait leader; if none comes: quorate doctor",
 };
 
+/** Events are read after the wait for a silent node, when the leader's status may be out of date. */
+function leaderIn({ report, events }: Evidence): NodeStatus | null {
+  const last = events
+    .get(report.leader?.id ?? "")
+    ?.findLast((one) => one.kind === "steppedDown" || tellsOfLeader(one));
+  return last?.kind === "steppedDown" ? null : leaderStatus(report);
+}
+
 export function whyNoLeader(evidence: Evidence): Answer {
   const { report } = evidence;
   const causes = obstacles(report);
   const facts = lastDecisions(evidence);
-  if (report.leader === null) {
+  const leader = leaderIn(evidence);
+  if (leader === null) {
     return {
       isSo: true,
       verdict: "There is no leader.",
@@ -64,15 +73,11 @@ export function whyNoLeader(evidence: Evidence): Answer {
       facts,
     };
   }
-  const { id, term } = report.leader;
+  const { nodeId: id, currentTerm: term } = leader;
   const astray = statusesIn(report)
     .filter(({ leaderId }) => leaderId !== id)
     .map(({ nodeId }) => nodeId);
-  const leader = leaderStatus(report);
-  const doomed =
-    leader === null || canWrite(leader)
-      ? ""
-      : " It cannot store its next write, and stops leading then.";
+  const doomed = canWrite(leader) ? "" : " It cannot store its next write, and stops leading then.";
   const but = astray.length === 0 ? "" : ` It is not followed by ${astray.join(", ")}.`;
   return {
     isSo: false,
@@ -85,7 +90,7 @@ export function whyNoLeader(evidence: Evidence): Answer {
 export function whyNotCommitted(evidence: Evidence, index: LogIndex): Answer {
   const { report } = evidence;
   const statuses = statusesIn(report);
-  const leader = leaderStatus(report);
+  const leader = leaderIn(evidence);
   const causes = obstacles(report);
   const facts = statuses.map(
     ({ nodeId, lastLogIndex, durableIndex, commitIndex }) =>
@@ -148,7 +153,7 @@ function canWrite({ storageState, aimedFaults = [] }: NodeStatus): boolean {
 
 export function whyReadOnly(evidence: Evidence): Answer {
   const { report } = evidence;
-  const leader = leaderStatus(report);
+  const leader = leaderIn(evidence);
   if (leader === null) {
     return {
       ...whyNoLeader(evidence),
@@ -189,7 +194,7 @@ export function whyReadOnly(evidence: Evidence): Answer {
 
 export function whySlow(evidence: Evidence, nowMs: number): Answer {
   const { report, events } = evidence;
-  const leader = leaderStatus(report);
+  const leader = leaderIn(evidence);
   if (leader === null) {
     return { ...whyNoLeader(evidence), verdict: "Requests wait: there is no leader." };
   }

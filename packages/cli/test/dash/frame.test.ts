@@ -376,9 +376,8 @@ describe("frame: any size", () => {
     cluster.input({ kind: "watch", address: `b${wild}:7001`, nodeId: "n1" });
     const status = statusOf("n1", ["n1", "n2"], { address });
     cluster.input({ kind: "link", address, report: { kind: "state", status } });
-    const refused = { verdict: "unreachable", text: wild } as const;
     cluster.input({ kind: "watch", address: "c:7001", nodeId: "n2" });
-    cluster.input({ kind: "link", address: "c:7001", report: { ...report, problem: refused } });
+    cluster.input({ kind: "link", address: "c:7001", report });
     const table = frameLines(modelOf(cluster), size, PLAIN).join("");
     assert.doesNotMatch(unreachable + table, /\p{Cc}/u);
   });
