@@ -103,7 +103,7 @@ export const outdatedCandidate: Story = {
 export const slowLink: Story = {
   name: "slow-link",
   title: "a follower with a bad line disturbs nobody",
-  rule: "PreVote: a node raises its term only once a majority has said that it would vote for it, and nobody says so while it hears a leader.",
+  rule: "PreVote: a node that times out begins a new term only once a majority has said that it would vote for it, and nobody says so while it hears a leader. Only a handover skips the question.",
   read: "§9.6 and §4.2.3 of the dissertation",
   async play(stage) {
     const client = await openCalmly(stage, { voters: 3 });

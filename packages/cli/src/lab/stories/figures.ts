@@ -25,7 +25,7 @@ export const figure7: Story = {
       prepared: { currentTerm: 7, logs: [LEADER_OF_7, ...FOLLOWERS_OF_7] },
     });
     stage.say(
-      "Seven nodes start with the logs that many crashes have left. Each entry shows only the term in which a leader made it. Compared with n1, n2 and n3 lack entries, n4 and n5 have extra ones, and n6 and n7 both.",
+      "Seven nodes start with the logs that many crashes have left. Each entry shows only the term in which a leader made it (terms number the elections). Compared with n1, n2 and n3 lack entries, n4 and n5 have extra ones, and n6 and n7 both.",
     );
     await stage.show();
     stage.say("n1 asks for votes. n4 and n5 have newer logs and refuse, but 4 of 7 are enough.");
@@ -67,7 +67,7 @@ export const figure8: Story = {
   async play(stage) {
     await beginFigure8(stage);
     stage.say(
-      "Of five nodes, three have an entry 2 of term 2. n5, which is down, has another entry 2, of term 3. n1 is elected, but the no-op of its new term reaches nobody.",
+      "Of five nodes, three have an entry 2 of term 2 (terms number the elections). n5, which is down, has another entry 2, of term 3. n1 is elected, but the no-op of its new term reaches nobody.",
     );
     await stage.gate("n1", { message: "AppendEntries", index: 3 });
     await winElection(stage, "n1");

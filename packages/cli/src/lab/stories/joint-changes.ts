@@ -119,8 +119,8 @@ const CRASHES: readonly Crash[] = [
     die: (stage, { index, ask }) => dieAloneWith(stage, index, ask),
   },
   {
-    when: "when all have old+new, and before it tells anybody of the commit",
-    why: "The picture has n1 an instant before it heard that all have old+new. Only a node with old+new can win, with 2 of the old 3 and 2 of the new 3. It appends the new members by itself.",
+    when: "when all have old+new, and no other knows it to be committed",
+    why: "The row of n1 is from an instant before it died. Only a node with old+new can win, with 2 of the old 3 and 2 of the new 3. It appends the new members by itself.",
     voters: NEW,
     async die(stage, { index, ask }) {
       await stage.gate("n1", { action: "crash", message: "AppendEntries", index: index + 1 });

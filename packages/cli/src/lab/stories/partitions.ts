@@ -127,7 +127,7 @@ export const staleRead: Story = {
 export const evenCluster: Story = {
   name: "even-cluster",
   title: "half is not a majority",
-  rule: "A majority is more than half, so two majorities always share a node. An even size bears no more losses than the odd size below it.",
+  rule: "A majority is more than half, so two majorities always share a node. If half were enough, both sides could elect a leader and commit different writes. An even size bears no more losses than the odd size below it.",
   read: "quorate status --plan, for your cluster; Raft §2 and §5.2",
   async play(stage) {
     await openCalmly(stage, { voters: 2 });
