@@ -5,8 +5,6 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
 
-import type { Operation } from "@quorate/wire/history";
-
 import { checkFile } from "../../src/verify/history-check.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
@@ -76,33 +74,34 @@ const DURATION_MAX_S = 32;
 const WRITES_MIN = 100;
 const OPERATIONS_MIN = 500;
 
-/** The history with one read that was answered with what the key had held before. */
+/** A line of a history, where its outcome is ok. */
+interface Answered {
+  readonly call: number;
+  readonly return: number;
+  readonly outcome: string;
+  readonly op: { readonly kind: string; readonly key: string; readonly value?: string };
+  readonly result: { readonly revision?: number };
+}
+
+/**
+ * The history with one read that was answered with a value that had been overwritten. Values are unique, so
+ * nothing explains that. An absent key would not do: a put or delete beside the read explains it.
+ */
 function withStaleRead(lines: readonly string[]): string {
-  const operations = lines.map((line) => JSON.parse(line) as Operation);
-  const first = new Map<
-    unknown,
-    Extract<Operation, { op: { kind: "get" }; outcome: "ok" }>["result"]
-  >();
-  const tampered = operations.map((operation, at) => {
-    if (at < operations.length / 2 || operation.op?.kind !== "get") {
-      if (
-        operation.op?.kind === "get" &&
-        operation.outcome === "ok" &&
-        "value" in operation.result
-      ) {
-        if (!first.has(operation.op.key)) first.set(operation.op.key, operation.result);
-      }
-      return operation;
-    }
-    const old = first.get(operation.op.key);
-    if (operation.outcome !== "ok" || old === undefined || !("value" in operation.result)) {
-      return operation;
-    }
-    if (JSON.stringify(old) === JSON.stringify(operation.result)) return operation;
-    first.clear();
-    return { ...operation, result: old };
-  });
-  return tampered.map((operation) => `${JSON.stringify(operation)}\n`).join("");
+  const operations = lines.map((line) => JSON.parse(line) as Answered);
+  const done = operations.filter(({ outcome }) => outcome === "ok");
+  const puts = done.filter(({ op, result }) => op.kind === "put" && "created" in result);
+  const after = (earlier: Answered) => (later: Answered) =>
+    later.op.key === earlier.op.key && later.call > earlier.return;
+  for (const old of puts) {
+    const newer = puts.find(after(old));
+    if (newer === undefined) continue;
+    const read = done.filter(after(newer)).find(({ op }) => op.kind === "get");
+    if (read === undefined) continue;
+    const stale = { ...read, result: { value: old.op.value, revision: old.result.revision } };
+    return operations.map((one) => `${JSON.stringify(one === read ? stale : one)}\n`).join("");
+  }
+  assert.fail("no key was read after it had been overwritten");
 }
 
 test("verify: on one cluster of three", async (context) => {
