@@ -1,6 +1,7 @@
 import type { LogIndex, NodeId, NodeStatus } from "@quorate/wire";
 
 import type { ClusterReport, NodeReport } from "./cluster-report.ts";
+import { isChangeOver, leaderStatus } from "./member-progress.ts";
 import { statusOf } from "./node-health.ts";
 
 /**
@@ -94,9 +95,10 @@ export function movesOf({ nodes, leader }: ClusterReport): string {
  */
 export function isSettled(report: ClusterReport): boolean {
   const members = report.nodes.filter((node) => node.memberRole !== null);
-  const isMoving = members.some(
-    ({ memberRole }) => memberRole === "staging" || memberRole === "leaving",
-  );
+  const leader = leaderStatus(report);
+  const isMoving =
+    members.some(({ memberRole }) => memberRole === "staging") ||
+    (leader !== null && !isChangeOver(leader));
   const ids = members.map((node) => node.id);
   return report.health === "healthy" && !isMoving && haveCaughtUp(report, ids);
 }

@@ -18,13 +18,24 @@ export function leaderStatus(report: ClusterReport): NodeStatus | null {
   return answer?.kind === "answered" ? answer.status : null;
 }
 
+/**
+ * Whether this node knows its members to be committed, and they are not those of a joint configuration. Until
+ * then a change can be lost or is only half done, and the leader refuses the next one (Raft §6).
+ */
+export function isChangeOver({ commitIndex, configurationIndex, members }: NodeStatus): boolean {
+  const isJoint = members.some(({ role, incoming }) => role === "leaving" || incoming === true);
+  return commitIndex >= configurationIndex && !isJoint;
+}
+
 /** Where a member that was added stands; null while nobody leads. */
 export function admissionOf(report: ClusterReport, id: NodeId): Admission | null {
   const leader = leaderStatus(report);
   if (leader === null) return null;
   switch (leader.members.find((member) => member.id === id)?.role) {
     case "voter":
-      return { kind: "voter" };
+      return isChangeOver(leader)
+        ? { kind: "voter" }
+        : { kind: "staging", progress: "has caught up, and the members agree on its vote" };
     case "staging":
       return { kind: "staging", progress: describeCatchUp(leader, id) };
     case "learner":
@@ -40,5 +51,5 @@ export function isOut(report: ClusterReport, id: NodeId): boolean {
   const leader = leaderStatus(report);
   if (leader === null || leader.nodeId === id) return false;
   const isNamed = leader.members.some((member) => member.id === id);
-  return !isNamed && leader.commitIndex >= leader.configurationIndex;
+  return !isNamed && isChangeOver(leader);
 }

@@ -171,6 +171,19 @@ test("report: a staging member has no vote yet, tells how far it is, and nothing
   assert.equal(installing.nodes[3]?.note, "is sent a snapshot: 1.5 MB of 12.0 MB");
 });
 
+test("report: a new voter is not admitted before the change that gives it its vote is over", () => {
+  const others = ["n2", "n3", "n4"].map((id) => answered(id));
+  const fourth = { id: "n4", address: "n4:1", voter: true, role: "voter" } as const;
+  const outcomeOf = (facts: Partial<NodeStatus>): unknown[] => {
+    const report = reportCluster([withFourth("voter", facts), ...others]);
+    return [admissionOf(report, "n4")?.kind, isSettled(report), isOut(report, "n9")];
+  };
+  const joint = { members: [...MEMBERS, { ...fourth, incoming: true as const }] };
+  assert.deepEqual(outcomeOf(joint), ["staging", false, false]);
+  assert.deepEqual(outcomeOf({ configurationIndex: 5 }), ["staging", false, false]);
+  assert.deepEqual(outcomeOf({ configurationIndex: 4 }), ["voter", true, true]);
+});
+
 test("report: a learner and a retired node are told with the command that goes on from there", () => {
   const others = ["n2", "n3"].map((id) => answered(id));
   const learner = reportCluster([withFourth("learner"), ...others, answered("n4")]);

@@ -5,6 +5,7 @@ import type { ClusterReport } from "../cluster-report.ts";
 import { ClusterWatch } from "../cluster-watch.ts";
 import type { CommandContext, Target } from "../context.ts";
 import { CommandError } from "../errors.ts";
+import { isChangeOver } from "../member-progress.ts";
 import { statusOf } from "../node-health.ts";
 import type { JsonValue } from "../output/json.ts";
 import { jsonCount } from "../output/json.ts";
@@ -50,9 +51,9 @@ export async function waitForNewMembers(
     nodes
       .flatMap((node) => statusOf(node) ?? [])
       .find(
-        ({ configurationIndex: index, commitIndex, members, retired }) =>
-          index >= begun.configurationIndex &&
-          (retired || (commitIndex >= index && members.every(({ role }) => role !== "leaving"))),
+        (status) =>
+          status.configurationIndex >= begun.configurationIndex &&
+          (status.retired || isChangeOver(status)),
       ) ?? null;
   const watch = new ClusterWatch(target);
   try {
