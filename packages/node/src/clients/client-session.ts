@@ -12,7 +12,6 @@ import type { Connection, ConnectionHandlers } from "@quorate/wire/net";
 import { ConnectionError } from "@quorate/wire/net";
 import { AnswerQueue } from "./answer-queue.ts";
 import type { AnswerTurns } from "./answer-turns.ts";
-import type { BusyPoll } from "./busy-poll.ts";
 import type { ClientWatchesOptions } from "./client-watches.ts";
 import { ClientWatches } from "./client-watches.ts";
 import type { AnsweredRequest, Asker, RequestRouter } from "./request-router.ts";
@@ -29,8 +28,6 @@ export interface ClientSessionOptions {
   readonly turns: AnswerTurns;
   /** Shared by all clients of the node. */
   readonly unread: UnreadAnswers;
-  /** Shared by all clients of the node. */
-  readonly busyPoll: BusyPoll;
   readonly watches: Pick<ClientWatchesOptions, "hub" | "store">;
   /** What a subscription needs beside its request and its sink. */
   readonly streams: Omit<SubscriptionOptions, "request" | "sink">;
@@ -158,7 +155,6 @@ export class ClientSession implements ConnectionHandlers {
       const own = this.#answers.isWaiting ? withOwnKeys(request) : request;
       const whenRoom = (answer: () => void): void => this.#answers.whenRoom(requestId, answer);
       router.handle(own, this.#reply, { whenRoom });
-      if (request.consistency === "stale") this.#options.busyPoll.asked(this);
     } else {
       router.handle(request, this.#reply, this.#writer);
     }

@@ -19,7 +19,6 @@ import type { Shortage } from "../storage/index.ts";
 import type { PeerStart } from "../transport/peer-admission.ts";
 import { TcpTransport } from "../transport/tcp-transport.ts";
 import { AnswerTurns } from "../clients/answer-turns.ts";
-import { BusyPoll } from "../clients/busy-poll.ts";
 import { Housekeeper } from "../clients/housekeeper.ts";
 import { WatchHub } from "../clients/watch-hub.ts";
 import { ClientSession } from "../clients/client-session.ts";
@@ -73,7 +72,6 @@ export class NodeAssembly {
   readonly #aimed: AimedFaults | null;
   readonly #lab: LabRequests;
   readonly #answerTurns: AnswerTurns;
-  readonly #busyPoll: BusyPoll;
   readonly #unread = new UnreadAnswers();
   readonly #shortages: ShortageWatch;
   readonly #watches: WatchHub;
@@ -96,7 +94,6 @@ export class NodeAssembly {
       confirm: (done) => this.driver.readIndex(({ kind }) => done(kind === "ready")),
     });
     this.#answerTurns = new AnswerTurns(clock);
-    this.#busyPoll = new BusyPoll(clock);
     this.transport = this.#createTransport();
     this.#faults = new FaultSwitch({
       nodeId: identity.nodeId,
@@ -345,7 +342,6 @@ export class NodeAssembly {
       router: this.router,
       telemetry: this.telemetry,
       turns: this.#answerTurns,
-      busyPoll: this.#busyPoll,
       unread: this.#unread,
       watches: { hub: this.#watches, store: this.store },
       streams: {

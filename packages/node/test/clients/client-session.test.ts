@@ -4,7 +4,6 @@ import { listen } from "@quorate/wire/net";
 import type { KvResult } from "../../src/kv/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { AnswerTurns } from "../../src/clients/answer-turns.ts";
-import { BusyPoll } from "../../src/clients/busy-poll.ts";
 import { WatchHub } from "../../src/clients/watch-hub.ts";
 import { UnreadAnswers } from "../../src/clients/unread-answers.ts";
 import { ClientSession } from "../../src/clients/client-session.ts";
@@ -76,7 +75,6 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
         router,
         telemetry,
         turns: new AnswerTurns(systemClock),
-        busyPoll: new BusyPoll(systemClock),
         unread: new UnreadAnswers(),
         watches: { hub: new WatchHub(store, systemClock), store },
         streams: { bootId: "b", clock: systemClock, events: new EventRing(1), status: unused },

@@ -1,6 +1,7 @@
 import { DecodeError, FrameError } from "../errors.ts";
 import { FrameDecoder } from "../frame.ts";
 import { FRAME_BODY_MAX_BYTES, HELLO_BODY_MAX_BYTES } from "../limits.ts";
+import { BusyPoll } from "./busy-poll.ts";
 import { ConnectionError, connectionErrorFrom } from "./connection-error.ts";
 import type { ByteStream, NetworkStack, StackTimer } from "./network-stack.ts";
 import { OutgoingFrames } from "./outgoing-frames.ts";
@@ -44,6 +45,7 @@ export class FramedSocket {
   readonly #decoder: FrameDecoder = new FrameDecoder(HELLO_BODY_MAX_BYTES);
   readonly #outgoing: OutgoingFrames = new OutgoingFrames();
   readonly #queueMaxBytes: number;
+  readonly #poll: BusyPoll | null;
   readonly #flushLater = (): void => this.flush();
   #flushTimer: StackTimer | null = null;
   #lingerTimer: StackTimer | null = null;
@@ -66,6 +68,7 @@ export class FramedSocket {
   ) {
     this.#socket = socket;
     this.#stack = options.stack;
+    this.#poll = options.stack.wakesSlowly === true ? new BusyPoll(options.stack) : null;
     this.address = options.address;
     this.#queueMaxBytes = options.queueMaxBytes;
     this.handlers = options.handlers;
@@ -112,7 +115,10 @@ export class FramedSocket {
     const isInStep = this.#wasRead && this.#flushTimer === null;
     this.#lockstepFrames = isInStep ? this.#lockstepFrames + 1 : 0;
     this.#wasRead = false;
-    if (this.#lockstepFrames > LOCKSTEP_FRAMES) this.flush();
+    if (this.#lockstepFrames > LOCKSTEP_FRAMES) {
+      this.flush();
+      this.#poll?.wait();
+    }
     // What the system takes at once does not wait for the other side.
     if (this.queuedBytes > this.#queueMaxBytes) this.flush();
     if (this.queuedBytes > this.#queueMaxBytes) {
@@ -193,6 +199,7 @@ export class FramedSocket {
 
   #receive(chunk: Uint8Array): void {
     this.#wasRead = true;
+    if (this.#lockstepFrames > LOCKSTEP_FRAMES) this.#poll?.heard();
     this.#deliver(() => this.#decoder.push(chunk, (body) => this.#handOver(body)));
   }
 

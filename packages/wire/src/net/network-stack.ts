@@ -92,6 +92,8 @@ export interface NetworkStack {
   after(delayMs: number, fn: () => void): StackTimer;
   /** Calls `fn` once, after what the sockets have ready now has been read. */
   soon(fn: () => void): StackTimer;
+  /** True: a loop that sleeps takes time to wake, so a connection may poll for a quick answer. */
+  readonly wakesSlowly?: boolean;
   /** A connection is given up for what the other side sent: no correct program sends that. */
   onViolation?(error: Error): void;
 }

@@ -24,7 +24,7 @@ const tlsModule = (): typeof import("node:tls") => process.getBuiltinModule("nod
 /** The machine's own sockets, clock and event loop. */
 export const systemStack: NetworkStack = {
   connect: ({ host, port }: Address, tls: ConnectionOptions | undefined): Socket => {
-    if (tls === undefined) return connectTcp({ host, port });
+    if (tls === undefined) return connectPlain({ host, port });
     const servername = isIP(host) === 0 ? host : "";
     return tlsModule().connect({ servername, ...tls, host, port });
   },
@@ -37,7 +37,31 @@ export const systemStack: NetworkStack = {
   after: (delayMs: number, fn: () => void): StackTimer => new Timeout(setTimeout(fn, delayMs)),
 
   soon: (fn: () => void): StackTimer => new Immediate(setImmediate(fn)),
+
+  wakesSlowly: true,
 };
+
+/** As much as Node.js reads at once. */
+const READ_BYTES: number = 64 * 1024;
+
+/** Of all sockets that this side opened: what one read is copied out before the next one reads. */
+let readBuffer: Buffer | null = null;
+
+/**
+ * By itself, a socket takes fresh memory for each read and passes it through a stream. For a small message,
+ * that costs more than a copy into Node's pool.
+ */
+function connectPlain({ host, port }: Address): Socket {
+  const buffer = (readBuffer ??= Buffer.allocUnsafeSlow(READ_BYTES));
+  const callback = (length: number): boolean => {
+    const chunk = Buffer.allocUnsafe(length);
+    buffer.copy(chunk, 0, 0, length);
+    socket.emit("data", chunk);
+    return true;
+  };
+  const socket = connectTcp({ host, port, onread: { buffer, callback } });
+  return socket;
+}
 
 class Timeout implements StackTimer {
   readonly #timeout: NodeJS.Timeout;
