@@ -39,39 +39,33 @@ export async function measureFailover(
   plan: FailoverPlan,
   gaps: Latencies,
 ): Promise<void> {
-  const watch = new ClusterWatch(targetOf(cluster));
-  try {
-    while (gaps.count < plan.rounds) {
-      const leader = await whenWhole(watch, plan.signal);
-      const { nodes } = watch.report();
-      const victim = nodes.find(({ id }) => (id === leader) === (plan.victim === "leader"));
-      if (victim === undefined) continue;
-      const peers = nodes.filter((node) => node !== victim).map(({ id }) => id);
-      const client = new QuorateClient({
-        endpoints: [...targetOf(cluster).endpoints],
-        timeoutMs: CLIENT_TIMEOUT_MS,
-        clientName: "quorate-bench",
-      });
+  while (gaps.count < plan.rounds) {
+    const { leader, nodes } = await whenWhole(cluster, plan.signal);
+    const victim = nodes.find(({ id }) => (id === leader) === (plan.victim === "leader"));
+    if (victim === undefined) continue;
+    const peers = nodes.filter((node) => node !== victim).map(({ id }) => id);
+    const client = new QuorateClient({
+      endpoints: [...targetOf(cluster).endpoints],
+      timeoutMs: CLIENT_TIMEOUT_MS,
+      clientName: "quorate-bench",
+    });
+    try {
+      for (let write = 0; write < WRITES_BEFORE; write++) await client.put(plan.key, "before");
+      const beganMs = performance.now();
+      const undo =
+        plan.kind === "cut"
+          ? await cutOff(client, victim.address, peers)
+          : sendSignal(context, cluster, victim.id, plan.kind);
+      if (undo === null) continue;
       try {
-        for (let write = 0; write < WRITES_BEFORE; write++) await client.put(plan.key, "before");
-        const beganMs = performance.now();
-        const undo =
-          plan.kind === "cut"
-            ? await cutOff(client, victim.address, peers)
-            : sendSignal(context, cluster, victim.id, plan.kind);
-        if (undo === null) continue;
-        try {
-          await client.put(plan.key, "after");
-          gaps.add(performance.now() - beganMs);
-        } finally {
-          await undo();
-        }
+        await client.put(plan.key, "after");
+        gaps.add(performance.now() - beganMs);
       } finally {
-        await client.close();
+        await undo();
       }
+    } finally {
+      await client.close();
     }
-  } finally {
-    await watch.close();
   }
 }
 
@@ -101,8 +95,14 @@ function sendSignal(
   return noted === null ? null : () => bringBack(context, cluster, { id, noted, kind });
 }
 
-/** The leader, once every member follows it and has what it has. */
-async function whenWhole(watch: ClusterWatch, signal: AbortSignal): Promise<NodeId> {
+/**
+ * The leader and all nodes, once every member follows it and has what it has. They are watched no longer than
+ * that: their reports would take the processors from the election that is measured.
+ */
+async function whenWhole(
+  cluster: LocalCluster,
+  signal: AbortSignal,
+): Promise<{ leader: NodeId; nodes: ClusterReport["nodes"] }> {
   const look = (report: ClusterReport): NodeId | null => {
     const { leader, nodes } = report;
     const isWhole = nodes.every(
@@ -112,8 +112,15 @@ async function whenWhole(watch: ClusterWatch, signal: AbortSignal): Promise<Node
     const isSettled = nodes.length < 3 || (report.lossesSafe ?? 0) > 0;
     return isWhole && isSettled ? (leader?.id ?? null) : null;
   };
-  const leader = await watch.until(look, WHOLE_TIMEOUT_MS, signal);
-  if (leader !== null && watch.report().nodes.length >= 3) return leader;
+  const watch = new ClusterWatch(targetOf(cluster));
+  let leader: NodeId | null;
+  try {
+    leader = await watch.until(look, WHOLE_TIMEOUT_MS, signal);
+    const { nodes } = watch.report();
+    if (leader !== null && nodes.length >= 3) return { leader, nodes };
+  } finally {
+    await watch.close();
+  }
   if (leader !== null) {
     throw new CommandError("failed", "without its leader this cluster has no majority", {
       try: ["quorate up -n 3 --name three", "quorate add-node"],
