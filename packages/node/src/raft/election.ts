@@ -115,10 +115,22 @@ export function hurryElection(state: RaftState, peer: NodeId): void {
   const place = allVoters(state.configuration)
     .filter((id) => id !== peer)
     .indexOf(state.nodeId);
-  const jitterTicks = state.random.below(2);
-  state.electionElapsedTicks = 0;
-  // The first in the order has nobody to keep clear of, and every write waits for it.
-  state.electionTimeoutTicks = place > 0 ? 1 + 2 * place + jitterTicks : 1;
+  if (place > 0) {
+    state.electionElapsedTicks = 0;
+    state.electionTimeoutTicks = 1 + 2 * place + state.random.below(2);
+  } else {
+    askAtOnce(state);
+  }
+}
+
+/**
+ * The first in the order has nobody to keep clear of, and every write waits for it. Others may not have
+ * noticed the loss yet, and refuse: so it asks again at the next tick.
+ */
+function askAtOnce(state: RaftState): void {
+  startPreVote(state);
+  state.hurriedElections = HURRIED_ELECTIONS;
+  if (state.role === "preCandidate") state.electionTimeoutTicks = 1;
 }
 
 function countVote(state: RaftState, from: NodeId, granted: boolean): void {

@@ -313,6 +313,16 @@ test("Lost leader: PreVote starts within a few ticks, and at the others a little
   assert.deepEqual(waits(1), [1, 4, 6, 8]);
 });
 
+test("Lost leader: the first voter asks at once, and those that had not noticed again at the next tick", () => {
+  const server = new ServerUnderTest({ currentTerm: 1 });
+  server.receive("n2", appendEntries({ term: 1 }));
+  const asked = ["n2", "n3"].map((to) => ({ to, message: preVote("n1", 2, [0, 0]) }));
+  assert.deepEqual(server.step((core) => core.peerDown("n2")).messages, asked);
+  server.receive("n3", preVoteReply(false, 2, 1));
+  assert.deepEqual(server.tick().messages, asked);
+  assert.deepEqual(server.tick().messages, []);
+});
+
 test("Lost leader: only a voter that saw the leader go grants at once (Diss. §4.2.3)", () => {
   const server = new ServerUnderTest({ currentTerm: 1 });
   server.receive("n2", appendEntries({ term: 1 }));
