@@ -16,7 +16,7 @@ export interface NodePicture extends Pick<
 const LEGEND: readonly (readonly [sign: RegExp, meaning: string])[] = [
   [
     /entry: +\d/u,
-    "Each row is the end of a node's log, the numbered list of writes that all must agree on. A leader commits an entry of its own term once it hears that a majority has stored it: then it is safe for ever, and each node applies it to its keys. In (parentheses), a node does not know that yet.",
+    "Each row is the end of a node's log, the numbered list of writes that all must agree on. A leader commits an entry of its own term once it hears that a majority has stored it: then it is safe for ever, and each node applies it to its keys. An entry in (parentheses) is not committed as far as that node knows, and may never be.",
   ],
   [/term \d+ +\(?\d+[ )]/u, "A bare number is the term in which the entry was made."],
   [/\d:\S/u, "An entry such as 1:… was made in term 1, and shows its content."],

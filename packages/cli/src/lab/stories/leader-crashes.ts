@@ -26,12 +26,12 @@ interface Crash extends Omit<Story, "name" | "play"> {
 }
 
 const ONCE =
-  "A client numbers its writes, and every node remembers the numbers that it has applied: a retry is answered, not applied again.";
+  "A client numbers its writes, and every node remembers the numbers that it has applied: a retry is answered, not applied again. Otherwise a late retry could overwrite what another client has written since.";
 
 const CRASHES: readonly Crash[] = [
   {
     title: "the leader dies before a write reaches it",
-    rule: "A write counts only once it is committed. A client without an answer asks the next leader.",
+    rule: `A write counts only once it is committed: until then one crash can lose it. So a client without an answer asks the next leader, which is safe however far its write got. ${ONCE}`,
     read: "Raft §8",
     voters: 3,
     isKept: false,
@@ -48,7 +48,7 @@ const CRASHES: readonly Crash[] = [
   },
   {
     title: "the leader dies with a write in its own log only",
-    rule: "A write is acknowledged only once a majority has it. An uncommitted entry gives way where the next leader has another.",
+    rule: "A write is acknowledged only once a majority has it, or it could be lost with its leader. An uncommitted entry gives way where the next leader has another. That is harmless: no client was told that it was done.",
     read: "Raft §5.3",
     voters: 3,
     isKept: false,
@@ -65,7 +65,7 @@ const CRASHES: readonly Crash[] = [
   },
   {
     title: "the leader dies with a write on every follower, uncommitted",
-    rule: `A new leader keeps its whole log, and commits it with its no-op. ${ONCE}`,
+    rule: `A new leader keeps its whole log, because it cannot know what its predecessor has committed. It commits that log with its no-op: only an entry of its own term on a majority keeps a node with other entries from winning. ${ONCE}`,
     read: "Raft §5.4.2 and §8",
     voters: 3,
     isKept: true,
@@ -177,7 +177,7 @@ async function play(stage: Stage, crash: Crash): Promise<void> {
   stage.check(
     crash.isKept
       ? `entry ${index} of the dead leader is kept, and committed`
-      : `entry ${index} is the new leader's: only the retry counts`,
+      : `entry ${index} is the new leader's no-op: only the retry counts`,
     stage.nodes.every((node) => (termAt(node, index) === term) === crash.isKept),
   );
   const { found } = await client.get("x");

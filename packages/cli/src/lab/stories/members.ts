@@ -143,7 +143,7 @@ export const removeLeader: Story = {
 export const removedServer: Story = {
   name: "removed-server",
   title: "a removed node that does not know it",
-  rule: "While a node hears a leader, it grants no pre-vote and ignores requests for votes. Otherwise a removed node could begin ever higher terms, and each would depose the leader. A node that learns of its removal retires.",
+  rule: "While a node hears a leader, it grants no pre-vote and ignores requests for votes, except in a handover. Otherwise a removed node could begin ever higher terms, and each would depose the leader. A node that learns of its removal retires.",
   read: "Raft §6, and §4.2.3 of the dissertation",
   async play(stage) {
     const client = await openCalmly(stage, { voters: 4 });
