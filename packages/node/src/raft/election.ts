@@ -102,8 +102,8 @@ export function handleTimeoutNow(state: RaftState, from: NodeId, message: Timeou
 }
 
 /**
- * The process of `peer` is gone. Whoever followed it need not wait for the timeout: PreVote starts
- * after a jitter that also puts the voters in an order, so that they rarely split the vote.
+ * The process of `peer` is gone. Whoever followed it need not wait for the timeout: the voters
+ * start PreVote in an order, the first at once and the others after a jitter, so that they rarely split the vote.
  */
 export function hurryElection(state: RaftState, peer: NodeId): void {
   if (state.role !== "follower" || state.leaderId !== peer || !state.mayCampaign) return;
@@ -129,6 +129,7 @@ export function hurryElection(state: RaftState, peer: NodeId): void {
  */
 function askAtOnce(state: RaftState): void {
   startPreVote(state);
+  // This early try is not one of the hurried elections.
   state.hurriedElections = HURRIED_ELECTIONS;
   if (state.role === "preCandidate") state.electionTimeoutTicks = 1;
 }

@@ -49,7 +49,7 @@ let readBuffer: Buffer | null = null;
 
 /**
  * By itself, a socket takes fresh memory for each read and passes it through a stream. For a small message,
- * that costs more than a copy into Node's pool.
+ * that costs more than a copy into Node's pool. Nothing is kept for a later listener: the caller listens in this turn.
  */
 function connectPlain({ host, port }: Address): Socket {
   const buffer = (readBuffer ??= Buffer.allocUnsafeSlow(READ_BYTES));

@@ -1,12 +1,10 @@
 import assert from "node:assert/strict";
-import { Duplex } from "node:stream";
 import { test } from "node:test";
 import { encodeFrame } from "../../src/index.ts";
-import { FramedSocket } from "../../src/net/framed-socket.ts";
 import { systemStack } from "../../src/net/index.ts";
+import { looseSocket } from "./loose-socket.ts";
 
 const FRAME = encodeFrame({ type: "Ping", nonce: 1 });
-const ignore = (): void => undefined;
 
 /** A socket that asks and is answered, on a loop whose turns take `turnMs`. */
 function conversation({ turnMs = 0.01, wakesSlowly = true } = {}): {
@@ -15,26 +13,16 @@ function conversation({ turnMs = 0.01, wakesSlowly = true } = {}): {
 } {
   let nowMs = 0;
   const due = new Set<() => void>();
-  const stream = new Duplex({ read: ignore, write: (_chunk, _encoding, done) => done() });
   const soon = (fn: () => void): ReturnType<typeof systemStack.soon> => {
     due.add(fn);
-    return { cancel: () => due.delete(fn), unref: ignore };
+    return { cancel: () => due.delete(fn), unref: () => undefined };
   };
-  const socket = new FramedSocket(
-    Object.assign(stream, { connecting: false, setNoDelay: ignore }),
-    {
-      address: "a:1",
-      queueMaxBytes: Infinity,
-      stack: { ...systemStack, nowMs: () => nowMs, soon, ...(wakesSlowly ? {} : { wakesSlowly }) },
-      handlers: {
-        onBody: ignore,
-        onViolation: ignore,
-        onBatchEnd: ignore,
-        onDrain: ignore,
-        onClose: ignore,
-      },
-    },
-  );
+  const { socket, stream } = looseSocket({
+    ...systemStack,
+    nowMs: () => nowMs,
+    soon,
+    ...(wakesSlowly ? {} : { wakesSlowly }),
+  });
   const turnsUntil = (endMs: number): number => {
     let turns = 0;
     for (const fn of due) {

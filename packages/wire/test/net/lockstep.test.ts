@@ -1,30 +1,13 @@
 import assert from "node:assert/strict";
-import { Duplex } from "node:stream";
 import { test } from "node:test";
 import { encodeFrame } from "../../src/codec/index.ts";
-import { FramedSocket } from "../../src/net/framed-socket.ts";
 import { systemStack } from "../../src/net/system-stack.ts";
+import { looseSocket } from "./loose-socket.ts";
 
 const FRAME = encodeFrame({ type: "Ping", nonce: 1 });
-const ignore = (): void => undefined;
 
 test("FramedSocket: a frame leaves at once while the sides take turns, and waits again once it had company", () => {
-  const stream = new Duplex({ read: ignore, write: (_chunk, _encoding, done) => done() });
-  const socket = new FramedSocket(
-    Object.assign(stream, { connecting: false, setNoDelay: ignore }),
-    {
-      address: "a:1",
-      queueMaxBytes: Infinity,
-      stack: systemStack,
-      handlers: {
-        onBody: ignore,
-        onViolation: ignore,
-        onBatchEnd: ignore,
-        onDrain: ignore,
-        onClose: ignore,
-      },
-    },
-  );
+  const { socket, stream } = looseSocket(systemStack);
   const waitingOf = (answers: number): number => {
     stream.emit("data", FRAME);
     for (let left = answers; left > 0; left -= 1) socket.write(FRAME);
