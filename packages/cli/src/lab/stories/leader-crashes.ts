@@ -31,7 +31,7 @@ const ONCE =
 const CRASHES: readonly Crash[] = [
   {
     title: "the leader dies before a write reaches it",
-    rule: `A write counts only once it is committed: until then one crash can lose it. So a client without an answer asks the next leader, which is safe however far its write got. ${ONCE}`,
+    rule: `A write counts only once it is committed: until then it may be lost. So a client without an answer asks the next leader, which is safe however far its write got. ${ONCE}`,
     read: "Raft §8",
     voters: 3,
     isKept: false,
@@ -65,7 +65,7 @@ const CRASHES: readonly Crash[] = [
   },
   {
     title: "the leader dies with a write on every follower, uncommitted",
-    rule: `A new leader keeps its whole log, because it cannot know what its predecessor has committed. It commits that log with its no-op: only an entry of its own term on a majority keeps a node with other entries from winning. ${ONCE}`,
+    rule: `A new leader keeps its whole log, because it cannot know what its predecessor has committed. But it may not count the copies of an older term's entry: in general a node with a newer last term can still win, and overwrite it (the story figure-8 shows how). So it adds a no-op. Once a majority has that, no node without it can win: it is committed, and with it every entry before it. ${ONCE}`,
     read: "Raft §5.4.2 and §8",
     voters: 3,
     isKept: true,
@@ -161,7 +161,9 @@ async function play(stage: Stage, crash: Crash): Promise<void> {
   );
   await stage.show();
 
-  stage.say("n2 hears no leader, and asks for votes. The client finds it, and sends x=2 again.");
+  stage.say(
+    "n2 hears no leader, and asks for votes. Once it leads, the client sends it x=2 again.",
+  );
   await winElection(stage, "n2");
   await stage.until("the client is answered", () => told !== "nothing");
   stage.check('the retry is answered with "done"', told === "done");
@@ -182,7 +184,7 @@ async function play(stage: Stage, crash: Crash): Promise<void> {
   );
   const { found } = await client.get("x");
   stage.check(
-    "x is 2, and was changed twice in all: x=2 took effect exactly once",
+    "x is 2, and has had two versions, x=1 and x=2: the write took effect exactly once",
     found?.text() === "2" && found.version === 2,
   );
   checkSameState(stage);
