@@ -1,3 +1,4 @@
+import { SNAPSHOT_LOG_DEFAULT_BYTES } from "../driver/snapshot-taker.ts";
 import { STORE_LIMITS } from "../kv/store-limits.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
 import { resolve } from "node:path";
@@ -132,7 +133,6 @@ const TICK_DEFAULT_MS = 10;
 const HEARTBEAT_DEFAULT_MS = 50;
 const ELECTION_TIMEOUT_DEFAULT_MS = 300;
 
-const SNAPSHOT_LOG_DEFAULT_BYTES = 32 * 1024 * 1024;
 const SNAPSHOT_SEND_DEFAULT_BYTES = 64 * 1024 * 1024;
 
 /** broadcastTime << electionTimeout (Raft §5.6), and whole numbers of ticks. */

@@ -5,6 +5,9 @@ import type { SnapshotName, SnapshotStore, SnapshotWriter } from "../ports/snaps
 import type { StateMachine, StateSnapshot } from "../ports/state-machine.ts";
 import type { SnapshotWork } from "./driver-outcomes.ts";
 
+/** Bytes of applied entries after which a snapshot is due, where nobody has asked for another limit. */
+export const SNAPSHOT_LOG_DEFAULT_BYTES: number = 32 * 1024 * 1024;
+
 /** Read from the state machine in one turn of the loop. */
 const PIECE_BYTES = 128 * 1024;
 
@@ -39,6 +42,13 @@ const STATE_SHARE = 1 / 4;
 const BORROWED_MAX = 16;
 
 /**
+ * Nor does what long values have added to the state: a snapshot would free no disk. The log has a copy of them in
+ * memory, though, so it stays shorter: of a large state, no longer than its snapshot. And only with the default
+ * limit: who sets another has counted that memory.
+ */
+const GROWN_MAX = 4;
+
+/**
  * Bytes of applied entries after which a snapshot is due: `logBytes`, or the share of a newest
  * snapshot of `snapshotBytes` where that is more.
  */
@@ -55,7 +65,7 @@ const SPREAD_PERCENT = 20;
 
 export interface SnapshotTakerOptions {
   readonly store: SnapshotStore;
-  readonly stateMachine: Pick<StateMachine<unknown>, "snapshot" | "borrowedBytes">;
+  readonly stateMachine: Pick<StateMachine<unknown>, "snapshot" | "borrowedBytes" | "grownBytes">;
   readonly clock: Clock;
   readonly random: Random;
   /** Bytes of applied entries after which a snapshot is due, of a state that is not large. */
@@ -121,9 +131,7 @@ export class SnapshotTaker {
     const awaitedBytes = this.#options.awaitedBytes();
     const allowedBytes =
       awaitedBytes === null ? limitBytes : Math.max(OVERDUE * limitBytes, awaitedBytes);
-    const { borrowedBytes = 0 } = this.#options.stateMachine;
-    const uncountedBytes = Math.min(borrowedBytes, (BORROWED_MAX - 1) * limitBytes);
-    if (this.#appliedBytes - uncountedBytes < allowedBytes) return;
+    if (this.#appliedBytes - this.#uncountedBytes(limitBytes) < allowedBytes) return;
     this.#start(this.#lastApplied);
   }
 
@@ -142,6 +150,16 @@ export class SnapshotTaker {
     taking.isOver = true;
     release(taking);
     if (!taking.isCalling) taking.writer.abort();
+  }
+
+  /** Applied bytes that make no snapshot due, because it would only write them again. */
+  #uncountedBytes(limitBytes: number): number {
+    const { stateMachine, logBytes } = this.#options;
+    const { borrowedBytes = 0, grownBytes = 0 } = stateMachine;
+    const borrowed = Math.min(borrowedBytes, (BORROWED_MAX - 1) * limitBytes);
+    if (logBytes !== SNAPSHOT_LOG_DEFAULT_BYTES) return borrowed;
+    // Not their sum: a value may be both.
+    return Math.max(borrowed, Math.min(grownBytes, (GROWN_MAX - 1) * limitBytes));
   }
 
   #start({ index, term }: EntryId): void {

@@ -85,14 +85,18 @@ export class KvStateMachine implements StateMachine<KvResult> {
   snapshot(): StateSnapshot {
     assert(!this.#isSnapshotOpen, "a snapshot was begun while another is open");
     this.#isSnapshotOpen = true;
-    this.#state.versions.loans.forgetLenders();
+    this.#state.versions.noteSnapshot();
     return new KvSnapshot(this.#state, this.#application?.save() ?? null, () => {
       this.#isSnapshotOpen = false;
     });
   }
 
   get borrowedBytes(): number {
-    return this.#state.versions.loans.borrowedBytes;
+    return this.#state.versions.borrowedBytes;
+  }
+
+  get grownBytes(): number {
+    return this.#state.versions.grownBytes;
   }
 
   /** Its `finish` throws a `KvSnapshotError`. */

@@ -37,6 +37,9 @@ interface Pair {
   readonly value: Uint8Array;
 }
 
+/** A log of shorter keys and values takes much more memory, and time at a start, than its bytes say. */
+const LONG_PAIR_BYTES = 1024;
+
 /**
  * Every version of every key since the last compaction, and the newest before it. All of it lies
  * outside the JavaScript heap and grows in parts: a million keys are some thousand objects to the
@@ -65,6 +68,7 @@ export class VersionStore {
   #keyCount = 0;
   #payloadBytes = 0;
   #historyBytes = 0;
+  #grownBytes = 0;
   #compactRevision = -1;
   /** Somebody reads older versions: none is forgotten until they are done. */
   #readers = 0;
@@ -112,9 +116,20 @@ export class VersionStore {
     return parts.reduce((sum, { reservedBytes }) => sum + reservedBytes, 0);
   }
 
-  /** What large values share with entries of the log. */
-  get loans(): Pick<ValueSlabs, "borrowedBytes" | "forgetLenders"> {
-    return this.#values;
+  /** What large values share with entries of the log since {@link noteSnapshot}, in bytes. */
+  get borrowedBytes(): number {
+    return this.#values.borrowedBytes;
+  }
+
+  /** How many more bytes of long pairs it holds than at {@link noteSnapshot}, or when it was restored. */
+  get grownBytes(): number {
+    return Math.max(0, this.#grownBytes);
+  }
+
+  /** A snapshot of all that it holds is about to take the place of the log. */
+  noteSnapshot(): void {
+    this.#values.forgetLenders();
+    this.#grownBytes = 0;
   }
 
   /** The newest version of `key`, or {@link NONE} where the key does not exist. */
@@ -361,7 +376,9 @@ export class VersionStore {
 
   #drop(version: number): void {
     const location = this.#versions.locationOf(version);
-    this.#historyBytes -= this.#values.pairBytesAt(location);
+    const bytes = this.#values.pairBytesAt(location);
+    this.#historyBytes -= bytes;
+    if (bytes >= LONG_PAIR_BYTES) this.#grownBytes -= bytes;
     this.#values.free(location);
     this.#versions.free(version);
     this.#values.compactStep();
@@ -372,6 +389,8 @@ export class VersionStore {
     if (newest !== NONE) this.#supersede(newest);
     const version = this.#versions.add(fields, newest);
     this.#versions.setLocation(version, this.#values.store(version, key, value));
+    const bytes = key.length + value.length;
+    if (bytes >= LONG_PAIR_BYTES) this.#grownBytes += bytes;
     this.#isNewest(version, key.length, value.length);
     this.#changes.push(fields.modRevision, version);
   }

@@ -41,6 +41,11 @@ export interface StateMachine<Result> {
    * would free none of them. Absent: it shares nothing.
    */
   readonly borrowedBytes?: number;
+  /**
+   * Bytes by which the state has grown since the last snapshot began or was taken in, of values so long that
+   * `apply` costs little more than a copy: a snapshot would only write them again. Absent: none.
+   */
+  readonly grownBytes?: number;
   /** Begins to take in a snapshot of another server of this state machine, or an earlier one. */
   restore(): StateRestorer;
 }

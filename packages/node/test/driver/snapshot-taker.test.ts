@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SnapshotTaker } from "../../src/driver/snapshot-taker.ts";
+import {
+  SNAPSHOT_LOG_DEFAULT_BYTES as LIMIT,
+  SnapshotTaker,
+} from "../../src/driver/snapshot-taker.ts";
 import { SimSnapshotFiles, SimSnapshotStore } from "../../src/testing/disk/sim-snapshot-store.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { TapeMachine } from "./snapshot-cluster.ts";
@@ -11,31 +14,32 @@ const STATE_BYTES = 300 * 1024;
 class Scene {
   readonly clock = new SimClock();
   readonly files = new SimSnapshotFiles();
-  readonly machine = Object.assign(new TapeMachine(), { borrowedBytes: 0 });
+  readonly machine = Object.assign(new TapeMachine(), { borrowedBytes: 0, grownBytes: 0 });
   readonly taken: number[] = [];
   readonly calls: (() => void)[] = [];
   awaitedBytes: number | null = null;
   snapshotBytes = 0;
   isOfUse = true;
-  readonly taker: SnapshotTaker = new SnapshotTaker({
-    store: new SimSnapshotStore({
-      files: this.files,
-      current: () => ({ lastIncludedIndex: 0, lastIncludedTerm: 0 }),
-      later: (done) => this.calls.push(done),
-    }),
-    stateMachine: this.machine,
-    clock: this.clock,
-    random: { below: (exclusiveMax) => exclusiveMax - 1 },
-    logBytes: 1000,
-    snapshotBytes: () => this.snapshotBytes,
-    awaitedBytes: () => this.awaitedBytes,
-    onTaken: ({ lastIncludedIndex }) => {
-      this.taken.push(lastIncludedIndex);
-      return this.isOfUse;
-    },
-  });
+  readonly taker: SnapshotTaker;
 
-  constructor() {
+  constructor(logBytes = 1000) {
+    this.taker = new SnapshotTaker({
+      store: new SimSnapshotStore({
+        files: this.files,
+        current: () => ({ lastIncludedIndex: 0, lastIncludedTerm: 0 }),
+        later: (done) => this.calls.push(done),
+      }),
+      stateMachine: this.machine,
+      clock: this.clock,
+      random: { below: (exclusiveMax) => exclusiveMax - 1 },
+      logBytes,
+      snapshotBytes: () => this.snapshotBytes,
+      awaitedBytes: () => this.awaitedBytes,
+      onTaken: ({ lastIncludedIndex }) => {
+        this.taken.push(lastIncludedIndex);
+        return this.isOfUse;
+      },
+    });
     this.machine.tape = Buffer.alloc(STATE_BYTES, "a");
   }
 
@@ -183,6 +187,42 @@ test("SnapshotTaker: what the state shares takes nothing of a follower's time to
   assert.equal(scene.taker.takingIndex, null);
   scene.apply(2, 1000);
   assert.equal(scene.taker.takingIndex, 2);
+});
+
+test("SnapshotTaker: what the state has grown by counts once the state shrinks again", () => {
+  const scene = new Scene(LIMIT);
+  scene.machine.grownBytes = 2 * LIMIT;
+  scene.apply(1, 2 * LIMIT);
+  assert.equal(scene.taker.takingIndex, null);
+  scene.machine.grownBytes = LIMIT;
+  scene.apply(2, 1);
+  assert.equal(scene.taker.takingIndex, 2);
+});
+
+test("SnapshotTaker: a log of 4 times its limit is compacted, however the state has grown", () => {
+  const scene = new Scene(LIMIT);
+  scene.machine.grownBytes = 4 * LIMIT - 100;
+  scene.apply(1, 4 * LIMIT - 100);
+  assert.equal(scene.taker.takingIndex, null);
+  scene.machine.grownBytes = 4 * LIMIT;
+  scene.apply(2, 100);
+  assert.equal(scene.taker.takingIndex, 2);
+});
+
+test("SnapshotTaker: a limit that somebody has set holds, however the state has grown", () => {
+  for (const limit of [LIMIT / 2, 2 * LIMIT]) {
+    const scene = new Scene(limit);
+    scene.machine.grownBytes = limit;
+    scene.apply(1, limit);
+    assert.equal(scene.taker.takingIndex, 1);
+  }
+});
+
+test("SnapshotTaker: a value that is both shared and new is left out once", () => {
+  const scene = new Scene(LIMIT);
+  Object.assign(scene.machine, { borrowedBytes: LIMIT, grownBytes: LIMIT });
+  scene.apply(1, 2 * LIMIT);
+  assert.equal(scene.taker.takingIndex, 1);
 });
 
 test("SnapshotTaker: pieces grow while the log does, up to a limit", () => {

@@ -58,3 +58,30 @@ test("KvStateMachine: a value counts as shared until it is forgotten, or a snaps
   assert.equal(store.borrowedBytes, 0);
   assert.ok(store.reservedBytes <= reservedBytes - LARGE);
 });
+
+test("KvStateMachine: long values count as growth while it holds them, and short ones never", () => {
+  const store = new KvStateMachine();
+  store.apply(put(1, "a", 1023));
+  store.apply(put(2, "b", 1022));
+  store.apply(put(3, "c", 4095));
+  assert.equal(store.grownBytes, 1024 + 4096);
+  for (let index = 4; index < 10; index++) store.apply(put(index, "c", 1));
+  assert.equal(store.grownBytes, 1024);
+});
+
+test("KvStateMachine: growth counts from the last snapshot, whether it wrote it or took it in", () => {
+  const [writer, reader] = [new KvStateMachine(), new KvStateMachine()];
+  writer.apply(put(1, "a", 4095));
+  reader.apply(put(1, "other", 4095));
+  const restorer = reader.restore();
+  restorer.write(readAll(writer.snapshot()));
+  restorer.finish();
+  for (const store of [writer, reader]) {
+    assert.equal(store.grownBytes, 0);
+    for (let index = 2; index < 5; index++) store.apply(put(index, "a", 1));
+    assert.equal(store.grownBytes, 0);
+    // It takes the room that the old value has left.
+    store.apply(put(5, "b", 8191));
+    assert.equal(store.grownBytes, 4096);
+  }
+});
