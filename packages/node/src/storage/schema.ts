@@ -17,9 +17,9 @@ export const SNAPSHOTS_FOLDER = "snapshots";
 
 /**
  * Of a new database; older ones keep their 4 KiB. SQLite calls the system four times for each page that it
- * stores, so large values want large pages. A single small put pays 4 % for this size.
+ * stores, so large values want large pages; a single small put writes a whole one, and wants them small.
  */
-export const PAGE_BYTES: number = 16 * 1024;
+export const PAGE_BYTES: number = 8 * 1024;
 
 /** "Qrte": what `file(1)` and `PRAGMA application_id` show. */
 export const APPLICATION_ID = 0x51727465;
