@@ -55,11 +55,12 @@ function gets(suffix: string, load: readonly [number, number, number]): readonly
 }
 
 export const WORKLOADS: readonly Workload[] = [
-  { ...put("put-1", [1, 1, 4000]), warmUp: 12_000 },
+  // V8 compiles the path of a put anew after about 16,000 of them, which takes a processor for seconds.
+  { ...put("put-1", [1, 1, 6000]), warmUp: 20_000, warmUpMaxMs: 30_000 },
   { ...put("put-16", [1, 16, 24_000]), warmUp: 48_000 },
   put("put-256", [16, 256, 60_000]),
   put("put-1000", [64, 1000, 60_000]),
-  // V8 compiles the path of a put anew after about 16,000 of them, which holds up the next 500.
+  // The same compilation holds up 500 of these.
   { ...put("put-open", [16, 1000, 20_000]), rate: 5000, warmUp: 25_000, warmUpMaxMs: 6000 },
   put("put-4k", [4, 16, 8000], 4096),
   put("put-64k", [4, 16, 1500], 65_536),
