@@ -16,7 +16,7 @@ export const UNFINISHED_SUFFIX = ".bootstrap-";
 export const SNAPSHOTS_FOLDER = "snapshots";
 
 /**
- * Of a new database; older ones keep their 4 KiB. SQLite calls the system four times for each page that it
+ * Of a new database; older ones keep their own. SQLite calls the system four times for each page that it
  * stores, so large values want large pages; a single small put writes a whole one, and wants them small.
  */
 export const PAGE_BYTES: number = 8 * 1024;

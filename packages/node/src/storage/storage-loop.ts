@@ -17,7 +17,7 @@ const CHECKPOINT_IDLE_BYTES = 1024 * 1024;
 const CHECKPOINT_BYTES = 4 * 1024 * 1024;
 /** Measuring the files takes as long as a small write: it is done after so many bytes. */
 const UNMEASURED_MAX_BYTES = 256 * 1024;
-/** What a write takes of the log beside its entries: a page or two. */
+/** What a write takes of the log beside its entries: up to four pages. */
 const WRITE_OVERHEAD_BYTES = 32 * 1024;
 /** No write for this long means that none waits. */
 const IDLE_MS = 20;
