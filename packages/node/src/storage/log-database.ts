@@ -192,15 +192,16 @@ export class LogDatabase {
   /**
    * One small step of giving back what the snapshot replaced: rows first, then pages. Durable, as
    * a commit is, because no later transaction may begin before the one before it is synced.
-   * Returns whether there is more to do.
+   * It is smaller where `isLate` says that its time is up. Returns whether there is more to do.
    *
    * @throws StorageError as {@link LogDatabase.commit} does.
    */
-  compact(mayShrink: boolean): boolean {
+  compact(mayShrink: boolean, isLate: () => boolean = () => false): boolean {
     const doing = "removing what a snapshot replaced";
     let worked = false;
     try {
-      worked = this.#compaction.removeRows() || (mayShrink && this.#compaction.shrink());
+      worked =
+        this.#compaction.removeRows(isLate) || (mayShrink && this.#compaction.shrink(isLate));
     } catch (error) {
       this.#rollBackFull(doing, error);
       return false;
@@ -355,6 +356,7 @@ export class LogDatabase {
       assert(index === this.#lastIndex, `entry ${index} would leave a gap`);
       this.#statements.insertEntry.run(index, term, kind, data, checksum);
     });
+    this.#compaction.added(records.length);
   }
 }
 

@@ -23,6 +23,8 @@ const WRITE_OVERHEAD_BYTES = 32 * 1024;
 const IDLE_MS = 20;
 /** Pause between two steps of a compaction while idle: a write that comes waits for one step. */
 const COMPACTION_PAUSE_MS = 2;
+/** A step of a compaction ends after this time, if it has kept up with the writes. */
+const COMPACTION_STEP_MS = 4;
 /** How often a write that found no room is tried again. */
 const FULL_RETRY_MS = 500;
 
@@ -32,6 +34,8 @@ export interface StorageLoopHost {
   /** The next request that came in meanwhile; null: none did. */
   takeWaiting(): StorageRequest | null;
   after(delayMs: number, fn: () => void): Timer;
+  /** Milliseconds since some fixed moment, with fractions. */
+  nowMs(): number;
 }
 
 /**
@@ -158,7 +162,8 @@ export class StorageLoop {
 
   /** What nobody waits for, a step at a time: one between two batches, more while idle. */
   #tidyUp(database: LogDatabase, isIdle: boolean): void {
-    const compacted = database.compact(isIdle);
+    const endMs = this.#host.nowMs() + COMPACTION_STEP_MS;
+    const compacted = database.compact(isIdle, () => this.#host.nowMs() >= endMs);
     const isMeasured = isIdle || compacted || this.#unmeasuredBytes >= UNMEASURED_MAX_BYTES;
     if (isMeasured) this.#unmeasuredBytes = 0;
     const walBytes = isMeasured ? database.walBytes() : 0;

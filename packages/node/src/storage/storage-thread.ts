@@ -25,6 +25,7 @@ const loop = new StorageLoop(
       if (report.kind === "closed") port.close();
     },
     takeWaiting: () => requests.take(),
+    nowMs: () => performance.now(),
     after: (delayMs, fn) => {
       const timeout = setTimeout(fn, delayMs);
       return { cancel: () => clearTimeout(timeout) };

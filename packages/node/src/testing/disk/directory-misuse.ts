@@ -15,6 +15,7 @@ export function requireNoSecondProcess({ databasePath, label }: SqliteDirectory)
         else if (report.kind === "opened") said = "opened";
       },
       takeWaiting: () => null,
+      nowMs: () => 0,
       after: () => ({ cancel: () => undefined }),
     },
     { databasePath, expect: {}, sizeMaxBytes: null },

@@ -121,6 +121,7 @@ export class SqliteSimStorage implements CrashableStorage {
       {
         report: (report) => onReport(report),
         takeWaiting: () => null,
+        nowMs: () => 0,
         after: (delayMs, fn) => process.after(delayMs, () => this.#tidyUp(fn)),
       },
       { databasePath: directory.databasePath, expect: {}, sizeMaxBytes: null },
@@ -460,7 +461,12 @@ class Opening {
  */
 function crashDuringStart(random: SeededRandom, directory: SqliteDirectory): void {
   const before = directory.read();
-  const host = { report: () => undefined, takeWaiting: () => null, after: () => NO_TIMER };
+  const host = {
+    report: () => undefined,
+    takeWaiting: () => null,
+    after: () => NO_TIMER,
+    nowMs: () => 0,
+  };
   let prepared = before;
   const loop = new StorageLoop(
     host,
