@@ -7,6 +7,9 @@ const DROPPED_MAX_BYTES = 32 * 1024 * 1024;
 /** A process that has not collected by then allocates little: a pause disturbs few requests there. */
 const PATIENCE_MS = 1000;
 
+const MARKING_BEGINS = constants.NODE_PERFORMANCE_GC_INCREMENTAL;
+const FULL_COLLECTION = constants.NODE_PERFORMANCE_GC_MAJOR;
+
 let droppedBytes = 0;
 let isCollecting = false;
 let collectNow: (() => void) | null = null;
@@ -31,6 +34,9 @@ export function noteDropped(bytes: number): void {
 /**
  * A forced collection stops a busy node for 30 to 70 ms. V8's own marks beside the program, and begins once
  * the heap has grown by a share of its room: until one has ended, that share is a hundredth.
+ *
+ * A collection that is under way does not count: it keeps what it has marked, and the next would come only
+ * when as much again was allocated.
  */
 function collectInSteps(done: () => void): void {
   const end = (): void => {
@@ -39,8 +45,15 @@ function collectInSteps(done: () => void): void {
     clearTimeout(timer);
     done();
   };
+  const askedMs = performance.now();
+  let hasBegun = false;
   const observer = new PerformanceObserver((list) => {
-    if (list.getEntries().some((entry) => isFullCollection(entry))) end();
+    for (const entry of list.getEntries()) {
+      const kind = entry.startTime < askedMs ? null : kindOf(entry);
+      if (kind === FULL_COLLECTION && hasBegun) return end();
+      // After a collection that was under way, the next is ours.
+      if (kind === MARKING_BEGINS || kind === FULL_COLLECTION) hasBegun = true;
+    }
   });
   const timer = setTimeout(() => {
     collectNow ??= findCollector();
@@ -51,9 +64,9 @@ function collectInSteps(done: () => void): void {
   setFlagsFromString("--incremental-marking-soft-trigger=1");
 }
 
-function isFullCollection(entry: object): boolean {
+function kindOf(entry: object): number {
   const { detail } = entry as { readonly detail: { readonly kind: number } };
-  return detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
+  return detail.kind;
 }
 
 function findCollector(): () => void {
