@@ -1,6 +1,7 @@
 /** Measures what shows only in time: a quiet cluster, one that is watched, and one under a long load. */
 import "./terminal/closed-output.ts";
 import assert from "node:assert/strict";
+import { availableParallelism } from "node:os";
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeStatus } from "@quorate/wire";
@@ -8,8 +9,7 @@ import { QuorateClient } from "@quorate/wire/client";
 import { ClientPool } from "../packages/cli/src/bench/client-pool.ts";
 import type { LoadResult } from "../packages/cli/src/bench/load.ts";
 import { Load } from "../packages/cli/src/bench/load.ts";
-import { costsSince, countCosts, countWakeUps, threadsNs } from "./bench/costs.ts";
-import { spreadOf } from "./bench/report.ts";
+import { costsSince, countCosts, countWakeUps, stolenUs, threadsNs } from "./bench/costs.ts";
 import { percentile } from "./measure/load.ts";
 import { LocalNodes } from "./measure/local-nodes.ts";
 import { printFigure } from "./measure/print.ts";
@@ -19,13 +19,14 @@ const USAGE = `Usage: node --conditions=@quorate/source scripts/measure-long-run
 
   --keys N       keys, with values of 256 bytes  (default: 1000000)
   --passes N     times that each is written      (default: 10)
-  --rounds N     of watching each follower       (default: 12)
-  --base-port N  first of three free ports       (default: 7640)
+  --rounds N     of each comparison             (default: 12)
+  --base-port N  first of six free ports         (default: 7640)
   --help         print this
 
 Prints processor time and wake-ups of quiet nodes; what five dashboards and 1,000 watches of other keys add to
-a follower's; and for each pass its puts a second, its slowest put, the longest time without an
-answer (stall), and the largest node's memory.`;
+a follower's; for each pass its puts a second, its slowest put, the longest time without an
+answer (stall), the largest node's memory, and the processor time that the host of a virtual machine took;
+and how fast the cluster is then beside a young one.`;
 
 const CONNECTIONS = 16;
 const CLIENTS = 256;
@@ -34,6 +35,8 @@ const DASHBOARDS = 5;
 const WATCHES = 1000;
 /** About one snapshot of each node: in less, chance decides which follower has one to write. */
 const WATCHED_PUTS = 100_000;
+/** A cluster has all its keys after one pass, and all its history after two. */
+const YOUNG_PASSES = 2;
 const VALUE = new Uint8Array(256);
 
 const { values } = readOptions("scripts/measure-long-run.ts", {
@@ -51,7 +54,8 @@ interface Pass extends LoadResult {
   readonly stallMs: number;
 }
 
-async function putAll(pool: ClientPool, total: number): Promise<Pass> {
+/** Puts `total` keys, from the key with the number `first` on.*/
+async function putAll(pool: ClientPool, total: number, first = 0): Promise<Pass> {
   const failed = new AbortController();
   const { signal } = failed;
   let stallMs = 0;
@@ -59,7 +63,7 @@ async function putAll(pool: ClientPool, total: number): Promise<Pass> {
   const result = await new Load({ clients: CLIENTS, total, ratePerSecond: null, signal }).run(
     async (number, client) => {
       try {
-        await pool.of(client).put(String(number).padStart(16, "0"), VALUE);
+        await pool.of(client).put(String(first + number).padStart(16, "0"), VALUE);
       } catch (error) {
         // Without a quorum each of a million puts would wait out its time.
         failed.abort(error);
@@ -121,40 +125,61 @@ async function measureWatched(nodes: LocalNodes, pool: ClientPool): Promise<void
     const product = (await watchedRatio(one, other, pool)) * (await watchedRatio(other, one, pool));
     percents.push(100 * (Math.sqrt(product) - 1));
   }
-  percents.sort((a, b) => a - b);
-  const [least, median, most] = [0.25, 0.5, 0.75].map((part) => percentile(percents, part));
-  printFigure("dashboards and watches add", `${median} % (the middle half: ${least} to ${most})`);
+  printPercents("dashboards and watches add", percents);
 }
 
-/** Of the later half of the passes that overwrite to the earlier, by medians: single ones differ by chance. */
-function printDrift([, ...rates]: readonly number[]): void {
-  const half = Math.floor(rates.length / 2);
-  if (half === 0) return;
-  const ratio = spreadOf(rates.slice(-half)).median / spreadOf(rates.slice(0, half)).median;
-  printFigure("later passes to earlier ones", ratio.toFixed(2));
+function printPercents(what: string, percents: readonly number[]): void {
+  const sorted = percents.toSorted((a, b) => a - b);
+  const [least, median, most] = [0.25, 0.5, 0.75].map((part) => percentile(sorted, part));
+  printFigure(what, `${median} % (the middle half: ${least} to ${most})`);
+}
+
+/**
+ * The machine's own speed changes by a fifth from one minute to the next, so late passes cannot be compared
+ * with early ones. A young cluster takes turns with the old one instead, a quarter of the keys at a time.
+ */
+async function measureDrift(old: ClientPool): Promise<void> {
+  const keys = Number(values.keys);
+  const quarter = Math.ceil(keys / 4);
+  await withCluster(Number(values["base-port"]) + 3, async (_nodes, young) => {
+    for (let pass = 0; pass < YOUNG_PASSES; pass += 1) await putAll(young, keys);
+    const percents: number[] = [];
+    for (let round = 0; round < Number(values.rounds); round += 1) {
+      const turn = async (pool: ClientPool): Promise<number> =>
+        (await putAll(pool, quarter, (round % 4) * quarter)).tookMs;
+      const isOldFirst = round % 2 === 0;
+      const firstMs = await turn(isOldFirst ? old : young);
+      const secondMs = await turn(isOldFirst ? young : old);
+      percents.push(100 * ((isOldFirst ? secondMs / firstMs : firstMs / secondMs) - 1));
+    }
+    printPercents("faster than a young cluster by", percents);
+  });
 }
 
 async function measurePasses(nodes: LocalNodes, pool: ClientPool): Promise<void> {
   const keys = Number(values.keys);
-  const rates: number[] = [];
   for (let pass = 1; pass <= Number(values.passes); pass += 1) {
+    const stolenBeforeUs = stolenUs();
     const { tookMs, latencies, stallMs } = await putAll(pool, keys);
+    const stolen = (stolenUs() - stolenBeforeUs) / (1000 * tookMs * availableParallelism());
     const statuses = await nodes.statuses();
     const megabytes = (field: "residentBytes" | "storeBytes"): string =>
       (Math.max(...statuses.map((status) => status[field] ?? 0)) / 1e6).toFixed(0);
     const times = `p99 ${latencies.at(0.99).toFixed(0)} ms, at most ${latencies.at(1).toFixed(0)} ms, stall ${stallMs.toFixed(0)} ms`;
     const memory = `${megabytes("residentBytes")} MB for a store of ${megabytes("storeBytes")} MB`;
     const rate = Math.round((1000 * keys) / tookMs);
-    rates.push(rate);
-    printFigure(`pass ${pass}`, `${rate}/s, ${times}; ${memory}`);
+    printFigure(
+      `pass ${pass}`,
+      `${rate}/s, ${times}; ${memory}; ${(100 * stolen).toFixed(0)} % stolen`,
+    );
   }
-  printDrift(rates);
 }
 
 async function measure(nodes: LocalNodes, pool: ClientPool): Promise<void> {
   const pids = (await nodes.statuses()).map(({ pid }) => pid);
   await measureWatched(nodes, pool);
   await measurePasses(nodes, pool);
+  await measureDrift(pool);
   // The last snapshot and what it replaced take their time.
   await pool.close();
   await sleep(3 * QUIET_MS);
@@ -170,19 +195,23 @@ async function measure(nodes: LocalNodes, pool: ClientPool): Promise<void> {
   );
 }
 
-if (values.help) {
-  process.stdout.write(`${USAGE}\n`);
-} else {
-  const nodes = new LocalNodes(resolve(import.meta.dirname, ".."), Number(values["base-port"]));
+async function withCluster(
+  basePort: number,
+  use: (nodes: LocalNodes, pool: ClientPool) => Promise<void>,
+): Promise<void> {
+  const nodes = new LocalNodes(resolve(import.meta.dirname, ".."), basePort);
   const pool = new ClientPool(nodes.endpoints, {
     connections: CONNECTIONS,
     timeoutMs: 30_000,
     isSpread: false,
   });
   try {
-    await measure(nodes, pool);
+    await use(nodes, pool);
   } finally {
     await pool.close();
     await nodes.remove();
   }
 }
+
+if (values.help) process.stdout.write(`${USAGE}\n`);
+else await withCluster(Number(values["base-port"]), measure);

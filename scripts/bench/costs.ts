@@ -66,6 +66,12 @@ export function threadsNs(pid: number): number {
   return sumOfThreads(pid, "schedstat", /^(\d+)/u);
 }
 
+/** Processor time that the host of this virtual machine has given to others since it started. */
+export function stolenUs(): number {
+  // The eighth number of the first line, proc_stat(5).
+  return Number(readFileSync("/proc/stat", "utf8").split(/\s+/u)[8]) * TICK_US;
+}
+
 function sumOfThreads(pid: number, file: string, number: RegExp): number {
   let sum = 0;
   for (const thread of readdirSync(`/proc/${pid}/task`)) {
