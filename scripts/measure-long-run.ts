@@ -145,12 +145,11 @@ async function measureDrift(old: ClientPool): Promise<void> {
     for (let pass = 0; pass < YOUNG_PASSES; pass += 1) await putAll(young, keys);
     const percents: number[] = [];
     for (let round = 0; round < Number(values.rounds); round += 1) {
-      const turn = async (pool: ClientPool): Promise<number> =>
-        (await putAll(pool, quarter, (round % 4) * quarter)).tookMs;
-      const isOldFirst = round % 2 === 0;
-      const firstMs = await turn(isOldFirst ? old : young);
-      const secondMs = await turn(isOldFirst ? young : old);
-      percents.push(100 * ((isOldFirst ? secondMs / firstMs : firstMs / secondMs) - 1));
+      // Always in this order, so that each turn follows one of the other cluster and its leftover work.
+      const first = (round % 4) * quarter;
+      const oldMs = (await putAll(old, quarter, first)).tookMs;
+      const youngMs = (await putAll(young, quarter, first)).tookMs;
+      percents.push(100 * (youngMs / oldMs - 1));
     }
     printPercents("faster than a young cluster by", percents);
   });
