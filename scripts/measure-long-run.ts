@@ -37,6 +37,8 @@ const WATCHES = 1000;
 const WATCHED_PUTS = 100_000;
 /** A cluster has all its keys after one pass, and all its history after two. */
 const YOUNG_PASSES = 2;
+/** Stolen time is counted in steps of this length. */
+const STOLEN_STEP_MS = 10;
 const VALUE = new Uint8Array(256);
 
 const { values } = readOptions("scripts/measure-long-run.ts", {
@@ -52,6 +54,8 @@ const { values } = readOptions("scripts/measure-long-run.ts", {
 interface Pass extends LoadResult {
   /** The longest time in which no put was answered. */
   readonly stallMs: number;
+  /** Processor time that the host took meanwhile, of all processors together. */
+  readonly stallStolenMs: number;
 }
 
 /** Puts `total` keys, from the key with the number `first` on.*/
@@ -59,7 +63,9 @@ async function putAll(pool: ClientPool, total: number, first = 0): Promise<Pass>
   const failed = new AbortController();
   const { signal } = failed;
   let stallMs = 0;
+  let stallStolenMs = 0;
   let answeredMs = performance.now();
+  let stolen = { atMs: answeredMs, us: stolenUs() };
   const result = await new Load({ clients: CLIENTS, total, ratePerSecond: null, signal }).run(
     async (number, client) => {
       try {
@@ -69,12 +75,17 @@ async function putAll(pool: ClientPool, total: number, first = 0): Promise<Pass>
         failed.abort(error);
       }
       const nowMs = performance.now();
-      stallMs = Math.max(stallMs, nowMs - answeredMs);
+      const before = stolen;
+      if (nowMs - before.atMs >= STOLEN_STEP_MS) stolen = { atMs: nowMs, us: stolenUs() };
+      if (nowMs - answeredMs > stallMs) {
+        stallMs = nowMs - answeredMs;
+        stallStolenMs = (stolen.us - before.us) / 1000;
+      }
       answeredMs = nowMs;
     },
   );
   signal.throwIfAborted();
-  return { ...result, stallMs };
+  return { ...result, stallMs, stallStolenMs };
 }
 
 function watchAll(endpoint: string): QuorateClient {
@@ -159,12 +170,12 @@ async function measurePasses(nodes: LocalNodes, pool: ClientPool): Promise<void>
   const keys = Number(values.keys);
   for (let pass = 1; pass <= Number(values.passes); pass += 1) {
     const stolenBeforeUs = stolenUs();
-    const { tookMs, latencies, stallMs } = await putAll(pool, keys);
+    const { tookMs, latencies, stallMs, stallStolenMs } = await putAll(pool, keys);
     const stolen = (stolenUs() - stolenBeforeUs) / (1000 * tookMs * availableParallelism());
     const statuses = await nodes.statuses();
     const megabytes = (field: "residentBytes" | "storeBytes"): string =>
       (Math.max(...statuses.map((status) => status[field] ?? 0)) / 1e6).toFixed(0);
-    const times = `p99 ${latencies.at(0.99).toFixed(0)} ms, at most ${latencies.at(1).toFixed(0)} ms, stall ${stallMs.toFixed(0)} ms`;
+    const times = `p99 ${latencies.at(0.99).toFixed(0)} ms, at most ${latencies.at(1).toFixed(0)} ms, stall ${stallMs.toFixed(0)} ms (${stallStolenMs} stolen)`;
     const memory = `${megabytes("residentBytes")} MB for a store of ${megabytes("storeBytes")} MB`;
     const rate = Math.round((1000 * keys) / tookMs);
     printFigure(
