@@ -19,7 +19,7 @@ const USAGE = `Usage: node --conditions=@quorate/source scripts/measure-long-run
 
   --keys N       keys, with values of 256 bytes  (default: 1000000)
   --passes N     times that each is written      (default: 10)
-  --rounds N     of each comparison             (default: 12)
+  --rounds N     of each comparison              (default: 12)
   --base-port N  first of six free ports         (default: 7640)
   --help         print this
 
@@ -58,7 +58,7 @@ interface Pass extends LoadResult {
   readonly stallStolenMs: number;
 }
 
-/** Puts `total` keys, from the key with the number `first` on.*/
+/** Puts `total` keys, from the key with the number `first` on. */
 async function putAll(pool: ClientPool, total: number, first = 0): Promise<Pass> {
   const failed = new AbortController();
   const { signal } = failed;
