@@ -1,3 +1,4 @@
+import { constants } from "node:fs";
 import * as fs from "node:fs/promises";
 import type { FileHandle } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -107,6 +108,15 @@ export class SnapshotDisk {
     }
     const handle = await this.#whenThereIs(() => fs.open(path, "wx+", 0o600));
     this.adopt(handle);
+    return handle;
+  }
+
+  /** The file at `path` once more, for writes past the system's cache; null: those are not to be had. */
+  async openDirect(path: string): Promise<FileHandle | null> {
+    if (!("O_DIRECT" in constants)) return null;
+    // Whatever the reason is, the file can be written without.
+    const handle = await fs.open(path, constants.O_WRONLY | constants.O_DIRECT).catch(() => null);
+    if (handle !== null) this.adopt(handle);
     return handle;
   }
 

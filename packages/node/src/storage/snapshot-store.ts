@@ -12,6 +12,7 @@ import type {
 } from "../ports/snapshot-store.ts";
 import { assert } from "../raft/index.ts";
 import type { SnapshotPoint } from "../raft/index.ts";
+import { SnapshotAppender } from "./snapshot-appender.ts";
 import type { SnapshotDisk } from "./snapshot-disk.ts";
 import {
   ContentHash,
@@ -204,6 +205,7 @@ class FileSnapshotWriter implements SnapshotWriter {
   readonly #onFinished: (header: SnapshotHeader, handle: FileHandle) => Promise<void>;
   readonly #hash: ContentHash = new ContentHash();
   readonly #handle: Promise<FileHandle>;
+  #appender: SnapshotAppender | null = null;
   #snapshotId = "";
   #totalBytes = 0;
   #unsyncedBytes = 0;
@@ -233,7 +235,8 @@ class FileSnapshotWriter implements SnapshotWriter {
     const append = async (): Promise<void> => {
       const handle = await this.#handle;
       this.#hash.add(chunk);
-      await this.#disk.write(handle, chunk, HEADER_BYTES + this.#totalBytes);
+      this.#appender ??= new SnapshotAppender(this.#disk, this.#path, handle);
+      await this.#appender.append(chunk);
       this.#totalBytes += chunk.length;
       this.#unsyncedBytes += chunk.length;
       if (this.#unsyncedBytes < SYNC_BYTES) return;
@@ -246,6 +249,7 @@ class FileSnapshotWriter implements SnapshotWriter {
   finish(done: () => void): void {
     const finish = async (): Promise<void> => {
       const handle = await this.#handle;
+      await this.#appender?.end();
       this.#snapshotId = this.#hash.snapshotId();
       const header = { name: this.name, totalBytes: this.#totalBytes };
       await this.#disk.write(handle, encodeHeader(header), 0);
@@ -263,6 +267,7 @@ class FileSnapshotWriter implements SnapshotWriter {
     const remove = async (): Promise<void> => {
       await this.#tail;
       if (this.#isFinished) return;
+      await this.#appender?.close();
       await this.#disk.release(await this.#handle);
       await this.#disk.remove(this.#path);
     };

@@ -1,0 +1,154 @@
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { constants, readdirSync, readFileSync } from "node:fs";
+import promises from "node:fs/promises";
+import type { FileHandle } from "node:fs/promises";
+import { syncBuiltinESMExports } from "node:module";
+import { test } from "node:test";
+import type { TestContext } from "node:test";
+
+import { BLOCK_BYTES, CACHED_BYTES } from "../../src/storage/snapshot-appender.ts";
+import { SnapshotDisk } from "../../src/storage/snapshot-disk.ts";
+import { HEADER_BYTES } from "../../src/storage/snapshot-file.ts";
+import { FileSnapshotStore } from "../../src/storage/snapshot-store.ts";
+import { writeSnapshot } from "../../src/testing/disk/snapshot-suite.ts";
+import { SeededRandom } from "../../src/testing/machine/seeded-random.ts";
+import { eventually } from "../harness/eventually.ts";
+import { temporaryFolder } from "../harness/temporary-folder.ts";
+
+const FIRST_BLOCK = CACHED_BYTES - HEADER_BYTES;
+const CONTENT = randomBytes(FIRST_BLOCK + 3 * BLOCK_BYTES + 1000);
+const skip = "O_DIRECT" in constants ? false : "this system has no O_DIRECT";
+
+function failure(code: string): Error {
+  return Object.assign(new Error(code), { code });
+}
+
+/** A store on a file system whose writes past the cache are watched, and may fail. */
+class Scene {
+  readonly disk: SnapshotDisk;
+  readonly store: FileSnapshotStore;
+  readonly calls: string[] = [];
+  readonly directHandles: FileHandle[] = [];
+  readonly failed = Promise.withResolvers<Error>();
+  refusesOpen = false;
+  /** For one write past the cache after the other: how many bytes it takes, or its error code. */
+  outcomes: (number | string)[] = [];
+
+  constructor(t: TestContext) {
+    this.disk = new SnapshotDisk(temporaryFolder(t), this.failed.resolve);
+    this.store = new FileSnapshotStore(this.disk, { current: null, part: null });
+    t.after(() => this.store.close());
+  }
+
+  /** The real flag is left out: what the file system under the test takes must not decide. */
+  watch(t: TestContext): this {
+    const { open } = promises;
+    t.mock.method(promises, "open", async (path: string, flags: string | number, mode?: number) => {
+      const isDirect = typeof flags === "number" && (flags & constants.O_DIRECT) !== 0;
+      if (isDirect && this.refusesOpen) throw failure("EINVAL");
+      const handle = await open(path, isDirect ? flags & ~constants.O_DIRECT : flags, mode);
+      if (isDirect) this.directHandles.push(handle);
+      this.#record(handle, isDirect);
+      return handle;
+    });
+    syncBuiltinESMExports();
+    t.after(() => {
+      t.mock.restoreAll();
+      syncBuiltinESMExports();
+    });
+    return this;
+  }
+
+  /** Writes `content` in pieces of all sizes, and expects it in the file. */
+  async write(content: Buffer = CONTENT): Promise<void> {
+    const random = new SeededRandom(`pieces of ${content.length}`);
+    const pieces: Buffer[] = [];
+    for (let at = 0; at < content.length; at += pieces.at(-1)?.length ?? 0) {
+      pieces.push(content.subarray(at, at + 1 + random.below(3 * BLOCK_BYTES)));
+    }
+    await writeSnapshot(this.store, 1, 1, pieces);
+    const stored = readFileSync(this.disk.path("1-1.snap")).subarray(HEADER_BYTES);
+    assert.ok(stored.equals(content), `${content.length} bytes are stored as they are`);
+    assert.ok(this.directHandles.every(({ fd }) => fd === -1));
+  }
+
+  #record(handle: FileHandle, isDirect: boolean): void {
+    const [write, datasync] = [handle.write.bind(handle), handle.datasync.bind(handle)];
+    Object.assign(handle, {
+      write: async (...[bytes, offset, length, at]: [Uint8Array, number, number, number]) => {
+        const outcome = (isDirect ? this.outcomes.shift() : null) ?? length;
+        if (typeof outcome === "string") throw failure(outcome);
+        const result = await write(bytes, offset, outcome, at);
+        const block = (at - CACHED_BYTES) / BLOCK_BYTES;
+        if (at + outcome > CACHED_BYTES) {
+          this.calls.push(`${isDirect ? "direct" : "cached"} ${block}`);
+        }
+        return result;
+      },
+      datasync: () => {
+        this.calls.push("sync");
+        return datasync();
+      },
+    });
+  }
+
+  get writes(): string[] {
+    return this.calls.filter((call) => call !== "sync");
+  }
+}
+
+test("snapshot appender: a file is whole, wherever its content ends", async (t) => {
+  for (const edge of [FIRST_BLOCK, FIRST_BLOCK + 2 * BLOCK_BYTES]) {
+    for (const off of [-1, 0, 1]) await new Scene(t).write(CONTENT.subarray(0, edge + off));
+  }
+});
+
+test(
+  "snapshot appender: whole blocks go past the cache, and a sync follows all",
+  { skip },
+  async (t) => {
+    const scene = new Scene(t).watch(t);
+    await scene.write();
+    assert.deepEqual(scene.writes, ["direct 0", "direct 1", "direct 2", "cached 3"]);
+    assert.equal(scene.calls.at(-1), "sync");
+  },
+);
+
+test("snapshot appender: the cache takes all where the file system offers no other way", async (t) => {
+  const scene = new Scene(t).watch(t);
+  scene.refusesOpen = true;
+  await scene.write();
+  assert.deepEqual(scene.writes, ["cached 0", "cached 1", "cached 2", "cached 3"]);
+});
+
+test(
+  "snapshot appender: a full disk is waited out, and an odd rest goes to the cache",
+  { skip },
+  async (t) => {
+    const scene = new Scene(t).watch(t);
+    scene.outcomes = ["ENOSPC", BLOCK_BYTES, 100, "EINVAL"];
+    await scene.write();
+    assert.deepEqual(scene.writes, ["direct 0", "direct 1", "cached 1", "cached 2", "cached 3"]);
+  },
+);
+
+test("snapshot appender: a disk that fails is not tried the other way", { skip }, async (t) => {
+  const scene = new Scene(t).watch(t);
+  scene.outcomes = ["EIO"];
+  scene.store.create(1, 1).write(CONTENT, () => assert.fail("it was not written"));
+  assert.match((await scene.failed.promise).message, /EIO/);
+  assert.deepEqual(scene.writes, []);
+});
+
+test("snapshot appender: given up it leaves no file and no descriptor", { skip }, async (t) => {
+  const scene = new Scene(t).watch(t);
+  const writer = scene.store.create(1, 1);
+  await new Promise<void>((done) => writer.write(CONTENT, done));
+  writer.abort();
+  await eventually("no file", () => (readdirSync(scene.disk.folder).length === 0 ? true : null));
+  assert.deepEqual(
+    scene.directHandles.map(({ fd }) => fd),
+    [-1],
+  );
+});
