@@ -1,4 +1,5 @@
 import type { Timer } from "../ports/clock.ts";
+import type { Random } from "../ports/random.ts";
 import type { SnapshotPoint } from "../raft/index.ts";
 import { LogDatabase } from "./log-database.ts";
 import type { OpenWal } from "./log-database.ts";
@@ -13,14 +14,21 @@ import type {
 
 /** A log of this size is checkpointed as soon as no write waits. */
 const CHECKPOINT_IDLE_BYTES = 1024 * 1024;
-/** A log of this size is checkpointed at once: the prefilled file must have room for more. */
-const CHECKPOINT_BYTES = 4 * 1024 * 1024;
+/**
+ * A log of a size between these is checkpointed at once: the prefilled file must have room for more. Chance
+ * decides, because members write the same bytes: all would stop for a checkpoint together, and so would commits.
+ */
+const CHECKPOINT_MIN_BYTES = 3 * 1024 * 1024;
+const CHECKPOINT_MAX_BYTES = 5 * 1024 * 1024;
 /** Measuring the files takes as long as a small write: it is done after so many bytes. */
 const UNMEASURED_MAX_BYTES = 256 * 1024;
 /** What a write takes of the log beside its entries: up to four pages. */
 const WRITE_OVERHEAD_BYTES = 32 * 1024;
-/** No write for this long means that none waits. */
-const IDLE_MS = 20;
+/**
+ * No write for this long means that none waits. A shorter silence may be a pause of the leader, and what is begun
+ * in it would make the writes behind it wait longer.
+ */
+const IDLE_MS = 100;
 /** Pause between two steps of a compaction while idle: a write that comes waits for one step. */
 const COMPACTION_PAUSE_MS = 2;
 /** A step of a compaction ends after this time, if it has kept up with the writes. */
@@ -36,6 +44,7 @@ export interface StorageLoopHost {
   after(delayMs: number, fn: () => void): Timer;
   /** Milliseconds since some fixed moment, with fractions. */
   nowMs(): number;
+  readonly random: Random;
 }
 
 /**
@@ -54,6 +63,8 @@ export class StorageLoop {
   /** About what was written since the files were measured. */
   #unmeasuredBytes = 0;
   #reportedBytes = 0;
+  /** Size of the write-ahead log at which the next checkpoint does not wait. */
+  #checkpointBytes: number;
   /** Whether a request came since the idle timer was set. */
   #wasAsked = false;
   #isFull = false;
@@ -64,6 +75,7 @@ export class StorageLoop {
     this.#host = host;
     this.#options = options;
     this.#openWal = openWal;
+    this.#checkpointBytes = drawCheckpointBytes(host.random);
   }
 
   /** Reports what the database holds, or why it is refused: then no request may come. */
@@ -167,11 +179,12 @@ export class StorageLoop {
     const isMeasured = isIdle || compacted || this.#unmeasuredBytes >= UNMEASURED_MAX_BYTES;
     if (isMeasured) this.#unmeasuredBytes = 0;
     const walBytes = isMeasured ? database.walBytes() : 0;
-    const isDue = walBytes >= CHECKPOINT_BYTES || (isIdle && walBytes >= CHECKPOINT_IDLE_BYTES);
+    const isDue = walBytes >= (isIdle ? CHECKPOINT_IDLE_BYTES : this.#checkpointBytes);
     if (isDue && !database.checkpoint()) {
       this.#waitForRoom(database);
       return;
     }
+    if (isDue) this.#checkpointBytes = drawCheckpointBytes(this.#host.random);
     this.#foundRoom();
     if (compacted || isIdle) this.#reportSize(database);
     if (!isIdle || compacted) this.#awaitIdle(isIdle ? COMPACTION_PAUSE_MS : IDLE_MS);
@@ -217,6 +230,10 @@ export class StorageLoop {
   #toStorageError(error: unknown): StorageError {
     return fromSystemError(this.#options.databasePath, "writing to it", error);
   }
+}
+
+function drawCheckpointBytes(random: Random): number {
+  return CHECKPOINT_MIN_BYTES + random.below(CHECKPOINT_MAX_BYTES - CHECKPOINT_MIN_BYTES);
 }
 
 function bytesOf(write: StorageWrite): number {

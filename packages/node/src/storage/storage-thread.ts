@@ -2,6 +2,7 @@
  * Entry point of the thread that owns the database of one node. It may block for a disk as long
  * as it takes: the thread of the event loop only posts writes and hears when they are durable.
  */
+import { randomInt } from "node:crypto";
 import { parentPort, workerData } from "node:worker_threads";
 
 import { assert } from "../raft/index.ts";
@@ -26,6 +27,7 @@ const loop = new StorageLoop(
     },
     takeWaiting: () => requests.take(),
     nowMs: () => performance.now(),
+    random: { below: (bound) => randomInt(bound) },
     after: (delayMs, fn) => {
       const timeout = setTimeout(fn, delayMs);
       return { cancel: () => clearTimeout(timeout) };

@@ -36,6 +36,7 @@ class AfterSnapshot {
           return { cancel: () => {} };
         },
         nowMs: () => (nowMs += sliceMs),
+        random: { below: () => 0 },
       },
       { databasePath: this.#path, expect: {}, sizeMaxBytes: null },
     );

@@ -16,6 +16,7 @@ export function requireNoSecondProcess({ databasePath, label }: SqliteDirectory)
       },
       takeWaiting: () => null,
       nowMs: () => 0,
+      random: { below: () => 0 },
       after: () => ({ cancel: () => undefined }),
     },
     { databasePath, expect: {}, sizeMaxBytes: null },

@@ -122,6 +122,7 @@ export class SqliteSimStorage implements CrashableStorage {
         report: (report) => onReport(report),
         takeWaiting: () => null,
         nowMs: () => 0,
+        random: context.random.fork("checkpoints"),
         after: (delayMs, fn) => process.after(delayMs, () => this.#tidyUp(fn)),
       },
       { databasePath: directory.databasePath, expect: {}, sizeMaxBytes: null },
@@ -466,6 +467,7 @@ function crashDuringStart(random: SeededRandom, directory: SqliteDirectory): voi
     takeWaiting: () => null,
     after: () => NO_TIMER,
     nowMs: () => 0,
+    random: random.fork("checkpoints"),
   };
   let prepared = before;
   const loop = new StorageLoop(
