@@ -147,15 +147,16 @@ export class DriverSnapshots {
     this.#taker.applied(entry);
   }
 
-  /** Nothing is half applied. */
-  startIfDue(): void {
-    if (this.#awaited === null) this.#taker.startIfDue();
+  /** A turn of the loop has applied entries, and none is half applied. */
+  appliedAll(): void {
+    this.#taker.appliedAll();
+    this.#startIfDue();
   }
 
   tick(): void {
     this.#sender.tick();
     // One may have become due while the one before was written, or sent, and no write may follow.
-    this.startIfDue();
+    this.#startIfDue();
   }
 
   /** Begins nothing more. What was received so far stays for the next start. */
@@ -163,6 +164,10 @@ export class DriverSnapshots {
     this.#taker.stop();
     this.#sender.stop();
     this.#restorer.stop();
+  }
+
+  #startIfDue(): void {
+    if (this.#awaited === null) this.#taker.startIfDue();
   }
 
   #taken(name: SnapshotName, work: SnapshotWork): boolean {

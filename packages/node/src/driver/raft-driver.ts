@@ -505,7 +505,7 @@ export class RaftDriver<Result> {
       this.#snapshots.applied(entry);
     }
     if (entries.length === 0) return;
-    this.#snapshots.startIfDue();
+    this.#snapshots.appliedAll();
     this.#applier.answerReads();
   }
 

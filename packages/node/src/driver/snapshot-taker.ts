@@ -1,8 +1,9 @@
 import type { EntryId, LogEntry, LogIndex } from "@quorate/wire";
-import type { Clock } from "../ports/clock.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { SnapshotName, SnapshotStore, SnapshotWriter } from "../ports/snapshot-store.ts";
 import type { StateMachine, StateSnapshot } from "../ports/state-machine.ts";
+import { ApplyRhythm } from "./apply-rhythm.ts";
 import type { SnapshotWork } from "./driver-outcomes.ts";
 
 /** Bytes of applied entries after which a snapshot is due, where nobody has asked for another limit. */
@@ -17,6 +18,9 @@ const PIECE_BYTES = 128 * 1024;
  */
 const PACE = 16;
 const PACED_MAX_BYTES = 512 * 1024;
+
+/** From this size on a snapshot pauses while the cluster is held up. A smaller one is soon over. */
+const PAUSE_FROM_BYTES = 8 * 1024 * 1024;
 
 /** What an entry takes beside its data, about. */
 const ENTRY_OVERHEAD_BYTES = 32;
@@ -89,6 +93,9 @@ interface Taking {
   readonly writer: SnapshotWriter;
   readonly startedMs: number;
   bytes: number;
+  readonly rhythm: ApplyRhythm;
+  /** Ends a pause; null: there is none. */
+  pause: Timer | null;
   /** A call of the writer has not ended. */
   isCalling: boolean;
   isOver: boolean;
@@ -121,6 +128,14 @@ export class SnapshotTaker {
     this.#lastApplied = entry;
   }
 
+  /** A turn of the loop has applied entries. */
+  appliedAll(): void {
+    const taking = this.#taking;
+    if (taking === null) return;
+    taking.rhythm.applied(this.#options.clock.nowMs());
+    if (taking.pause !== null) this.#schedule(taking);
+  }
+
   /** Begins a snapshot of the state as it is now, if one is due. */
   startIfDue(): void {
     const limitBytes =
@@ -148,6 +163,7 @@ export class SnapshotTaker {
     if (taking === null) return;
     this.#taking = null;
     taking.isOver = true;
+    taking.pause?.cancel();
     release(taking);
     if (!taking.isCalling) taking.writer.abort();
   }
@@ -170,6 +186,8 @@ export class SnapshotTaker {
       writer: store.create(index, term),
       startedMs: clock.nowMs(),
       bytes: 0,
+      rhythm: new ApplyRhythm(clock.nowMs()),
+      pause: null,
       isCalling: false,
       isOver: false,
     };
@@ -178,8 +196,14 @@ export class SnapshotTaker {
   }
 
   #schedule(taking: Taking): void {
-    this.#options.clock.soon(() => {
-      if (!taking.isOver) this.#writePiece(taking);
+    const { clock } = this.#options;
+    taking.pause?.cancel();
+    taking.pause = null;
+    clock.soon(() => {
+      if (taking.isOver) return;
+      const pauseMs = taking.bytes < PAUSE_FROM_BYTES ? 0 : taking.rhythm.heldUpMs(clock.nowMs());
+      if (pauseMs === 0) this.#writePiece(taking);
+      else taking.pause = clock.after(pauseMs, () => this.#schedule(taking));
     });
   }
 

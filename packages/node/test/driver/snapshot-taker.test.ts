@@ -45,6 +45,7 @@ class Scene {
 
   apply(index: number, bytes: number): void {
     this.taker.applied({ index, term: 1, kind: "command", data: Buffer.alloc(bytes) });
+    this.taker.appliedAll();
     this.taker.startIfDue();
   }
 
@@ -249,4 +250,62 @@ test("SnapshotTaker: after a large one, chance makes the next due up to a fifth 
   assert.equal(scene.taker.takingIndex, null);
   scene.apply(9, 0);
   assert.equal(scene.taker.takingIndex, 9);
+});
+
+/** A snapshot that has written `pieces` of 128 KiB, one with each entry, and whose disk is busy with the next. */
+function underLoad(pieces: number, gapMs: number): Scene {
+  const scene = new Scene();
+  scene.machine.tape = Buffer.alloc(16 * 1024 * 1024);
+  scene.apply(1, 1000);
+  scene.clock.pass(1);
+  for (let piece = 0; piece < pieces; piece++) {
+    scene.clock.pass(gapMs - 1);
+    scene.apply(2 + piece, 0);
+    scene.endCall();
+  }
+  assert.equal(scene.calls.length, 1);
+  return scene;
+}
+
+/** The disk is done after `silenceMs` without an entry. Says whether it gets the next piece. */
+function goesOnAfter(scene: Scene, silenceMs: number): boolean {
+  scene.clock.pass(silenceMs - 1);
+  scene.endCall();
+  return scene.calls.length === 1;
+}
+
+test("SnapshotTaker: a large one pauses when entries stay away for twice their usual gap", () => {
+  assert.equal(goesOnAfter(underLoad(70, 5), 9), true);
+  assert.equal(goesOnAfter(underLoad(70, 5), 11), false);
+  assert.equal(goesOnAfter(underLoad(70, 20), 39), true, "that is this disk's pace");
+  assert.equal(goesOnAfter(underLoad(50, 5), 11), true, "a small one is soon over");
+});
+
+test("SnapshotTaker: the next entry ends a pause, and one piece follows", () => {
+  const scene = underLoad(70, 5);
+  assert.equal(goesOnAfter(scene, 20), false);
+  scene.apply(100, 0);
+  scene.apply(101, 0);
+  scene.clock.pass(1);
+  assert.equal(scene.calls.length, 1);
+  scene.clock.pass(100);
+  assert.equal(scene.calls.length, 1);
+});
+
+test("SnapshotTaker: where the writes have ended, it goes on 60 ms after the last", () => {
+  const scene = underLoad(70, 5);
+  assert.equal(goesOnAfter(scene, 20), false);
+  scene.clock.pass(38);
+  assert.equal(scene.calls.length, 0);
+  scene.clock.pass(2);
+  while (scene.calls.length > 0) scene.endCall();
+  assert.deepEqual(scene.taken, [1]);
+});
+
+test("SnapshotTaker: given up in a pause it leaves no file", () => {
+  const scene = underLoad(70, 5);
+  assert.equal(goesOnAfter(scene, 20), false);
+  scene.taker.stop();
+  scene.clock.pass(100);
+  assert.deepEqual([scene.calls.length, scene.files.count], [0, 0]);
 });
