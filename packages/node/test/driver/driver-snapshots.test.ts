@@ -551,3 +551,22 @@ test("snapshots: nothing is read or sent for a follower that does not answer", (
   cluster.start(straggler);
   cluster.runUntilEqual(straggler);
 });
+
+test("RaftDriver: a large snapshot leaves the disk alone while the commits are held up", () => {
+  const cluster = new SnapshotCluster(["n1"], { snapshotLogBytes: 1000 });
+  const { machine } = cluster.start("n1");
+  cluster.leader();
+  machine.tape = Buffer.alloc(32 * 1024 * 1024);
+  let fileSteps = 0;
+  cluster.fileDelayUs = () => {
+    fileSteps += 1;
+    return 1000;
+  };
+  cluster.write(1, 1000);
+  for (let write = 0; write < 100; write += 1) cluster.write(1, 1);
+  cluster.runFor(10);
+  const stepsBefore = fileSteps;
+  cluster.runFor(30);
+  assert.deepEqual([machine.isBeingRead, fileSteps], [true, stepsBefore]);
+  cluster.runUntil("it is taken", () => cluster.told.length > 0);
+});

@@ -41,13 +41,17 @@ class Scene {
     t.after(() => this.store.close());
   }
 
-  /** The real flag is left out: what the file system under the test takes must not decide. */
-  watch(t: TestContext): this {
+  /** Unless it `keepsFlag`, what the file system under the test takes does not decide. */
+  watch(t: TestContext, keepsFlag = false): this {
     const { open } = promises;
     t.mock.method(promises, "open", async (path: string, flags: string | number, mode?: number) => {
       const isDirect = typeof flags === "number" && (flags & constants.O_DIRECT) !== 0;
       if (isDirect && this.refusesOpen) throw failure("EINVAL");
-      const handle = await open(path, isDirect ? flags & ~constants.O_DIRECT : flags, mode);
+      const handle = await open(
+        path,
+        isDirect && !keepsFlag ? flags & ~constants.O_DIRECT : flags,
+        mode,
+      );
       if (isDirect) this.directHandles.push(handle);
       this.#record(handle, isDirect);
       return handle;
@@ -152,3 +156,22 @@ test("snapshot appender: given up it leaves no file and no descriptor", { skip }
     [-1],
   );
 });
+
+test(
+  "snapshot appender: a file system that takes direct writes takes these",
+  { skip },
+  async (t) => {
+    const scene = new Scene(t);
+    try {
+      const flags = constants.O_WRONLY | constants.O_CREAT | constants.O_DIRECT;
+      await using probe = await promises.open(scene.disk.path("probe"), flags);
+      const allocate: (bytes: number, alignment: number) => Buffer =
+        Buffer.allocUnsafeSlow.bind(Buffer);
+      await probe.write(allocate(BLOCK_BYTES, BLOCK_BYTES).fill(0));
+    } catch {
+      return t.skip("this file system or this Node.js has no direct writes");
+    }
+    await scene.watch(t, true).write();
+    assert.deepEqual(scene.writes, ["direct 0", "direct 1", "direct 2", "cached 3"]);
+  },
+);
