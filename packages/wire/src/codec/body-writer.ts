@@ -19,15 +19,17 @@ const SHARED_BYTES_MIN: number = 64 * 1024;
  * @throws EncodeError where the body would have more than `bodyMaxBytes`.
  */
 export function packFrame(fields: readonly unknown[], bodyMaxBytes: number): Uint8Array {
-  return packSmall(fields, bodyMaxBytes) ?? packMeasured(fields, bodyMaxBytes);
+  const writer = blockWithRoom();
+  const { end: start } = writer;
+  if (!writer.tryFrame(fields, bodyMaxBytes)) return packMeasured(fields, bodyMaxBytes);
+  return writer.bytes.subarray(start, writer.end);
 }
 
-/** Null: it is not small. */
-function packSmall(fields: readonly unknown[], bodyMaxBytes: number): Uint8Array | null {
+function blockWithRoom(): BodyWriter {
   if (block === null || block.leftBytes < FRAME_PREFIX_BYTES + SMALL_BYTES) {
     block = new BodyWriter(BLOCK_BYTES, true);
   }
-  return block.tryFrame(fields, Math.min(bodyMaxBytes, SMALL_BYTES));
+  return block;
 }
 
 function packMeasured(fields: readonly unknown[], bodyMaxBytes: number): Uint8Array {
@@ -38,15 +40,36 @@ function packMeasured(fields: readonly unknown[], bodyMaxBytes: number): Uint8Ar
   return writer.bytes;
 }
 
+/** Takes the bytes from `start` to before `end`, which never change. A view would cost as much as to write them. */
+export type TakePart = (bytes: Uint8Array, start: number, end: number) => void;
+
 /**
- * The bytes of {@link packFrame} in parts, to be written one after the other. The last large bytes among
+ * Gives the bytes of {@link packFrame} to `take` in parts, in their order, and returns how many they are. The last large bytes among
  * `fields` are a part of their own, without a copy: nobody may change them any more.
  *
- * @throws EncodeError as {@link packFrame}.
+ * @throws EncodeError as {@link packFrame}, before any part is given.
  */
-export function packFrameParts(fields: readonly unknown[], bodyMaxBytes: number): Uint8Array[] {
-  const small = packSmall(fields, bodyMaxBytes);
-  if (small !== null) return [small];
+export function packFrameParts(
+  fields: readonly unknown[],
+  bodyMaxBytes: number,
+  take: TakePart,
+): number {
+  const writer = blockWithRoom();
+  const { end: start } = writer;
+  if (writer.tryFrame(fields, bodyMaxBytes)) {
+    const { bytes, end } = writer;
+    take(bytes, start, end);
+    return end - start;
+  }
+  let frameBytes = 0;
+  for (const part of largeParts(fields, bodyMaxBytes)) {
+    frameBytes += part.length;
+    take(part, 0, part.length);
+  }
+  return frameBytes;
+}
+
+function largeParts(fields: readonly unknown[], bodyMaxBytes: number): Uint8Array[] {
   const at = fields.findLastIndex(isShared);
   const shared = fields[at];
   if (!isShared(shared)) return [packMeasured(fields, bodyMaxBytes)];
@@ -165,22 +188,27 @@ class BodyWriter {
     this.bytes = isBlock ? new Uint8Array(sizeBytes) : unclearedBytes(sizeBytes);
   }
 
+  /** Of what was written. */
+  get end(): number {
+    return this.#at;
+  }
+
   get leftBytes(): number {
     return this.bytes.length - this.#at;
   }
 
-  /** Appends a frame, for which there is room; null: its body is larger, and nothing was appended. */
-  tryFrame(fields: readonly unknown[], bodyMaxBytes: number): Uint8Array | null {
+  /** Appends a small frame, for which there is room; false: it is larger, and nothing was appended. */
+  tryFrame(fields: readonly unknown[], bodyMaxBytes: number): boolean {
     const start = this.#at;
     this.#at += FRAME_PREFIX_BYTES;
-    this.#limit = this.#at + bodyMaxBytes;
+    this.#limit = this.#at + Math.min(bodyMaxBytes, SMALL_BYTES);
     this.#writeArray(fields);
     const end = this.#at;
     this.#at = start;
-    if (end > this.#limit) return null;
+    if (end > this.#limit) return false;
     this.writePrefix(end - start - FRAME_PREFIX_BYTES);
     this.#at = end;
-    return this.bytes.subarray(start, end);
+    return true;
   }
 
   writePrefix(bodyBytes: number): void {

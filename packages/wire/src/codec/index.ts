@@ -14,7 +14,7 @@ import {
   timeoutNowCodec,
 } from "./election.ts";
 import { unpackFields } from "./body-reader.ts";
-import { packFrame, packFrameParts } from "./body-writer.ts";
+import { packFrame, packFrameParts, type TakePart } from "./body-writer.ts";
 import {
   appendEntriesCodec,
   appendEntriesReplyCodec,
@@ -83,14 +83,14 @@ export function encodeFrame(message: WireMessage): Uint8Array {
 }
 
 /**
- * The bytes of {@link encodeFrame}, in parts that follow each other. Large bytes of the message are
+ * Gives the bytes of {@link encodeFrame} to `take` in parts, and returns how many they are. Large bytes of the message are
  * a part of their own, without a copy: nobody may change them any more. For all but the first frame
  * of a connection.
  *
  * @throws EncodeError as {@link encodeFrame}.
  */
-export function encodeFrameParts(message: WireMessage): Uint8Array[] {
-  return packFrameParts(fieldsOf(message), FRAME_BODY_MAX_BYTES);
+export function encodeFrameParts(message: WireMessage, take: TakePart): number {
+  return packFrameParts(fieldsOf(message), FRAME_BODY_MAX_BYTES, take);
 }
 
 /**

@@ -128,26 +128,24 @@ export class Connection {
    * @returns the bytes of its frame.
    */
   sendShared(message: WireMessage): number {
-    if (!this.isOpen) return 0;
-    let frameBytes = 0;
-    for (const part of encodeFrameParts(message)) {
-      frameBytes += part.byteLength;
-      this.sendFrame(part);
-    }
-    return frameBytes;
+    return this.isOpen ? encodeFrameParts(message, this.#sendPart) : 0;
   }
 
   /** As {@link send}, of a frame made by `encodeFrame`. Nobody may change it afterwards. */
   sendFrame(frame: Uint8Array): void {
+    this.#sendPart(frame, 0, frame.length);
+  }
+
+  readonly #sendPart = (bytes: Uint8Array, start: number, end: number): void => {
     if (this.#lost.sending) return;
-    this.#socket.write(frame);
+    this.#socket.write(bytes, start, end);
     if (this.#isPausedByQueue || !this.#isOverLimit()) return;
     // Only what the system refuses waits for the other side, and only then it tells of a drain.
     this.#socket.flush();
     if (!this.#isOverLimit()) return;
     this.#isPausedByQueue = true;
     this.#socket.pause();
-  }
+  };
 
   /** Hands what is queued to the operating system now. */
   flush(): void {

@@ -106,12 +106,12 @@ export class FramedSocket {
   }
 
   /**
-   * Queues `frame` until {@link flush} or the end of this turn; where the two sides take turns, it leaves at
+   * Queues a frame, or a part of one, until {@link flush} or the end of this turn; where the two sides take turns, it leaves at
    * once. Dropped when not open.
    */
-  write(frame: Uint8Array): void {
+  write(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
     if (this.#state !== "open") return;
-    this.#outgoing.add(frame);
+    this.#outgoing.add(bytes, start, end);
     const isInStep = this.#wasRead && this.#flushTimer === null;
     this.#lockstepFrames = isInStep ? this.#lockstepFrames + 1 : 0;
     this.#wasRead = false;
@@ -119,9 +119,7 @@ export class FramedSocket {
       this.flush();
       this.#poll?.wait();
     }
-    // What the system takes at once does not wait for the other side.
-    if (this.queuedBytes > this.#queueMaxBytes) this.flush();
-    if (this.queuedBytes > this.#queueMaxBytes) {
+    if (this.#overflows()) {
       const message = `the other side does not read: ${this.queuedBytes} bytes wait for it`;
       this.destroy(new ConnectionError("overflow", this.address, { message }));
       return;
@@ -129,6 +127,13 @@ export class FramedSocket {
     if (!this.#isFull && this.#outgoing.sizeBytes > 0) {
       this.#flushTimer ??= this.#stack.soon(this.#flushLater);
     }
+  }
+
+  #overflows(): boolean {
+    if (this.queuedBytes <= this.#queueMaxBytes) return false;
+    // What the system takes at once does not wait for the other side.
+    this.flush();
+    return this.queuedBytes > this.#queueMaxBytes;
   }
 
   /** Writes what is queued now, in one call to the system where it takes it. */

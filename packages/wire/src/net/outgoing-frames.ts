@@ -12,14 +12,24 @@ export class OutgoingFrames {
   /** Those before it were taken, and are nothing now. */
   #first = 0;
   #sizeBytes = 0;
+  /** Behind the others: what was added last. Frames that were written one behind the other are one run. */
+  #run: Uint8Array = NOTHING;
+  #runStart = 0;
+  #runEnd = 0;
 
   get sizeBytes(): number {
     return this.#sizeBytes;
   }
 
-  add(frame: Uint8Array): void {
-    this.#frames.push(frame);
-    this.#sizeBytes += frame.byteLength;
+  /** Adds the bytes from `start` to before `end`. */
+  add(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
+    if (bytes !== this.#run || start !== this.#runEnd) {
+      this.#endRun();
+      this.#run = bytes;
+      this.#runStart = start;
+    }
+    this.#runEnd = end;
+    this.#sizeBytes += end - start;
   }
 
   /**
@@ -27,14 +37,27 @@ export class OutgoingFrames {
    * ones as one buffer. One that is larger than what is left is cut, without a copy.
    */
   take(maxBytes: number = Infinity): Uint8Array[] {
+    this.#endRun();
     const frames = this.#sizeBytes <= maxBytes ? this.#takeAll() : this.#takeSome(maxBytes);
     return frames.length <= 1 ? frames : join(frames);
   }
 
   clear(): void {
+    this.#endRun();
     this.#frames = [];
     this.#first = 0;
     this.#sizeBytes = 0;
+  }
+
+  #endRun(): void {
+    const run = this.#run;
+    const runBytes = this.#runEnd - this.#runStart;
+    if (runBytes > 0) {
+      this.#frames.push(runBytes === run.length ? run : run.subarray(this.#runStart, this.#runEnd));
+    }
+    this.#run = NOTHING;
+    this.#runStart = 0;
+    this.#runEnd = 0;
   }
 
   #takeAll(): Uint8Array[] {

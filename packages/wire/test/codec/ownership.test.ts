@@ -8,6 +8,7 @@ import type { WireMessage } from "../../src/index.ts";
 import { decodeBody, encodeFrame, EncodeError, FRAME_BODY_MAX_BYTES } from "../../src/index.ts";
 import { encodeConfiguration, encodeEntries, HELLO_BODY_MAX_BYTES } from "../../src/index.ts";
 import { encodeFrameParts } from "../../src/codec/index.ts";
+import { partsOf } from "./frame-parts.ts";
 import { wireMessage } from "../arbitraries.ts";
 
 const PUT = {
@@ -140,9 +141,10 @@ test("encodeFrameParts: together they are the frame, whatever the message", () =
     fc.property(
       wireMessage.filter((message) => !isFirstFrame(message)),
       (message) => {
-        assert.deepEqual(
-          new Uint8Array(Buffer.concat(encodeFrameParts(message))),
-          encodeFrame(message),
+        assert.deepEqual(new Uint8Array(Buffer.concat(partsOf(message))), encodeFrame(message));
+        assert.equal(
+          encodeFrameParts(message, () => undefined),
+          encodeFrame(message).length,
         );
       },
     ),
@@ -155,13 +157,13 @@ test("encodeFrameParts: large bytes are a part as they are, small ones are copie
   for (const ageMs of [0, 7]) {
     const value = new Uint8Array(64 * 1024).fill(1);
     const message = { ...reply, ageMs, found: { ...found, value } };
-    const parts = encodeFrameParts(message);
+    const parts = partsOf(message);
     assert.ok(parts.includes(value));
     assert.deepEqual(new Uint8Array(Buffer.concat(parts)), encodeFrame(message));
-    const small = encodeFrameParts({ ...message, found: { ...found, value: value.subarray(1) } });
+    const small = partsOf({ ...message, found: { ...found, value: value.subarray(1) } });
     assert.equal(small.length, 1);
     assert.notEqual(small[0]?.buffer, value.buffer);
   }
   const tooLarge = { ...found, value: new Uint8Array(FRAME_BODY_MAX_BYTES) };
-  assert.throws(() => encodeFrameParts({ ...reply, ageMs: 0, found: tooLarge }), EncodeError);
+  assert.throws(() => partsOf({ ...reply, ageMs: 0, found: tooLarge }), EncodeError);
 });

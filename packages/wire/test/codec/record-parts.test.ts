@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { decodeBody, encodeFrame, encodeFrameParts } from "../../src/codec/index.ts";
+import { decodeBody, encodeFrame } from "../../src/codec/index.ts";
+import { partsOf } from "./frame-parts.ts";
 
 for (const sizes of [[8192], [8193], [70_000, 0, 3], [0, 1_000_000]]) {
   test(`AppendEntries with ${sizes.join(", ")} bytes: the same frame, and no copy of large data`, () => {
@@ -14,7 +15,7 @@ for (const sizes of [[8192], [8193], [70_000, 0, 3], [0, 1_000_000]]) {
     const place = { prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 0, round: 1 };
     const message = { type: "AppendEntries", term: 2, leaderId: "n1", ...place, entries } as const;
 
-    const parts = encodeFrameParts(message);
+    const parts = partsOf(message);
 
     const frame = new Uint8Array(Buffer.concat(parts));
     assert.deepEqual(decodeBody(frame.subarray(4)), message);

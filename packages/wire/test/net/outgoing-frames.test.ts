@@ -49,3 +49,23 @@ test("OutgoingFrames: gives the same bytes in pieces of any size, while more are
     }),
   );
 });
+
+test("OutgoingFrames: frames that lie one behind the other leave as one view, without what lies between others", () => {
+  const block = Uint8Array.from({ length: 10 }, (_, at) => at);
+  const outgoing = new OutgoingFrames();
+  outgoing.add(block, 1, 3);
+  outgoing.add(block, 3, 4);
+  const [run] = outgoing.take();
+  assert.deepEqual([run?.buffer === block.buffer, run], [true, Uint8Array.of(1, 2, 3)]);
+
+  outgoing.add(block, 4, 5);
+  outgoing.add(block, 6, 7);
+  outgoing.add(new Uint8Array(10).fill(99), 7, 8);
+  assert.equal(outgoing.sizeBytes, 3);
+  assert.deepEqual(Buffer.concat(outgoing.take()), Buffer.of(4, 6, 99));
+
+  outgoing.add(block, 8, 9);
+  outgoing.clear();
+  outgoing.add(block, 9, 10);
+  assert.deepEqual(outgoing.take(), [Uint8Array.of(9)]);
+});
