@@ -42,6 +42,9 @@ const UNANSWERED_MAX = 512;
  */
 const UNANSWERED_MAX_BYTES = 4 * 1024 * 1024;
 
+/** Smaller values are bounded by their number, and spare their answers a closure. */
+const COUNTED_FROM_BYTES = 1024;
+
 /** Streams of one connection. */
 const STREAMS_MAX = 16;
 
@@ -73,6 +76,11 @@ export class ClientSession implements ConnectionHandlers {
   }
 
   onMessage(message: WireMessage): void {
+    if (message.type === "Put") this.#put(message);
+    else this.#receiveOther(message);
+  }
+
+  #receiveOther(message: WireMessage): void {
     const { connection } = this.#options;
     if (!isClientRequest(message)) {
       connection.destroy(
@@ -93,9 +101,6 @@ export class ClientSession implements ConnectionHandlers {
         this.#endStream(message.requestId);
         this.#watches.cancel(message.requestId);
         if (this.#answers.cancel(message.requestId)) this.#end();
-        break;
-      case "Put":
-        this.#put(message);
         break;
       default:
         this.#begin(0);
@@ -133,8 +138,14 @@ export class ClientSession implements ConnectionHandlers {
   /** Apart from `#handle`, whose closures would keep the value's frame until the answer. */
   #put(request: PutRequest): void {
     const { length } = request.value;
-    this.#begin(length);
-    this.#options.router.handle(request, (reply) => this.#answer(reply, length), this.#writer);
+    const isCounted = length >= COUNTED_FROM_BYTES;
+    this.#begin(isCounted ? length : 0);
+    const reply = isCounted ? this.#replyFreeing(length) : this.#reply;
+    this.#options.router.handle(request, reply, this.#writer);
+  }
+
+  #replyFreeing(requestBytes: number): (reply: ClientReply) => void {
+    return (reply) => this.#answer(reply, requestBytes);
   }
 
   #handle(request: AnsweredRequest): void {

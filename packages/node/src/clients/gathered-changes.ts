@@ -7,7 +7,7 @@ import type { KvResult } from "../kv/kv-result.ts";
 import { assert } from "../raft/index.ts";
 import type { ClusterClock } from "./cluster-clock.ts";
 
-type Settle = (outcome: ProposalOutcome<KvResult>) => void;
+type Settle<Waiter> = (waiter: Waiter, outcome: ProposalOutcome<KvResult>) => void;
 
 /** What is larger by itself gains nothing by company. */
 const GATHERED_MAX_BYTES: number = 64 * 1024;
@@ -19,33 +19,37 @@ const CHANGE_OVERHEAD_BYTES = 64;
  * Changes of keys that came in one turn of the loop. They share an entry of the log: what an entry costs
  * every member, from its checksum to its row on the disk, is paid once for all of them.
  */
-export class GatheredChanges {
+export class GatheredChanges<Waiter> {
   readonly #driver: Pick<RaftDriver<KvResult>, "propose" | "live" | "atTurnEnd">;
   readonly #clusterClock: ClusterClock;
+  readonly #settle: Settle<Waiter>;
   #changes: (KeyChange & CommandEnvelope)[] = [];
-  #settlers: Settle[] = [];
+  #waiters: Waiter[] = [];
   #sizeBytes = 0;
   readonly #propose = (): void => this.propose();
 
+  /** `settle` is called once for the waiter of each change, later. */
   constructor(
     driver: Pick<RaftDriver<KvResult>, "propose" | "live" | "atTurnEnd">,
     clusterClock: ClusterClock,
+    settle: Settle<Waiter>,
   ) {
     this.#driver = driver;
     this.#clusterClock = clusterClock;
+    this.#settle = settle;
   }
 
   get isEmpty(): boolean {
     return this.#changes.length === 0;
   }
 
-  /** Calls `settle` once, later. The bytes of `change` are read before this turn ends. */
-  add(change: KeyChange & CommandEnvelope, settle: Settle): void {
+  /** The bytes of `change` are read before this turn ends. */
+  add(change: KeyChange & CommandEnvelope, waiter: Waiter): void {
     const valueBytes = change.kind === "put" ? change.value.length : 0;
     const sizeBytes = change.key.length + valueBytes + CHANGE_OVERHEAD_BYTES;
     if (this.#sizeBytes + sizeBytes > GATHERED_MAX_BYTES) this.propose();
     this.#changes.push(change);
-    this.#settlers.push(settle);
+    this.#waiters.push(waiter);
     this.#sizeBytes += sizeBytes;
     if (this.#changes.length === 1) this.#driver.atTurnEnd(this.#propose);
   }
@@ -53,29 +57,31 @@ export class GatheredChanges {
   /** Proposes what was gathered, before anything else that is proposed from now on. */
   propose(): void {
     const changes = this.#changes;
-    const settlers = this.#settlers;
+    const waiters = this.#waiters;
     const [first] = changes;
     if (first === undefined) return;
     this.#changes = [];
-    this.#settlers = [];
+    this.#waiters = [];
     this.#sizeBytes = 0;
     const clusterTimeMs = this.#clusterClock.stamp(this.#driver.live.currentTerm);
     const isAlone = changes.length === 1;
     const data = isAlone
       ? encodeCommand(first, { clusterTimeMs, session: first.session })
       : encodeCommand({ kind: "changes", changes }, { clusterTimeMs, session: null });
-    this.#driver.propose(markLasting(data), (outcome) => {
-      if (outcome.kind !== "applied" || outcome.result.kind !== "changes") {
-        for (const settle of settlers) settle(outcome);
-        return;
-      }
-      const { kind, index, term } = outcome;
-      const { results } = outcome.result;
-      settlers.forEach((settle, at) => {
-        const result = results[at];
-        assert(result !== undefined, "a change has no result");
-        settle({ kind, index, term, result });
-      });
+    this.#driver.propose(markLasting(data), (outcome) => this.#settleAll(waiters, outcome));
+  }
+
+  #settleAll(waiters: readonly Waiter[], outcome: ProposalOutcome<KvResult>): void {
+    if (outcome.kind !== "applied" || outcome.result.kind !== "changes") {
+      for (const waiter of waiters) this.#settle(waiter, outcome);
+      return;
+    }
+    const { kind, index, term } = outcome;
+    const { results } = outcome.result;
+    waiters.forEach((waiter, at) => {
+      const result = results[at];
+      assert(result !== undefined, "a change has no result");
+      this.#settle(waiter, { kind, index, term, result });
     });
   }
 }

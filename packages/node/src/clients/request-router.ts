@@ -77,6 +77,8 @@ export interface RouterOptions {
 
 type Reply = (reply: ClientReply) => void;
 type Done = (answer: ClientReply | Refusal) => void;
+/** Puts and deletes are most of what a leader gets: they go to the log without a handler, and its closure. */
+type HandledRequest = Exclude<AnsweredRequest, { readonly type: "Put" | "Delete" }>;
 type Handler<Request> = (request: Request, done: Done, asker: Asker) => void;
 
 /** What a client's connection tells of it, beside its requests. */
@@ -96,10 +98,8 @@ export class RequestRouter {
   readonly #writes: WriteRequests;
   readonly #leases: LeaseRequests;
   /** A request without a handler does not compile. */
-  readonly #handlers: { readonly [R in AnsweredRequest as R["type"]]: Handler<R> } = {
+  readonly #handlers: { readonly [R in HandledRequest as R["type"]]: Handler<R> } = {
     Get: (request, done, { whenRoom }) => this.#read(request, done, whenRoom),
-    Put: (request, done, { sharesEntries }) => this.#write(request, done, sharesEntries),
-    Delete: (request, done, { sharesEntries }) => this.#write(request, done, sharesEntries),
     OpenSession: (request, done) => this.#write(request, done),
     KeepSession: (request, done) => this.#write(request, done),
     CloseSession: (request, done) => this.#write(request, done),
@@ -137,6 +137,7 @@ export class RequestRouter {
       ...options,
       clusterClock: this.clusterClock,
       noteCommit: (durationMs) => telemetry.noteCommit(durationMs),
+      refuse: (requestId, refusal) => this.refuse(requestId, refusal),
     });
     this.#leases = new LeaseRequests({
       ...options,
@@ -173,15 +174,21 @@ export class RequestRouter {
   }
 
   #route(request: AnsweredRequest, reply: Reply, asker: Asker): void {
+    const refusal = this.#refuseByState(request.type);
+    if (refusal !== null) reply(this.refuse(request.requestId, refusal));
+    else if (request.type === "Put" || request.type === "Delete") {
+      this.#write(request, reply, asker.sharesEntries);
+    } else this.#callHandler(request, reply, asker);
+  }
+
+  #callHandler(request: HandledRequest, reply: Reply, asker: Asker): void {
     const { requestId, type } = request;
     const done: Done = (answer) => {
       reply("type" in answer ? answer : this.refuse(requestId, answer));
     };
-    const refusal = this.#refuseByState(type);
     // TypeScript cannot see that a request meets the handler of its own type.
-    const handler = this.#handlers[type] as Handler<AnsweredRequest>;
-    if (refusal === null) handler(request, done, asker);
-    else done(refusal);
+    const handler = this.#handlers[type] as Handler<HandledRequest>;
+    handler(request, done, asker);
   }
 
   /** The answer to a request that failed; it counts as one. */
@@ -204,6 +211,7 @@ export class RequestRouter {
   /** What a node that was removed or that stops leaves to others. */
   #refuseByState(type: AnsweredRequest["type"]): Refusal | null {
     const { isRetired, driver } = this.#options;
+    if (!this.#stopping && !isRetired()) return null;
     const { answeredBy } = CLIENT_REQUESTS[type];
     if (answeredBy !== "anyNode" && isRetired()) return { code: "notMember" };
     if (answeredBy !== "leader" || !this.#stopping) return null;
@@ -232,12 +240,12 @@ export class RequestRouter {
     this.#reads.read(request, counted, whenRoom);
   }
 
-  #write(request: WriteRequest, done: Done, sharesEntries = false): void {
+  #write(request: WriteRequest, reply: Reply, sharesEntries = false): void {
     const { quota, driver } = this.#options;
     const isLeader = driver.live.role === "leader";
     const refusal = this.#refuseByDisk() ?? (isLeader ? (quota?.refuse(request) ?? null) : null);
-    if (refusal === null) this.#writes.write(request, done, sharesEntries);
-    else done(refusal);
+    if (refusal === null) this.#writes.write(request, reply, sharesEntries);
+    else reply(this.refuse(request.requestId, refusal));
   }
 
   #setFaults({ requestId, rules, ttlMs }: SetFaultsRequest, done: Done): void {

@@ -7,6 +7,7 @@ import type {
   CloseSessionRequest,
   CompactRequest,
   DeleteRequest,
+  ErrorReply,
   KeepSessionRequest,
   LeaseGrantRequest,
   LeaseRevokeRequest,
@@ -60,64 +61,81 @@ export interface WriteRequestsOptions {
   readonly sessionTtlMs?: number | undefined;
   /** A write was applied, so many ms after it was proposed. */
   readonly noteCommit: (durationMs: number) => void;
+  /** The answer to a request that failed. */
+  readonly refuse: (requestId: RequestId, refusal: Refusal) => ErrorReply;
 }
 
 type Applied = Extract<ProposalOutcome<KvResult>, { kind: "applied" }>;
+type Reply = (reply: ClientReply) => void;
+
+/**
+ * What the answer to a write needs. Not the request itself: its frame would live until the answer, and then
+ * wait for a full collection. And no closure: there is one for each put.
+ */
+interface Waiter {
+  readonly reply: Reply;
+  readonly requestId: RequestId;
+  readonly leaseId: LeaseId;
+  /** Null: changes of one entry take the same time, and the first one measures it. */
+  readonly proposedMs: number | null;
+}
 
 /** Answers what goes through the log: changes of keys, and of sessions (Diss. §6.3). */
 export class WriteRequests {
   readonly #options: WriteRequestsOptions;
-  readonly #gathered: GatheredChanges;
+  readonly #gathered: GatheredChanges<Waiter>;
 
   constructor(options: WriteRequestsOptions) {
     this.#options = options;
-    this.#gathered = new GatheredChanges(options.driver, options.clusterClock);
+    this.#gathered = new GatheredChanges(options.driver, options.clusterClock, (waiter, outcome) =>
+      this.#settle(waiter, outcome),
+    );
   }
 
-  /** Calls `done` once, now or later. `sharesEntries`: what is written may share an entry of the log. */
-  write(
-    request: WriteRequest,
-    done: (answer: ClientReply | Refusal) => void,
-    sharesEntries = false,
-  ): void {
+  /** Calls `reply` once, now or later. `sharesEntries`: what is written may share an entry of the log. */
+  write(request: WriteRequest, reply: Reply, sharesEntries = false): void {
     const refusal = refuseForm(request) ?? this.#refuseLevel(request);
-    if (refusal !== null) {
-      done(refusal);
-      return;
-    }
-    const { driver, clock, clusterClock, noteCommit } = this.#options;
-    const command = this.#commandOf(request);
-    const isGathered = sharesEntries && this.#mayGather(command);
-    // Changes of one entry take the same time: the first one measures it.
-    const proposedMs = isGathered && !this.#gathered.isEmpty ? null : clock.nowMs();
-    const session = sessionOf(request);
-    // Not the request itself: its frame would live until the answer, and then wait for a full collection.
+    if (refusal !== null) reply(this.#options.refuse(request.requestId, refusal));
+    else if (sharesEntries && this.#mayGather(request)) this.#gather(request, reply);
+    else this.#proposeAlone(request, reply);
+  }
+
+  #gather(request: PutRequest | DeleteRequest, reply: Reply): void {
+    const { requestId } = request;
+    const proposedMs = this.#gathered.isEmpty ? this.#options.clock.nowMs() : null;
+    this.#gathered.add(changeOf(request), { reply, requestId, leaseId: "", proposedMs });
+  }
+
+  #proposeAlone(request: WriteRequest, reply: Reply): void {
+    const { driver, clock, clusterClock, refuse } = this.#options;
     const { requestId } = request;
     const leaseId = "leaseId" in request ? request.leaseId : "";
-    const settle = (outcome: ProposalOutcome<KvResult>): void => {
-      if (outcome.kind === "applied") {
-        if (proposedMs !== null) noteCommit(clock.nowMs() - proposedMs);
-        done(answerOf(requestId, leaseId, outcome));
-      } else {
-        const { code, leaderId, kind } = outcome;
-        done({ code, leaderId, outcome: kind });
-      }
-    };
-    if (isGathered) {
-      this.#gathered.add(inSession(command, session), settle);
-      return;
-    }
+    const waiter = { reply, requestId, leaseId, proposedMs: clock.nowMs() };
     // Requests of one connection keep their order.
     this.#gathered.propose();
     const clusterTimeMs = clusterClock.stamp(driver.live.currentTerm);
-    const data = encodeCommand(command, { clusterTimeMs, session });
-    if (data.length > ENTRY_DATA_MAX_BYTES) done({ code: "tooLarge" });
-    else driver.propose(markLasting(data), settle);
+    const session = sessionOf(request);
+    const data = encodeCommand(this.#commandOf(request), { clusterTimeMs, session });
+    if (data.length > ENTRY_DATA_MAX_BYTES) reply(refuse(requestId, { code: "tooLarge" }));
+    else driver.propose(markLasting(data), (outcome) => this.#settle(waiter, outcome));
+  }
+
+  #settle(waiter: Waiter, outcome: ProposalOutcome<KvResult>): void {
+    const { clock, noteCommit, refuse } = this.#options;
+    const { reply, requestId, leaseId, proposedMs } = waiter;
+    if (outcome.kind !== "applied") {
+      const { code, leaderId, kind } = outcome;
+      reply(refuse(requestId, { code, leaderId, outcome: kind }));
+      return;
+    }
+    if (proposedMs !== null) noteCommit(clock.nowMs() - proposedMs);
+    const answer = answerOf(requestId, leaseId, outcome);
+    reply("type" in answer ? answer : refuse(requestId, answer));
   }
 
   /** A member of the first release knows no entry with several changes. */
-  #mayGather(command: KvCommand): command is KeyChange {
-    const isKeyChange = command.kind === "put" || command.kind === "delete";
+  #mayGather(request: WriteRequest): request is PutRequest | DeleteRequest {
+    const isKeyChange = request.type === "Put" || request.type === "Delete";
     const { store, driver } = this.#options;
     return isKeyChange && store.level >= 2 && driver.live.role === "leader";
   }
@@ -128,21 +146,16 @@ export class WriteRequests {
     if (type === "Apply" && !store.hasApplication) {
       return { code: "invalid", message: "the cluster runs no application beside the store" };
     }
-    const isKnownToAll = CLIENT_REQUESTS[type].capability === undefined || store.level >= 2;
+    const isKnownToAll = store.level >= 2 || CLIENT_REQUESTS[type].capability === undefined;
     // Others than the leader say who leads.
     return isKnownToAll || driver.live.role !== "leader" ? null : { code: "notUpgraded" };
   }
 
   #commandOf(request: WriteRequest): KvCommand {
     switch (request.type) {
-      case "Put": {
-        const { key, value, ifRevision } = request;
-        return { kind: "put", key, value, ifRevision };
-      }
-      case "Delete": {
-        const { key, ifRevision } = request;
-        return { kind: "delete", key, ifRevision };
-      }
+      case "Put":
+      case "Delete":
+        return changeOf(request);
       case "Txn":
         return { kind: "txn", transaction: request.transaction };
       case "Apply":
@@ -185,13 +198,10 @@ function refuseForm(request: WriteRequest): Refusal | null {
 }
 
 /** Field by field: to spread one object into another takes as long as to store the key. */
-function inSession(
-  change: KeyChange,
-  session: SessionOperation | null,
-): KeyChange & CommandEnvelope {
-  const { key, ifRevision = null } = change;
-  return change.kind === "put"
-    ? { kind: "put", key, value: change.value, ifRevision, session, clusterTimeMs: 0 }
+function changeOf(request: PutRequest | DeleteRequest): KeyChange & CommandEnvelope {
+  const { key, ifRevision, session } = request;
+  return request.type === "Put"
+    ? { kind: "put", key, value: request.value, ifRevision, session, clusterTimeMs: 0 }
     : { kind: "delete", key, ifRevision, session, clusterTimeMs: 0 };
 }
 

@@ -19,7 +19,7 @@ function put(key: string, valueBytes = 1): KeyChange & CommandEnvelope {
 /** A leader that applies what is proposed at once, in turns that end when the test says so. */
 class Leader {
   readonly entries: Uint8Array[] = [];
-  readonly gathered: GatheredChanges;
+  readonly gathered: GatheredChanges<Outcome[]>;
   refuses: Outcome | null = null;
   readonly #store = new KvStateMachine();
   #atTurnEnd: (() => void)[] = [];
@@ -34,12 +34,16 @@ class Leader {
     };
     const live = viewOf({ role: "leader", currentTerm: 3 });
     const atTurnEnd = (then: () => void): void => void this.#atTurnEnd.push(then);
-    this.gathered = new GatheredChanges({ propose, live, atTurnEnd }, clock);
+    this.gathered = new GatheredChanges(
+      { propose, live, atTurnEnd },
+      clock,
+      (told: Outcome[], outcome) => told.push(outcome),
+    );
   }
 
   add(...changes: readonly (KeyChange & CommandEnvelope)[]): Outcome[] {
     const outcomes: Outcome[] = [];
-    for (const change of changes) this.gathered.add(change, (outcome) => outcomes.push(outcome));
+    for (const change of changes) this.gathered.add(change, outcomes);
     return outcomes;
   }
 

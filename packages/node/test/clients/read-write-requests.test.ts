@@ -64,6 +64,16 @@ class Node {
         () => null,
       ),
       noteCommit: () => undefined,
+      refuse: (requestId, { code, message = "", outcome = "notApplied" }) => ({
+        type: "ErrorReply",
+        requestId,
+        code,
+        message,
+        outcome,
+        leaderId: null,
+        leaderAddress: null,
+        compactRevision: null,
+      }),
     });
     this.reads = new ReadRequests({
       driver: {
@@ -103,7 +113,7 @@ class Node {
 }
 
 function codeOf(answer: Answer | undefined): string | undefined {
-  return answer === undefined || "type" in answer ? answer?.type : answer.code;
+  return answer !== undefined && "code" in answer ? answer.code : answer?.type;
 }
 
 // Rules: S10
@@ -136,7 +146,10 @@ test("writes: a condition that fails says what the key is at, and changes nothin
   const node = new Node();
   node.put(null);
   const refused = node.put(null, 7);
-  assert.deepEqual(refused, { code: "conditionFailed", message: "the key is at revision 1" });
+  assert.partialDeepStrictEqual(refused, {
+    code: "conditionFailed",
+    message: "the key is at revision 1",
+  });
   assert.equal(codeOf(node.put(null, 0)), "conditionFailed");
   assert.equal(codeOf(node.put(null, 1)), "PutReply");
 });
