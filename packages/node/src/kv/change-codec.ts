@@ -25,6 +25,13 @@ const NO_ENVELOPE = { clusterTimeMs: 0, session: null, ifRevision: null } as con
 /** Changes are a part of an entry: it may have more than one. */
 type Change = KeyChange & CommandEnvelope;
 
+/** Where one change lies in an entry: a view of it would take as long as to read it. */
+interface ChangeBytes {
+  readonly data: Uint8Array;
+  readonly from: number;
+  readonly end: number;
+}
+
 /** @throws TypeError when key or value are no Uint8Array. */
 export function encodeChange(change: Change): Uint8Array {
   const data = unclearedBytes(sizeOf(change));
@@ -88,25 +95,34 @@ function prefixBytesOf(flags: number): number {
 export function decodeBareChange(kindNumber: number, data: Uint8Array): DecodedCommand {
   const kind = KINDS[kindNumber - 1];
   if (kind === undefined) return invalid(`command kind ${kindNumber} is unknown`);
-  return decodeKey(kind, data, 2, NO_ENVELOPE);
+  return decodeKey(kind, { data, from: 0, end: data.length }, 2, NO_ENVELOPE);
 }
 
-/** A put or delete of version 2. */
-export function decodeChange(kind: KeyChange["kind"], data: Uint8Array): DecodedCommand {
-  const flags = data[2] ?? 0;
+/** A put or delete of version 2, which lies from `from` to before `end`. */
+export function decodeChange(
+  kind: KeyChange["kind"],
+  data: Uint8Array,
+  from = 0,
+  end: number = data.length,
+): DecodedCommand {
+  const flags = data[from + 2] ?? 0;
   if (flags > (FLAG_CONDITION | FLAG_SESSION)) return invalid(`flags ${flags}`);
   const prefixBytes = prefixBytesOf(flags);
-  if (data.length < prefixBytes) return invalid(`${data.length} bytes are no command`);
-  const clusterTimeMs = integerIn(data, 3);
+  if (end - from < prefixBytes) return invalid(`${end - from} bytes are no command`);
+  const clusterTimeMs = integerIn(data, from + 3);
   if (!Number.isSafeInteger(clusterTimeMs)) return invalid("a cluster time that is too large");
-  const ifRevision = (flags & FLAG_CONDITION) === 0 ? null : integerIn(data, HEADER_BYTES);
+  const ifRevision = (flags & FLAG_CONDITION) === 0 ? null : integerIn(data, from + HEADER_BYTES);
   if (ifRevision !== null && !Number.isSafeInteger(ifRevision)) {
     return invalid("a revision that is too large");
   }
   const hasSession = (flags & FLAG_SESSION) !== 0;
-  const session = hasSession ? readSession(data, prefixBytes - SESSION_BYTES) : null;
+  const session = hasSession ? readSession(data, from + prefixBytes - SESSION_BYTES) : null;
   if (session === "bad") return invalid("a session's numbers");
-  return decodeKey(kind, data, prefixBytes, { clusterTimeMs, session, ifRevision });
+  return decodeKey(kind, { data, from, end }, from + prefixBytes, {
+    clusterTimeMs,
+    session,
+    ifRevision,
+  });
 }
 
 /** Several changes of version 2; where one of them is none, nothing is done. */
@@ -121,7 +137,7 @@ export function decodeChanges(data: Uint8Array): DecodedCommand {
     at = from + wordIn(data, from - LENGTH_BYTES);
     const kind =
       at <= data.length && data[from] === 2 ? KINDS[(data[from + 1] ?? 0) - 1] : undefined;
-    const change = kind === undefined ? null : decodeChange(kind, data.subarray(from, at));
+    const change = kind === undefined ? null : decodeChange(kind, data, from, at);
     if (change?.kind !== "put" && change?.kind !== "delete") {
       return invalid(`the ${changes.length + 1}. of several changes is none`);
     }
@@ -132,20 +148,16 @@ export function decodeChanges(data: Uint8Array): DecodedCommand {
 
 function decodeKey(
   kind: KeyChange["kind"],
-  data: Uint8Array,
+  { data, from, end }: ChangeBytes,
   at: number,
   { clusterTimeMs, session, ifRevision }: CommandEnvelope & { readonly ifRevision: number | null },
 ): DecodedCommand {
-  const high = data[at];
-  const low = data[at + 1];
-  if (high === undefined || low === undefined) {
-    return invalid(`${data.length} bytes are no command`);
-  }
-  const keyBytes = (high << 8) | low;
   const keyAt = at + 2;
-  const valueBytes = data.length - keyAt - keyBytes;
+  if (keyAt > end) return invalid(`${end - from} bytes are no command`);
+  const keyBytes = ((data[at] ?? 0) << 8) | (data[at + 1] ?? 0);
+  const valueBytes = end - keyAt - keyBytes;
   if (!isKeySize(keyBytes)) return invalid(`a key of ${keyBytes} bytes`);
-  if (valueBytes < 0) return invalid(`a key of ${keyBytes} bytes in ${data.length} bytes`);
+  if (valueBytes < 0) return invalid(`a key of ${keyBytes} bytes in ${end - from} bytes`);
   const key = data.subarray(keyAt, keyAt + keyBytes);
   if (kind === "delete") {
     return valueBytes === 0
@@ -153,6 +165,6 @@ function decodeKey(
       : invalid(`${valueBytes} bytes after the key of a delete`);
   }
   return isValueSize(valueBytes)
-    ? { kind, key, value: data.subarray(keyAt + keyBytes), clusterTimeMs, session, ifRevision }
+    ? { kind, key, value: data.subarray(keyAt + keyBytes, end), clusterTimeMs, session, ifRevision }
     : invalid(`a value of ${valueBytes} bytes`);
 }

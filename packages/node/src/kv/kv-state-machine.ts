@@ -282,10 +282,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
       case "leaseGrant":
       case "leaseRevoke":
         return this.#change(command, entry);
-      case "changes": {
-        const results = command.changes.map((change) => this.#change(change, entry));
-        return { kind: "changes", revision: state.revision, results };
-      }
+      case "changes":
+        return this.#changeAll(command.changes, entry);
       case "openSession": {
         const { ttlMs } = command;
         state.sessions.open(ttlMs, moment);
@@ -315,6 +313,14 @@ export class KvStateMachine implements StateMachine<KvResult> {
         if (command.level >= 2) state.level = 2;
         return { kind: "upgraded", revision };
     }
+  }
+
+  #changeAll(changes: readonly (KeyChange & CommandEnvelope)[], entry: LogEntry): KvResult {
+    const state = this.#state;
+    state.versions.prefetch(changes);
+    const results: KvResult[] = [];
+    for (const change of changes) results.push(this.#change(change, entry));
+    return { kind: "changes", revision: state.revision, results };
   }
 
   #change(command: (KeyChange | StoreChange) & CommandEnvelope, entry: LogEntry): KvResult {

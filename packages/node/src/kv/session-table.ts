@@ -130,7 +130,7 @@ export class SessionTable {
 
   /** Notes that a session was active, and drops the responses that its client has. */
   touch(id: number, ackedBelow: number, moment: Moment): Session | null {
-    const session = this.#sessions.get(id);
+    const session = this.#find(id);
     if (session === undefined) return null;
     this.beforeChange?.(session);
     if (session.sums !== null) this.#unhashed.add(session);
@@ -148,7 +148,7 @@ export class SessionTable {
 
   /** Keeps the response to a change of a session that was touched for it. */
   keep(id: number, serial: number, response: ChangeResult): void {
-    this.#sessions.get(id)?.responses.set(serial, response);
+    this.#find(id)?.responses.set(serial, response);
   }
 
   /** Ends a session; returns whether there was one. */
@@ -172,6 +172,10 @@ export class SessionTable {
     sessions.sort((a, b) => a.lastActiveIndex - b.lastActiveIndex);
     this.#sessions = new Map(sessions.map((session) => [session.id, session]));
     this.#latest = sessions.at(-1) ?? null;
+  }
+
+  #find(id: number): LiveSession | undefined {
+    return this.#latest?.id === id ? this.#latest : this.#sessions.get(id);
   }
 
   #dropAcknowledged(session: LiveSession, ackedBelow: number): void {
@@ -208,6 +212,7 @@ export class SessionTable {
   #remove(session: LiveSession): void {
     this.beforeChange?.(session);
     this.#sessions.delete(session.id);
+    if (session === this.#latest) this.#latest = null;
     this.#unhash(session);
     this.#unhashed.delete(session);
   }

@@ -132,6 +132,13 @@ export class VersionStore {
     this.#grownBytes = 0;
   }
 
+  /** These keys are about to be looked for: see {@link KeyIndex.prefetch}. */
+  prefetch(changes: readonly Pick<Pair, "key">[]): void {
+    const hashes: number[] = [];
+    for (const { key } of changes) hashes.push(keyHash(this.#seed, key) | 0);
+    this.#index.prefetch(hashes);
+  }
+
   /** The newest version of `key`, or {@link NONE} where the key does not exist. */
   find(key: Uint8Array): number {
     const slot = this.#index.find(key, keyHash(this.#seed, key));

@@ -69,6 +69,26 @@ test("KvCommand: decodes several changes that it encodes as one command", () => 
   );
 });
 
+test("KvCommand: one of several changes that is cut short does not read on into the next", () => {
+  const inSession = { sessionId: 1, serial: 1, ackedBelow: 1 };
+  const one = {
+    kind: "put",
+    key: bytes("key"),
+    value: bytes("one"),
+    ifRevision: 1,
+    session: inSession,
+    clusterTimeMs: 0,
+  } as const;
+  const whole = encodeCommand(one, one);
+  const head = encodeCommand({ kind: "changes", changes: [] });
+  const listed = (part: Uint8Array): Uint8Array => Uint8Array.of(0, 0, 0, part.length, ...part);
+  for (let length = 0; length <= whole.length; length++) {
+    const data = Buffer.concat([head, listed(whole.subarray(0, length)), listed(whole)]);
+    const hasKey = length >= whole.length - one.value.length;
+    assert.equal(decodeCommand(data).kind, hasKey ? "changes" : "invalid", `${length} bytes`);
+  }
+});
+
 // Rules: 25
 test("KvCommand: the largest put with all that can go with it fits an entry", () => {
   const command: KvCommand = {
