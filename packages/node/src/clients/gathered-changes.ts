@@ -16,11 +16,11 @@ const GATHERED_MAX_BYTES: number = 64 * 1024;
 const CHANGE_OVERHEAD_BYTES = 64;
 
 /**
- * Changes of keys that came in one turn of the loop. They share an entry of the log: what an entry costs
+ * Changes of keys that came since the last batch. They share an entry of the log: what an entry costs
  * every member, from its checksum to its row on the disk, is paid once for all of them.
  */
 export class GatheredChanges<Waiter> {
-  readonly #driver: Pick<RaftDriver<KvResult>, "propose" | "live" | "atTurnEnd">;
+  readonly #driver: Pick<RaftDriver<KvResult>, "propose" | "live" | "beforeNextBatch">;
   readonly #clusterClock: ClusterClock;
   readonly #settle: Settle<Waiter>;
   #changes: (KeyChange & CommandEnvelope)[] = [];
@@ -30,7 +30,7 @@ export class GatheredChanges<Waiter> {
 
   /** `settle` is called once for the waiter of each change, later. */
   constructor(
-    driver: Pick<RaftDriver<KvResult>, "propose" | "live" | "atTurnEnd">,
+    driver: Pick<RaftDriver<KvResult>, "propose" | "live" | "beforeNextBatch">,
     clusterClock: ClusterClock,
     settle: Settle<Waiter>,
   ) {
@@ -43,7 +43,7 @@ export class GatheredChanges<Waiter> {
     return this.#changes.length === 0;
   }
 
-  /** The bytes of `change` are read before this turn ends. */
+  /** The bytes of `change` are read later, within a tick: nobody may change them. */
   add(change: KeyChange & CommandEnvelope, waiter: Waiter): void {
     const valueBytes = change.kind === "put" ? change.value.length : 0;
     const sizeBytes = change.key.length + valueBytes + CHANGE_OVERHEAD_BYTES;
@@ -51,7 +51,7 @@ export class GatheredChanges<Waiter> {
     this.#changes.push(change);
     this.#waiters.push(waiter);
     this.#sizeBytes += sizeBytes;
-    if (this.#changes.length === 1) this.#driver.atTurnEnd(this.#propose);
+    if (this.#changes.length === 1) this.#driver.beforeNextBatch(this.#propose);
   }
 
   /** Proposes what was gathered, before anything else that is proposed from now on. */

@@ -41,7 +41,7 @@ export interface RouterOptions {
   readonly driver: Pick<
     RaftDriver<KvResult>,
     | "propose"
-    | "atTurnEnd"
+    | "beforeNextBatch"
     | "live"
     | "readIndex"
     | "leaseRead"

@@ -53,7 +53,7 @@ export type WriteRequest =
   | CloseSessionRequest;
 
 export interface WriteRequestsOptions {
-  readonly driver: Pick<RaftDriver<KvResult>, "propose" | "atTurnEnd" | "live">;
+  readonly driver: Pick<RaftDriver<KvResult>, "propose" | "beforeNextBatch" | "live">;
   readonly store: Pick<KvStateMachine, "level" | "hasApplication">;
   readonly clock: Clock;
   readonly clusterClock: ClusterClock;

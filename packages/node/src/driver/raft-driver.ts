@@ -98,8 +98,7 @@ export class RaftDriver<Result> {
   #deferred: DeferredEnvelope[] = [];
   #durableSequence = 0;
   #persistInFlight = false;
-  /** Called before the next step. */
-  readonly #atTurnEnd: (() => void)[] = [];
+  readonly #beforeNextBatch: (() => void)[] = [];
   #stopped: Promise<void> | null = null;
   #onIdle: (() => void) | null = null;
 
@@ -187,7 +186,7 @@ export class RaftDriver<Result> {
     this.#stopping = true;
     this.#ticks.stop();
     this.#snapshots.stop();
-    this.#endTurn();
+    this.#proposeWaiting();
     const { leaderId } = this.#core.view();
     this.#proposals.stop(leaderId);
     this.#changes.stop(leaderId);
@@ -238,12 +237,13 @@ export class RaftDriver<Result> {
 
   /**
    * Calls `propose` once, when everything that arrives in this turn of the loop was taken in: what it
-   * proposes then shares the turn's write to each socket and to the disk.
+   * proposes then shares the turn's write to each socket and to the disk. While earlier entries are neither
+   * durable here nor committed, that is when one of the two ends, or at the next tick (decision 0011).
    */
-  atTurnEnd(propose: () => void): void {
-    this.#atTurnEnd.push(propose);
+  beforeNextBatch(propose: () => void): void {
+    this.#beforeNextBatch.push(propose);
     this.#scheduleStep();
-    if (!this.#stepScheduled) this.#endTurn();
+    if (!this.#stepScheduled) this.#proposeWaiting();
   }
 
   /**
@@ -377,6 +377,7 @@ export class RaftDriver<Result> {
   }
 
   #tick(): void {
+    this.#proposeWaiting();
     const nowMs = this.#clock.nowMs();
     this.#tickCount++;
     this.#core.tick();
@@ -411,14 +412,19 @@ export class RaftDriver<Result> {
     this.#stepScheduled = true;
     this.#clock.soon(() => {
       // What is proposed here is part of this step, and needs no other.
-      this.#endTurn();
+      if (!this.#isBusy()) this.#proposeWaiting();
       this.#stepScheduled = false;
       if (!this.#stopping) this.#step();
     });
   }
 
-  #endTurn(): void {
-    while (this.#atTurnEnd.length > 0) this.#atTurnEnd.shift()?.();
+  /** A new entry would wait at this disk, and most likely at those of the followers. */
+  #isBusy(): boolean {
+    return this.#persistInFlight && this.#core.commitIndex < this.#core.lastLogIndex;
+  }
+
+  #proposeWaiting(): void {
+    while (this.#beforeNextBatch.length > 0) this.#beforeNextBatch.shift()?.();
   }
 
   #step(): void {

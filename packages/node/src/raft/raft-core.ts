@@ -288,6 +288,10 @@ export class RaftCore implements LiveView {
     return this.#state.commitIndex;
   }
 
+  get lastLogIndex(): LogIndex {
+    return this.#state.log.lastIndex;
+  }
+
   get configuration(): Configuration {
     return this.#state.configuration;
   }

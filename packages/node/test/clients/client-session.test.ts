@@ -37,7 +37,7 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
   const router = new RequestRouter({
     lab: UNASKED_LAB,
     driver: {
-      atTurnEnd: (propose) => propose(),
+      beforeNextBatch: (propose) => propose(),
       live: view(),
       propose: (_data, done) => {
         proposed.push(done);

@@ -30,7 +30,7 @@ function answersOf(role: Role, state: StorageState): (request: AnsweredRequest) 
   const router = new RequestRouter({
     lab: UNASKED_LAB,
     driver: {
-      atTurnEnd: (propose) => propose(),
+      beforeNextBatch: (propose) => propose(),
       live: viewOf({ role, currentTerm: 3 }),
       propose: (_data, done) => done({ kind: "notApplied", code: "notLeader", leaderId: "n2" }),
       readIndex: (done) => done({ kind: "ready", readIndex: 0, appliedIndex: 0 }),

@@ -22,7 +22,7 @@ class Leader {
   readonly gathered: GatheredChanges<Outcome[]>;
   refuses: Outcome | null = null;
   readonly #store = new KvStateMachine();
-  #atTurnEnd: (() => void)[] = [];
+  #beforeNextBatch: (() => void)[] = [];
 
   constructor() {
     const nowMs = (): number => 0;
@@ -33,9 +33,9 @@ class Leader {
       done(this.refuses ?? { kind: "applied", index, term: 3, result });
     };
     const live = viewOf({ role: "leader", currentTerm: 3 });
-    const atTurnEnd = (then: () => void): void => void this.#atTurnEnd.push(then);
+    const beforeNextBatch = (then: () => void): void => void this.#beforeNextBatch.push(then);
     this.gathered = new GatheredChanges(
-      { propose, live, atTurnEnd },
+      { propose, live, beforeNextBatch },
       clock,
       (told: Outcome[], outcome) => told.push(outcome),
     );
@@ -48,7 +48,7 @@ class Leader {
   }
 
   endTurn(): void {
-    for (const then of this.#atTurnEnd.splice(0)) then();
+    for (const then of this.#beforeNextBatch.splice(0)) then();
   }
 
   /** How many changes each entry has. */

@@ -47,7 +47,7 @@ class Node {
   constructor() {
     this.writes = new WriteRequests({
       driver: {
-        atTurnEnd: (propose) => propose(),
+        beforeNextBatch: (propose) => propose(),
         propose: (data, done) => {
           this.#index += 1;
           const index = this.#index;

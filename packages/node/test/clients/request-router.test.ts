@@ -18,7 +18,7 @@ function routerOf(outcome: ProposalOutcome<KvResult>): RequestRouter {
   return new RequestRouter({
     lab: UNASKED_LAB,
     driver: {
-      atTurnEnd: (propose) => propose(),
+      beforeNextBatch: (propose) => propose(),
       live: leaderView(),
       propose: (_data, done) => done(outcome),
       readIndex: unused,

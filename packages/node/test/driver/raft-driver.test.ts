@@ -55,6 +55,51 @@ test("RaftDriver: inputs of one turn share one batch, and one batch is in flight
   assert.deepEqual(sizes(), [3, 2]);
 });
 
+/** A leader of three, just after a tick, whose last entry is on its way to its disk and to the followers. */
+function busyLeader(): { bench: Bench; proposed: string[] } {
+  const bench = new Bench(["n1", "n2", "n3"]);
+  bench.runFor(2 * RAFT_DEFAULTS.electionTicks * TICK_MS);
+  bench.receive("n2", { type: "PreVoteReply", term: 0, preVoteTerm: 1, voteGranted: true });
+  bench.runToPersist();
+  bench.receive("n2", { type: "RequestVoteReply", term: 1, voteGranted: true });
+  bench.storage.finish();
+  bench.runToPersist();
+  const proposed: string[] = [];
+  for (const name of ["a", "b"]) {
+    bench.driver.beforeNextBatch(() => proposed.push(name));
+    bench.runFor(1);
+  }
+  assert.deepEqual([bench.driver.view().role, proposed], ["leader", []]);
+  return { bench, proposed };
+}
+
+const BUSY_ENDS: Record<string, (bench: Bench) => void> = {
+  "its disk is done": (bench) => bench.storage.finish(),
+  "the followers have committed without its disk": (bench) => {
+    const place = { prevLogIndex: 0, matchIndex: 1, conflictTerm: null, conflictIndex: 0 };
+    for (const from of ["n2", "n3"]) {
+      bench.receive(from, {
+        type: "AppendEntriesReply",
+        term: 1,
+        success: true,
+        ...place,
+        round: 0,
+      });
+    }
+  },
+  "a tick has passed, whatever the disks do": (bench) => bench.runFor(TICK_MS - 1),
+  "it stops": (bench) => void bench.driver.stop(() => true),
+};
+
+for (const [when, end] of Object.entries(BUSY_ENDS)) {
+  test(`RaftDriver: what comes while a leader is busy is proposed together, once ${when}`, () => {
+    const { bench, proposed } = busyLeader();
+    end(bench);
+    bench.runFor(1);
+    assert.deepEqual(proposed, ["a", "b"]);
+  });
+}
+
 test("RaftDriver: an acknowledgement waits for its own batch, a heartbeat's answer for none", () => {
   const bench = new Bench(["n1", "n2", "n3"]);
   const answers = (): number[] =>
