@@ -175,10 +175,10 @@ export class RequestRouter {
 
   #route(request: AnsweredRequest, reply: Reply, asker: Asker): void {
     const refusal = this.#refuseByState(request.type);
+    const isKeyChange = request.type === "Put" || request.type === "Delete";
     if (refusal !== null) reply(this.refuse(request.requestId, refusal));
-    else if (request.type === "Put" || request.type === "Delete") {
-      this.#write(request, reply, asker.sharesEntries);
-    } else this.#callHandler(request, reply, asker);
+    else if (isKeyChange) this.#write(request, reply, asker.sharesEntries);
+    else this.#callHandler(request, reply, asker);
   }
 
   #callHandler(request: HandledRequest, reply: Reply, asker: Asker): void {

@@ -44,8 +44,8 @@ function packMeasured(fields: readonly unknown[], bodyMaxBytes: number): Uint8Ar
 export type TakePart = (bytes: Uint8Array, start: number, end: number) => void;
 
 /**
- * Gives the bytes of {@link packFrame} to `take` in parts, in their order, and returns how many they are. The last large bytes among
- * `fields` are a part of their own, without a copy: nobody may change them any more.
+ * Gives the bytes of {@link packFrame} to `take` in parts, in their order, and returns how many they are.
+ * The last large bytes among `fields` are a part of their own, without a copy: nobody may change them any more.
  *
  * @throws EncodeError as {@link packFrame}, before any part is given.
  */
