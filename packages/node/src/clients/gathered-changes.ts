@@ -51,7 +51,9 @@ export class GatheredChanges<Waiter> {
     this.#changes.push(change);
     this.#waiters.push(waiter);
     this.#sizeBytes += sizeBytes;
-    if (this.#changes.length === 1) this.#driver.beforeNextBatch(this.#propose);
+    // What has no room for company does not wait for any.
+    if (this.#sizeBytes >= GATHERED_MAX_BYTES) this.propose();
+    else if (this.#changes.length === 1) this.#driver.beforeNextBatch(this.#propose);
   }
 
   /** Proposes what was gathered, before anything else that is proposed from now on. */

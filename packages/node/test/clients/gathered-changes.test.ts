@@ -89,6 +89,12 @@ test("GatheredChanges: an entry stays small, and a large value goes by itself", 
   assert.deepEqual(leader.sizes, [2, 1, 1, 1]);
 });
 
+test("GatheredChanges: a value that fills an entry does not wait for the next batch", () => {
+  const leader = new Leader();
+  leader.add(put("a"), put("b", 65_536));
+  assert.deepEqual(leader.sizes, [1, 1]);
+});
+
 test("GatheredChanges: where the entry is refused, every change is told so", () => {
   const leader = new Leader();
   leader.refuses = { kind: "notApplied", code: "overloaded", leaderId: null };
