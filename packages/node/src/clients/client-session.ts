@@ -42,9 +42,6 @@ const UNANSWERED_MAX = 512;
  */
 const UNANSWERED_MAX_BYTES = 4 * 1024 * 1024;
 
-/** Smaller values are bounded by their number, and spare their answers a closure. */
-const COUNTED_FROM_BYTES = 1024;
-
 /** Streams of one connection. */
 const STREAMS_MAX = 16;
 
@@ -138,14 +135,8 @@ export class ClientSession implements ConnectionHandlers {
   /** Apart from `#handle`, whose closures would keep the value's frame until the answer. */
   #put(request: PutRequest): void {
     const { length } = request.value;
-    const isCounted = length >= COUNTED_FROM_BYTES;
-    this.#begin(isCounted ? length : 0);
-    const reply = isCounted ? this.#replyFreeing(length) : this.#reply;
-    this.#options.router.handle(request, reply, this.#writer);
-  }
-
-  #replyFreeing(requestBytes: number): (reply: ClientReply) => void {
-    return (reply) => this.#answer(reply, requestBytes);
+    this.#begin(length);
+    this.#options.router.handle(request, (reply) => this.#answer(reply, length), this.#writer);
   }
 
   #handle(request: AnsweredRequest): void {

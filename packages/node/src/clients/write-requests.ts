@@ -70,7 +70,7 @@ type Reply = (reply: ClientReply) => void;
 
 /**
  * What the answer to a write needs. Not the request itself: its frame would live until the answer, and then
- * wait for a full collection. And no closure: there is one for each put.
+ * wait for a full collection.
  */
 interface Waiter {
   readonly reply: Reply;
@@ -197,7 +197,7 @@ function refuseForm(request: WriteRequest): Refusal | null {
   return { code: "invalid", message: "serials of a session begin at 1, its own not acknowledged" };
 }
 
-/** Field by field: to spread one object into another takes as long as to store the key. */
+/** Its cluster time is 0: the entry has the time. */
 function changeOf(request: PutRequest | DeleteRequest): KeyChange & CommandEnvelope {
   const { key, ifRevision, session } = request;
   return request.type === "Put"

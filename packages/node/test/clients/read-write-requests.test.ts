@@ -146,7 +146,13 @@ test("writes: a condition that fails says what the key is at, and changes nothin
   const node = new Node();
   node.put(null);
   const refused = node.put(null, 7);
-  assert.partialDeepStrictEqual(refused, {
+  assert.deepEqual(refused, {
+    type: "ErrorReply",
+    requestId: 1,
+    outcome: "notApplied",
+    leaderId: null,
+    leaderAddress: null,
+    compactRevision: null,
     code: "conditionFailed",
     message: "the key is at revision 1",
   });
