@@ -41,7 +41,7 @@ export {
   EntryWriter,
   visitRecords,
 } from "./codec/entries.ts";
-export { isLasting, markLasting } from "./lasting-memory.ts";
+export { isLasting, LASTING_MIN_BYTES, markLasting } from "./lasting-memory.ts";
 export { FrameDecoder } from "./frame.ts";
 export type { DecodeErrorCode, EncodeErrorCode, FrameErrorCode } from "./errors.ts";
 export { DecodeError, EncodeError, FrameError, QuorateError } from "./errors.ts";

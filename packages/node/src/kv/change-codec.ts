@@ -1,4 +1,3 @@
-import { unclearedBytes } from "@quorate/wire";
 import { checkPassedBytes } from "../passed-bytes.ts";
 import {
   FLAG_CONDITION,
@@ -10,6 +9,7 @@ import {
   writeHeader,
   writeSession,
 } from "./command-parts.ts";
+import { entryMemory } from "./entry-memory.ts";
 import { integerIn, setSafeInteger, wordIn } from "./integers.ts";
 import type { ChangeList, CommandEnvelope, DecodedCommand, KeyChange } from "./kv-command.ts";
 import { isKeySize, isValueSize } from "./kv-command.ts";
@@ -34,8 +34,8 @@ interface ChangeBytes {
 
 /** @throws TypeError when key or value are no Uint8Array. */
 export function encodeChange(change: Change): Uint8Array {
-  const data = unclearedBytes(sizeOf(change));
-  write(data, new DataView(data.buffer), 0, change);
+  const data = entryMemory(sizeOf(change));
+  write(data, new DataView(data.buffer, data.byteOffset, data.length), 0, change);
   return data;
 }
 
@@ -46,8 +46,8 @@ export function encodeChanges({
 }: ChangeList & CommandEnvelope): Uint8Array {
   let sizeBytes = HEADER_BYTES;
   for (const change of changes) sizeBytes += LENGTH_BYTES + sizeOf(change);
-  const data = unclearedBytes(sizeBytes);
-  const view = new DataView(data.buffer);
+  const data = entryMemory(sizeBytes);
+  const view = new DataView(data.buffer, data.byteOffset, sizeBytes);
   writeHeader(view, 0, { version: 4, kind: 1, flags: 0, clusterTimeMs });
   let at = HEADER_BYTES;
   for (const change of changes) {

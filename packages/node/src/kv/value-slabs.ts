@@ -2,6 +2,7 @@ import { copyShared, isLasting } from "@quorate/wire";
 import { assert } from "../raft/index.ts";
 import { noteDropped } from "./dropped-memory.ts";
 import { isKeySize, isValueSize } from "./kv-command.ts";
+import { WarmBlocks } from "./warm-blocks.ts";
 
 /** Size of a slab, and the place of a slab's number in a location. */
 export const SLAB_BYTES: number = 1024 * 1024;
@@ -18,6 +19,8 @@ const SPARES_SHARE = 1 / 8;
 /** One step of compaction looks at no more values, and copies about no more bytes, than this. */
 const STEP_VALUES = 16;
 const STEP_BYTES = 32 * 1024;
+
+const newSlabs = new WarmBlocks(() => new SharedArrayBuffer(SLAB_BYTES));
 
 /** Pairs in a larger buffer, one behind the other as they lie in a slab. */
 export interface PairRun {
@@ -273,11 +276,15 @@ export class ValueSlabs {
     if (size > SHARED_MAX_BYTES) return this.#open(new SharedArrayBuffer(size), false);
     const current = this.#current;
     if (current !== null && current.end + size <= current.bytes.length) return current;
-    const slabBytes = current === null ? FIRST_SLAB_BYTES : SLAB_BYTES;
-    const next = this.#open(this.#spares.pop() ?? new SharedArrayBuffer(slabBytes), true);
+    const buffer = current === null ? new SharedArrayBuffer(FIRST_SLAB_BYTES) : this.#emptyBuffer();
+    const next = this.#open(buffer, true);
     this.#current = next;
     if (current !== null) this.#judge(current);
     return next;
+  }
+
+  #emptyBuffer(): SharedArrayBuffer {
+    return this.#spares.pop() ?? newSlabs.take();
   }
 
   #open(buffer: SharedArrayBuffer, isShared: boolean): Slab {
