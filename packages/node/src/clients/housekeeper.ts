@@ -9,6 +9,7 @@ import type { StoreLimits } from "../kv/store-limits.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { RaftView } from "../raft/index.ts";
 import type { ClusterClock } from "./cluster-clock.ts";
+import { HistoryMarks } from "./history-marks.ts";
 
 export interface HousekeeperOptions {
   readonly driver: Pick<RaftDriver<KvResult>, "propose" | "view">;
@@ -36,6 +37,8 @@ const SAMPLE_ENTRIES = 64;
  */
 export class Housekeeper implements DriverObserver<KvResult> {
   readonly #options: HousekeeperOptions;
+  readonly #historyMaxBytes: number;
+  readonly #marks: HistoryMarks;
   #timer: Timer | null = null;
   #isStopped = false;
   #isProposing = false;
@@ -46,7 +49,10 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #checkedRevision = 0;
 
   constructor(options: HousekeeperOptions) {
+    const { historyBytes, maxBytes } = options.limits;
     this.#options = options;
+    this.#historyMaxBytes = Math.min(historyBytes, maxBytes / 4);
+    this.#marks = new HistoryMarks(this.#historyMaxBytes);
   }
 
   /** For good. */
@@ -58,7 +64,9 @@ export class Housekeeper implements DriverObserver<KvResult> {
   onStep(before: RaftView, after: RaftView): void {
     if (this.#isStopped) return;
     this.#options.clusterClock.onStep(before, after);
+    this.#sweep();
     if (after.role !== "leader") {
+      this.#marks.clear();
       this.#timer?.cancel();
       this.#timer = null;
       return;
@@ -113,11 +121,14 @@ export class Housekeeper implements DriverObserver<KvResult> {
 
   /** The same by the limit of bytes alone, as if all revisions were of one size. */
   #oldestWithinBytes(): number {
-    const { store, limits } = this.#options;
+    const { store } = this.#options;
     const { revision, historyBytes, isSweepBehind } = store;
-    const limitBytes = Math.min(limits.historyBytes, limits.maxBytes / 4);
-    // Bytes that the last compaction will free must not cause the next.
-    if (historyBytes <= limitBytes || isSweepBehind) return 0;
+    const limitBytes = this.#historyMaxBytes;
+    const marked = this.#marks.advance(store);
+    if (historyBytes <= limitBytes) return 0;
+    // Bytes that the last compaction will free must not cause the next. But those that came since must,
+    // or each snapshot would have all that was overwritten during the one before, and take longer.
+    if (isSweepBehind) return marked > store.compactRevision ? marked : 0;
     const oldest = Math.max(0, store.compactRevision);
     // At least a tenth: it is an entry of the log.
     const share = Math.max(0.1, 1 - limitBytes / historyBytes);

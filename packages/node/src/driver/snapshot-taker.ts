@@ -69,7 +69,7 @@ const SPREAD_PERCENT = 20;
 
 export interface SnapshotTakerOptions {
   readonly store: SnapshotStore;
-  readonly stateMachine: Pick<StateMachine<unknown>, "snapshot" | "borrowedBytes" | "grownBytes">;
+  readonly stateMachine: Omit<StateMachine<unknown>, "apply" | "restore">;
   readonly clock: Clock;
   readonly random: Random;
   /** Bytes of applied entries after which a snapshot is due, of a state that is not large. */
@@ -109,6 +109,8 @@ interface Taking {
 export class SnapshotTaker {
   readonly #options: SnapshotTakerOptions;
   #appliedBytes = 0;
+  /** What was applied when a snapshot that was due began to wait for the state; null: none waits. */
+  #waitedFromBytes: number | null = null;
   #spread = 1;
   #lastApplied: EntryId | null = null;
   #taking: Taking | null = null;
@@ -147,13 +149,14 @@ export class SnapshotTaker {
     const allowedBytes =
       awaitedBytes === null ? limitBytes : Math.max(OVERDUE * limitBytes, awaitedBytes);
     if (this.#appliedBytes - this.#uncountedBytes(limitBytes) < allowedBytes) return;
-    this.#start(this.#lastApplied);
+    if (!this.#waitsForFreeing()) this.#start(this.#lastApplied);
   }
 
   /** Another state is about to take the place of this one: what is being written is of no use. */
   restart(): void {
     this.stop();
     this.#appliedBytes = 0;
+    this.#waitedFromBytes = null;
     this.#lastApplied = null;
   }
 
@@ -166,6 +169,16 @@ export class SnapshotTaker {
     taking.pause?.cancel();
     release(taking);
     if (!taking.isCalling) taking.writer.abort();
+  }
+
+  /**
+   * Under a heavy load the next snapshot is due when one ends, and the state would never give back what that
+   * one has held. It has until the log is twice as long.
+   */
+  #waitsForFreeing(): boolean {
+    if (this.#options.stateMachine.isFreeing !== true) return false;
+    this.#waitedFromBytes ??= this.#appliedBytes;
+    return this.#appliedBytes < 2 * this.#waitedFromBytes;
   }
 
   /** Applied bytes that make no snapshot due, because it would only write them again. */
@@ -181,6 +194,7 @@ export class SnapshotTaker {
   #start({ index, term }: EntryId): void {
     const { store, stateMachine, clock } = this.#options;
     this.#appliedBytes = 0;
+    this.#waitedFromBytes = null;
     const taking: Taking = {
       snapshot: stateMachine.snapshot(),
       writer: store.create(index, term),

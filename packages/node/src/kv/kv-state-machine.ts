@@ -30,8 +30,9 @@ import { NONE } from "./version-table.ts";
 
 /** Changes with the way that the hash of a state is made: only equal ones can be compared. */
 const HASH_VERSION = 1;
-/** So many old changes are forgotten with each entry, beside as many as it makes. */
+/** So many old changes are forgotten with each entry, and with each change that it makes: a snapshot may wait. */
 const SWEPT_PER_ENTRY = 16;
+const SWEPT_PER_CHANGE = 3;
 
 /** A lease and the time that it has left. */
 export interface LeaseView extends Lease {
@@ -78,7 +79,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     // The first release remembers nothing but the newest values.
     if (state.level === 1 && state.revision > revision) state.versions.compact(state.revision);
     const made = state.versions.changes.end - end;
-    state.versions.sweep(SWEPT_PER_ENTRY + made, this.#heldFrom);
+    state.versions.sweep(SWEPT_PER_ENTRY + SWEPT_PER_CHANGE * made, this.#heldFrom);
     return result;
   }
 
@@ -97,6 +98,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   get grownBytes(): number {
     return this.#state.versions.grownBytes;
+  }
+
+  get isFreeing(): boolean {
+    return this.isSweepBehind && this.changes.start < this.#heldFrom;
   }
 
   /** Its `finish` throws a `KvSnapshotError`. */
@@ -235,6 +240,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
   /** Bytes of what keys held before. */
   get historyBytes(): number {
     return this.#state.versions.historyBytes;
+  }
+
+  /** The same with what is forgotten: it only grows, until another state is restored. */
+  get supersededBytes(): number {
+    return this.#state.versions.supersededBytes;
   }
 
   /** Memory that keys' numbers and values take outside the JavaScript heap, in bytes. */

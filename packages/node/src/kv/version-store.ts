@@ -68,6 +68,7 @@ export class VersionStore {
   #keyCount = 0;
   #payloadBytes = 0;
   #historyBytes = 0;
+  #forgottenBytes = 0;
   #grownBytes = 0;
   #compactRevision = -1;
   /** Somebody reads older versions: none is forgotten until they are done. */
@@ -91,6 +92,11 @@ export class VersionStore {
   /** Bytes of what keys held before, as far as it is not forgotten. */
   get historyBytes(): number {
     return this.#historyBytes;
+  }
+
+  /** Bytes of history that it has had, the forgotten ones too. */
+  get supersededBytes(): number {
+    return this.#historyBytes + this.#forgottenBytes;
   }
 
   /** The oldest revision that can be read; -1: nothing was ever forgotten. */
@@ -385,6 +391,7 @@ export class VersionStore {
     const location = this.#versions.locationOf(version);
     const bytes = this.#values.pairBytesAt(location);
     this.#historyBytes -= bytes;
+    this.#forgottenBytes += bytes;
     if (bytes >= LONG_PAIR_BYTES) this.#grownBytes -= bytes;
     this.#values.free(location);
     this.#versions.free(version);

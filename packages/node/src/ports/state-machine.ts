@@ -46,6 +46,8 @@ export interface StateMachine<Result> {
    * `apply` costs little more than a copy: a snapshot would only write them again. Absent: none.
    */
   readonly grownBytes?: number;
+  /** It is giving back memory in steps, and could not go on during a snapshot. Absent: it never is. */
+  readonly isFreeing?: boolean;
   /** Begins to take in a snapshot of another server of this state machine, or an earlier one. */
   restore(): StateRestorer;
 }

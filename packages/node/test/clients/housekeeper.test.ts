@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { LogEntry } from "@quorate/wire";
 import { ClusterClock } from "../../src/clients/cluster-clock.ts";
 import { Housekeeper } from "../../src/clients/housekeeper.ts";
 import type { Refusal } from "../../src/clients/refusal.ts";
 import { StoreQuota } from "../../src/clients/store-quota.ts";
+import { SnapshotTaker } from "../../src/driver/snapshot-taker.ts";
 import { encodeCommand } from "../../src/kv/command-codec.ts";
 import type { KvCommand, StateCheck } from "../../src/kv/kv-command.ts";
 import type { KvResult } from "../../src/kv/kv-result.ts";
@@ -11,6 +13,7 @@ import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { StoreLimits } from "../../src/kv/store-limits.ts";
 import { StoreWatch } from "../../src/reports/store-watch.ts";
 import type { RaftView } from "../../src/raft/index.ts";
+import { SimSnapshotFiles, SimSnapshotStore } from "../../src/testing/disk/sim-snapshot-store.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { viewOf } from "../testing/checkers/view-of.ts";
 
@@ -28,6 +31,7 @@ class Leader {
   readonly store = new KvStateMachine();
   readonly results: KvResult[] = [];
   hasRoom = true;
+  onApplied: (entry: LogEntry) => void = () => undefined;
   readonly #clusterClock = new ClusterClock(
     () => this.clock.nowMs(),
     () => this.store.clusterTimeMs,
@@ -54,6 +58,19 @@ class Leader {
     this.#housekeeper.onStep(view, view);
   }
 
+  step(role: RaftView["role"]): void {
+    const view = viewOf({ role, origin: { id: "o", founders: [] } });
+    this.#housekeeper.onStep(view, view);
+  }
+
+  /** Overwrites a key so many times, with 100 bytes each 100 ms. */
+  overwrite(times: number): void {
+    for (let at = 0; at < times; at++) {
+      this.put("a", "x".repeat(99));
+      this.clock.pass(100);
+    }
+  }
+
   do(command: KvCommand): KvResult {
     const clusterTimeMs = this.#clusterClock.stamp(1);
     return this.#apply(encodeCommand(command, { clusterTimeMs, session: null }));
@@ -69,6 +86,7 @@ class Leader {
     const result = this.store.apply(entry);
     this.results.push(result);
     this.#housekeeper.onApplied(entry, result);
+    this.onApplied(entry);
     return result;
   }
 }
@@ -107,6 +125,78 @@ test("Housekeeper: a long snapshot costs no more of the history than its limit d
   leader.clock.pass(1000);
   const share = leader.store.historyBytes / LIMITS.historyBytes;
   assert.ok(share > 0.85 && share <= 1, `${share} of the limit is left`);
+});
+
+test("Housekeeper: what is overwritten during a snapshot is compacted down to the limit, no further", () => {
+  const leader = new Leader();
+  leader.overwrite(200);
+  leader.store.snapshot();
+  leader.overwrite(300);
+  const kept = leader.store.revision - leader.store.compactRevision;
+  assert.ok(kept >= 100 && kept <= 115, `${kept} revisions of 100 bytes are kept`);
+});
+
+test("Housekeeper: where each snapshot is due before the last has ended, neither they nor the store grow", () => {
+  const leader = new Leader();
+  const { clock, store } = leader;
+  const calls: (() => void)[] = [];
+  const sizes: number[] = [];
+  const taker = new SnapshotTaker({
+    store: new SimSnapshotStore({
+      files: new SimSnapshotFiles(),
+      current: () => ({ lastIncludedIndex: 0, lastIncludedTerm: 0 }),
+      later: (done) => calls.push(done),
+    }),
+    stateMachine: store,
+    clock,
+    random: { below: () => 0 },
+    logBytes: 1000,
+    snapshotBytes: () => 0,
+    awaitedBytes: () => null,
+    onTaken: (_name, work) => sizes.push(work.bytes) > 0,
+  });
+  leader.onApplied = (entry) => {
+    taker.applied(entry);
+    taker.startIfDue();
+  };
+  for (let round = 0; round < 8; round++) {
+    // The disk takes its time for the first piece, and none for the others.
+    leader.overwrite(500);
+    while (calls.length > 0) {
+      calls.shift()?.();
+      if (taker.takingIndex === null) taker.startIfDue();
+      else clock.pass(0);
+      if (sizes.length > round) break;
+    }
+    const share = store.historyBytes / LIMITS.historyBytes;
+    assert.ok(share < 7, `${share} times the limit after round ${round}`);
+  }
+  assert.equal(sizes.length, 8);
+  assert.ok(Math.max(...sizes) < 2 * LIMITS.historyBytes, `snapshots of ${sizes.join(", ")} bytes`);
+});
+
+test("Housekeeper: a follower gives back what a snapshot has held, though nothing more is written", () => {
+  const member = new Leader();
+  member.step("follower");
+  member.overwrite(1000);
+  const snapshot = member.store.snapshot();
+  member.do({ kind: "compact", revision: member.store.revision });
+  snapshot.release();
+  member.step("follower");
+  member.clock.pass(10);
+  assert.equal(member.store.historyBytes, 100, "only what the newest change has replaced");
+});
+
+test("Housekeeper: a leader that has been a follower has no use for what it noted of another state", () => {
+  const leader = new Leader();
+  leader.overwrite(90);
+  leader.step("follower");
+  leader.store.snapshot();
+  for (let at = 0; at < 300; at++) leader.put("a", "x".repeat(99));
+  leader.do({ kind: "compact", revision: 2 });
+  leader.step("leader");
+  leader.clock.pass(1000);
+  assert.equal(leader.store.compactRevision, 2);
 });
 
 test("Housekeeper: ends a lease when its time is over, and says nothing while there is nothing to say", () => {

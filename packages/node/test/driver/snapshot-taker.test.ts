@@ -14,7 +14,11 @@ const STATE_BYTES = 300 * 1024;
 class Scene {
   readonly clock = new SimClock();
   readonly files = new SimSnapshotFiles();
-  readonly machine = Object.assign(new TapeMachine(), { borrowedBytes: 0, grownBytes: 0 });
+  readonly machine = Object.assign(new TapeMachine(), {
+    borrowedBytes: 0,
+    grownBytes: 0,
+    isFreeing: false,
+  });
   readonly taken: number[] = [];
   readonly calls: (() => void)[] = [];
   awaitedBytes: number | null = null;
@@ -224,6 +228,33 @@ test("SnapshotTaker: a value that is both shared and new is left out once", () =
   Object.assign(scene.machine, { borrowedBytes: LIMIT, grownBytes: LIMIT });
   scene.apply(1, 2 * LIMIT);
   assert.equal(scene.taker.takingIndex, 1);
+});
+
+test("SnapshotTaker: waits while the state gives back memory", () => {
+  const scene = new Scene();
+  scene.machine.isFreeing = true;
+  scene.apply(1, 5000);
+  assert.equal(scene.taker.takingIndex, null);
+  scene.machine.isFreeing = false;
+  scene.taker.startIfDue();
+  assert.equal(scene.taker.takingIndex, 1);
+});
+
+test("SnapshotTaker: waits for that until the log is twice as long, each time", () => {
+  const scene = new Scene();
+  scene.machine.isFreeing = true;
+  for (const [first, bytes] of [
+    [1, 5000],
+    [4, 20_000],
+  ] as const) {
+    scene.apply(first, bytes);
+    scene.apply(first + 1, bytes - 100);
+    assert.equal(scene.taker.takingIndex, null);
+    scene.apply(first + 2, 100);
+    assert.equal(scene.taker.takingIndex, first + 2);
+    scene.clock.pass(1);
+    while (scene.calls.length > 0) scene.endCall();
+  }
 });
 
 test("SnapshotTaker: pieces grow while the log does, up to a limit", () => {
