@@ -44,7 +44,8 @@ function openNamed(context: CommandContext, name: string): LocalCluster {
   nameInHints(context, name);
   const cluster = LocalCluster.open(context.stateRoot, name);
   if (cluster !== null) return cluster;
-  const names = listClusterNames(context.stateRoot);
+  // A folder of that name may be left, with files that a purge did not know.
+  const names = listClusterNames(context.stateRoot).filter((known) => known !== name);
   throw new CommandError("notFound", `there is no local cluster "${name}"`, {
     why: names.length === 0 ? [] : [`there is ${names.map((known) => `"${known}"`).join(", ")}`],
     try: [`quorate up --name ${name}`, "quorate ps -a"],

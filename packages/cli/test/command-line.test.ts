@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
 import { Readable } from "node:stream";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
@@ -219,6 +221,14 @@ test("status: waiting in vain is exit 8", async (context) => {
   const { code, stderr } = await quorate(context, args);
   assert.equal(code, 8);
   assert.match(stderr, /not leader after 200 ms/u);
+});
+
+test("local commands: what is left of a cluster is not offered in its own place", async (context) => {
+  const home = temporaryFolder(context);
+  mkdirSync(join(home, "quorate", "gone", "nodes", "n1"), { recursive: true });
+  const { stderr } = await quorate(context, ["logs", "--name", "gone"], { XDG_STATE_HOME: home });
+  assert.match(stderr, /there is no local cluster "gone"/u);
+  assert.doesNotMatch(stderr, /there is "gone"/u);
 });
 
 test("local commands: without a cluster exit 3 and the way to one; down and ps exit 0", async (context) => {
