@@ -1,4 +1,4 @@
-/** So many marks lie within the limit, about: history is kept that much too long at most. */
+/** So many marks lie within the limit at most: history is kept longer by what lies between two of them. */
 const MARKS = 16;
 
 interface Mark {
