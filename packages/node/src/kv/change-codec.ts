@@ -9,7 +9,7 @@ import {
   writeHeader,
   writeSession,
 } from "./command-parts.ts";
-import { entryMemory } from "./entry-memory.ts";
+import { EntryMemory } from "./entry-memory.ts";
 import { integerIn, setSafeInteger, wordIn } from "./integers.ts";
 import type { ChangeList, CommandEnvelope, DecodedCommand, KeyChange } from "./kv-command.ts";
 import { isKeySize, isValueSize } from "./kv-command.ts";
@@ -32,9 +32,11 @@ interface ChangeBytes {
   readonly end: number;
 }
 
+const memory = new EntryMemory();
+
 /** @throws TypeError when key or value are no Uint8Array. */
 export function encodeChange(change: Change): Uint8Array {
-  const data = entryMemory(sizeOf(change));
+  const data = memory.take(sizeOf(change));
   write(data, new DataView(data.buffer, data.byteOffset, data.length), 0, change);
   return data;
 }
@@ -46,7 +48,7 @@ export function encodeChanges({
 }: ChangeList & CommandEnvelope): Uint8Array {
   let sizeBytes = HEADER_BYTES;
   for (const change of changes) sizeBytes += LENGTH_BYTES + sizeOf(change);
-  const data = entryMemory(sizeBytes);
+  const data = memory.take(sizeBytes);
   const view = new DataView(data.buffer, data.byteOffset, sizeBytes);
   writeHeader(view, 0, { version: 4, kind: 1, flags: 0, clusterTimeMs });
   let at = HEADER_BYTES;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { LASTING_MIN_BYTES } from "@quorate/wire";
-import { entryMemory } from "../../src/kv/entry-memory.ts";
+import { EntryMemory } from "../../src/kv/entry-memory.ts";
 import { WarmBlocks } from "../../src/kv/warm-blocks.ts";
 
 test("WarmBlocks: a block is given out only when the other thread has done with it, and once", () => {
@@ -31,16 +31,17 @@ test("WarmBlocks: another thread writes to all of the next block, shared or not"
   }
 });
 
-test("entryMemory: entries share blocks, and no byte", () => {
-  const entries = Array.from({ length: 100 }, (_, at) => entryMemory(30_001).fill(at));
+test("EntryMemory: entries share blocks, and no byte", () => {
+  const memory = new EntryMemory();
+  const entries = Array.from({ length: 100 }, (_, at) => memory.take(30_001).fill(at));
   assert.equal(new Set(entries.map(({ buffer }) => buffer)).size, 3);
   for (const [at, data] of entries.entries()) {
     assert.deepEqual(data, new Uint8Array(30_001).fill(at));
   }
 });
 
-test("entryMemory: a small entry takes no block, and one that the store may keep has its own memory", () => {
+test("EntryMemory: a small entry takes no block, and one that the store may keep has its own memory", () => {
   for (const sizeBytes of [300, LASTING_MIN_BYTES]) {
-    assert.equal(entryMemory(sizeBytes).buffer.byteLength, sizeBytes);
+    assert.equal(new EntryMemory().take(sizeBytes).buffer.byteLength, sizeBytes);
   }
 });
