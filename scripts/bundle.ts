@@ -16,6 +16,7 @@ import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { InputOptions, OutputChunk, Plugin } from "rolldown";
 import { rolldown } from "rolldown";
+import { PROGRAM_BANNER, starterFiles } from "./bundle/compiled-whole.ts";
 import { withLateMessages } from "./bundle/late-messages.ts";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
@@ -35,7 +36,7 @@ const SQLITE_UNUSED = /(?:^|\/)(?:deps|src|binding\.gyp|README\.md|(?:lib|prebui
 /** What the command starts with, and the daemon with its thread: the two share no files. */
 const COMMAND = { quorate: "packages/cli/src/main.ts" };
 const DAEMON = {
-  quorated: "packages/node/src/main.ts",
+  daemon: "packages/node/src/main.ts",
   "storage-thread": "packages/node/src/storage/storage-thread.ts",
 };
 
@@ -127,7 +128,12 @@ async function bundlePrograms(
     treeshake: { propertyReadSideEffects: false },
   });
   const groups = [{ name: "shared", minShareCount: SHARING_CHUNKS_MIN }];
-  const { output } = await build.write({ dir: UNFINISHED, codeSplitting: { groups } });
+  const { output } = await build.write({
+    dir: UNFINISHED,
+    codeSplitting: { groups },
+    banner: ({ facadeModuleId }) =>
+      facadeModuleId === join(ROOT, DAEMON.daemon) ? PROGRAM_BANNER : "",
+  });
   return output.filter((file) => file.type === "chunk");
 }
 
@@ -202,6 +208,9 @@ const bundles = [
   ...Object.entries(ALONE).map(([name, path]) => bundleAlone(name, path)),
 ];
 const chunks = (await Promise.all(bundles)).flat();
+for (const [name, text] of Object.entries(starterFiles("quorated.js", "daemon.js"))) {
+  writeFileSync(join(UNFINISHED, name), text);
+}
 writeLicenses(chunks);
 copySqlite();
 copyTypes("wire", "client/index.d.ts");

@@ -1,0 +1,49 @@
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { Daemons } from "../harness/daemons.ts";
+import { temporaryFolder } from "../harness/temporary-folder.ts";
+
+/**
+ * At a signal it tells how much compiled code there is, before and after many full garbage collections. They
+ * come from garbage: code does not age in one that is forced.
+ */
+const HOOK = `
+  import { GCProfiler, getHeapCodeStatistics, setFlagsFromString } from "node:v8";
+  function collect() {
+    const profiler = new GCProfiler();
+    profiler.start();
+    globalThis.garbage = new Array(10_000).fill(0);
+    return profiler.stop().statistics.length;
+  }
+  process.on("SIGWINCH", () => {
+    setFlagsFromString("--gc-global");
+    const [before, after] = [1, 10].map((times) => {
+      for (let done = 0; done < times; ) done += collect();
+      return getHeapCodeStatistics().bytecode_and_metadata_size;
+    });
+    console.log(JSON.stringify({ msg: "code", before, after }));
+  });`;
+
+test("the daemon has code that has not run yet, and keeps it: an election waits for no compiler", async (t) => {
+  const hook = join(temporaryFolder(t), "tell-code.mjs");
+  writeFileSync(hook, HOOK);
+  const codeOf = async (path: string): Promise<{ before: number; after: number }> => {
+    const cluster = await Daemons.start(t, {
+      program: fileURLToPath(new URL(`../../../../${path}`, import.meta.url)),
+      environment: () => ({ NODE_OPTIONS: `--import ${hook}` }),
+    });
+    const daemon = await cluster.leader();
+    await daemon.logged(({ msg }) => msg === "ready");
+    daemon.signal("SIGWINCH");
+    const { before, after } = await daemon.logged(({ msg }) => msg === "code");
+    return { before: Number(before), after: Number(after) };
+  };
+  const whole = await codeOf("bin/quorated.js");
+  const withoutStarter = await codeOf("dist/daemon.js");
+  t.diagnostic(JSON.stringify({ whole, withoutStarter }));
+  assert.ok(whole.before > 1.3 * withoutStarter.before);
+  assert.ok(whole.after > 0.95 * whole.before);
+});
