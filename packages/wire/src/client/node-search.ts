@@ -108,20 +108,21 @@ export class NodeSearch {
         onReply: (reply) => {
           if (reply.type === "StatusReply") this.#learn(endpoint, reply.status);
           else if (reply.type === "ErrorReply") this.#failed(endpoint, new AnswerError(reply));
-          this.#askAgain(endpoint, probe);
+          this.#askAgain(endpoint, probe, HURRIED_PAUSE_MS);
         },
         onFailure: (error) => {
           this.#failed(endpoint, error);
-          this.#askAgain(endpoint, probe);
+          // A node that is down will not lead so soon, and to dial it takes longer than to ask another.
+          this.#askAgain(endpoint, probe, EAGER_PAUSE_MS);
         },
       });
   }
 
-  #askAgain(endpoint: string, probe: Probe): void {
+  #askAgain(endpoint: string, probe: Probe, pauseMinMs: number): void {
     probe.request = null;
     if (this.#probes.get(endpoint) !== probe) return;
     const { stack, random } = this.#platform;
-    const pauseMs = pauseAfter(stack.nowMs() - this.#startedAt);
+    const pauseMs = Math.max(pauseMinMs, pauseAfter(stack.nowMs() - this.#startedAt));
     probe.pause = stack.after(pauseMs * (1 + random()), () => this.#ask(endpoint, probe));
   }
 

@@ -8,6 +8,7 @@ import {
   RequestError,
 } from "@quorate/wire/client";
 import { ConnectionError } from "@quorate/wire/net";
+import { systemPlatform } from "../../src/client/client-platform.ts";
 import { rawServer } from "../net/peers.ts";
 import { cluster, refusal, type ScriptedCluster } from "./scripted-node.ts";
 
@@ -142,6 +143,28 @@ test("put: waits through an election, and is applied once", async (t) => {
 
   t.diagnostic(`answered ${Math.round(performance.now() - electedAt)} ms after the election`);
   assert.deepEqual(putCounts(group), [1, 0, 1]);
+});
+
+test("put: a node that is down is dialed after 10 ms, while those that elect are asked after 3", async (t) => {
+  const group = await cluster(t, 2);
+  group.leader = null;
+  await group.node(0).stop();
+  const firstPauseMs = (endpoint: string): Promise<number> =>
+    new Promise((resolve) => {
+      const after: typeof systemPlatform.stack.after = (delayMs, then) => {
+        if (delayMs < 100) resolve(delayMs);
+        return systemPlatform.stack.after(delayMs, then);
+      };
+      const stack = { ...systemPlatform.stack, after, nowMs: () => 0 };
+      const platform = { ...systemPlatform, stack, random: () => 0 };
+      const client = new QuorateClient({ endpoints: [endpoint], sessions: false }, platform);
+      t.after(() => client.close());
+      client.put("k", "v").catch(() => undefined);
+    });
+
+  assert.equal(await firstPauseMs(group.node(0).address), 10);
+  group.members = [group.node(1)];
+  assert.equal(await firstPauseMs(group.node(1).address), 3);
 });
 
 test("put: many that wait for a leader ask no more than one would", async (t) => {
