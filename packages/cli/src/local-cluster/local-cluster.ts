@@ -134,9 +134,10 @@ export class LocalCluster {
     this.claim();
     const node = this.#nodeOf(id);
     const directory = this.#directoryOf(id);
-    const { run, exited } = spawnNode(this.file, node, directory);
+    const { run, exited, stopWatching } = spawnNode(this.file, node, directory);
     const target = { address: addressOf(node), clusterId: this.file.clusterId, nodeId: id };
-    const hello = await awaitReady({ target, exited, observe: () => this.node(id) }, wait);
+    const starting = { target, exited, observe: () => this.node(id) };
+    const hello = await awaitReady(starting, wait).finally(stopWatching);
     if (hello === null) return run;
     const known = { ...run, bootId: hello.bootId, softwareVersion: hello.softwareVersion };
     // Another command may have ended it by now, and noted that.

@@ -25,6 +25,8 @@ export interface SpawnedNode {
   readonly run: RunFile;
   /** Rejects with what the log says when the process ends; never resolves. */
   readonly exited: Promise<never>;
+  /** The start is over: a later end is no failure of it, and its log need not be read. */
+  readonly stopWatching: () => void;
 }
 
 /**
@@ -89,7 +91,7 @@ export function spawnNode(
   child.unref();
   const run = noteProcess(child, node, nodeDirectory);
   const exited = rejectAtExit(child, node, nodeDirectory);
-  return { run, exited };
+  return { run, exited, stopWatching: () => child.removeAllListeners("exit") };
 }
 
 function noteProcess(child: ChildProcess, node: LocalNode, nodeDirectory: string): RunFile {
