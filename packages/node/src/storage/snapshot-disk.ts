@@ -14,6 +14,8 @@ const SHORTAGE_RETRY_MS = 500;
 /** A removed file shrinks by so much at a time: faster than snapshots are written. */
 const FREED_BYTES = 4 * 1024 * 1024;
 const FREEING_PAUSE_MS = 10;
+/** The end of a snapshot brings a garbage collection too: its pause and those of the disk must not add up. */
+const FREEING_DELAY_MS = 500;
 
 /**
  * What may fail about the files of a snapshot folder: each failure is reported once, for good,
@@ -74,10 +76,12 @@ export class SnapshotDisk {
   async releaseRemoved(handle: FileHandle): Promise<void> {
     try {
       const { size, nlink } = await handle.stat();
+      let pauseMs = FREEING_DELAY_MS;
       // Somebody's backup may be another name of the same file.
       for (let left = size - FREED_BYTES; nlink === 0 && left > 0; left -= FREED_BYTES) {
+        await delay(pauseMs, undefined, { signal: this.#stop.signal });
         await handle.truncate(left);
-        await delay(FREEING_PAUSE_MS, undefined, { signal: this.#stop.signal });
+        pauseMs = FREEING_PAUSE_MS;
       }
     } catch {
       // The storage stops, or the file was opened for reading only. Closing frees the rest.
