@@ -17,13 +17,15 @@ test(
     keepRunDirectory(kept);
     const left = makeRunDirectory(parent);
     writeFileSync(join(left, "owner.json"), JSON.stringify({ pid: process.pid, startTime: "1" }));
-    const command = ["-e", "setTimeout(() => {}, 60_000)", "--", `--data-dir=${left}/n1/data`];
-    const node = spawn(process.execPath, command, { stdio: "ignore" });
+    const program = "console.log('up'); setTimeout(() => {}, 60_000)";
+    const command = ["-e", program, "--", `--data-dir=${left}/n1/data`];
+    const node = spawn(process.execPath, command, { stdio: ["ignore", "pipe", "ignore"] });
     t.after(() => {
       node.kill("SIGKILL");
       rmSync(parent, { recursive: true, force: true });
     });
-    await once(node, "spawn");
+    // A process that was only just spawned may have no command line yet.
+    await once(node.stdout, "data");
     const ended = once(node, "exit");
     const swept = sweepLeftovers(parent);
     assert.deepEqual(swept, [`process ${node.pid} of ${left}`, left]);
