@@ -48,7 +48,6 @@ async function run(config: NodeConfig): Promise<void> {
       onFailure: (error) => endOnDiskFailure(log, error),
     });
     // The daemon is compiled whole, and V8 would drop what has not run for some collections: an election.
-    // Only now, as the storage thread starts faster under the usual flags.
     setFlagsFromString("--no-flush-bytecode");
     signals.serves(server);
     const { listenAddress: address, bootId } = server;
