@@ -8,7 +8,7 @@ import { entrySizeBytes } from "./raft-log.ts";
 import type { LeaderState, RaftState } from "./raft-state.ts";
 import { becomeFollower } from "./raft-state.ts";
 import { confirmReads, tickWaitingReads } from "./read-index.ts";
-import { sendAppend, sendHeartbeat } from "./replication.ts";
+import { sendHeartbeat } from "./replication.ts";
 
 /** One tick of a leader: heartbeats, the check of its quorum, and what has a time limit. */
 export function tickLeader(state: RaftState, leader: LeaderState): void {
@@ -31,10 +31,17 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
     confirmReads(state, leader);
   }
   for (const progress of leader.progress.values()) {
-    if (isHeartbeatDue) sendHeartbeat(state, leader, progress);
-    // A commit that no append carried reaches the followers within a tick.
-    else if (progress.sentCommit < state.commitIndex) sendAppend(state, leader, progress, []);
+    progress.confirmedLastReads = false;
+    if (isHeartbeatDue || lacksNews(state, leader, progress)) {
+      sendHeartbeat(state, leader, progress);
+    }
   }
+}
+
+/** A commit that no append carried reaches every follower within a tick, and so does a round that reads wait for. */
+function lacksNews(state: RaftState, leader: LeaderState, progress: Progress): boolean {
+  const awaitedRound = leader.roundInFlight?.round ?? 0;
+  return progress.sentCommit < state.commitIndex || progress.sentRound < awaitedRound;
 }
 
 /**

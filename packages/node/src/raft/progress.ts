@@ -44,6 +44,10 @@ export class Progress {
   doubtedFromRound: number | null = null;
   /** Highest confirmation round that the follower echoed (Diss. §6.4). */
   ackedRound = 0;
+  /** Highest confirmation round sent. */
+  sentRound = 0;
+  /** It was among those whose echo confirmed the last reads, and no tick has come since. */
+  confirmedLastReads = false;
   /** Highest `leaderCommit` sent. */
   sentCommit: LogIndex = 0;
   catchUp: CatchUp = { targetIndex: 0, rounds: 0, elapsedTicks: 0 };

@@ -1,6 +1,6 @@
 import type { NodeId, ReadIndex, ReadIndexReply, RequestId } from "@quorate/wire";
 import { assert } from "./assert.ts";
-import { quorumReached } from "./quorum.ts";
+import { hasQuorum, quorumReached } from "./quorum.ts";
 import { sendHeartbeat } from "./replication.ts";
 import type { LeaderState, PendingRead, RaftState } from "./raft-state.ts";
 import { abortReads } from "./raft-state.ts";
@@ -77,8 +77,22 @@ export function startReadRound(state: RaftState, leader: LeaderState): void {
     reads: leader.waitingReads,
   };
   leader.waitingReads = [];
-  for (const progress of leader.progress.values()) sendHeartbeat(state, leader, progress);
+  sendRound(state, leader);
   confirmReads(state, leader);
+}
+
+/**
+ * Where one round follows another, the quorum that was quickest is asked again: more echoes would come too late
+ * to count. The others are asked at the next tick if the round still waits then (decision 0016).
+ */
+function sendRound(state: RaftState, leader: LeaderState): void {
+  const knowsQuickest = hasQuorum(
+    state.configuration,
+    (id) => id === state.nodeId || leader.progress.get(id)?.confirmedLastReads === true,
+  );
+  for (const progress of leader.progress.values()) {
+    if (!knowsQuickest || progress.confirmedLastReads) sendHeartbeat(state, leader, progress);
+  }
 }
 
 /** Releases the reads of a round that a quorum has echoed: this server led after it began. */
@@ -91,6 +105,9 @@ export function confirmReads(state: RaftState, leader: LeaderState): void {
   leader.confirmedRound = Math.max(leader.confirmedRound, confirmed);
   if (roundInFlight === null || confirmed < roundInFlight.round) return;
   leader.roundInFlight = null;
+  for (const progress of leader.progress.values()) {
+    progress.confirmedLastReads = progress.ackedRound >= roundInFlight.round;
+  }
   for (const read of roundInFlight.reads) releaseRead(state, read, roundInFlight.readIndex);
 }
 

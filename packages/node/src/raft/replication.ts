@@ -59,7 +59,7 @@ function sendNextEntries(state: RaftState, leader: LeaderState, progress: Progre
  * Sends `entries`, which follow `nextIndex - 1`, or none: then only the commit index and the round.
  * Where what comes before is in the log no more, the message is one that any log agrees with.
  */
-export function sendAppend(
+function sendAppend(
   state: RaftState,
   leader: LeaderState,
   progress: Progress,
@@ -83,6 +83,7 @@ export function sendAppend(
     round: leader.round,
   };
   progress.sentCommit = state.commitIndex;
+  progress.sentRound = leader.round;
   // Before its own disk has the entries: it counts itself only afterwards (Diss. §10.2.1).
   state.send(progress.id, request);
 }

@@ -145,11 +145,8 @@ test("ReadIndex: reads that wait together share one round, later ones the next (
     answered.readStates.map(({ requestId }) => requestId),
     ids.slice(0, 2),
   );
-  assert.deepEqual(roundsOf(answered), [
-    ["n2", 2],
-    ["n3", 2],
-  ]);
-  const { readStates } = server.receive("n3", echo(server, 2));
+  assert.deepEqual(roundsOf(answered), [["n2", 2]]);
+  const { readStates } = server.receive("n2", echo(server, 2));
   assert.deepEqual(
     readStates.map(({ requestId }) => requestId),
     ids.slice(2),
@@ -166,6 +163,45 @@ test("ReadIndex: a lost round is repeated by the heartbeat (Diss. §6.4)", () =>
     ["n3", 1],
   ]);
   assert.deepEqual(server.receive("n3", echo(server, 1)).readStates, [{ requestId, readIndex: 1 }]);
+});
+
+/** A leader of five whose first reads were just confirmed by n3 and n5. */
+function afterFirstReads(): ServerUnderTest {
+  const server = new ServerUnderTest({ voters: FIVE }).lead();
+  assert.equal(roundsOf(server.tick(1)).length, 4, "a heartbeat, so the next tick has none");
+  server.step((core) => core.readIndex());
+  server.receive("n5", echo(server, 1));
+  assert.equal(server.receive("n3", echo(server, 1)).readStates.length, 1);
+  return server;
+}
+
+const askedFor = (server: ServerUnderTest): string[] =>
+  roundsOf(server.step((core) => core.readIndex())).map(([to]) => to);
+
+test("ReadIndex: a round that follows another goes to the quorum that was quickest", () => {
+  const server = afterFirstReads();
+  server.receive("n2", echo(server, 1));
+  assert.deepEqual(askedFor(server), ["n3", "n5"]);
+  assert.deepEqual(server.receive("n3", echo(server, 2)).readStates, []);
+  assert.equal(server.receive("n5", echo(server, 2)).readStates.length, 1);
+});
+
+test("ReadIndex: a round that still waits at the next tick goes to the others, who replace a silent one", () => {
+  const server = afterFirstReads();
+  askedFor(server);
+  server.receive("n3", echo(server, 2));
+  assert.deepEqual(roundsOf(server.tick(1)), [
+    ["n2", 2],
+    ["n4", 2],
+  ]);
+  assert.equal(server.receive("n4", echo(server, 2)).readStates.length, 1);
+  assert.deepEqual(askedFor(server), ["n3", "n4"]);
+});
+
+test("ReadIndex: after a tick without reads, a round goes to everybody again", () => {
+  const server = afterFirstReads();
+  server.tick(1);
+  assert.deepEqual(askedFor(server), ["n2", "n3", "n4", "n5"]);
 });
 
 test("ReadIndex: a round needs a majority of each half while joint (Raft §6)", () => {
