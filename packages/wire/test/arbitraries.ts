@@ -585,7 +585,10 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     syncP50Ms: orNull(measure),
     syncMaxMs: orNull(measure),
   }),
-  Status: message("Status", { requestId: integer }),
+  Status: fc.oneof(
+    message("Status", { requestId: integer }),
+    message("Status", { requestId: integer, leadWaitMs: measure.filter((ms) => ms > 0) }),
+  ),
   MoveLeader: message("MoveLeader", { requestId: integer, target: orNull(identifier) }),
   Subscribe: message("Subscribe", {
     requestId: integer,

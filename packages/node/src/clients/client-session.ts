@@ -4,6 +4,7 @@ import type {
   PutRequest,
   RangeRequest,
   RequestId,
+  StatusRequest,
   SubscribeRequest,
   WireMessage,
 } from "@quorate/wire";
@@ -14,6 +15,7 @@ import { AnswerQueue } from "./answer-queue.ts";
 import type { AnswerTurns } from "./answer-turns.ts";
 import type { ClientWatchesOptions } from "./client-watches.ts";
 import { ClientWatches } from "./client-watches.ts";
+import type { LeadershipWaits } from "./leadership-waits.ts";
 import type { AnsweredRequest, Asker, RequestRouter } from "./request-router.ts";
 import { Subscription } from "../reports/subscription.ts";
 import type { SubscriptionOptions } from "../reports/subscription.ts";
@@ -28,6 +30,8 @@ export interface ClientSessionOptions {
   readonly turns: AnswerTurns;
   /** Shared by all clients of the node. */
   readonly unread: UnreadAnswers;
+  /** Shared by all clients of the node. */
+  readonly leadershipWaits: LeadershipWaits;
   readonly watches: Pick<ClientWatchesOptions, "hub" | "store">;
   /** What a subscription needs beside its request and its sink. */
   readonly streams: Omit<SubscriptionOptions, "request" | "sink">;
@@ -119,6 +123,7 @@ export class ClientSession implements ConnectionHandlers {
   onClose(): void {
     this.#answers.close();
     this.#watches.close();
+    this.#options.leadershipWaits.forget(this);
     for (const requestId of this.#streams.keys()) this.#endStream(requestId);
   }
 
@@ -143,9 +148,7 @@ export class ClientSession implements ConnectionHandlers {
     const { router } = this.#options;
     const { requestId } = request;
     if (request.type === "Status") {
-      // It tells whether the node is well: that does not wait behind values.
-      const answer = (): void => router.handle(request, this.#reply);
-      this.#answers.whenRoom(requestId, answer, true);
+      this.#status(request);
     } else if (request.type === "AimFault") {
       // The fault may end the process before this turn does.
       router.handle(request, this.#reply);
@@ -160,6 +163,16 @@ export class ClientSession implements ConnectionHandlers {
     } else {
       router.handle(request, this.#reply, this.#writer);
     }
+  }
+
+  #status(request: StatusRequest): void {
+    const { router, leadershipWaits } = this.#options;
+    const { requestId, leadWaitMs } = request;
+    // It tells whether the node is well: that does not wait behind values.
+    const answer = (): void =>
+      this.#answers.whenRoom(requestId, () => router.handle(request, this.#reply), true);
+    if (leadWaitMs === undefined) answer();
+    else leadershipWaits.add(this, leadWaitMs, answer);
   }
 
   #answer(reply: ClientReply, requestBytes = 0): void {

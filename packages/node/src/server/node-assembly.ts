@@ -19,6 +19,7 @@ import type { Shortage } from "../storage/index.ts";
 import type { PeerStart } from "../transport/peer-admission.ts";
 import { TcpTransport } from "../transport/tcp-transport.ts";
 import { AnswerTurns } from "../clients/answer-turns.ts";
+import { LeadershipWaits } from "../clients/leadership-waits.ts";
 import { Housekeeper } from "../clients/housekeeper.ts";
 import { WatchHub } from "../clients/watch-hub.ts";
 import { ClientSession } from "../clients/client-session.ts";
@@ -72,6 +73,7 @@ export class NodeAssembly {
   readonly #aimed: AimedFaults | null;
   readonly #lab: LabRequests;
   readonly #answerTurns: AnswerTurns;
+  readonly #leadershipWaits: LeadershipWaits;
   readonly #unread = new UnreadAnswers();
   readonly #shortages: ShortageWatch;
   readonly #watches: WatchHub;
@@ -94,6 +96,7 @@ export class NodeAssembly {
       confirm: (done) => this.driver.readIndex(({ kind }) => done(kind === "ready")),
     });
     this.#answerTurns = new AnswerTurns(clock);
+    this.#leadershipWaits = new LeadershipWaits(clock);
     this.transport = this.#createTransport();
     this.#faults = new FaultSwitch({
       nodeId: identity.nodeId,
@@ -343,6 +346,7 @@ export class NodeAssembly {
       telemetry: this.telemetry,
       turns: this.#answerTurns,
       unread: this.#unread,
+      leadershipWaits: this.#leadershipWaits,
       watches: { hub: this.#watches, store: this.store },
       streams: {
         bootId: this.#options.identity.bootId,
@@ -422,6 +426,7 @@ export class NodeAssembly {
       onStep: (view) => {
         this.#membership.observe(view);
         this.#shortages.look();
+        this.#leadershipWaits.observe(view.role === "leader");
       },
     });
   }

@@ -4,6 +4,7 @@ import { listen } from "@quorate/wire/net";
 import type { KvResult } from "../../src/kv/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { AnswerTurns } from "../../src/clients/answer-turns.ts";
+import { LeadershipWaits } from "../../src/clients/leadership-waits.ts";
 import { WatchHub } from "../../src/clients/watch-hub.ts";
 import { UnreadAnswers } from "../../src/clients/unread-answers.ts";
 import { ClientSession } from "../../src/clients/client-session.ts";
@@ -76,6 +77,7 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
         telemetry,
         turns: new AnswerTurns(systemClock),
         unread: new UnreadAnswers(),
+        leadershipWaits: new LeadershipWaits(systemClock),
         watches: { hub: new WatchHub(store, systemClock), store },
         streams: { bootId: "b", clock: systemClock, events: new EventRing(1), status: unused },
       }),

@@ -1,4 +1,4 @@
-import type { NodeStatus } from "../client-messages.ts";
+import type { NodeStatus, StatusRequest } from "../client-messages.ts";
 import type { ConnectionError, StackTimer } from "../net/index.ts";
 import { AttemptLog } from "./attempt-log.ts";
 import type { ClientPlatform } from "./client-platform.ts";
@@ -11,7 +11,10 @@ import { AnswerError, type Attempt } from "./request-error.ts";
  */
 export type NodeNeed = "leader" | "led" | "any";
 
-/** How often nodes are asked during an election, which takes a few hundred milliseconds. */
+/** A node that did not lead is asked to answer as soon as it does, and after so long in any case. */
+const LEAD_WAIT_MS = 50;
+
+/** How often nodes that do not wait, or are down, are asked during an election, which takes a few hundred milliseconds. */
 const EAGER_MS = 1000;
 const EAGER_PAUSE_MS = 10;
 const PATIENT_PAUSE_MS = 100;
@@ -26,6 +29,8 @@ export interface Waiter {
   readonly avoid: string | null;
   onFound(endpoint: string): void;
 }
+
+type Question = Pick<StatusRequest, "leadWaitMs">;
 
 interface Probe {
   request: LinkRequest | null;
@@ -100,30 +105,41 @@ export class NodeSearch {
     }
   }
 
-  #ask(endpoint: string, probe: Probe): void {
+  /** The first question to a node does not wait: its answer may name the leader, or be all that is needed. */
+  #ask(endpoint: string, probe: Probe, question: Question = {}): void {
+    const { stack } = this.#platform;
+    const askedMs = stack.nowMs();
     probe.pause = null;
     probe.request = this.#nodes
       .link(endpoint)
-      .request((requestId) => ({ type: "Status", requestId }), {
+      .request((requestId) => ({ type: "Status", requestId, ...question }), {
         onReply: (reply) => {
           if (reply.type === "StatusReply") this.#learn(endpoint, reply.status);
           else if (reply.type === "ErrorReply") this.#failed(endpoint, new AnswerError(reply));
-          this.#askAgain(endpoint, probe, HURRIED_PAUSE_MS);
+          const isFirst = question.leadWaitMs === undefined;
+          const pauseMs = isFirst ? 0 : this.#pauseMs(HURRIED_PAUSE_MS) - (stack.nowMs() - askedMs);
+          this.#askAgain(endpoint, probe, pauseMs, { leadWaitMs: LEAD_WAIT_MS });
         },
         onFailure: (error) => {
           this.#failed(endpoint, error);
           // A node that is down will not lead so soon, and to dial it takes longer than to ask another.
-          this.#askAgain(endpoint, probe, EAGER_PAUSE_MS);
+          this.#askAgain(endpoint, probe, this.#pauseMs(EAGER_PAUSE_MS), {});
         },
       });
   }
 
-  #askAgain(endpoint: string, probe: Probe, pauseMinMs: number): void {
+  /** From one question to the next. */
+  #pauseMs(minMs: number): number {
+    const { stack, random } = this.#platform;
+    return Math.max(minMs, pauseAfter(stack.nowMs() - this.#startedAt)) * (1 + random());
+  }
+
+  #askAgain(endpoint: string, probe: Probe, pauseMs: number, question: Question): void {
     probe.request = null;
     if (this.#probes.get(endpoint) !== probe) return;
-    const { stack, random } = this.#platform;
-    const pauseMs = Math.max(pauseMinMs, pauseAfter(stack.nowMs() - this.#startedAt));
-    probe.pause = stack.after(pauseMs * (1 + random()), () => this.#ask(endpoint, probe));
+    const ask = (): void => this.#ask(endpoint, probe, question);
+    if (pauseMs > 0) probe.pause = this.#platform.stack.after(pauseMs, ask);
+    else ask();
   }
 
   #failed(endpoint: string, error: ConnectionError | AnswerError): void {

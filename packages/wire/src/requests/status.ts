@@ -1,4 +1,5 @@
-import { asInteger } from "../codec/checks.ts";
+import { asInteger, asMeasure } from "../codec/checks.ts";
+import { type Codec, fieldOr, withoutDefaults } from "../codec/codec.ts";
 import { asNodeStatus } from "../codec/node-status.ts";
 import { plainCodec } from "../codec/plain-codec.ts";
 import type { RequestId } from "../ids.ts";
@@ -9,6 +10,11 @@ import type { RequestDefinition } from "./definition.ts";
 export interface StatusRequest {
   readonly type: "Status";
   readonly requestId: RequestId;
+  /**
+   * A node that does not lead may keep its answer for so many ms, and gives it as soon as it leads.
+   * Absent or 0: it answers at once, as nodes of older releases always do.
+   */
+  readonly leadWaitMs?: number;
 }
 
 export interface StatusReply {
@@ -17,10 +23,22 @@ export interface StatusReply {
   readonly status: NodeStatus;
 }
 
+/** Fields: requestId, leadWaitMs. */
+const statusCodec: Codec<StatusRequest> = {
+  code: 0x23,
+  toFields: (m, code) => withoutDefaults([code, m.requestId, m.leadWaitMs ?? 0], [0]),
+  fromFields: (fields) => {
+    const requestId = asInteger(fields[1], "Status.requestId");
+    const leadWaitMs = asMeasure(fieldOr(fields, 2, 0), "Status.leadWaitMs");
+    // Programs of the first release compare a decoded request with the two fields that it had.
+    return { type: "Status", requestId, ...(leadWaitMs === 0 ? {} : { leadWaitMs }) };
+  },
+};
+
 export const statusRequest: RequestDefinition<StatusRequest, StatusReply, "anyNode"> = {
   answeredBy: "anyNode",
   effect: "read",
-  request: plainCodec("Status", 0x23, { requestId: asInteger }),
+  request: statusCodec,
   replies: {
     StatusReply: plainCodec("StatusReply", 0x33, { requestId: asInteger, status: asNodeStatus }),
   },

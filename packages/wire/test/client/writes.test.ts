@@ -7,6 +7,7 @@ import {
   type QuorateClientOptions,
   RequestError,
 } from "@quorate/wire/client";
+import type { ClientReply } from "@quorate/wire";
 import { ConnectionError } from "@quorate/wire/net";
 import { systemPlatform } from "../../src/client/client-platform.ts";
 import { rawServer } from "../net/peers.ts";
@@ -145,7 +146,7 @@ test("put: waits through an election, and is applied once", async (t) => {
   assert.deepEqual(putCounts(group), [1, 0, 1]);
 });
 
-test("put: a node that is down is dialed after 10 ms, while those that elect are asked after 3", async (t) => {
+test("put: a node that is down is dialed after 10 ms, while those that elect and do not wait are asked after 3", async (t) => {
   const group = await cluster(t, 2);
   group.leader = null;
   await group.node(0).stop();
@@ -165,6 +166,33 @@ test("put: a node that is down is dialed after 10 ms, while those that elect are
   assert.equal(await firstPauseMs(group.node(0).address), 10);
   group.members = [group.node(1)];
   assert.equal(await firstPauseMs(group.node(1).address), 3);
+});
+
+test("put: a node that does not lead is asked to answer when it does, and not asked meanwhile", async (t) => {
+  const group = await cluster(t, 1);
+  const node = group.node(0);
+  group.leader = null;
+  const held = Promise.withResolvers<() => void>();
+  node.react = (request, connection) => {
+    if (request.type !== "Status" || request.leadWaitMs === undefined) {
+      return group.answer(node, request);
+    }
+    held.resolve(() => connection.send(group.answer(node, request) as ClientReply));
+    return "silence";
+  };
+  const client = new QuorateClient({ endpoints: group.endpoints, sessions: false });
+  t.after(() => client.close());
+
+  const put = client.put("k", "v");
+  const answer = await held.promise;
+  group.leader = node;
+  answer();
+  await put;
+
+  assert.deepEqual(
+    node.requests.map((request) => (request.type === "Status" ? request.leadWaitMs : request.type)),
+    [undefined, 50, "Put"],
+  );
 });
 
 test("put: many that wait for a leader ask no more than one would", async (t) => {

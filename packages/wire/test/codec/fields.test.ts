@@ -38,6 +38,7 @@ const LENGTHS: Readonly<Record<string, number>> = {
   Get: 6,
   Put: 6,
   Delete: 5,
+  Status: 3,
   GetReply: 9,
   Subscribe: 6,
   ErrorReply: 8,
@@ -47,6 +48,7 @@ const LENGTHS: Readonly<Record<string, number>> = {
 function defaultsOf(type: string): readonly unknown[] {
   const defaults = Object.values(laterFields[type] ?? {});
   // These are not there at all where they have their defaults.
+  if (type === "Status") return [0];
   return type === "Hello" ? [...defaults, null, false, null] : defaults;
 }
 

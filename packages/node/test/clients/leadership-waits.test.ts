@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LEADERSHIP_WAIT_MAX_MS, LeadershipWaits } from "../../src/clients/leadership-waits.ts";
+import { SimClock } from "../server/sim-clock.ts";
+
+function waiting() {
+  const clock = new SimClock();
+  const waits = new LeadershipWaits(clock);
+  const told: [string, number][] = [];
+  const add = (name: string, waitMs: number, asker: object = {}): void =>
+    waits.add(asker, waitMs, () => told.push([name, clock.nowMs()]));
+  return { clock, waits, told, add };
+}
+
+test("LeadershipWaits: a wait ends once, when the node leads; at a leader there is none", () => {
+  const { clock, waits, told, add } = waiting();
+  add("before", 50);
+  waits.observe(false);
+  clock.pass(20);
+  waits.observe(true);
+  waits.observe(true);
+  add("after", 50);
+  clock.pass(100);
+  assert.deepEqual(told, [
+    ["before", 20],
+    ["after", 20],
+  ]);
+});
+
+test("LeadershipWaits: at a node that no longer leads, a wait ends at its time or at the limit", () => {
+  const { clock, waits, told, add } = waiting();
+  waits.observe(true);
+  waits.observe(false);
+  add("short", 50);
+  add("endless", 1e15);
+  clock.pass(2 * LEADERSHIP_WAIT_MAX_MS);
+  waits.observe(true);
+  assert.deepEqual(told, [
+    ["short", 50],
+    ["endless", LEADERSHIP_WAIT_MAX_MS],
+  ]);
+});
+
+test("LeadershipWaits: a client that has gone is not told, and others are", () => {
+  const { clock, waits, told, add } = waiting();
+  const gone = {};
+  add("gone", 50, gone);
+  add("there", 50);
+  waits.forget(gone);
+  clock.pass(100);
+  assert.deepEqual(told, [["there", 50]]);
+});
