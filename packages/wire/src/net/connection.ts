@@ -113,7 +113,7 @@ export class Connection {
 
   /**
    * Queues `message`: it is written with all others of this turn of the loop when the turn ends,
-   * or at {@link flush}. Dropped without a word once the connection is not open: `onClose` tells.
+   * when they are many, or at {@link flush}. Dropped without a word once the connection is not open: `onClose` tells.
    *
    * @throws EncodeError when it is larger than a frame can be; nothing is queued then.
    */

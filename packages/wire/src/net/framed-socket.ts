@@ -19,6 +19,12 @@ const PIECE_BYTES: number = 256 * 1024;
 /** After so many single frames, each behind a read, the next does not wait for company. */
 const LOCKSTEP_FRAMES = 32;
 
+/**
+ * So many frames leave without waiting for the end of the turn. Else, on one busy connection, each side would
+ * sit idle while the other works through everything that is under way.
+ */
+const GATHERED_FRAMES_MAX = 64;
+
 /** How long a socket that was ended waits for the other side to end it too. */
 const LINGER_MS = 1000;
 
@@ -36,7 +42,7 @@ export interface FramedSocketHandlers {
   onClose(error: ConnectionError | null): void;
 }
 
-/** Frames over one socket: one write a turn, bounded queue, and every fault as a ConnectionError. */
+/** Frames over one socket: few writes a turn, bounded queue, and every fault as a ConnectionError. */
 export class FramedSocket {
   readonly address: string;
   handlers: FramedSocketHandlers;
@@ -56,6 +62,7 @@ export class FramedSocket {
   /** Whether something came since the last frame was written, and for how many frames in a row that held. */
   #wasRead = false;
   #lockstepFrames = 0;
+  #gatheredFrames = 0;
 
   constructor(
     socket: ByteStream,
@@ -106,8 +113,8 @@ export class FramedSocket {
   }
 
   /**
-   * Queues a frame, or a part of one, until {@link flush} or the end of this turn; where the two sides take turns, it leaves at
-   * once. Dropped when not open.
+   * Queues a frame, or a part of one, until {@link flush} or the end of this turn; where the two sides take turns, or many
+   * wait, it leaves at once. Dropped when not open.
    */
   write(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
     if (this.#state !== "open") return;
@@ -115,9 +122,12 @@ export class FramedSocket {
     const isInStep = this.#wasRead && this.#flushTimer === null;
     this.#lockstepFrames = isInStep ? this.#lockstepFrames + 1 : 0;
     this.#wasRead = false;
+    this.#gatheredFrames += 1;
     if (this.#lockstepFrames > LOCKSTEP_FRAMES) {
       this.flush();
       this.#poll?.wait();
+    } else if (this.#gatheredFrames >= GATHERED_FRAMES_MAX) {
+      this.flush();
     }
     if (this.#overflows()) {
       const message = `the other side does not read: ${this.queuedBytes} bytes wait for it`;
@@ -140,6 +150,7 @@ export class FramedSocket {
   flush(): void {
     this.#flushTimer?.cancel();
     this.#flushTimer = null;
+    this.#gatheredFrames = 0;
     if (this.#state !== "open") return;
     while (!this.#isFull && this.#outgoing.sizeBytes > 0) this.#hand(PIECE_BYTES);
   }

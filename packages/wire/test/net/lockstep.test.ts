@@ -20,3 +20,12 @@ test("FramedSocket: a frame leaves at once while the sides take turns, and waits
   assert.equal(waitingOf(3), 2);
   assert.equal(waitingOf(3), 3);
 });
+
+test("FramedSocket: of many frames in one turn, every 64 leave without waiting for its end", () => {
+  const { socket } = looseSocket(systemStack);
+  const waitingAfter = (frames: number): number => {
+    for (let left = frames; left > 0; left -= 1) socket.write(FRAME);
+    return socket.queuedBytes / FRAME.length;
+  };
+  assert.deepEqual([63, 1, 63, 1].map(waitingAfter), [63, 0, 63, 0]);
+});
