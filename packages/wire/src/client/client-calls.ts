@@ -4,7 +4,8 @@ import { type CallRequest, callRequest } from "./call-request.ts";
 import { invalidArgument } from "./invalid-argument.ts";
 import type { PassedOptions, RequestLimits } from "./options-argument.ts";
 import { RequestError } from "./request-error.ts";
-import { type OpenedSession, type SendWrite, SessionWrites } from "./session-writes.ts";
+import { type SendWrite, SessionWrite } from "./session-writes.ts";
+import { type OpenedSession, Sessions } from "./sessions.ts";
 import type { BegunCall } from "./shared-call.ts";
 
 const OUTSTANDING_MAX = 4096;
@@ -25,14 +26,14 @@ export interface ClientPart {
 
 /**
  * Every request of one client from its first attempt to its answer. It limits how many are under way,
- * makes writes in the client's session, and knows the newest revision that an answer told.
+ * makes writes in the client's sessions, and knows the newest revision that an answer told.
  */
 export class ClientCalls {
   readonly context: CallContext;
   /** Of a request that has no time limit of its own, in ms. */
   readonly timeoutMs: number;
   readonly #parts: Set<ClientPart> = new Set();
-  readonly #session: SessionWrites | null;
+  readonly #sessions: Sessions | null;
   #revision = 0;
   #outstanding = 0;
   #outstandingBytes = 0;
@@ -41,7 +42,7 @@ export class ClientCalls {
   constructor(context: CallContext, { timeoutMs, sessions }: ClientCallsOptions) {
     this.context = context;
     this.timeoutMs = timeoutMs;
-    this.#session = sessions ? this.#createSession() : null;
+    this.#sessions = sessions ? this.#createSessions() : null;
   }
 
   /** Highest revision of the store that an answer told: no read may go back behind it. */
@@ -64,16 +65,17 @@ export class ClientCalls {
     limits: RequestLimits,
     build: (session: () => SessionOperation | null) => CallRequest<Result>,
   ): Promise<Result> {
-    const session = this.#session;
+    const sessions = this.#sessions;
     return this.#admit(sizeBytes, (owner) => {
-      if (session === null) {
+      if (sessions === null) {
         const request = build(() => null);
         this.#begin({ request, effect: request.effect, limits, owner });
       } else {
         const send: SendWrite<Result> = (operation, left, writer) => {
           this.#begin({ request: build(operation), effect: "once", limits: left, owner: writer });
         };
-        session.run(limits, send, owner);
+        const { stack } = this.context.platform;
+        new SessionWrite(sessions, stack, { limits, send, owner }).begin(limits);
       }
     });
   }
@@ -104,20 +106,20 @@ export class ClientCalls {
   }
 
   /**
-   * Ends every request and part with a RequestError `closed`, and the session where a leader is
+   * Ends every request and part with a RequestError `closed`, and the sessions where a leader is
    * connected.
    */
   close(): void {
     this.#closed = true;
     for (const part of this.#parts) part.end(closedError());
     this.#parts.clear();
-    this.#endSession();
+    this.#sessions?.close();
     this.context.members.stop();
     this.context.underWay.close("the client was closed");
   }
 
-  #createSession(): SessionWrites {
-    return new SessionWrites({
+  #createSessions(): Sessions {
+    return new Sessions({
       stack: this.context.platform.stack,
       open: () =>
         // Writes wait for this, each up to its own time limit. So it has none itself.
@@ -141,15 +143,14 @@ export class ClientCalls {
             read: sessionOf,
           }),
         ).promise,
+      end: (sessionId) => this.#endSession(sessionId),
     });
   }
 
   /** Tells a connected leader to forget the session. Without one, the session expires by itself. */
-  #endSession(): void {
-    const sessionId = this.#session?.sessionId ?? null;
+  #endSession(sessionId: number): void {
     const { nodes } = this.context;
-    this.#session?.close();
-    if (sessionId === null || nodes.leader === null) return;
+    if (nodes.leader === null) return;
     const link = nodes.link(nodes.leader);
     if (!link.isConnected) return;
     link.request((requestId) => ({ type: "CloseSession", requestId, sessionId }), {

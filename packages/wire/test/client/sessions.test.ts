@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 
-import type { ClientRequest, SessionOperation } from "@quorate/wire";
+import type { ClientReply, ClientRequest, SessionOperation, SessionReply } from "@quorate/wire";
 import { QuorateClient, RequestError } from "@quorate/wire/client";
+import { systemPlatform } from "../../src/client/client-platform.ts";
 import { cluster, refusal, type ScriptedCluster, type ScriptedNode } from "./scripted-node.ts";
 
 /** It has so much time that no request is sent again for want of an answer, however slow this machine is. */
@@ -156,27 +157,126 @@ test("session: one that is over after an attempt of unknown outcome leaves it un
   assert.equal(putsOf(group).length, 2);
 });
 
-test("session: never more than 64 writes of it wait for their answers", async (t) => {
-  const group = await cluster(t);
-  const client = clientOf(t, group);
+/** The leader keeps its answers to puts until the returned function is called. */
+function holdPuts(group: ScriptedCluster, other = group.answer.bind(group)): () => void {
   const leader = group.node(0);
   const held: (() => void)[] = [];
   leader.react = (request, connection) => {
-    if (request.type !== "Put") return group.answer(leader, request);
+    if (request.type !== "Put") return other(leader, request);
     held.push(() => connection.send(group.answer(leader, request) as never));
     return "silence";
   };
-  const puts = Array.from({ length: 70 }, (_, at) => client.put(`k${at}`, "v"));
-  while (held.length < 64) await leader.next("Put");
-  const serials = putsOf(group).map((operation) => operation?.serial);
-  assert.deepEqual([serials.length, Math.max(...serials.map(Number))], [64, 64]);
-  leader.react = (request) => group.answer(leader, request);
-  for (const answer of held) answer();
-  await Promise.all(puts);
-  assert.equal(Math.max(...putsOf(group).map((operation) => operation?.serial ?? 0)), 70);
+  return () => {
+    leader.react = (request) =>
+      request.type === "Put" ? group.answer(leader, request) : other(leader, request);
+    for (const answer of held) answer();
+  };
+}
+
+function putMany(client: QuorateClient, count: number): Promise<unknown> {
+  return Promise.all(Array.from({ length: count }, (_, at) => client.put(`k${at}`, "v")));
+}
+
+async function untilCount(node: ScriptedNode, type: ClientRequest["type"], count: number) {
+  while (node.count(type) < count) await node.next(type);
+}
+
+const sessionsOf = (node: ScriptedNode, type: "KeepSession" | "CloseSession"): number[] =>
+  node.requests.flatMap((request) => (request.type === type ? [request.sessionId] : []));
+
+test("session: 64 writes of each of 8 at most wait for their answers, in the order of their calls", async (t) => {
+  const group = await cluster(t);
+  const client = clientOf(t, group);
+  const leader = group.node(0);
+  const answerPuts = holdPuts(group);
+  const puts = putMany(client, 600);
+  await untilCount(leader, "Put", 512);
+  await client.status(leader.address);
+  assert.deepEqual(
+    putsOf(group).map((operation) => [operation?.sessionId, operation?.serial]),
+    Array.from({ length: 512 }, (_, at) => [1 + Math.floor(at / 64), 1 + (at % 64)]),
+  );
+  answerPuts();
+  await puts;
+  assert.deepEqual(
+    leader.requests.flatMap((request) =>
+      request.type === "Put" ? [Buffer.from(request.key).toString()] : [],
+    ),
+    Array.from({ length: 600 }, (_, at) => `k${at}`),
+  );
+  assert.equal(group.sessionId, 8);
+  await client.close();
+  await untilCount(leader, "CloseSession", 8);
 });
 
-test("session: writes that wait for room in one that is over are made in the next", async (t) => {
+test("session: where no further one opens, writes go on in the first", async (t) => {
+  const group = await cluster(t);
+  const client = clientOf(t, group);
+  const answerPuts = holdPuts(group, (node, request) =>
+    request.type === "OpenSession" && group.sessionId > 0
+      ? refusal(request.requestId, "invalid")
+      : group.answer(node, request),
+  );
+  const puts = putMany(client, 70);
+  await untilCount(group.node(0), "OpenSession", 2);
+  answerPuts();
+  await puts;
+  assert.deepEqual(
+    putsOf(group).map((operation) => operation?.serial),
+    Array.from({ length: 70 }, (_, at) => 1 + at),
+  );
+});
+
+test("session: a further one is kept while a write is under way in it, and ended once it is unused", async (t) => {
+  const group = await cluster(t);
+  const client = clientOf(t, group);
+  const leader = group.node(0);
+  const answerPuts = holdPuts(group, (node, request) => {
+    const reply = group.answer(node, request);
+    return request.type === "OpenSession" ? { ...(reply as SessionReply), ttlMs: 30 } : reply;
+  });
+  const puts = putMany(client, 65);
+  while (sessionsOf(leader, "KeepSession").filter((id) => id === 2).length < 3) {
+    await leader.next("KeepSession");
+  }
+  assert.equal(leader.count("CloseSession"), 0);
+  answerPuts();
+  await puts;
+  await untilCount(leader, "CloseSession", 1);
+  const keptBefore = leader.count("KeepSession");
+  await untilCount(leader, "KeepSession", keptBefore + 3);
+  assert.deepEqual(sessionsOf(leader, "KeepSession").slice(-2), [1, 1]);
+  assert.deepEqual(sessionsOf(leader, "CloseSession"), [2]);
+});
+
+test("session: one that opens in the moment of the client's close is not kept", async (t) => {
+  const group = await cluster(t, 1);
+  const delaysMs: number[] = [];
+  const after: typeof systemPlatform.stack.after = (delayMs, then) => {
+    delaysMs.push(delayMs);
+    return systemPlatform.stack.after(delayMs, then);
+  };
+  const platform = { ...systemPlatform, stack: { ...systemPlatform.stack, after } };
+  const client = new QuorateClient({ endpoints: group.endpoints, timeoutMs: 60_000 }, platform);
+  const leader = group.node(0);
+  let opened: ClientReply | null = null;
+  leader.react = (request, connection) => {
+    const reply = group.answer(leader, request) as ClientReply;
+    if (request.type === "OpenSession") opened = { ...(reply as SessionReply), ttlMs: 3 * 7777 };
+    else connection.send(reply);
+    // In one write with the answer to the get, and behind it.
+    return request.type === "Get" && opened !== null ? opened : "silence";
+  };
+  const put = client.put("k", "v");
+  await leader.next("OpenSession");
+  await Promise.all([
+    client.get("k").then(() => client.close()),
+    assert.rejects(put, { code: "closed" }),
+  ]);
+  assert.equal(delaysMs.includes(7777), false);
+});
+
+test("session: writes that wait for room in one that is over are made in others", async (t) => {
   const group = await cluster(t);
   const client = clientOf(t, group);
   const leader = group.node(0);
@@ -184,9 +284,11 @@ test("session: writes that wait for room in one that is over are made in the nex
     request.type === "Put" && request.session?.sessionId === 1
       ? refusal(request.requestId, "sessionExpired")
       : group.answer(leader, request);
-  await Promise.all(Array.from({ length: 70 }, (_, at) => client.put(`k${at}`, "v")));
-  const served = putsOf(group).filter((operation) => operation?.sessionId === 2);
-  assert.equal(new Set(served.map((operation) => operation?.serial)).size, 70);
+  await putMany(client, 70);
+  const served = putsOf(group)
+    .filter((operation) => operation?.sessionId !== 1)
+    .map((operation) => `${operation?.sessionId}/${operation?.serial}`);
+  assert.deepEqual([served.length, new Set(served).size], [70, 70]);
 });
 
 test("session: a call that gives up while it opens fails no other waiting call", async (t) => {
