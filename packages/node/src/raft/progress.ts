@@ -44,7 +44,7 @@ export class Progress {
   doubtedFromRound: number | null = null;
   /** Highest confirmation round that the follower echoed (Diss. §6.4). */
   ackedRound = 0;
-  /** Highest confirmation round sent. */
+  /** Highest confirmation round sent without entries: that answer waits for no disk. */
   sentRound = 0;
   /** It was among those whose echo confirmed the last reads, and no tick has come since. */
   confirmedLastReads = false;

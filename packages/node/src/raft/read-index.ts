@@ -70,14 +70,11 @@ export function handleReadIndexReply(state: RaftState, from: NodeId, reply: Read
 export function startReadRound(state: RaftState, leader: LeaderState): void {
   if (leader.roundInFlight !== null || leader.waitingReads.length === 0) return;
   if (state.commitIndex < leader.noopIndex) return;
+  const reads = leader.waitingReads;
   leader.round += 1;
-  leader.roundInFlight = {
-    round: leader.round,
-    readIndex: state.commitIndex,
-    reads: leader.waitingReads,
-  };
+  leader.roundInFlight = { round: leader.round, readIndex: state.commitIndex, reads };
   leader.waitingReads = [];
-  sendRound(state, leader);
+  sendRound(state, leader, reads);
   confirmReads(state, leader);
 }
 
@@ -85,13 +82,18 @@ export function startReadRound(state: RaftState, leader: LeaderState): void {
  * Where one round follows another, the quorum that was quickest is asked again: more echoes would come too late
  * to count. The others are asked at the next tick if the round still waits then (decision 0016).
  */
-function sendRound(state: RaftState, leader: LeaderState): void {
+function sendRound(state: RaftState, leader: LeaderState, reads: readonly PendingRead[]): void {
   const knowsQuickest = hasQuorum(
     state.configuration,
     (id) => id === state.nodeId || leader.progress.get(id)?.confirmedLastReads === true,
   );
   for (const progress of leader.progress.values()) {
-    if (!knowsQuickest || progress.confirmedLastReads) sendHeartbeat(state, leader, progress);
+    // A follower cannot answer its read before it knows that the index is committed.
+    const needsCommit =
+      progress.sentCommit < state.commitIndex && reads.some(({ from }) => from === progress.id);
+    if (!knowsQuickest || progress.confirmedLastReads || needsCommit) {
+      sendHeartbeat(state, leader, progress);
+    }
   }
 }
 

@@ -83,7 +83,7 @@ function sendAppend(
     round: leader.round,
   };
   progress.sentCommit = state.commitIndex;
-  progress.sentRound = leader.round;
+  if (entries.length === 0) progress.sentRound = leader.round;
   // Before its own disk has the entries: it counts itself only afterwards (Diss. §10.2.1).
   state.send(progress.id, request);
 }

@@ -198,6 +198,29 @@ test("ReadIndex: a round that still waits at the next tick goes to the others, w
   assert.deepEqual(askedFor(server), ["n3", "n4"]);
 });
 
+test("ReadIndex: entries that carry the round do not stand for it at the tick: their answers wait for a disk", () => {
+  const server = afterFirstReads();
+  for (const from of ["n2", "n4"]) server.receive(from, echo(server, 1));
+  askedFor(server);
+  assert.equal(roundsOf(server.step((core) => core.propose(command("x")))).length, 4);
+  assert.deepEqual(roundsOf(server.tick(1)), [
+    ["n2", 2],
+    ["n4", 2],
+  ]);
+});
+
+test("ReadIndex: a follower that reads gets the round too, where it has not heard of the newest commit", () => {
+  const server = afterFirstReads();
+  server.step((core) => core.propose(command("x")));
+  server.persist();
+  for (const from of ["n3", "n5"]) server.receive(from, echo(server, 1));
+  const { messages } = server.receive("n2", { type: "ReadIndex", term: 1, requestId: 7 });
+  assert.deepEqual(
+    messages.map(({ to, message }) => [to, "leaderCommit" in message && message.leaderCommit]),
+    ["n2", "n3", "n5"].map((to) => [to, 2]),
+  );
+});
+
 test("ReadIndex: after a tick without reads, a round goes to everybody again", () => {
   const server = afterFirstReads();
   server.tick(1);
