@@ -89,3 +89,36 @@ test(`exactly once: ${INCREMENTS} increments, each sent twice to random nodes th
       `snapshots at ${snapshots.join(", ")}`,
   );
 });
+
+test("exactly once: 600 callers of one client, in its several sessions through leader kills, count exactly", async (t) => {
+  const cluster = await Daemons.start(t, { size: 3 });
+  const client = new QuorateClient({ endpoints: cluster.endpoints, timeoutMs: 120_000 });
+  t.after(() => client.close());
+  const stop = new AbortController();
+  let written = 0;
+  const writing = Promise.all(
+    Array.from({ length: 600 }, async () => {
+      while (!stop.signal.aborted) {
+        await client.put(KEY, "v");
+        written += 1;
+      }
+    }),
+  );
+
+  try {
+    for (let kills = 0; kills < KILLS; kills += 1) {
+      const next = written + 3000;
+      await eventually("more writes", () => (written >= next ? true : null), 120_000);
+      const leader = await cluster.leader();
+      await leader.end();
+      leader.launch();
+    }
+  } finally {
+    stop.abort();
+    await writing;
+  }
+
+  assert.equal((await client.get(KEY)).found?.version, written);
+  const sessions = (await cluster.converged()).map((status) => status.sessions);
+  assert.ok(Math.min(...sessions) >= 6, `${sessions.join(", ")} sessions`);
+});

@@ -29,6 +29,7 @@ export interface Place {
 }
 
 interface Waiter {
+  readonly limits: () => RequestLimits;
   readonly resolve: (place: Place) => void;
   readonly reject: (error: RequestError) => void;
 }
@@ -36,11 +37,11 @@ interface Waiter {
 /** Nodes remember this many answers of a session until the client confirms them. */
 const WINDOW = 64;
 
-/** Together they have as many writes under way as a node reads of one connection. */
-const SESSIONS_MAX = 8;
+/** A node stops reading a connection at 512 unanswered requests: so many leave room for reads beside the writes. */
+const SESSIONS_MAX = 6;
 
 /** No write depends on a further session: where its opening fails, the next write that waits tries again. */
-const FURTHER_LIMITS: RequestLimits = { timeoutMs: 5000, signal: null };
+const FURTHER_OPENING_MAX_MS = 5000;
 
 /** Of a session's time to live: a sign of life comes this often. */
 const KEEP_PART = 1 / 3;
@@ -75,7 +76,7 @@ export class Sessions {
   async take(limits: () => RequestLimits): Promise<Place> {
     if (this.#open.length === 0) await this.#sharedOpening().wait(limits());
     if (this.#open.length === 0) throw neverSent("sessionExpired", "the session is over");
-    return await (this.takeNow() ?? this.#wait(limits()));
+    return await (this.takeNow() ?? this.#wait(limits));
   }
 
   /** The write's outcome is known, or given up: its answer need not be kept. */
@@ -99,9 +100,10 @@ export class Sessions {
     for (const session of this.#open) this.#end(session);
   }
 
-  #wait({ timeoutMs, signal }: RequestLimits): Promise<Place> {
+  #wait(limits: () => RequestLimits): Promise<Place> {
+    const { timeoutMs, signal } = limits();
     const { promise, resolve, reject } = Promise.withResolvers<Place>();
-    const waiter: Waiter = { resolve, reject };
+    const waiter: Waiter = { limits, resolve, reject };
     const give = (code: "timeout" | "canceled", message: string): void => {
       if (this.#waiters.delete(waiter)) reject(neverSent(code, message));
     };
@@ -134,10 +136,13 @@ export class Sessions {
   }
 
   #openFurther(): void {
-    const isWanted = this.#waiters.size > 0 && this.#open.length < SESSIONS_MAX;
-    if (!isWanted || this.#opening?.isOver === false) return;
+    if (this.#open.length >= SESSIONS_MAX || this.#opening?.isOver === false) return;
+    const [first] = this.#waiters;
+    if (first === undefined) return;
+    // Within the limits of the write that wants it: it must not keep a process from ending.
+    const { timeoutMs, signal } = first.limits();
     this.#sharedOpening()
-      .wait(FURTHER_LIMITS)
+      .wait({ timeoutMs: Math.min(timeoutMs, FURTHER_OPENING_MAX_MS), signal })
       .then(
         () => this.#openFurther(),
         () => undefined,

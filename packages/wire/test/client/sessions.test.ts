@@ -184,17 +184,17 @@ async function untilCount(node: ScriptedNode, type: ClientRequest["type"], count
 const sessionsOf = (node: ScriptedNode, type: "KeepSession" | "CloseSession"): number[] =>
   node.requests.flatMap((request) => (request.type === type ? [request.sessionId] : []));
 
-test("session: 64 writes of each of 8 at most wait for their answers, in the order of their calls", async (t) => {
+test("session: 64 writes of each of 6 at most wait for their answers, in the order of their calls", async (t) => {
   const group = await cluster(t);
   const client = clientOf(t, group);
   const leader = group.node(0);
   const answerPuts = holdPuts(group);
   const puts = putMany(client, 600);
-  await untilCount(leader, "Put", 512);
+  await untilCount(leader, "Put", 384);
   await client.status(leader.address);
   assert.deepEqual(
     putsOf(group).map((operation) => [operation?.sessionId, operation?.serial]),
-    Array.from({ length: 512 }, (_, at) => [1 + Math.floor(at / 64), 1 + (at % 64)]),
+    Array.from({ length: 384 }, (_, at) => [1 + Math.floor(at / 64), 1 + (at % 64)]),
   );
   answerPuts();
   await puts;
@@ -204,9 +204,9 @@ test("session: 64 writes of each of 8 at most wait for their answers, in the ord
     ),
     Array.from({ length: 600 }, (_, at) => `k${at}`),
   );
-  assert.equal(group.sessionId, 8);
+  assert.equal(group.sessionId, 6);
   await client.close();
-  await untilCount(leader, "CloseSession", 8);
+  await untilCount(leader, "CloseSession", 6);
 });
 
 test("session: where no further one opens, writes go on in the first", async (t) => {
@@ -225,6 +225,26 @@ test("session: where no further one opens, writes go on in the first", async (t)
     putsOf(group).map((operation) => operation?.serial),
     Array.from({ length: 70 }, (_, at) => 1 + at),
   );
+});
+
+test("session: the opening of a further one ends with the write that wanted it", async (t) => {
+  const group = await cluster(t, 1);
+  const client = clientOf(t, group);
+  const leader = group.node(0);
+  await client.put("k", "v");
+  holdPuts(group, (node, request) =>
+    request.type === "OpenSession" ? "silence" : group.answer(node, request),
+  );
+  putMany(client, 64).catch(() => undefined);
+  for (const openings of [2, 3]) {
+    const caller = new AbortController();
+    const put = client.put("late", "v", { signal: caller.signal });
+    await client.status(leader.address);
+    assert.equal(leader.count("OpenSession"), openings);
+    caller.abort();
+    await assert.rejects(put, { code: "canceled", outcome: "notApplied" });
+    await client.status(leader.address);
+  }
 });
 
 test("session: a further one is kept while a write is under way in it, and ended once it is unused", async (t) => {
