@@ -29,7 +29,8 @@ export async function runApplication(
   const folder = mkdtempSync(join(REPOSITORY, ".quorate", "application-"));
   context.after(() => rmSync(folder, { recursive: true, force: true }));
   const file = join(folder, "application.mts");
-  writeFileSync(file, source.replace("127.0.0.1:7001", `127.0.0.1:${port}`));
+  // Every address: the cluster of `npm start` may be running at those of the documents.
+  writeFileSync(file, source.replaceAll(/127\.0\.0\.1:700\d/gu, `127.0.0.1:${port}`));
   return runFile(file);
 }
 
