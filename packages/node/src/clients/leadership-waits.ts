@@ -1,6 +1,6 @@
 import type { Clock, Timer } from "../ports/clock.ts";
 
-/** Whatever a client asks for: a request that waits takes a place of its connection. */
+/** No wait is longer: it counts among its connection's unanswered requests, which are limited. */
 export const LEADERSHIP_WAIT_MAX_MS = 1000;
 
 interface Wait {

@@ -37,7 +37,7 @@ interface Waiter {
 /** Nodes remember this many answers of a session until the client confirms them. */
 const WINDOW = 64;
 
-/** A node stops reading a connection at 512 unanswered requests: so many leave room for reads beside the writes. */
+/** A node stops reading a connection at 512 unanswered requests. Their 384 writes leave room for reads. */
 const SESSIONS_MAX = 6;
 
 /** No write depends on a further session: where its opening fails, the next write that waits tries again. */
