@@ -14,13 +14,18 @@ import { stripTypeScriptTypes } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** The first release: what it stored and says on the wire is understood for good. */
-const RELEASE = "787ceaa4fa5edca1072e22982e935c37380c78f3";
+/** The released commits, oldest first. Their stored data and their protocol stay supported. */
+const COMMITS = {
+  "787ceaa": "787ceaa4fa5edca1072e22982e935c37380c78f3",
+  "179b542": "179b542b493c3f647037944404f574c15a415060",
+} as const;
+
+type Release = keyof typeof COMMITS;
 
 const REPOSITORY = fileURLToPath(new URL("../../../..", import.meta.url));
 const PACKAGES = ["wire", "node", "cli"] as const;
 
-/** Programs of the first release, to be run by `process.execPath`. */
+/** Programs of a release, to be run by `process.execPath`. */
 export interface ReleasedPrograms {
   /** The daemon. */
   readonly quorated: string;
@@ -28,33 +33,36 @@ export interface ReleasedPrograms {
   readonly quorate: string;
   /** The module of the client library, to be imported. */
   readonly client: string;
+  /** The module behind `quorate/node`, to be imported. Null for 787ceaa, which has none. */
+  readonly embedding: string | null;
 }
 
 /**
- * The programs of the first release, or a text that says why there are none: pass it as `skip`.
+ * The programs of a release, or a text that says why there are none: pass it as `skip`.
  *
  * They are taken from git and made runnable in two seconds, once for each checkout: later calls,
  * also those of other processes, find them in `.quorate/released`. They use the dependencies that
  * are installed for today's sources.
  */
-export function releasedPrograms(): ReleasedPrograms | string {
-  const folder = join(REPOSITORY, ".quorate", "released", RELEASE);
+export function releasedPrograms(release: Release = "787ceaa"): ReleasedPrograms | string {
+  const commit = COMMITS[release];
+  const folder = join(REPOSITORY, ".quorate", "released", commit);
   if (!existsSync(folder)) {
-    if (!hasRelease()) {
-      return `this checkout has no commit ${RELEASE.slice(0, 7)}: git fetch --unshallow`;
-    }
-    build(folder);
+    if (!hasCommit(commit)) return `this checkout has no commit ${release}: git fetch --unshallow`;
+    build(commit, folder);
   }
+  const embedding = join(folder, "packages/node/dist/embedding/index.js");
   return {
     quorated: join(folder, "packages/node/bin/quorated.js"),
     quorate: join(folder, "packages/cli/bin/quorate.js"),
     client: join(folder, "packages/wire/dist/client/index.js"),
+    embedding: existsSync(embedding) ? embedding : null,
   };
 }
 
-function hasRelease(): boolean {
+function hasCommit(commit: string): boolean {
   try {
-    git(["cat-file", "-e", `${RELEASE}^{commit}`]);
+    git(["cat-file", "-e", `${commit}^{commit}`]);
     return true;
   } catch {
     return false;
@@ -62,13 +70,13 @@ function hasRelease(): boolean {
 }
 
 /** Whole or not at all: several test files may want it at once. */
-function build(folder: string): void {
+function build(commit: string, folder: string): void {
   mkdirSync(dirname(folder), { recursive: true });
   const unfinished = mkdtempSync(`${folder}-`);
   try {
     // An index of its own: that of the checkout is left alone.
     const environment = { GIT_INDEX_FILE: join(unfinished, "index") };
-    git(["read-tree", `${RELEASE}:packages`], environment);
+    git(["read-tree", `${commit}:packages`], environment);
     git(["checkout-index", "--all", `--prefix=${unfinished}/packages/`], environment);
     for (const name of PACKAGES) {
       const home = join(unfinished, "packages", name);
@@ -91,13 +99,16 @@ function stripTypes(home: string): void {
     const script = stripTypeScriptTypes(readFileSync(join(home, "src", file), "utf8"));
     const target = join(home, "dist", file.replace(/\.ts$/u, ".js"));
     mkdirSync(dirname(target), { recursive: true });
-    writeFileSync(target, script.replaceAll(/((?:from|import) "\.[^"]*)\.ts"/gu, '$1.js"'));
+    writeFileSync(
+      target,
+      script.replaceAll(/((?:from |import |import\()"\.[^"]*)\.ts"/gu, '$1.js"'),
+    );
   }
 }
 
 function linkDependencies(home: string): void {
-  const { dependencies } = JSON.parse(readFileSync(join(home, "package.json"), "utf8")) as {
-    readonly dependencies: Readonly<Record<string, string>>;
+  const { dependencies = {} } = JSON.parse(readFileSync(join(home, "package.json"), "utf8")) as {
+    readonly dependencies?: Readonly<Record<string, string>>;
   };
   for (const name of Object.keys(dependencies)) {
     const link = join(home, "node_modules", name);
@@ -110,7 +121,7 @@ function linkDependencies(home: string): void {
 function installed(name: string): string {
   const homes = [...PACKAGES.map((one) => join(REPOSITORY, "packages", one)), REPOSITORY];
   const found = homes.map((home) => join(home, "node_modules", name)).find(existsSync);
-  if (found === undefined) throw new Error(`the first release needs ${name}, which is not there`);
+  if (found === undefined) throw new Error(`a release needs ${name}, which is not there`);
   return found;
 }
 
