@@ -1,3 +1,4 @@
+import type { Epoch } from "./history-update.ts";
 import type { ClusterId, Incarnation, LogIndex, NodeId, OriginId } from "./ids.ts";
 import type { Founder } from "./log-entry.ts";
 
@@ -24,6 +25,12 @@ export const LAB_CAPABILITY = "lab";
  * to all others the index of each write is its own.
  */
 export const SHARED_ENTRIES_CAPABILITY = "shared-entries";
+
+/**
+ * Among the capabilities of a node that knows level 3 of the store (epochs and random session ids), and
+ * of a client that wants to be sent epochs.
+ */
+export const HISTORY_CAPABILITY = "history";
 
 /** Who opens a connection: a server of the same cluster, or a client or dashboard. */
 export type ConnectionRole = "peer" | "client";
@@ -71,6 +78,11 @@ export interface Hello {
    * Absent: it does not begin, or the sender is a client.
    */
   readonly acquaintances?: readonly Founder[];
+  /**
+   * The newest epochs that a node has applied, the oldest first. Only sent to a client with
+   * {@link HISTORY_CAPABILITY}. Absent: none.
+   */
+  readonly epochs?: readonly Epoch[];
 }
 
 export const HELLO_REFUSAL_CODES = [

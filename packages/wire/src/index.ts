@@ -14,12 +14,15 @@ export type * from "./raft-messages.ts";
 export type { ConnectionRole, Hello, HelloRefusalCode, HelloRefused } from "./hello.ts";
 export {
   HELLO_REFUSAL_CODES,
+  HISTORY_CAPABILITY,
   LAB_CAPABILITY,
   ORIGIN_CAPABILITY,
   PROTOCOL_VERSION,
   SHARED_ENTRIES_CAPABILITY,
   STORE_CAPABILITY,
 } from "./hello.ts";
+export type { Epoch, HistoryUpdate } from "./history-update.ts";
+export { EPOCHS_MAX } from "./history-update.ts";
 export type * from "./client-messages.ts";
 export type * from "./store.ts";
 export * from "./aimed-fault.ts";

@@ -1,12 +1,15 @@
-import type { LogEntry } from "@quorate/wire";
+import type { LogEntry, Term } from "@quorate/wire";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import { encodeCommand } from "../kv/command-codec.ts";
 import type { HousekeepingCommand } from "../kv/kv-command.ts";
 import type { KvResult } from "../kv/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
+import type { StoreLevel } from "../kv/kv-state.ts";
+import { randomId } from "../kv/random-id.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
+import type { Random } from "../ports/random.ts";
 import type { RaftView } from "../raft/index.ts";
 import type { ClusterClock } from "./cluster-clock.ts";
 import { HistoryMarks } from "./history-marks.ts";
@@ -19,6 +22,9 @@ export interface HousekeeperOptions {
   readonly limits: StoreLimits;
   /** Whether the disk takes what is written: else nothing is added to what waits for it. */
   readonly takesWrites: () => boolean;
+  readonly random: Random;
+  /** The highest level of the store that every member is known to support. */
+  readonly supportedLevel: () => StoreLevel;
 }
 
 /** As often as this a leader looks whether there is something to do. */
@@ -47,6 +53,8 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #samples: { readonly atMs: number; readonly revision: number }[] = [];
   #saidMs = 0;
   #checkedRevision = 0;
+  /** The last term in which this node proposed an epoch that was not refused. */
+  #epochTerm = 0;
 
   constructor(options: HousekeeperOptions) {
     const { historyBytes, maxBytes } = options.limits;
@@ -71,16 +79,36 @@ export class Housekeeper implements DriverObserver<KvResult> {
       this.#timer = null;
       return;
     }
-    // With an origin, every member is of a release that knows the store's commands.
-    if (this.#options.store.level < 2 && after.origin !== null) {
-      this.#propose({ kind: "upgrade", level: 2 });
-    }
+    if (this.#options.store.level < 3) this.#upgrade(after);
+    else if (this.#epochTerm !== after.currentTerm) this.#beginEpoch(after.currentTerm);
     this.#timer ??= this.#options.clock.after(LOOK_MS, () => this.#look());
   }
 
   onApplied({ index }: LogEntry, _result: KvResult | null): void {
     if (index % SAMPLE_ENTRIES === 0) this.#sample();
     this.#sweep();
+  }
+
+  #upgrade({ origin }: RaftView): void {
+    const { store, supportedLevel } = this.#options;
+    if (origin === null || this.#isProposing) return;
+    // With an origin, every member is of a release that supports level 2.
+    const level = Math.max(2, supportedLevel());
+    if (level > store.level) this.#propose({ kind: "upgrade", level });
+  }
+
+  /** Does not wait for other proposals: clients detect a restore only if the epoch precedes new writes. */
+  #beginEpoch(term: Term): void {
+    const { driver, clusterClock, random, takesWrites } = this.#options;
+    if (!takesWrites()) return;
+    this.#epochTerm = term;
+    const envelope = { clusterTimeMs: clusterClock.stamp(term), session: null };
+    driver.propose(
+      encodeCommand({ kind: "beginEpoch", id: randomId(random) }, envelope),
+      ({ kind }) => {
+        if (kind !== "applied" && this.#epochTerm === term) this.#epochTerm = 0;
+      },
+    );
   }
 
   #look(): void {

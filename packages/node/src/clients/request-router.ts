@@ -31,13 +31,13 @@ import type { Refusal } from "./refusal.ts";
 import { describeRefusal } from "./refusal.ts";
 import type { Telemetry } from "../reports/telemetry.ts";
 import type { StoreQuota } from "./store-quota.ts";
-import type { WriteRequest } from "./write-requests.ts";
+import type { WriteRequest, WriteRequestsOptions } from "./write-requests.ts";
 import { WriteRequests } from "./write-requests.ts";
 
 /** Requests that have exactly one answer. */
 export type AnsweredRequest = RequestAnsweredBy<"anyNode" | "anyMember" | "leader">;
 
-export interface RouterOptions {
+export interface RouterOptions extends Pick<WriteRequestsOptions, "random" | "supportedLevel"> {
   readonly driver: Pick<
     RaftDriver<KvResult>,
     | "propose"

@@ -27,7 +27,10 @@ import {
 } from "../kv/kv-command.ts";
 import type { KvResult } from "../kv/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
+import type { StoreLevel } from "../kv/kv-state.ts";
+import { randomId } from "../kv/random-id.ts";
 import type { Clock } from "../ports/clock.ts";
+import type { Random } from "../ports/random.ts";
 import { refuseTransaction } from "../kv/transaction-check.ts";
 import type { ClusterClock } from "./cluster-clock.ts";
 import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
@@ -59,6 +62,9 @@ export interface WriteRequestsOptions {
   readonly clusterClock: ClusterClock;
   /** How long a session lasts in which nothing happens. Default: {@link SESSION_TTL_DEFAULT_MS}. */
   readonly sessionTtlMs?: number | undefined;
+  readonly random: Random;
+  /** The highest level of the store that every member is known to support. */
+  readonly supportedLevel: () => StoreLevel;
   /** A write was applied, so many ms after it was proposed. */
   readonly noteCommit: (durationMs: number) => void;
   /** The answer to a request that failed. */
@@ -146,6 +152,11 @@ export class WriteRequests {
     if (type === "Apply" && !store.hasApplication) {
       return { code: "invalid", message: "the cluster runs no application beside the store" };
     }
+    if (type === "OpenSession" && store.level < 3 && driver.live.role === "leader") {
+      // Its id would be a log index, which a cluster that is rebuilt at these addresses uses again.
+      const message = "the members are about to agree on their release";
+      return this.#options.supportedLevel() === 3 ? { code: "notReady", message } : null;
+    }
     const isKnownToAll = store.level >= 2 || CLIENT_REQUESTS[type].capability === undefined;
     // Others than the leader say who leads.
     return isKnownToAll || driver.live.role !== "leader" ? null : { code: "notUpgraded" };
@@ -169,8 +180,12 @@ export class WriteRequests {
       case "LeaseRevoke":
         return { kind: "leaseRevoke", leaseId: request.leaseId };
       case "OpenSession": {
-        const { sessionTtlMs = SESSION_TTL_DEFAULT_MS } = this.#options;
-        return { kind: "openSession", ttlMs: sessionTtlMs };
+        const { sessionTtlMs: ttlMs = SESSION_TTL_DEFAULT_MS, store, random } = this.#options;
+        return {
+          kind: "openSession",
+          ttlMs,
+          ...(store.level < 3 ? {} : { sessionId: randomId(random) }),
+        };
       }
       case "KeepSession":
         return { kind: "keepSession", sessionId: request.sessionId };
@@ -269,6 +284,7 @@ function answerOf(requestId: RequestId, leaseId: LeaseId, applied: Applied): Cli
     case "leasesKept":
     case "maintained":
     case "upgraded":
+    case "epochBegun":
       throw new AssertionError({ message: `no client asks for what is ${result.kind}` });
   }
 }

@@ -25,6 +25,7 @@ import type {
   StoreChange,
 } from "./kv-command.ts";
 import { isSessionTtl } from "./kv-command.ts";
+import { isRandomId } from "./random-id.ts";
 import { decodeStoreCommand, encodeStoreCommand, STORE_KINDS } from "./store-command-codec.ts";
 
 /*
@@ -34,7 +35,8 @@ import { decodeStoreCommand, encodeStoreCommand, STORE_KINDS } from "./store-com
  *   version 2  u8 2 | u8 kind | u8 flags | u64 cluster time in ms
  *              | u64 ifRevision (flag 1) | u64 sessionId, serial, ackedBelow (flag 2)
  *              | put, delete: u16 key length | key | value (put only)
- *              | openSession: u64 ttl in ms; keepSession, closeSession: u64 sessionId
+ *              | openSession: u64 ttl in ms, from level 3 on u64 sessionId
+ *              | keepSession, closeSession: u64 sessionId
  *   version 3  u8 3 | u8 kind | u8 flags | u64 cluster time in ms | as version 2 (flag 2)
  *              | see store-command-codec.ts
  *   version 4  u8 4 | u8 1 | u8 0 | u64 cluster time in ms
@@ -78,12 +80,13 @@ function encodeSessionCommand(
   command: SessionCommand,
   { clusterTimeMs }: CommandEnvelope,
 ): Uint8Array {
-  const data = new Uint8Array(HEADER_BYTES + 8);
+  const ttl = command.kind === "openSession" ? [command.ttlMs] : [];
+  const numbers = command.sessionId === undefined ? ttl : [...ttl, command.sessionId];
+  const data = new Uint8Array(HEADER_BYTES + 8 * numbers.length);
   const view = new DataView(data.buffer);
   const kind = KINDS.indexOf(command.kind) + 1;
   writeHeader(view, 0, { version: 2, kind, flags: 0, clusterTimeMs });
-  const isOpen = command.kind === "openSession";
-  setSafeInteger(view, HEADER_BYTES, isOpen ? command.ttlMs : command.sessionId);
+  for (const [at, number] of numbers.entries()) setSafeInteger(view, HEADER_BYTES + 8 * at, number);
   return data;
 }
 
@@ -139,15 +142,21 @@ function decodeSessionCommand(
 ): DecodedCommand {
   const flags = data[2] ?? 0;
   if (flags !== 0) return invalid(`flags ${flags}`);
-  if (data.length !== HEADER_BYTES + 8) return invalid(`${data.length} bytes of ${kind}`);
+  const hasDrawnId = kind === "openSession" && data.length === HEADER_BYTES + 16;
+  if (!hasDrawnId && data.length !== HEADER_BYTES + 8) {
+    return invalid(`${data.length} bytes of ${kind}`);
+  }
   const clusterTimeMs = integerIn(data, 3);
   if (!Number.isSafeInteger(clusterTimeMs)) return invalid("a cluster time that is too large");
   const number = integerIn(data, HEADER_BYTES);
   const envelope = { clusterTimeMs, session: null };
   if (kind === "openSession") {
-    return isSessionTtl(number)
-      ? { kind, ttlMs: number, ...envelope }
-      : invalid(`a session of ${number} ms`);
+    if (!isSessionTtl(number)) return invalid(`a session of ${number} ms`);
+    if (!hasDrawnId) return { kind, ttlMs: number, ...envelope };
+    const sessionId = integerIn(data, HEADER_BYTES + 8);
+    return isRandomId(sessionId)
+      ? { kind, ttlMs: number, sessionId, ...envelope }
+      : invalid("a session's id is out of range");
   }
   return Number.isSafeInteger(number)
     ? { kind, sessionId: number, ...envelope }

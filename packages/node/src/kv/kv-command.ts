@@ -25,8 +25,11 @@ export interface ChangeList {
 
 /** A command about a client's session (Diss. §6.3). */
 export type SessionCommand =
-  /** Opens a session: the index of the entry is its id. */
-  | { readonly kind: "openSession"; readonly ttlMs: number }
+  /**
+   * Opens a session. From level 3 on the leader draws `sessionId`, so that no other history has used
+   * it. Without one, the id is the index of the entry.
+   */
+  | { readonly kind: "openSession"; readonly ttlMs: number; readonly sessionId?: number }
   /** Puts off its end, as every change in it does. */
   | { readonly kind: "keepSession"; readonly sessionId: number }
   | { readonly kind: "closeSession"; readonly sessionId: number };
@@ -67,8 +70,10 @@ export type HousekeepingCommand =
       readonly compactRevision: number;
       readonly check: StateCheck | null;
     }
-  /** All members know the commands of {@link StoreChange} and these: from now on they may come. */
-  | { readonly kind: "upgrade"; readonly level: number };
+  /** Every member supports this `StoreLevel`: its commands may be proposed from now on. */
+  | { readonly kind: "upgrade"; readonly level: number }
+  /** Level 3: the leader's random mark in the history (see `Epoch`). */
+  | { readonly kind: "beginEpoch"; readonly id: number };
 
 /** A change of the store, as an entry of the log carries it. */
 export type KvCommand =

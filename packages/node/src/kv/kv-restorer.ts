@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import { SequenceMap } from "@quorate/wire";
+import { EPOCHS_MAX, SequenceMap } from "@quorate/wire";
 import type { StateRestorer } from "../ports/state-machine.ts";
 import { isKeySize, isValueSize } from "./kv-command.ts";
 import type { ChangeResult } from "./kv-result.ts";
@@ -14,9 +14,11 @@ import {
   BLOCK_HEAD_BYTES,
   FORMAT_LEVEL_1,
   FORMAT_LEVEL_2,
+  FORMAT_LEVEL_3,
   MAGIC,
   PREAMBLE_BYTES,
   TAG_APPLICATION,
+  TAG_EPOCH,
   TAG_HEADER,
   TAG_KEY,
   TAG_LEASE,
@@ -136,6 +138,9 @@ export class KvRestorer implements StateRestorer {
         case TAG_LEASE:
           this.#takeLease(reader);
           break;
+        case TAG_EPOCH:
+          this.#takeEpoch(reader);
+          break;
         case TAG_SESSION:
           this.#takeSession(reader);
           break;
@@ -157,11 +162,11 @@ export class KvRestorer implements StateRestorer {
     this.#state.appliedIndex = reader.safeInteger();
     const { revision, level } = this.#state;
     // The first release remembers nothing but the newest values.
-    const compactRevision = level === 2 ? reader.safeInteger() - 1 : revision > 0 ? revision : -1;
+    const compactRevision = level >= 2 ? reader.safeInteger() - 1 : revision > 0 ? revision : -1;
     if (compactRevision > revision) {
       throw damaged("it was compacted at a later revision than its own");
     }
-    const keys = level === 2 ? Math.min(reader.safeInteger(), RESERVED_KEYS_MAX) : 0;
+    const keys = level >= 2 ? Math.min(reader.safeInteger(), RESERVED_KEYS_MAX) : 0;
     this.#versions = this.#state.versions.beginRestore(compactRevision, keys);
   }
 
@@ -172,6 +177,15 @@ export class KvRestorer implements StateRestorer {
     const at = reader.skip(pairsBytes);
     const run = { bytes: this.#buffer, view: this.#view, count, rowsAt, at, end: at + pairsBytes };
     if (!versions.add(run)) throw damaged("the keys and their versions are out of order");
+  }
+
+  #takeEpoch(reader: RecordReader): void {
+    const { epochs } = this.#state;
+    const number = reader.safeInteger();
+    const isNext = number === (epochs.at(-1)?.number ?? number - 1) + 1;
+    if (!isNext || epochs.length >= EPOCHS_MAX) throw damaged("its epochs are out of order");
+    const epoch = { number, id: reader.safeInteger(), revision: reader.safeInteger() };
+    this.#state.epochs = [...epochs, epoch];
   }
 
   #takeLease(reader: RecordReader): void {
@@ -245,6 +259,7 @@ function levelOf(view: DataView): StoreLevel {
   const version = view.getUint32(4);
   if (version === FORMAT_LEVEL_1) return 1;
   if (version === FORMAT_LEVEL_2) return 2;
+  if (version === FORMAT_LEVEL_3) return 3;
   throw new KvSnapshotError("unsupportedVersion", `snapshot format ${version} is unknown`);
 }
 

@@ -77,7 +77,7 @@ export type HousekeepingResult =
       /** Set if the two states were compared and equal. Without it and a difference, nothing is known. */
       readonly isConfirmed?: true;
     }
-  | { readonly kind: "upgraded"; readonly revision: number };
+  | { readonly kind: "upgraded" | "epochBegun"; readonly revision: number };
 
 /** What a command about a session did, or why a command in a session did nothing. */
 export type SessionResult =

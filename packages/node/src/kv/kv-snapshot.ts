@@ -1,3 +1,4 @@
+import type { Epoch } from "@quorate/wire";
 import type { StateSnapshot } from "../ports/state-machine.ts";
 import { BlockBuilder } from "./block-builder.ts";
 import { setSafeInteger } from "./integers.ts";
@@ -10,8 +11,10 @@ import { responseFields } from "./session-table.ts";
 import {
   APPLICATION_RECORD_BYTES,
   BLOCK_TARGET_MAX_BYTES,
+  EPOCH_RECORD_BYTES,
   FORMAT_LEVEL_1,
   FORMAT_LEVEL_2,
+  FORMAT_LEVEL_3,
   KEY_RECORD_BYTES,
   LEASE_RECORD_BYTES,
   MAGIC,
@@ -19,6 +22,7 @@ import {
   RESPONSE_BYTES,
   SESSION_RECORD_BYTES,
   TAG_APPLICATION,
+  TAG_EPOCH,
   TAG_HEADER,
   TAG_KEY,
   TAG_LEASE,
@@ -51,6 +55,8 @@ export class KvSnapshot implements StateSnapshot {
   readonly #moment: Moment;
   readonly #compactRevision: number;
   readonly #isLevel1: boolean;
+  readonly #format: number;
+  readonly #epochs: readonly Epoch[];
   readonly #header: readonly number[];
   readonly #appliedIndex: number;
   readonly #keyCount: number;
@@ -92,6 +98,8 @@ export class KvSnapshot implements StateSnapshot {
     this.#moment = { revision, sub: Infinity };
     this.#compactRevision = compactRevision;
     this.#isLevel1 = level === 1;
+    this.#format = { 1: FORMAT_LEVEL_1, 2: FORMAT_LEVEL_2, 3: FORMAT_LEVEL_3 }[level];
+    this.#epochs = state.epochs;
     const header = [revision, clusterTimeMs, appliedIndex];
     this.#keyCount = versions.keyCount;
     this.#header = this.#isLevel1 ? header : [...header, compactRevision + 1, this.#keyCount];
@@ -139,12 +147,13 @@ export class KvSnapshot implements StateSnapshot {
     const block = new BlockBuilder(PREAMBLE_BYTES + headerBytes);
     block.begin(PREAMBLE_BYTES);
     block.view.setUint32(0, MAGIC);
-    block.view.setUint32(4, this.#isLevel1 ? FORMAT_LEVEL_1 : FORMAT_LEVEL_2);
+    block.view.setUint32(4, this.#format);
     const at = block.reserve(headerBytes);
     block.view.setUint8(at, TAG_HEADER);
     for (const [field, value] of this.#header.entries()) {
       setSafeInteger(block.view, at + 1 + field * 8, value);
     }
+    for (const epoch of this.#epochs) writeEpoch(block, epoch);
     this.#stage = "leases";
     return block.takeBlock();
   }
@@ -343,6 +352,14 @@ function writeRow(view: DataView, at: number, fields: VersionFields): void {
   view.setUint32(at + 32, fields.leaseHigh);
   view.setUint32(at + 36, fields.leaseLow);
   view.setUint32(at + 40, fields.sub);
+}
+
+function writeEpoch(block: BlockBuilder, { number, id, revision }: Epoch): void {
+  const at = block.reserve(EPOCH_RECORD_BYTES);
+  block.view.setUint8(at, TAG_EPOCH);
+  for (const [field, value] of [number, id, revision].entries()) {
+    setSafeInteger(block.view, at + 1 + field * 8, value);
+  }
 }
 
 function writeLease(block: BlockBuilder, { id, ttlMs, endsAtMs }: Lease): void {

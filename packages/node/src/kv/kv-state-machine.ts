@@ -1,5 +1,6 @@
 import type {
   EntryId,
+  Epoch,
   KeyValue,
   LeaseId,
   LogEntry,
@@ -13,7 +14,13 @@ import type { Application } from "./application.ts";
 import type { ChangeLog } from "./change-log.ts";
 import { decodeCommand } from "./command-codec.ts";
 import { noteDropped } from "./dropped-memory.ts";
-import type { CommandEnvelope, KeyChange, StateCheck, StoreChange } from "./kv-command.ts";
+import type {
+  CommandEnvelope,
+  KeyChange,
+  SessionCommand,
+  StateCheck,
+  StoreChange,
+} from "./kv-command.ts";
 import { KvRestorer } from "./kv-restorer.ts";
 import type { ChangeResult, KvResult, StoreRefusal } from "./kv-result.ts";
 import { KvSnapshot } from "./kv-snapshot.ts";
@@ -23,6 +30,7 @@ import type { Lease } from "./lease-table.ts";
 import type { SelectedPart } from "./range-reader.ts";
 import { selectPart } from "./range-reader.ts";
 import { refuseRevision } from "./revision-check.ts";
+import type { Moment } from "./session-table.ts";
 import { OUTSTANDING_MAX } from "./session-table.ts";
 import { KvSnapshotError } from "./snapshot-error.ts";
 import { changeStore, repeatAnswer } from "./store-change.ts";
@@ -218,6 +226,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.level;
   }
 
+  /** The newest epochs, the oldest first. The array is replaced whenever they change. */
+  get epochs(): readonly Epoch[] {
+    return this.#state.epochs;
+  }
+
   /** Changes so far: 0 in an empty store, up by one with each command that changed a key. */
   get revision(): number {
     return this.#state.revision;
@@ -294,11 +307,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
         return this.#change(command, entry);
       case "changes":
         return this.#changeAll(command.changes, entry);
-      case "openSession": {
-        const { ttlMs } = command;
-        state.sessions.open(ttlMs, moment);
-        return { kind: "sessionOpened", revision, sessionId: entry.index, ttlMs };
-      }
+      case "openSession":
+        return this.#openSession(command, moment);
       case "keepSession": {
         const { sessionId } = command;
         const session = state.sessions.touch(sessionId, 0, moment);
@@ -320,9 +330,24 @@ export class KvStateMachine implements StateMachine<KvResult> {
         return { kind: "applicationAnswer", revision, answer };
       }
       case "upgrade":
-        if (command.level >= 2) state.level = 2;
+        if (command.level >= 3) state.level = 3;
+        else if (command.level > state.level) state.level = 2;
         return { kind: "upgraded", revision };
+      case "beginEpoch":
+        if (state.level < 3) return { kind: "invalid", revision, reason: "an epoch below level 3" };
+        state.beginEpoch(command.id);
+        return { kind: "epochBegun", revision };
     }
+  }
+
+  #openSession(
+    { ttlMs, sessionId: drawnId }: Extract<SessionCommand, { kind: "openSession" }>,
+    moment: Moment,
+  ): KvResult {
+    const { sessions, revision } = this.#state;
+    const sessionId = drawnId === undefined || sessions.has(drawnId) ? moment.index : drawnId;
+    sessions.open(sessionId, ttlMs, moment);
+    return { kind: "sessionOpened", revision, sessionId, ttlMs };
   }
 
   #changeAll(changes: readonly (KeyChange & CommandEnvelope)[], entry: LogEntry): KvResult {

@@ -1,4 +1,5 @@
-import type { LeaseId } from "@quorate/wire";
+import type { Epoch, LeaseId } from "@quorate/wire";
+import { EPOCHS_MAX } from "@quorate/wire";
 import { leaseIdOf } from "./lease-id.ts";
 import { LeaseTable } from "./lease-table.ts";
 import { SessionTable } from "./session-table.ts";
@@ -9,10 +10,10 @@ import { VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
 /**
- * What the state is able to do: 1, what the first release can; 2, what etcd's store can. A cluster
- * goes on to 2 once all of its members know it, by an entry of the log, and never back.
+ * The commands that the state accepts. 1: single keys and sessions. 2: etcd's data model. 3: epochs and
+ * random session ids. A log entry raises the level once every member supports it; it never falls.
  */
-export type StoreLevel = 1 | 2;
+export type StoreLevel = 1 | 2 | 3;
 
 /** Everything that applying an entry depends on. */
 export class KvState {
@@ -27,13 +28,27 @@ export class KvState {
   clusterTimeMs = 0;
   /** Index of the last command that was applied. */
   appliedIndex = 0;
+  /** The newest epochs, the oldest first. Replaced, never modified, so a snapshot may keep the array. */
+  epochs: readonly Epoch[] = [];
 
   digest(): string {
     const { revision, clusterTimeMs, level, versions } = this;
     this.sessions.updateHash();
-    return level === 1
-      ? this.hash.digest([revision, clusterTimeMs])
-      : this.hash.digest([revision, clusterTimeMs, level, versions.compactRevision + 1]);
+    if (level === 1) return this.hash.digest([revision, clusterTimeMs]);
+    const epoch = this.epochs.at(-1);
+    const ofEpoch = epoch === undefined ? [] : [epoch.number, epoch.id, epoch.revision];
+    return this.hash.digest([
+      revision,
+      clusterTimeMs,
+      level,
+      versions.compactRevision + 1,
+      ...ofEpoch,
+    ]);
+  }
+
+  beginEpoch(id: number): void {
+    const number = (this.epochs.at(-1)?.number ?? 0) + 1;
+    this.epochs = [...this.epochs.slice(1 - EPOCHS_MAX), { number, id, revision: this.revision }];
   }
 
   /** Sets a key; the lease, if any, is there. Returns whether the key is new. */

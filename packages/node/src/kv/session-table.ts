@@ -29,7 +29,7 @@ const RESPONSE_MEMBER = 2;
 
 /** One client's session, as it is in the state. */
 export interface Session {
-  /** Index of the entry that opened it. */
+  /** Random from level 3 on; before that, the index of the entry that opened it. */
   readonly id: number;
   readonly ttlMs: number;
   /** Index of the last entry that named it. */
@@ -113,11 +113,14 @@ export class SessionTable {
     this.#noneEndsBeforeMs = first;
   }
 
-  /** Opens the session that has the moment's index for its id. */
-  open(ttlMs: number, { index, clusterTimeMs }: Moment): void {
+  has(id: number): boolean {
+    return this.#sessions.has(id);
+  }
+
+  open(id: number, ttlMs: number, { index, clusterTimeMs }: Moment): void {
     if (this.#sessions.size >= SESSIONS_MAX) this.#removeIdlest();
     this.#add({
-      id: index,
+      id,
       ttlMs,
       lastActiveIndex: index,
       lastActiveMs: clusterTimeMs,

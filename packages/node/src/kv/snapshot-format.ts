@@ -15,6 +15,8 @@ export const MAGIC = 0x514b5653;
 export const FORMAT_LEVEL_1 = 2;
 /** With leases, and with all that is not forgotten. */
 export const FORMAT_LEVEL_2 = 3;
+/** Format 3 with epochs. */
+export const FORMAT_LEVEL_3 = 4;
 export const PREAMBLE_BYTES = 8;
 export const BLOCK_HEAD_BYTES = 8;
 /** No block is larger: a target size, and one largest record beyond it. */
@@ -53,6 +55,9 @@ export const LEASE_RECORD_BYTES = 25;
 /** A piece of the application's state, in format 3: u32 length, bytes. */
 export const TAG_APPLICATION = 7;
 export const APPLICATION_RECORD_BYTES = 5;
+/** Epoch, in format 4, the oldest first: u64 number, id, revision. */
+export const TAG_EPOCH = 9;
+export const EPOCH_RECORD_BYTES = 25;
 /** Trailer: u64 keys, u64 sessions, 16 characters of the state's hash. */
 export const TAG_TRAILER = 4;
 export const TRAILER_RECORD_BYTES = 33;

@@ -21,6 +21,7 @@ import { leaseIdOf, leaseWords } from "./lease-id.ts";
  *   maintain         u64 compactRevision | u64 index, u8 version of the hash, 16 characters (or nothing)
  *   upgrade          u8 level
  *   application      the application's own bytes
+ *   beginEpoch       u64 id
  */
 export const STORE_KINDS = [
   "txn",
@@ -31,6 +32,7 @@ export const STORE_KINDS = [
   "maintain",
   "upgrade",
   "application",
+  "beginEpoch",
 ] as const;
 const ID_BYTES = 8;
 const HASH_CHARACTERS = 16;
@@ -56,6 +58,8 @@ export function encodeStoreCommand(command: StoreCommand): Uint8Array {
       return Uint8Array.of(command.level);
     case "application":
       return command.command;
+    case "beginEpoch":
+      return integers(command.id);
   }
 }
 
@@ -93,6 +97,10 @@ export function decodeStoreCommand(
       return body.length === 1 ? { kind, level: view.getUint8(0) } : null;
     case "application":
       return { kind, command: body };
+    case "beginEpoch": {
+      const id = body.length === 8 ? getInteger(view, 0) : Number.NaN;
+      return Number.isSafeInteger(id) ? { kind, id } : null;
+    }
   }
 }
 

@@ -56,6 +56,8 @@ function commandText(command: DecodedCommand): string {
       return "upkeep: end leases, compare states";
     case "upgrade":
       return `all members know level ${command.level} of the store`;
+    case "beginEpoch":
+      return "the leader marks its term for clients";
     case "application":
       return `apply ${shown(command.command)}`;
     case "invalid":

@@ -29,8 +29,8 @@ export interface NodeDirectory extends Storage {
   peerIdentity(id: NodeId): PeerStart | null;
   /** Durable when `done` is called. */
   rememberPeer(id: NodeId, start: PeerStart, done: () => void): void;
-  /** Older releases may not open the directory any more: they do not know all that it holds. */
-  refuseFirstRelease(): void;
+  /** From now on, releases without this level of the store refuse to open the directory. */
+  requireStoreLevel(level: number): void;
   state(): "ok" | "full";
   /** What something waits for that the machine has none of now; null: for nothing. */
   shortage(): Shortage | null;

@@ -1,4 +1,5 @@
 import type { Founder, Hello, HelloRefused, NodeId, RaftMessage } from "@quorate/wire";
+import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { LiveView, RaftView } from "../raft/index.ts";
 import { Acquaintances } from "../transport/acquaintances.ts";
@@ -15,6 +16,7 @@ export interface IntroductionsOptions {
   readonly identity: NodeIdentity;
   /** Starts of the data directory, this one included. */
   readonly bootNumber: number;
+  readonly store: Pick<KvStateMachine, "level" | "epochs">;
   readonly view: () => RaftView;
   readonly live: () => LiveView;
   readonly clock: Clock;
@@ -53,7 +55,7 @@ export class Introductions {
     this.#admission = new Admission({
       clusterId,
       nodeId,
-      members: () => knownMembersOf(view()),
+      members: () => ({ ...knownMembersOf(view()), level: options.store.level }),
       acquaintances: () => this.#newcomers(),
       peerStart,
       rememberPeer: (id, start) => new Promise((resolve) => rememberPeer(id, start, resolve)),
@@ -110,11 +112,11 @@ export class Introductions {
     const call = this.#mayJoin ? this.#options.callOf(from) : null;
     if (call?.origin === undefined) return;
     this.#admission.join(call);
-    this.originKnown();
+    this.recheckPeers();
   }
 
-  /** The node knows the origin of its history from now on. */
-  originKnown(): void {
+  /** The origin or the store's level has changed: disconnects the peers that would now be refused. */
+  recheckPeers(): void {
     this.#options.recheck((hello) => this.#admission.checkAgain(hello));
   }
 

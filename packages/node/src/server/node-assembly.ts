@@ -11,6 +11,7 @@ import type { Connection, ConnectionError, ConnectionHandlers, Listener } from "
 import { listen } from "@quorate/wire/net";
 import type { KvResult } from "../kv/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
+import type { StoreLevel } from "../kv/kv-state.ts";
 import { STORE_LIMITS } from "../kv/store-limits.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
 import { StoreQuota } from "../clients/store-quota.ts";
@@ -34,6 +35,7 @@ import { addressIn, MemberWatch, peersOf } from "./member-watch.ts";
 import { Membership } from "../clients/membership.ts";
 import { describeMissingWrite } from "../clients/missing-writes.ts";
 import { knownMembersOf } from "./node-hello.ts";
+import { supportedLevel } from "./supported-level.ts";
 import { lastIndexOf } from "./node-setup.ts";
 import { assembleStatus } from "../reports/node-status.ts";
 import type { NodeGauges } from "../reports/node-status.ts";
@@ -137,6 +139,8 @@ export class NodeAssembly {
       clusterClock: this.router.clusterClock,
       limits: this.#storeLimits,
       takesWrites: () => this.#storageState() === "ok",
+      random: options.random,
+      supportedLevel: () => this.#supportedLevel(),
     });
     this.#storeWatch = new StoreWatch({
       store,
@@ -174,7 +178,7 @@ export class NodeAssembly {
   begin(): void {
     const { identity, directory } = this.#options;
     const { hardState } = directory.recovered;
-    if (this.store.level > 1) directory.refuseFirstRelease();
+    directory.requireStoreLevel(this.store.level);
     const lastIndex = lastIndexOf(directory);
     this.telemetry.emit({
       kind: "started",
@@ -284,13 +288,13 @@ export class NodeAssembly {
           onApplied: (entry, result) => {
             this.#housekeeper.onApplied(entry, result);
             this.#storeWatch.onApplied(entry, result);
-            if (result?.kind === "upgraded") directory.refuseFirstRelease();
+            if (result?.kind === "upgraded") this.#enforceLevel();
           },
           // The log that it replaces has lived long: only a full collection frees it.
           onSnapshotTaken: (_name, { bytes }) => noteDropped(dueBytes(0, bytes)),
           onSnapshotInstalled: () => {
             this.#storeWatch.replaced();
-            if (this.store.level > 1) directory.refuseFirstRelease();
+            this.#enforceLevel();
           },
         },
         ...observers,
@@ -308,6 +312,8 @@ export class NodeAssembly {
       telemetry: this.telemetry,
       clock: this.#options.clock,
       sessionTtlMs: this.#options.sessionTtlMs,
+      random: this.#options.random,
+      supportedLevel: () => this.#supportedLevel(),
       quota: new StoreQuota(this.store, this.#storeLimits),
       status: () => this.status(),
       // A client is sent where the leader was met, should the members have a wrong address of it.
@@ -355,6 +361,21 @@ export class NodeAssembly {
         status: this.#sharedStatus,
       },
     });
+  }
+
+  #supportedLevel(): StoreLevel {
+    const answerOf = (id: NodeId): Hello | null => this.transport.answerOf(id);
+    return supportedLevel(
+      this.driver.view().configuration,
+      this.#options.identity.nodeId,
+      answerOf,
+    );
+  }
+
+  /** Keeps releases without the store's level away from the directory and from the log. */
+  #enforceLevel(): void {
+    this.#options.directory.requireStoreLevel(this.store.level);
+    this.#introductions.recheckPeers();
   }
 
   #rejected(error: ConnectionError): void {
@@ -436,6 +457,7 @@ export class NodeAssembly {
     return new Introductions({
       identity,
       bootNumber: directory.identity.bootNumber,
+      store: this.store,
       live: () => this.driver.live,
       view: () => this.driver.view(),
       clock,
@@ -456,7 +478,7 @@ export class NodeAssembly {
       random: this.#options.random,
       answerOf: (id) => this.transport.answerOf(id),
       mint: (origin) => this.driver.mintOrigin(origin),
-      onKnown: () => this.#introductions.originKnown(),
+      onKnown: () => this.#introductions.recheckPeers(),
     });
   }
 
@@ -470,7 +492,11 @@ export class NodeAssembly {
         askWithOrigin(
           {
             ask: (...place) => probe.ask(...place),
-            own: () => ({ ...identity, ...knownMembersOf(this.driver.view()) }),
+            own: () => ({
+              ...identity,
+              ...knownMembersOf(this.driver.view()),
+              level: this.store.level,
+            }),
           },
           id,
           address,

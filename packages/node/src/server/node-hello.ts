@@ -1,5 +1,6 @@
 import type { Founder, Hello, NodeId, OriginId } from "@quorate/wire";
 import {
+  HISTORY_CAPABILITY,
   LAB_CAPABILITY,
   ORIGIN_CAPABILITY,
   PROTOCOL_VERSION,
@@ -10,7 +11,12 @@ import { BULK_CAPABILITY } from "../transport/inbound.ts";
 import type { KnownMembers } from "../transport/peer-admission.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
 
-const CAPABILITIES: readonly string[] = [ORIGIN_CAPABILITY, STORE_CAPABILITY, LAB_CAPABILITY];
+const CAPABILITIES: readonly string[] = [
+  ORIGIN_CAPABILITY,
+  STORE_CAPABILITY,
+  LAB_CAPABILITY,
+  HISTORY_CAPABILITY,
+];
 
 /** Who speaks, and what it knows at this moment. */
 export interface Speaker {

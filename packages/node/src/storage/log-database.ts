@@ -23,7 +23,7 @@ import {
   peerValues,
   snapshotValues,
 } from "./rows.ts";
-import { FORMAT_NEWEST, SNAPSHOTS_FOLDER, UNFINISHED_SUFFIX } from "./schema.ts";
+import { SNAPSHOTS_FOLDER, UNFINISHED_SUFFIX } from "./schema.ts";
 import { shortageOf } from "./shortage.ts";
 import type { Shortage } from "./shortage.ts";
 import { damaged, errorCode, fromSystemError, isLocked } from "./storage-error.ts";
@@ -311,8 +311,8 @@ export class LogDatabase {
         this.#statements.setAddress.run(nodeId, address, rowChecksum(nodeId, address));
         return;
       }
-      case "refuseFirstRelease":
-        this.#identity = { ...this.#identity, formatVersion: FORMAT_NEWEST };
+      case "raiseFormat":
+        this.#identity = { ...this.#identity, formatVersion: write.formatVersion };
         this.#statements.setMeta.run(...metaValues(this.#identity));
         return;
       case "rememberPeer":

@@ -2,10 +2,10 @@
 export const FORMAT_FIRST_RELEASE = 2;
 
 /**
- * The same tables, but the log has commands that the first release would pass over. A directory of a
- * higher format is refused.
+ * Formats 3 and 4 have the same tables, but their logs may hold commands of store level 2 and 3, which
+ * earlier releases would skip. A directory of a higher format is refused.
  */
-export const FORMAT_NEWEST = 3;
+export const FORMAT_NEWEST = 4;
 
 export const DATABASE_FILE = "raft.db";
 

@@ -11,7 +11,7 @@ import { SnapshotDisk } from "./snapshot-disk.ts";
 import { FileSnapshotStore } from "./snapshot-store.ts";
 import type { FoundSnapshots } from "./snapshot-store.ts";
 import type { Shortage } from "./shortage.ts";
-import { FORMAT_NEWEST } from "./schema.ts";
+import { FORMAT_FIRST_RELEASE } from "./schema.ts";
 import { fromErrorRecord } from "./storage-error.ts";
 import { RequestSender } from "./thread-channel.ts";
 import type { DirectoryIdentity, PeerIdentity, StorageReport } from "./thread-messages.ts";
@@ -135,12 +135,14 @@ export class SqliteStorage implements Storage {
   }
 
   /**
-   * From now on the directory has format 3, which the first release refuses: it would pass over commands
-   * in the log that it does not know, and be left with another state.
+   * Raises the directory's format, so that a release without this level of the store refuses it: that
+   * release would skip commands in the log, and end up with another state.
    */
-  refuseFirstRelease(): void {
-    if (this.identity.formatVersion === FORMAT_NEWEST) return;
-    this.#requests.send({ kind: "refuseFirstRelease", ticket: this.#nextTicket(() => undefined) });
+  requireStoreLevel(level: number): void {
+    const formatVersion = FORMAT_FIRST_RELEASE + level - 1;
+    if (this.identity.formatVersion >= formatVersion) return;
+    const ticket = this.#nextTicket(() => undefined);
+    this.#requests.send({ kind: "raiseFormat", formatVersion, ticket });
   }
 
   /**

@@ -6,7 +6,7 @@ import type { StorageErrorRecord } from "./storage-error.ts";
 
 /** Whose data a directory holds. Written once, at its bootstrap. */
 export interface DirectoryIdentity {
-  /** 2, or 3 once {@link SqliteStorage.refuseFirstRelease} was asked for. */
+  /** 2, or more after {@link SqliteStorage.requireStoreLevel}. */
   readonly formatVersion: number;
   readonly clusterId: ClusterId;
   readonly nodeId: NodeId;
@@ -64,7 +64,7 @@ export type StorageRequest =
       readonly nodeId: NodeId;
       readonly peer: PeerIdentity;
     }
-  | { readonly kind: "refuseFirstRelease"; readonly ticket: number }
+  | { readonly kind: "raiseFormat"; readonly formatVersion: number; readonly ticket: number }
   | { readonly kind: "limitSize"; readonly sizeMaxBytes: number }
   | { readonly kind: "close" };
 

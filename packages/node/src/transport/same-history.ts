@@ -7,7 +7,7 @@ import type {
   Origin,
   OriginId,
 } from "@quorate/wire";
-import { ORIGIN_CAPABILITY } from "@quorate/wire";
+import { HISTORY_CAPABILITY, ORIGIN_CAPABILITY } from "@quorate/wire";
 
 /** What a node knows of its own log, for telling whether another one's is of the same history. */
 export interface OwnHistory {
@@ -24,6 +24,8 @@ export interface OwnHistory {
   readonly isEmpty: boolean;
   /** False: damage has cut the end of the log, and it is not back yet. */
   readonly isWhole: boolean;
+  /** Of its store. Absent: below 3. */
+  readonly level?: number;
 }
 
 /**
@@ -42,9 +44,23 @@ export function refuseHistory(
 ): HelloRefused | null {
   const shown = own.origin?.id ?? own.joined;
   if (shown !== null && hello.origin !== undefined) {
-    return hello.origin === shown ? null : otherHistory(own, hello);
+    return hello.origin === shown ? refuseRelease(own, hello) : otherHistory(own, hello);
   }
-  return own.isEmpty ? null : refuseUnnamed(own, hello, wasLetIn);
+  return own.isEmpty ? null : (refuseUnnamed(own, hello, wasLetIn) ?? refuseRelease(own, hello));
+}
+
+/** A release without the store's level would skip commands in the log, and its state would diverge. */
+function refuseRelease(
+  { nodeId, level = 1 }: Pick<OwnHistory, "nodeId" | "level">,
+  hello: Hello,
+): HelloRefused | null {
+  if (level < 3 || hello.capabilities.includes(HISTORY_CAPABILITY)) return null;
+  return {
+    type: "HelloRefused",
+    code: "protocolVersion",
+    message: `${hello.from} runs an earlier release, which cannot apply the log of ${nodeId}`,
+    remedy: `start ${hello.from} with the release of the other members; its data stays`,
+  };
 }
 
 /** As {@link refuseHistory}, where one of the two shows no origin. */
@@ -72,14 +88,15 @@ export function refuseNewcomer(own: Omit<OwnHistory, "joined">, hello: Hello): s
   const { from, softwareVersion } = hello;
   // One that only gets another address is judged by its data directory.
   if (membersIn(configuration).includes(from)) return null;
-  if (origin !== null && hello.origin === origin.id) return null;
-  if (hello.isEmpty !== true || hello.origin !== undefined) {
+  const isOfHistory = origin !== null && hello.origin === origin.id;
+  if (!isOfHistory && (hello.isEmpty !== true || hello.origin !== undefined)) {
     return (
       `is ${from} with data of its own: it was bootstrapped apart, also as ${clusterId}, and its ` +
       "data cannot be merged; start it with --join and a new, empty data directory, then add it"
     );
   }
-  if (origin === null || hello.capabilities.includes(ORIGIN_CAPABILITY)) return null;
+  const canReadOrigin = origin === null || hello.capabilities.includes(ORIGIN_CAPABILITY);
+  if (canReadOrigin && refuseRelease(own, hello) === null) return null;
   return (
     `is ${from} of release ${softwareVersion}, which the members do not talk to any more; start it ` +
     "with their release, then add it"

@@ -37,6 +37,8 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
   const store = new KvStateMachine();
   const router = new RequestRouter({
     lab: UNASKED_LAB,
+    random: { below: () => 7 },
+    supportedLevel: () => 1,
     driver: {
       beforeNextBatch: (propose) => propose(),
       live: view(),

@@ -29,6 +29,8 @@ function answersOf(role: Role, state: StorageState): (request: AnsweredRequest) 
   store.apply({ index: 1, term: 1, kind: "command", data });
   const router = new RequestRouter({
     lab: UNASKED_LAB,
+    random: { below: () => 7 },
+    supportedLevel: () => 1,
     driver: {
       beforeNextBatch: (propose) => propose(),
       live: viewOf({ role, currentTerm: 3 }),

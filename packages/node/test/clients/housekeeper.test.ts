@@ -54,6 +54,8 @@ class Leader {
       clusterClock: this.#clusterClock,
       limits: LIMITS,
       takesWrites: () => this.hasRoom,
+      random: { below: () => 7 },
+      supportedLevel: () => 2,
     });
     this.#housekeeper.onStep(view, view);
   }

@@ -63,6 +63,8 @@ class Node {
         () => this.store.clusterTimeMs,
         () => null,
       ),
+      random: { below: () => 7 },
+      supportedLevel: () => 1,
       noteCommit: () => undefined,
       refuse: (requestId, { code, message = "", outcome = "notApplied" }) => ({
         type: "ErrorReply",

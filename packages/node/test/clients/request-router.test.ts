@@ -17,6 +17,8 @@ function routerOf(outcome: ProposalOutcome<KvResult>): RequestRouter {
   const unused = (): never => assert.fail("nobody asked for that");
   return new RequestRouter({
     lab: UNASKED_LAB,
+    random: { below: () => 7 },
+    supportedLevel: () => 1,
     driver: {
       beforeNextBatch: (propose) => propose(),
       live: leaderView(),

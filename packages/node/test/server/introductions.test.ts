@@ -23,6 +23,7 @@ function introductionsOf(
   options: Pick<IntroductionsOptions, "view"> & Partial<IntroductionsOptions>,
 ): Introductions {
   return new Introductions({
+    store: { level: 1, epochs: [] },
     identity: {
       clusterId: "same",
       nodeId: "n1",

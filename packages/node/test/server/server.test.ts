@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import type { ClientReply, NodeEvent } from "@quorate/wire";
-import { KEY_MAX_BYTES, ORIGIN_CAPABILITY, VALUE_MAX_BYTES } from "@quorate/wire";
+import {
+  HISTORY_CAPABILITY,
+  KEY_MAX_BYTES,
+  ORIGIN_CAPABILITY,
+  VALUE_MAX_BYTES,
+} from "@quorate/wire";
 import { ConnectionError } from "@quorate/wire/net";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { startServer } from "../../src/server/server.ts";
@@ -294,7 +299,7 @@ test("server: hellos for another cluster or node, or from a stranger, get a type
   const [server] = servers;
   assert.ok(server !== undefined);
   const { nodeId } = server.status();
-  const origin = { capabilities: [ORIGIN_CAPABILITY], isEmpty: true };
+  const origin = { capabilities: [ORIGIN_CAPABILITY, HISTORY_CAPABILITY], isEmpty: true };
   const peer = {
     role: "peer",
     clusterId: "test",

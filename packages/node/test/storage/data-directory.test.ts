@@ -121,8 +121,8 @@ test("openStorage: refuses the data of another cluster or node", async (t) => {
 
 test("openStorage: refuses a newer format", async (t) => {
   const directory = bootstrapped(t);
-  change(directory, "UPDATE meta SET formatVersion = 4");
-  await assert.rejects(open(directory), storageError("newerFormat", /has format 4.*up to 3/u));
+  change(directory, "UPDATE meta SET formatVersion = 5");
+  await assert.rejects(open(directory), storageError("newerFormat", /has format 5.*up to 4/u));
 });
 
 /** What may happen to stored rows, and what the refusal says about it. */
@@ -410,13 +410,21 @@ test("openStorage: leaves a directory of format 1 as it is where it refuses it",
   await assert.rejects(open(directory), storageError("damaged", /a row of table snapshot/u));
 });
 
-test("SqliteStorage: a directory that the first release must not open has format 3", async (t) => {
+test("SqliteStorage: the directory's format rises with the store's level, and never falls", async (t) => {
   const directory = bootstrapped(t);
   const storage = await open(directory);
   assert.equal(storage.identity.formatVersion, 2);
-  storage.refuseFirstRelease();
+  storage.requireStoreLevel(2);
   await storage.close();
   const again = await open(directory);
   assert.equal(again.identity.formatVersion, 3);
+  again.requireStoreLevel(3);
   await again.close();
+  const newest = await open(directory);
+  // A start replays the log from a snapshot, which may be of a lower level.
+  newest.requireStoreLevel(2);
+  await newest.close();
+  const last = await open(directory);
+  assert.equal(last.identity.formatVersion, 4);
+  await last.close();
 });

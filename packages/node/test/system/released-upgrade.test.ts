@@ -63,7 +63,7 @@ test(
     await back.end("SIGTERM");
     back.launch({ program: FIRST, mayEnd: true });
     await back.awaitEnd();
-    assert.match(back.lastWords, /has format 3.*reads up to 2/u);
+    assert.match(back.lastWords, /has format 4.*reads up to 2/u);
     back.launch({ program: QUORATED });
     await writer.stop();
     await requireOneHash(cluster);

@@ -23,7 +23,7 @@ type Verdict =
  * each later one gets its response (and the place of the first), and what comes after the end of its session does nothing.
  */
 export class SessionLedger {
-  readonly #sessions = new Map<LogIndex, OpenSession>();
+  readonly #sessions = new Map<number, OpenSession>();
   readonly #verdicts = new Map<LogIndex, Verdict>();
   readonly #results = new Map<LogIndex, KvResult>();
   readonly #firsts = new Map<string, LogIndex>();
@@ -41,7 +41,7 @@ export class SessionLedger {
     }
     switch (command.kind) {
       case "openSession":
-        this.#sessions.set(index, {
+        this.#sessions.set(command.sessionId ?? index, {
           ttlMs: command.ttlMs,
           lastActiveMs: this.#clusterTimeMs,
           ackedBelow: 0,
@@ -71,6 +71,7 @@ export class SessionLedger {
       case "leaseKeepAlive":
       case "maintain":
       case "upgrade":
+      case "beginEpoch":
       case "application":
         return false;
     }

@@ -66,7 +66,7 @@ export class SimDirectory implements NodeDirectory {
     });
   }
 
-  refuseFirstRelease(): void {
+  requireStoreLevel(): void {
     // There is no other release in the simulator.
   }
 

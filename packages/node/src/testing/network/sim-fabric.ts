@@ -140,6 +140,8 @@ export function messageFabric(ingredients: NodeIngredients, network: SimNetwork)
           clusterClock,
           limits: storeLimits,
           takesWrites: () => !directory.isFull(),
+          random: ingredients.random,
+          supportedLevel: () => 3,
         });
   return {
     driver,

@@ -1,0 +1,20 @@
+import type { Configuration, Hello, NodeId } from "@quorate/wire";
+import { HISTORY_CAPABILITY, STORE_CAPABILITY } from "@quorate/wire";
+import type { StoreLevel } from "../kv/kv-state.ts";
+import { allMembers } from "../raft/index.ts";
+
+/**
+ * The highest level of the store that every member supports. A member without a connection counts as
+ * level 1: it may come back with any release.
+ */
+export function supportedLevel(
+  configuration: Configuration,
+  nodeId: NodeId,
+  helloOf: (id: NodeId) => Pick<Hello, "capabilities"> | null,
+): StoreLevel {
+  const peers = allMembers(configuration).filter((id) => id !== nodeId);
+  const allHave = (capability: string): boolean =>
+    peers.every((id) => helloOf(id)?.capabilities.includes(capability) === true);
+  if (allHave(HISTORY_CAPABILITY)) return 3;
+  return allHave(STORE_CAPABILITY) ? 2 : 1;
+}

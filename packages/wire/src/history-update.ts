@@ -1,0 +1,27 @@
+import type { OriginId } from "./ids.ts";
+
+/** Nodes keep this many epochs, the newest ones. They fit into a hello. */
+export const EPOCHS_MAX = 128;
+
+/**
+ * One leader's part of a history. Each leader begins one with a log entry that holds a random id. A
+ * cluster that is restored from a backup reuses terms, indexes and revisions, but never an epoch id.
+ */
+export interface Epoch {
+  /** Counts the epochs of a history, from 1. */
+  readonly number: number;
+  readonly id: number;
+  /** The store's revision when the epoch began. */
+  readonly revision: number;
+}
+
+/**
+ * Sent to a client with `HISTORY_CAPABILITY` when the origin or the epochs of the node's hello are out of
+ * date, before any reply that depends on the change.
+ */
+export interface HistoryUpdate {
+  readonly type: "HistoryUpdate";
+  readonly origin: OriginId | null;
+  /** Consecutive, the oldest first. */
+  readonly epochs: readonly Epoch[];
+}
