@@ -154,14 +154,16 @@ export class History {
   /** A client that was told that its session is over makes no further change in it. */
   #checkSession(identity: string, { sessionId }: SessionOperation, index: LogIndex): void {
     const over = this.#unique.get(identity) ?? 0;
+    // Random ids have no order, so sessions are compared by the entries that opened them.
+    const openedAt = this.sessions.openedAt(sessionId);
     requireInvariant(
-      sessionId > over,
+      openedAt > over,
       "Exactly Once",
       () =>
-        `the change at ${index} is in session ${sessionId}; its client was told before it was ` +
-        `made that session ${over} is over`,
+        `the change at ${index} is in the session of entry ${openedAt}; its client was told before it was ` +
+        `made that the session of entry ${over} is over`,
     );
-    if (this.sessions.isLate(index)) this.#late.set(identity, sessionId);
+    if (this.sessions.isLate(index)) this.#late.set(identity, openedAt);
   }
 
   /** Others may make the same change, but for those that are told to be unique. */

@@ -27,6 +27,7 @@ export class SessionLedger {
   readonly #verdicts = new Map<LogIndex, Verdict>();
   readonly #results = new Map<LogIndex, KvResult>();
   readonly #firsts = new Map<string, LogIndex>();
+  readonly #openedAt = new Map<number, LogIndex>();
   #clusterTimeMs = 0;
   /** Of the newest command that its leader stamped. */
   #stamped = { term: 0, timeMs: 0 };
@@ -41,6 +42,7 @@ export class SessionLedger {
     }
     switch (command.kind) {
       case "openSession":
+        if (command.sessionId !== undefined) this.#openedAt.set(command.sessionId, index);
         this.#sessions.set(command.sessionId ?? index, {
           ttlMs: command.ttlMs,
           lastActiveMs: this.#clusterTimeMs,
@@ -101,6 +103,11 @@ export class SessionLedger {
         `${node}: entry ${index} is ${JSON.stringify(verdict)} of its session, but the result is ` +
         `${JSON.stringify(result)}, not ${JSON.stringify(original ?? null)}`,
     );
+  }
+
+  /** Index of the entry that opened a session. Below level 3 of the store that is the id itself. */
+  openedAt(sessionId: number): LogIndex {
+    return this.#openedAt.get(sessionId) ?? sessionId;
   }
 
   /** Whether the change at this index came after the end of its session. */
