@@ -7,6 +7,7 @@ import type { CommandLine } from "./config/command-line.ts";
 import { ConfigError, formatConfigError } from "./config/config-error.ts";
 import { helpText } from "./config/help.ts";
 import type { NodeConfig } from "./config/node-config.ts";
+import { takeOverCollections } from "./kv/dropped-memory.ts";
 import type { LogFile, StandardOutput } from "./reports/log-file.ts";
 import { createLogger, openDestination } from "./reports/log.ts";
 import { endOnDiskFailure, endOnUnhandled, EXIT, SignalHandler } from "./server/process-end.ts";
@@ -35,6 +36,7 @@ async function run(config: NodeConfig): Promise<void> {
   // megabytes of entries: a fifth of a busy node's time. A process that embeds a node keeps its own flags.
   setFlagsFromString("--heap-growing-percent=300");
   setFlagsFromString("--external-memory-accounted-in-global-limit");
+  takeOverCollections();
   const lines = openLines(config);
   if (lines === null) return;
   const log = createLogger(config, lines);

@@ -10,9 +10,23 @@ const PATIENCE_MS = 1000;
 const MARKING_BEGINS = constants.NODE_PERFORMANCE_GC_INCREMENTAL;
 const FULL_COLLECTION = constants.NODE_PERFORMANCE_GC_MAJOR;
 
+let mayCollect = false;
 let droppedBytes = 0;
 let isCollecting = false;
 let collectNow: (() => void) | null = null;
+
+/**
+ * Lets the store steer the garbage collector. That changes V8's flags and pauses the whole process, so
+ * only the daemon calls it.
+ */
+export function takeOverCollections(): void {
+  mayCollect = true;
+}
+
+/** Memory for values. Without {@link takeOverCollections} it is of the kind that V8 frees unasked. */
+export function allocateSlab(bytes: number): ArrayBufferLike {
+  return mayCollect ? new SharedArrayBuffer(bytes) : new ArrayBuffer(bytes);
+}
 
 /**
  * Nobody refers to so much memory any more, or will not by the end of this turn. Shared
@@ -21,6 +35,7 @@ let collectNow: (() => void) | null = null;
  * time.
  */
 export function noteDropped(bytes: number): void {
+  if (!mayCollect) return;
   droppedBytes += bytes;
   if (droppedBytes < DROPPED_MAX_BYTES || isCollecting) return;
   droppedBytes = 0;

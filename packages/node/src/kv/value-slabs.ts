@@ -1,6 +1,6 @@
 import { copyShared, isLasting } from "@quorate/wire";
 import { assert } from "../raft/index.ts";
-import { noteDropped } from "./dropped-memory.ts";
+import { allocateSlab, noteDropped } from "./dropped-memory.ts";
 import { isKeySize, isValueSize } from "./kv-command.ts";
 import { WarmBlocks } from "./warm-blocks.ts";
 
@@ -20,7 +20,7 @@ const SPARES_SHARE = 1 / 8;
 const STEP_VALUES = 16;
 const STEP_BYTES = 32 * 1024;
 
-const newSlabs = new WarmBlocks(() => new SharedArrayBuffer(SLAB_BYTES));
+const newSlabs = new WarmBlocks(() => allocateSlab(SLAB_BYTES));
 
 /** Pairs in a larger buffer, one behind the other as they lie in a slab. */
 export interface PairRun {
@@ -40,7 +40,7 @@ export interface SlabOwner {
 
 interface Slab {
   readonly number: number;
-  readonly bytes: Uint8Array<SharedArrayBuffer>;
+  readonly bytes: Uint8Array;
   readonly view: DataView;
   /** For many pairs. One that is not belongs to one pair, and its memory is never used again. */
   readonly isShared: boolean;
@@ -65,7 +65,7 @@ export class ValueSlabs {
   readonly #owner: SlabOwner;
   readonly #slabs: (Slab | null)[] = [];
   readonly #freeNumbers: number[] = [];
-  readonly #spares: SharedArrayBuffer[] = [];
+  readonly #spares: ArrayBufferLike[] = [];
   /** Mostly dead slabs, to be emptied in this order; one that died since is passed over. */
   readonly #sparse: Slab[] = [];
   #scanOffset = 0;
@@ -251,7 +251,7 @@ export class ValueSlabs {
   }
 
   #borrow(slot: number, key: Uint8Array, value: Uint8Array): number {
-    const slab = this.#open(new SharedArrayBuffer(sizeOf(key.length)), false);
+    const slab = this.#open(allocateSlab(sizeOf(key.length)), false);
     slab.bytes.set(key, PAIR_HEADER_BYTES);
     slab.borrowed = new Uint8Array(key.buffer, key.byteOffset, key.length + value.length);
     this.#borrowers.add(slab);
@@ -273,21 +273,21 @@ export class ValueSlabs {
   }
 
   #slabFor(size: number): Slab {
-    if (size > SHARED_MAX_BYTES) return this.#open(new SharedArrayBuffer(size), false);
+    if (size > SHARED_MAX_BYTES) return this.#open(allocateSlab(size), false);
     const current = this.#current;
     if (current !== null && current.end + size <= current.bytes.length) return current;
-    const buffer = current === null ? new SharedArrayBuffer(FIRST_SLAB_BYTES) : this.#emptyBuffer();
+    const buffer = current === null ? allocateSlab(FIRST_SLAB_BYTES) : this.#emptyBuffer();
     const next = this.#open(buffer, true);
     this.#current = next;
     if (current !== null) this.#judge(current);
     return next;
   }
 
-  #emptyBuffer(): SharedArrayBuffer {
+  #emptyBuffer(): ArrayBufferLike {
     return this.#spares.pop() ?? newSlabs.take();
   }
 
-  #open(buffer: SharedArrayBuffer, isShared: boolean): Slab {
+  #open(buffer: ArrayBufferLike, isShared: boolean): Slab {
     const number = this.#freeNumbers.pop() ?? this.#slabs.length;
     const bytes = new Uint8Array(buffer);
     const view = new DataView(buffer);

@@ -1,4 +1,5 @@
 import { assert } from "../raft/index.ts";
+import { allocateSlab } from "./dropped-memory.ts";
 import { getInteger } from "./integers.ts";
 
 const CHUNK_BITS = 12;
@@ -174,7 +175,7 @@ export class VersionTable {
       this.#slotCount += 1;
       if (slot % CHUNK_SLOTS === 0) {
         // Of the shared kind, as values are: growing does not make the garbage collector run.
-        this.#chunks.push(new DataView(new SharedArrayBuffer(CHUNK_SLOTS * SLOT_BYTES)));
+        this.#chunks.push(new DataView(allocateSlab(CHUNK_SLOTS * SLOT_BYTES)));
       }
     } else {
       this.#firstFree = this.#chunk(slot).getFloat64(place(slot));

@@ -7,7 +7,8 @@ const MODULE = new URL("../../src/kv/dropped-memory.ts", import.meta.url).href;
 test("noteDropped: a process that allocates nothing still gives the memory back, each time", () => {
   const program = `
     import { setTimeout as pause } from "node:timers/promises";
-    import { noteDropped } from ${JSON.stringify(MODULE)};
+    import { noteDropped, takeOverCollections } from ${JSON.stringify(MODULE)};
+    takeOverCollections();
     for (let round = 0; round < 2; round++) {
       const dropped = new WeakRef(new SharedArrayBuffer(2 ** 25));
       await pause(1);
@@ -24,7 +25,8 @@ test("noteDropped: a collection that was under way, and has marked the memory, d
     import { constants, PerformanceObserver } from "node:perf_hooks";
     import { setImmediate as turn, setTimeout as pause } from "node:timers/promises";
     import { setFlagsFromString } from "node:v8";
-    import { noteDropped } from ${JSON.stringify(MODULE)};
+    import { noteDropped, takeOverCollections } from ${JSON.stringify(MODULE)};
+    takeOverCollections();
     const seen = new Set();
     new PerformanceObserver((list) => {
       for (const { detail } of list.getEntries()) seen.add(detail.kind);
