@@ -179,7 +179,9 @@ export function planReplace(
     return { target, votersAtLast, steps, replaces: null, place: null };
   }
   const isNewcomer = !learners.includes(withId);
-  const fault = isNewcomer ? faultOfNew(view.configuration, withId, address, known) : null;
+  // A host that lost its disk keeps its address. The probe makes sure that `id` no longer answers there.
+  const others = new Map([...known].filter(([member]) => member !== id));
+  const fault = isNewcomer ? faultOfNew(view.configuration, withId, address, others) : null;
   if (fault !== null) return fault;
   const target = {
     voters,
