@@ -41,7 +41,8 @@ function placeOf(node: NodeReport): string | null {
   if (status === null || status.stateHash === "" || node.health === "refused") return null;
   // The first release, which tells no quota, takes no part in comparisons.
   if ((status.storeMaxBytes ?? 0) === 0) return null;
-  return `${status.softwareVersion} ${status.lastApplied}`;
+  const hasApplicationHash = (status.applicationHash ?? null) !== null;
+  return `${status.softwareVersion} ${status.lastApplied} ${hasApplicationHash}`;
 }
 
 function isSame(one: NodeReport, other: NodeReport): boolean {
@@ -49,7 +50,8 @@ function isSame(one: NodeReport, other: NodeReport): boolean {
 }
 
 function hashOf(node: NodeReport): string | null {
-  return statusOf(node)?.stateHash ?? null;
+  const status = statusOf(node);
+  return status === null ? null : `${status.stateHash}${status.applicationHash ?? ""}`;
 }
 
 function alarmOf(node: NodeReport): string | null {

@@ -112,6 +112,8 @@ export interface NodeStatus {
   readonly sessions: number;
   /** Of the store at `lastApplied`: equal on all nodes that have applied as much; "": not told. */
   readonly stateHash: string;
+  /** Of the application at `lastApplied`. Null or absent: there is none, or it has no `hash` method. */
+  readonly applicationHash?: string | null;
   /** Whose state this node's is not, at the same entry of the log; null or absent: none is known. */
   readonly differsFrom?: NodeId | null;
   /** Bytes of keys and values, older ones that can still be read included. */

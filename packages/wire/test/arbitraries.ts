@@ -266,6 +266,7 @@ const NODE_STATUS: Shape<NodeStatus> = {
   stateHash: fc.stringMatching(/^[0-9a-f]{0,16}$/u),
   storageShortage: fc.option(fc.constantFrom("the disk is full", ""), { nil: null }),
   differsFrom: orNull(identifier),
+  applicationHash: orNull(identifier),
   storeBytes: integer,
   storeMaxBytes: integer,
   compactRevision: integer,

@@ -60,6 +60,7 @@ const LATER_STATUS = {
   faultsAllowed: false,
   faults: [],
   aimedFaults: [],
+  applicationHash: null,
 } as const;
 const LATER_PEER = {
   snapshotOffset: null,

@@ -122,6 +122,7 @@ function statusFields(node: NodeReport): JsonValue {
     retired: status.retired,
     sessions: status.sessions,
     stateHash: status.stateHash,
+    applicationHash: status.applicationHash ?? null,
     differsFrom: status.differsFrom ?? null,
     storeBytes: jsonCount(status.storeBytes ?? 0),
     storeMaxBytes: jsonCount(status.storeMaxBytes ?? 0),

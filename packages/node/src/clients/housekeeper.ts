@@ -55,6 +55,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #checkedRevision = 0;
   /** The last term in which this node proposed an epoch that was not refused. */
   #epochTerm = 0;
+  #applicationChecksDue = 0;
 
   constructor(options: HousekeeperOptions) {
     const { historyBytes, maxBytes } = options.limits;
@@ -84,7 +85,13 @@ export class Housekeeper implements DriverObserver<KvResult> {
     this.#timer ??= this.#options.clock.after(LOOK_MS, () => this.#look());
   }
 
-  onApplied({ index }: LogEntry, _result: KvResult | null): void {
+  onApplied({ index }: LogEntry, result: KvResult | null): void {
+    // Commands of an application change no revision. One check takes the hashes, the next compares them.
+    if (result?.kind === "applicationAnswer" && this.#options.store.comparesApplication) {
+      this.#applicationChecksDue = 2;
+    } else if (result?.kind === "maintained" && this.#applicationChecksDue > 0) {
+      this.#applicationChecksDue -= 1;
+    }
     if (index % SAMPLE_ENTRIES === 0) this.#sample();
     this.#sweep();
   }
@@ -119,7 +126,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
     if (store.level < 2 || this.#isProposing) return;
     const compactRevision = this.#oldestToKeep();
     const isDue = this.#isLeaseDue();
-    const isNews = store.revision !== this.#checkedRevision;
+    const isNews = store.revision !== this.#checkedRevision || this.#applicationChecksDue > 0;
     const isTime = clock.nowMs() - this.#saidMs >= SAY_TIME_MS;
     const hasToSay = isNews || store.noLeaseEndsBeforeMs < Infinity;
     if (!isDue && compactRevision === 0 && !(isTime && hasToSay)) return;

@@ -224,6 +224,13 @@ function sessionOf(request: WriteRequest): SessionOperation | null {
   return "session" in request ? request.session : null;
 }
 
+/** Not `notApplied`: sending the command again would apply it twice. */
+const MALFORMED_REPLY: Refusal = {
+  code: "invalid",
+  outcome: "unknown",
+  message: "the command was applied, but the application's apply() did not return a Uint8Array",
+};
+
 function answerOf(requestId: RequestId, leaseId: LeaseId, applied: Applied): ClientReply | Refusal {
   const { result } = applied;
   const { revision } = result;
@@ -263,6 +270,7 @@ function answerOf(requestId: RequestId, leaseId: LeaseId, applied: Applied): Cli
       return { type: "TxnReply", requestId, ...at, revision, answer };
     }
     case "applicationAnswer": {
+      if (result.isMalformed === true) return MALFORMED_REPLY;
       const { index, term } = applied;
       return { type: "ApplyReply", requestId, index, term, answer: result.answer };
     }

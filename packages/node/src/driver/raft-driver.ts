@@ -92,6 +92,7 @@ export class RaftDriver<Result> {
   #tickCount = 0;
   #stepScheduled = false;
   #stopping = false;
+  #isHalted = false;
   #lastView: RaftView;
   #isRestored: boolean;
   /** In the order in which the core gave them out. */
@@ -193,10 +194,16 @@ export class RaftDriver<Result> {
     this.#reads.stop(leaderId);
     this.#transfers.stop(leaderId);
     this.#stopped = this.#whenIdle(isStuck).then((isIdle) => {
-      const batch = isIdle ? this.#core.takeLastBatch() : null;
+      const batch = isIdle && !this.#isHalted ? this.#core.takeLastBatch() : null;
       if (batch !== null) this.#storage.persist(batch, () => undefined);
     });
     return this.#stopped;
+  }
+
+  /** As {@link RaftDriver.stop}, after an exception: nothing more of the core's state is stored. */
+  halt(isStuck: () => boolean): void {
+    this.#isHalted = true;
+    void this.stop(isStuck);
   }
 
   /** False: a batch is in flight, and stays there. */

@@ -1,6 +1,9 @@
 /** What `quorate/node` exports: nodes in one's own process. */
+export type { ApplicationErrorCode } from "../kv/application-error.ts";
+export { ApplicationError } from "../kv/application-error.ts";
 export type { Application } from "../kv/application.ts";
 export type { ClusterOptions, TestCluster } from "./start-cluster.ts";
 export { startCluster } from "./start-cluster.ts";
-export type { NodeOptions, RunningNode } from "./start-node.ts";
+export type { NodeOptions } from "./node-options.ts";
+export type { RunningNode } from "./start-node.ts";
 export { startNode } from "./start-node.ts";

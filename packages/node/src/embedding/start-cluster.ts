@@ -14,6 +14,8 @@ export interface ClusterOptions {
   readonly size?: number;
   /** Makes the application of each node. */
   readonly application?: () => Application;
+  /** Called when a node has stopped serving by itself, as for `startNode`. */
+  readonly onFailure?: (error: Error) => void;
   /** Settings of all nodes, as in docs/configuration.md. */
   readonly settings?: Readonly<Record<string, unknown>>;
 }
@@ -36,19 +38,20 @@ export interface TestCluster extends AsyncDisposable {
  *     await cluster.client.put("greeting", "hello");
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
-  const { size = 3, application, settings } = options;
+  const { size = 3, application, settings, onFailure } = options;
   const folder = await mkdtemp(join(tmpdir(), "quorate-cluster-"));
   const ports = await freePorts(size);
   const members = Object.fromEntries(
     ports.map((port, offset) => [`n${offset + 1}`, `127.0.0.1:${port}`]),
   );
   const started = await Promise.allSettled(
-    Object.keys(members).map((id) =>
+    Object.keys(members).map(async (id) =>
       startNode({
         id,
         members,
         dataDirectory: join(folder, id),
         ...(settings === undefined ? {} : { settings }),
+        ...(onFailure === undefined ? {} : { onFailure }),
         ...(application === undefined ? {} : { application: application() }),
       }),
     ),
@@ -64,8 +67,13 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
     await stop();
     throw failure?.reason ?? new RangeError("a cluster has at least one node");
   }
-  // Answered by a leader, once the members know the whole store.
-  await first.client.leases({ timeoutMs: 60_000 });
+  try {
+    // Only a leader replies to this, and only once all of the store's features are enabled.
+    await first.client.leases({ timeoutMs: 60_000 });
+  } catch (error) {
+    await stop();
+    throw error;
+  }
   const endpoints = Object.values(members);
   return { nodes, endpoints, client: first.client, stop, [Symbol.asyncDispose]: stop };
 }

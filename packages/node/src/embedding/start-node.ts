@@ -1,72 +1,130 @@
+import { writeSync } from "node:fs";
 import { QuorateClient } from "@quorate/wire/client";
 import type { NodeStatus } from "@quorate/wire/client";
+import type { Logger } from "pino";
+import type { NodeConfig } from "../config/node-config.ts";
 import { parseNodeConfig } from "../config/node-config.ts";
-import type { Application } from "../kv/application.ts";
+import { createLogger, openDestination } from "../reports/log.ts";
+import { endOnDiskFailure } from "../server/process-end.ts";
+import type { QuorateServer } from "../server/server.ts";
 import { startServer } from "../server/server.ts";
+import { isBootstrapped, StorageError } from "../storage/index.ts";
+import { claimApplication } from "./application-claim.ts";
+import { explainRefusal, refuseSecondFounding } from "./lost-data.ts";
+import type { NodeOptions } from "./node-options.ts";
 
-export interface NodeOptions {
-  /** Name of this node, unique in its cluster for ever. */
-  readonly id: string;
-  /** Each member's name and address (`host:port`), this node among them: the same on all members. */
-  readonly members: Readonly<Record<string, string>>;
-  /** Folder for all that must survive. The first start makes it. */
-  readonly dataDirectory: string;
-  /** Name of the cluster, the same on all members. Default: `quorate`. */
-  readonly clusterId?: string;
-  /** A state machine of your own, which all members run beside the key-value store. */
-  readonly application?: Application;
-  /** Any other setting of the daemon, as in docs/configuration.md: `{ "election-timeout-ms": 600 }`. */
-  readonly settings?: Readonly<Record<string, unknown>>;
-}
+/** How long `caughtUp` waits for a leader. */
+const LEADER_WAIT_MS = 10_000;
 
 /** A node in this process. */
 export interface RunningNode extends AsyncDisposable {
   readonly id: string;
   /** Where it is reached, as `host:port`. */
   readonly address: string;
-  /** Knows all members. It is closed when the node stops. */
+  /** A client of the whole cluster. `stop` closes it. */
   readonly client: QuorateClient;
+  /** Why the node has stopped serving by itself, as passed to `onFailure`. Null: it has not. */
+  readonly failure?: Error | null;
   /** What the node reports about itself. */
   status(): NodeStatus;
   /**
-   * Resolves once this node's own state has every change that was acknowledged before the call, by any
-   * member: then its application can be read without asking anybody (Diss. §6.4).
+   * Resolves once this node has applied every change that any member acknowledged before the call. Its
+   * application can then be read directly (Diss. §6.4). Rejects after ten seconds without a leader, and
+   * when the node has stopped or failed.
    */
   caughtUp(): Promise<void>;
-  /** Stops in order: a leader hands over first. Nothing that was acknowledged depends on it. */
+  /** Hands over leadership, then releases the port and the directory. Also call it after a failure. */
   stop(): Promise<void>;
 }
 
 /**
- * Starts a node of a cluster in this process. On return it answers; the cluster has a leader as soon as a
- * majority of the members runs. If its disk fails, the process ends, as nothing could be acknowledged.
+ * Starts a node in this process, on its existing data or for the first time. On return it accepts
+ * connections; the cluster has a leader as soon as a majority of the members runs.
  *
- * @throws ConfigError, StorageError or ListenError, each with what to do.
+ * @throws ConfigError, StorageError, ListenError or ApplicationError, each with what to do.
+ * @throws TypeError when `application` is not valid.
  */
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
-  const { id, members, dataDirectory, clusterId = "quorate", application, settings } = options;
+  const { id, application } = options;
+  const config = configOf(options);
+  await using resources = new AsyncDisposableStack();
+  if (application !== undefined) resources.defer(claimApplication(application));
+  if (config.bootstrap) await refuseSecondFounding(config);
+  const destination = openDestination(config);
+  resources.defer(() => destination.close());
+  const server = await launch(config, options, createLogger(config, destination));
+  resources.defer(() => server.stop());
+  const client = new QuorateClient({ endpoints: endpointsOf(config, server), clientName: id });
+  resources.defer(() => client.close());
+  const running = resources.move();
+  let stopped: Promise<void> | null = null;
+  const stop = (): Promise<void> => (stopped ??= running.disposeAsync());
+  return {
+    id,
+    address: config.advertiseAddress,
+    client,
+    get failure() {
+      return server.failure;
+    },
+    status: () => server.status(),
+    caughtUp: () => server.caughtUp(LEADER_WAIT_MS),
+    stop,
+    [Symbol.asyncDispose]: stop,
+  };
+}
+
+function configOf(options: NodeOptions): NodeConfig {
+  const { id, members, dataDirectory, clusterId = "quorate", settings } = options;
+  const join = options.join ?? settings?.["join"] ?? false;
   const config = parseNodeConfig({
-    "log-level": "silent",
+    "log-level": settings?.["log-file"] === undefined ? "silent" : "info",
     ...settings,
     name: id,
     "data-dir": dataDirectory,
     "cluster-id": clusterId,
     "initial-cluster": members,
-    bootstrap: true,
+    bootstrap: options.bootstrap ?? settings?.["bootstrap"] ?? join === false,
+    join,
   });
-  const server = await startServer(config, application === undefined ? {} : { application });
-  const client = new QuorateClient({ endpoints: Object.values(members), clientName: id });
-  const stop = async (): Promise<void> => {
-    await client.close();
-    await server.stop();
-  };
-  return {
-    id,
-    address: config.advertiseAddress,
-    client,
-    status: () => server.status(),
-    caughtUp: () => server.caughtUp(),
-    stop,
-    [Symbol.asyncDispose]: stop,
-  };
+  // A service passes the same options at every start.
+  return isBootstrapped(config.dataDirectory)
+    ? { ...config, bootstrap: false, join: false }
+    : config;
+}
+
+async function launch(
+  config: NodeConfig,
+  { application, onFailure = reportUnhandled }: NodeOptions,
+  log: Logger,
+): Promise<QuorateServer> {
+  const server: QuorateServer = await startServer(config, {
+    ...(application === undefined ? {} : { application }),
+    log,
+    onFailure: (error) => {
+      // The log is off by default, and an abort leaves no other trace.
+      try {
+        writeSync(2, `quorate: node ${config.nodeId} aborts the process: ${error.message}\n`);
+      } finally {
+        endOnDiskFailure(log, error);
+      }
+    },
+    // In its own turn, so that an exception of the host's does not unwind through the node.
+    onHalted: (error) => setImmediate(onFailure, error),
+    onRefused: (refused) => {
+      void explainRefusal(config, refused).then((error) => error !== null && server.halt(error));
+    },
+  });
+  return server;
+}
+
+function reportUnhandled(error: Error): void {
+  // A host that crashed for lost data would crash again at every restart, and gain nothing.
+  if (error instanceof StorageError) process.emitWarning(error);
+  else throw error;
+}
+
+/** The members may have changed since the options were written. */
+function endpointsOf({ initialCluster }: NodeConfig, server: QuorateServer): string[] {
+  const addresses = [...initialCluster, ...server.status().members].map(({ address }) => address);
+  return [...new Set(addresses)].filter((address) => address !== "");
 }

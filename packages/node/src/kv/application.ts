@@ -1,14 +1,22 @@
 /**
- * A state machine of one's own, replicated beside the key-value store. Every member applies the same
+ * A state machine of your own, replicated beside the key-value store. Every member applies the same
  * commands in the same order (Raft §2), so `apply` must be deterministic: no clock, no random numbers,
- * no files, nothing but the command and the state. Bad input is answered and never thrown: an exception
- * ends the process.
+ * no files, nothing but the command and the state.
+ *
+ * All methods are synchronous. One that throws stops the member, so reply to bad input instead of
+ * throwing. Bytes are copied in both directions: you may keep or change an argument, and reuse a buffer
+ * that you returned.
  */
 export interface Application {
-  /** Applies a committed command, and returns what its sender is answered. Copy what you keep of it. */
+  /** Applies a committed command and returns the reply for its sender. */
   apply(command: Uint8Array): Uint8Array;
-  /** The whole state, as {@link Application.load} takes it: for snapshots. */
+  /** Returns the whole state, for a snapshot. */
   save(): Uint8Array;
-  /** Takes over a state that another member, or an earlier start, has saved. */
+  /** Replaces the whole state with one that {@link Application.save} returned on any member. */
   load(state: Uint8Array): void;
+  /**
+   * Returns a value that is equal on two members exactly when their states are. With this method the
+   * members compare their states. It is called about once a second under writes, and for every status.
+   */
+  hash?(): Uint8Array | string;
 }

@@ -58,6 +58,8 @@ export type ToldResult =
       readonly kind: "applicationAnswer";
       readonly revision: number;
       readonly answer: Uint8Array;
+      /** The application returned something other than bytes. */
+      readonly isMalformed?: true;
     }
   | { readonly kind: "refusal"; readonly revision: number; readonly refusal: StoreRefusal };
 

@@ -10,10 +10,12 @@ import type {
 } from "@quorate/wire";
 import type { StateMachine, StateRestorer, StateSnapshot } from "../ports/state-machine.ts";
 import { assert } from "../raft/index.ts";
+import { ApplicationError } from "./application-error.ts";
 import type { Application } from "./application.ts";
 import type { ChangeLog } from "./change-log.ts";
 import { decodeCommand } from "./command-codec.ts";
 import { noteDropped } from "./dropped-memory.ts";
+import { HostedApplication, shortHash } from "./hosted-application.ts";
 import type {
   CommandEnvelope,
   KeyChange,
@@ -38,6 +40,8 @@ import { NONE } from "./version-table.ts";
 
 /** Changes with the way that the hash of a state is made: only equal ones can be compared. */
 const HASH_VERSION = 1;
+/** Set in the hash version of a check that covers the application. Members without its hash skip those. */
+const WITH_APPLICATION = 0x80;
 /** So many old changes are forgotten with each entry, and with each change that it makes: a snapshot may wait. */
 const SWEPT_PER_ENTRY = 16;
 const SWEPT_PER_CHANGE = 3;
@@ -65,16 +69,26 @@ export class KvStateMachine implements StateMachine<KvResult> {
   #lastCheck: StateCheck | null = null;
   /** See {@link holdChanges}. */
   #heldFrom = Infinity;
-  readonly #application: Application | null;
+  readonly #application: HostedApplication | null;
 
   /** @param application a state machine that is replicated beside the store. */
   constructor(application: Application | null = null) {
-    this.#application = application;
+    this.#application = application === null ? null : new HostedApplication(application);
   }
 
   /** Whether commands for an application may be proposed. */
   get hasApplication(): boolean {
     return this.#application !== null;
+  }
+
+  /** Whether checks cover the application's state. */
+  get comparesApplication(): boolean {
+    return this.#application?.hasHash === true;
+  }
+
+  /** A hash of the application's state. Null: there is no application, or it offers none. */
+  applicationHash(): string | null {
+    return this.#application?.hash() ?? null;
   }
 
   apply(entry: LogEntry): KvResult {
@@ -327,7 +341,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
         return this.#maintain(entry, command);
       case "application": {
         const answer = this.#startedApplication().apply(command.command);
-        return { kind: "applicationAnswer", revision, answer };
+        return answer === null
+          ? { kind: "applicationAnswer", revision, answer: new Uint8Array(0), isMalformed: true }
+          : { kind: "applicationAnswer", revision, answer };
       }
       case "upgrade":
         if (command.level >= 3) state.level = 3;
@@ -392,9 +408,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /** A member that passed over its commands would have another state than the others, for ever. */
-  #startedApplication(): Application {
+  #startedApplication(): HostedApplication {
     if (this.#application !== null) return this.#application;
-    throw new Error(
+    throw new ApplicationError(
+      "missing",
       "the cluster runs an application that this node was started without: start it with the application",
     );
   }
@@ -433,12 +450,20 @@ export class KvStateMachine implements StateMachine<KvResult> {
       versions.compact(compactRevision);
     }
     const own = this.#lastCheck;
-    this.#lastCheck = { index, hashVersion: HASH_VERSION, stateHash: state.digest() };
+    this.#lastCheck = this.#checkAt(index);
     const result = { kind: "maintained", revision, difference: null } as const;
     if (own === null || check === null) return result;
     if (check.index !== own.index || check.hashVersion !== own.hashVersion) return result;
     const isEqual = check.stateHash === own.stateHash;
     return isEqual ? { ...result, isConfirmed: true } : { ...result, difference: own };
+  }
+
+  #checkAt(index: number): StateCheck {
+    const storeHash = this.#state.digest();
+    const applicationHash = this.applicationHash();
+    if (applicationHash === null) return { index, hashVersion: HASH_VERSION, stateHash: storeHash };
+    const stateHash = shortHash(storeHash + applicationHash);
+    return { index, hashVersion: HASH_VERSION | WITH_APPLICATION, stateHash };
   }
 }
 

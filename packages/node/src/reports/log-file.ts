@@ -26,6 +26,7 @@ export class LogFile implements DestinationStream {
   readonly #options: LogFileOptions;
   readonly #lines = new LineWriter();
   #descriptor: number;
+  #isClosed = false;
   #sizeBytes = 0;
   #rotateAtBytes: number = Number.POSITIVE_INFINITY;
   /** What the process wrote first: how it was started. */
@@ -40,6 +41,7 @@ export class LogFile implements DestinationStream {
   }
 
   write(line: string): void {
+    if (this.#isClosed) return;
     this.#firstLine ??= line;
     if (this.#sizeBytes >= this.#rotateAtBytes) this.#beginPart();
     this.#sizeBytes += this.#lines.write(this.#descriptor, line);
@@ -56,6 +58,12 @@ export class LogFile implements DestinationStream {
       // What is open still takes lines.
       return false;
     }
+  }
+
+  /** Later lines are dropped: the descriptor's number may belong to another file by then. */
+  close(): void {
+    this.#isClosed = true;
+    fs.closeSync(this.#descriptor);
   }
 
   #open(): number {
@@ -121,6 +129,10 @@ export class StandardOutput implements DestinationStream {
   /** Whoever reads it decides where it goes. */
   reopen(): boolean {
     return false;
+  }
+
+  close(): void {
+    // Standard output belongs to the process.
   }
 }
 

@@ -66,6 +66,7 @@ export interface StatusSources {
   readonly sessions: number;
   /** Of the store at `lastApplied`. */
   readonly stateHash: string;
+  readonly applicationHash: string | null;
   readonly differsFrom: NodeId | null;
   readonly storeBytes: number;
   readonly storeMaxBytes: number;
@@ -108,6 +109,7 @@ export function assembleStatus(sources: StatusSources): NodeStatus {
     retired: sources.retired,
     sessions: sources.sessions,
     stateHash: sources.stateHash,
+    applicationHash: sources.applicationHash,
     differsFrom: sources.differsFrom,
     storeBytes: sources.storeBytes,
     storeMaxBytes: sources.storeMaxBytes,

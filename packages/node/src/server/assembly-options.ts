@@ -1,4 +1,4 @@
-import type { NodeId } from "@quorate/wire";
+import type { HelloRefused, NodeId } from "@quorate/wire";
 import type { NetworkStack } from "@quorate/wire/net";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import type { CreateCore } from "../driver/raft-driver.ts";
@@ -17,6 +17,15 @@ import type { Shortage } from "../storage/index.ts";
 import type { NodeTrace } from "../trace/node-trace.ts";
 import type { PeerStart } from "../transport/peer-admission.ts";
 import type { PeerLinkLimits } from "../transport/peer-link.ts";
+import type { FailureBoundary } from "./failure-boundary.ts";
+
+/** A peer has refused a connection of this node. */
+export interface PeerRefusal {
+  readonly peer: NodeId;
+  readonly refusal: HelloRefused;
+  /** Whether this node knows the origin of its own history. */
+  readonly hasOrigin: boolean;
+}
 
 /** What a node keeps on disk. */
 export interface NodeDirectory extends Storage {
@@ -74,6 +83,9 @@ export interface NodeAssemblyOptions {
   readonly allowFaults: boolean;
   /** Absent: the node has no process of its own, and takes no aimed faults. */
   readonly endings?: Endings;
+  /** Absent: an exception ends the process. Present: `clock` is the boundary's. */
+  readonly boundary?: FailureBoundary | undefined;
+  readonly onRefused?: ((refused: PeerRefusal) => void) | undefined;
   /** Of the core that `createCore` makes. Absent: it keeps none. */
   readonly trace?: NodeTrace;
   readonly clock: Clock;

@@ -208,6 +208,7 @@ export class NodeAssembly {
       retired: this.#introductions.isRetired,
       sessions: this.store.sessionCount,
       stateHash: this.store.stateHash(),
+      applicationHash: this.#applicationHash(),
       differsFrom: this.#storeWatch.differsFrom,
       storeBytes: this.store.payloadBytes + this.store.historyBytes,
       storeMaxBytes: this.#storeLimits.maxBytes,
@@ -218,6 +219,13 @@ export class NodeAssembly {
       faults: this.transport.faults,
       aimedFaults: this.#aimed?.all ?? [],
     });
+  }
+
+  /** Stops serving before it returns. {@link NodeAssembly.stop} then releases the rest. */
+  halt(): void {
+    this.driver.halt(() => this.#options.directory.state() === "full");
+    void this.transport.close();
+    void this.#listener?.close();
   }
 
   /** Ends everything in order, but for the directory: that is its owner's. */
@@ -243,7 +251,11 @@ export class NodeAssembly {
       limits: links,
       clock,
       random,
-      onRefused: (peer, refusal, byPeer) => this.#introductions.refused(peer, refusal, byPeer),
+      onRefused: (peer, refusal, byPeer) => {
+        this.#introductions.refused(peer, refusal, byPeer);
+        const hasOrigin = this.driver.view().origin !== null;
+        if (byPeer) this.#options.onRefused?.({ peer, refusal, hasOrigin });
+      },
       onElsewhere: (...found) => this.telemetry.emit(elsewhereEvent(...found)),
       stack,
     });
@@ -264,11 +276,14 @@ export class NodeAssembly {
 
   #createDriver(): RaftDriver<KvResult> {
     const { directory, observers = [], createCore, snapshotPieceMaxBytes } = this.#options;
-    return new RaftDriver<KvResult>({
-      config: this.#options.raft,
-      tickIntervalMs: this.#options.tickIntervalMs,
+    const ports = {
       storage: this.#aimed?.disk ?? directory,
       transport: this.#aimed?.gates.around(this.transport) ?? this.transport,
+    };
+    return new RaftDriver<KvResult>({
+      ...(this.#options.boundary?.around(ports) ?? ports),
+      config: this.#options.raft,
+      tickIntervalMs: this.#options.tickIntervalMs,
       clock: this.#options.clock,
       random: this.#options.random,
       stateMachine: this.store,
@@ -381,6 +396,11 @@ export class NodeAssembly {
   #rejected(error: ConnectionError): void {
     const { address, kind, message } = error;
     this.#options.log.debug({ address, kind }, `turned a connection away: ${message}`);
+  }
+
+  #applicationHash(): string | null {
+    const hash = (): string | null => this.store.applicationHash();
+    return this.#options.boundary === undefined ? hash() : this.#options.boundary.run(hash);
   }
 
   #gauges(): NodeGauges {

@@ -1,3 +1,5 @@
+import { setTimeout as delay } from "node:timers/promises";
+import type { ReadOutcome } from "../driver/driver-outcomes.ts";
 import { STORE_LIMITS } from "../kv/store-limits.ts";
 import type { NodeStatus } from "@quorate/wire";
 import { formatAddress, parseAddress, systemStack } from "@quorate/wire/net";
@@ -15,6 +17,8 @@ import { PEER_LINK_DEFAULTS } from "../transport/tcp-transport.ts";
 import { connectionsWithin } from "./descriptor-limit.ts";
 import { handOver } from "./hand-over.ts";
 import { silentLogger } from "../reports/log.ts";
+import type { PeerRefusal } from "./assembly-options.ts";
+import { FailureBoundary } from "./failure-boundary.ts";
 import { PORT_LIMITS } from "./assembly-options.ts";
 import { NodeAssembly } from "./node-assembly.ts";
 import { identityOf, raftConfigOf } from "./node-setup.ts";
@@ -38,6 +42,13 @@ export interface ServerDependencies {
    * `process.abort()`. Default: that.
    */
   readonly onFailure?: (error: Error) => void;
+  /**
+   * Called once when the server has stopped serving because of an exception, or by
+   * {@link QuorateServer.halt}. Default: exceptions are uncaught, and must end the process.
+   */
+  readonly onHalted?: (error: Error) => void;
+  /** Called when a peer refuses a connection of this server. */
+  readonly onRefused?: (refused: PeerRefusal) => void;
 }
 
 /**
@@ -110,6 +121,10 @@ export class QuorateServer {
   readonly #node: NodeAssembly;
   readonly #bootId: string;
   readonly #trace: NodeTrace;
+  readonly #boundary: FailureBoundary | undefined;
+  readonly #onHalted: ((error: Error) => void) | undefined;
+  readonly #halted = Promise.withResolvers<void>();
+  #failure: Error | null = null;
   #stopped: Promise<void> | null = null;
 
   /** By {@link startServer} only. */
@@ -121,7 +136,11 @@ export class QuorateServer {
   ) {
     this.#config = config;
     this.#storage = storage;
-    this.#clock = dependencies.clock ?? systemClock;
+    const { clock = systemClock, onHalted, onRefused } = dependencies;
+    this.#onHalted = onHalted;
+    this.#boundary =
+      onHalted === undefined ? undefined : new FailureBoundary(clock, (error) => this.halt(error));
+    this.#clock = this.#boundary?.clock ?? clock;
     this.#log = dependencies.log ?? silentLogger();
     const identity = identityOf(config, storage);
     this.#bootId = identity.bootId;
@@ -144,6 +163,8 @@ export class QuorateServer {
         crash: () => process.kill(process.pid, "SIGKILL"),
         failDisk: dependencies.onFailure ?? abort,
       },
+      boundary: this.#boundary,
+      onRefused,
       trace: this.#trace,
       createCore: (...given) => this.#trace.createCore(...given),
       clock: this.#clock,
@@ -165,6 +186,11 @@ export class QuorateServer {
     const { listener } = this.#node;
     assert(listener !== null, "the server is not open");
     return formatAddress(listener);
+  }
+
+  /** Why the server has halted; null: it has not. */
+  get failure(): Error | null {
+    return this.#failure;
   }
 
   /** A hash of the store: equal on servers that have applied the same entries. */
@@ -194,15 +220,31 @@ export class QuorateServer {
    * Resolves once this server's own state has every change that was acknowledged before the call, by any
    * member: what is read of it then is linearizable (Diss. §6.4).
    *
-   * @throws Error while there is no leader, or when the server stops.
+   * @throws Error when there is no leader after `leaderWaitMs`, or when the server stops.
    */
-  caughtUp(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#node.driver.readIndex((outcome) => {
-        if (outcome.kind === "ready") resolve();
-        else reject(new Error(`the state cannot be confirmed: ${outcome.code}`));
-      });
-    });
+  async caughtUp(leaderWaitMs = 0): Promise<void> {
+    const deadlineMs = this.#clock.nowMs() + leaderWaitMs;
+    for (;;) {
+      const outcome = await new Promise<ReadOutcome>((done) => this.#node.driver.readIndex(done));
+      // Also after `ready`: a later entry of the same turn may have failed halfway.
+      if (this.#failure !== null) throw this.#failure;
+      if (outcome.kind === "ready") return;
+      if (outcome.code === "stopping" || this.#clock.nowMs() >= deadlineMs) {
+        throw new Error(`the state cannot be confirmed: ${outcome.code}`);
+      }
+      await delay(this.#config.heartbeatIntervalMs);
+    }
+  }
+
+  /** Stops serving at once, without a handover. {@link QuorateServer.stop} waits for the rest. */
+  halt(error: Error): void {
+    if (this.#failure !== null) return;
+    this.#failure = error;
+    this.#log.fatal({ err: error }, `stops serving: ${error.message}`);
+    this.#node.halt();
+    this.#halted.resolve();
+    void this.stop();
+    this.#onHalted?.(error);
   }
 
   /**
@@ -227,8 +269,12 @@ export class QuorateServer {
     });
     router.beginStop();
     const { electionTimeoutMs } = this.#config;
-    await handOver({ driver, clock: this.#clock, electionTimeoutMs, log: this.#log });
+    await Promise.race([
+      this.#halted.promise,
+      handOver({ driver, clock: this.#clock, electionTimeoutMs, log: this.#log }),
+    ]);
     await this.#node.stop();
     await this.#storage.close();
+    this.#boundary?.close();
   }
 }

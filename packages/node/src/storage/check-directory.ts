@@ -29,6 +29,15 @@ export function checkDirectory(directory: string): void {
   }
 }
 
+/**
+ * Whether `directory` holds a node's database. A bootstrap that crashed has left none.
+ *
+ * @throws StorageError `io`.
+ */
+export function isBootstrapped(directory: string): boolean {
+  return namesIn(directory)?.includes(DATABASE_FILE) === true;
+}
+
 /** Null: there is nothing of that name. */
 function namesIn(directory: string): string[] | null {
   try {

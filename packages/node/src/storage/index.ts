@@ -1,5 +1,6 @@
 export type { BootstrapOptions } from "./bootstrap-directory.ts";
 export { bootstrapDirectory } from "./bootstrap-directory.ts";
+export { isBootstrapped } from "./check-directory.ts";
 export type { LockHolder, LockState } from "./directory-lock.ts";
 export { readLock } from "./directory-lock.ts";
 export type { DirectoryListener, OpenStorageOptions } from "./open-storage.ts";

@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { LogEntry } from "@quorate/wire";
 import type { Application } from "../../src/kv/application.ts";
+import { encodeCommand } from "../../src/kv/command-codec.ts";
+import { HostedApplication } from "../../src/kv/hosted-application.ts";
+import type { KvCommand } from "../../src/kv/kv-command.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { KvSnapshotError } from "../../src/kv/snapshot-error.ts";
 import { bytes, readAll, restoreInto, StoreUnderTest } from "./store-under-test.ts";
@@ -65,4 +69,74 @@ test("application: a node without it neither passes over its commands nor takes 
   assert.equal(plain.machine.keyCount, 1);
   const command = { kind: "application", command: bytes("one") } as const;
   assert.throws(() => plain.apply(command), /start it with the application/u);
+});
+
+/** Keeps the buffers that it is given, and returns the one that it keeps. */
+class Aliasing implements Application {
+  state: Uint8Array = new Uint8Array(1);
+
+  apply(command: Uint8Array): Uint8Array {
+    this.state.set(command);
+    command.fill(0);
+    return this.state;
+  }
+
+  save(): Uint8Array {
+    return this.state;
+  }
+
+  load(state: Uint8Array): void {
+    this.state = new Uint8Array(state.buffer);
+  }
+}
+
+test("application: it shares no memory with log entries, replies or snapshots", () => {
+  const machine = new KvStateMachine(new Aliasing());
+  const envelope = { clusterTimeMs: 0, session: null };
+  const entryOf = (index: number, command: KvCommand): LogEntry => ({
+    index,
+    term: 1,
+    kind: "command",
+    data: encodeCommand(command, envelope),
+  });
+  machine.apply(entryOf(1, { kind: "upgrade", level: 2 }));
+  const command = { kind: "application", command: bytes("a") } as const;
+  const entry = entryOf(2, command);
+  const result = machine.apply(entry);
+  const snapshot = machine.snapshot();
+  machine.apply(entryOf(3, { kind: "application", command: bytes("b") }));
+  assert.deepEqual(entry, entryOf(2, command));
+  assert.deepEqual(result, { kind: "applicationAnswer", revision: 0, answer: bytes("a") });
+  const restored = new Aliasing();
+  restoreInto(new KvStateMachine(restored), readAll(snapshot));
+  assert.deepEqual(restored.state, bytes("a"));
+});
+
+test("application: a promise, or a state that is not bytes, is a failure that lasts", () => {
+  const wrongResults = [
+    ["apply", () => Promise.reject(new Error("late")), /apply\(\) returned a promise/u],
+    ["save", () => "text", /save\(\) returned 'text' instead of a Uint8Array/u],
+    ["save", () => new Uint32Array(1), /save\(\) returned Uint32Array/u],
+    ["hash", () => 7, /hash\(\) returned 7/u],
+  ] as const;
+  for (const [code, method, message] of wrongResults) {
+    const hosted = new HostedApplication(Object.assign(new Journal(), { [code]: method }));
+    assert.throws(() => hosted[code](bytes("")), { name: "ApplicationError", code, message });
+    assert.throws(() => hosted.load(bytes("")), { code });
+  }
+});
+
+test("application: a member without its hash raises no alarm at the checks of one with it", () => {
+  const hashing = Object.assign(new Journal(), { hash: () => "same" });
+  const stores = [hashing, new Journal()].map((one) => new StoreUnderTest(new KvStateMachine(one)));
+  for (const store of stores) {
+    store.apply({ kind: "upgrade", level: 2 });
+    store.apply({ kind: "maintain", compactRevision: 0, check: null });
+  }
+  const check = stores[0]?.machine.lastCheck ?? null;
+  const maintained = { kind: "maintained", revision: 0, difference: null };
+  assert.deepEqual(
+    stores.map((store) => store.apply({ kind: "maintain", compactRevision: 0, check })),
+    [{ ...maintained, isConfirmed: true }, maintained],
+  );
 });

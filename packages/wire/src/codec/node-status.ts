@@ -132,6 +132,10 @@ const NODE_STATUS: Shape<NodeStatus> = {
   faultsAllowed: orAbsent(asBoolean, false),
   faults: orAbsent<readonly LinkFault[]>(asLinkFaults, []),
   aimedFaults: orAbsent((value, field) => asArray(value, field, asAimedFault), []),
+  applicationHash: orAbsent(
+    orNull((value, field) => asText(value, field, STATE_HASH_MAX_UNITS)),
+    null,
+  ),
 };
 
 /** A whole status. */

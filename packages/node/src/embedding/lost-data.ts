@@ -1,0 +1,68 @@
+import { randomUUID } from "node:crypto";
+import type { NodeId } from "@quorate/wire";
+import { systemStack } from "@quorate/wire/net";
+import { MemberProbe } from "../clients/member-probe.ts";
+import type { NodeConfig } from "../config/node-config.ts";
+import type { PeerRefusal } from "../server/assembly-options.ts";
+import { StorageError } from "../storage/index.ts";
+
+/** A first start waits this long for members that are unreachable. */
+const PROBE_TIMEOUT_MS = 1000;
+
+/**
+ * An empty directory cannot tell a first start from a lost disk, but the other members can. A history
+ * gets its origin only after every founder has started, so a cluster that has one awaits no founder.
+ *
+ * @throws StorageError `notBootstrapped` when a reachable member shows that the cluster exists already.
+ */
+export async function refuseSecondFounding(config: NodeConfig): Promise<void> {
+  const [witness] = await foundedMembers(config);
+  if (witness === undefined) return;
+  throw lostData(config, `holds no data, but ${witness} shows that the cluster exists already`);
+}
+
+/**
+ * The error of a node that `peer` refuses because its directory was wiped or restored. Null: the refusal
+ * has another cause. Wiped members must not keep running: a majority of them would form a second cluster.
+ */
+export async function explainRefusal(
+  config: NodeConfig,
+  { peer, refusal, hasOrigin }: PeerRefusal,
+): Promise<StorageError | null> {
+  // Both sides of two histories refuse each other. The side that never had all founders is the newer.
+  const isOutsider =
+    refusal.code === "otherHistory" && !hasOrigin && (await foundedMembers(config)).includes(peer);
+  if (refusal.code !== "wrongIncarnation" && !isOutsider) return null;
+  return lostData(config, `does not hold the data that ${peer} knows this member by`);
+}
+
+/** The other members that are reachable and whose history has an origin. */
+async function foundedMembers(config: NodeConfig): Promise<NodeId[]> {
+  const { clusterId, nodeId, initialCluster } = config;
+  const probe = new MemberProbe({
+    clusterId,
+    nodeId,
+    bootId: randomUUID(),
+    stack: systemStack,
+    timeoutMs: PROBE_TIMEOUT_MS,
+  });
+  const others = initialCluster.filter(({ id }) => id !== nodeId);
+  const hellos = await Promise.all(
+    others.map(async ({ id, address }) => {
+      const answer = await probe.ask(id, address);
+      return answer.kind === "answered" ? answer.hello : null;
+    }),
+  );
+  return hellos.flatMap((hello) => (hello?.origin === undefined ? [] : [hello.from]));
+}
+
+function lostData({ dataDirectory, nodeId }: NodeConfig, verb: string): StorageError {
+  return new StorageError({
+    code: "notBootstrapped",
+    subject: dataDirectory,
+    verb,
+    remedy:
+      `If ${nodeId} is new, start it with join: true. If its data is lost, start a node with a new ` +
+      `id and join: true, and put it in its place: quorate member replace ${nodeId} NEW-ID HOST:PORT`,
+  });
+}

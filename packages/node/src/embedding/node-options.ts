@@ -1,0 +1,33 @@
+import type { Application } from "../kv/application.ts";
+
+export interface NodeOptions {
+  /** Name of this node. A cluster never accepts a name a second time. */
+  readonly id: string;
+  /**
+   * Names and addresses (`host:port`) of the members, this node among them. Founders list all founders,
+   * and a node that joins lists itself and at least one member. After the first start, membership
+   * comes from the node's data and this list only supplies addresses.
+   */
+  readonly members: Readonly<Record<string, string>>;
+  /** Directory for the node's log and snapshots. The first start creates it. */
+  readonly dataDirectory: string;
+  /** Name of the cluster, the same on all members. Default: `quorate`. */
+  readonly clusterId?: string;
+  /**
+   * Whether an empty directory makes this node a founder of a new cluster. Default: true, unless it
+   * joins. Set it to false once the cluster exists: a start without data is then refused.
+   */
+  readonly bootstrap?: boolean;
+  /** Whether an empty directory makes this node wait to be added to an existing cluster. Default: false. */
+  readonly join?: boolean;
+  /** A state machine of your own, which all members run beside the key-value store. */
+  readonly application?: Application;
+  /** Any other setting of the daemon, as in docs/configuration.md: `{ "election-timeout-ms": 600 }`. */
+  readonly settings?: Readonly<Record<string, unknown>>;
+  /**
+   * Called once when the node has stopped serving by itself: its application failed, it hit a bug, or
+   * the other members report that it has lost its data. Default: the error is thrown as an uncaught
+   * exception, except that lost data is a process warning.
+   */
+  readonly onFailure?: (error: Error) => void;
+}

@@ -1,0 +1,88 @@
+import type { Clock, Timer } from "../ports/clock.ts";
+import type { Storage } from "../ports/storage.ts";
+import type { Transport } from "../ports/transport.ts";
+
+/**
+ * Catches the exceptions of a node that shares its process. A daemon exits on an uncaught exception.
+ * A host may have a handler that carries on, and the node would then run on a half-changed state.
+ */
+export class FailureBoundary {
+  /** Callbacks run inside the boundary, and timers end with {@link FailureBoundary.close}. */
+  readonly clock: Clock;
+  readonly #onError: (error: Error) => void;
+  readonly #timers = new Set<Timer>();
+  #isClosed = false;
+
+  constructor(clock: Clock, onError: (error: Error) => void) {
+    this.#onError = onError;
+    this.clock = {
+      nowMs: () => clock.nowMs(),
+      soon: (fn) => clock.soon(() => this.run(fn)),
+      after: (delayMs, fn) => this.#after(clock, delayMs, fn),
+    };
+  }
+
+  /** Null: `fn` threw. */
+  run<Result>(fn: () => Result): Result | null {
+    try {
+      return fn();
+    } catch (error) {
+      this.#onError(error instanceof Error ? error : new Error(String(error)));
+      return null;
+    }
+  }
+
+  /** The same ports, with their callbacks inside the boundary. */
+  around({ storage, transport }: DriverPorts): DriverPorts {
+    return {
+      storage: {
+        get recovered() {
+          return storage.recovered;
+        },
+        persist: (batch, done) => storage.persist(batch, () => this.run(done)),
+        sizeBytes: () => storage.sizeBytes(),
+        close: () => storage.close(),
+      },
+      transport: {
+        start: (handlers) =>
+          transport.start({
+            onMessage: (from, message) => this.run(() => handlers.onMessage(from, message)),
+            onBatchEnd: () => this.run(() => handlers.onBatchEnd()),
+            onPeerConnected: (peer) => this.run(() => handlers.onPeerConnected(peer)),
+            onPeerDown: (peer, refused) => this.run(() => handlers.onPeerDown(peer, refused)),
+          }),
+        send: (to, message) => transport.send(to, message),
+        sendBulk: (to, message) => transport.sendBulk(to, message),
+        flush: () => transport.flush(),
+        close: () => transport.close(),
+      },
+    };
+  }
+
+  /** Cancels all timers: none of a stopped node may keep the process alive. */
+  close(): void {
+    this.#isClosed = true;
+    for (const timer of this.#timers) timer.cancel();
+    this.#timers.clear();
+  }
+
+  #after(clock: Clock, delayMs: number, fn: () => void): Timer {
+    if (this.#isClosed) return { cancel: () => undefined };
+    const timer = clock.after(delayMs, () => {
+      this.#timers.delete(timer);
+      this.run(fn);
+    });
+    this.#timers.add(timer);
+    return {
+      cancel: () => {
+        this.#timers.delete(timer);
+        timer.cancel();
+      },
+    };
+  }
+}
+
+export interface DriverPorts {
+  readonly storage: Storage;
+  readonly transport: Transport;
+}

@@ -1,0 +1,152 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { ApplicationError } from "../../src/embedding/index.ts";
+import { until } from "../harness/eventually.ts";
+import type { Member } from "./embedded-members.ts";
+import {
+  assertCounts,
+  Counter,
+  EmbeddedMembers,
+  FREQUENT_SNAPSHOTS,
+  PATIENT,
+  send,
+} from "./embedded-members.ts";
+
+type Method = "apply" | "save" | "load" | "hash";
+const BUG = new Error("a bug of the application");
+
+/** Throws in the method that is named, after it has changed its state. */
+class Fragile extends Counter {
+  failsIn: Method | null = null;
+
+  override apply(command: Uint8Array): Uint8Array {
+    return this.#unless("apply", super.apply(command));
+  }
+
+  override save(): Uint8Array {
+    return this.#unless("save", super.save());
+  }
+
+  override load(state: Uint8Array): void {
+    super.load(state);
+    this.#unless("load", null);
+  }
+
+  hash(): string {
+    return this.#unless("hash", String(this.count));
+  }
+
+  #unless<Result>(method: Method, result: Result): Result {
+    if (this.failsIn === method) throw BUG;
+    return result;
+  }
+}
+
+async function assertFailed(node: Member, method: Method): Promise<void> {
+  const error = await node.failed;
+  assert.ok(error instanceof ApplicationError);
+  assert.deepEqual([error.code, error.cause], [method, BUG]);
+  assert.equal(node.failure, error);
+  await assert.rejects(node.caughtUp(), error);
+  await assert.rejects(node.client.status(node.address, { timeoutMs: 200 }));
+  await node.stop();
+}
+
+test("application: an exception stops its member, the others go on, and a restart repairs it", async (t) => {
+  const members = await EmbeddedMembers.prepare(t, 3);
+  const counter = new Fragile();
+  const settings = FREQUENT_SNAPSHOTS;
+  const [a, b, first] = await members.startThree((id) => ({
+    settings,
+    counter: id === "c" ? counter : new Fragile(),
+  }));
+  const restart = (): Promise<Member> => members.start("c", { settings, counter });
+  let c = first;
+  let count = 1;
+  for (const method of ["apply", "save", "hash"] as const) {
+    // A command of a leader that fails has an unknown outcome.
+    if (c.status().role === "leader") await a.client.moveLeader("a", PATIENT);
+    counter.failsIn = method;
+    // A follower that is sent a snapshot neither applies nor saves, so one command may not do.
+    await until(`${method} to fail`, async () => {
+      await send(a, 1, 3000);
+      count += 1;
+      return c.failure !== null;
+    });
+    await assertFailed(c, method);
+    counter.failsIn = null;
+    c = await restart();
+    await assertCounts([a, b, c], count);
+  }
+
+  await c.stop();
+  counter.failsIn = "load";
+  await assert.rejects(restart(), { name: "ApplicationError", code: "load" });
+
+  // The same while a leader's snapshot is installed.
+  const { lastLogIndex } = a.status();
+  await until("the logs to be cut", async () => {
+    await send(a, 1, 3000);
+    count += 1;
+    return [a, b].every((node) => node.status().firstLogIndex > lastLogIndex + 2);
+  });
+  counter.failsIn = null;
+  c = await restart();
+  counter.failsIn = "load";
+  await assertFailed(c, "load");
+  counter.failsIn = null;
+  await assertCounts([await restart()], count);
+});
+
+test("application: a leader that fails acknowledges nothing, and applies nothing more", async (t) => {
+  const members = await EmbeddedMembers.prepare(t, 1);
+  const counter = new Fragile();
+  const node = await members.start("a", { counter });
+  await send(node, 1);
+  counter.failsIn = "apply";
+  const sent = [1, 2, 3].map(() => node.client.apply("", { timeoutMs: 500 }));
+  const outcomes = (await Promise.allSettled(sent)).map(({ status }) => status);
+  assert.deepEqual(outcomes, ["rejected", "rejected", "rejected"]);
+  await assertFailed(node, "apply");
+  assert.equal(counter.count, 2);
+});
+
+test("application: a reply that is not bytes fails its request, and nothing else", async (t) => {
+  const members = await EmbeddedMembers.prepare(t, 1);
+  const counter = Object.assign(new Counter(), { apply: () => "text" });
+  const node = await members.start("a", { counter });
+  const refusal = { code: "invalid", outcome: "unknown", message: /did not return a Uint8Array/u };
+  await assert.rejects(send(node, 1), refusal);
+  await node.client.put("key", "value");
+});
+
+test("application: async or missing methods are refused at the start", async (t) => {
+  const members = await EmbeddedMembers.prepare(t, 1);
+  for (const method of ["apply", "save", "load", "hash"]) {
+    for (const wrong of [async () => await Promise.resolve(), null]) {
+      const counter = Object.assign(new Counter(), { [method]: wrong });
+      const message = new RegExp(`application.${method} must be`, "u");
+      await assert.rejects(members.start("a", { counter }), { name: "TypeError", message });
+    }
+  }
+});
+
+test("application: a state that differs from the leader's shows in the status and the log", async (t) => {
+  const members = await EmbeddedMembers.prepare(t, 3);
+  const logFile = (id: string): string => join(members.folder, `${id}.log`);
+  const nodes = await members.startThree((id) => ({
+    counter: new Fragile(),
+    settings: { "log-file": logFile(id) },
+  }));
+  const [wrong, right] = nodes.filter((node) => node.status().role !== "leader");
+  assert.ok(wrong !== undefined && right !== undefined);
+  assert.equal(wrong.status().applicationHash, right.status().applicationHash);
+  wrong.counter.apply(new Uint8Array(0));
+  assert.notEqual(wrong.status().applicationHash, right.status().applicationHash);
+  await send(right, 1);
+  await until("the alarm", () => wrong.status().differsFrom !== null);
+  assert.match(readFileSync(logFile(wrong.id), "utf8"), /has another state than/u);
+  assert.equal(right.status().differsFrom, null);
+});

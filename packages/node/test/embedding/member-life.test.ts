@@ -1,0 +1,120 @@
+import assert from "node:assert/strict";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { DATABASE_FILE, UNFINISHED_SUFFIX } from "../../src/storage/schema.ts";
+import { until } from "../harness/eventually.ts";
+import {
+  assertCounts,
+  Counter,
+  EmbeddedMembers,
+  FREQUENT_SNAPSHOTS,
+  PATIENT,
+  send,
+  votersBecome,
+} from "./embedded-members.ts";
+
+const LOST_DATA = { name: "StorageError", code: "notBootstrapped", message: /member replace/u };
+
+test("startNode: restarts on its own data, from the log and from a snapshot", async (t) => {
+  const members = await EmbeddedMembers.prepare(t, 1);
+  const settings = FREQUENT_SNAPSHOTS;
+  const first = await members.start("a", { settings });
+  await first.client.put("key", "kept", PATIENT);
+  await send(first, 2);
+  await first.stop();
+
+  const second = await members.start("a", { settings });
+  await assertCounts([second], 2);
+  await send(second, 3, 3000);
+  await until("a snapshot", () => second.status().snapshotIndex > 0);
+  await second.stop();
+
+  const third = await members.start("a", { settings, bootstrap: false });
+  await assertCounts([third], 5);
+  assert.equal((await third.client.get("key")).found?.text(), "kept");
+});
+
+test("startNode: an application object that is used again applies no command twice", async (t) => {
+  const members = await EmbeddedMembers.prepare(t, 1);
+  const counter = new Counter();
+  const first = await members.start("a", { counter });
+  await send(first, 3);
+  await assert.rejects(members.start("a", { counter }), /belongs to a running node/u);
+  await first.stop();
+  await assertCounts([await members.start("a", { counter })], 3);
+});
+
+test("startNode: starts after a first start that crashed or could not listen", async (t) => {
+  const members = await EmbeddedMembers.prepare(t, 1);
+  const directory = join(members.folder, "a");
+  mkdirSync(directory);
+  writeFileSync(join(directory, `${DATABASE_FILE}${UNFINISHED_SUFFIX}0123`), "half");
+  const counter = new Counter();
+  const occupier = await members.start("x", { members: { x: members.founders["a"] ?? "" } });
+  await assert.rejects(members.start("a", { counter }), { code: "addressInUse" });
+  await occupier.stop();
+  const node = await members.start("a", { counter });
+  await assert.rejects(members.start("a"), { code: "locked" });
+  await send(node, 1);
+});
+
+test("startNode: a member joins by a snapshot, another is removed, and all restart", async (t) => {
+  const members = await EmbeddedMembers.prepare(t, 3);
+  const settings = FREQUENT_SNAPSHOTS;
+  const [a, b, c] = await members.startThree(() => ({ settings }));
+  await send(a, 9, 3000);
+  await until("the logs to be cut", () => [a, b, c].every((one) => one.status().firstLogIndex > 2));
+
+  const joining = { settings, join: true, members: { a: a.address, d: members.spareAddress } };
+  const d = await members.start("d", joining);
+  const add = { kind: "add", id: "d", address: d.address, asLearner: false } as const;
+  await a.client.changeMembers(add, PATIENT);
+  await votersBecome(a, "a b c d");
+  await assertCounts([d], 10);
+
+  await d.client.changeMembers({ kind: "remove", id: "a" }, PATIENT);
+  await votersBecome(d, "b c d");
+  await until("a to know of its removal", () => a.status().retired);
+  await Promise.all([a, b, c, d].map((node) => node.stop()));
+
+  // The options still name a, and those of d name no other member.
+  const again = [members.start("d", joining), members.start("b"), members.start("c")] as const;
+  const restarted = await Promise.all(again);
+  await send(restarted[0], 1);
+  await assertCounts(restarted, 11);
+});
+
+test("startNode: refuses a wiped directory, and a new member takes over its address", async (t) => {
+  const members = await EmbeddedMembers.prepare(t, 3);
+  const [a, b, c] = await members.startThree();
+  await c.stop();
+  members.wipe("c");
+  await assert.rejects(members.start("c"), LOST_DATA);
+  assert.equal(existsSync(join(members.folder, "c")), false);
+
+  const { address } = c;
+  const d = await members.start("d", { join: true, members: { a: a.address, d: address } });
+  await a.client.changeMembers({ kind: "replace", id: "c", withId: "d", address }, PATIENT);
+  await votersBecome(a, "a b d");
+  await b.stop();
+  await send(d, 1);
+  await assertCounts([a, d], 2);
+});
+
+test("startNode: wiped members that could ask nobody stop when a survivor returns", async (t) => {
+  const members = await EmbeddedMembers.prepare(t, 3);
+  await Promise.all((await members.startThree()).map((node) => node.stop()));
+  for (const id of ["a", "b"]) members.wipe(id);
+  await assert.rejects(members.start("a", { bootstrap: false }), { code: "notBootstrapped" });
+
+  const wiped = await Promise.all([members.start("a"), members.start("b")]);
+  // They are a majority, and have a log of their own by now.
+  await wiped[0].caughtUp();
+  const survivor = await members.start("c");
+  for (const node of wiped) {
+    await node.failed;
+    await assert.rejects(node.caughtUp(), LOST_DATA);
+  }
+  assert.equal(survivor.failure, null);
+});

@@ -1,0 +1,72 @@
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { test } from "node:test";
+import { promisify } from "node:util";
+
+const EMBEDDING = JSON.stringify(new URL("../../src/embedding/index.ts", import.meta.url).href);
+
+/** Runs a host program, which has to exit by itself. Resolves with what it printed. */
+async function runHost(program: string): Promise<string> {
+  const source = `import { startCluster } from ${EMBEDDING};\n${program}`;
+  const flags = ["--conditions=@quorate/source", "--input-type=module", "--eval", source];
+  const options = { timeout: 60_000, killSignal: "SIGKILL" } as const;
+  return (await promisify(execFile)(process.execPath, flags, options)).stdout;
+}
+
+const FAILING_CLUSTER = `
+  let applied = 0;
+  const apply = () => { applied += 1; throw new Error("halfway"); };
+  const application = () => ({ apply, save: () => new Uint8Array(0), load() {} });
+  const cluster = await startCluster({ size: 1, application });
+  const attempt = () => cluster.client.apply("", { timeoutMs: 300 }).then(() => "ok", () => "failed");`;
+
+test("embedding: a host that handles uncaught exceptions learns of a failure, and the member stays down", async () => {
+  const printed = await runHost(`
+    process.on("uncaughtException", (error) => console.log(error.name, error.cause.message));
+    ${FAILING_CLUSTER}
+    const outcomes = [await attempt(), await attempt()];
+    await cluster.stop();
+    console.log(outcomes.join(), String(applied));`);
+  assert.equal(printed, "ApplicationError halfway\nfailed,failed 1\n");
+});
+
+test("embedding: a failure that nobody handles ends the host", async () => {
+  const program = `${FAILING_CLUSTER}
+    process.on("exit", () => rmSync(dirname(cluster.nodes[0].status().dataDirectory), { recursive: true }));
+    import { rmSync } from "node:fs";
+    import { dirname } from "node:path";
+    await attempt();`;
+  await assert.rejects(runHost(program), { code: 1, stderr: /apply\(\) threw Error: halfway/u });
+});
+
+test("embedding: nodes change nothing in their host, and leave nothing behind", async () => {
+  const printed = await runHost(`
+    import { syncBuiltinESMExports } from "node:module";
+    import { setImmediate as turn } from "node:timers/promises";
+    import v8 from "node:v8";
+    const flags = [];
+    v8.setFlagsFromString = (flag) => flags.push(flag);
+    syncBuiltinESMExports();
+    const handlers = () => process.eventNames().map((name) => [String(name), process.listenerCount(name)]);
+    const host = () => JSON.stringify([process.title, process.umask(), handlers()]);
+    const before = host();
+
+    const single = await startCluster({ size: 1 });
+    // More freed memory than makes a daemon ask for a collection.
+    let revision = 0;
+    for (let count = 0; count < 40; count++) {
+      ({ revision } = await single.client.put("key", new Uint8Array(1e6), { timeoutMs: 30_000 }));
+    }
+    await single.client.compact(revision);
+    await single.client.put("key", "");
+    await single.stop();
+
+    // The connections to a removed member have timers of their own.
+    const cluster = await startCluster();
+    await cluster.client.changeMembers({ kind: "remove", id: "n3" }, { timeoutMs: 30_000 });
+    while (!cluster.nodes[2].status().retired) await turn();
+    await cluster.stop();
+    const timers = process.getActiveResourcesInfo().filter((name) => name === "Timeout");
+    console.log(JSON.stringify({ flags, isSame: host() === before, timers }));`);
+  assert.deepEqual(JSON.parse(printed), { flags: [], isSame: true, timers: [] });
+});
