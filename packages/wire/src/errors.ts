@@ -65,6 +65,8 @@ export class DecodeError extends QuorateError {
   override readonly code: DecodeErrorCode;
   /** The field at fault, as `Message.field`; null where the fault is in no single field. */
   readonly field: string | null;
+  /** The id of the client's request in these bytes, where that much of them can be read. */
+  requestId: number | null = null;
 
   constructor(
     code: DecodeErrorCode,

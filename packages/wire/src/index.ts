@@ -27,7 +27,7 @@ export type * from "./client-messages.ts";
 export type * from "./store.ts";
 export * from "./aimed-fault.ts";
 export { NODE_EVENT_KINDS } from "./node-event.ts";
-export { REQUEST_ERROR_CODES } from "./requests/error-reply.ts";
+export { CONNECTION_REQUEST_ID, REQUEST_ERROR_CODES } from "./requests/error-reply.ts";
 export type { MessageOf, MessageType, WireMessage } from "./wire-message.ts";
 export { decodeBody, encodeFrame, isClientRequest, isRaftMessage } from "./codec/index.ts";
 export { CLIENT_REQUESTS } from "./requests/index.ts";

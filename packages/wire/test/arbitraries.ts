@@ -37,6 +37,17 @@ function record<T>(shape: Shape<T>): fc.Arbitrary<T> {
   return fc.record(shape, { noNullPrototype: true }) as fc.Arbitrary<T>;
 }
 
+/** Messages with and without fields that are absent unless they are used. */
+function sometimesWith<M extends object>(
+  plain: fc.Arbitrary<M>,
+  more: fc.Arbitrary<object>,
+): fc.Arbitrary<M> {
+  return fc.oneof(
+    plain,
+    fc.tuple(plain, more).map(([one, fields]) => ({ ...one, ...fields })),
+  );
+}
+
 function message<T extends MessageType>(
   type: T,
   shape: Shape<Omit<MessageOf<T>, "type">>,
@@ -665,18 +676,20 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     leaseId,
     ttlMs: integer,
   }),
-  LeaseTimeToLive: message("LeaseTimeToLive", {
-    requestId: integer,
-    leaseId,
-    keys: fc.boolean(),
-  }),
-  LeaseTimeToLiveReply: message("LeaseTimeToLiveReply", {
-    requestId: integer,
-    revision: integer,
-    ttlMs: orNull(integer),
-    grantedTtlMs: integer,
-    keys: fc.array(bytes(), { maxLength: 4 }),
-  }),
+  LeaseTimeToLive: sometimesWith(
+    message("LeaseTimeToLive", { requestId: integer, leaseId, keys: fc.boolean() }),
+    fc.record({ keysAfter: bytes() }),
+  ),
+  LeaseTimeToLiveReply: sometimesWith(
+    message("LeaseTimeToLiveReply", {
+      requestId: integer,
+      revision: integer,
+      ttlMs: orNull(integer),
+      grantedTtlMs: integer,
+      keys: fc.array(bytes(), { maxLength: 4 }),
+    }),
+    fc.constant({ hasMoreKeys: true as const }),
+  ),
   Apply: message("Apply", { requestId: integer, command: bytes() }),
   ApplyReply: message("ApplyReply", {
     requestId: integer,
@@ -684,12 +697,18 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     term: integer,
     answer: bytes(),
   }),
-  Leases: message("Leases", { requestId: integer }),
-  LeasesReply: message("LeasesReply", {
-    requestId: integer,
-    revision: integer,
-    leases: fc.array(leaseId, { maxLength: 4 }),
-  }),
+  Leases: sometimesWith(
+    message("Leases", { requestId: integer }),
+    fc.constant({ acceptsJoined: true as const }),
+  ),
+  LeasesReply: sometimesWith(
+    message("LeasesReply", {
+      requestId: integer,
+      revision: integer,
+      leases: fc.array(leaseId, { maxLength: 4 }),
+    }),
+    fc.constant({ isJoined: true as const }),
+  ),
   GetReply: message("GetReply", {
     requestId: integer,
     found: orNull(found),

@@ -17,9 +17,9 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "transaction-does-not-see-its-own-writes",
-    file: "packages/node/src/kv/transaction-run.ts",
-    find: "if (this.#changes === 0)",
-    replace: "if (true)",
+    file: "packages/node/src/kv/transaction-draft.ts",
+    find: "const isCurrent = revision === 0;",
+    replace: "const isCurrent = revision === 0 && !this.hasWrites;",
     test: AS_ETCD,
   },
   {

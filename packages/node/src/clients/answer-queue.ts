@@ -1,11 +1,15 @@
 import type { ClientReply, RequestId } from "@quorate/wire";
+import { encodeFrame, FRAME_BODY_MAX_BYTES } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
-import { ConnectionError } from "@quorate/wire/net";
+import { ConnectionError, QUEUE_MAX_BYTES } from "@quorate/wire/net";
 import { type AnswerSource, type AnswerTurns, TURN_BYTES } from "./answer-turns.ts";
 import type { UnreadAnswers, UnreadLine } from "./unread-answers.ts";
 
 /** With more than this unread by the client, its next large answer is not even made. */
 const UNREAD_MAX_BYTES = 64 * 1024;
+
+/** Large replies stop here, short of what overflows a connection, so that small ones still go out. */
+const BACKLOG_MAX_BYTES: number = QUEUE_MAX_BYTES - 1024 * 1024;
 
 /** Not made yet. */
 interface WaitingAnswer {
@@ -55,6 +59,17 @@ export class AnswerQueue implements AnswerSource, UnreadLine {
     this.#sentBytes += bytes;
     if (this.#connection.queuedBytes > UNREAD_MAX_BYTES) this.#unread.note(this);
     return bytes;
+  }
+
+  /**
+   * Whether {@link send} can queue `reply` without overflowing the connection. The result of a write
+   * exists once its entry is applied, so it cannot wait for room as a read does.
+   *
+   * @throws EncodeError as {@link send}.
+   */
+  fits(reply: ClientReply): boolean {
+    if (this.#connection.queuedBytes + FRAME_BODY_MAX_BYTES <= BACKLOG_MAX_BYTES) return true;
+    return this.countUnread() + encodeFrame(reply).length <= BACKLOG_MAX_BYTES;
   }
 
   /**

@@ -1,10 +1,10 @@
 import type {
   ClientReply,
-  GetRequest,
+  ErrorReply,
   PutRequest,
-  RangeRequest,
   RequestId,
   StatusRequest,
+  StreamMessage,
   SubscribeRequest,
   WireMessage,
 } from "@quorate/wire";
@@ -16,9 +16,14 @@ import type { AnswerTurns } from "./answer-turns.ts";
 import type { ClientWatchesOptions } from "./client-watches.ts";
 import { ClientWatches } from "./client-watches.ts";
 import type { LeadershipWaits } from "./leadership-waits.ts";
+import { copyRange } from "../kv/key-range.ts";
+import type { Log } from "../reports/log.ts";
+import { refuseMalformed } from "./malformed-request.ts";
+import type { Refusal } from "./refusal.ts";
+import { refuseCrowdedReply, refuseFailedReply } from "./reply-failure.ts";
 import type { AnsweredRequest, Asker, RequestRouter } from "./request-router.ts";
 import { Subscription } from "../reports/subscription.ts";
-import type { SubscriptionOptions } from "../reports/subscription.ts";
+import type { StreamSink, SubscriptionOptions } from "../reports/subscription.ts";
 import type { Telemetry } from "../reports/telemetry.ts";
 import type { UnreadAnswers } from "./unread-answers.ts";
 
@@ -26,6 +31,7 @@ export interface ClientSessionOptions {
   readonly connection: Connection;
   readonly router: RequestRouter;
   readonly telemetry: Telemetry;
+  readonly log: Log;
   /** Shared by all clients of the node. */
   readonly turns: AnswerTurns;
   /** Shared by all clients of the node. */
@@ -64,7 +70,7 @@ export class ClientSession implements ConnectionHandlers {
 
   constructor(options: ClientSessionOptions) {
     this.#options = options;
-    const { connection, turns, unread, watches, router } = options;
+    const { connection, turns, unread, watches } = options;
     const { capabilities } = connection.remoteHello;
     this.#writer = { sharesEntries: capabilities.includes(SHARED_ENTRIES_CAPABILITY) };
     this.#answers = new AnswerQueue(connection, turns, unread);
@@ -72,7 +78,7 @@ export class ClientSession implements ConnectionHandlers {
       ...watches,
       answers: this.#answers,
       turns,
-      refuse: (requestId, refusal) => connection.send(router.refuse(requestId, refusal)),
+      refuse: (requestId, refusal) => this.#refuse(requestId, refusal),
     });
   }
 
@@ -84,7 +90,7 @@ export class ClientSession implements ConnectionHandlers {
   #receiveOther(message: WireMessage): void {
     const { connection } = this.#options;
     if (!isClientRequest(message)) {
-      connection.destroy(
+      connection.reject(
         new ConnectionError("protocol", connection.remoteAddress, {
           message: `a client sent ${message.type}`,
         }),
@@ -107,6 +113,11 @@ export class ClientSession implements ConnectionHandlers {
         this.#begin(0);
         this.#handle(message);
     }
+  }
+
+  onViolation(error: ConnectionError): ErrorReply {
+    const { requestId, refusal } = refuseMalformed(error);
+    return this.#options.router.refuse(requestId, refusal);
   }
 
   onBatchEnd(): void {
@@ -154,14 +165,36 @@ export class ClientSession implements ConnectionHandlers {
       router.handle(request, this.#reply);
       this.#options.connection.flush();
     } else if (request.type === "ReadLog" || request.type === "ReadTrace") {
-      this.#answers.inOwnTurn(requestId, () => router.handle(request, this.#reply));
-    } else if (request.type === "Get" || request.type === "Range") {
+      this.#answers.inOwnTurn(requestId, () =>
+        this.#read(requestId, () => router.handle(request, this.#reply)),
+      );
+    } else if (request.type === "Get") {
       // One that will wait must not hold on to all that was read with it.
-      const own = this.#answers.isWaiting ? withOwnKeys(request) : request;
-      const whenRoom = (answer: () => void): void => this.#answers.whenRoom(requestId, answer);
-      router.handle(own, this.#reply, { whenRoom });
+      const isWaiting = this.#answers.isWaiting;
+      this.#handleRead(isWaiting ? { ...request, key: new Uint8Array(request.key) } : request);
+    } else if (request.type === "Range") {
+      this.#handleRead({ ...request, ...copyRange(request) });
+    } else if (request.type === "LeaseTimeToLive" || request.type === "Leases") {
+      this.#handleRead(request);
     } else {
       router.handle(request, this.#reply, this.#writer);
+    }
+  }
+
+  #handleRead(request: AnsweredRequest): void {
+    const { requestId } = request;
+    const whenRoom = (answer: () => void): void =>
+      this.#answers.whenRoom(requestId, () => this.#read(requestId, answer));
+    this.#options.router.handle(request, this.#reply, { whenRoom });
+  }
+
+  /** A read changes no state, so the node can go on after one has thrown. */
+  #read(requestId: RequestId, answer: () => void): void {
+    try {
+      answer();
+    } catch (error) {
+      this.#fail(requestId, error, null);
+      this.#end();
     }
   }
 
@@ -169,15 +202,33 @@ export class ClientSession implements ConnectionHandlers {
     const { router, leadershipWaits } = this.#options;
     const { requestId, leadWaitMs } = request;
     // It tells whether the node is well: that does not wait behind values.
-    const answer = (): void =>
-      this.#answers.whenRoom(requestId, () => router.handle(request, this.#reply), true);
+    const read = (): void => this.#read(requestId, () => router.handle(request, this.#reply));
+    const answer = (): void => this.#answers.whenRoom(requestId, read, true);
     if (leadWaitMs === undefined) answer();
     else leadershipWaits.add(this, leadWaitMs, answer);
   }
 
   #answer(reply: ClientReply, requestBytes = 0): void {
-    this.#answers.send(reply);
+    try {
+      const isLargeResult = reply.type === "TxnReply" || reply.type === "ApplyReply";
+      if (!isLargeResult || this.#answers.fits(reply)) this.#answers.send(reply);
+      else this.#refuse(reply.requestId, refuseCrowdedReply(reply));
+    } catch (error) {
+      this.#fail(reply.requestId, error, reply);
+    }
     this.#end(requestBytes);
+  }
+
+  /** Fails one request whose reply could not be built or encoded. */
+  #fail(requestId: RequestId, error: unknown, reply: ClientReply | null): void {
+    const refusal = refuseFailedReply(error, reply);
+    // Any client can ask for too much; everything else is a bug that an operator should see.
+    if (refusal.code !== "tooLarge") this.#options.log.warn({ err: error }, "a reply failed");
+    this.#refuse(requestId, refusal);
+  }
+
+  #refuse(requestId: RequestId, refusal: Refusal): void {
+    this.#options.connection.send(this.#options.router.refuse(requestId, refusal));
   }
 
   /** A request is answered, or not to be. */
@@ -191,19 +242,35 @@ export class ClientSession implements ConnectionHandlers {
   }
 
   #subscribe(request: SubscribeRequest): void {
-    const { connection, router, telemetry, streams } = this.#options;
+    const { connection, telemetry, streams } = this.#options;
     const { requestId } = request;
     if (this.#streams.has(requestId) || this.#streams.size >= STREAMS_MAX) {
       const message = this.#streams.has(requestId)
         ? `stream ${requestId} is open`
         : `a connection has at most ${STREAMS_MAX} streams`;
-      connection.send(router.refuse(requestId, { code: "invalid", message }));
+      this.#refuse(requestId, { code: "invalid", message });
       return;
     }
-    const subscription = new Subscription({ ...streams, request, sink: connection });
+    const sink: StreamSink = {
+      send: (message) => this.#sendToStream(message),
+      get queuedBytes() {
+        return connection.queuedBytes;
+      },
+    };
+    const subscription = new Subscription({ ...streams, request, sink });
     this.#streams.set(requestId, subscription);
     telemetry.addListener(subscription);
     subscription.start();
+  }
+
+  #sendToStream(message: StreamMessage): void {
+    if (!this.#streams.has(message.requestId)) return;
+    try {
+      this.#options.connection.send(message);
+    } catch (error) {
+      this.#endStream(message.requestId);
+      this.#fail(message.requestId, error, null);
+    }
   }
 
   #endStream(requestId: RequestId): void {
@@ -213,10 +280,4 @@ export class ClientSession implements ConnectionHandlers {
     this.#options.telemetry.removeListener(subscription);
     subscription.end();
   }
-}
-
-function withOwnKeys(request: GetRequest | RangeRequest): GetRequest | RangeRequest {
-  const key = new Uint8Array(request.key);
-  if (request.type === "Get") return { ...request, key };
-  return { ...request, key, rangeEnd: new Uint8Array(request.rangeEnd) };
 }

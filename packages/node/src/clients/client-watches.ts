@@ -1,10 +1,12 @@
 import type { RequestId, WatchRequest } from "@quorate/wire";
+import { copyRange } from "../kv/key-range.ts";
+import { isKeySize } from "../kv/kv-command.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { AnswerQueue } from "./answer-queue.ts";
 import type { AnswerSource, AnswerTurns } from "./answer-turns.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Watcher, WatchHub, WatchLine } from "./watch-hub.ts";
-import { compactedRefusal } from "./refusal.ts";
+import { compactedRefusal, keySizeRefusal } from "./refusal.ts";
 
 /** Watches of one connection. */
 const WATCHES_MAX = 50_000;
@@ -44,7 +46,8 @@ export class ClientWatches implements WatchLine, AnswerSource {
       refuse(requestId, refusal);
       return;
     }
-    const watcher = hub.open(request, this);
+    // The watcher keeps its request, which must not keep the frame.
+    const watcher = hub.open({ ...request, ...copyRange(request) }, this);
     if (watcher === null) {
       refuse(requestId, compactedRefusal(request.startRevision, store.compactRevision));
       return;
@@ -109,9 +112,13 @@ export class ClientWatches implements WatchLine, AnswerSource {
     return watcher;
   }
 
-  #refusal({ requestId, key }: WatchRequest): Refusal | null {
+  #refusal({ requestId, key, minRevision }: WatchRequest): Refusal | null {
     if (this.#options.store.level < 2) return { code: "notUpgraded" };
     if (key.length === 0) return { code: "invalid", message: "key is not provided" };
+    if (!isKeySize(key.length)) return keySizeRefusal(key);
+    if (minRevision === Number.MAX_SAFE_INTEGER) {
+      return { code: "invalid", message: `no revision follows ${minRevision}` };
+    }
     if (this.#watchers.has(requestId)) {
       return { code: "invalid", message: `watch ${requestId} is open` };
     }

@@ -5,6 +5,7 @@ import type {
   LeasesRequest,
   LeaseTimeToLiveRequest,
 } from "@quorate/wire";
+import { FRAME_BODY_MAX_BYTES } from "@quorate/wire";
 import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import { encodeCommand } from "../kv/command-codec.ts";
@@ -12,12 +13,12 @@ import type { KvResult } from "../kv/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { ClusterClock } from "./cluster-clock.ts";
-import type { ReadRequests } from "./read-requests.ts";
+import type { ReadRequests, WhenRoom } from "./read-requests.ts";
 import type { Refusal } from "./refusal.ts";
 
 export interface LeaseRequestsOptions {
   readonly driver: Pick<RaftDriver<KvResult>, "propose" | "view">;
-  readonly store: Pick<KvStateMachine, "leaseOf" | "leases" | "revision" | "level">;
+  readonly store: Pick<KvStateMachine, "leaseOf" | "leaseKeys" | "leases" | "revision" | "level">;
   readonly clock: Clock;
   readonly clusterClock: ClusterClock;
   readonly reads: ReadRequests;
@@ -37,6 +38,9 @@ const KEPT_MAX = 4096;
 
 /** A batch of keep-alives is under way for so long at least: thousands a second are a few entries. */
 const BATCH_MS = 50;
+
+/** Bytes of keys in one page of a lease's keys. */
+const PAGE_BYTES: number = 4 * 1024 * 1024;
 
 /** Answers what leaders are asked about leases. */
 export class LeaseRequests {
@@ -59,11 +63,20 @@ export class LeaseRequests {
     if (!this.#isUnderWay) this.#schedule(0);
   }
 
-  timeToLive({ requestId, leaseId, keys }: LeaseTimeToLiveRequest, done: Done): void {
-    this.#whenFresh(done, () => {
+  timeToLive(request: LeaseTimeToLiveRequest, done: Done, whenRoom?: WhenRoom): void {
+    const { requestId, leaseId, keysAfter } = request;
+    this.#whenFresh(done, whenRoom, () => {
       const { store, clusterClock } = this.#options;
       const { revision } = store;
-      const lease = store.leaseOf(leaseId, keys);
+      const lease = store.leaseOf(leaseId);
+      const keys = request.keys ? store.leaseKeys(leaseId, keysAfter) : [];
+      const count = countWithin(keys, keysAfter === undefined ? FRAME_BODY_MAX_BYTES : PAGE_BYTES);
+      const hasMoreKeys = count < keys.length;
+      if (hasMoreKeys && keysAfter === undefined) {
+        const message = `the ${keys.length} keys of the lease do not fit into one reply: use a client that reads them in pages`;
+        done({ code: "tooLarge", message });
+        return;
+      }
       const leftMs = (lease?.endsAtMs ?? 0) - clusterClock.estimate();
       done({
         type: "LeaseTimeToLiveReply",
@@ -71,22 +84,24 @@ export class LeaseRequests {
         revision,
         ttlMs: lease === null ? null : Math.max(0, leftMs),
         grantedTtlMs: lease?.ttlMs ?? 0,
-        keys: lease?.keys ?? [],
+        keys: keys.slice(0, count).map((key) => new Uint8Array(key)),
+        ...(hasMoreKeys ? { hasMoreKeys } : {}),
       });
     });
   }
 
-  list({ requestId }: LeasesRequest, done: Done): void {
-    this.#whenFresh(done, () => {
+  list({ requestId, acceptsJoined }: LeasesRequest, done: Done, whenRoom?: WhenRoom): void {
+    this.#whenFresh(done, whenRoom, () => {
       const { store } = this.#options;
       const leases = store.leases().map(({ id }) => id);
-      done({ type: "LeasesReply", requestId, revision: store.revision, leases });
+      const form = acceptsJoined === true ? { isJoined: acceptsJoined } : {};
+      done({ type: "LeasesReply", requestId, revision: store.revision, leases, ...form });
     });
   }
 
-  #whenFresh(done: Done, read: () => void): void {
+  #whenFresh(done: Done, whenRoom: WhenRoom | undefined, read: () => void): void {
     const refusal = this.#refuse();
-    if (refusal === null) this.#options.reads.whenFresh(done, read);
+    if (refusal === null) this.#options.reads.whenFresh(done, read, whenRoom);
     else done(refusal);
   }
 
@@ -126,6 +141,13 @@ export class LeaseRequests {
     });
     this.#schedule(BATCH_MS);
   }
+}
+
+/** How many of the first keys have no more than `maxBytes` together. */
+function countWithin(keys: readonly Uint8Array[], maxBytes: number): number {
+  let bytes = 0;
+  const over = keys.findIndex((key) => (bytes += key.length) > maxBytes);
+  return over < 0 ? keys.length : over;
 }
 
 function answerOf(

@@ -68,8 +68,8 @@ export class ReadRequests {
   }
 
   /** Calls `read` once the store has all that was acknowledged until now, or `done` where it never does. */
-  whenFresh(done: Done, read: () => void): void {
-    this.#readLinearizable({ minRevision: 0 }, done, read);
+  whenFresh(done: Done, read: () => void, whenRoom: WhenRoom = AT_ONCE): void {
+    this.#readLinearizable({ minRevision: 0 }, done, () => whenRoom(read));
   }
 
   /** Entries were applied. */

@@ -113,8 +113,9 @@ export class RequestRouter {
     LeaseGrant: (request, done) => this.#write(request, done),
     LeaseRevoke: (request, done) => this.#write(request, done),
     LeaseKeepAlive: (request, done) => this.#leases.keepAlive(request, done),
-    LeaseTimeToLive: (request, done) => this.#leases.timeToLive(request, done),
-    Leases: (request, done) => this.#leases.list(request, done),
+    LeaseTimeToLive: (request, done, { whenRoom }) =>
+      this.#leases.timeToLive(request, done, whenRoom),
+    Leases: (request, done, { whenRoom }) => this.#leases.list(request, done, whenRoom),
     AimFault: (request, done) => done(this.#options.lab.aimFault(request)),
     ReadLog: (request, done) => done(this.#options.lab.readLog(request)),
     ReadTrace: (request, done) => done(this.#options.lab.readTrace(request)),

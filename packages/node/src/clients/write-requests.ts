@@ -122,8 +122,12 @@ export class WriteRequests {
     const clusterTimeMs = clusterClock.stamp(driver.live.currentTerm);
     const session = sessionOf(request);
     const data = encodeCommand(this.#commandOf(request), { clusterTimeMs, session });
-    if (data.length > ENTRY_DATA_MAX_BYTES) reply(refuse(requestId, { code: "tooLarge" }));
-    else driver.propose(markLasting(data), (outcome) => this.#settle(waiter, outcome));
+    if (data.length > ENTRY_DATA_MAX_BYTES) {
+      const message = `an encoded request has at most ${ENTRY_DATA_MAX_BYTES} bytes, not ${data.length}`;
+      reply(refuse(requestId, { code: "tooLarge", message }));
+      return;
+    }
+    driver.propose(markLasting(data), (outcome) => this.#settle(waiter, outcome));
   }
 
   #settle(waiter: Waiter, outcome: ProposalOutcome<KvResult>): void {

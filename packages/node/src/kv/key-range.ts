@@ -1,4 +1,5 @@
 import type { KeyRange } from "@quorate/wire";
+import { KEY_MAX_BYTES } from "@quorate/wire";
 import type { Moment, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
@@ -13,6 +14,17 @@ export function isOneKey({ rangeEnd }: KeyRange): boolean {
 /** The first key behind the range, or null where it has no end. Not for a single key. */
 export function endOf({ rangeEnd }: KeyRange): Uint8Array | null {
   return rangeEnd.length === 1 && rangeEnd[0] === 0 ? null : rangeEnd;
+}
+
+/**
+ * The same range in memory of its own, to be kept. One byte more than the longest key decides as much as
+ * a longer end does, so the rest is dropped.
+ */
+export function copyRange({ key, rangeEnd }: KeyRange): KeyRange {
+  return {
+    key: new Uint8Array(key),
+    rangeEnd: new Uint8Array(rangeEnd.subarray(0, KEY_MAX_BYTES + 1)),
+  };
 }
 
 /** The key that follows `key` with nothing between them. */

@@ -46,11 +46,6 @@ const WITH_APPLICATION = 0x80;
 const SWEPT_PER_ENTRY = 16;
 const SWEPT_PER_CHANGE = 3;
 
-/** A lease and the time that it has left. */
-export interface LeaseView extends Lease {
-  readonly keys: readonly Uint8Array[];
-}
-
 /**
  * The replicated key-value store, in memory, with the meaning of etcd v3 (docs/store.md). One revision
  * counts every command that changed a key, and what keys held before can be read until it is compacted.
@@ -164,15 +159,16 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return selectPart(this.#state.versions, selection, moment);
   }
 
-  /** A lease, or null. `isKeysWanted`: with its keys, in their order. */
-  leaseOf(id: LeaseId, isKeysWanted: boolean): LeaseView | null {
+  leaseOf(id: LeaseId): Lease | null {
+    return this.#state.leases.find(id);
+  }
+
+  /** The keys of a lease after the key `after`, in their order: views that hold until the next entry. */
+  leaseKeys(id: LeaseId, after: Uint8Array = new Uint8Array(0)): Uint8Array[] {
     const { leases, versions } = this.#state;
-    const lease = leases.find(id);
-    if (lease === null) return null;
-    const slots = isKeysWanted ? [...leases.keysOf(id)] : [];
-    const keys = slots.map((slot) => versions.keyOf(versions.newestOf(slot)).slice());
-    const { ttlMs, endsAtMs } = lease;
-    return { id, ttlMs, endsAtMs, keys: keys.toSorted((a, b) => Buffer.compare(a, b)) };
+    return Array.from(leases.keysOf(id), (slot) => versions.keyOf(versions.newestOf(slot)))
+      .filter((key) => Buffer.compare(key, after) > 0)
+      .sort((a, b) => Buffer.compare(a, b));
   }
 
   /** All leases: the one that ends first comes first. */

@@ -1,5 +1,5 @@
 import type { KeyRange, KeyRecord, RangeSelection } from "@quorate/wire";
-import { endOf, isOneKey, keyAfter, visitRange } from "./key-range.ts";
+import { endOf, isOneKey, keyAfter, type VersionVisitor } from "./key-range.ts";
 import type { Moment, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
@@ -7,9 +7,18 @@ import { NONE } from "./version-table.ts";
 const PART_KEYS_MAX = 4096;
 const PART_BYTES_MAX: number = 256 * 1024;
 
+export type RecordRevisions = Pick<KeyRecord, "createRevision" | "modRevision" | "version">;
+
+/** What filtering and sorting need to know of records: the store, or a transaction's draft. */
+export interface RangeSource {
+  keyOf(version: number): Uint8Array;
+  viewOf(version: number): Uint8Array;
+  fieldsOf(version: number): RecordRevisions;
+}
+
 /** Records of a range, as a whole. */
 export interface Selected {
-  readonly kvs: readonly KeyRecord[];
+  readonly found: readonly number[];
   /** Keys in the range, whatever the limit and the filters leave of them. */
   readonly count: number;
   /** Whether the limit cut records. */
@@ -30,16 +39,16 @@ export interface SelectedPart {
  * know it so.
  */
 export function selectAll(
-  store: VersionStore,
+  store: RangeSource,
   selection: RangeSelection,
-  moment: Moment,
+  visitKeys: (visitor: VersionVisitor) => void,
 ): Selected {
   const { limit, sortOrder, sortTarget, countOnly } = selection;
   const filtered = hasFilter(selection);
   const isCutFirst = limit > 0 && sortOrder === "none" && !filtered;
   const found: number[] = [];
   let count = 0;
-  visitRange(store, selection, moment, (version) => {
+  visitKeys((version) => {
     count += 1;
     const isWanted = !countOnly && (!isCutFirst || found.length <= limit);
     if (isWanted && isSelected(store, selection, version)) found.push(version);
@@ -48,7 +57,7 @@ export function selectAll(
   if (sortOrder !== "none" || sortTarget !== "key") sortVersions(store, selection, found);
   const more = limit > 0 && found.length > limit;
   if (more) found.length = limit;
-  return { kvs: recordsOf(store, selection, found), count, more };
+  return { found, count, more };
 }
 
 /**
@@ -72,7 +81,8 @@ export function selectPart(
     sortVersions(store, selection, found);
     if (limit > 0 && found.length > limit) found.length = limit;
   }
-  return { kvs: recordsOf(store, selection, found), count, rest };
+  const kvs = found.map((version) => store.recordOf(version, !selection.keysOnly));
+  return { kvs, count, rest };
 }
 
 /** What was found in a part, and whether there is room for more. */
@@ -158,7 +168,7 @@ function hasFilter(selection: RangeSelection): boolean {
   return minModRevision + maxModRevision + minCreateRevision + maxCreateRevision > 0;
 }
 
-function isSelected(store: VersionStore, selection: RangeSelection, version: number): boolean {
+function isSelected(store: RangeSource, selection: RangeSelection, version: number): boolean {
   if (!hasFilter(selection)) return true;
   const { modRevision, createRevision } = store.fieldsOf(version);
   return (
@@ -172,14 +182,14 @@ function isWithin(revision: number, min: number, max: number): boolean {
   return (min === 0 || revision >= min) && (max === 0 || revision <= max);
 }
 
-function sortVersions(store: VersionStore, selection: RangeSelection, versions: number[]): void {
+function sortVersions(store: RangeSource, selection: RangeSelection, versions: number[]): void {
   const direction = selection.sortOrder === "descend" ? -1 : 1;
   const compare = comparisonBy(store, selection.sortTarget);
   versions.sort((a, b) => direction * compare(a, b));
 }
 
 function comparisonBy(
-  store: VersionStore,
+  store: RangeSource,
   target: RangeSelection["sortTarget"],
 ): (a: number, b: number) => number {
   switch (target) {
@@ -194,12 +204,4 @@ function comparisonBy(
     case "mod":
       return (a, b) => store.fieldsOf(a).modRevision - store.fieldsOf(b).modRevision;
   }
-}
-
-function recordsOf(
-  store: VersionStore,
-  { keysOnly }: RangeSelection,
-  versions: readonly number[],
-): KeyRecord[] {
-  return versions.map((version) => store.recordOf(version, !keysOnly));
 }

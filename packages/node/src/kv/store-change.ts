@@ -44,13 +44,9 @@ export function repeatAnswer(
   if (known.kind !== "txn" || command.kind !== "txn") return known;
   const before = known.hasChanged ? revision - 1 : revision;
   const isForgotten = before < state.versions.compactRevision;
-  const answer = isForgotten
-    ? null
-    : new TransactionRun(state, before, true).run(command.transaction);
-  if (answer !== null && !("code" in answer)) {
-    return { kind: "txnAnswer", revision, at: known.at, answer };
-  }
-  const message = `the transaction took effect at revision ${revision}; its answer is forgotten`;
+  const answer = isForgotten ? null : new TransactionRun(state, before).repeat(command.transaction);
+  if (answer !== null) return { kind: "txnAnswer", revision, at: known.at, answer };
+  const message = `the transaction took effect at revision ${revision}; its answer is forgotten or too large`;
   return { kind: "refusal", revision, refusal: { code: "invalid", outcome: "unknown", message } };
 }
 
@@ -111,16 +107,23 @@ function doChange(
 function transact(state: KvState, transaction: Transaction, at: EntryId): Changed | StoreRefusal {
   const refusal = refuseTransaction(transaction);
   if (refusal !== null) return refusal;
-  const run = new TransactionRun(state, state.revision, false);
-  const answer = run.run(transaction);
-  if ("code" in answer) return answer;
-  const { hasChanged } = run;
+  const outcome = new TransactionRun(state, state.revision).apply(transaction);
+  if ("code" in outcome) return outcome;
+  const { hasChanged, answer } = outcome;
   if (hasChanged) state.revision += 1;
   const { revision } = state;
-  return {
-    kept: { kind: "txn", revision, hasChanged, at },
-    told: { kind: "txnAnswer", revision, at, answer },
-  };
+  const kept = { kind: "txn", revision, hasChanged, at } as const;
+  if (answer !== null) return { kept, told: { kind: "txnAnswer", revision, at, answer } };
+  return { kept, told: { kind: "refusal", revision, refusal: answerTooLarge(kept) } };
+}
+
+function answerTooLarge({ revision, hasChanged }: ChangeResult & { kind: "txn" }): StoreRefusal {
+  const reason = "its answer does not fit into a message: split it";
+  if (!hasChanged) {
+    return { code: "tooLarge", message: `the transaction changed nothing; ${reason}` };
+  }
+  const message = `the transaction took effect at revision ${revision}, but ${reason}`;
+  return { code: "tooLarge", outcome: "unknown", message };
 }
 
 function compact(state: KvState, revision: number, at: EntryId): ChangeResult | StoreRefusal {

@@ -1,4 +1,5 @@
 import type { KeyRange, Operation, Transaction } from "@quorate/wire";
+import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
 import { compareBytes } from "./compare-bytes.ts";
 import { keyHash } from "./key-hash.ts";
 import type { HashSeed } from "./key-hash.ts";
@@ -41,12 +42,16 @@ function refuseOperation(operation: Exclude<Operation, { kind: "txn" }>): StoreR
   const { value, lease, ignoreValue, ignoreLease } = operation;
   if (ignoreValue && value.length > 0) return { code: "invalid", message: "value is provided" };
   if (ignoreLease && lease !== null) return { code: "invalid", message: "lease is provided" };
-  return isValueSize(value.length) ? null : { code: "tooLarge" };
+  if (isValueSize(value.length)) return null;
+  const message = `a value has at most ${VALUE_MAX_BYTES} bytes, not ${value.length}`;
+  return { code: "tooLarge", message };
 }
 
 function refuseKey({ key }: Pick<KeyRange, "key">): StoreRefusal | null {
   if (key.length === 0) return { code: "invalid", message: "key is not provided" };
-  return isKeySize(key.length) ? null : { code: "tooLarge" };
+  if (isKeySize(key.length)) return null;
+  const message = `a key has at most ${KEY_MAX_BYTES} bytes, not ${key.length}`;
+  return { code: "tooLarge", message };
 }
 
 /** What the operations of a branch may change. */

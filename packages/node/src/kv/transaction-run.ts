@@ -2,29 +2,26 @@ import type {
   Compare,
   CompareResult,
   KeyRange,
+  KeyRecord,
+  LeaseId,
   Operation,
   OperationAnswer,
-  RangeSelection,
   Transaction,
   TransactionAnswer,
 } from "@quorate/wire";
-import { visitRange } from "./key-range.ts";
+import { visitRange, type VersionVisitor } from "./key-range.ts";
 import type { StoreRefusal } from "./kv-result.ts";
 import type { KvState } from "./kv-state.ts";
 import { leaseIdOf, leaseNumber } from "./lease-id.ts";
 import { LEASE_KEYS_MAX } from "./lease-table.ts";
 import { selectAll } from "./range-reader.ts";
 import { refuseRevision } from "./revision-check.ts";
-import type { Moment, VersionStore } from "./version-store.ts";
+import { TransactionDraft } from "./transaction-draft.ts";
+import { refuseByEstimate } from "./transaction-estimate.ts";
+import { exceedsFrame, noCost, refuseCost } from "./transaction-limits.ts";
+import { STEP_VALUES, TRANSACTION_KEYS_MAX } from "./transaction-limits.ts";
+import type { VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
-
-/** Most keys that a transaction looks at: no node may stand still for it. */
-const KEYS_MAX = 100_000;
-/** Most keys that it deletes. */
-const DELETED_MAX = 20_000;
-/** Most records that its answer has, and most bytes of them: the answer is one message. */
-const RECORDS_MAX = 8000;
-const RECORD_BYTES_MAX: number = 6 * 1024 * 1024;
 
 type Step = Exclude<Operation, { kind: "txn" }>;
 
@@ -34,85 +31,103 @@ interface Plan {
   readonly steps: readonly (Step | Plan)[];
 }
 
-/** What the checks of a transaction's size have counted. */
-interface Effort {
-  keys: number;
-  deleted: number;
-  records: number;
-  recordBytes: number;
+/** A transaction that was applied. */
+export interface TransactionOutcome {
+  readonly hasChanged: boolean;
+  /** Null: it would not fit into a frame. Only store level 2 applies such a transaction. */
+  readonly answer: TransactionAnswer | null;
 }
 
+const LEASE_IS_FULL: StoreRefusal = {
+  code: "tooLarge",
+  message: `a lease has at most ${LEASE_KEYS_MAX} keys`,
+};
+
 /**
- * One run of a transaction whose form was checked. Every compare, nested ones too, sees the store as it
- * was before; ranges see what the transaction wrote before them.
- *
- * A copy of a transaction that took effect long ago gets the answer of the first one: it reads the same
- * versions again, and writes nothing.
+ * One run of a transaction whose form was validated. Every condition, nested ones too, sees the store as
+ * it was before; reads see what the transaction wrote before them.
  */
 export class TransactionRun {
   readonly #state: KvState;
   readonly #store: VersionStore;
-  /** The store's revision before the transaction. */
   readonly #revision: number;
-  readonly #isRepeat: boolean;
-  #changes = 0;
+  readonly #draft: TransactionDraft;
+  readonly #cost = noCost();
+  /** From level 3 on the limits apply to the real cost; before that, to an estimate. */
+  readonly #hasExactLimits: boolean;
 
-  /** @param revision the store's revision before the transaction: an older one repeats it. */
-  constructor(state: KvState, revision: number, isRepeat: boolean) {
+  /** @param revision the store's revision before the transaction. */
+  constructor(state: KvState, revision: number) {
     this.#state = state;
     this.#store = state.versions;
     this.#revision = revision;
-    this.#isRepeat = isRepeat;
+    this.#draft = new TransactionDraft(state, revision);
+    this.#hasExactLimits = state.level >= 3;
   }
 
-  /** Whether it has changed anything. */
-  get hasChanged(): boolean {
-    return this.#changes > 0;
-  }
-
-  /** Does it as a whole, or refuses it and does nothing. */
-  run(transaction: Transaction): TransactionAnswer | StoreRefusal {
-    const effort: Effort = { keys: 0, deleted: 0, records: 0, recordBytes: 0 };
-    const plan = this.#plan(transaction, effort);
+  /** Applies all of the transaction, or refuses it and changes nothing. */
+  apply(transaction: Transaction): TransactionOutcome | StoreRefusal {
+    const plan = this.#plan(transaction);
     const steps = stepsOf(plan);
-    // What it wrote and was allowed to is done. What it read may be compacted since.
-    if (this.#isRepeat) return this.#refuseReads(steps) ?? this.#execute(plan);
-    const newBytes = writtenBytes(steps);
-    // Everything is looked at before the first write, what is put first: etcd names that fault.
-    for (const isPut of [true, false]) {
-      for (const step of steps) {
-        const refusal =
-          (step.kind === "put") === isPut ? this.#refuse(step, effort, newBytes) : null;
-        if (refusal !== null) return refusal;
-      }
-    }
-    return refuseEffort(effort) ?? this.#execute(plan);
+    // Puts come first, because etcd reports their faults first.
+    const early =
+      this.#refusePuts(steps) ?? this.#refuseReads(steps) ?? this.#refuseEstimate(steps);
+    if (early !== null) return early;
+    const answer = this.#evaluate(plan);
+    const late = this.#hasExactLimits
+      ? (refuseCost(this.#cost) ?? this.#refuseLeases(steps))
+      : null;
+    if (late !== null) return late;
+    this.#draft.commit();
+    return { hasChanged: this.#draft.hasWrites, answer: this.#isOverLimit ? null : answer };
   }
 
-  /** What the transaction sees at present. */
-  get #moment(): Moment {
-    if (this.#changes === 0) return { revision: this.#revision, sub: Infinity };
-    return { revision: this.#revision + 1, sub: this.#changes };
+  /** Rebuilds the answer of a transaction that was applied before; null: that is no longer possible. */
+  repeat(transaction: Transaction): TransactionAnswer | null {
+    const plan = this.#plan(transaction);
+    if (this.#refuseReads(stepsOf(plan)) !== null) return null;
+    const answer = this.#evaluate(plan);
+    return this.#isOverLimit ? null : answer;
   }
 
-  #plan(transaction: Transaction, effort: Effort): Plan {
-    const succeeded = transaction.compare.every((compare) => this.#holds(compare, effort));
+  /** Once true, no further record is built: the answer would only take memory. */
+  get #isOverLimit(): boolean {
+    return this.#hasExactLimits ? refuseCost(this.#cost) !== null : exceedsFrame(this.#cost);
+  }
+
+  #plan(transaction: Transaction): Plan {
+    const succeeded = transaction.compare.every((compare) => this.#holds(compare));
     const branch = succeeded ? transaction.success : transaction.failure;
-    const steps = branch.map((step) => (step.kind === "txn" ? this.#plan(step, effort) : step));
+    const steps = branch.map((step) => (step.kind === "txn" ? this.#plan(step) : step));
     return { succeeded, steps };
   }
 
-  #holds(compare: Compare, effort: Effort): boolean {
+  #holds(compare: Compare): boolean {
     let isEmpty = true;
     let holds = true;
-    visitRange(this.#store, compare, this.#moment, (version) => {
+    visitRange(this.#store, compare, { revision: this.#revision, sub: Infinity }, (version) => {
       isEmpty = false;
-      effort.keys += 1;
+      this.#cost.keys += 1;
       holds = isAs(compare, this.#store, version);
-      return holds && effort.keys <= KEYS_MAX;
+      return holds && this.#cost.keys <= TRANSACTION_KEYS_MAX;
     });
     if (!isEmpty) return holds;
     return compare.target !== "value" && isAs(compare, this.#store, NONE);
+  }
+
+  #refusePuts(steps: readonly Step[]): StoreRefusal | null {
+    const { leases, clusterTimeMs } = this.#state;
+    for (const step of steps) {
+      if (step.kind !== "put") continue;
+      const { key, lease, ignoreValue, ignoreLease } = step;
+      const isMissing = (ignoreValue || ignoreLease) && this.#store.find(key) === NONE;
+      if (isMissing) return { code: "keyNotFound" };
+      if (lease === null) continue;
+      if (!leases.isAlive(lease, clusterTimeMs)) return { code: "leaseNotFound" };
+      const isFull = leases.keysOf(lease).size >= LEASE_KEYS_MAX;
+      if (isFull && !this.#hasExactLimits) return LEASE_IS_FULL;
+    }
+    return null;
   }
 
   #refuseReads(steps: readonly Step[]): StoreRefusal | null {
@@ -123,60 +138,31 @@ export class TransactionRun {
     return null;
   }
 
-  #refuse(step: Step, effort: Effort, newBytes: number): StoreRefusal | null {
-    switch (step.kind) {
-      case "put": {
-        const { lease, ignoreValue, ignoreLease } = step;
-        const isMissing = (ignoreValue || ignoreLease) && this.#store.find(step.key) === NONE;
-        if (isMissing) return { code: "keyNotFound" };
-        const { leases, clusterTimeMs } = this.#state;
-        if (lease === null) return null;
-        if (!leases.isAlive(lease, clusterTimeMs)) return { code: "leaseNotFound" };
-        if (leases.keysOf(lease).size < LEASE_KEYS_MAX) return null;
-        return { code: "tooLarge", message: `a lease has at most ${LEASE_KEYS_MAX} keys` };
-      }
-      case "range": {
-        const refusal = refuseRevision(this.#state, step.revision);
-        if (refusal !== null) return refusal;
-        this.#measure(step, effort, step);
-        effort.recordBytes += step.keysOnly || step.countOnly ? 0 : newBytes;
-        return null;
-      }
-      case "deleteRange": {
-        const before = effort.keys;
-        this.#measure(step, effort, step.prevKv ? { limit: 0 } : null);
-        effort.deleted += effort.keys - before;
-        return null;
-      }
-    }
-  }
-
-  /** Counts the keys of a range, and what an answer with their records would have. */
-  #measure(
-    range: KeyRange & Partial<RangeSelection>,
-    effort: Effort,
-    records: (Pick<RangeSelection, "limit"> & Partial<RangeSelection>) | null,
-  ): void {
-    const { revision = 0 } = range;
-    const moment = revision === 0 ? this.#moment : { revision, sub: Infinity };
-    const isTold = records !== null && records.countOnly !== true;
-    const limit = records?.limit === 0 ? Infinity : (records?.limit ?? 0);
-    let left = isTold ? limit : 0;
-    visitRange(this.#store, range, moment, (version) => {
-      effort.keys += 1;
-      if (left > 0) {
-        left -= 1;
-        effort.records += 1;
-        const isKeyOnly = records?.keysOnly === true;
-        effort.recordBytes += isKeyOnly ? 0 : this.#store.bytesOf(version);
-      }
-      return refuseEffort(effort) === null;
+  #refuseEstimate(steps: readonly Step[]): StoreRefusal | null {
+    if (this.#hasExactLimits) return null;
+    return refuseByEstimate(this.#store, steps, {
+      revision: this.#revision,
+      keys: this.#cost.keys,
     });
   }
 
-  #execute({ succeeded, steps }: Plan): TransactionAnswer {
+  #refuseLeases(steps: readonly Step[]): StoreRefusal | null {
+    const named = new Set<LeaseId>();
+    for (const step of steps) if (step.kind === "put" && step.lease !== null) named.add(step.lease);
+    for (const lease of named) {
+      const freeKeys = Math.max(0, LEASE_KEYS_MAX - this.#state.leases.keysOf(lease).size);
+      if (steps.length > freeKeys && this.#draft.keysAddedTo(lease) > freeKeys) {
+        return LEASE_IS_FULL;
+      }
+    }
+    return null;
+  }
+
+  #evaluate({ succeeded, steps }: Plan): TransactionAnswer {
+    this.#cost.stepValues += STEP_VALUES.txn;
     const responses = steps.map((step): OperationAnswer => {
-      if (!("kind" in step)) return { kind: "txn", ...this.#execute(step) };
+      if (!("kind" in step)) return { kind: "txn", ...this.#evaluate(step) };
+      this.#cost.stepValues += STEP_VALUES[step.kind];
       switch (step.kind) {
         case "put":
           return this.#put(step);
@@ -190,56 +176,50 @@ export class TransactionRun {
   }
 
   #put(step: Extract<Step, { kind: "put" }>): OperationAnswer {
-    const { key, ignoreValue, ignoreLease, prevKv } = step;
-    const isReading = prevKv || ignoreValue || ignoreLease;
-    const before = isReading ? this.#store.findAt(key, this.#moment) : NONE;
-    const answer = { kind: "put" as const, prevKv: null };
-    const told =
-      prevKv && before !== NONE ? { ...answer, prevKv: this.#store.recordOf(before) } : answer;
-    if (!this.#isRepeat) {
-      const value = ignoreValue && before !== NONE ? this.#store.valueOf(before) : step.value;
-      const lease =
-        ignoreLease && before !== NONE ? leaseIdOf(this.#store.fieldsOf(before)) : step.lease;
-      this.#state.put(key, value, { revision: this.#revision + 1, sub: this.#changes, lease });
-    }
-    this.#changes += 1;
-    return told;
+    const before = step.prevKv ? this.#draft.findStored(step.key) : NONE;
+    const prevKv = before === NONE ? null : (this.#recordsOf([before], true)[0] ?? null);
+    this.#draft.put(step);
+    return { kind: "put", prevKv };
   }
 
-  #range(selection: Extract<Step, { kind: "range" }>): OperationAnswer {
-    const { revision } = selection;
-    const moment = revision === 0 ? this.#moment : { revision, sub: Infinity };
-    return { kind: "range", ...selectAll(this.#store, selection, moment) };
+  #range(step: Extract<Step, { kind: "range" }>): OperationAnswer {
+    const { found, count, more } = selectAll(this.#draft, step, (visitor) => {
+      if (!this.#isOverLimit) this.#visit(step, step.revision, visitor);
+    });
+    return { kind: "range", kvs: this.#recordsOf(found, !step.keysOnly), count, more };
   }
 
   #deleteRange(step: Extract<Step, { kind: "deleteRange" }>): OperationAnswer {
-    const versions: number[] = [];
-    visitRange(this.#store, step, this.#moment, (version) => versions.push(version) > 0);
-    const prevKvs = step.prevKv ? versions.map((version) => this.#store.recordOf(version)) : [];
-    for (const version of versions) {
-      if (!this.#isRepeat) this.#state.delete(version, this.#nextChange());
-      this.#changes += 1;
+    const found: number[] = [];
+    const isRefused = this.#hasExactLimits && this.#isOverLimit;
+    if (!isRefused) this.#visit(step, 0, (record) => found.push(record) > 0);
+    const prevKvs = step.prevKv ? this.#recordsOf(found, true) : [];
+    for (const record of found) this.#draft.delete(record);
+    this.#cost.deleted += found.length;
+    return { kind: "deleteRange", deleted: found.length, prevKvs };
+  }
+
+  #visit(range: KeyRange, revision: number, visitor: VersionVisitor): void {
+    const draft = this.#draft;
+    const before = draft.scannedKeys;
+    const keysLeft = this.#hasExactLimits ? TRANSACTION_KEYS_MAX - this.#cost.keys : Infinity;
+    draft.visit(
+      range,
+      revision,
+      (record) => visitor(record) && draft.scannedKeys - before <= keysLeft,
+    );
+    this.#cost.keys += draft.scannedKeys - before;
+  }
+
+  #recordsOf(found: readonly number[], isValueWanted: boolean): KeyRecord[] {
+    const draft = this.#draft;
+    this.#cost.records += found.length;
+    for (const record of found) {
+      const valueBytes = isValueWanted ? draft.viewOf(record).length : 0;
+      this.#cost.recordBytes += draft.keyOf(record).length + valueBytes;
     }
-    return { kind: "deleteRange", deleted: versions.length, prevKvs };
+    return this.#isOverLimit ? [] : found.map((record) => draft.recordOf(record, isValueWanted));
   }
-
-  #nextChange(): Moment {
-    return { revision: this.#revision + 1, sub: this.#changes };
-  }
-}
-
-function refuseEffort({ keys, deleted, records, recordBytes }: Effort): StoreRefusal | null {
-  if (keys > KEYS_MAX) return tooLarge(`looks at no more than ${KEYS_MAX} keys`);
-  if (deleted > DELETED_MAX) return tooLarge(`deletes no more than ${DELETED_MAX} keys`);
-  if (records > RECORDS_MAX) {
-    return tooLarge(`is answered with no more than ${RECORDS_MAX} records`);
-  }
-  if (recordBytes <= RECORD_BYTES_MAX) return null;
-  return tooLarge(`is answered with no more than ${RECORD_BYTES_MAX} bytes of keys and values`);
-}
-
-function tooLarge(limit: string): StoreRefusal {
-  return { code: "tooLarge", message: `a transaction ${limit}: split it` };
 }
 
 /** The steps that are taken, nested ones in their places. */
@@ -250,13 +230,6 @@ function stepsOf({ steps }: Plan): Step[] {
     else taken.push(...stepsOf(step));
   }
   return taken;
-}
-
-/** Bytes that the steps write: any range behind them may have all of them in its answer. */
-function writtenBytes(steps: readonly Step[]): number {
-  let bytes = 0;
-  for (const step of steps) if (step.kind === "put") bytes += step.key.length + step.value.length;
-  return bytes;
 }
 
 /** `version` is {@link NONE} for a key that does not exist. */

@@ -161,6 +161,7 @@ export class Subscription implements TelemetryListener {
   }
 
   #armTick(): void {
+    if (this.#ended) return;
     const { clock, sink } = this.#options;
     this.#tickTimer = clock.after(TICK_MS, () => {
       this.#pump();

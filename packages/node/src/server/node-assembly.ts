@@ -365,6 +365,7 @@ export class NodeAssembly {
       connection,
       router: this.router,
       telemetry: this.telemetry,
+      log: this.#options.log,
       turns: this.#answerTurns,
       unread: this.#unread,
       leadershipWaits: this.#leadershipWaits,

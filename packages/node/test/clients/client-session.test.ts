@@ -77,6 +77,7 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
         connection,
         router,
         telemetry,
+        log: silentLogger(),
         turns: new AnswerTurns(systemClock),
         unread: new UnreadAnswers(),
         leadershipWaits: new LeadershipWaits(systemClock),

@@ -62,7 +62,11 @@ export class AskedMachine implements AskedStore {
   }
 
   leaseOf(id: LeaseId): AskedLease | null {
-    return plain(this.store.machine.leaseOf(id, true)) as AskedLease | null;
+    const { machine } = this.store;
+    const lease = machine.leaseOf(id);
+    if (lease === null) return null;
+    const { ttlMs, endsAtMs } = lease;
+    return plain({ id, ttlMs, endsAtMs, keys: machine.leaseKeys(id) }) as AskedLease;
   }
 
   leaseIds(): readonly LeaseId[] {

@@ -430,7 +430,8 @@ test("KvSnapshot: golden bytes of format 3, as they lie in snapshot files", () =
   const restored = new KvStateMachine();
   restoreInto(restored, Buffer.from(GOLDEN_3, "hex"));
   assert.deepEqual(restored.get(bytes("k"))?.value, bytes("longer"));
-  assert.equal(restored.leaseOf("7", true)?.keys.length, 0);
+  assert.notEqual(restored.leaseOf("7"), null);
+  assert.equal(restored.leaseKeys("7").length, 0);
 });
 
 test("KvSnapshot: a piece is about as large as asked for, and no more garbage than one", () => {

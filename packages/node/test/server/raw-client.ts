@@ -36,7 +36,7 @@ const LATER_FIELDS = {
 
 type LaterField = "eventBacklogMax" | "maxStalenessMs" | "minRevision" | "ifRevision" | "session";
 
-type Unnumbered<T> = T extends { readonly requestId: number }
+export type Unnumbered<T> = T extends { readonly requestId: number }
   ? Omit<T, "requestId" | LaterField> & Partial<Pick<T, LaterField & keyof T>>
   : never;
 
@@ -115,7 +115,7 @@ export function numbered(request: Unnumbered<ClientRequest>, requestId: number):
   return { ...later[request.type], ...request, requestId } as ClientRequest;
 }
 
-const REPLY_TYPES = /Reply$|^Stream/u;
+const REPLY_TYPES = /Reply$|^Stream|^Watch[CE]/u;
 
 function asReply(message: WireMessage): ClientReply {
   assert.match(message.type, REPLY_TYPES);

@@ -1,5 +1,6 @@
-import type { ClientReply, ClientRequest } from "../client-messages.ts";
+import type { ClientReply, ClientRequest, RequestErrorCode } from "../client-messages.ts";
 import { isClientReply } from "../codec/index.ts";
+import { EncodeError } from "../errors.ts";
 import type { Hello } from "../hello.ts";
 import type { NodeId, RequestId } from "../ids.ts";
 import {
@@ -10,6 +11,7 @@ import {
   type KeepAliveOptions,
   type NetworkStack,
 } from "../net/index.ts";
+import { CONNECTION_REQUEST_ID } from "../requests/error-reply.ts";
 import { CLIENT_REQUESTS } from "../requests/index.ts";
 import { SequenceMap } from "../sequence-map.ts";
 import type { Transaction } from "../store.ts";
@@ -210,27 +212,37 @@ export class NodeLink {
 
   #transmit(connection: Connection, request: LinkRequest): void {
     if (!isKnownTo(connection, request.message)) {
-      this.#options.stack.soon(() => this.#refuse(request));
+      // The node would close the connection at it, and with it end all other requests.
+      const message = `this node runs a release that does not know ${request.message.type}`;
+      this.#options.stack.soon(() => this.#refuse(request, "notUpgraded", message));
       return;
     }
     if (isLarge(request.message) && !hasRoom(connection)) {
       this.#unsent.add(request);
       return;
     }
-    request.sent = true;
-    // Keys and values are the client's own copies.
-    connection.sendShared(request.message);
+    try {
+      // Keys and values are the client's own copies.
+      connection.sendShared(request.message);
+      request.sent = true;
+    } catch (error) {
+      if (!(error instanceof EncodeError || error instanceof TypeError)) throw error;
+      const code =
+        error instanceof EncodeError && error.code === "tooLarge" ? "tooLarge" : "invalid";
+      const message = `the request cannot be sent: ${error.message}`;
+      this.#options.stack.soon(() => this.#refuse(request, code, message));
+    }
   }
 
-  /** The node would close the connection at it, and with it end all other requests. */
-  #refuse({ requestId, message, handlers }: LinkRequest): void {
+  /** Fails a request that never left this process. */
+  #refuse({ requestId, handlers }: LinkRequest, code: RequestErrorCode, message: string): void {
     if (!this.#requests.delete(requestId)) return;
     handlers.onReply({
       type: "ErrorReply",
       requestId,
-      code: "notUpgraded",
+      code,
       outcome: "notApplied",
-      message: `this node runs a release that does not know ${message.type}`,
+      message,
       leaderId: null,
       leaderAddress: null,
     });
@@ -250,6 +262,11 @@ export class NodeLink {
     if (!isClientReply(message)) {
       const text = `a node does not send ${message.type} to a client`;
       this.#connection?.destroy(new ConnectionError("protocol", this.endpoint, { message: text }));
+      return;
+    }
+    if (message.type === "ErrorReply" && message.requestId === CONNECTION_REQUEST_ID) {
+      const text = `the node closes the connection: ${message.message}`;
+      this.#connection?.destroy(new ConnectionError("closed", this.endpoint, { message: text }));
       return;
     }
     // The request was given up, so nobody waits for this answer.

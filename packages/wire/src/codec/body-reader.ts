@@ -20,6 +20,16 @@ export function unpackFields(body: Uint8Array): Fields {
   return fields;
 }
 
+/** The first two fields of a body that {@link unpackFields} may refuse; none where they are unreadable. */
+export function unpackHead(body: Uint8Array): Fields {
+  try {
+    return new BodyReader(body).readHead();
+  } catch (error) {
+    if (error instanceof DecodeError) return [];
+    throw error;
+  }
+}
+
 class BodyReader {
   readonly #body: Uint8Array;
   #at = 0;
@@ -32,6 +42,14 @@ class BodyReader {
   checkEnd(): void {
     const left = this.#body.length - this.#at;
     if (left > 0) throw new DecodeError("trailingBytes", `${left} bytes follow the value`);
+  }
+
+  readHead(): Fields {
+    const format = this.#byte();
+    if (format === 0xdc) this.#skip(2);
+    else if (format === 0xdd) this.#skip(4);
+    else if (format < 0x92 || format > 0x9f) return [];
+    return [this.read(1), this.read(1)];
   }
 
   /** The next value, which lies inside `depth` arrays and maps. */

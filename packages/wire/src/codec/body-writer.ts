@@ -1,6 +1,6 @@
 import { unclearedBytes } from "../bytes.ts";
 import { EncodeError } from "../errors.ts";
-import { FRAME_PREFIX_BYTES } from "../limits.ts";
+import { BODY_VALUES_MAX, FRAME_PREFIX_BYTES } from "../limits.ts";
 import { ByteParts } from "./byte-parts.ts";
 
 /*
@@ -16,7 +16,7 @@ const SHARED_BYTES_MIN: number = 64 * 1024;
  * The frame of `fields`, length prefix included. The caller owns it: nothing else refers to its
  * bytes.
  *
- * @throws EncodeError where the body would have more than `bodyMaxBytes`.
+ * @throws EncodeError where the body would have more than `bodyMaxBytes`, or too many values.
  */
 export function packFrame(fields: readonly unknown[], bodyMaxBytes: number): Uint8Array {
   const writer = blockWithRoom();
@@ -98,8 +98,23 @@ export function packValue(value: unknown): Uint8Array {
 
 function checkedSizeOf(fields: readonly unknown[], bodyMaxBytes: number): number {
   const bodyBytes = sizeOf(fields);
-  if (bodyBytes <= bodyMaxBytes) return bodyBytes;
-  throw new EncodeError("tooLarge", `a body of ${bodyBytes} bytes, at most ${bodyMaxBytes}`);
+  if (bodyBytes > bodyMaxBytes) {
+    throw new EncodeError("tooLarge", `a body of ${bodyBytes} bytes, at most ${bodyMaxBytes}`);
+  }
+  // The receiver would close the connection. Each value takes a byte, so small bodies need no count.
+  const values = bodyBytes > BODY_VALUES_MAX ? countValues(fields) : 0;
+  if (values <= BODY_VALUES_MAX) return bodyBytes;
+  throw new EncodeError("tooLarge", `a body of ${values} values, at most ${BODY_VALUES_MAX}`);
+}
+
+/** Counts as the decoder does: every array, map, key and element. */
+function countValues(value: unknown): number {
+  if (typeof value !== "object" || value === null) return 1;
+  if (value instanceof Uint8Array || value instanceof ByteParts) return 1;
+  const children: readonly unknown[] = Array.isArray(value) ? value : Object.entries(value).flat();
+  let count = 1;
+  for (const child of children) count += countValues(child);
+  return count;
 }
 
 function isShared(field: unknown): field is Uint8Array | ByteParts {
@@ -202,9 +217,13 @@ class BodyWriter {
     const start = this.#at;
     this.#at += FRAME_PREFIX_BYTES;
     this.#limit = this.#at + Math.min(bodyMaxBytes, SMALL_BYTES);
-    this.#writeArray(fields);
-    const end = this.#at;
-    this.#at = start;
+    let end: number;
+    try {
+      this.#writeArray(fields);
+      end = this.#at;
+    } finally {
+      this.#at = start;
+    }
     if (end > this.#limit) return false;
     this.writePrefix(end - start - FRAME_PREFIX_BYTES);
     this.#at = end;

@@ -13,7 +13,7 @@ import {
   requestVoteReplyCodec,
   timeoutNowCodec,
 } from "./election.ts";
-import { unpackFields } from "./body-reader.ts";
+import { unpackFields, unpackHead } from "./body-reader.ts";
 import { packFrame, packFrameParts, type TakePart } from "./body-writer.ts";
 import {
   appendEntriesCodec,
@@ -74,7 +74,8 @@ export function isClientReply(message: WireMessage): message is ClientReply {
  * texts for people are cut to their limit.
  *
  * @throws EncodeError where the body would be over `FRAME_BODY_MAX_BYTES`, or over
- * `HELLO_BODY_MAX_BYTES` for a Hello or HelloRefused, or an entry has no encoding.
+ * `HELLO_BODY_MAX_BYTES` for a Hello or HelloRefused, or over `BODY_VALUES_MAX`, or an entry has no
+ * encoding.
  */
 export function encodeFrame(message: WireMessage): Uint8Array {
   const isFirstFrame = message.type === "Hello" || message.type === "HelloRefused";
@@ -101,10 +102,23 @@ export function encodeFrameParts(message: WireMessage, take: TakePart): number {
  * @throws DecodeError for anything else; it is then unsafe to go on with the connection.
  */
 export function decodeBody(body: Uint8Array): WireMessage {
-  const fields = unpackFields(body);
-  const codec = CODECS_BY_CODE.get(fields[0]);
-  if (codec === undefined) throw new DecodeError("unknownType", "an unknown message type");
-  return codec.fromFields(fields);
+  try {
+    const fields = unpackFields(body);
+    const codec = CODECS_BY_CODE.get(fields[0]);
+    if (codec === undefined) throw new DecodeError("unknownType", "an unknown message type");
+    return codec.fromFields(fields);
+  } catch (error) {
+    if (error instanceof DecodeError) error.requestId = requestIdIn(body);
+    throw error;
+  }
+}
+
+/** An unknown type counts as a request: those of later versions begin with their id, too. */
+function requestIdIn(body: Uint8Array): number | null {
+  const [code, id] = unpackHead(body);
+  const codec = CODECS_BY_CODE.get(code);
+  const isRequest = codec === undefined || Object.values<unknown>(REQUEST_CODECS).includes(codec);
+  return isRequest && typeof id === "number" && Number.isSafeInteger(id) && id >= 0 ? id : null;
 }
 
 function fieldsOf(message: WireMessage): unknown[] {

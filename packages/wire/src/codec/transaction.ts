@@ -41,7 +41,7 @@ const DELETE_RANGE = 2;
 const TXN = 3;
 const COMPARE_TARGETS = ["version", "create", "mod", "value", "lease"] as const;
 /** Nested deeper than this it would be refused anyway, for its number of operations. */
-const NESTED_MAX = 130;
+export const NESTED_MAX = 130;
 
 /** The steps of `transaction`, the outermost `txn` first. */
 export function transactionFields(transaction: Transaction): unknown[][] {

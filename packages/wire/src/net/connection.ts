@@ -8,7 +8,7 @@ import { KeepAlive, type KeepAliveOptions } from "./keep-alive.ts";
 import type { NetworkStack, StackTimer } from "./network-stack.ts";
 
 /**
- * What a connection tells its owner; never from within a call of one of its methods. An exception
+ * What a connection tells its owner; never from within a call of one of its methods but `reject`. An exception
  * thrown by one of them is a bug and reaches the process, except a DecodeError, which closes the
  * connection as a fault of the other side.
  */
@@ -25,6 +25,8 @@ export interface ConnectionHandlers {
    * it takes at once is none; see `queuedBytes`.
    */
   onDrain?(): void;
+  /** The other side broke the protocol. The returned message tells it why, before the connection closes. */
+  onViolation?(error: ConnectionError): WireMessage;
   /** Once, and nothing comes after it. Null: this side called `close`. */
   onClose(error: ConnectionError | null): void;
 }
@@ -76,7 +78,7 @@ export class Connection {
     socket.bodyMaxBytes = FRAME_BODY_MAX_BYTES;
     socket.handlers = {
       onBody: (body) => this.#receive(body),
-      onViolation: (error) => socket.destroy(error),
+      onViolation: (error) => this.reject(error),
       onBatchEnd: () => this.#readBatch(),
       onDrain: () => this.#drained(),
       onClose: (error) => this.#closed(error),
@@ -195,6 +197,17 @@ export class Connection {
     this.#socket.destroy(error);
   }
 
+  /** Closes because the other side broke the protocol; see {@link ConnectionHandlers.onViolation}. */
+  reject(error: ConnectionError): void {
+    const reason = this.#handlers?.onViolation?.(error);
+    if (reason === undefined) {
+      this.#socket.destroy(error);
+      return;
+    }
+    this.send(reason);
+    this.#socket.end(error);
+  }
+
   /** Begins to hand over what comes in; until then it is held. Called by `dial` and `listen`. */
   start(handlers: ConnectionHandlers): void {
     this.#handlers = handlers;
@@ -237,7 +250,7 @@ export class Connection {
   }
 
   #violated(message: string): void {
-    this.destroy(new ConnectionError("protocol", this.remoteAddress, { message }));
+    this.reject(new ConnectionError("protocol", this.remoteAddress, { message }));
   }
 
   #showLife(): void {

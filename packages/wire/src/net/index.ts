@@ -19,3 +19,4 @@ export type {
 } from "./network-stack.ts";
 export { systemStack } from "./system-stack.ts";
 export { listen, type Listener, type ListenOptions } from "./listen.ts";
+export { QUEUE_MAX_BYTES } from "./framed-socket.ts";

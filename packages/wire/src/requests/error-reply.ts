@@ -50,6 +50,9 @@ export type RequestErrorCode = (typeof REQUEST_ERROR_CODES)[number];
 /** Whether a failed request can have had an effect: only `notApplied` may be retried blindly. */
 export type Outcome = "notApplied" | "unknown";
 
+/** The requestId of an ErrorReply that says why the node closes the connection, and names no request. */
+export const CONNECTION_REQUEST_ID = 0;
+
 /** Answers any request that failed. */
 export interface ErrorReply {
   readonly type: "ErrorReply";

@@ -1,5 +1,12 @@
-import { asArray, asBoolean, asBytes, asInteger, asIntegerOrNull } from "../codec/checks.ts";
-import { plainCodec } from "../codec/plain-codec.ts";
+import {
+  asArray,
+  asBoolean,
+  asBytes,
+  asInteger,
+  asIntegerOrNull,
+  orNull,
+} from "../codec/checks.ts";
+import { type Codec, fieldOr, withoutDefaults } from "../codec/codec.ts";
 import { asLeaseId } from "../codec/records.ts";
 import { STORE_CAPABILITY } from "../hello.ts";
 import type { RequestId } from "../ids.ts";
@@ -13,6 +20,11 @@ export interface LeaseTimeToLiveRequest {
   readonly leaseId: LeaseId;
   /** Whether the answer has the keys of the lease. */
   readonly keys: boolean;
+  /**
+   * Asks for one page of the keys: those after this one. Empty: the first page. Absent: all of them,
+   * which is refused where they do not fit into a frame.
+   */
+  readonly keysAfter?: Uint8Array;
 }
 
 export interface LeaseTimeToLiveReply {
@@ -24,7 +36,47 @@ export interface LeaseTimeToLiveReply {
   readonly ttlMs: number | null;
   readonly grantedTtlMs: number;
   readonly keys: readonly Uint8Array[];
+  /** Another page of keys follows this one. */
+  readonly hasMoreKeys?: true;
 }
+
+/** Fields: requestId, leaseId, keys, keysAfter|nil (may be missing: nil). */
+const timeToLiveCodec: Codec<LeaseTimeToLiveRequest> = {
+  code: 0x57,
+  toFields: (m, code) =>
+    withoutDefaults([code, m.requestId, m.leaseId, m.keys, m.keysAfter ?? null], [null]),
+  fromFields: (fields) => {
+    const keysAfter = orNull(asBytes)(fieldOr(fields, 4, null), "LeaseTimeToLive.keysAfter");
+    return {
+      type: "LeaseTimeToLive",
+      requestId: asInteger(fields[1], "LeaseTimeToLive.requestId"),
+      leaseId: asLeaseId(fields[2], "LeaseTimeToLive.leaseId"),
+      keys: asBoolean(fields[3], "LeaseTimeToLive.keys"),
+      ...(keysAfter === null ? {} : { keysAfter }),
+    };
+  },
+};
+
+/** Fields: requestId, revision, ttlMs|nil, grantedTtlMs, keys, hasMoreKeys (may be missing: false). */
+const timeToLiveReplyCodec: Codec<LeaseTimeToLiveReply> = {
+  code: 0x67,
+  toFields: (m, code) => {
+    const fields = [code, m.requestId, m.revision, m.ttlMs, m.grantedTtlMs, m.keys];
+    return withoutDefaults([...fields, m.hasMoreKeys ?? false], [false]);
+  },
+  fromFields: (fields) => {
+    const hasMoreKeys = asBoolean(fieldOr(fields, 6, false), "LeaseTimeToLiveReply.hasMoreKeys");
+    return {
+      type: "LeaseTimeToLiveReply",
+      requestId: asInteger(fields[1], "LeaseTimeToLiveReply.requestId"),
+      revision: asInteger(fields[2], "LeaseTimeToLiveReply.revision"),
+      ttlMs: asIntegerOrNull(fields[3], "LeaseTimeToLiveReply.ttlMs"),
+      grantedTtlMs: asInteger(fields[4], "LeaseTimeToLiveReply.grantedTtlMs"),
+      keys: asArray(fields[5], "LeaseTimeToLiveReply.keys", asBytes),
+      ...(hasMoreKeys ? { hasMoreKeys } : {}),
+    };
+  },
+};
 
 export const leaseTimeToLiveRequest: RequestDefinition<
   LeaseTimeToLiveRequest,
@@ -34,18 +86,6 @@ export const leaseTimeToLiveRequest: RequestDefinition<
   answeredBy: "leader",
   effect: "read",
   capability: STORE_CAPABILITY,
-  request: plainCodec("LeaseTimeToLive", 0x57, {
-    requestId: asInteger,
-    leaseId: asLeaseId,
-    keys: asBoolean,
-  }),
-  replies: {
-    LeaseTimeToLiveReply: plainCodec("LeaseTimeToLiveReply", 0x67, {
-      requestId: asInteger,
-      revision: asInteger,
-      ttlMs: asIntegerOrNull,
-      grantedTtlMs: asInteger,
-      keys: (value, field) => asArray(value, field, asBytes),
-    }),
-  },
+  request: timeToLiveCodec,
+  replies: { LeaseTimeToLiveReply: timeToLiveReplyCodec },
 };

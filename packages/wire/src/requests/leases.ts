@@ -1,5 +1,5 @@
-import { asArray, asInteger } from "../codec/checks.ts";
-import { plainCodec } from "../codec/plain-codec.ts";
+import { asArray, asBoolean, asInteger, badField } from "../codec/checks.ts";
+import { type Codec, fieldOr, withoutDefaults } from "../codec/codec.ts";
 import { asLeaseId } from "../codec/records.ts";
 import { STORE_CAPABILITY } from "../hello.ts";
 import type { RequestId } from "../ids.ts";
@@ -10,6 +10,8 @@ import type { RequestDefinition } from "./definition.ts";
 export interface LeasesRequest {
   readonly type: "Leases";
   readonly requestId: RequestId;
+  /** The client reads {@link LeasesReply.isJoined}. Without it, a list that is too long is refused. */
+  readonly acceptsJoined?: true;
 }
 
 export interface LeasesReply {
@@ -19,18 +21,53 @@ export interface LeasesReply {
   readonly revision: number;
   /** The one that ends first comes first. */
   readonly leases: readonly LeaseId[];
+  /** The ids travel as one text: a store may have more leases than a body may have values. */
+  readonly isJoined?: true;
+}
+
+/** Fields: requestId, acceptsJoined (may be missing: false). */
+const leasesCodec: Codec<LeasesRequest> = {
+  code: 0x58,
+  toFields: (m, code) => withoutDefaults([code, m.requestId, m.acceptsJoined ?? false], [false]),
+  fromFields: (fields) => {
+    const requestId = asInteger(fields[1], "Leases.requestId");
+    const acceptsJoined = asBoolean(fieldOr(fields, 2, false), "Leases.acceptsJoined");
+    return { type: "Leases", requestId, ...(acceptsJoined ? { acceptsJoined } : {}) };
+  },
+};
+
+/** Fields: requestId, revision, an array of ids, the ids joined by spaces (in place of the array's). */
+const leasesReplyCodec: Codec<LeasesReply> = {
+  code: 0x68,
+  toFields: ({ requestId, revision, leases, isJoined }, code) =>
+    isJoined === true
+      ? [code, requestId, revision, [], leases.join(" ")]
+      : [code, requestId, revision, leases],
+  fromFields: (fields) => {
+    const requestId = asInteger(fields[1], "LeasesReply.requestId");
+    const revision = asInteger(fields[2], "LeasesReply.revision");
+    const joined = fieldOr(fields, 4, null);
+    const listed = asArray(fields[3], "LeasesReply.leases", asLeaseId);
+    const leases = joined === null ? listed : asJoinedIds(joined, "LeasesReply.joined");
+    return {
+      type: "LeasesReply",
+      requestId,
+      revision,
+      leases,
+      ...(joined === null ? {} : { isJoined: true }),
+    };
+  },
+};
+
+function asJoinedIds(joined: unknown, field: string): LeaseId[] {
+  if (typeof joined !== "string") throw badField(field, "text");
+  return joined === "" ? [] : joined.split(" ").map((id) => asLeaseId(id, field));
 }
 
 export const leasesRequest: RequestDefinition<LeasesRequest, LeasesReply, "leader"> = {
   answeredBy: "leader",
   effect: "read",
   capability: STORE_CAPABILITY,
-  request: plainCodec("Leases", 0x58, { requestId: asInteger }),
-  replies: {
-    LeasesReply: plainCodec("LeasesReply", 0x68, {
-      requestId: asInteger,
-      revision: asInteger,
-      leases: (value, field) => asArray(value, field, asLeaseId),
-    }),
-  },
+  request: leasesCodec,
+  replies: { LeasesReply: leasesReplyCodec },
 };

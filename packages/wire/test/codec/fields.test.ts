@@ -42,6 +42,10 @@ const LENGTHS: Readonly<Record<string, number>> = {
   GetReply: 9,
   Subscribe: 6,
   ErrorReply: 8,
+  LeaseTimeToLive: 5,
+  LeaseTimeToLiveReply: 7,
+  Leases: 3,
+  LeasesReply: 5,
 };
 
 /** What stands for the fields at the end that a message may be without. */
@@ -49,6 +53,8 @@ function defaultsOf(type: string): readonly unknown[] {
   const defaults = Object.values(laterFields[type] ?? {});
   // These are not there at all where they have their defaults.
   if (type === "Status") return [0];
+  if (type === "LeaseTimeToLive" || type === "LeasesReply") return [null];
+  if (type === "LeaseTimeToLiveReply" || type === "Leases") return [false];
   return type === "Hello" ? [...defaults, null, false, null] : defaults;
 }
 

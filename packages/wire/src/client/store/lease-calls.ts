@@ -96,23 +96,28 @@ export class LeaseCalls {
     return ttlMs === 0 ? null : ttlMs;
   }
 
-  timeToLive(lease: LeaseReference, options: TimeToLiveOptions): Promise<TimeToLive> {
+  async timeToLive(lease: LeaseReference, options: TimeToLiveOptions): Promise<TimeToLive> {
     const leaseId = leaseArgument("lease", lease);
     const passed = new PassedOptions(options, [...REQUEST_OPTIONS, "keys"]);
-    const keys = passed.flag("keys", false);
-    return this.#calls.call(
-      0,
-      this.#calls.limitsOf(passed),
-      callRequest("LeaseTimeToLive", {
-        verb: "look at a lease",
-        say: () => ({ leaseId, keys }),
-        read: (reply) => ({
-          ttlMs: reply.ttlMs,
-          grantedTtlMs: reply.grantedTtlMs,
-          keys: reply.keys.map((key) => new Uint8Array(key)),
+    const wantsKeys = passed.flag("keys", false);
+    const limits = this.#calls.limitsOf(passed);
+    const keys: Uint8Array[] = [];
+    for (;;) {
+      const page = wantsKeys ? { keysAfter: keys.at(-1) ?? new Uint8Array(0) } : {};
+      const reply = await this.#calls.call(
+        0,
+        limits,
+        callRequest("LeaseTimeToLive", {
+          verb: "look at a lease",
+          say: () => ({ leaseId, keys: wantsKeys, ...page }),
+          read: (found) => ({ ...found, keys: found.keys.map((key) => new Uint8Array(key)) }),
         }),
-      }),
-    );
+      );
+      const { ttlMs, grantedTtlMs, hasMoreKeys = false } = reply;
+      for (const key of reply.keys) keys.push(key);
+      // A lease that ended between two pages has no keys.
+      if (!hasMoreKeys) return { ttlMs, grantedTtlMs, keys: ttlMs === null ? [] : keys };
+    }
   }
 
   list(options: RequestOptions): Promise<readonly LeaseId[]> {
@@ -122,7 +127,7 @@ export class LeaseCalls {
       limits,
       callRequest("Leases", {
         verb: "list of leases",
-        say: () => ({}),
+        say: () => ({ acceptsJoined: true as const }),
         read: ({ leases }) => leases,
       }),
     );

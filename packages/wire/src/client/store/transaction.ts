@@ -1,7 +1,13 @@
 import type { WritePosition } from "../../client-messages.ts";
-import { transactionFields } from "../../codec/transaction.ts";
+import { NESTED_MAX, transactionFields } from "../../codec/transaction.ts";
 import { BODY_VALUES_MAX, FRAME_BODY_MAX_BYTES } from "../../limits.ts";
-import type { Compare, OperationAnswer, Transaction, TransactionAnswer } from "../../store.ts";
+import type {
+  Compare,
+  Operation,
+  OperationAnswer,
+  Transaction,
+  TransactionAnswer,
+} from "../../store.ts";
 import { invalidArgument } from "../invalid-argument.ts";
 import { RequestError } from "../request-error.ts";
 import { Step, type Steps } from "./step.ts";
@@ -72,6 +78,10 @@ const PLAIN_BYTES = 10;
  *   that for a broken connection. The store's own limits are lower.
  */
 export function transactionBytes(transaction: Transaction): number {
+  if (isNestedDeeper(transaction, NESTED_MAX)) {
+    const message = "the transaction is nested deeper than a message can carry";
+    throw new RequestError("tooManyOperations", "notApplied", { message });
+  }
   let values = ENVELOPE_VALUES;
   let bytes = ENVELOPE_BYTES;
   for (const step of transactionFields(transaction)) {
@@ -90,6 +100,12 @@ export function transactionBytes(transaction: Transaction): number {
     throw new RequestError("tooLarge", "notApplied", { message });
   }
   return bytes;
+}
+
+function isNestedDeeper({ success, failure }: Transaction, depth: number): boolean {
+  const isTooDeep = (operation: Operation): boolean =>
+    operation.kind === "txn" && (depth === 0 || isNestedDeeper(operation, depth - 1));
+  return success.some(isTooDeep) || failure.some(isTooDeep);
 }
 
 /** What a program is told of the node's answer; null: it is none to this transaction. */

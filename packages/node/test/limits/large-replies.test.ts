@@ -1,0 +1,142 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { TestContext } from "node:test";
+import type { ClientReply } from "@quorate/wire";
+import type * as Library from "@quorate/wire/client";
+import { op } from "@quorate/wire/client";
+import { releasedPrograms } from "../released/released-programs.ts";
+import { bytes } from "../server/raw-client.ts";
+import { commandFor, LimitsNode, TIMEOUT_MS } from "./limits-node.ts";
+import { doing, filled, first, keyAt, MIB, only, put, read, times } from "./operations.ts";
+
+const TOO_LARGE = { code: "tooLarge", outcome: "notApplied" };
+
+function failureOf(reply: ClientReply): object | null {
+  return reply.type === "ErrorReply" ? { code: reply.code, outcome: reply.outcome } : null;
+}
+
+/** Runs `check` with the client of release 179b542, where the checkout has that commit. */
+async function withReleasedClient(
+  t: TestContext,
+  node: LimitsNode,
+  check: (client: Library.QuorateClient) => Promise<void>,
+): Promise<void> {
+  const released = releasedPrograms("179b542");
+  if (typeof released === "string") {
+    t.diagnostic(released);
+    return;
+  }
+  const { QuorateClient } = (await import(released.client)) as typeof Library;
+  await using client = new QuorateClient({ endpoints: [node.address], timeoutMs: TIMEOUT_MS });
+  await check(client);
+}
+
+test("large replies: the keys of a lease come in pages; a client that wants them at once is refused", async (t) => {
+  const node = await LimitsNode.start(t);
+  const lease = await node.newLease();
+  const keys = times(2100, (at) => keyAt("k", at, 4096));
+  await node.load(
+    keys.map((key) => put(key, bytes("v"), { lease })),
+    300,
+  );
+  const found = await node.client.timeToLive(lease, { keys: true });
+  assert.ok(Buffer.concat(found.keys).equals(Buffer.concat(keys)));
+  await withReleasedClient(t, node, async (client) => {
+    await assert.rejects(client.timeToLive(lease, { keys: true }), {
+      ...TOO_LARGE,
+      message: /in pages/u,
+    });
+    assert.notEqual((await client.timeToLive(lease)).ttlMs, null);
+  });
+});
+
+test("large replies: a store has 100,000 leases, and lists all of them", async (t) => {
+  const node = await LimitsNode.start(t);
+  await node.addLeases(99_999);
+  await node.client.grantLease(3_600_000, { keepAlive: false });
+  assert.deepEqual(failureOf(await node.ask(node.grant())), {
+    code: "overloaded",
+    outcome: "notApplied",
+  });
+  assert.equal(new Set(await node.client.leases()).size, 100_000);
+  assert.deepEqual(failureOf(await node.ask({ type: "Leases" })), TOO_LARGE);
+  await withReleasedClient(t, node, (client) => assert.rejects(client.leases(), TOO_LARGE));
+});
+
+test("large replies: a watch gets all of a revision of 20,000 deletes with their values", async (t) => {
+  const node = await LimitsNode.start(t);
+  const lease = await node.newLease();
+  const deletions = [
+    () => node.client.deleteRange({ prefix: "w/" }),
+    () => node.client.revokeLease(lease),
+  ];
+  for (const deleteAll of deletions) {
+    await node.load(
+      times(20_000, (at) => put(keyAt("w", at), filled(500), { lease })),
+      2000,
+    );
+    const watch = node.client.watch({ prefix: "w/" }, { prevKv: true });
+    await watch.opened;
+    await deleteAll();
+    for await (const { events } of watch) {
+      assert.equal(events.filter(({ prevKv }) => prevKv?.value.length === 500).length, 20_000);
+      break;
+    }
+  }
+});
+
+test("large replies: an application's result over a frame fails that request, which says that it was applied", async (t) => {
+  const node = await LimitsNode.start(t);
+  assert.equal((await node.client.apply(commandFor(8 * MIB - 64))).length, 8 * MIB - 64);
+  const { requestsFailed } = node.server.status();
+  const failure = { code: "tooLarge", outcome: "unknown", message: /was carried out/u };
+  await assert.rejects(node.client.apply(commandFor(8 * MIB)), failure);
+  assert.equal(node.server.status().requestsFailed, requestsFailed + 1, "it was sent once");
+  await withReleasedClient(t, node, (client) =>
+    assert.rejects(client.apply(commandFor(8 * MIB)), failure),
+  );
+});
+
+test("large replies: transactions whose replies together overflow a connection are all answered", async (t) => {
+  const node = await LimitsNode.start(t);
+  await node.load(
+    times(5, (at) => put(keyAt("b", at), filled(MIB))),
+    1,
+  );
+  const transaction = doing(read(first("b", 5)));
+  node.raw.connection.pauseReading();
+  for (let at = 0; at < 12; at++) node.raw.send({ type: "Txn", session: null, transaction });
+  node.raw.connection.flush();
+  const results = await Promise.all(
+    times(12, (at) =>
+      node.client.txn({ success: [op.list({ prefix: "b/" }), op.put(`k${at}`, "v")] }),
+    ),
+  );
+  assert.deepEqual(
+    results.map(({ responses }) => responses.length),
+    times(12, () => 2),
+  );
+  assert.equal(node.server.status().revision, 5 + 12, "each took effect once");
+
+  node.raw.connection.resumeReading();
+  const { raw } = node;
+  await raw.until(() => (raw.replies.length === 12 || raw.closed !== null ? true : undefined));
+  assert.equal(raw.closed, null);
+  const failures = raw.replies.flatMap((reply) => failureOf(reply) ?? []);
+  assert.ok(failures.length < 12);
+  for (const failure of failures) {
+    assert.deepEqual(failure, { code: "overloaded", outcome: "unknown" });
+  }
+});
+
+test("large replies: the rest of a range does not echo an end of megabytes", async (t) => {
+  const node = await LimitsNode.start(t);
+  await node.load(
+    times(2, (at) => put(keyAt("b", at), filled(MIB))),
+    1,
+  );
+  const range = { ...only(bytes("b")), rangeEnd: filled(8 * MIB - 100) };
+  const now = { consistency: "linearizable", maxStalenessMs: null, minRevision: 0 } as const;
+  const reply = await node.ask({ type: "Range", ...read(range), ...now });
+  assert.equal(reply.type === "RangeReply" && reply.rest?.rangeEnd.length, 4097);
+});

@@ -1,0 +1,234 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { ClientReply, ClientRequest, WireMessage } from "@quorate/wire";
+import { encodeFrame } from "@quorate/wire";
+import { compare, op } from "@quorate/wire/client";
+import { bytes, clientHello, numbered, RawClient } from "../server/raw-client.ts";
+import { watchOf } from "./limit-table.ts";
+import { LimitsNode, type Request } from "./limits-node.ts";
+import { doing, isAbsent, MIB, only, read, times } from "./operations.ts";
+
+function frameOf(...parts: readonly (Uint8Array | readonly number[])[]): Uint8Array {
+  const frame = Buffer.concat([Buffer.alloc(4), ...parts.map((part) => Uint8Array.from(part))]);
+  frame.writeUInt32BE(frame.length - 4);
+  return frame;
+}
+
+/** A Status request with the id 7 and one more field, which a node decodes and then ignores. */
+const statusWith = (...field: readonly (Uint8Array | readonly number[])[]): Uint8Array =>
+  frameOf([0x94, 0x23, 7, 0], ...field);
+
+const uint32 = (value: number): number[] => [24, 16, 8, 0].map((shift) => (value >>> shift) & 0xff);
+
+/** The limits of docs/protocol.md on a frame's body. */
+const BODY_LIMITS = [
+  {
+    name: "bytes",
+    value: 8 * MIB,
+    frame: (size: number) => statusWith([0xc6, ...uint32(size - 9)], new Uint8Array(size - 9)),
+    // The node refuses it by its length prefix, before it has read the id.
+    refusal: {
+      requestId: 0,
+      code: "tooLarge",
+      message: /8388609 bytes where 8388608 are allowed/u,
+    },
+  },
+  {
+    name: "values",
+    value: 65_536,
+    frame: (count: number) => statusWith([0xdd, ...uint32(count - 5)], new Uint8Array(count - 5)),
+    refusal: { requestId: 7, code: "tooLarge", message: /more than 65536 values/u },
+  },
+  {
+    name: "levels of nesting",
+    value: 16,
+    frame: (depth: number) =>
+      statusWith(
+        times(depth - 1, () => 0x91),
+        [0],
+      ),
+    refusal: { requestId: 7, code: "invalid", message: /nested deeper than 16/u },
+  },
+];
+
+const PUT_REPLY: WireMessage = {
+  type: "PutReply",
+  requestId: 7,
+  index: 1,
+  term: 1,
+  revision: 1,
+  created: true,
+};
+
+const MALFORMED = [
+  { frame: frameOf([0x93, 0x21, 7, 1]), requestId: 7, message: /Put\.key is not binary/u },
+  { frame: frameOf([0x92, 0x7e, 7]), requestId: 7, message: /unknown message type/u },
+  { frame: frameOf([0x94, 0x21, 7]), requestId: 7, message: /end inside a value/u },
+  { frame: frameOf([0x92, 0x23, 7, 0]), requestId: 7, message: /1 bytes follow/u },
+  {
+    frame: frameOf([0x92, 0x23, 0xff]),
+    requestId: 0,
+    message: /Status\.requestId is not an integer/u,
+  },
+  { frame: frameOf([0x07]), requestId: 0, message: /not an array/u },
+  { frame: frameOf(), requestId: 0, message: /empty body/u },
+  { frame: encodeFrame(PUT_REPLY), requestId: 0, message: /a client sent PutReply/u },
+  { frame: encodeFrame(clientHello()), requestId: 0, message: /a second Hello/u },
+];
+
+async function replyTo(node: LimitsNode, frame: Uint8Array): Promise<ClientReply> {
+  const raw = await RawClient.connect(node.address);
+  raw.connection.sendFrame(frame);
+  const reply = await raw.until(() => raw.replies[0] ?? raw.closed ?? undefined);
+  assert.ok("type" in reply, "the connection closed without a reason");
+  if (reply.type === "ErrorReply") await raw.until(() => raw.closed ?? undefined);
+  raw.close();
+  return reply;
+}
+
+function assertRefusal(
+  reply: ClientReply,
+  expected: { readonly requestId: number; readonly code: string; readonly message: RegExp },
+): void {
+  assert.ok(reply.type === "ErrorReply");
+  assert.match(reply.message, expected.message);
+  assert.deepEqual(
+    [reply.requestId, reply.code, reply.outcome],
+    [expected.requestId, expected.code, "notApplied"],
+  );
+}
+
+test("malformed requests: each gets its reason before the connection closes", async (t) => {
+  const node = await LimitsNode.start(t);
+  for (const { frame, ...refusal } of MALFORMED) {
+    assertRefusal(await replyTo(node, frame), { ...refusal, code: "invalid" });
+  }
+  for (const { name, value, frame, refusal } of BODY_LIMITS) {
+    assert.equal((await replyTo(node, frame(value - 1))).type, "StatusReply", name);
+    assert.equal((await replyTo(node, frame(value))).type, "StatusReply", name);
+    assertRefusal(await replyTo(node, frame(value + 1)), refusal);
+  }
+});
+
+test("malformed requests: the library reports the reason, and does not send the request again", async (t) => {
+  const node = await LimitsNode.start(t);
+  const valid = compare("k", "version", "=", 0);
+  const refused = { code: "invalid", outcome: "notApplied" };
+  const withOperand = (operand: unknown): Promise<unknown> =>
+    node.client.txn({ compare: [{ ...valid, operand } as typeof valid] });
+  await assert.rejects(withOperand(-1), { ...refused, message: /operand is not an integer/u });
+  await assert.rejects(withOperand(1n), { ...refused, message: /has no bigint/u });
+  assert.equal(node.server.status().requestsFailed, 1);
+
+  let step: Parameters<typeof op.txn>[0] = {};
+  for (let depth = 0; depth < 10_000; depth++) step = { success: [op.txn(step)] };
+  await assert.rejects(node.client.txn(step), { code: "tooManyOperations", outcome: "notApplied" });
+  await node.client.put("k", "v");
+});
+
+const KEY = bytes("k");
+const SESSION = { sessionId: 1, serial: 1, ackedBelow: 1 };
+const FRESH = { consistency: "stale", maxStalenessMs: 1, minRevision: 0 } as const;
+const LINE = { peer: "p", direction: "to", dropRate: 0, delayMs: 1 } as const;
+const LEASE = { leaseId: "ffffffffffffffff" };
+
+/** One request of each type. A new type does not compile without one. */
+const SAMPLES: {
+  readonly [T in ClientRequest["type"]]: Omit<Extract<Request, { type: T }>, "type">;
+} = {
+  Get: { key: KEY, ...FRESH },
+  Put: { key: KEY, value: KEY, ifRevision: 1, session: SESSION },
+  Delete: { key: KEY, ifRevision: 1, session: SESSION },
+  Range: { ...read(only(KEY)), ...FRESH },
+  Txn: { session: null, transaction: { ...doing(read(only(KEY))), compare: [isAbsent(KEY)] } },
+  Compact: { session: null, compactRevision: 1 },
+  Watch: watchOf(KEY),
+  LeaseGrant: { ...LEASE, session: null, ttlMs: 60_000 },
+  LeaseKeepAlive: LEASE,
+  LeaseTimeToLive: { ...LEASE, keys: true },
+  Leases: {},
+  LeaseRevoke: { ...LEASE, session: SESSION },
+  Apply: { command: KEY },
+  OpenSession: {},
+  KeepSession: { sessionId: 1 },
+  CloseSession: { sessionId: 1 },
+  Status: { leadWaitMs: 1 },
+  Subscribe: { resume: { bootId: "b", sequence: 1 }, stateRateMaxHz: 1, eventBacklogMax: 1 },
+  Cancel: {},
+  MoveLeader: { target: "p" },
+  ChangeMembers: {
+    change: { kind: "remove", id: "p" },
+    expectedConfigurationIndex: 1,
+    force: false,
+    dryRun: true,
+  },
+  SetFaults: { rules: [LINE], ttlMs: 1 },
+  AimFault: { fault: { kind: "link", ...LINE, jitterMs: 0 }, ttlMs: 1 },
+  ReadLog: { lastIndex: 1, count: 1 },
+  ReadTrace: { bootId: "b", position: 1 },
+  Measure: { durationMs: 0 },
+};
+
+const EXTREMES = [
+  0,
+  -1,
+  0.5,
+  2 ** 31,
+  2 ** 32,
+  2 ** 53 - 1,
+  2 ** 53,
+  Number.MAX_VALUE,
+  Infinity,
+  Number.NaN,
+];
+
+/** Copies of `value` in which one number, wherever it stands, is an extreme one. */
+function withExtremes(value: unknown): unknown[] {
+  if (typeof value === "number") return EXTREMES;
+  if (typeof value !== "object" || value === null || value instanceof Uint8Array) return [];
+  return Object.entries(value).flatMap(([name, field]) =>
+    withExtremes(field).map((other) =>
+      Array.isArray(value) ? value.with(Number(name), other) : { ...value, [name]: other },
+    ),
+  );
+}
+
+async function assertReplies(node: LimitsNode, request: ClientRequest): Promise<void> {
+  const raw = await RawClient.connect(node.address);
+  raw.connection.send(request);
+  // A Cancel has no reply of its own.
+  if (request.type === "Cancel") raw.send({ type: "Status" });
+  const reply = await raw.until(() => raw.replies[0] ?? raw.closed ?? undefined);
+  raw.close();
+  assert.ok("type" in reply, `no reply that decodes to ${JSON.stringify(request)}`);
+}
+
+test("extreme numbers: in every field of every request, they get a reply that a client can decode", async (t) => {
+  const node = await LimitsNode.start(t);
+  for (const [type, fields] of Object.entries(SAMPLES)) {
+    const requests = withExtremes(numbered({ type, ...fields } as Request, 1)) as ClientRequest[];
+    await Promise.all(requests.map((request) => assertReplies(node, request)));
+  }
+  await node.client.put("k", "v");
+});
+
+test("odd addresses: a change of members gets a reply that a client can decode", async (t) => {
+  const node = await LimitsNode.start(t);
+  for (const address of [
+    "",
+    ":",
+    "\u0000:",
+    "127.0.0.1:65536",
+    "127.0.0.1:-1",
+    "\u{1F600}".repeat(129),
+  ]) {
+    const change = { kind: "add", id: "p".repeat(64), address, asLearner: true } as const;
+    const reply = await node.ask({
+      type: "ChangeMembers",
+      ...SAMPLES.ChangeMembers,
+      expectedConfigurationIndex: null,
+      change,
+    });
+    assert.equal(reply.type === "ErrorReply" && reply.code, "invalid", address);
+  }
+});
