@@ -156,18 +156,23 @@ export class Housekeeper implements DriverObserver<KvResult> {
 
   /** The same by the limit of bytes alone, as if all revisions were of one size. */
   #oldestWithinBytes(): number {
-    const { store } = this.#options;
-    const { revision, historyBytes, isSweepBehind } = store;
-    const limitBytes = this.#historyMaxBytes;
+    const { store, limits } = this.#options;
+    const { revision, payloadBytes, historyBytes, isSweepBehind } = store;
+    // History must not be what keeps a store full: deleting keys only turns them into history.
+    const freeBytes = Math.max(0, limits.maxBytes - payloadBytes);
+    const limitBytes = Math.min(this.#historyMaxBytes, freeBytes / 2);
     const marked = this.#marks.advance(store);
     if (historyBytes <= limitBytes) return 0;
     // Bytes that the last compaction will free must not cause the next. But those that came since must,
     // or each snapshot would have all that was overwritten during the one before, and take longer.
     if (isSweepBehind) return marked > store.compactRevision ? marked : 0;
     const oldest = Math.max(0, store.compactRevision);
+    const readableBytes = store.usedBytes - payloadBytes;
+    // The rest is pinned by the oldest revision, and one step frees it.
+    if (readableBytes <= limitBytes) return oldest + 1;
     // At least a tenth: it is an entry of the log.
-    const share = Math.max(0.1, 1 - limitBytes / historyBytes);
-    return Math.ceil(oldest + Math.max(1, (revision - oldest) * share));
+    const share = Math.max(0.1, 1 - limitBytes / readableBytes);
+    return Math.max(marked, Math.ceil(oldest + Math.max(1, (revision - oldest) * share)));
   }
 
   #sample(): void {

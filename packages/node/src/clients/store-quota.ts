@@ -6,19 +6,18 @@ import type { WriteRequest } from "./write-requests.ts";
 
 /** Refuses what would make a full store grow. Deletes and compaction always go through, and end it. */
 export class StoreQuota {
-  readonly #store: Pick<KvStateMachine, "payloadBytes" | "historyBytes">;
+  readonly #store: Pick<KvStateMachine, "usedBytes">;
   readonly #limits: StoreLimits;
 
-  constructor(store: Pick<KvStateMachine, "payloadBytes" | "historyBytes">, limits: StoreLimits) {
+  constructor(store: Pick<KvStateMachine, "usedBytes">, limits: StoreLimits) {
     this.#store = store;
     this.#limits = limits;
   }
 
   /** Null: it may be done. */
   refuse(request: WriteRequest): Refusal | null {
-    const { payloadBytes, historyBytes } = this.#store;
     const { maxBytes } = this.#limits;
-    if (payloadBytes + historyBytes < maxBytes || !grows(request)) return null;
+    if (this.#store.usedBytes < maxBytes || !grows(request)) return null;
     const message =
       `the store has its ${maxBytes} bytes (--store-max-bytes): delete keys, or compact older ` +
       "revisions; reads and deletes go on";

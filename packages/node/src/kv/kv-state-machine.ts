@@ -265,7 +265,13 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.versions.historyBytes;
   }
 
-  /** The same with what is forgotten: it only grows, until another state is restored. */
+  /** What counts against the quota: keys, values, and the history that a compaction can still free. */
+  get usedBytes(): number {
+    const { payloadBytes, historyBytes, pinnedBytes } = this.#state.versions;
+    return payloadBytes + historyBytes - pinnedBytes;
+  }
+
+  /** Bytes of history, including what is forgotten: it only grows, until another state is restored. */
   get supersededBytes(): number {
     return this.#state.versions.supersededBytes;
   }

@@ -71,6 +71,8 @@ export class VersionStore {
   #forgottenBytes = 0;
   #grownBytes = 0;
   #compactRevision = -1;
+  /** Cache of {@link pinnedBytes} for the present compactRevision. */
+  #pinnedBytes: number | null = null;
   /** Somebody reads older versions: none is forgotten until they are done. */
   #readers = 0;
 
@@ -92,6 +94,16 @@ export class VersionStore {
   /** Bytes of what keys held before, as far as it is not forgotten. */
   get historyBytes(): number {
     return this.#historyBytes;
+  }
+
+  /**
+   * The part of the history that only the changes of {@link compactRevision} keep: the values that they
+   * replaced and the keys that they deleted. No read can reach it, but the sweep stops before those
+   * changes, because a watch may still begin with them. The next compaction frees it.
+   */
+  get pinnedBytes(): number {
+    this.#pinnedBytes ??= this.#countPinnedBytes();
+    return this.#pinnedBytes;
   }
 
   /** Bytes of history that it has had, the forgotten ones too. */
@@ -338,11 +350,13 @@ export class VersionStore {
     this.#keyCount = keyCount;
     this.#payloadBytes = payloadBytes;
     this.#historyBytes = historyBytes;
+    this.#pinnedBytes = null;
   }
 
   /** What keys held before `revision` cannot be read any more. {@link sweep} forgets it. */
   compact(revision: number): void {
     this.#compactRevision = revision;
+    this.#pinnedBytes = null;
   }
 
   /** From now on nothing is forgotten, until {@link endReading}. */
@@ -368,6 +382,19 @@ export class VersionStore {
       this.#changes.shift();
     }
     return true;
+  }
+
+  #countPinnedBytes(): number {
+    const changes = this.#changes;
+    const pinned = new Set<number>();
+    const end = changes.placeOf(this.#compactRevision + 1);
+    for (let place = changes.placeOf(this.#compactRevision); place < end; place++) {
+      const version = changes.versionAt(place);
+      pinned.add(this.#versions.previousOf(version));
+      if (this.#versions.isDeletion(version)) pinned.add(version);
+    }
+    pinned.delete(NONE);
+    return [...pinned].reduce((sum, version) => sum + this.bytesOf(version), 0);
   }
 
   /** Nobody may read what was before `version` any more, nor a deletion that is the end of its key. */

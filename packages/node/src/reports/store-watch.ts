@@ -7,7 +7,7 @@ import type { EventDraft } from "./event-text.ts";
 const WARNING_PART = 0.8;
 
 export interface StoreWatchOptions {
-  readonly store: Pick<KvStateMachine, "payloadBytes" | "historyBytes">;
+  readonly store: Pick<KvStateMachine, "usedBytes">;
   readonly maxBytes: number;
   readonly leaderId: () => NodeId | null;
   readonly emit: (draft: EventDraft) => void;
@@ -64,7 +64,7 @@ export class StoreWatch {
 
   #tellLevel(): void {
     const { store, maxBytes, emit } = this.#options;
-    const usedBytes = store.payloadBytes + store.historyBytes;
+    const { usedBytes } = store;
     const level = usedBytes >= maxBytes ? 2 : usedBytes >= WARNING_PART * maxBytes ? 1 : 0;
     if (level === this.#toldLevel) return;
     this.#toldLevel = level;

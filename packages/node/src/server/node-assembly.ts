@@ -210,7 +210,7 @@ export class NodeAssembly {
       stateHash: this.store.stateHash(),
       applicationHash: this.#applicationHash(),
       differsFrom: this.#storeWatch.differsFrom,
-      storeBytes: this.store.payloadBytes + this.store.historyBytes,
+      storeBytes: this.store.usedBytes,
       storeMaxBytes: this.#storeLimits.maxBytes,
       compactRevision: Math.max(0, this.store.compactRevision),
       leases: this.store.leaseCount,

@@ -14,6 +14,8 @@ import type { StoreLimits } from "../../src/kv/store-limits.ts";
 import { StoreWatch } from "../../src/reports/store-watch.ts";
 import type { RaftView } from "../../src/raft/index.ts";
 import { SimSnapshotFiles, SimSnapshotStore } from "../../src/testing/disk/sim-snapshot-store.ts";
+import { doing, filled, first, keyAt, put as putStep, remove } from "../limits/operations.ts";
+import { readAll, restoreInto } from "../kv/store-under-test.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { viewOf } from "../testing/checkers/view-of.ts";
 
@@ -63,6 +65,13 @@ class Leader {
   step(role: RaftView["role"]): void {
     const view = viewOf({ role, origin: { id: "o", founders: [] } });
     this.#housekeeper.onStep(view, view);
+  }
+
+  /** As after a restart, or on a successor: the store comes from a snapshot. */
+  reload(): void {
+    this.step("follower");
+    restoreInto(this.store, readAll(this.store.snapshot()));
+    this.step("leader");
   }
 
   /** Overwrites a key so many times, with 100 bytes each 100 ms. */
@@ -311,4 +320,82 @@ test("StoreQuota: a full store refuses puts, takes deletes, and then takes puts 
   leader.put("c");
   while (leader.store.sweep());
   assert.equal(refusal(), null);
+});
+
+function isFull({ store }: Leader): boolean {
+  const put = { key: bytes("b"), value: bytes("v"), ifRevision: null, session: null };
+  return new StoreQuota(store, LIMITS).refuse({ type: "Put", requestId: 1, ...put }) !== null;
+}
+
+/** Fills the store with keys of lease 1, which lasts 10 s, and returns them. */
+function fill(leader: Leader, keyBytes: number, valueBytes: number): Uint8Array[] {
+  leader.do({ kind: "leaseGrant", leaseId: "1", ttlMs: 10_000 });
+  const keys: Uint8Array[] = [];
+  while (!isFull(leader)) {
+    const key = keyAt("k", keys.length, keyBytes);
+    keys.push(key);
+    leader.do({
+      kind: "txn",
+      transaction: doing(putStep(key, filled(valueBytes), { lease: "1" })),
+    });
+  }
+  return keys;
+}
+
+const WAYS_TO_EMPTY: Readonly<Record<string, (leader: Leader, keys: Uint8Array[]) => void>> = {
+  "a range delete": (leader) =>
+    void leader.do({ kind: "txn", transaction: doing(remove(first("k", 999))) }),
+  "single deletes": (leader, keys) => keys.forEach((key) => leader.do({ kind: "delete", key })),
+  "a transaction of deletes": (leader, keys) => {
+    const deletes = keys.map((key) => remove({ key, rangeEnd: bytes("") }, true));
+    leader.do({ kind: "txn", transaction: doing(...deletes) });
+  },
+  "a revoked lease": (leader) => void leader.do({ kind: "leaseRevoke", leaseId: "1" }),
+  "an expired lease": (leader) => {
+    while (leader.store.keyCount > 0) leader.clock.pass(50);
+  },
+};
+
+const SHAPES = {
+  "large values": [8, 1000],
+  "long keys": [4096, 0],
+  "one value": [8, 200_000],
+} as const;
+
+for (const [way, empty] of Object.entries(WAYS_TO_EMPTY)) {
+  test(`StoreQuota: a store that ${way} emptied takes puts again, by itself or after a compaction`, () => {
+    for (const [shape, [keyBytes, valueBytes]] of Object.entries(SHAPES)) {
+      for (const steps of [
+        "wait",
+        "compact",
+        "reload wait",
+        "reload compact",
+        "compact reload",
+        "wait reload",
+      ]) {
+        const leader = new Leader();
+        empty(leader, fill(leader, keyBytes, valueBytes));
+        for (const step of steps.split(" ")) {
+          if (step === "wait") leader.clock.pass(1000);
+          else if (step === "reload") leader.reload();
+          else leader.do({ kind: "compact", revision: leader.store.revision });
+        }
+        // Less than the housekeeper's interval: only the sweep runs.
+        leader.clock.pass(1);
+        assert.equal(isFull(leader), false, `${shape}: ${steps}`);
+        leader.put("a");
+        assert.equal(isFull(leader), false, `${shape}: ${steps}, and a put`);
+        leader.clock.pass(1000);
+        assert.ok(leader.store.historyBytes <= LIMITS.historyBytes, "the memory is given back");
+      }
+    }
+  });
+}
+
+test("StoreQuota: deleting a few keys of a full store makes room without a compaction", () => {
+  const leader = new Leader();
+  for (const key of fill(leader, 8, 1000).slice(0, 3)) leader.do({ kind: "delete", key });
+  assert.equal(isFull(leader), true);
+  leader.clock.pass(2000);
+  assert.equal(isFull(leader), false);
 });

@@ -1,0 +1,44 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { op, QuorateClient } from "@quorate/wire/client";
+import { localConfigs, startOne } from "../server/local-servers.ts";
+import { bytes, RawClient } from "../server/raw-client.ts";
+import { HOUR_MS, TIMEOUT_MS } from "./limits-node.ts";
+import { filled } from "./operations.ts";
+
+test("full store: refuses puts from its limit on, serves all that empties it, and recovers after a restart", async (t) => {
+  const [plain] = await localConfigs(t, 1);
+  assert.ok(plain?.storeLimits !== undefined);
+  const config = { ...plain, storeLimits: { ...plain.storeLimits, maxBytes: 1_000_000 } };
+  const server = await startOne(t, config);
+  const options = { endpoints: [server.listenAddress], timeoutMs: TIMEOUT_MS };
+  await using writer = new QuorateClient(options);
+  const lease = await writer.grantLease(HOUR_MS, { keepAlive: false });
+  await writer.txn({ success: [op.put("a", ""), op.put("b", "", { lease }), op.put("c", "")] });
+  await writer.put("big", filled(999_999 - 6));
+
+  const raw = await RawClient.connect(server.listenAddress);
+  t.after(() => raw.close());
+  const put = async (key: string, valueBytes: number): Promise<string> => {
+    const reply = await raw.ask({ type: "Put", key: bytes(key), value: filled(valueBytes) });
+    return reply.type === "ErrorReply" ? `${reply.code} ${reply.outcome}` : "accepted";
+  };
+  assert.equal(await put("d", 0), "accepted");
+  assert.equal(server.status().storeBytes, 1_000_000);
+  assert.equal(await put("e", 0), "storageFull notApplied");
+
+  // A new client has to open a session first.
+  await using rescuer = new QuorateClient(options);
+  assert.notEqual(await rescuer.keepLeaseAlive(lease), null);
+  await rescuer.compact(server.status().revision).catch((error: unknown) => {
+    assert.partialDeepStrictEqual(error, { code: "compacted" });
+  });
+  await rescuer.revokeLease(lease);
+  assert.equal((await rescuer.delete("a")).deleted, true);
+  assert.equal((await rescuer.deleteRange({ prefix: "" })).deleted, 3);
+
+  await server.stop();
+  const restarted = await startOne(t, { ...config, bootstrap: false });
+  await writer.put("after", "x");
+  assert.equal(restarted.status().keyCount, 1);
+});
