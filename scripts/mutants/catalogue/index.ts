@@ -2,6 +2,7 @@ import type { Mutant } from "../mutant.ts";
 import { ELECTION_MUTANTS } from "./elections.ts";
 import { rowMutants } from "./founding-rows.ts";
 import { MEMBER_MUTANTS } from "./members.ts";
+import { MISSED_BUG_MUTANTS } from "./missed-bugs.ts";
 import { RARE_MEETING_MUTANTS } from "./rare-meetings.ts";
 import { REPLICATION_MUTANTS } from "./replication.ts";
 import { SIMULATOR_MUTANTS } from "./simulator.ts";
@@ -18,6 +19,7 @@ const OF_RULES: readonly Mutant[] = [
   ...RARE_MEETING_MUTANTS,
   ...SIMULATOR_MUTANTS,
   ...STORE_MUTANTS,
+  ...MISSED_BUG_MUTANTS,
 ];
 
 /** One break of each rule and row of docs/raft-rules.md, and some of what judges the others. */

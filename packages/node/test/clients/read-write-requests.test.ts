@@ -402,3 +402,20 @@ test("describeQuorum: counts who answers, before and after", () => {
   );
   assert.equal(describeQuorum(view, "n1", ["n1", "n3"]).lossesAfter, -1);
 });
+
+// Rules: 49
+test("ClusterClock: entries that replace a longer tail count from their own arrival", () => {
+  for (const lastLogIndex of [9, 10]) {
+    const clock = new SimClock();
+    const clusterClock = new ClusterClock(
+      () => clock.nowMs(),
+      () => 5000,
+      () => 14_000,
+    );
+    const before = viewOf({ role: "follower", lastLogIndex: 10, lastLogTerm: 1 });
+    clock.pass(9000);
+    clusterClock.onStep(before, { ...before, lastLogIndex, lastLogTerm: 2 });
+    clock.pass(300);
+    assert.equal(clusterClock.stamp(3), 14_300, "a time that runs ahead ends leases early");
+  }
+});

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SHARED_ENTRIES_CAPABILITY } from "@quorate/wire";
+import { encodeFrame, SHARED_ENTRIES_CAPABILITY } from "@quorate/wire";
+import { doing, put } from "../limits/operations.ts";
 import { startServers } from "./local-servers.ts";
-import { clientHello, RawClient } from "./raw-client.ts";
+import { bytes, clientHello, numbered, RawClient } from "./raw-client.ts";
 
 /** The indexes of three puts that reach the node together. */
 async function indexesOf(client: RawClient): Promise<number[]> {
@@ -30,4 +31,27 @@ test("writes share an entry of the log only where their client expects it", asyn
     assert.equal(new Set(indexes).size, 3, `a released client was told ${indexes.join(", ")}`);
   }
   for (const client of [sharing, released]) client.connection.close();
+});
+
+test("a transaction does not overtake the batched puts that its connection sent before it", async (t) => {
+  const [server] = await startServers(t, 1);
+  assert.ok(server !== undefined);
+  const hello = clientHello({ capabilities: [SHARED_ENTRIES_CAPABILITY] });
+  const client = await RawClient.connect(server.listenAddress, hello);
+  t.after(() => client.close());
+  while (new Set(await indexesOf(client)).size > 1);
+  const key = bytes("k");
+  const requests = [
+    numbered({ type: "Put", key, value: bytes("first") }, 1_000_001),
+    numbered(
+      { type: "Txn", session: null, transaction: doing(put(key, bytes("last"))) },
+      1_000_002,
+    ),
+  ];
+  client.replies.length = 0;
+  // One write, so the node reads both while the put still waits for its batch.
+  client.connection.sendFrame(Buffer.concat(requests.map((request) => encodeFrame(request))));
+  await client.until(() => client.replies[1]);
+  const reply = await client.ask({ type: "Get", key, consistency: "linearizable" });
+  assert.deepEqual(reply.type === "GetReply" && reply.found?.value, bytes("last"));
 });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { MessageChannel } from "node:worker_threads";
 import { decodeEntries } from "@quorate/wire";
 import type { PersistBatch } from "../../src/raft/index.ts";
@@ -55,4 +56,44 @@ test("thread channel: a batch that comes just before the thread stops looking is
   });
   sender.sendBatch(batchAt(1), 1, true);
   await eventually("all batches", () => (taken === 200 ? true : null));
+});
+
+/**
+ * Runs `body`, and `interrupt` just before its atomic operation number `step`, as another thread might.
+ * Returns whether `body` had that many.
+ */
+function interruptAt(step: number, interrupt: () => void, body: () => void): boolean {
+  const { load, store, wait } = Atomics;
+  let left = step;
+  const counted =
+    (operation: (...parts: never[]) => unknown) =>
+    (...parts: never[]): unknown => {
+      if (left-- === 0) interrupt();
+      return operation(...parts);
+    };
+  Object.assign(Atomics, { load: counted(load), store: counted(store), wait: counted(wait) });
+  try {
+    body();
+  } finally {
+    Object.assign(Atomics, { load, store, wait });
+  }
+  return left < 0;
+}
+
+test("thread channel: a batch is taken whichever of the thread's atomic operations it arrives before", async (t) => {
+  for (let step = 0, wasReached = true; wasReached; step++) {
+    const { port1, port2 } = new MessageChannel();
+    t.after(() => port1.close());
+    const memory = channelMemory();
+    let wakeUps = 0;
+    const sender = new RequestSender({ postMessage: () => (wakeUps += 1) }, memory);
+    let taken = 0;
+    new RequestReceiver(port2, memory).listen(() => (taken += 1));
+    // A late wake-up: the thread finds nothing, and goes back to sleep.
+    const wake = (): void => void port2.emit("message", null);
+    wasReached = interruptAt(step, () => sender.sendBatch(batchAt(1), 1, true), wake);
+    if (wakeUps > 0) wake();
+    await nextTurn();
+    assert.equal(taken, wasReached ? 1 : 0, `sent before operation ${step}`);
+  }
 });

@@ -1,0 +1,41 @@
+import type { Mutant } from "../mutant.ts";
+
+/** Bugs that once survived the tests and a thousand seeds. Each has a deterministic test of its own. */
+export const MISSED_BUG_MUTANTS: readonly Mutant[] = [
+  {
+    rule: 49,
+    name: "lease-clock-misses-a-replaced-tail",
+    file: "packages/node/src/clients/cluster-clock.ts",
+    find: "before.lastLogIndex === after.lastLogIndex && before.lastLogTerm === after.lastLogTerm;",
+    replace: "after.lastLogIndex <= before.lastLogIndex;",
+    test: "packages/node/test/clients/read-write-requests.test.ts",
+  },
+  {
+    rule: "store",
+    name: "transaction-overtakes-gathered-puts",
+    file: "packages/node/src/clients/write-requests.ts",
+    find: "this.#gathered.propose();",
+    replace: "",
+    test: "packages/node/test/server/shared-entries.test.ts",
+  },
+  {
+    rule: "store",
+    name: "repeated-transaction-reads-compacted-state",
+    file: "packages/node/src/kv/store-change.ts",
+    find: "before < state.versions.compactRevision",
+    replace: "revision < state.versions.compactRevision",
+    test: "packages/node/test/kv/transaction-limits.test.ts",
+  },
+  {
+    rule: "store",
+    name: "storage-thread-misses-a-wake-up",
+    file: "packages/node/src/storage/thread-channel.ts",
+    find:
+      "      Atomics.store(this.#words, IS_LOOKING, 0);\n" +
+      "      if (Atomics.load(this.#words, SENT) !== this.#taken) setImmediate(serve);\n",
+    replace:
+      "      if (Atomics.load(this.#words, SENT) !== this.#taken) setImmediate(serve);\n" +
+      "      Atomics.store(this.#words, IS_LOOKING, 0);\n",
+    test: "packages/node/test/storage/thread-channel.test.ts",
+  },
+];
