@@ -81,13 +81,20 @@ export function exitReasonOf(error: RequestError, isWrite: boolean): ExitReason 
   if (error.code === "unreachable") return hasSilentNode(error) ? "notApplied" : "unreachable";
   if (CONDITIONS.has(error.code)) return "conditionFalse";
   if (NOT_FOUND.has(error.code)) return "notFound";
-  if (REFUSED_FOR_GOOD.has(error.code)) return "failed";
+  const isNewHistory = error.code === "historyChanged" && error.outcome === "notApplied";
+  if (isNewHistory || REFUSED_FOR_GOOD.has(error.code)) return "failed";
   return isWrite && error.outcome === "unknown" ? "outcomeUnknown" : "notApplied";
 }
 
 function hasSilentNode(error: RequestError): boolean {
   return error.attempts.some(
     ({ error: cause }) => cause instanceof ConnectionError && cause.accepted,
+  );
+}
+
+function hasForeignNode(error: RequestError): boolean {
+  return error.attempts.some(
+    ({ error: cause }) => cause instanceof ConnectionError && cause.kind === "helloRefused",
   );
 }
 
@@ -131,8 +138,8 @@ export async function explainFailure(failed: FailedRequest): Promise<CommandErro
   const report = reportCluster(await observeCluster(target, DIAGNOSIS_TIMEOUT_MS));
   const missing = describeMissing(report.nodes);
   const isUnreachable = reason === "unreachable";
-  const attempts =
-    error.code === "unreachable" && target.cluster === null ? attemptFacts(error) : [];
+  const isTold = target.cluster === null || hasForeignNode(error);
+  const attempts = error.code === "unreachable" && isTold ? attemptFacts(error) : [];
   const facts = [
     // Both say of each endpoint what became of it.
     ...(missing === null || attempts.length > 0 ? [] : [missing]),

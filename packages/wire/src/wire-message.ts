@@ -1,4 +1,5 @@
 import type { Hello, HelloRefused } from "./hello.ts";
+import type { HistoryUpdate } from "./history-update.ts";
 import type { Ping, Pong } from "./ping.ts";
 import type { RaftMessage } from "./raft-messages.ts";
 import type { ClientReply, ClientRequest } from "./requests/index.ts";
@@ -7,6 +8,7 @@ import type { ClientReply, ClientRequest } from "./requests/index.ts";
 export type WireMessage =
   | Hello
   | HelloRefused
+  | HistoryUpdate
   | Ping
   | Pong
   | RaftMessage

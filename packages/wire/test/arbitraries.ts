@@ -451,6 +451,13 @@ const membersChange: fc.Arbitrary<MembersChange> = fc.oneof<fc.Arbitrary<Members
   record({ kind: fc.constant("updateAddress"), id: identifier, address }),
 );
 
+const epochs = fc
+  .tuple(
+    fc.integer({ min: 1, max: 2 ** 40 }),
+    fc.array(fc.tuple(integer, integer), { maxLength: 4 }),
+  )
+  .map(([first, rest]) => rest.map(([id, revision], at) => ({ number: first + at, id, revision })));
+
 /** What a node says of its log is left out where there is nothing to say. */
 function ofHistory(hello: fc.Arbitrary<MessageOf<"Hello">>): fc.Arbitrary<MessageOf<"Hello">> {
   const known = fc.option(fc.uniqueArray(identifier, { maxLength: 7 }));
@@ -467,6 +474,7 @@ function ofHistory(hello: fc.Arbitrary<MessageOf<"Hello">>): fc.Arbitrary<Messag
 export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<MessageOf<T>> } = {
   Hello: fc.oneof(
     ofHistory(message("Hello", { ...nodeHello, from: identifier, role: fc.constant("peer") })),
+    message("Hello", { ...nodeHello, from: identifier, role: fc.constant("peer"), epochs }),
     message("Hello", { ...nodeHello, from: name, role: fc.constant("client") }),
   ),
   HelloRefused: message("HelloRefused", {
@@ -474,6 +482,7 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     message: prose,
     remedy: prose,
   }),
+  HistoryUpdate: message("HistoryUpdate", { origin: fc.option(identifier), epochs }),
   Ping: message("Ping", { nonce: integer }),
   Pong: message("Pong", { nonce: integer }),
   RequestVote: message("RequestVote", {

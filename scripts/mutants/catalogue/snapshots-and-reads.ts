@@ -97,8 +97,8 @@ export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
     rule: 52,
     name: "client-forgets-what-it-saw",
     file: "packages/wire/src/client/client-calls.ts",
-    find: "Math.max(this.#revision, revision)",
-    replace: "0",
+    find: "if (revision > history.revision) history.revision = revision;",
+    replace: "",
   },
   {
     rule: 53,

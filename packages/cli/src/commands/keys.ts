@@ -25,6 +25,8 @@ export async function requestFrom<T>(
   const { timeoutMs } = context.options;
   const client = new QuorateClient({
     endpoints: [...target.endpoints],
+    // Another cluster may have taken the ports of a local one that is stopped.
+    ...(target.cluster === null ? {} : { clusterId: target.cluster.file.clusterId }),
     timeoutMs,
     clientName: "quorate",
   });

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 import { stateOfProcess } from "../../src/local-cluster/process-identity.ts";
+import { until } from "../../../node/test/harness/eventually.ts";
 import { LocalQuorate, PROGRAM } from "./local-quorate.ts";
 
 interface DatabaseRow {
@@ -42,7 +43,11 @@ test("the first cluster: from up to a leader's death and back, nothing acknowled
     const status = await quorate.status();
     assert.equal(status.health, "healthy");
     assert.equal(status.members.length, 3);
-    assert.equal(new Set(status.members.map(({ commitIndex }) => commitIndex)).size, 1);
+    // A new leader still upgrades the store and begins an epoch.
+    await until("one commit index", async () => {
+      const { members } = await quorate.status();
+      return new Set(members.map(({ commitIndex }) => commitIndex)).size === 1;
+    });
     assert.equal(status.members.filter(({ role }) => role === "leader").length, 1);
   });
 

@@ -52,6 +52,9 @@ const UNANSWERED_MAX = 512;
  */
 const UNANSWERED_MAX_BYTES = 4 * 1024 * 1024;
 
+/** Bounds how long the connection of a lease holder that has vanished stays open. */
+const HOLDER_SILENCE_MAX_MS = 5 * 60 * 1000;
+
 /** Streams of one connection. */
 const STREAMS_MAX = 16;
 
@@ -209,6 +212,10 @@ export class ClientSession implements ConnectionHandlers {
   }
 
   #answer(reply: ClientReply, requestBytes = 0): void {
+    // A holder that blocks its event loop cannot finish a new handshake in time, but it can renew on this connection.
+    if (reply.type === "LeaseReply") {
+      this.#options.connection.tolerateSilence(Math.min(reply.ttlMs, HOLDER_SILENCE_MAX_MS));
+    }
     try {
       const isLargeResult = reply.type === "TxnReply" || reply.type === "ApplyReply";
       if (!isLargeResult || this.#answers.fits(reply)) this.#answers.send(reply);

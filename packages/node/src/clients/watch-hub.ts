@@ -11,13 +11,15 @@ const EVENT_BYTES_MAX: number = 256 * 1024;
 const LOOKED_MAX = 4096;
 /** Changes that wait for a watcher by themselves; with more, it looks through all of them. */
 const PENDING_MAX = 1024;
-/** A watcher that nothing happens to is told after this time that it has missed nothing. */
-const PROGRESS_MS = 10_000;
 /**
- * So often it is looked who is to be told. What was handed out since the look before the last is held:
- * a compaction ends no watch whose client reads.
+ * An idle watcher is notified of the store's revision this often, so that it can resume from there after a
+ * compaction. With many watchers the interval grows, up to the maximum.
  */
-const LOOK_MS = 2500;
+const PROGRESS_MIN_MS = 500;
+const PROGRESS_MAX_MS = 10_000;
+const PROGRESS_MS_PER_WATCHER = 2;
+/** Changes stay available for one to two of these intervals: a compaction ends no watch whose client reads. */
+const HOLD_MS = 2500;
 
 /** Where a watcher's events go: one connection. */
 export interface WatchLine {
@@ -61,12 +63,15 @@ export class WatchHub {
   readonly #index = new WatcherIndex<Watcher>();
   /** The first change that was not handed to those that are up to date. */
   #next = 0;
-  /** Of {@link #next} at the last look. */
+  /** {@link #next} when the hold was last moved. */
   #nextBefore = 0;
   /** The store's revision when changes were handed out last. */
   #handedRevision = 0;
   #isScheduled = false;
-  #look: Timer | null = null;
+  /** The store's compactRevision when watchers were last checked against it. */
+  #compactRevision = 0;
+  #holdTimer: Timer | null = null;
+  #progressTimer: Timer | null = null;
 
   constructor(store: KvStateMachine, clock: Clock) {
     this.#store = store;
@@ -79,7 +84,8 @@ export class WatchHub {
 
   /** For good: nobody is told anything more. */
   stop(): void {
-    this.#look?.cancel();
+    this.#holdTimer?.cancel();
+    this.#progressTimer?.cancel();
     this.#watchers.clear();
   }
 
@@ -106,7 +112,8 @@ export class WatchHub {
     this.#watchers.add(watcher);
     if (start > revision) this.#catchUp(watcher);
     else line.ready(watcher);
-    this.#look ??= this.#clock.after(LOOK_MS, () => this.#lookAround());
+    this.#holdTimer ??= this.#clock.after(HOLD_MS, () => this.#moveHold());
+    this.#progressTimer ??= this.#clock.after(this.#progressMs, () => this.#progressTick());
     return watcher;
   }
 
@@ -118,11 +125,16 @@ export class WatchHub {
 
   /** Entries were applied: their changes are handed out at the end of this turn of the loop. */
   applied(): void {
-    if (this.#isScheduled || this.#watchers.size === 0 || this.#passUnwatched()) return;
+    if (this.#isScheduled || this.#watchers.size === 0) return;
+    const isCompacted = this.#store.compactRevision > this.#compactRevision;
+    if (!isCompacted && this.#passUnwatched()) return;
     this.#isScheduled = true;
     this.#clock.soon(() => {
       this.#isScheduled = false;
       this.#handOut();
+      if (this.#store.compactRevision <= this.#compactRevision) return;
+      this.#compactRevision = this.#store.compactRevision;
+      this.#notifyIdle();
     });
   }
 
@@ -181,12 +193,10 @@ export class WatchHub {
     const isPart = lastRevision === revision || watcher.partRevision === revision;
     watcher.partRevision = isPart ? revision : 0;
     const nowMs = this.#clock.nowMs();
-    // A watch that waits for a revision that is yet to come is told nothing before it.
-    const isNews = watcher.toldRevision < this.#store.revision;
-    const isOverdue = !isPart && isNews && nowMs - watcher.toldMs >= PROGRESS_MS;
-    if (!isPart) watcher.toldRevision = Math.max(watcher.toldRevision, revision - 1);
+    const isOverdue = !isPart && this.#needsProgress(watcher, nowMs);
     // A client that has a part waits for the end, though there may be nothing more for it.
     if (events.length === 0 && !isOverdue && (isPart || !hadPart)) return null;
+    if (!isPart) watcher.toldRevision = Math.max(watcher.toldRevision, revision - 1);
     watcher.toldMs = nowMs;
     return { revision: isPart ? revision : revision - 1, isPart, events };
   }
@@ -256,17 +266,39 @@ export class WatchHub {
     this.#store.holdChanges(this.#next);
   }
 
-  #lookAround(): void {
-    this.#look = null;
+  get #progressMs(): number {
+    const scaledMs = this.#watchers.size * PROGRESS_MS_PER_WATCHER;
+    return Math.min(PROGRESS_MAX_MS, Math.max(PROGRESS_MIN_MS, scaledMs));
+  }
+
+  /** At once if its client could no longer resume from the last revision that it was sent. */
+  #needsProgress({ toldRevision, toldMs }: Watcher, nowMs: number): boolean {
+    const { revision, compactRevision } = this.#store;
+    // A watch that waits for a future revision is sent nothing before it.
+    if (toldRevision >= revision) return false;
+    return toldRevision + 1 < compactRevision || nowMs - toldMs >= this.#progressMs;
+  }
+
+  #notifyIdle(): void {
     const nowMs = this.#clock.nowMs();
     for (const watcher of this.#watchers) {
-      const isNews = watcher.toldRevision < this.#store.revision;
-      if (isNews && nowMs - watcher.toldMs >= PROGRESS_MS) watcher.line.ready(watcher);
+      if (this.#needsProgress(watcher, nowMs)) watcher.line.ready(watcher);
     }
+  }
+
+  #progressTick(): void {
+    this.#progressTimer = null;
+    if (this.#watchers.size === 0) return;
+    this.#notifyIdle();
+    this.#progressTimer = this.#clock.after(this.#progressMs / 2, () => this.#progressTick());
+  }
+
+  #moveHold(): void {
+    this.#holdTimer = null;
     if (this.#watchers.size === 0) return;
     this.#store.holdChanges(this.#nextBefore);
     this.#nextBefore = this.#next;
-    this.#look = this.#clock.after(LOOK_MS, () => this.#lookAround());
+    this.#holdTimer = this.#clock.after(HOLD_MS, () => this.#moveHold());
   }
 }
 

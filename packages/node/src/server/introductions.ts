@@ -1,4 +1,6 @@
 import type { Founder, Hello, HelloRefused, NodeId, RaftMessage } from "@quorate/wire";
+import { encodeFrame, HISTORY_CAPABILITY } from "@quorate/wire";
+import type { Connection } from "@quorate/wire/net";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { LiveView, RaftView } from "../raft/index.ts";
@@ -73,7 +75,10 @@ export class Introductions {
   /** What a call that began with `hello` is answered. */
   async answer(hello: Hello): Promise<Hello | HelloRefused> {
     const refusal = await this.#admission.check(hello);
-    if (refusal === null) return this.hello(null, false);
+    if (refusal === null) {
+      const own = this.hello(null, false);
+      return wantsHistory(hello) ? { ...own, epochs: this.#options.store.epochs } : own;
+    }
     if (hello.role === "peer") this.#events.refusesCallOf(hello.from, refusal);
     if (refusal.code === "otherHistory") {
       // Nor is anything sent to it where it was met before that was known. The member whose name it
@@ -83,6 +88,19 @@ export class Introductions {
       this.#options.recheck((known) => (isIt(known) ? refusal : null));
     }
     return refusal;
+  }
+
+  /** The origin or the epochs have changed: notifies the clients that compare them. */
+  updateClients(connections: Iterable<Connection>): void {
+    const { origin = null } = this.hello(null, false);
+    const frame = encodeFrame({
+      type: "HistoryUpdate",
+      origin,
+      epochs: this.#options.store.epochs,
+    });
+    for (const connection of connections) {
+      if (wantsHistory(connection.remoteHello)) connection.sendFrame(frame);
+    }
   }
 
   /** Why nothing may be sent to the node that answered a call with `hello`, or null. */
@@ -139,4 +157,8 @@ export class Introductions {
     const { bootNumber, view } = this.#options;
     return bootNumber === 1 && view().origin === null ? this.#acquaintances : null;
   }
+}
+
+function wantsHistory({ role, capabilities }: Hello): boolean {
+  return role === "client" && capabilities.includes(HISTORY_CAPABILITY);
 }

@@ -304,12 +304,14 @@ export class NodeAssembly {
             this.#housekeeper.onApplied(entry, result);
             this.#storeWatch.onApplied(entry, result);
             if (result?.kind === "upgraded") this.#enforceLevel();
+            else if (result?.kind === "epochBegun") this.#updateClients();
           },
           // The log that it replaces has lived long: only a full collection frees it.
           onSnapshotTaken: (_name, { bytes }) => noteDropped(dueBytes(0, bytes)),
           onSnapshotInstalled: () => {
             this.#storeWatch.replaced();
             this.#enforceLevel();
+            this.#updateClients();
           },
         },
         ...observers,
@@ -392,6 +394,10 @@ export class NodeAssembly {
   #enforceLevel(): void {
     this.#options.directory.requireStoreLevel(this.store.level);
     this.#introductions.recheckPeers();
+  }
+
+  #updateClients(): void {
+    this.#introductions.updateClients(this.#listener?.connections ?? []);
   }
 
   #rejected(error: ConnectionError): void {
@@ -499,7 +505,10 @@ export class NodeAssembly {
       random: this.#options.random,
       answerOf: (id) => this.transport.answerOf(id),
       mint: (origin) => this.driver.mintOrigin(origin),
-      onKnown: () => this.#introductions.recheckPeers(),
+      onKnown: () => {
+        this.#introductions.recheckPeers();
+        this.#updateClients();
+      },
     });
   }
 

@@ -37,6 +37,8 @@ const ERROR_CODES = {
   today: "wire/src/requests/error-reply.ts",
 };
 
+const CLIENT_CODES = "wire/src/client/request-error.ts";
+
 /** A program has to expect new members of these; those of the release are compared. */
 const UNIONS: ReadonlyMap<string, { readonly name: string; readonly key: string }> = new Map([
   ["wire/src/wire-message.ts", { name: "WireMessage", key: "type" }],
@@ -157,6 +159,7 @@ function pointToToday(then: string, today: string, file: string): void {
   );
   if (UNIONS.has(source)) writeFileSync(path, withNewMembers(text, path, today));
   else if (source === ERROR_CODES.released) writeFileSync(path, withNewCodes(text, path, today));
+  else if (source === CLIENT_CODES) writeFileSync(path, withNewClientCodes(text, path, today));
   else writeFileSync(path, text);
 }
 
@@ -165,6 +168,13 @@ function withNewCodes(text: string, from: string, today: string): string {
   const { name, today: source } = ERROR_CODES;
   const declared = new RegExp(`(?<=declare const ${name}: ).*?(?=;)`, "su");
   return text.replace(declared, `typeof import(${wayTo(from, join(today, source))}).${name}`);
+}
+
+/** The same holds for the codes that the client library gives by itself. */
+function withNewClientCodes(text: string, from: string, today: string): string {
+  const declared = "export type ClientErrorCode =";
+  const added = `import(${wayTo(from, join(today, CLIENT_CODES))}).ClientErrorCode`;
+  return text.replace(declared, `${declared} ${added} |`);
 }
 
 /** Where today's file stands that was at `source` in the release: some have moved since. */

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { test, type TestContext } from "node:test";
 
 import { compare, op, QuorateClient } from "@quorate/wire/client";
@@ -75,13 +76,13 @@ test("lock: a client that gives up or loses its lease is never told it has the l
   await assert.rejects(canceled, { code: "canceled" });
   await queueOf(holder, "m", 1);
 
-  const lost = dead.lock("m");
+  const lost = assert.rejects(dead.lock("m"), { code: "leaseNotFound", outcome: "notApplied" });
   const [, key = ""] = await queueOf(holder, "m", 2);
   const waiting = next.lock("m");
   await queueOf(holder, "m", 3);
   await holder.revokeLease(key.slice("m/".length));
   await lock.release();
-  await assert.rejects(lost, { code: "leaseNotFound", outcome: "notApplied" });
+  await lost;
   const taken = await waiting;
   assert.ok(taken.token > lock.token);
   const late = await holder.txn({
@@ -89,6 +90,42 @@ test("lock: a client that gives up or loses its lease is never told it has the l
     success: [op.put("protected", "late")],
   });
   assert.equal(late.succeeded, false, "the holder before it writes nothing any more");
+});
+
+test("lock: other keys below its name, and locks with longer names, do not block it", async (t) => {
+  const [first, second] = await clientsOf(t, 2);
+  assert.ok(first !== undefined && second !== undefined);
+  const lease = await first.grantLease(60_000);
+  await first.put("jobs/today", "done");
+  await first.put("jobs/00000000000000ab", "looks like a contender");
+  await first.put("jobs/worker", "has a lease", { lease });
+  for (let from = 0; from < 1200; from += 100) {
+    const days = Array.from({ length: 100 }, (_, at) => op.put(`jobs/2026-${from + at}`, ""));
+    await first.txn({ success: days });
+  }
+  await using nested = await first.lock("jobs/a");
+  await using lock = await second.lock("jobs");
+  assert.ok(lock.token > nested.token);
+  assert.equal((await first.leader("jobs"))?.createRevision, lock.token);
+  await assert.rejects(first.lock("jobs", { timeoutMs: 100 }), { code: "timeout" });
+});
+
+test("lock: its holder learns that its key is gone, whatever the cause", async (t) => {
+  const [holder, other] = await clientsOf(t, 2);
+  assert.ok(holder !== undefined && other !== undefined);
+  const causes = [
+    (key: Uint8Array) => other.delete(key),
+    (key: Uint8Array) => other.put(key, "without its lease"),
+    (key: Uint8Array) => other.revokeLease(Buffer.from(key).toString().slice("m/".length)),
+  ];
+  for (const cause of causes) {
+    // The next keep-alive is 20 minutes away.
+    const { key, signal } = await holder.lock("m", { ttlMs: 3_600_000 });
+    await Promise.all([once(signal, "abort"), cause(key)]);
+    assert.equal(signal.reason.code, "leaseNotFound");
+  }
+  const lease = await holder.grantLease(3_600_000);
+  await Promise.all([once(lease.signal, "abort"), other.revokeLease(lease.id)]);
 });
 
 test("lock: of a client that is gone, it is free after its time", async (t) => {

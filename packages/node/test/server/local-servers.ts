@@ -1,5 +1,7 @@
 import { join } from "node:path";
 import type { TestContext } from "node:test";
+import { HISTORY_CAPABILITY } from "@quorate/wire";
+import { dial } from "@quorate/wire/net";
 import type { NodeConfig } from "../../src/config/node-config.ts";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
@@ -7,6 +9,7 @@ import { startServer } from "../../src/server/server.ts";
 import { eventually } from "../harness/eventually.ts";
 import { freePorts } from "../harness/free-ports.ts";
 import { temporaryFolder } from "../harness/temporary-folder.ts";
+import { clientHello } from "./raw-client.ts";
 
 /** Configurations of a cluster of `count` in a folder that goes when the test ends. */
 export async function localConfigs(t: TestContext, count: number): Promise<NodeConfig[]> {
@@ -39,16 +42,25 @@ export async function startServers(t: TestContext, count: number): Promise<Quora
   return servers;
 }
 
-/** Waits until each of a new cluster's servers knows that their history has an origin. */
+/**
+ * Waits until a new cluster has applied all that it writes by itself: its origin, the upgrade of the store and
+ * the first epoch.
+ */
 export async function hasOrigin(servers: readonly QuorateServer[]): Promise<void> {
-  await eventually("the origin of the history", () => {
-    const statuses = servers.map((server) => server.status());
-    const isKnown = statuses.every(
-      ({ configurationIndex, commitIndex }) =>
-        configurationIndex > 0 && configurationIndex <= commitIndex,
-    );
-    return isKnown ? true : undefined;
-  });
+  for (const server of servers) {
+    await eventually("the first epoch of the history", async () => {
+      const hello = clientHello({ capabilities: [HISTORY_CAPABILITY] });
+      const { connected } = dial({
+        address: server.listenAddress,
+        hello,
+        connectTimeoutMs: 20_000,
+        handlers: { onMessage() {}, onBatchEnd() {}, onClose() {} },
+      });
+      const connection = await connected;
+      connection.close();
+      return connection.remoteHello.epochs?.at(-1);
+    });
+  }
 }
 
 /** Starts one server, stopped when the test ends at the latest. */

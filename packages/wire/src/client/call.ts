@@ -1,4 +1,5 @@
 import type { ClientReply, ErrorReply, Outcome } from "../client-messages.ts";
+import { afterTurns } from "../net/after-turns.ts";
 import { ConnectionError, type StackTimer } from "../net/index.ts";
 import { AttemptLog } from "./attempt-log.ts";
 import type { CallsUnderWay, TimedCall } from "./calls-under-way.ts";
@@ -14,6 +15,7 @@ import {
   AnswerError,
   type ClientErrorCode,
   describeAttempt,
+  historyChangedError,
   RequestError,
 } from "./request-error.ts";
 import { retryPauseMs } from "./retry-pause.ts";
@@ -171,12 +173,24 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     const attempt = this.#attempt;
     if (attempt !== null && attempt.lookMs <= nowMs) {
       attempt.lookMs = Infinity;
-      this.#stillSilent(attempt, nowMs);
+      // A blocked event loop runs its timers first: the node is not silent until the sockets have been read.
+      const { stack } = this.#context.platform;
+      const check = (): void => {
+        if (this.#attempt === attempt) this.#stillSilent(attempt, stack.nowMs());
+      };
+      stack.soon(() => stack.soon(check));
     }
   }
 
   interrupt(code: "canceled" | "closed", why: string): void {
     this.#fail(code, this.#presentOutcome(), why);
+  }
+
+  historyChanged(why: string): void {
+    if (this.#settled || this.#request.pinnedTo !== null) return;
+    const error = historyChangedError(why, this.#presentOutcome());
+    this.#settle();
+    this.#owner.failed(error);
   }
 
   #next(nowMs?: number): void {
@@ -290,7 +304,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   connectionFailed(endpoint: string, error: ConnectionError, sent: boolean): void {
-    const mayBeThere = this.#attempt?.isOnOldConnection === true;
+    const mayBeThere = this.#attempt?.isOnOldConnection === true && error.kind !== "helloRefused";
     this.#endAttempt();
     this.#log.add(endpoint, this.#context.nodes.nodeIdAt(endpoint), error);
     this.#context.nodes.forgetLeader(endpoint);
@@ -337,7 +351,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
 
   /** A node that reports its status is slow, and reading elsewhere would only add to its work. */
   #askForLife(attempt: CurrentAttempt): () => void {
-    const timer = this.#context.platform.stack.after(DOUBT_MS, () => {
+    const timer = afterTurns(this.#context.platform.stack, DOUBT_MS, () => {
       this.#giveUp(attempt, "no answer, and none to a question for its status");
       this.#retry();
     });

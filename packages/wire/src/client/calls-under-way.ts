@@ -17,6 +17,8 @@ export interface TimedCall extends Interruptible {
   readonly dueMs: number;
   /** Its time has come. */
   wake(nowMs: number): void;
+  /** Fails it, unless it is about one node. */
+  historyChanged(why: string): void;
 }
 
 const PAUSE_MIN_MS = 1;
@@ -56,6 +58,10 @@ export class CallsUnderWay {
     const delayMs = Math.max(PAUSE_MIN_MS, dueMs - nowMs);
     this.#timer = afterLong(this.#stack, delayMs, () => this.#wake());
     this.#timer.unref();
+  }
+
+  historyChanged(why: string): void {
+    for (const call of this.#calls.values()) call.historyChanged(why);
   }
 
   close(why: string): void {

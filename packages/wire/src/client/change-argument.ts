@@ -15,6 +15,12 @@ export function nodeIdArgument(name: string, id: unknown): NodeId {
   throw invalidArgument(name, id, "the name of a node, such as n1");
 }
 
+/** The id of a cluster. @throws RequestError `invalid`. */
+export function clusterIdArgument(id: unknown): string {
+  if (typeof id === "string" && isIdentifier(id)) return id;
+  throw invalidArgument("clusterId", id, "the id of a cluster, such as prod");
+}
+
 /** A change of members with the fields of its kind. @throws RequestError `invalid`. */
 export function changeArgument(change: unknown): MembersChange {
   const fields = fieldsOf("change", change);

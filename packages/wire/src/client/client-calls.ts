@@ -3,7 +3,7 @@ import { type AskedCall, Call, type CallContext, type CallOwner } from "./call.t
 import { type CallRequest, callRequest } from "./call-request.ts";
 import { invalidArgument } from "./invalid-argument.ts";
 import type { PassedOptions, RequestLimits } from "./options-argument.ts";
-import { RequestError } from "./request-error.ts";
+import { historyChangedError, RequestError } from "./request-error.ts";
 import { type SendWrite, SessionWrite } from "./session-writes.ts";
 import { type OpenedSession, Sessions } from "./sessions.ts";
 import type { BegunCall } from "./shared-call.ts";
@@ -22,6 +22,8 @@ export interface ClientCallsOptions {
 export interface ClientPart {
   /** The client was closed. */
   end(error: RequestError): void;
+  /** Present if it cannot outlive the cluster's history. */
+  historyChanged?(error: RequestError): void;
 }
 
 /**
@@ -33,8 +35,9 @@ export class ClientCalls {
   /** Of a request that has no time limit of its own, in ms. */
   readonly timeoutMs: number;
   readonly #parts: Set<ClientPart> = new Set();
-  readonly #sessions: Sessions | null;
-  #revision = 0;
+  #sessions: Sessions | null;
+  /** The history changed while nothing was in flight: the next request or watch reports it. */
+  #unreported: RequestError | null = null;
   #outstanding = 0;
   #outstandingBytes = 0;
   #closed = false;
@@ -47,11 +50,30 @@ export class ClientCalls {
 
   /** Highest revision of the store that an answer told: no read may go back behind it. */
   get revision(): number {
-    return this.#revision;
+    return this.context.nodes.history.revision;
   }
 
   saw(revision: number): void {
-    this.#revision = Math.max(this.#revision, revision);
+    const { history } = this.context.nodes;
+    if (revision > history.revision) history.revision = revision;
+  }
+
+  /** Ends all that depends on the former history. The program is told at least once. */
+  historyChanged(why: string): void {
+    const error = historyChangedError(why);
+    const parts = [...this.#parts].filter((part) => part.historyChanged !== undefined);
+    this.#unreported = parts.length === 0 ? error : null;
+    this.#sessions?.abandon(error);
+    this.#sessions &&= this.#createSessions();
+    this.context.underWay.historyChanged(why);
+    for (const part of parts) part.historyChanged?.(error);
+  }
+
+  /** The error of a change of history that the program has not been told of; null: there is none. */
+  takeUnreported(): RequestError | null {
+    const error = this.#unreported;
+    this.#unreported = null;
+    return error;
   }
 
   /** What limits a request with these options. */
@@ -65,6 +87,7 @@ export class ClientCalls {
     limits: RequestLimits,
     build: (session: () => SessionOperation | null) => CallRequest<Result>,
   ): Promise<Result> {
+    if (this.#unreported !== null) return Promise.reject(this.takeUnreported());
     const sessions = this.#sessions;
     return this.#admit(sizeBytes, (owner) => {
       if (sessions === null) {
@@ -85,6 +108,9 @@ export class ClientCalls {
     limits: RequestLimits,
     request: CallRequest<Result>,
   ): Promise<Result> {
+    if (this.#unreported !== null && request.pinnedTo === null) {
+      return Promise.reject(this.takeUnreported());
+    }
     return this.#admit(sizeBytes, (owner) =>
       this.#begin({ request, effect: request.effect, limits, owner }),
     );
@@ -111,6 +137,7 @@ export class ClientCalls {
    */
   close(): void {
     this.#closed = true;
+    this.#unreported = null;
     for (const part of this.#parts) part.end(closedError());
     this.#parts.clear();
     this.#sessions?.close();
@@ -177,6 +204,9 @@ export class ClientCalls {
         },
         failed: (error: unknown): void => {
           end();
+          if (error instanceof RequestError && error.code === "historyChanged") {
+            this.#unreported = null;
+          }
           reject(error);
         },
       };

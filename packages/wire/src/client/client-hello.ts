@@ -1,9 +1,14 @@
-import { type Hello, PROTOCOL_VERSION, SHARED_ENTRIES_CAPABILITY } from "../hello.ts";
+import {
+  type Hello,
+  HISTORY_CAPABILITY,
+  PROTOCOL_VERSION,
+  SHARED_ENTRIES_CAPABILITY,
+} from "../hello.ts";
 import { SOFTWARE_VERSION } from "../software-version.ts";
 
 const NAME_MAX_UNITS = 64;
 
-/** What a client says first: it takes whichever cluster and node answers. */
+/** A client's hello names no cluster, so that it can ask any node for its status: it checks the node's hello itself. */
 export function clientHello(clientName: string, bootId: string): Hello {
   return {
     type: "Hello",
@@ -17,7 +22,7 @@ export function clientHello(clientName: string, bootId: string): Hello {
     bootId,
     advertiseAddress: null,
     softwareVersion: SOFTWARE_VERSION,
-    capabilities: [SHARED_ENTRIES_CAPABILITY],
+    capabilities: [HISTORY_CAPABILITY, SHARED_ENTRIES_CAPABILITY],
     bootNumber: null,
     configurationIndex: null,
   };

@@ -6,6 +6,11 @@ export interface QuorateClientOptions {
   /** `host:port` of one node or more of the cluster: the others are learned from these. */
   readonly endpoints: readonly string[];
   /**
+   * The client uses no cluster with another id. Default: the cluster that answers first, and later the one
+   * that replaces it at its members' addresses.
+   */
+  readonly clusterId?: string;
+  /**
    * Of a request, from call to answer with all retries. In ms, above 0; default 5,000. Infinity: a
    * request waits for as long as it takes.
    */

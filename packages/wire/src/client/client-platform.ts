@@ -8,6 +8,8 @@ export interface ClientPlatform {
   readonly random: () => number;
   /** A name that no other client has had. */
   readonly newBootId: () => string;
+  /** Time since the machine started, in ms. Unlike the stack's clock, it includes suspensions. */
+  readonly uptimeMs?: () => number;
 }
 
 /** The machine's own network, clock and dice. */
@@ -16,6 +18,14 @@ export const systemPlatform: ClientPlatform = {
   random: () => Math.random(),
   // This protects nothing, and loading Node's cryptography takes longer than a request.
   newBootId: () => `${process.pid}-${randomDigits()}${randomDigits()}`,
+  uptimeMs: () => {
+    try {
+      return process.getBuiltinModule("node:os").uptime() * 1000;
+    } catch {
+      // A sandbox may deny it. Suspensions then go unnoticed.
+      return performance.now();
+    }
+  },
 };
 
 /** About 52 bits. */

@@ -1,26 +1,44 @@
-import type { NodeStatus } from "../client-messages.ts";
-import type { ClusterId, NodeId, Term } from "../ids.ts";
+import type { MemberStatus, NodeStatus } from "../client-messages.ts";
+import type { Hello } from "../hello.ts";
+import type { ClusterId, LogIndex, NodeId, Term } from "../ids.ts";
 import { NodeLink, type LinkOptions } from "./node-link.ts";
+import { type Mismatch, mismatch, PinnedHistory } from "./pinned-history.ts";
 
-/** The endpoints given and learned, their links, and who leads as far as is known. */
+export interface KnownNodesOptions {
+  readonly endpoints: readonly string[];
+  /** Null: whichever cluster answers first. */
+  readonly clusterId: ClusterId | null;
+  readonly link: Omit<LinkOptions, "endpoint" | "onHello" | "onLost">;
+  /** The client has left its history, for the one that has replaced it. */
+  onHistoryChanged(why: string): void;
+}
+
+/** The endpoints given and learned, their links, which of them belong to the client's history, and the leader. */
 export class KnownNodes {
-  readonly #linkOptions: Omit<LinkOptions, "endpoint" | "onConnected" | "onLost">;
+  readonly #options: KnownNodesOptions;
   readonly #links: Map<string, NodeLink> = new Map();
   readonly #inOrder: NodeLink[] = [];
+  /** Only of nodes of the client's history. */
   readonly #nodeIds: Map<string, NodeId> = new Map();
-  readonly #passedOver: Set<string> = new Set();
+  /** Endpoints that may decide the client's cluster. One that is only asked for its status may not. */
+  readonly #given: Set<string>;
+  #history: PinnedHistory;
+  #voters: readonly MemberStatus[] = [];
+  #configurationIndex: LogIndex = 0;
   #leader: string | null = null;
   /** Highest term that is known to have a leader: one of an earlier term leads no more. */
   #leaderTerm: Term = 0;
-  #clusterId: ClusterId | null = null;
   #turn = 0;
 
-  constructor(
-    endpoints: readonly string[],
-    linkOptions: Omit<LinkOptions, "endpoint" | "onConnected" | "onLost">,
-  ) {
-    this.#linkOptions = linkOptions;
-    for (const endpoint of endpoints) this.link(endpoint);
+  constructor(options: KnownNodesOptions) {
+    this.#options = options;
+    this.#given = new Set(options.endpoints);
+    this.#history = new PinnedHistory(options.clusterId);
+    for (const endpoint of options.endpoints) this.link(endpoint);
+  }
+
+  get history(): PinnedHistory {
+    return this.#history;
   }
 
   get endpoints(): string[] {
@@ -41,7 +59,7 @@ export class KnownNodes {
   }
 
   nodeIdAt(endpoint: string): NodeId | null {
-    return this.#nodeIds.get(endpoint) ?? null;
+    return this.#links.get(endpoint)?.nodeHello?.from ?? this.#nodeIds.get(endpoint) ?? null;
   }
 
   /** The link to `endpoint`, which is known from now on. */
@@ -49,9 +67,9 @@ export class KnownNodes {
     const known = this.#links.get(endpoint);
     if (known !== undefined) return known;
     const link = new NodeLink({
-      ...this.#linkOptions,
+      ...this.#options.link,
       endpoint,
-      onConnected: (nodeId) => this.#nodeIds.set(endpoint, nodeId),
+      onHello: () => this.#greeted(link),
       onLost: () => this.#lost(endpoint),
     });
     this.#links.set(endpoint, link);
@@ -66,32 +84,38 @@ export class KnownNodes {
     for (let left = links.length; left > 0; left -= 1) {
       this.#turn = (this.#turn + 1) % links.length;
       const link = links[this.#turn];
-      if (link?.isConnected !== true || this.#passedOver.has(link.endpoint)) continue;
+      if (link?.isConnected !== true || link.mismatch !== null) continue;
       if (link.endpoint !== avoid) return link.endpoint;
       avoided = avoid;
     }
     return avoided;
   }
 
-  /** False: the node belongs to another cluster than those that have answered so far. */
-  isOfCluster({ clusterId }: NodeStatus): boolean {
-    return this.#clusterId === null || clusterId === this.#clusterId;
+  /** The caller reads from this endpoint by name, so it may decide the cluster of a client that has none yet. */
+  trust(endpoint: string): void {
+    if (!this.#history.isOpen || this.#given.size === 0) return;
+    this.#given.add(endpoint);
+    this.#greeted(this.link(endpoint));
   }
 
-  /** No request goes to this endpoint only because it is connected, until a status of it is learnt. */
-  passOver(endpoint: string): void {
-    this.#passedOver.add(endpoint);
-    this.forgetLeader(endpoint);
+  /**
+   * Learns from a status who the members are, and whether `endpoint` leads. Returns why the node does not
+   * belong to the client's history; then nothing is learned.
+   */
+  learn(endpoint: string, status: NodeStatus): Mismatch | null {
+    const link = this.link(endpoint);
+    if (link.mismatch !== null && status.leaderId !== null) this.#followIfReplaced(link);
+    const found = link.mismatch;
+    if (found === null) this.#learnOwn(endpoint, status);
+    else if (found.kind === "unproven") link.renewHello();
+    return found;
   }
 
-  /** Learns from a status who the members are, and whether `endpoint` leads. */
-  learn(endpoint: string, status: NodeStatus): void {
-    this.#passedOver.delete(endpoint);
-    this.#nodeIds.set(endpoint, status.nodeId);
+  #learnOwn(endpoint: string, status: NodeStatus): void {
     for (const member of status.members) this.link(this.#endpointOf(member.id, member.address));
-    if (status.clusterId !== this.#clusterId) {
-      this.#clusterId = status.clusterId;
-      this.#leaderTerm = 0;
+    if (status.configurationIndex >= this.#configurationIndex) {
+      this.#configurationIndex = status.configurationIndex;
+      this.#voters = status.members.filter(({ voter }) => voter);
     }
     const isLeader = status.role === "leader" && status.currentTerm >= this.#leaderTerm;
     if (isLeader) this.#leader = endpoint;
@@ -116,6 +140,80 @@ export class KnownNodes {
 
   close(): void {
     for (const link of this.#links.values()) link.close();
+  }
+
+  #greeted(link: NodeLink): void {
+    const wasOpen = this.#history.isOpen;
+    this.#check(link);
+    if (wasOpen && !this.#history.isOpen) for (const other of this.#inOrder) this.#check(other);
+  }
+
+  #check(link: NodeLink): void {
+    const { endpoint, nodeHello } = link;
+    if (nodeHello === null) return;
+    const found = this.#mismatchOf(endpoint, nodeHello);
+    if (found === null) {
+      this.#history.accept(nodeHello);
+      this.#nodeIds.set(endpoint, nodeHello.from);
+    } else {
+      this.forgetLeader(endpoint);
+    }
+    link.setMismatch(found);
+  }
+
+  #mismatchOf(endpoint: string, hello: Hello): Mismatch | null {
+    const mayDecide = this.#given.size === 0 || this.#given.has(endpoint);
+    if (mayDecide || !this.#history.isOpen) return this.#history.compare(hello);
+    return mismatch("unproven", `none of the client's own endpoints has confirmed ${hello.from}`);
+  }
+
+  /**
+   * `link` leads to a working cluster of another history. The client follows it only if its own history
+   * cannot have a quorum any more: the other one answers at the addresses of a majority of the voters.
+   */
+  #followIfReplaced(link: NodeLink): void {
+    const { nodeHello, mismatch: found } = link;
+    const voterLinks = this.#voterLinks();
+    if (nodeHello === null || found === null || !voterLinks.includes(link)) return;
+    const next = new PinnedHistory(this.#options.clusterId);
+    if (next.compare(nodeHello) !== null) return;
+    next.accept(nodeHello);
+    const hasOwnNode = this.#inOrder.some((one) => one.isConnected && one.mismatch === null);
+    const taken = voterLinks.filter((one) => {
+      if (one.nodeHello === null || one.mismatch === null) return false;
+      const isProven = one.mismatch.kind !== "unproven" || !hasOwnNode;
+      return isProven && next.compare(one.nodeHello)?.kind !== "foreign";
+    });
+    // Members refuse a node that was restored alone: if it has a leader, they all were restored.
+    if (found.kind === "restored" || 2 * taken.length > voterLinks.length) {
+      this.#follow(next, found.refusal.message);
+    } else {
+      for (const one of voterLinks) one.warm();
+    }
+  }
+
+  /** Without a status so far, the nodes that have answered stand for the voters. */
+  #voterLinks(): NodeLink[] {
+    const endpoints = this.#voters.map(({ id, address }) => this.#endpointOf(id, address));
+    return (endpoints.length > 0 ? endpoints : [...this.#nodeIds.keys()]).map((one) =>
+      this.link(one),
+    );
+  }
+
+  #follow(next: PinnedHistory, why: string): void {
+    // No link may be usable until the calls of the old history have ended: they would be retried on it.
+    for (const link of this.#inOrder) {
+      if (link.isConnected) link.setMismatch(link.mismatch ?? mismatch("foreign", why));
+    }
+    this.#history.endedBy = why;
+    this.#history = next;
+    this.#nodeIds.clear();
+    this.#voters = [];
+    this.#configurationIndex = 0;
+    this.#leader = null;
+    this.#leaderTerm = 0;
+    this.#options.onHistoryChanged(why);
+    for (const link of this.#inOrder) this.#check(link);
   }
 
   /**

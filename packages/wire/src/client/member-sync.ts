@@ -51,9 +51,7 @@ export class MemberSync {
     this.#asked.add(endpoint);
     const end = (status: NodeStatus | null): void => {
       // Another cluster may have taken the address of a former member.
-      const isOurs = status !== null && this.#nodes.isOfCluster(status);
-      if (isOurs) this.#nodes.learn(endpoint, status);
-      else if (status !== null) this.#nodes.passOver(endpoint);
+      const isOurs = status !== null && this.#nodes.learn(endpoint, status) === null;
       if (!isOurs || status.retired || status.leaderId === null) onDoubt?.();
       this.#asked.delete(endpoint);
     };

@@ -2,7 +2,9 @@ import type { ClientReply, ClientRequest, RequestErrorCode } from "../client-mes
 import { isClientReply } from "../codec/index.ts";
 import { EncodeError } from "../errors.ts";
 import type { Hello } from "../hello.ts";
-import type { NodeId, RequestId } from "../ids.ts";
+import { HISTORY_CAPABILITY } from "../hello.ts";
+import type { HistoryUpdate } from "../history-update.ts";
+import type { RequestId } from "../ids.ts";
 import {
   type Connection,
   ConnectionError,
@@ -16,6 +18,7 @@ import { CLIENT_REQUESTS } from "../requests/index.ts";
 import { SequenceMap } from "../sequence-map.ts";
 import type { Transaction } from "../store.ts";
 import type { WireMessage } from "../wire-message.ts";
+import type { Mismatch } from "./pinned-history.ts";
 
 /**
  * If more than this waits to be written, large requests wait here, unsent. Small ones pass them. If
@@ -49,7 +52,8 @@ export interface LinkOptions {
   readonly connectTimeoutMs: number;
   readonly keepAlive: KeepAliveOptions;
   readonly stack: NetworkStack;
-  onConnected(nodeId: NodeId): void;
+  /** The node has sent its hello, or updated it. Called before any request is transmitted. */
+  onHello(): void;
   onLost(error: ConnectionError | null): void;
 }
 
@@ -87,6 +91,8 @@ export class NodeLink {
   /** Answers that are read together came at one time: that of this kind is noted. */
   #notedType: ClientRequest["type"] | null = null;
   #connection: Connection | null = null;
+  #nodeHello: Hello | null = null;
+  #mismatch: Mismatch | null = null;
   #dialing: Dialing | null = null;
   #lastRequestId = 0;
   #closed = false;
@@ -100,6 +106,35 @@ export class NodeLink {
 
   get isConnected(): boolean {
     return this.#connection !== null;
+  }
+
+  /** The node's hello with its later updates; null without a connection. */
+  get nodeHello(): Hello | null {
+    return this.#nodeHello;
+  }
+
+  /** Why the connected node is sent no request for the store; null: it may be. */
+  get mismatch(): Mismatch | null {
+    return this.#mismatch;
+  }
+
+  /** With a mismatch, requests for the store fail as if the connection had broken. */
+  setMismatch(mismatch: Mismatch | null): void {
+    const wasUsable = this.#mismatch === null;
+    this.#mismatch = mismatch;
+    if (mismatch === null || !wasUsable) return;
+    // Their replies may be in the same read as the update that showed the mismatch.
+    const inFlight = this.#requests
+      .values()
+      .filter(({ sent, message }) => sent && isForStore(message));
+    for (const request of inFlight) this.#reject(request, mismatch);
+  }
+
+  /** A node of an earlier release sends no updates: only a new connection shows that it has caught up. */
+  renewHello(): void {
+    if (this.#nodeHello?.capabilities.includes(HISTORY_CAPABILITY) === false) {
+      this.#connection?.close();
+    }
   }
 
   /**
@@ -183,8 +218,12 @@ export class NodeLink {
       return;
     }
     this.#connection = connection;
-    this.#options.onConnected(connection.remoteHello.from);
-    for (const request of this.#requests.values()) this.#transmit(connection, request);
+    this.#nodeHello = connection.remoteHello;
+    const waiting = this.#requests.values();
+    this.#options.onHello();
+    for (const request of waiting) {
+      if (this.#requests.get(request.requestId) === request) this.#transmit(connection, request);
+    }
   }
 
   #notConnected(error: unknown): void {
@@ -197,6 +236,8 @@ export class NodeLink {
 
   #lost(error: ConnectionError | null): void {
     this.#connection = null;
+    this.#nodeHello = null;
+    this.#mismatch = null;
     if (this.#closed) return;
     this.#options.onLost(error);
     const message = "the connection was closed";
@@ -211,6 +252,11 @@ export class NodeLink {
   }
 
   #transmit(connection: Connection, request: LinkRequest): void {
+    const mismatch = this.#mismatch;
+    if (mismatch !== null && isForStore(request.message)) {
+      this.#options.stack.soon(() => this.#reject(request, mismatch));
+      return;
+    }
     if (!isKnownTo(connection, request.message)) {
       // The node would close the connection at it, and with it end all other requests.
       const message = `this node runs a release that does not know ${request.message.type}`;
@@ -232,6 +278,24 @@ export class NodeLink {
       const message = `the request cannot be sent: ${error.message}`;
       this.#options.stack.soon(() => this.#refuse(request, code, message));
     }
+    // The program may block the event loop before this turn ends, and the lease is running out.
+    if (request.message.type === "LeaseKeepAlive") connection.flush();
+  }
+
+  #reject(request: LinkRequest, { refusal }: Mismatch): void {
+    if (this.#requests.get(request.requestId) !== request) return;
+    this.abandon(request);
+    const message = `${refusal.message}; ${refusal.remedy}`;
+    request.handlers.onFailure(
+      new ConnectionError("helloRefused", this.endpoint, { message, refusal }),
+      request.sent,
+    );
+  }
+
+  #update({ origin, epochs }: HistoryUpdate): void {
+    if (this.#nodeHello === null) return;
+    this.#nodeHello = { ...this.#nodeHello, epochs, ...(origin === null ? {} : { origin }) };
+    this.#options.onHello();
   }
 
   /** Fails a request that never left this process. */
@@ -259,6 +323,10 @@ export class NodeLink {
   }
 
   #receive(message: WireMessage): void {
+    if (message.type === "HistoryUpdate") {
+      this.#update(message);
+      return;
+    }
     if (!isClientReply(message)) {
       const text = `a node does not send ${message.type} to a client`;
       this.#connection?.destroy(new ConnectionError("protocol", this.endpoint, { message: text }));
@@ -280,6 +348,11 @@ export class NodeLink {
     }
     request.handlers.onReply(message);
   }
+}
+
+/** The other requests are about one node, which may belong to any cluster. */
+function isForStore({ type }: ClientRequest): boolean {
+  return type !== "Subscribe" && CLIENT_REQUESTS[type].answeredBy !== "anyNode";
 }
 
 function isKnownTo({ remoteHello }: Connection, { type }: ClientRequest): boolean {

@@ -1,5 +1,5 @@
 import type { NodeStatus, StatusRequest } from "../client-messages.ts";
-import type { ConnectionError, StackTimer } from "../net/index.ts";
+import { ConnectionError, type StackTimer } from "../net/index.ts";
 import { AttemptLog } from "./attempt-log.ts";
 import type { ClientPlatform } from "./client-platform.ts";
 import type { KnownNodes } from "./known-nodes.ts";
@@ -147,7 +147,12 @@ export class NodeSearch {
   }
 
   #learn(endpoint: string, status: NodeStatus): void {
-    this.#nodes.learn(endpoint, status);
+    const refusal = this.#nodes.learn(endpoint, status)?.refusal;
+    if (refusal !== undefined) {
+      const message = `${refusal.message}; ${refusal.remedy}`;
+      this.#failed(endpoint, new ConnectionError("helloRefused", endpoint, { message, refusal }));
+      return;
+    }
     const isLeader = this.#nodes.leader === endpoint;
     if (!isLeader) this.#failed(endpoint, notLeading(status));
     for (const waiter of this.#waiters) {
@@ -178,13 +183,7 @@ function meets(need: NodeNeed, { leaderId, nodeId }: NodeStatus): boolean {
 }
 
 /** Why a node is of no use to a request that needs the leader. */
-export function notLeading({
-  leaderId,
-  members,
-  role,
-  nodeId,
-  currentTerm,
-}: NodeStatus): AnswerError {
+function notLeading({ leaderId, members, role, nodeId, currentTerm }: NodeStatus): AnswerError {
   const leaderAddress = members.find(({ id }) => id === leaderId)?.address ?? null;
   const knowsOther = leaderId !== null && leaderId !== nodeId;
   const message =

@@ -5,6 +5,7 @@ import type { ByteSource } from "./byte-argument.ts";
 import { type CallRequest, callRequest } from "./call-request.ts";
 import {
   changeArgument,
+  clusterIdArgument,
   faultsArgument,
   faultsTtlArgument,
   nodeIdArgument,
@@ -72,7 +73,7 @@ const TIMEOUT_MS = 5000;
 const CONNECT_TIMEOUT_MS = 1000;
 const KEEP_ALIVE = { intervalMs: 500, silenceMs: 2000 } as const;
 
-const CLIENT_OPTIONS = ["endpoints", "timeoutMs", "clientName", "sessions"];
+const CLIENT_OPTIONS = ["endpoints", "clusterId", "timeoutMs", "clientName", "sessions"];
 const CHANGE_OPTIONS = [...LIMIT_OPTIONS, "expectedConfigurationIndex", "force", "dryRun"];
 
 /**
@@ -100,11 +101,17 @@ export class QuorateClient {
     const clientName = passed.get("clientName") ?? "";
     if (typeof clientName !== "string") throw invalidArgument("clientName", clientName, "text");
     const timeoutMs = passed.timeoutMs(TIMEOUT_MS);
-    this.#nodes = new KnownNodes(endpoints, {
-      hello: clientHello(clientName, platform.newBootId()),
-      connectTimeoutMs: Math.min(CONNECT_TIMEOUT_MS, timeoutMs),
-      keepAlive: KEEP_ALIVE,
-      stack: platform.stack,
+    const clusterId = passed.get("clusterId");
+    this.#nodes = new KnownNodes({
+      endpoints,
+      clusterId: clusterId === null ? null : clusterIdArgument(clusterId),
+      link: {
+        hello: clientHello(clientName, platform.newBootId()),
+        connectTimeoutMs: Math.min(CONNECT_TIMEOUT_MS, timeoutMs),
+        keepAlive: KEEP_ALIVE,
+        stack: platform.stack,
+      },
+      onHistoryChanged: (why) => this.#calls.historyChanged(why),
     });
     const search = new NodeSearch(this.#nodes, platform);
     const underWay = new CallsUnderWay(platform.stack);
@@ -251,8 +258,8 @@ export class QuorateClient {
   }
 
   /**
-   * Waits until this client is the only one that holds the lock `name`. The keys of those who want it are
-   * `name/…`, as etcd's clients have them.
+   * Waits until this client is the only one that holds the lock `name`. Each contender has the key
+   * `name/LEASE-ID`, as with etcd's clients; other keys below the name do not matter.
    */
   lock(name: ByteSource, options: LockOptions = {}): Promise<Lock> {
     return lock(this.#parts, name, options);

@@ -41,6 +41,8 @@ export interface Attempt {
  * - `connectionLost`: the connection broke after a write was sent; never reported for a read.
  * - `canceled`: the caller's signal. `closed`: the client was closed.
  * - `tooManyOutstanding`: the client has as many requests under way as it takes.
+ * - `historyChanged`: the cluster was rebuilt or restored from a backup. Revisions, leases and locks from
+ *   before mean nothing now. The client belongs to the new history from now on.
  */
 export type ClientErrorCode =
   | RequestErrorCode
@@ -49,7 +51,8 @@ export type ClientErrorCode =
   | "connectionLost"
   | "canceled"
   | "closed"
-  | "tooManyOutstanding";
+  | "tooManyOutstanding"
+  | "historyChanged";
 
 /** A request that failed for good, after every retry that was safe. */
 export class RequestError extends QuorateError {
@@ -77,6 +80,11 @@ export class RequestError extends QuorateError {
     this.outcome = outcome;
     this.attempts = details.attempts ?? [];
   }
+}
+
+export function historyChangedError(why: string, outcome: Outcome = "notApplied"): RequestError {
+  const message = `the cluster was rebuilt or restored: ${why}. Read its state again; this client now uses the new one`;
+  return new RequestError("historyChanged", outcome, { message });
 }
 
 /** One line for people: `n1 (127.0.0.1:7001): connection refused`. */

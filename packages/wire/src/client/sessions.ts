@@ -100,6 +100,13 @@ export class Sessions {
     for (const session of this.#open) this.#end(session);
   }
 
+  /** Drops the sessions without telling the cluster, which no longer has the history that opened them. */
+  abandon({ message }: RequestError): void {
+    this.#isClosed = true;
+    this.#failWaiters("historyChanged", message);
+    for (const session of this.#open) this.forget(session);
+  }
+
   #wait(limits: () => RequestLimits): Promise<Place> {
     const { timeoutMs, signal } = limits();
     const { promise, resolve, reject } = Promise.withResolvers<Place>();
@@ -130,7 +137,7 @@ export class Sessions {
     }
   }
 
-  #failWaiters(code: "closed" | "sessionExpired", message: string): void {
+  #failWaiters(code: RequestError["code"], message: string): void {
     for (const { reject } of this.#waiters) reject(neverSent(code, message));
     this.#waiters.clear();
   }

@@ -4,12 +4,15 @@
  *   Hello         protocolVersion, clusterId|nil, from, to|nil, role, incarnation|nil, bootId,
  *                 advertiseAddress|nil, softwareVersion, capabilities, bootNumber|nil,
  *                 configurationIndex|nil, origin|nil, isEmpty, acquaintances|nil (arrays of
- *                 identifier and incarnation)
+ *                 identifier and incarnation), epochs|nil (arrays of number, id and revision)
+ *   HistoryUpdate origin|nil, epochs
  *   HelloRefused  code, message, remedy
  *   Ping, Pong    nonce
  */
 import type { ConnectionRole, Hello, HelloRefused } from "../hello.ts";
 import { HELLO_REFUSAL_CODES } from "../hello.ts";
+import type { Epoch, HistoryUpdate } from "../history-update.ts";
+import { EPOCHS_MAX } from "../history-update.ts";
 import type { Ping, Pong } from "../ping.ts";
 import {
   asAddress,
@@ -42,9 +45,9 @@ export const helloCodec: Codec<Hello> = {
     const who = [clusterId, from, to, role, incarnation, bootId, m.advertiseAddress];
     const what = [m.softwareVersion, m.capabilities, m.bootNumber, m.configurationIndex];
     const known = m.acquaintances === undefined ? null : foundersToFields(m.acquaintances);
-    const log = [m.origin ?? null, m.isEmpty ?? false, known];
+    const log = [m.origin ?? null, m.isEmpty ?? false, known, m.epochs?.map(epochFields) ?? null];
     const fields = [code, protocolVersion, ...who, ...what, ...log];
-    return withoutDefaults(fields, [null, null, null, false, null]);
+    return withoutDefaults(fields, [null, null, null, false, null, null]);
   },
   fromFields: decodeHello,
 };
@@ -56,6 +59,7 @@ function decodeHello(fields: Fields): Hello {
   const origin = asIdentifierOrNull(fieldOr(fields, 13, null), "Hello.origin");
   const isEmpty = asBoolean(fieldOr(fields, 14, false), "Hello.isEmpty");
   const acquaintances = orNull(asFounders)(fieldOr(fields, 15, null), "Hello.acquaintances");
+  const epochs = orNull(asEpochs)(fieldOr(fields, 16, null), "Hello.epochs");
   return {
     type: "Hello",
     protocolVersion: asInteger(fields[1], "Hello.protocolVersion"),
@@ -73,6 +77,7 @@ function decodeHello(fields: Fields): Hello {
     ...(origin === null ? {} : { origin }),
     ...(isEmpty ? { isEmpty } : {}),
     ...(acquaintances === null ? {} : { acquaintances }),
+    ...(epochs === null ? {} : { epochs }),
   };
 }
 
@@ -83,6 +88,36 @@ function asCapabilities(value: unknown): string[] {
   }
   return capabilities;
 }
+
+function epochFields({ number, id, revision }: Epoch): number[] {
+  return [number, id, revision];
+}
+
+function asEpochs(value: unknown, field: string): Epoch[] {
+  const epochs = asArray(value, field, (element): Epoch => {
+    const [number, id, revision] = asArray(element, field, (part) => part);
+    return {
+      number: asInteger(number, field),
+      id: asInteger(id, field),
+      revision: asInteger(revision, field),
+    };
+  });
+  const first = epochs[0]?.number ?? 0;
+  if (epochs.length > EPOCHS_MAX || epochs.some(({ number }, at) => number !== first + at)) {
+    throw badField(field, `a list of at most ${EPOCHS_MAX} consecutive epochs`);
+  }
+  return epochs;
+}
+
+export const historyUpdateCodec: Codec<HistoryUpdate> = {
+  code: 0x08,
+  toFields: (m, code) => [code, m.origin, m.epochs.map(epochFields)],
+  fromFields: (fields) => ({
+    type: "HistoryUpdate",
+    origin: asIdentifierOrNull(fields[1], "HistoryUpdate.origin"),
+    epochs: asEpochs(fields[2], "HistoryUpdate.epochs"),
+  }),
+};
 
 export const helloRefusedCodec: Codec<HelloRefused> = {
   code: 0x02,

@@ -5,7 +5,13 @@ import type { ClientReply, ClientRequest } from "../requests/index.ts";
 import { REPLY_CODECS, REQUEST_CODECS } from "../requests/index.ts";
 import type { MessageOf, MessageType, WireMessage } from "../wire-message.ts";
 import type { Codec } from "./codec.ts";
-import { helloCodec, helloRefusedCodec, pingCodec, pongCodec } from "./connection.ts";
+import {
+  helloCodec,
+  helloRefusedCodec,
+  historyUpdateCodec,
+  pingCodec,
+  pongCodec,
+} from "./connection.ts";
 import {
   preVoteCodec,
   preVoteReplyCodec,
@@ -42,6 +48,7 @@ const RAFT_CODECS: { readonly [T in RaftMessage["type"]]: Codec<MessageOf<T>> } 
 export const CODECS: { readonly [T in MessageType]: Codec<MessageOf<T>> } = {
   Hello: helloCodec,
   HelloRefused: helloRefusedCodec,
+  HistoryUpdate: historyUpdateCodec,
   Ping: pingCodec,
   Pong: pongCodec,
   ...RAFT_CODECS,

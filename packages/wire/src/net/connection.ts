@@ -60,6 +60,7 @@ export class Connection {
   readonly #keepAlive: KeepAlive | null;
   readonly #settings: ConnectionSettings;
   #handlers: ConnectionHandlers | null = null;
+  #toleratedSilenceMs = 0;
   #pausedByOwner = false;
   #isPausedByQueue = false;
   /** While the owner does not read. */
@@ -148,6 +149,11 @@ export class Connection {
     this.#isPausedByQueue = true;
     this.#socket.pause();
   };
+
+  /** From now on the other side may be silent for this long, if that is longer than the keep-alive allows. */
+  tolerateSilence(durationMs: number): void {
+    this.#toleratedSilenceMs = Math.max(this.#toleratedSilenceMs, durationMs);
+  }
 
   /** Hands what is queued to the operating system now. */
   flush(): void {
@@ -284,7 +290,7 @@ export class Connection {
     const { silentMs, unreadMs } = this.#keepAlive ?? { silentMs: 0, unreadMs: 0 };
     // Whom this side does not read it cannot hear.
     const isRead = !this.#pausedByOwner && !this.#isPausedByQueue;
-    if (isRead && silentMs >= silenceMs) {
+    if (isRead && silentMs >= Math.max(silenceMs, this.#toleratedSilenceMs)) {
       const message = `connected, but nothing came for ${silenceMs} ms`;
       this.destroy(new ConnectionError("silent", this.remoteAddress, { message }));
     } else if (unreadMs >= silenceMs) {

@@ -3,6 +3,7 @@ import type { ConnectionOptions } from "node:tls";
 import { decodeBody, encodeFrame } from "../codec/index.ts";
 import { type Hello, PROTOCOL_VERSION } from "../hello.ts";
 import { parseAddress } from "./address.ts";
+import { afterTurns } from "./after-turns.ts";
 import { ConnectionError } from "./connection-error.ts";
 import { Connection, type ConnectionHandlers } from "./connection.ts";
 import { FramedSocket, QUEUE_MAX_BYTES } from "./framed-socket.ts";
@@ -93,7 +94,7 @@ interface Outcome {
 
 function greet(socket: ByteStream, options: GreetOptions, outcome: Outcome): FramedSocket {
   const { address, connectTimeoutMs, stack } = options;
-  const timer = stack.after(connectTimeoutMs, () => {
+  const timer = afterTurns(stack, connectTimeoutMs, () => {
     const accepted = !socket.connecting;
     const missing = accepted ? "connected, but no hello" : "no connection";
     const message = `${missing} within ${connectTimeoutMs} ms`;

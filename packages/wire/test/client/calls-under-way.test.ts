@@ -15,6 +15,7 @@ function callAt(...timesMs: readonly number[]): TimedCall & { readonly wokenMs: 
     },
     wake: (nowMs) => void wokenMs.push(nowMs),
     interrupt: () => undefined,
+    historyChanged: () => undefined,
     overdue: () => assert.fail("nobody waits for it"),
   };
 }

@@ -67,6 +67,7 @@ test("a client that reads at one follower dials no other node while that one is 
 test("an idle client does not go over to another cluster at a member's address", async (t) => {
   const { group, client } = await hurried(t);
   const stranger = group.node(1);
+  stranger.clusterId = "other";
   group.members = [group.node(0), stranger];
   await client.put("a", "1");
   const status = { ...group.statusOf(stranger), clusterId: "other", role: "leader" as const };

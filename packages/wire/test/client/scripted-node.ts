@@ -21,6 +21,7 @@ export class ScriptedNode {
   readonly connections: Connection[] = [];
   /** What its hello lists: those of a node of today. */
   capabilities: readonly string[] = [STORE_CAPABILITY];
+  clusterId = "c1";
   react: (request: ClientRequest, connection: Connection) => Reaction = () => "silence";
   #listener: Listener | null = null;
   #port = 0;
@@ -41,7 +42,12 @@ export class ScriptedNode {
       port: this.#port,
       connectionsMax: 64,
       helloTimeoutMs: 2000,
-      accept: () => helloFrom(this.id, { role: "peer", capabilities: [...this.capabilities] }),
+      accept: () =>
+        helloFrom(this.id, {
+          role: "peer",
+          clusterId: this.clusterId,
+          capabilities: [...this.capabilities],
+        }),
       onConnection: (connection) => {
         this.connections.push(connection);
         return {

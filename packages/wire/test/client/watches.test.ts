@@ -232,6 +232,7 @@ test("watch: leaves a node that was cut off from the cluster, and takes none tha
     if (cut === wellConnected) continue;
     const { react } = cut;
     cut.react = (request, connection) => {
+      if (request.type === "Get") return refusal(request.requestId, "noLeader");
       const reply = react(request, connection);
       if (typeof reply === "string" || reply.type !== "StatusReply") return reply;
       return { ...reply, status: { ...reply.status, role: "preCandidate", leaderId: null } };

@@ -34,7 +34,7 @@ function assertBadField(fields: readonly unknown[], field: string | null = null)
 
 /** Fields of a message none of which is left out for being the default. */
 const LENGTHS: Readonly<Record<string, number>> = {
-  Hello: 16,
+  Hello: 17,
   Get: 6,
   Put: 6,
   Delete: 5,
@@ -55,7 +55,7 @@ function defaultsOf(type: string): readonly unknown[] {
   if (type === "Status") return [0];
   if (type === "LeaseTimeToLive" || type === "LeasesReply") return [null];
   if (type === "LeaseTimeToLiveReply" || type === "Leases") return [false];
-  return type === "Hello" ? [...defaults, null, false, null] : defaults;
+  return type === "Hello" ? [...defaults, null, false, null, null] : defaults;
 }
 
 function lengthOf(message: WireMessage): number {

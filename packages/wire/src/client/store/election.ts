@@ -3,13 +3,14 @@ import type { RequestOptions } from "../client-options.ts";
 import { LIMIT_OPTIONS } from "../known-options.ts";
 import { LoopStream } from "../loop-stream.ts";
 import { PassedOptions } from "../options-argument.ts";
-import { RequestError } from "../request-error.ts";
+import { historyChangedError, RequestError } from "../request-error.ts";
 import { compare } from "./compare.ts";
+import { Contenders, isCompacted } from "./contenders.ts";
 import type { Lease } from "./lease.ts";
 import { LOCK_OPTIONS, type LockOptions, ttlOf } from "./lock.ts";
 import { put } from "./operations.ts";
 import type { StoredRecord } from "./stored-record.ts";
-import { keysBelow, takeTurn, type Turn, type TurnParts } from "./turn.ts";
+import { takeTurn, type Turn, type TurnParts } from "./turn.ts";
 import type { Writes } from "./writes.ts";
 
 /** An election that this client has won. As with a lock, the `token` tells a former leader from its successor. */
@@ -90,56 +91,72 @@ export async function leaderOf(
   name: ByteSource,
   options: RequestOptions,
 ): Promise<StoredRecord | null> {
-  const { leader } = await lookAt(reads, name, options);
+  const { leader } = await lookAt(reads, new Contenders(name), options);
   return leader;
 }
 
 async function lookAt(
   reads: TurnParts["reads"],
-  name: ByteSource,
+  queue: Contenders,
   options: RequestOptions,
 ): Promise<{ readonly leader: StoredRecord | null; readonly revision: number }> {
-  const order = { order: "ascend", sortBy: "create", limit: 1 } as const;
-  const { kvs, revision } = await reads.list(keysBelow(name), { ...options, ...order });
-  return { leader: kvs[0] ?? null, revision };
+  for (;;) {
+    const { contenders, revision } = await queue.read(reads, options);
+    const [first] = contenders;
+    if (first === undefined) return { leader: null, revision };
+    // No candidate can get ahead of it, so it leads for as long as its key stands.
+    const now = await reads.list(first.key, options);
+    const [leader] = now.kvs;
+    if (leader?.createRevision === first.createRevision && queue.has(leader)) {
+      return { leader, revision: now.revision };
+    }
+  }
 }
 
 /** Who leads now, and then each new value and each new leader; silent while nobody does. */
 export class ElectionObserver extends LoopStream<StoredRecord> {
   readonly #parts: TurnParts;
-  readonly #name: Uint8Array;
+  readonly #queue: Contenders;
 
   constructor(parts: TurnParts, name: ByteSource, options: { readonly signal?: AbortSignal }) {
     super(new PassedOptions(options, LIMIT_OPTIONS).limits(Infinity).signal);
     this.#parts = parts;
-    this.#name = keyArgument(name);
+    this.#queue = new Contenders(name);
   }
 
   protected override async *read(signal: AbortSignal): AsyncGenerator<StoredRecord, undefined> {
-    const { reads, watches } = this.#parts;
+    const { calls, reads, watches } = this.#parts;
+    const queue = this.#queue;
+    const { history } = calls.context.nodes;
+    const limits = { timeoutMs: Infinity, signal };
     let told = 0;
     for (;;) {
-      const limits = { timeoutMs: Infinity, signal };
-      const { leader, revision } = await lookAt(reads, this.#name, limits);
+      const { leader, revision } = await lookAt(reads, queue, limits);
       // Its successor may have put its value before it.
       if (leader !== null && leader.modRevision !== told) {
         told = leader.modRevision;
         yield leader;
       }
-      const keys = leader?.key ?? keysBelow(this.#name);
-      const watch = watches.watch(keys, { startRevision: revision + 1, signal });
+      if (history.endedBy !== null) {
+        throw calls.takeUnreported() ?? historyChangedError(history.endedBy);
+      }
+      const watch = watches.watch(leader?.key ?? queue.range, {
+        startRevision: revision + 1,
+        signal,
+      });
       try {
         for await (const { events } of watch) {
-          // Without a leader, the first key that comes is the next one's.
-          if (leader === null || events.some(({ type }) => type === "delete")) break;
+          // Without a leader a candidate has come, or the leader's key has ceased to be one.
+          if (events.some(({ kv }) => queue.has(kv) === (leader === null))) break;
+          if (leader === null) continue;
           for (const { kv } of events) {
             told = kv.modRevision;
             yield kv;
           }
         }
       } catch (error) {
-        // Then it looks anew at who leads.
-        if (!(error instanceof RequestError) || error.code !== "compacted") throw error;
+        // Then it reads again who leads.
+        if (!isCompacted(error)) throw error;
       }
     }
   }

@@ -6,7 +6,8 @@ import { invalidArgument } from "../invalid-argument.ts";
 import { REQUEST_OPTIONS } from "../known-options.ts";
 import { PassedOptions } from "../options-argument.ts";
 import { RequestError } from "../request-error.ts";
-import { ClientLease, type Lease } from "./lease.ts";
+import { HeldLeases } from "./held-leases.ts";
+import { ClientLease, clockGapOf } from "./lease.ts";
 import { leaseArgument, type LeaseReference } from "./lease-argument.ts";
 
 export interface GrantLeaseOptions extends RequestOptions {
@@ -32,12 +33,14 @@ export interface TimeToLive {
 /** How a client deals with leases. */
 export class LeaseCalls {
   readonly #calls: ClientCalls;
+  readonly #held: HeldLeases;
 
   constructor(calls: ClientCalls) {
     this.#calls = calls;
+    this.#held = new HeldLeases(calls);
   }
 
-  async grant(ttlMs: number, options: GrantLeaseOptions): Promise<Lease> {
+  async grant(ttlMs: number, options: GrantLeaseOptions): Promise<ClientLease> {
     const wantedMs = ttlArgument(ttlMs);
     const passed = new PassedOptions(options, [...REQUEST_OPTIONS, "keepAlive"]);
     const keepAlive = passed.flag("keepAlive", true);
@@ -45,6 +48,7 @@ export class LeaseCalls {
     const leaseId = newLeaseId(random);
     // It is granted once: from the first time that it is asked for its time may be running.
     let sinceMs = Infinity;
+    const clockGapMs = clockGapOf(this.#calls.context.platform);
     const granted = await this.#calls.write(0, this.#calls.limitsOf(passed), (session) =>
       callRequest("LeaseGrant", {
         verb: "grant of a lease",
@@ -58,12 +62,21 @@ export class LeaseCalls {
         },
       }),
     );
-    return new ClientLease(this.#calls, this, { id: leaseId, ...granted, sinceMs, keepAlive });
+    const lease = new ClientLease(this.#calls, this, {
+      id: leaseId,
+      ...granted,
+      sinceMs,
+      clockGapMs,
+      keepAlive,
+    });
+    this.#held.add(lease);
+    return lease;
   }
 
   async revoke(lease: LeaseReference, options: RequestOptions): Promise<void> {
     const leaseId = leaseArgument("lease", lease);
     const limits = this.#calls.limitsOf(new PassedOptions(options, REQUEST_OPTIONS));
+    this.#held.end(leaseId, "was given back");
     try {
       await this.#calls.write(0, limits, (session) =>
         callRequest("LeaseRevoke", {

@@ -29,7 +29,7 @@ export interface Lock extends AsyncDisposable {
    * comes with a smaller token than was seen before: so the writes of an earlier holder do no harm.
    */
   readonly token: number;
-  /** Aborts when the lock is lost, or may be: stop then. Its reason is a RequestError `leaseNotFound`. */
+  /** Aborts when the lock is lost for any cause, or may be: stop then. Its reason is a RequestError `leaseNotFound`. */
   readonly signal: AbortSignal;
   /** Gives it to the next in line. */
   release(options?: RequestOptions): Promise<void>;

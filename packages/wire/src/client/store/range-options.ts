@@ -92,10 +92,14 @@ export interface Reading {
 }
 
 /** @throws RequestError `invalid`. */
-export function readingArgument(passed: PassedOptions, known: Pick<KnownNodes, "has">): Reading {
+export function readingArgument(
+  passed: PassedOptions,
+  known: Pick<KnownNodes, "has" | "trust">,
+): Reading {
   const endpoint = passed.get("endpoint");
   const isKnown = typeof endpoint === "string" && known.has(endpoint);
   const pinnedTo = endpoint === null || isKnown ? endpoint : endpointArgument("endpoint", endpoint);
   const { consistency, maxStalenessMs } = passed.freshness();
+  if (pinnedTo !== null) known.trust(pinnedTo);
   return { consistency, maxStalenessMs, pinnedTo };
 }

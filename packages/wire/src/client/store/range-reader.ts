@@ -3,6 +3,7 @@ import type { RangeSelection } from "../../store.ts";
 import type { ClientCalls } from "../client-calls.ts";
 import { LoopStream } from "../loop-stream.ts";
 import type { RequestLimits } from "../options-argument.ts";
+import { historyChangedError } from "../request-error.ts";
 import { readPart } from "./range-part.ts";
 import type { Reading } from "./range-options.ts";
 import { type StoredRecord, storedRecord } from "./stored-record.ts";
@@ -41,8 +42,12 @@ export class RangeReader extends LoopStream<StoredRecord> implements RecordStrea
   protected override async *read(signal: AbortSignal): AsyncGenerator<StoredRecord, undefined> {
     let { selection } = this.#options;
     let coming: Promise<RangeReply> | null = this.#ask(selection, signal);
+    const { history } = this.#calls.context.nodes;
     while (coming !== null) {
       const part: RangeReply = await coming;
+      if (history.endedBy !== null) {
+        throw this.#calls.takeUnreported() ?? historyChangedError(history.endedBy);
+      }
       this.revision = selection.revision === 0 ? part.revision : selection.revision;
       const rest: RangeSelection | null = this.#restOf(selection, part);
       coming = rest === null ? null : this.#ask(rest, signal);

@@ -1,15 +1,13 @@
-/* etcd's recipe for locks and elections: whoever has the oldest key below a name has its turn. */
-import type { ByteSource } from "../byte-argument.ts";
-import { keyArgument } from "../byte-argument.ts";
+/* etcd's recipe for locks and elections: the contender with the oldest key has its turn. */
 import type { ClientCalls } from "../client-calls.ts";
 import { JoinedSignal } from "../joined-signal.ts";
 import { atDeadline } from "../long-timer.ts";
 import type { RequestLimits } from "../options-argument.ts";
 import { RequestError } from "../request-error.ts";
-import type { Lease } from "./lease.ts";
+import { Contenders, isCompacted } from "./contenders.ts";
+import { type ClientLease, type Lease, leaseLost } from "./lease.ts";
 import type { LeaseCalls } from "./lease-calls.ts";
 import type { Reads } from "./reads.ts";
-import type { StoredRecord } from "./stored-record.ts";
 import type { Watches } from "./watches.ts";
 import type { Writes } from "./writes.ts";
 
@@ -38,12 +36,8 @@ export interface Turn {
   readonly lease: Lease;
 }
 
-const SEPARATOR = "/";
-
-/** The keys of all who want a turn. */
-export function keysBelow(name: ByteSource): { readonly prefix: Uint8Array } {
-  return { prefix: Buffer.concat([keyArgument(name), Buffer.from(SEPARATOR)]) };
-}
+/** A lock that is released sooner is spared the watch on its own key. The watch misses nothing by the delay. */
+const GUARD_DELAY_MS = 50;
 
 /** Fulfilled when it is this client's turn. Whoever gives up leaves nothing behind that others wait for. */
 export async function takeTurn(parts: TurnParts, options: TurnOptions): Promise<Turn> {
@@ -72,50 +66,70 @@ export async function takeTurn(parts: TurnParts, options: TurnOptions): Promise<
 }
 
 async function waitForTurn(
-  { reads, writes, watches }: TurnParts,
+  parts: TurnParts,
   { name, value }: TurnOptions,
-  lease: Lease,
+  lease: ClientLease,
   signal: AbortSignal,
 ): Promise<Turn> {
-  const below = keysBelow(name);
-  const key = Buffer.concat([below.prefix, Buffer.from(lease.id)]);
+  const queue = new Contenders(name);
+  const key = queue.keyOf(lease.id);
   const limits = { timeoutMs: Infinity, signal };
-  const { revision: token } = await writes.put(key, value, { ...limits, lease });
+  const { revision: token } = await parts.writes.put(key, value, { ...limits, lease });
+  const turn = { key, token, lease };
+  parts.calls.context.platform.stack.after(GUARD_DELAY_MS, () => void guard(parts, turn)).unref();
   for (;;) {
     // One reading tells both whether this key is still there and who is before it.
-    const { kvs, revision } = await reads.list(below, {
-      ...limits,
-      order: "descend",
-      sortBy: "create",
-      maxCreateRevision: token,
-      limit: 2,
-      keysOnly: true,
-    });
-    const [own, older] = kvs;
-    const isThere = own !== undefined && Buffer.compare(own.key, key) === 0;
-    if (!isThere || lease.signal.aborted) throw goneError();
-    if (older === undefined) return { key, token, lease };
-    await deletionOf(older, watches, { startRevision: revision + 1, signal });
+    const { contenders, revision } = await queue.read(parts.reads, limits);
+    const place = contenders.findIndex(
+      (one) => one.createRevision === token && key.equals(one.key),
+    );
+    if (place === -1 || lease.signal.aborted) throw goneError();
+    const older = contenders[place - 1];
+    if (older === undefined) return turn;
+    await untilWithdrawn(parts.watches, older, { startRevision: revision + 1, signal });
   }
 }
 
-async function deletionOf(
-  { key }: StoredRecord,
-  watches: Watches,
-  options: { readonly startRevision: number; readonly signal: AbortSignal },
+/** Ends the lease, and with it the turn, as soon as its key is deleted or loses the lease. */
+async function guard(
+  { reads, watches }: TurnParts,
+  { key, token, lease }: Turn & { readonly lease: ClientLease },
 ): Promise<void> {
-  const watch = watches.watch(key, { ...options, noPut: true });
+  const { signal } = lease;
   try {
-    await watch.next();
-  } catch (error) {
-    // Then it has to be looked at anew.
-    if (!(error instanceof RequestError) || error.code !== "compacted") throw error;
-  } finally {
-    await watch.return();
+    for (let revision = token; !signal.aborted;) {
+      const own = { key, lease: lease.id };
+      if (await untilWithdrawn(watches, own, { startRevision: revision + 1, signal })) break;
+      const now = await reads.list(key, { keysOnly: true, timeoutMs: Infinity, signal });
+      const [found] = now.kvs;
+      if (found?.createRevision !== token || found.lease !== lease.id) break;
+      ({ revision } = now);
+    }
+  } catch {
+    // The lease has ended, or the client is overloaded: the lease's own checks remain.
+    return;
   }
+  if (signal.aborted) return;
+  lease.end(leaseLost(`its key was deleted or overwritten, or lease ${lease.id} has ended`));
+  await lease[Symbol.asyncDispose]();
+}
+
+/** True: the key was deleted, or put without its lease. False: its changes are compacted; read it again. */
+async function untilWithdrawn(
+  watches: Watches,
+  { key, lease }: { readonly key: Uint8Array; readonly lease: string | null },
+  options: { readonly startRevision: number; readonly signal: AbortSignal },
+): Promise<boolean> {
+  try {
+    for await (const { events } of watches.watch(key, options)) {
+      if (events.some(({ type, kv }) => type === "delete" || kv.lease !== lease)) return true;
+    }
+  } catch (error) {
+    if (!isCompacted(error)) throw error;
+  }
+  return false;
 }
 
 function goneError(): RequestError {
-  const message = "its lease ended, or somebody deleted its key, while it waited for its turn";
-  return new RequestError("leaseNotFound", "notApplied", { message });
+  return leaseLost("its lease ended, or somebody deleted its key, while it waited for its turn");
 }

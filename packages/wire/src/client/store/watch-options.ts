@@ -39,7 +39,7 @@ export interface WatchChange {
  * node is lost, it goes on at another by itself.
  *
  * It ends with an error: `compacted` where the next change is forgotten, with the `compactRevision` from
- * which another watch can go on; `canceled` and `closed`.
+ * which another watch can go on; `historyChanged` after a rebuild or a restore; `canceled` and `closed`.
  *
  * Whoever reads slowly loses nothing, and slows nobody down: the client keeps 1 MiB of changes for a
  * watch and 64 MiB for all, then closes the watch at the node, and opens it again where it stood once

@@ -16,6 +16,9 @@ import type { ServedWatch, WatchedNodes } from "./watched-nodes.ts";
 const UNREAD_MAX_BYTES: number = 1024 * 1024;
 const ALL_UNREAD_MAX_BYTES: number = 64 * 1024 * 1024;
 
+/** For so long a watch prefers any other node to the one that it lost. */
+const AVOID_MS = 1000;
+
 /** Refusals that every node would repeat. */
 const FINAL_CODES: ReadonlySet<RequestErrorCode> = new Set(["compacted", "invalid", "tooLarge"]);
 
@@ -76,7 +79,9 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     calls.add(this);
     calls.context.members.start();
     options.signal?.addEventListener("abort", this.#onAbort);
-    if (options.signal?.aborted === true) this.#onAbort();
+    const unreported = calls.takeUnreported();
+    if (unreported !== null) this.end(unreported);
+    else if (options.signal?.aborted === true) this.#onAbort();
     else this.#look();
   }
 
@@ -112,7 +117,11 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     this.#finish(error);
   }
 
-  leave(endpoint: string, why: AnswerError): void {
+  historyChanged(error: RequestError): void {
+    this.#finish(error);
+  }
+
+  leave(endpoint: string, why: AnswerError | ConnectionError): void {
     if (this.#stream === null || this.#endpoint !== endpoint) return;
     this.#leave();
     this.#lost(why);
@@ -148,11 +157,19 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
       this.#open(connected);
       return;
     }
-    this.#stopLooking = search.wait({
-      need: "led",
-      avoid: this.#failedAt,
-      onFound: (endpoint) => this.#open(endpoint),
+    const find = (avoid: string | null): (() => void) =>
+      search.wait({ need: "led", avoid, onFound: (endpoint) => this.#open(endpoint) });
+    let stopSearch = find(this.#failedAt);
+    // The node that it lost may have restarted, and be the only one that this client can reach.
+    const widening = platform.stack.after(AVOID_MS, () => {
+      const stopNarrowSearch = stopSearch;
+      stopSearch = find(null);
+      stopNarrowSearch();
     });
+    this.#stopLooking = () => {
+      widening.cancel();
+      stopSearch();
+    };
   }
 
   #open(endpoint: string): void {
@@ -160,6 +177,7 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     const startRevision = this.#collector.nextRevision;
     const minRevision = this.#calls.revision;
     const wanted = { key, rangeEnd, startRevision, prevKv, noPut, noDelete, minRevision };
+    this.#stopLooking?.();
     this.#stopLooking = null;
     this.#endpoint = endpoint;
     this.#shared.nodes.add(endpoint, this);
@@ -180,6 +198,7 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
       case "WatchEvents":
         this.#retryCount = 0;
         this.#failedAt = null;
+        if (reply.events.length > 0) this.#shared.nodes.noteEvents(this.#endpoint);
         if (!this.#hasRoom()) {
           this.#isTorn = this.#collector.bytes > 0;
           this.#leave();

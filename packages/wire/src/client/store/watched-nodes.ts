@@ -1,26 +1,38 @@
-import type { NodeStatus } from "../../client-messages.ts";
-import type { StackTimer } from "../../net/index.ts";
+import { ConnectionError, type StackTimer } from "../../net/index.ts";
 import type { CallContext } from "../call.ts";
-import { notLeading } from "../node-search.ts";
-import type { AnswerError } from "../request-error.ts";
+import type { LinkRequest } from "../node-link.ts";
+import { AnswerError } from "../request-error.ts";
 
-const LOOK_MS = 2000;
+const PROBE_INTERVAL_MS = 2000;
+/** An election takes less than one interval, and a program that blocks its event loop misses one reply. */
+const MISSES_MAX = 2;
+/** Any key will do. This one is unlikely to hold a value. */
+const PROBE_KEY: Uint8Array = Uint8Array.of(0);
 
 /** What is served by a node. */
 export interface ServedWatch {
-  /** The node hears of no change any more. */
-  leave(endpoint: string, why: AnswerError): void;
+  /** The node no longer applies the cluster's changes. */
+  leave(endpoint: string, why: AnswerError | ConnectionError): void;
+}
+
+interface WatchedNode {
+  readonly watches: Set<ServedWatch>;
+  /** Null: no probe is in flight. */
+  probe: LinkRequest | null;
+  /** Intervals in a row that ended without a sign that the node keeps up. */
+  misses: number;
+  hasProgress: boolean;
+  refusal: AnswerError | null;
 }
 
 /**
- * Sees to it that no watch stays at a node that was cut off from the cluster: it would be silent there,
- * as if nothing happened. Each node that serves watches is asked now and then whether it has a leader.
+ * Moves watches away from a node that has stopped applying changes: there they would be silent, as if nothing
+ * happened. The probe is a linearizable read, which a node answers only once it has applied all that was
+ * committed. So it fails at a node that is cut off, removed, or stuck behind its disk or its link.
  */
 export class WatchedNodes {
   readonly #context: CallContext;
-  readonly #watches: Map<string, Set<ServedWatch>> = new Map();
-  /** Nodes that had no leader when they were asked last. */
-  readonly #leaderless: Set<string> = new Set();
+  readonly #nodes: Map<string, WatchedNode> = new Map();
   #timer: StackTimer | null = null;
 
   constructor(context: CallContext) {
@@ -28,45 +40,70 @@ export class WatchedNodes {
   }
 
   add(endpoint: string, watch: ServedWatch): void {
-    const watches = this.#watches.get(endpoint) ?? new Set();
-    watches.add(watch);
-    this.#watches.set(endpoint, watches);
-    this.#timer ??= this.#context.platform.stack.after(LOOK_MS, () => this.#look());
+    const node = this.#nodes.get(endpoint) ?? {
+      watches: new Set(),
+      probe: null,
+      misses: 0,
+      hasProgress: true,
+      refusal: null,
+    };
+    node.watches.add(watch);
+    this.#nodes.set(endpoint, node);
+    this.#timer ??= this.#context.platform.stack.after(PROBE_INTERVAL_MS, () => this.#probeAll());
   }
 
   remove(endpoint: string, watch: ServedWatch): void {
-    const watches = this.#watches.get(endpoint);
-    watches?.delete(watch);
-    if (watches?.size !== 0) return;
-    this.#watches.delete(endpoint);
-    this.#leaderless.delete(endpoint);
-    if (this.#watches.size > 0) return;
+    const node = this.#nodes.get(endpoint);
+    node?.watches.delete(watch);
+    if (node?.watches.size !== 0) return;
+    node.probe?.abandon();
+    this.#nodes.delete(endpoint);
+    if (this.#nodes.size > 0) return;
     this.#timer?.cancel();
     this.#timer = null;
   }
 
-  #look(): void {
-    this.#timer = this.#context.platform.stack.after(LOOK_MS, () => this.#look());
-    for (const endpoint of this.#watches.keys()) {
-      this.#context.nodes.link(endpoint).request((requestId) => ({ type: "Status", requestId }), {
-        onReply: (reply) => {
-          if (reply.type === "StatusReply") this.#learn(endpoint, reply.status);
-        },
-        // The watches are told themselves.
-        onFailure: () => undefined,
-      });
+  /** The node has sent events. On a slow link, the reply to a probe may be queued behind them. */
+  noteEvents(endpoint: string): void {
+    const node = this.#nodes.get(endpoint);
+    if (node !== undefined) node.hasProgress = true;
+  }
+
+  #probeAll(): void {
+    this.#timer = this.#context.platform.stack.after(PROBE_INTERVAL_MS, () => this.#probeAll());
+    for (const [endpoint, node] of this.#nodes) {
+      node.misses = node.hasProgress ? 0 : node.misses + 1;
+      node.hasProgress = false;
+      if (node.misses >= MISSES_MAX) this.#leave(endpoint, node);
+      else node.probe ??= this.#probe(endpoint, node);
     }
   }
 
-  /** An election takes less time than there is between two looks. */
-  #learn(endpoint: string, status: NodeStatus): void {
-    if (status.leaderId !== null) {
-      this.#leaderless.delete(endpoint);
-    } else if (this.#leaderless.has(endpoint)) {
-      const why = notLeading(status);
-      for (const watch of this.#watches.get(endpoint) ?? []) watch.leave(endpoint, why);
-    } else if (this.#watches.has(endpoint)) {
-      this.#leaderless.add(endpoint);
-    }
+  #probe(endpoint: string, node: WatchedNode): LinkRequest {
+    const read = {
+      key: PROBE_KEY,
+      consistency: "linearizable",
+      maxStalenessMs: null,
+      minRevision: 0,
+    } as const;
+    return this.#context.nodes
+      .link(endpoint)
+      .request((requestId) => ({ type: "Get", requestId, ...read }), {
+        onReply: (reply) => {
+          node.probe = null;
+          node.refusal = reply.type === "ErrorReply" ? new AnswerError(reply) : null;
+          node.hasProgress ||= node.refusal === null;
+        },
+        // The watches are notified themselves.
+        onFailure: () => {
+          node.probe = null;
+        },
+      });
+  }
+
+  #leave(endpoint: string, { watches, refusal }: WatchedNode): void {
+    const message = `it has not caught up with the cluster for ${MISSES_MAX * PROBE_INTERVAL_MS} ms`;
+    const why = refusal ?? new ConnectionError("timeout", endpoint, { message, accepted: true });
+    for (const watch of watches) watch.leave(endpoint, why);
   }
 }

@@ -1,0 +1,108 @@
+import type { Hello, HelloRefused } from "../hello.ts";
+import { type Epoch, EPOCHS_MAX } from "../history-update.ts";
+import type { ClusterId, NodeId, OriginId } from "../ids.ts";
+
+/** Why a node does not belong to a client's history. */
+export interface Mismatch {
+  readonly refusal: HelloRefused;
+  /**
+   * `unproven`: it may be a member that is far behind. `foreign`: it has other data. `restored`: its data
+   * directory is an older copy of one that the client has met.
+   */
+  readonly kind: "unproven" | "foreign" | "restored";
+}
+
+type Directory = Pick<Hello, "incarnation" | "bootNumber" | "bootId">;
+
+/**
+ * The one history of one cluster that a client belongs to, and how much of it the client has seen. Every
+ * node is compared with it before the node is sent a request for the store (decision 0017).
+ */
+export class PinnedHistory {
+  /** The highest revision in any reply: no read may go back behind it. */
+  revision = 0;
+  /** Set when the cluster was rebuilt or restored: what was learned from this history is void. */
+  endedBy: string | null = null;
+  #clusterId: ClusterId | null;
+  #origin: OriginId | null = null;
+  /** Consecutive. Every revision that the client has seen belongs to the last one, or to an earlier one. */
+  #epochs: readonly Epoch[] = [];
+  readonly #directories = new Map<NodeId, Directory>();
+
+  /** @param clusterId null: that of the first node that is accepted. */
+  constructor(clusterId: ClusterId | null) {
+    this.#clusterId = clusterId;
+  }
+
+  /** Whether no node has been accepted yet. */
+  get isOpen(): boolean {
+    return this.#directories.size === 0;
+  }
+
+  /** Null: nothing in the node's hello contradicts this history. */
+  compare(node: Hello): Mismatch | null {
+    const { from, clusterId, origin } = node;
+    if (this.#clusterId !== null && clusterId !== this.#clusterId) {
+      const message = `${from} belongs to cluster ${clusterId ?? "?"}, and this client to ${this.#clusterId}`;
+      return mismatch("foreign", message, "wrongCluster");
+    }
+    const known = this.#directories.get(from);
+    const isOtherOrigin = this.#origin !== null && origin !== undefined && origin !== this.#origin;
+    if (isOtherOrigin || (known !== undefined && known.incarnation !== node.incarnation)) {
+      return mismatch(
+        "foreign",
+        `${from} has the data of another cluster named ${clusterId ?? "?"}`,
+      );
+    }
+    if (known !== undefined && isEarlierStart(node, known)) {
+      return mismatch("restored", `${from} was restored from a copy of its data`);
+    }
+    if (known === undefined && this.#origin !== null && origin === undefined) {
+      return mismatch("unproven", `${from} cannot show that it has this cluster's data`);
+    }
+    return this.#compareEpochs(node);
+  }
+
+  /** Learns from a node for which {@link compare} found no mismatch. */
+  accept({ from, clusterId, origin, incarnation, bootNumber, bootId, epochs = [] }: Hello): void {
+    this.#clusterId ??= clusterId;
+    this.#origin ??= origin ?? null;
+    this.#directories.set(from, { incarnation, bootNumber, bootId });
+    if ((epochs.at(-1)?.number ?? 0) > (this.#epochs.at(-1)?.number ?? 0)) this.#epochs = epochs;
+  }
+
+  /** Epochs are committed entries, so two nodes of one history never disagree on one. */
+  #compareEpochs({ from, epochs = [] }: Hello): Mismatch | null {
+    const ownLast = this.#epochs.at(-1)?.number ?? 0;
+    const common = Math.min(ownLast, epochs.at(-1)?.number ?? 0);
+    const forked = `${from} has a history that went back to an earlier state, and lacks what this client has seen`;
+    if (common > 0) {
+      const [own, other] = [epochAt(this.#epochs, common), epochAt(epochs, common)];
+      const apart = `${from} and this client are more than ${EPOCHS_MAX} leaders apart, too far to compare their histories`;
+      if (own === undefined) return mismatch("unproven", apart);
+      if (other === undefined) return mismatch("foreign", apart);
+      if (own.id !== other.id) return mismatch("foreign", forked);
+    }
+    const next = epochAt(epochs, ownLast + 1);
+    return next !== undefined && next.revision < this.revision ? mismatch("foreign", forked) : null;
+  }
+}
+
+function epochAt(epochs: readonly Epoch[], number: number): Epoch | undefined {
+  return epochs[number - (epochs[0]?.number ?? 0)];
+}
+
+/** A directory counts its starts. This detects a restore even where the nodes have no epochs. */
+function isEarlierStart(now: Directory, before: Directory): boolean {
+  if (now.bootNumber === null || before.bootNumber === null) return false;
+  return now.bootNumber <= before.bootNumber && now.bootId !== before.bootId;
+}
+
+export function mismatch(
+  kind: Mismatch["kind"],
+  message: string,
+  code: HelloRefused["code"] = "otherHistory",
+): Mismatch {
+  const remedy = "give the client the endpoints of one cluster";
+  return { kind, refusal: { type: "HelloRefused", code, message, remedy } };
+}
