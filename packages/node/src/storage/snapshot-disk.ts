@@ -11,9 +11,8 @@ import { errorCode, fromSystemError } from "./storage-error.ts";
 /** How often what found no room, or no descriptor, is tried again. */
 const SHORTAGE_RETRY_MS = 500;
 
-/** A removed file shrinks by so much at a time: faster than snapshots are written. */
-const FREED_BYTES = 4 * 1024 * 1024;
-const FREEING_PAUSE_MS = 10;
+/** Freeing a file of this size can hold up the log's syncs. */
+const LARGE_FILE_BYTES = 4 * 1024 * 1024;
 /** The end of a snapshot brings a garbage collection too: its pause and those of the disk must not add up. */
 const FREEING_DELAY_MS = 500;
 
@@ -70,21 +69,16 @@ export class SnapshotDisk {
   }
 
   /**
-   * As {@link release}, of a file whose name was removed. Its room is given back a part at a time: while a
-   * file system frees hundreds of megabytes at once, the log's syncs wait as long as an election takes.
+   * As {@link release}, for a file whose name was removed. The file is never truncated, although that would
+   * free its blocks more gently: another process, such as a backup, may still be reading it.
    */
   async releaseRemoved(handle: FileHandle): Promise<void> {
     try {
-      const { size, nlink } = await handle.stat();
-      let pauseMs = FREEING_DELAY_MS;
-      // Somebody's backup may be another name of the same file.
-      for (let left = size - FREED_BYTES; nlink === 0 && left > 0; left -= FREED_BYTES) {
-        await delay(pauseMs, undefined, { signal: this.#stop.signal });
-        await handle.truncate(left);
-        pauseMs = FREEING_PAUSE_MS;
-      }
+      const { size } = await handle.stat();
+      const { signal } = this.#stop;
+      if (size > LARGE_FILE_BYTES) await delay(FREEING_DELAY_MS, undefined, { signal });
     } catch {
-      // The storage stops, or the file was opened for reading only. Closing frees the rest.
+      // The storage is stopping, so the delay no longer matters.
     }
     await this.release(handle);
   }
