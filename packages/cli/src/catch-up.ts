@@ -19,3 +19,12 @@ export function describeCatchUp(leader: NodeStatus, id: NodeId): string {
   const round = (peer.catchUpRounds ?? 0) + 1;
   return `round ${round}: ${peer.matchIndex ?? 0} of ${leader.lastLogIndex} entries`;
 }
+
+/** How far a lagging member has got, according to the leader. */
+export function describeLag(leader: NodeStatus | null, id: NodeId): string {
+  if (leader === null) return "";
+  const peer = leader.peers.find((candidate) => candidate.id === id);
+  if (peer?.connected === false) return `${leader.nodeId} has no connection to it`;
+  if ((peer?.snapshotBytes ?? 0) > 0) return describeCatchUp(leader, id);
+  return `has confirmed ${peer?.matchIndex ?? 0} of ${leader.lastLogIndex} entries`;
+}

@@ -19,6 +19,10 @@ function hasCommittedInItsTerm({
   return commitIndex > lastLogIndex - newestRun.count;
 }
 
+function isFollowing(node: NodeReport, leader: NodeReport): boolean {
+  return node.leaderId === leader.id && node.health !== "lagging";
+}
+
 /** How many entries a busy node may lack at any moment, or still have to apply. */
 const IN_FLIGHT_MAX = 1_000;
 
@@ -34,7 +38,7 @@ export function haveCaughtUp(report: ClusterReport, ids: readonly NodeId[]): boo
     .filter((node) => ids.includes(node.id))
     .every((node) => {
       const unapplied = (node.commitIndex ?? 0) - (statusOf(node)?.lastApplied ?? 0);
-      return node.leaderId === leader.id && node.behind === 0 && unapplied <= IN_FLIGHT_MAX;
+      return isFollowing(node, leader) && node.behind === 0 && unapplied <= IN_FLIGHT_MAX;
     });
 }
 
@@ -54,7 +58,7 @@ export class CatchUp {
       .filter((node) => ids.includes(node.id))
       .every((node) => {
         const applied = statusOf(node)?.lastApplied ?? 0;
-        return node.leaderId === leader.id && applied >= committed;
+        return isFollowing(node, leader) && applied >= committed;
       });
   }
 }

@@ -15,6 +15,7 @@ import type { NodeHealth, NodeObservation } from "./node-health.ts";
 import { healthOf, isStuck, noteOf, statusOf } from "./node-health.ts";
 import type { LineCut } from "./line-cuts.ts";
 import { cutsIn, sidesOf } from "./line-cuts.ts";
+import { laggingVoters, missingLinks } from "./replication-faults.ts";
 import { safeLosses, votingGroups } from "./safe-losses.ts";
 
 /** One row of the status table. What an unreachable node would say is null. */
@@ -68,9 +69,13 @@ export interface ClusterReport {
   readonly together: number;
   /** Lines that were cut on purpose. */
   readonly cuts: readonly LineCut[];
+  /** Voters that are not keeping up with the leader's log, whether they answer or not. */
+  readonly lagging: readonly NodeId[];
+  /** Connections that are missing between otherwise working voters, and were not cut on purpose. */
+  readonly brokenLinks: readonly LineCut[];
   /**
    * How many more nodes may fail, whichever they are, before the cluster stops; negative: it has. Nodes that
-   * are stuck count as failed, and during a change of members the old voters count too.
+   * are stuck or lagging count as failed, and during a change of members the old voters count too.
    */
   readonly lossesSafe: number;
 }
@@ -92,6 +97,7 @@ interface Whole {
   readonly cuts: readonly LineCut[];
   /** Nodes on a side that is too small to commit. */
   readonly minority: ReadonlySet<NodeId>;
+  readonly lagging: readonly NodeId[];
 }
 
 function reportNode(node: NodeObservation, whole: Whole): NodeReport {
@@ -122,9 +128,10 @@ function reportNode(node: NodeObservation, whole: Whole): NodeReport {
 
 const CUT_TELLS_MORE: ReadonlySet<NodeHealth> = new Set(["ok", "no leader", "stale leader"]);
 
-function healthAmong(node: NodeObservation, { leader, minority }: Whole): NodeHealth {
+function healthAmong(node: NodeObservation, { leader, minority, lagging }: Whole): NodeHealth {
   const health = healthOf(node, leader);
-  return minority.has(node.id) && CUT_TELLS_MORE.has(health) ? "minority" : health;
+  if (minority.has(node.id) && CUT_TELLS_MORE.has(health)) return "minority";
+  return health === "ok" && lagging.includes(node.id) ? "lagging" : health;
 }
 
 function cutFromOf(id: NodeId, cuts: readonly LineCut[]): NodeId[] {
@@ -153,9 +160,11 @@ function countVoters(
   return { counts, minority: new Set(small.flat()) };
 }
 
-/** Those that answer, and are not stuck. */
-export function workingIds({ nodes }: Pick<ClusterReport, "nodes">): NodeId[] {
-  return nodes.filter((node) => node.role !== null && !isStuck(node)).map(({ id }) => id);
+/** Those that answer, and are neither stuck nor lagging. */
+export function workingIds({ nodes, lagging }: Pick<ClusterReport, "nodes" | "lagging">): NodeId[] {
+  return nodes
+    .filter((node) => node.role !== null && !isStuck(node) && !lagging.includes(node.id))
+    .map(({ id }) => id);
 }
 
 function clusterHealth({
@@ -175,8 +184,13 @@ function clusterHealth({
 /**
  * Judges the cluster only by what its nodes said, not by what was planned. Everything that shows a
  * cluster's health takes it from here.
+ *
+ * @param knownLagging Replaces what the leader reports, for a forecast in which the leader is gone.
  */
-export function reportCluster(observations: readonly NodeObservation[]): ClusterReport {
+export function reportCluster(
+  observations: readonly NodeObservation[],
+  knownLagging?: readonly NodeId[],
+): ClusterReport {
   const { members, nodes: known } = identifyNodes(observations);
   const statuses = known.map(statusOf).filter((status) => status !== null);
   const leaders = statuses.filter((status) => status.role === "leader");
@@ -188,7 +202,13 @@ export function reportCluster(observations: readonly NodeObservation[]): Cluster
   const { counts, minority } = countVoters(voterIds, statuses, cuts);
   const leader = newestOf(leaders.filter(({ nodeId }) => !minority.has(nodeId)));
   const highestCommit = Math.max(0, ...statuses.map((status) => status.commitIndex));
-  const nodes = known.map((node) => reportNode(node, { leader, highestCommit, cuts, minority }));
+  const lagging = knownLagging ?? laggingVoters(leader);
+  const whole = { leader, highestCommit, cuts, minority, lagging };
+  const nodes = known.map((node) => reportNode(node, whole));
+  const working = workingIds({ nodes, lagging });
+  const brokenLinks = missingLinks(
+    statuses.filter(({ nodeId }) => working.includes(nodeId) && groups.flat().includes(nodeId)),
+  ).filter(({ from, to }) => !cutFromOf(from, cuts).includes(to));
   const found = {
     clusterId: newest?.clusterId ?? null,
     nodes,
@@ -196,7 +216,9 @@ export function reportCluster(observations: readonly NodeObservation[]): Cluster
     leader: nodes.find((node) => node.id === leader?.nodeId) ?? null,
     term: newest?.currentTerm ?? null,
     ...counts,
-    lossesSafe: safeLosses(groups, workingIds({ nodes }), cuts),
+    lossesSafe: safeLosses(groups, working, [...cuts, ...brokenLinks]),
+    lagging,
+    brokenLinks,
     cuts,
   };
   const judged = { ...found, reasons: reasonsOf(found) };

@@ -7,11 +7,13 @@ import { votingGroups } from "./safe-losses.ts";
 function describeVotes({ up, size, together, members, nodes }: ClusterReport): string {
   const [voters = [], old] = votingGroups(members);
   const stuck = nodes.filter((node) => isStuck(node) && voters.includes(node.id));
+  const lagging = nodes.filter(({ health }) => health === "lagging");
   const oldUp = nodes.filter(({ id, role }) => role !== null && old?.includes(id) === true);
   return [
     `${up}/${size} up`,
     ...(together < up ? [`${together} on one side`] : []),
     ...(stuck.length > 0 ? [`${stuck.length} cannot vote`] : []),
+    ...(lagging.length > 0 ? [`${lagging.length} lagging`] : []),
     ...(old === undefined ? [] : [`${oldUp.length}/${old.length} of the old voters`]),
   ].join(", ");
 }

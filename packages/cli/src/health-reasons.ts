@@ -32,6 +32,7 @@ export function reasonsOf(facts: Facts): string[] {
     ...nodes.flatMap((node) => troubleOf(node, facts)),
     ...misunderstandings(nodes, facts),
     ...wrongPlaces(nodes, facts),
+    ...facts.brokenLinks.map(({ from, to }) => `${from} has no connection to ${to}`),
     ...lineFaults(nodes, facts),
     ...nodes.flatMap((node) =>
       (statusOf(node)?.aimedFaults ?? []).map(
@@ -90,6 +91,8 @@ function troubleOf(node: NodeReport, { leader }: Facts): string[] {
       return [`${id} cannot write: ${statusOf(node)?.storageShortage ?? "no space on its disk"}`];
     case "disk stalled":
       return [`the disk of ${id} is stalled`];
+    case "lagging":
+      return [`${id} is not keeping up with the leader`];
     case "stale leader":
       return [`${id} still calls itself leader of term ${term}`];
     default:

@@ -8,9 +8,10 @@ import type { Printer } from "./output/printer.ts";
 import { votingGroups } from "./safe-losses.ts";
 
 /** The cluster as it would be if `id` were down. */
-export function withoutNode({ nodes }: ClusterReport, id: NodeId): ClusterReport {
+export function withoutNode({ nodes, lagging }: ClusterReport, id: NodeId): ClusterReport {
   const gone = { answer: { kind: "refused" }, localState: "down" } as const;
-  return reportCluster(nodes.map((node) => (node.id === id ? { ...node, ...gone } : node)));
+  const left = nodes.map((node) => (node.id === id ? { ...node, ...gone } : node));
+  return reportCluster(left, lagging);
 }
 
 /** Prints the votes, the majority, and what the loss of each node would leave. Returns the same for JSON. */

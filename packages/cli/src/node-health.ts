@@ -1,6 +1,6 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
 
-import { describeCatchUp } from "./catch-up.ts";
+import { describeCatchUp, describeLag } from "./catch-up.ts";
 import type { LocalNodeState } from "./local-cluster/local-cluster.ts";
 import type { StartProgress } from "./local-cluster/start-progress.ts";
 
@@ -32,10 +32,11 @@ export interface NodeObservation {
  * nodes are on its side for a majority. `stale leader`: calls itself leader in an older term than
  * another node's. `retired`: a member no more, and it knows. `refused`: others do not talk to it,
  * because its data is not what it was. `lost data`: it ran, and its data is gone: it cannot come
- * back by its name.
+ * back by its name. `lagging`: a voter that follows the leader, but is not keeping up with its log.
  */
 export type NodeHealth =
   | "ok"
+  | "lagging"
   | "no leader"
   | "stale leader"
   | "minority"
@@ -132,6 +133,8 @@ export function noteOf(
       return "connected, no answer: paused or stuck";
     case "unreachable":
       return node.answer.kind === "unreachable" ? node.answer.detail : "";
+    case "lagging":
+      return describeLag(leader, node.id);
     case "stale leader":
       return "old term: cannot commit";
     case "minority":

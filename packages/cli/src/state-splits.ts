@@ -28,7 +28,9 @@ function alarmsAbout(leader: NodeReport, members: readonly NodeReport[]): Split[
     alarmed.some((other) => node === other || isSame(node, other)),
   );
   const passesChecks = (node: NodeReport): boolean =>
-    node.health === "ok" && node.leaderId === leader.id && alarmOf(node) === null;
+    ["ok", "lagging"].includes(node.health) &&
+    node.leaderId === leader.id &&
+    alarmOf(node) === null;
   const along = members.filter(
     (node) => !against.includes(node) && (isLikeLeader(node) || passesChecks(node)),
   );

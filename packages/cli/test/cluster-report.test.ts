@@ -1,12 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type { MemberRole, NodeStatus } from "@quorate/wire";
+import type { MemberRole, NodeStatus, PeerStatus } from "@quorate/wire";
 
 import type { NodeObservation } from "../src/node-health.ts";
 import { CatchUp, isSettled, movesOf } from "../src/cluster-progress.ts";
 import { reportCluster } from "../src/cluster-report.ts";
 import { describeHealth, describeMissing, repairCommands } from "../src/cluster-wording.ts";
+import { withoutNode } from "../src/loss-plan.ts";
 import { admissionOf, isOut } from "../src/member-progress.ts";
 import { statusOf } from "./dash/synthetic.ts";
 
@@ -394,4 +395,38 @@ test("report: what moves is of nodes that are not level, and a new term is none"
   const unled = (currentTerm: number): NodeObservation =>
     answered("n1", { role: "candidate", leaderId: null, currentTerm });
   assert.equal(moves(unled(4)), moves(unled(5)));
+});
+
+function peerOf(id: string, facts: Partial<PeerStatus> = {}): PeerStatus {
+  const replication = { matchIndex: 4, nextIndex: 5, replication: null, inFlightEntries: 0 };
+  const contact = { connected: true, lastContactMs: 1, roundTripMs: 1, refusal: null };
+  const catchUp = { snapshotOffset: null, snapshotBytes: null, catchUpRounds: null };
+  return { id, ...replication, ...contact, ...catchUp, ...facts };
+}
+
+test("report: a voter that answers but does not keep up makes no loss safe", () => {
+  const peers = [peerOf("n2"), peerOf("n3", { lagging: true, matchIndex: 2 })];
+  const leader = answered("n1", { role: "leader", peers });
+  const report = reportCluster([leader, answered("n2"), answered("n3")]);
+  assert.equal(
+    describeHealth(report).text,
+    "degraded: leader n1, term 2. 3/3 up, 1 lagging; no more loss is safe. n3 is not keeping up with the leader.",
+  );
+  assert.equal(report.nodes[2]?.note, "has confirmed 2 of 4 entries");
+  const left = ["n1", "n2", "n3"].map((id) => withoutNode(report, id).lossesSafe);
+  assert.deepEqual(left, [-1, -1, 0]);
+  const leaderless = answered("n3", { leaderId: null });
+  assert.equal(reportCluster([leader, answered("n2"), leaderless]).lossesSafe, 0);
+});
+
+test("report: the leader cannot be spared while its followers do not reach each other", () => {
+  const reportAfter = (uptimeMs: number) =>
+    reportCluster([
+      LEADER,
+      answered("n2", { uptimeMs: 60_000, peers: [peerOf("n1"), peerOf("n3", { connected: false })] }),
+      answered("n3", { uptimeMs }),
+    ]);
+  const { lossesSafe, reasons } = reportAfter(60_000);
+  assert.deepEqual([lossesSafe, reasons], [0, ["n2 has no connection to n3"]]);
+  assert.equal(reportAfter(100).lossesSafe, 1);
 });

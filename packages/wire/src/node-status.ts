@@ -38,6 +38,8 @@ export interface PeerStatus {
   readonly catchUpRounds: number | null;
   /** Why the peer refuses this node, and what helps; null: it does not, as far as is known. */
   readonly refusal: string | null;
+  /** This node leads, and the peer is not keeping up with its log. Absent: false. */
+  readonly lagging?: boolean;
 }
 
 /** `stalled`: a write takes longer than an election may. `full`: it waits for space. */

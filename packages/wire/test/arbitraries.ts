@@ -251,6 +251,7 @@ const NODE_STATUS: Shape<NodeStatus> = {
       snapshotBytes: orNull(integer),
       catchUpRounds: orNull(integer),
       refusal: orNull(prose),
+      lagging: fc.boolean(),
     }),
     { maxLength: 4 },
   ),

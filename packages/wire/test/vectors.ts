@@ -67,6 +67,7 @@ const LATER_PEER = {
   snapshotBytes: null,
   catchUpRounds: null,
   refusal: null,
+  lagging: false,
 } as const;
 
 /** Names of a status that a sender may leave out. */

@@ -228,6 +228,7 @@ function conditionOf(
     case "minority":
       return "cutOff";
     case "ok":
+    case "lagging":
     case "no leader":
     case "disk stalled":
     case "disk full":

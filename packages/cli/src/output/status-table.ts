@@ -25,6 +25,7 @@ const COLUMNS: readonly TableColumn[] = [
 /** How each health is painted. */
 export const HEALTH_TONES: Readonly<Record<NodeHealth, Tone>> = {
   ok: "good",
+  lagging: "warning",
   "no leader": "warning",
   "stale leader": "warning",
   minority: "warning",

@@ -41,6 +41,8 @@ export interface MembershipOptions {
   readonly ask: (id: NodeId, address: string) => Promise<ProbeAnswer>;
   /** How a member came when it was let in last, or this node was started; null: it never was. */
   readonly startOf: (id: NodeId) => PeerStart | null;
+  /** Whether a follower is not keeping up with the log. */
+  readonly isLagging: (id: NodeId) => boolean;
   /** Calls `fn` in a later turn of the loop. */
   readonly soon: (fn: () => void) => void;
   /** A replacement that was begun here came to this end. */
@@ -185,7 +187,8 @@ export class Membership {
     done: (outcome: MembersOutcome) => void,
   ): void {
     const view = this.#options.view();
-    const arithmetic = describeQuorum(view, this.#options.nodeId, votersAtLast);
+    const { nodeId, isLagging } = this.#options;
+    const arithmetic = describeQuorum(view, nodeId, votersAtLast, isLagging);
     const told = [...steps, ...arithmetic.lines];
     if (!force && arithmetic.lossesAfter < 0) {
       done(refused("quorumAtRisk", `it would cost the quorum: ${arithmetic.after}`));

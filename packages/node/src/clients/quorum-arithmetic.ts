@@ -14,22 +14,27 @@ export interface QuorumArithmetic {
 
 /**
  * Counts the votes that a change to `voters` leaves, for a leader with this `view`. Whoever has
- * not answered the leader for an election timeout counts as lost; but not a newcomer: it has no vote
- * before it has caught up.
+ * not answered the leader for an election timeout counts as lost, and so does a voter that is lagging.
+ * A newcomer does not: it has no vote before it has caught up.
  */
 export function describeQuorum(
   view: RaftView,
   nodeId: NodeId,
   voters: readonly NodeId[],
+  isLagging: (id: NodeId) => boolean = () => false,
 ): QuorumArithmetic {
   const live = new Set(view.peers.filter((peer) => peer.recentlyActive).map(({ id }) => id));
   live.add(nodeId);
-  const before = votesOf(view.configuration.voters, live);
+  const lagging = view.configuration.voters.filter((id) => live.has(id) && isLagging(id));
+  const before = votesOf(view.configuration.voters, live, lagging);
   const known = new Set(view.peers.map(({ id }) => id));
-  const after = votesOf(voters, new Set([...live, ...voters.filter((id) => !known.has(id))]));
+  const newcomers = voters.filter((id) => !known.has(id));
+  const after = votesOf(voters, new Set([...live, ...newcomers]), lagging);
   const changes = !sameVoters(view.configuration.voters, voters);
   if (!changes) {
-    return { lines: [`votes: ${before.text}`], after: before.text, lossesAfter: before.losses };
+    // Lag is no reason to refuse such a change: a corrected address may be its cure.
+    const lossesAfter = before.losses + lagging.length;
+    return { lines: [`votes: ${before.text}`], after: before.text, lossesAfter };
   }
   return {
     lines: [
@@ -47,13 +52,17 @@ export function describeQuorum(
 function votesOf(
   voters: readonly NodeId[],
   live: ReadonlySet<NodeId>,
+  lagging: readonly NodeId[],
 ): { readonly text: string; readonly losses: number } {
   const silent = voters.filter((id) => !live.has(id));
   const majority = majorityOf(voters.length);
-  const losses = voters.length - silent.length - majority;
+  const behind = voters.filter((id) => lagging.includes(id));
+  const losses = voters.length - silent.length - behind.length - majority;
   const answer = `${voters.length - silent.length} of ${voters.length} voters answer`;
   const missing = silent.length === 0 ? "" : ` (not ${silent.join(", ")})`;
-  return { text: `${answer}${missing}, ${majority} are a majority; ${safe(losses)}`, losses };
+  const lag = behind.length === 0 ? "" : `, ${behind.join(" and ")} cannot keep up`;
+  const text = `${answer}${missing}${lag}, ${majority} are a majority; ${safe(losses)}`;
+  return { text, losses };
 }
 
 function safe(losses: number): string {

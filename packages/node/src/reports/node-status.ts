@@ -78,6 +78,7 @@ export interface StatusSources {
   readonly aimedFaults: readonly AimedFault[];
   readonly addressOf: (id: NodeId) => string | null;
   readonly contactOf: (id: NodeId) => PeerContact;
+  readonly isLagging: (id: NodeId) => boolean;
 }
 
 /** Puts together what a node reports about itself. */
@@ -157,6 +158,7 @@ function peerStatuses(sources: StatusSources): PeerStatus[] {
       id,
       ...replicationStatus(byId.get(id), snapshots.sending.get(id)),
       ...contactStatus(contactOf(id)),
+      lagging: sources.isLagging(id),
     }));
 }
 

@@ -15,6 +15,7 @@ import type { StoreLevel } from "../kv/kv-state.ts";
 import { STORE_LIMITS } from "../kv/store-limits.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
 import { StoreQuota } from "../clients/store-quota.ts";
+import { LagWatch } from "../reports/lag-watch.ts";
 import { StoreWatch } from "../reports/store-watch.ts";
 import type { Shortage } from "../storage/index.ts";
 import type { PeerStart } from "../transport/peer-admission.ts";
@@ -83,6 +84,7 @@ export class NodeAssembly {
   readonly #housekeeper: Housekeeper;
   readonly #storeLimits: StoreLimits;
   readonly #storeWatch: StoreWatch;
+  readonly #lag: LagWatch;
   #listener: Listener | null = null;
 
   constructor(options: NodeAssemblyOptions) {
@@ -128,6 +130,11 @@ export class NodeAssembly {
       wallMs: options.wallMs,
       trace: options.trace ?? null,
       faults: this.#aimed,
+    });
+    this.#lag = new LagWatch({
+      electionTimeoutMs: identity.electionTimeoutMs,
+      tickIntervalMs: options.tickIntervalMs,
+      nowMs: () => clock.nowMs(),
     });
     this.driver = this.#createDriver();
     this.#membership = this.#createMembership();
@@ -202,6 +209,7 @@ export class NodeAssembly {
       snapshots: this.driver.snapshotStatus(),
       addressOf: (id) => this.#addressOf(id),
       contactOf: (id) => this.transport.contact(id),
+      isLagging: (id) => this.#lag.isLagging(id),
       gauges: this.#gauges(),
       storageState: this.#storageState(),
       storageShortage: this.#shortage()?.what ?? null,
@@ -295,6 +303,7 @@ export class NodeAssembly {
         this.telemetry.source,
         this.telemetry,
         this.#lab,
+        this.#lag,
         this.#watchMembers(),
         this.#createOriginKeeper(),
         // The driver comes before the parts that use it.
@@ -532,6 +541,7 @@ export class NodeAssembly {
           address,
         ),
       startOf: (id) => this.#startOf(id),
+      isLagging: (id) => this.#lag.isLagging(id),
       view: () => this.driver.view(),
       changeMembers: (target, options, done) => this.driver.changeMembers(target, options, done),
       addressOf: (id) => this.#addressOf(id),

@@ -68,6 +68,7 @@ function rig() {
   const asked: { target: ConfigurationTarget; done: (outcome: ChangeOutcome) => void }[] = [];
   const replaced: (string | null)[] = [];
   const outcomes: MembersOutcome[] = [];
+  const lagging = new Set<string>();
   const state: { view: RaftView; answer: ProbeAnswer } = {
     view: leading(MEMBERS, 10, [peer("n2", 10), peer("n3", 10)]),
     answer: { kind: "noAnswer", code: "refused", reason: "is free" },
@@ -79,6 +80,7 @@ function rig() {
     addressOf: () => null,
     ask: () => Promise.resolve(state.answer),
     startOf: () => null,
+    isLagging: (id) => lagging.has(id),
     soon: (turn) => turns.push(turn),
     onReplaced: (_id, _withId, failure) => replaced.push(failure),
   });
@@ -102,7 +104,7 @@ function rig() {
     state.view = view;
     membership.observe(view);
   };
-  return { state, membership, turns, asked, outcomes, replaced, ask, see };
+  return { state, lagging, membership, turns, asked, outcomes, replaced, ask, see };
 }
 
 const REPLACE: MembersChange = {
@@ -276,4 +278,18 @@ test("an address is judged by the members as they are when its answer has come",
   const [outcome] = outcomes;
   assert.ok(outcome?.kind === "refused" && membership !== null);
   assert.deepEqual([outcome.code, outcome.leaderId], ["notLeader", "n3"]);
+});
+
+test("remove: a voter is not removed if the rest would depend on one that is lagging", async () => {
+  const { lagging, asked, outcomes, ask } = rig();
+  lagging.add("n3");
+  await ask({ kind: "remove", id: "n2" });
+  const [outcome] = outcomes;
+  assert.ok(outcome?.kind === "refused" && outcome.code === "quorumAtRisk");
+  assert.match(outcome.message ?? "", /n3 cannot keep up/u);
+  await ask({ kind: "remove", id: "n3" });
+  assert.deepEqual(
+    asked.map(({ target }) => target.voters),
+    [["n1", "n2"]],
+  );
 });

@@ -4,11 +4,12 @@ import { dirname, join } from "node:path";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 import type { ChangeMembersReply, ErrorReply, MembersChange, NodeStatus } from "@quorate/wire";
+import { QuorateClient } from "@quorate/wire/client";
 import type { NodeConfig } from "../../src/config/node-config.ts";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { freePorts } from "../harness/free-ports.ts";
-import { eventually } from "../harness/eventually.ts";
+import { eventually, until } from "../harness/eventually.ts";
 import { hasOrigin, leaderOf, localConfigs, startOne } from "./local-servers.ts";
 import { bytes, RawClient } from "./raw-client.ts";
 
@@ -373,4 +374,26 @@ test("members: a wrong address that was forced while one of three is down is tak
   const reply = await change(t, servers, { ...mistake, address: right });
   assert.equal(reply.type, "ChangeMembersReply", JSON.stringify(reply));
   assert.equal(addressOf(await leaderOf(servers), id), right);
+});
+
+test("members: the leader reports a follower whose replies are lost as lagging, until they arrive", async (t) => {
+  const configs = (await localConfigs(t, 3)).map((config) => ({ ...config, allowFaults: true }));
+  const servers = await Promise.all(configs.map((config) => startOne(t, config)));
+  const { nodeId: id, address } = followerOf({
+    configs,
+    servers,
+    leader: await leaderOf(servers),
+  }).status();
+  const isReported = (): boolean =>
+    servers.some((server) =>
+      server.status().peers.some((peer) => peer.id === id && peer.lagging === true),
+    );
+  await using client = new QuorateClient({ endpoints: [address], timeoutMs: 30_000 });
+  const lost = configs
+    .filter(({ nodeId }) => nodeId !== id)
+    .map(({ nodeId: peer }) => ({ peer, direction: "to", dropRate: 1, delayMs: 0 }) as const);
+  await client.setFaults(address, lost, 600_000);
+  await until("the lag to be reported", isReported);
+  await client.setFaults(address, [], 0);
+  await until("the follower to count again", () => !isReported());
 });

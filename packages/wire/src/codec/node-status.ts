@@ -68,6 +68,7 @@ const PEER: Shape<PeerStatus> = {
     orNull((value, field) => asText(value, field, TEXT_MAX_UNITS)),
     null,
   ),
+  lagging: orAbsent(asBoolean, false),
 };
 
 const TERM_RUN: Shape<TermRun> = { term: asInteger, count: asInteger };

@@ -1,0 +1,96 @@
+import type { LogIndex, NodeId } from "@quorate/wire";
+import type { PeerView, RaftView } from "../raft/index.ts";
+
+/** A follower may take this long, or three election timeouts, to store what is committed. */
+const LAG_LIMIT_MIN_MS = 1000;
+const LAG_LIMIT_ELECTIONS = 3;
+
+/**
+ * It may take this many times longer for an entry that is not committed. The other followers have not
+ * stored that entry either, so it is probably a large one on a slow network.
+ */
+const UNCOMMITTED_FACTOR = 10;
+
+export interface LagWatchOptions {
+  readonly electionTimeoutMs: number;
+  readonly tickIntervalMs: number;
+  readonly nowMs: () => number;
+}
+
+interface Follower {
+  /** The current round ends when the follower has stored this index. */
+  targetIndex: LogIndex;
+  roundStartMs: number;
+  wasLastRoundLate: boolean;
+  matchIndex: LogIndex;
+  /** When `matchIndex` last grew, or was the end of the leader's log. */
+  progressMs: number;
+  isLagging: boolean;
+}
+
+/**
+ * Finds the followers that a leader could not commit with in reasonable time. Replying to heartbeats
+ * proves too little: a path that drops large packets passes heartbeats and no entries.
+ *
+ * Lag is measured in time, because a number of entries means nothing without the write rate. As for a
+ * learner (Diss. §4.2.1), a round lasts until the follower has what was committed at its start.
+ */
+export class LagWatch {
+  readonly #options: LagWatchOptions;
+  readonly #limitMs: number;
+  readonly #followers = new Map<NodeId, Follower>();
+
+  constructor(options: LagWatchOptions) {
+    this.#options = options;
+    this.#limitMs = Math.max(LAG_LIMIT_MIN_MS, LAG_LIMIT_ELECTIONS * options.electionTimeoutMs);
+  }
+
+  /** Always false on a node that does not lead. */
+  isLagging(id: NodeId): boolean {
+    return this.#followers.get(id)?.isLagging ?? false;
+  }
+
+  /** Called after every step of the driver, and so at least once per tick. */
+  onStep(before: RaftView, view: RaftView): void {
+    if (view.currentTerm !== before.currentTerm) this.#followers.clear();
+    const nowMs = this.#options.nowMs();
+    for (const peer of view.peers) this.#update(peer, view, nowMs);
+    if (this.#followers.size === view.peers.length) return;
+    for (const id of this.#followers.keys()) {
+      if (!view.peers.some((peer) => peer.id === id)) this.#followers.delete(id);
+    }
+  }
+
+  #update(peer: PeerView, { commitIndex, lastLogIndex }: RaftView, nowMs: number): void {
+    const { matchIndex } = peer;
+    const follower = this.#followers.get(peer.id) ?? this.#add(peer, commitIndex, nowMs);
+    const isRoundLate = nowMs - follower.roundStartMs > this.#limitMs;
+    if (matchIndex >= follower.targetIndex) {
+      // A follower that stays far behind completes rounds too, and must not look healthy after each.
+      follower.wasLastRoundLate = isRoundLate;
+      follower.targetIndex = commitIndex;
+      follower.roundStartMs = nowMs;
+    }
+    if (matchIndex >= commitIndex) follower.wasLastRoundLate = false;
+    if (matchIndex > follower.matchIndex || matchIndex >= lastLogIndex) follower.progressMs = nowMs;
+    follower.matchIndex = matchIndex;
+
+    const isBehind = matchIndex < commitIndex && (isRoundLate || follower.wasLastRoundLate);
+    const isStalled = nowMs - follower.progressMs > UNCOMMITTED_FACTOR * this.#limitMs;
+    const isSilent = peer.silentTicks * this.#options.tickIntervalMs > this.#limitMs;
+    follower.isLagging = isBehind || isStalled || isSilent || peer.state === "snapshot";
+  }
+
+  #add({ id, matchIndex }: PeerView, targetIndex: LogIndex, nowMs: number): Follower {
+    const follower = {
+      targetIndex,
+      roundStartMs: nowMs,
+      wasLastRoundLate: false,
+      matchIndex,
+      progressMs: nowMs,
+      isLagging: false,
+    };
+    this.#followers.set(id, follower);
+    return follower;
+  }
+}

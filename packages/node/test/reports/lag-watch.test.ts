@@ -1,0 +1,72 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { PeerView, RaftView } from "../../src/raft/index.ts";
+import { LagWatch } from "../../src/reports/lag-watch.ts";
+
+const STEP_MS = 100;
+
+type Moment = Partial<PeerView> &
+  Pick<RaftView, "commitIndex"> & { readonly lastLogIndex?: number };
+
+/** Steps a leader with one follower through `durationMs`, and returns the times at which it was lagging. */
+function laggingTimes(durationMs: number, momentAt: (nowMs: number) => Moment): number[] {
+  let nowMs = 0;
+  const watch = new LagWatch({ electionTimeoutMs: 300, tickIntervalMs: 10, nowMs: () => nowMs });
+  const times: number[] = [];
+  for (; nowMs <= durationMs; nowMs += STEP_MS) {
+    const { commitIndex, lastLogIndex = commitIndex, ...facts } = momentAt(nowMs);
+    const peer = { id: "n2", matchIndex: 0, state: "replicate", silentTicks: 0, ...facts };
+    const view = {
+      currentTerm: 1,
+      commitIndex,
+      lastLogIndex,
+      peers: [peer],
+    } as unknown as RaftView;
+    watch.onStep(view, view);
+    if (watch.isLagging("n2")) times.push(nowMs);
+  }
+  return times;
+}
+
+function everyStep(fromMs: number, toMs: number): number[] {
+  return Array.from({ length: (toMs - fromMs) / STEP_MS + 1 }, (_, at) => fromMs + at * STEP_MS);
+}
+
+test("lag: a follower that is always many entries but only a moment behind keeps up", () => {
+  const busy = (nowMs: number): Moment => ({
+    commitIndex: 100 * (nowMs + 300),
+    matchIndex: 100 * nowMs,
+  });
+  assert.deepEqual(laggingTimes(30_000, busy), []);
+});
+
+test("lag: one missing entry counts after a second, although heartbeats pass, and until it is stored", () => {
+  const times = laggingTimes(30_000, (nowMs) => ({
+    commitIndex: nowMs < 15_000 ? 5 : 6,
+    matchIndex: nowMs < 20_000 ? 5 : 6,
+  }));
+  assert.deepEqual(times, everyStep(16_100, 19_900));
+});
+
+test("lag: a follower that advances but stays seconds behind is lagging without a gap", () => {
+  const times = laggingTimes(20_000, (nowMs) => ({ commitIndex: nowMs + 3000, matchIndex: nowMs }));
+  assert.deepEqual(times, everyStep(1100, 20_000));
+});
+
+test("lag: an entry that no majority has stored counts after ten seconds", () => {
+  const times = laggingTimes(11_000, () => ({ commitIndex: 5, lastLogIndex: 6, matchIndex: 5 }));
+  assert.deepEqual(times, everyStep(10_100, 11_000));
+});
+
+test("lag: a silent follower of an idle leader is lagging, and so is one that needs a snapshot", () => {
+  const silent = (nowMs: number): Moment => ({
+    commitIndex: 5,
+    matchIndex: 5,
+    silentTicks: nowMs / 10,
+  });
+  assert.deepEqual(laggingTimes(1200, silent), [1100, 1200]);
+  assert.deepEqual(
+    laggingTimes(100, () => ({ commitIndex: 5, state: "snapshot" })),
+    [0, 100],
+  );
+});
