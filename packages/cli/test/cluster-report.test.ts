@@ -423,7 +423,10 @@ test("report: the leader cannot be spared while its followers do not reach each 
   const reportAfter = (uptimeMs: number) =>
     reportCluster([
       LEADER,
-      answered("n2", { uptimeMs: 60_000, peers: [peerOf("n1"), peerOf("n3", { connected: false })] }),
+      answered("n2", {
+        uptimeMs: 60_000,
+        peers: [peerOf("n1"), peerOf("n3", { connected: false })],
+      }),
       answered("n3", { uptimeMs }),
     ]);
   const { lossesSafe, reasons } = reportAfter(60_000);

@@ -234,7 +234,9 @@ function faultOfNew(
   if ([...voters, ...learners].includes(id)) return `${id} is a member already`;
   if (retired.includes(id)) return `${id} was a member before, and an id is used once`;
   const other = [...known].find((member) => member[1] === address);
-  return other === undefined ? null : `${address} is the address of ${other[0]}`;
+  if (other === undefined) return null;
+  const replace = `quorate member replace ${other[0]} ${id} ${address}`;
+  return `${address} is the address of ${other[0]}; if that member is lost: ${replace}`;
 }
 
 function withAddress(known: Addresses, id: NodeId, address: string): MemberAddress[] {

@@ -50,11 +50,15 @@ export function elsewhereEvent(peer: NodeId, address: string | null, expected: s
 function membersChanged(before: RaftView, after: RaftView): EventDraft {
   const { configuration, configurationIndex: index } = after;
   const isUndone = index < before.configurationIndex;
+  const moves = configuration.addresses.flatMap(({ id, address }) => {
+    const old = before.configuration.addresses.find((member) => member.id === id);
+    return old === undefined || old.address === address ? [] : [`; ${id} is now at ${address}`];
+  });
   const what = isUndone ? "went back to" : "took over";
   return {
     kind: "membersChanged",
     severity: isUndone ? "warning" : "info",
-    text: `${what} the members of entry ${index}: ${memberText(configuration)}`,
+    text: `${what} the members of entry ${index}: ${memberText(configuration)}${moves.join("")}`,
     details: {
       index,
       previousIndex: before.configurationIndex,

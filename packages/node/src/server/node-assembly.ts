@@ -15,10 +15,8 @@ import type { StoreLevel } from "../kv/kv-state.ts";
 import { STORE_LIMITS } from "../kv/store-limits.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
 import { StoreQuota } from "../clients/store-quota.ts";
-import { LagWatch } from "../reports/lag-watch.ts";
 import { StoreWatch } from "../reports/store-watch.ts";
 import type { Shortage } from "../storage/index.ts";
-import type { PeerStart } from "../transport/peer-admission.ts";
 import { TcpTransport } from "../transport/tcp-transport.ts";
 import { AnswerTurns } from "../clients/answer-turns.ts";
 import { LeadershipWaits } from "../clients/leadership-waits.ts";
@@ -31,11 +29,9 @@ import { AimedFaults } from "../faults/aimed-faults.ts";
 import type { NodeAssemblyOptions } from "./assembly-options.ts";
 import { Introductions } from "./introductions.ts";
 import { elsewhereEvent } from "../reports/member-events.ts";
-import { MemberProbe } from "../clients/member-probe.ts";
-import { addressIn, MemberWatch, peersOf } from "./member-watch.ts";
-import { Membership } from "../clients/membership.ts";
+import { MemberRoster } from "./member-roster.ts";
+import { MemberWatch, peersOf } from "./member-watch.ts";
 import { describeMissingWrite } from "../clients/missing-writes.ts";
-import { knownMembersOf } from "./node-hello.ts";
 import { supportedLevel } from "./supported-level.ts";
 import { lastIndexOf } from "./node-setup.ts";
 import { assembleStatus } from "../reports/node-status.ts";
@@ -45,7 +41,6 @@ import { dueBytes } from "../driver/snapshot-taker.ts";
 import { noteDropped } from "../kv/dropped-memory.ts";
 import { Observers } from "../reports/observers.ts";
 import { RaftDriver } from "../driver/raft-driver.ts";
-import { askWithOrigin } from "./origin-check.ts";
 import { OriginKeeper } from "./origin-keeper.ts";
 import { ReadFreshness } from "../clients/read-freshness.ts";
 import { RequestRouter } from "../clients/request-router.ts";
@@ -70,7 +65,6 @@ export class NodeAssembly {
   readonly #options: NodeAssemblyOptions;
   readonly #startedMs: number;
   readonly #introductions: Introductions;
-  readonly #membership: Membership;
   readonly #freshness: ReadFreshness;
   readonly #faults: FaultSwitch;
   readonly #aimed: AimedFaults | null;
@@ -84,7 +78,7 @@ export class NodeAssembly {
   readonly #housekeeper: Housekeeper;
   readonly #storeLimits: StoreLimits;
   readonly #storeWatch: StoreWatch;
-  readonly #lag: LagWatch;
+  readonly #roster: MemberRoster;
   #listener: Listener | null = null;
 
   constructor(options: NodeAssemblyOptions) {
@@ -131,13 +125,8 @@ export class NodeAssembly {
       trace: options.trace ?? null,
       faults: this.#aimed,
     });
-    this.#lag = new LagWatch({
-      electionTimeoutMs: identity.electionTimeoutMs,
-      tickIntervalMs: options.tickIntervalMs,
-      nowMs: () => clock.nowMs(),
-    });
+    this.#roster = new MemberRoster(options, this);
     this.driver = this.#createDriver();
-    this.#membership = this.#createMembership();
     this.router = this.#createRouter();
     this.#housekeeper = new Housekeeper({
       driver: this.driver,
@@ -194,7 +183,7 @@ export class NodeAssembly {
       details: { bootId: identity.bootId, lastLogIndex: lastIndex, pid: identity.pid },
     });
     const { configuration } = this.driver.view();
-    const peers = peersOf(configuration, identity.nodeId, (id) => this.#toldOf(id));
+    const peers = peersOf(configuration, identity.nodeId, (id) => this.#roster.toldOf(id));
     this.transport.setPeers(peers, []);
     this.driver.start();
   }
@@ -207,9 +196,9 @@ export class NodeAssembly {
       lastApplied: this.driver.lastApplied,
       logTail: this.driver.termRuns(LOG_TAIL_ENTRIES),
       snapshots: this.driver.snapshotStatus(),
-      addressOf: (id) => this.#addressOf(id),
+      addressOf: (id) => this.#roster.addressOf(id),
       contactOf: (id) => this.transport.contact(id),
-      isLagging: (id) => this.#lag.isLagging(id),
+      isLagging: (id) => this.#roster.lag.isLagging(id),
       gauges: this.#gauges(),
       storageState: this.#storageState(),
       storageShortage: this.#shortage()?.what ?? null,
@@ -303,7 +292,7 @@ export class NodeAssembly {
         this.telemetry.source,
         this.telemetry,
         this.#lab,
-        this.#lag,
+        this.#roster,
         this.#watchMembers(),
         this.#createOriginKeeper(),
         // The driver comes before the parts that use it.
@@ -334,7 +323,7 @@ export class NodeAssembly {
     return new RequestRouter({
       driver: this.driver,
       store: this.store,
-      membership: this.#membership,
+      membership: this.#roster.membership,
       telemetry: this.telemetry,
       clock: this.#options.clock,
       sessionTtlMs: this.#options.sessionTtlMs,
@@ -343,7 +332,7 @@ export class NodeAssembly {
       quota: new StoreQuota(this.store, this.#storeLimits),
       status: () => this.status(),
       // A client is sent where the leader was met, should the members have a wrong address of it.
-      addressOf: (id) => this.transport.contact(id).address ?? this.#addressOf(id),
+      addressOf: (id) => this.transport.contact(id).address ?? this.#roster.addressOf(id),
       ageMs: () => this.#freshness.ageMs(this.driver.live, this.driver.lastApplied),
       missingWrite: (key, isFound) => {
         const { lastApplied } = this.driver;
@@ -440,22 +429,6 @@ export class NodeAssembly {
     return count;
   }
 
-  /** As the members agreed on it, or else as this node was told when it was started. */
-  #addressOf(id: NodeId): string | null {
-    const { configuration } = this.driver.view();
-    return addressIn(configuration, id) ?? this.#toldOf(id);
-  }
-
-  #startOf(id: NodeId): PeerStart | null {
-    const { identity, directory } = this.#options;
-    if (id !== identity.nodeId) return directory.peerIdentity(id);
-    return { ...identity, bootNumber: directory.identity.bootNumber };
-  }
-
-  #toldOf(id: NodeId): string | null {
-    return this.#options.directory.addresses.get(id) ?? null;
-  }
-
   #shortage(): Shortage | null {
     return this.#aimed?.disk.shortage ?? this.#options.directory.shortage();
   }
@@ -469,7 +442,7 @@ export class NodeAssembly {
   #watchMembers(): MemberWatch {
     return new MemberWatch({
       nodeId: this.#options.identity.nodeId,
-      toldOf: (id) => this.#toldOf(id),
+      toldOf: (id) => this.#roster.toldOf(id),
       setPeers: (peers, retired) => this.transport.setPeers(peers, retired),
       freshness: this.#freshness,
       view: () => this.driver.live,
@@ -481,7 +454,7 @@ export class NodeAssembly {
       onRestored: () => this.#watches.restored(),
       onReceived: (from, message) => this.#introductions.received(from, message),
       onStep: (view) => {
-        this.#membership.observe(view);
+        this.#roster.membership.observe(view);
         this.#shortages.look();
         this.#leadershipWaits.observe(view.role === "leader");
       },
@@ -517,43 +490,6 @@ export class NodeAssembly {
       onKnown: () => {
         this.#introductions.recheckPeers();
         this.#updateClients();
-      },
-    });
-  }
-
-  #createMembership(): Membership {
-    const { identity, stack } = this.#options;
-    const isCutOff = (id: NodeId): boolean => this.transport.isCutOff(id);
-    const probe = new MemberProbe({ ...identity, stack, isCutOff });
-    return new Membership({
-      nodeId: identity.nodeId,
-      ask: (id, address) =>
-        askWithOrigin(
-          {
-            ask: (...place) => probe.ask(...place),
-            own: () => ({
-              ...identity,
-              ...knownMembersOf(this.driver.view()),
-              level: this.store.level,
-            }),
-          },
-          id,
-          address,
-        ),
-      startOf: (id) => this.#startOf(id),
-      isLagging: (id) => this.#lag.isLagging(id),
-      view: () => this.driver.view(),
-      changeMembers: (target, options, done) => this.driver.changeMembers(target, options, done),
-      addressOf: (id) => this.#addressOf(id),
-      soon: (fn) => this.#options.clock.soon(fn),
-      onReplaced: (id, withId, failure) => {
-        const place = `${withId} in the place of ${id}`;
-        this.telemetry.emit({
-          kind: "membersChanged",
-          severity: failure === null ? "good" : "warning",
-          text: failure === null ? `put ${place}` : `gave up putting ${place}: ${failure}`,
-          details: { id, withId },
-        });
       },
     });
   }

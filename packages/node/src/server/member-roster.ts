@@ -1,0 +1,112 @@
+import type { NodeId } from "@quorate/wire";
+import { MemberProbe } from "../clients/member-probe.ts";
+import { Membership } from "../clients/membership.ts";
+import type { RaftDriver } from "../driver/raft-driver.ts";
+import type { KvResult } from "../kv/kv-result.ts";
+import type { RaftView } from "../raft/index.ts";
+import { LagWatch } from "../reports/lag-watch.ts";
+import type { Telemetry } from "../reports/telemetry.ts";
+import type { PeerStart } from "../transport/peer-admission.ts";
+import type { TcpTransport } from "../transport/tcp-transport.ts";
+import { AddressKeeper } from "./address-keeper.ts";
+import type { NodeAssemblyOptions } from "./assembly-options.ts";
+import { addressIn } from "./member-watch.ts";
+import { knownMembersOf } from "./node-hello.ts";
+import { askWithOrigin } from "./origin-check.ts";
+
+/** The parts of the node that are used. `driver` is not read before the first step. */
+interface NodeParts {
+  readonly driver: RaftDriver<KvResult>;
+  readonly transport: TcpTransport;
+  readonly telemetry: Telemetry;
+}
+
+/** What a node knows of the members (where they are, whether they keep up), and how it changes them. */
+export class MemberRoster {
+  readonly membership: Membership;
+  readonly lag: LagWatch;
+  readonly #options: NodeAssemblyOptions;
+  readonly #node: NodeParts;
+  readonly #probe: MemberProbe;
+  readonly #addresses: AddressKeeper;
+
+  constructor(options: NodeAssemblyOptions, node: NodeParts) {
+    const { identity, stack, clock, tickIntervalMs } = options;
+    const nowMs = (): number => clock.nowMs();
+    const isCutOff = (id: NodeId): boolean => node.transport.isCutOff(id);
+    this.#options = options;
+    this.#node = node;
+    this.#probe = new MemberProbe({ ...identity, stack, isCutOff });
+    this.lag = new LagWatch({
+      electionTimeoutMs: identity.electionTimeoutMs,
+      tickIntervalMs,
+      nowMs,
+    });
+    this.membership = this.#createMembership();
+    const own = { bootId: identity.bootId, advertiseAddress: identity.address };
+    this.#addresses = new AddressKeeper({
+      nowMs,
+      advertisementOf: (id) => (id === identity.nodeId ? own : node.transport.callOf(id)),
+      toldOf: (id) => this.toldOf(id),
+      probe: (id, address) => this.#probe.ask(id, address),
+      change: (request, done) => this.membership.change(request, done),
+    });
+  }
+
+  onStep(before: RaftView, after: RaftView): void {
+    this.lag.onStep(before, after);
+    this.#addresses.onStep(before, after);
+  }
+
+  /** The address in the configuration, or else the one that this node was started with. */
+  addressOf(id: NodeId): string | null {
+    return addressIn(this.#node.driver.view().configuration, id) ?? this.toldOf(id);
+  }
+
+  /** The address that this node was started with. */
+  toldOf(id: NodeId): string | null {
+    return this.#options.directory.addresses.get(id) ?? null;
+  }
+
+  #startOf(id: NodeId): PeerStart | null {
+    const { identity, directory } = this.#options;
+    if (id !== identity.nodeId) return directory.peerIdentity(id);
+    return { ...identity, bootNumber: directory.identity.bootNumber };
+  }
+
+  #createMembership(): Membership {
+    const { identity } = this.#options;
+    return new Membership({
+      nodeId: identity.nodeId,
+      ask: (id, address) =>
+        askWithOrigin(
+          {
+            ask: (...place) => this.#probe.ask(...place),
+            own: () => ({
+              ...identity,
+              ...knownMembersOf(this.#node.driver.view()),
+              level: this.#options.store.level,
+            }),
+          },
+          id,
+          address,
+        ),
+      startOf: (id) => this.#startOf(id),
+      isLagging: (id) => this.lag.isLagging(id),
+      view: () => this.#node.driver.view(),
+      changeMembers: (target, options, done) =>
+        this.#node.driver.changeMembers(target, options, done),
+      addressOf: (id) => this.addressOf(id),
+      soon: (fn) => this.#options.clock.soon(fn),
+      onReplaced: (id, withId, failure) => {
+        const place = `${withId} in the place of ${id}`;
+        this.#node.telemetry.emit({
+          kind: "membersChanged",
+          severity: failure === null ? "good" : "warning",
+          text: failure === null ? `put ${place}` : `gave up putting ${place}: ${failure}`,
+          details: { id, withId },
+        });
+      },
+    });
+  }
+}

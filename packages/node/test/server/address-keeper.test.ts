@@ -1,0 +1,65 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { Hello, MembersChange } from "@quorate/wire";
+import { configurationOf } from "@quorate/wire";
+import type { RaftView } from "../../src/raft/index.ts";
+import { AddressKeeper } from "../../src/server/address-keeper.ts";
+
+const MOVE: MembersChange = { kind: "updateAddress", id: "n2", address: "advertised:1" };
+
+function leading(address: string): RaftView {
+  const configuration = {
+    ...configurationOf({ voters: ["n2"] }),
+    addresses: [{ id: "n2", address }],
+  };
+  return { role: "leader", configuration, configurationIndex: 1 } as unknown as RaftView;
+}
+
+/** A leader whose configuration has n2 at `address`, while n2 advertises another. */
+function leaderWith(address: string, answers: (probeCount: number) => boolean) {
+  const state = { view: leading(address), bootId: "first", nowMs: 0, probeCount: 0 };
+  const proposed: MembersChange[] = [];
+  const keeper = new AddressKeeper({
+    nowMs: () => state.nowMs,
+    advertisementOf: () => ({ bootId: state.bootId, advertiseAddress: "advertised:1" }),
+    toldOf: () => null,
+    probe: () =>
+      Promise.resolve(
+        answers((state.probeCount += 1))
+          ? { kind: "answered", hello: {} as Hello }
+          : { kind: "noAnswer", code: "timeout", reason: "" },
+      ),
+    change: ({ change }) => proposed.push(change),
+  });
+  const runForAMinute = async (): Promise<void> => {
+    for (const endMs = state.nowMs + 60_000; state.nowMs < endMs; state.nowMs += 100) {
+      keeper.onStep(state.view, state.view);
+      await nextTurn();
+    }
+  };
+  return { keeper, state, proposed, runForAMinute };
+}
+
+test("addresses: one that works stays, despite single failed probes, until it stops working", async () => {
+  let isForwarded = true;
+  const { proposed, runForAMinute } = leaderWith(
+    "proxy:1",
+    (count) => isForwarded && count % 2 === 0,
+  );
+  await runForAMinute();
+  assert.deepEqual(proposed, []);
+  isForwarded = false;
+  await runForAMinute();
+  assert.deepEqual(proposed, [MOVE]);
+});
+
+test("addresses: one that was set ahead of a move stays until the member restarts", async () => {
+  const { keeper, state, proposed, runForAMinute } = leaderWith("future:1", () => false);
+  keeper.onStep(leading("advertised:1"), state.view);
+  await runForAMinute();
+  assert.deepEqual(proposed, []);
+  state.bootId = "second";
+  await runForAMinute();
+  assert.deepEqual(proposed, [MOVE]);
+});
