@@ -6,8 +6,15 @@ import type { CommandEnvelope, KeyChange } from "../kv/kv-command.ts";
 import type { KvResult } from "../kv/kv-result.ts";
 import { assert } from "../raft/index.ts";
 import type { ClusterClock } from "./cluster-clock.ts";
+import type { Refusal } from "./refusal.ts";
 
-type Settle<Waiter> = (waiter: Waiter, outcome: ProposalOutcome<KvResult>) => void;
+/** The waiter of each change is either settled or refused, once. */
+interface BatchHandlers<Waiter> {
+  /** Checked when the batch is proposed: the disk may have filled since its changes were admitted. */
+  readonly refuseByDisk: () => Refusal | null;
+  readonly refuse: (waiter: Waiter, refusal: Refusal) => void;
+  readonly settle: (waiter: Waiter, outcome: ProposalOutcome<KvResult>) => void;
+}
 
 /** What is larger by itself gains nothing by company. */
 const GATHERED_MAX_BYTES: number = 64 * 1024;
@@ -22,21 +29,20 @@ const CHANGE_OVERHEAD_BYTES = 64;
 export class GatheredChanges<Waiter> {
   readonly #driver: Pick<RaftDriver<KvResult>, "propose" | "live" | "beforeNextBatch">;
   readonly #clusterClock: ClusterClock;
-  readonly #settle: Settle<Waiter>;
+  readonly #handlers: BatchHandlers<Waiter>;
   #changes: (KeyChange & CommandEnvelope)[] = [];
   #waiters: Waiter[] = [];
   #sizeBytes = 0;
   readonly #propose = (): void => this.propose();
 
-  /** `settle` is called once for the waiter of each change, later. */
   constructor(
     driver: Pick<RaftDriver<KvResult>, "propose" | "live" | "beforeNextBatch">,
     clusterClock: ClusterClock,
-    settle: Settle<Waiter>,
+    handlers: BatchHandlers<Waiter>,
   ) {
     this.#driver = driver;
     this.#clusterClock = clusterClock;
-    this.#settle = settle;
+    this.#handlers = handlers;
   }
 
   get isEmpty(): boolean {
@@ -65,6 +71,11 @@ export class GatheredChanges<Waiter> {
     this.#changes = [];
     this.#waiters = [];
     this.#sizeBytes = 0;
+    const refusal = this.#handlers.refuseByDisk();
+    if (refusal !== null) {
+      for (const waiter of waiters) this.#handlers.refuse(waiter, refusal);
+      return;
+    }
     const clusterTimeMs = this.#clusterClock.stamp(this.#driver.live.currentTerm);
     const isAlone = changes.length === 1;
     const data = isAlone
@@ -75,7 +86,7 @@ export class GatheredChanges<Waiter> {
 
   #settleAll(waiters: readonly Waiter[], outcome: ProposalOutcome<KvResult>): void {
     if (outcome.kind !== "applied" || outcome.result.kind !== "changes") {
-      for (const waiter of waiters) this.#settle(waiter, outcome);
+      for (const waiter of waiters) this.#handlers.settle(waiter, outcome);
       return;
     }
     const { kind, index, term } = outcome;
@@ -83,7 +94,7 @@ export class GatheredChanges<Waiter> {
     waiters.forEach((waiter, at) => {
       const result = results[at];
       assert(result !== undefined, "a change has no result");
-      this.#settle(waiter, { kind, index, term, result });
+      this.#handlers.settle(waiter, { kind, index, term, result });
     });
   }
 }

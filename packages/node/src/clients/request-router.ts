@@ -138,6 +138,7 @@ export class RequestRouter {
       ...options,
       clusterClock: this.clusterClock,
       noteCommit: (durationMs) => telemetry.noteCommit(durationMs),
+      refuseByDisk: () => this.#refuseByDisk(),
       refuse: (requestId, refusal) => this.refuse(requestId, refusal),
     });
     this.#leases = new LeaseRequests({

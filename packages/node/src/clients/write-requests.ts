@@ -67,6 +67,8 @@ export interface WriteRequestsOptions {
   readonly supportedLevel: () => StoreLevel;
   /** A write was applied, so many ms after it was proposed. */
   readonly noteCommit: (durationMs: number) => void;
+  /** Why the disk takes no write now, or null. */
+  readonly refuseByDisk: () => Refusal | null;
   /** The answer to a request that failed. */
   readonly refuse: (requestId: RequestId, refusal: Refusal) => ErrorReply;
 }
@@ -93,9 +95,11 @@ export class WriteRequests {
 
   constructor(options: WriteRequestsOptions) {
     this.#options = options;
-    this.#gathered = new GatheredChanges(options.driver, options.clusterClock, (waiter, outcome) =>
-      this.#settle(waiter, outcome),
-    );
+    this.#gathered = new GatheredChanges(options.driver, options.clusterClock, {
+      refuseByDisk: options.refuseByDisk,
+      refuse: ({ reply, requestId }, refusal) => reply(options.refuse(requestId, refusal)),
+      settle: (waiter, outcome) => this.#settle(waiter, outcome),
+    });
   }
 
   /** Calls `reply` once, now or later. `sharesEntries`: what is written may share an entry of the log. */

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { ClientReply, ClientRequest, Role, StorageState } from "@quorate/wire";
 import { encodeCommand } from "../../src/kv/command-codec.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import type { AnsweredRequest } from "../../src/clients/request-router.ts";
+import type { AnsweredRequest, RouterOptions } from "../../src/clients/request-router.ts";
 import { RequestRouter } from "../../src/clients/request-router.ts";
 import { shortageOf } from "../../src/storage/index.ts";
 import { viewOf } from "../testing/checkers/view-of.ts";
@@ -23,11 +23,25 @@ const PUT: Extract<ClientRequest, { type: "Put" }> = {
 
 /** What a node of `role` answers while its storage is in `state`; its proposals lead nowhere. */
 function answersOf(role: Role, state: StorageState): (request: AnsweredRequest) => ClientReply[] {
+  const router = routerOf(role, () => state);
+  return (request) => {
+    const replies: ClientReply[] = [];
+    router.handle(request, (reply) => replies.push(reply));
+    return replies;
+  };
+}
+
+function routerOf(
+  role: Role,
+  storageState: () => StorageState,
+  driver: Partial<RouterOptions["driver"]> = {},
+  clock = new SimClock(),
+): RequestRouter {
   const unused = (): never => assert.fail("it is not asked for");
   const store = new KvStateMachine();
   const data = encodeCommand({ kind: "upgrade", level: 2 });
   store.apply({ index: 1, term: 1, kind: "command", data });
-  const router = new RequestRouter({
+  return new RequestRouter({
     lab: UNASKED_LAB,
     random: { below: () => 7 },
     supportedLevel: () => 1,
@@ -41,25 +55,21 @@ function answersOf(role: Role, state: StorageState): (request: AnsweredRequest) 
       transferLeadership: unused,
       view: () => viewOf({ role, currentTerm: 3 }),
       lastApplied: 0,
+      ...driver,
     },
     store,
     telemetry: { noteFailure: () => {}, noteRead: () => {}, noteCommit: () => {} },
-    clock: new SimClock(),
+    clock,
     status: unused,
     membership: { change: unused },
     ageMs: () => 0,
     missingWrite: () => null,
     setFaults: null,
-    storageState: () => state,
-    storageShortage: () => (state === "full" ? shortageOf("EDQUOT") : null),
+    storageState,
+    storageShortage: () => (storageState() === "full" ? shortageOf("EDQUOT") : null),
     isRetired: () => false,
     addressOf: (id) => `${id}:1`,
   });
-  return (request) => {
-    const replies: ClientReply[] = [];
-    router.handle(request, (reply) => replies.push(reply));
-    return replies;
-  };
 }
 
 // Rules: 54
@@ -90,3 +100,36 @@ test("RequestRouter: a leader whose disk stalls says that it is overloaded, a fo
   assert.ok(follower?.type === "ErrorReply");
   assert.deepEqual([follower.code, follower.leaderAddress], ["notLeader", "n2:1"]);
 });
+
+for (const [later, code] of [
+  ["full", "storageFull"],
+  ["stalled", "overloaded"],
+] as const) {
+  test(`RequestRouter: requests that wait for a batch are refused if the disk is ${later} by then`, () => {
+    let state: StorageState = "ok";
+    const clock = new SimClock();
+    const driver = {
+      beforeNextBatch: (propose: () => void) => void clock.after(1, propose),
+      propose: () => assert.fail("the log grew although the disk takes nothing"),
+    };
+    const router = routerOf("leader", () => state, driver, clock);
+    const requests: AnsweredRequest[] = [
+      { type: "LeaseKeepAlive", requestId: 3, leaseId: "a1" },
+      PUT,
+      { type: "Delete", requestId: 2, key: KEY, ifRevision: null, session: null },
+    ];
+    const replies: ClientReply[] = [];
+    for (const request of requests) {
+      router.handle(request, (reply) => replies.push(reply), { sharesEntries: true });
+    }
+    assert.equal(replies.length, 0);
+    state = later;
+    clock.pass(1);
+    assert.deepEqual(
+      replies.map(
+        (reply) => reply.type === "ErrorReply" && [reply.requestId, reply.code, reply.outcome],
+      ),
+      requests.map(({ requestId }) => [requestId, code, "notApplied"]),
+    );
+  });
+}

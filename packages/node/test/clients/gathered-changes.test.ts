@@ -34,11 +34,11 @@ class Leader {
     };
     const live = viewOf({ role: "leader", currentTerm: 3 });
     const beforeNextBatch = (then: () => void): void => void this.#beforeNextBatch.push(then);
-    this.gathered = new GatheredChanges(
-      { propose, live, beforeNextBatch },
-      clock,
-      (told: Outcome[], outcome) => told.push(outcome),
-    );
+    this.gathered = new GatheredChanges({ propose, live, beforeNextBatch }, clock, {
+      refuseByDisk: () => null,
+      refuse: () => assert.fail("the disk takes writes"),
+      settle: (told: Outcome[], outcome) => told.push(outcome),
+    });
   }
 
   add(...changes: readonly (KeyChange & CommandEnvelope)[]): Outcome[] {

@@ -66,6 +66,7 @@ class Node {
       random: { below: () => 7 },
       supportedLevel: () => 1,
       noteCommit: () => undefined,
+      refuseByDisk: () => null,
       refuse: (requestId, { code, message = "", outcome = "notApplied" }) => ({
         type: "ErrorReply",
         requestId,
