@@ -18,7 +18,7 @@ Checks the sources and writes nothing (the compiler's output in dist/ aside). St
   core-wall  the consensus core can reach no clock, dice, timer, file or socket
   dead-code  knip: exports, files and dependencies that nothing uses
   documents  links and anchors lead somewhere; one title a document; the page of all settings is
-             as the code is
+             as the code is; the commands, flags, settings and variables in the manual exist
   rules      docs/raft-rules.md names the tests and the code that keep each rule
   leftovers  notes to oneself and vague file names
 
@@ -40,7 +40,13 @@ const STEPS: Readonly<Record<string, Check>> = {
   "dead-code": () => faultsOf(`${BIN}/knip`, ["--no-progress"]),
   documents: async () => {
     const { checkConfigurationPage } = await loadConfigurationPage();
-    return `${await checkDocuments()}${await checkConfigurationPage()}`;
+    const { checkManualNames } = await import("./verify/manual-names.ts");
+    const faults = [
+      await checkDocuments(),
+      await checkConfigurationPage(),
+      await checkManualNames(),
+    ];
+    return faults.filter((fault) => fault !== "").join("\n");
   },
   rules: checkRules,
   leftovers: checkLeftovers,

@@ -2,18 +2,14 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
-import { Readable } from "node:stream";
-import { runCommandLine } from "../../packages/cli/src/command-line.ts";
-import type { CommandLine } from "../../packages/cli/src/command-line.ts";
-import { addAllCommands } from "../../packages/cli/src/commands/index.ts";
 import { ConfigError } from "../../packages/node/src/config/config-error.ts";
 import { parseNodeConfig } from "../../packages/node/src/config/node-config.ts";
 import { SETTINGS } from "../../packages/node/src/config/settings.ts";
+import { type Command, commandProgram } from "./command-program.ts";
 import { listSources } from "./sources.ts";
 
 const PAGE = "docs/configuration.md";
 
-type Command = CommandLine["program"];
 type Row = readonly string[];
 
 /** What the variables mean. Which ones there are, the sources say. */
@@ -94,26 +90,6 @@ ${table(["variable", "meaning"], await variableRows())}
 `;
   const formatter = ["--stdin-filepath", PAGE];
   return execFileSync("node_modules/.bin/oxfmt", formatter, { input: text, encoding: "utf8" });
-}
-
-/** The command with all that belongs to it, as its own help sees it. */
-async function commandProgram(): Promise<Command> {
-  const { promise, resolve } = Promise.withResolvers<Command>();
-  const nowhere = { write: () => true };
-  const surroundings = {
-    stdin: Readable.from([]),
-    stdout: nowhere,
-    stderr: nowhere,
-    environment: {},
-    wayIn: "quorate",
-    script: "quorate",
-    interrupts: { claim: () => new AbortController().signal, leaveToCommand: () => undefined },
-  };
-  await runCommandLine(["--version"], surroundings, async (line) => {
-    await addAllCommands(line);
-    resolve(line.program);
-  });
-  return promise;
 }
 
 function settingRows(): Row[] {

@@ -1,0 +1,26 @@
+import { Readable } from "node:stream";
+import { runCommandLine } from "../../packages/cli/src/command-line.ts";
+import type { CommandLine } from "../../packages/cli/src/command-line.ts";
+import { addAllCommands } from "../../packages/cli/src/commands/index.ts";
+
+export type Command = CommandLine["program"];
+
+/** The command with all that belongs to it, as its own help sees it. */
+export async function commandProgram(): Promise<Command> {
+  const { promise, resolve } = Promise.withResolvers<Command>();
+  const nowhere = { write: () => true };
+  const surroundings = {
+    stdin: Readable.from([]),
+    stdout: nowhere,
+    stderr: nowhere,
+    environment: {},
+    wayIn: "quorate",
+    script: "quorate",
+    interrupts: { claim: () => new AbortController().signal, leaveToCommand: () => undefined },
+  };
+  await runCommandLine(["--version"], surroundings, async (line) => {
+    await addAllCommands(line);
+    resolve(line.program);
+  });
+  return promise;
+}
