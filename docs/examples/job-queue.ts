@@ -66,3 +66,8 @@ console.log(`workers without one: ${jobs.filter((job) => job === null).length}`)
 
 const again = await Promise.all(workers.map((worker) => ask(0, { take: worker })));
 console.log(`asking again gives the same jobs: ${again.every((job, at) => job === jobs[at])}`);
+
+for (const [at, worker] of workers.entries()) {
+  const job = jobs[at];
+  if (typeof job === "string") await ask(0, { finish: job, worker });
+}

@@ -19,6 +19,7 @@ export interface Proof {
 const LONG = [
   "power-cut",
   "big-store",
+  "manual-commands",
   "catch-up",
   "large-start",
   "system/transfer",

@@ -1,20 +1,11 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
-import { fileURLToPath } from "node:url";
 
-export const REPOSITORY: string = fileURLToPath(new URL("../../../..", import.meta.url));
-
-/** The programs in a page of the manual, by its path in the repository. */
-export function programsOf(page: string): string[] {
-  const markdown = readFileSync(join(REPOSITORY, page), "utf8");
-  return [...markdown.matchAll(/^```ts\n(?<program>.*?)^```$/gmsu)].map(
-    ({ groups }) => groups?.["program"] ?? "",
-  );
-}
+import { onLoopback, REPOSITORY } from "./manual.ts";
 
 /**
  * Runs a program of the manual against the cluster whose first node has `port`. How it ended: its exit code,
@@ -25,13 +16,16 @@ export async function runApplication(
   source: string,
   port: number,
 ): Promise<readonly [code: number | null, errors: string, printed: string]> {
-  // Only a file of the package finds the package by its name.
+  const file = join(packageFolder(context), "application.mts");
+  writeFileSync(file, onLoopback(source, port));
+  return runFile(file);
+}
+
+/** A temporary folder inside the package: only a file there finds the package by its name. */
+export function packageFolder(context: TestContext): string {
   const folder = mkdtempSync(join(REPOSITORY, ".quorate", "application-"));
   context.after(() => rmSync(folder, { recursive: true, force: true }));
-  const file = join(folder, "application.mts");
-  // Every address: the cluster of `npm start` may be running at those of the documents.
-  writeFileSync(file, source.replaceAll(/127\.0\.0\.1:700\d/gu, `127.0.0.1:${port}`));
-  return runFile(file);
+  return folder;
 }
 
 /** Runs a program in Node.js: its exit code, what it said to stderr, and what it printed. */

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { programsOf, runApplication } from "./application.ts";
+import { runApplication } from "./application.ts";
 import { LocalQuorate } from "./local-quorate.ts";
+import { programsOf } from "./manual.ts";
 
 /** What the examples print, in the order of the page. */
 const PRINTED = `{ port: 8080 } {"port":8080}
@@ -16,7 +17,7 @@ true
 10.0.0.7:9090
 `;
 
-test("docs/client.md: its examples run one after the other, and print what they say", async (context) => {
+test("docs/client.md: its examples run one after the other, print what they say, and run again", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1");
   const [beginning = "", ...examples] = programsOf("docs/client.md");
@@ -26,4 +27,10 @@ test("docs/client.md: its examples run one after the other, and print what they 
     "await client.close();",
   ].join("\n");
   assert.deepEqual(await runApplication(context, source, quorate.basePort), [0, "", PRINTED]);
+  // The second run finds the first one's users and stock.
+  const again = PRINTED.replace("users/ann 2", "users/ann 3").replace(
+    "users/bob\n",
+    "users/bob\nusers/cyd\nleft: 9\n",
+  );
+  assert.deepEqual(await runApplication(context, source, quorate.basePort), [0, "", again]);
 });

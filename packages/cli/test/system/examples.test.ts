@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 
-import { programsOf, REPOSITORY, runApplication, runFile } from "./application.ts";
+import { packageFolder, runApplication, runFile } from "./application.ts";
+import { LocalQuorate } from "./local-quorate.ts";
+import { PAGES, programsOf, REPOSITORY } from "./manual.ts";
 
 const EXAMPLES = join(REPOSITORY, "docs/examples");
 
@@ -31,10 +33,55 @@ asking again gives the same jobs: true
 `,
 };
 
+/** What a second run prints, where the first one's state shows. */
+const PRINTED_AGAIN: Readonly<Record<string, string>> = {
+  ...PRINTED,
+  "configuration.ts": `config/limits is {"requests":100}
+config/mode is "fast"
+config/limits becomes {"requests":500}
+config/mode becomes "fast"
+`,
+  "counter.ts": `the count is 4
+the count is 5
+the count is 6
+`,
+};
+
+/** Hands every caller the cluster that the first one started, which outlives their `await using`. */
+const KEPT_CLUSTER = `import { startCluster as start } from "quorate/node";
+export let cluster;
+export async function startCluster(options) {
+  cluster ??= await start(options);
+  const { client, endpoints, nodes } = cluster;
+  return { client, endpoints, nodes, async [Symbol.asyncDispose]() {} };
+}`;
+
+const TWO_RUNS = `import { cluster } from "./kept-cluster.mjs";
+await import("./example.mts?first");
+await import("./example.mts?second");
+await cluster.stop();`;
+
+function runTwiceOnOneCluster(context: TestContext, source: string): ReturnType<typeof runFile> {
+  const folder = packageFolder(context);
+  const example = source.replace(
+    /(?<=\{ startCluster \} from )"quorate\/node"/u,
+    '"./kept-cluster.mjs"',
+  );
+  writeFileSync(join(folder, "example.mts"), example);
+  writeFileSync(join(folder, "kept-cluster.mjs"), KEPT_CLUSTER);
+  writeFileSync(join(folder, "two-runs.mjs"), TWO_RUNS);
+  return runFile(join(folder, "two-runs.mjs"));
+}
+
 // Rules: S30
 for (const file of readdirSync(EXAMPLES).filter((name) => name.endsWith(".ts"))) {
   test(`docs/examples/${file}: runs as it stands, on a cluster in its own process`, async () => {
     assert.deepEqual(await runFile(join(EXAMPLES, file)), [0, "", PRINTED[file]]);
+  });
+
+  test(`docs/examples/${file}: runs twice in a row on one cluster`, async (context) => {
+    const ended = await runTwiceOnOneCluster(context, readFileSync(join(EXAMPLES, file), "utf8"));
+    assert.deepEqual(ended, [0, "", `${PRINTED[file]}${PRINTED_AGAIN[file]}`]);
   });
 }
 
@@ -49,4 +96,40 @@ test("docs/embedding.md: a cluster for a test answers, and leaves nothing that k
   const [source = ""] = programsOf("docs/embedding.md");
   const asked = `${source}\nconsole.log((await cluster.client.get("greeting")).found.text());`;
   assert.deepEqual(await runApplication(context, asked, 0), [0, "", "hello\n"]);
+});
+
+test("docs/embedding.md: the members of a service start, stop, and start again on their data", async (context) => {
+  const { basePort, stateHome } = await LocalQuorate.prepare(context, 3);
+  const [, source = "", ...others] = programsOf("docs/embedding.md");
+  assert.deepEqual(others, [], "a new example needs a test");
+  const members = ["a", "b", "c"].map((id) =>
+    source
+      .replace(/^import .*$/mu, "")
+      .replace('id: "a"', `id: "${id}"`)
+      .replace("/var/lib/service/quorate", join(stateHome, id)),
+  );
+  const program = `import { QuorateClient } from "quorate/client";
+    ${/^import .*$/mu.exec(source)?.[0]}
+    await Promise.all([${members.map((member) => `(async () => {${member}})()`).join(", ")}]);
+    const client = new QuorateClient({ endpoints: ["10.0.0.1:7001"], timeoutMs: 50_000 });
+    console.log((await client.put("runs", "")).revision);
+    await client.close();
+    process.kill(process.pid, "SIGTERM");`;
+  for (const printed of ["1\n", "2\n"]) {
+    assert.deepEqual(await runApplication(context, program, basePort), [0, "", printed]);
+  }
+});
+
+test("docs/installing.md: its import finds the library", async (context) => {
+  const source = `${programsOf("docs/installing.md").join("")}console.log(QuorateClient.name !== "");`;
+  assert.deepEqual(await runApplication(context, source, 0), [0, "", "true\n"]);
+});
+
+test("the manual has no page whose programs no test runs", () => {
+  assert.deepEqual(PAGES.filter((page) => programsOf(page).length > 0).toSorted(), [
+    "README.md",
+    "docs/client.md",
+    "docs/embedding.md",
+    "docs/installing.md",
+  ]);
 });

@@ -1,0 +1,98 @@
+/** Types the shell examples of each page twice against one cluster. A new example runs without a change here. */
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+
+import { LocalQuorate } from "./local-quorate.ts";
+import { ManualShell } from "./manual-shell.ts";
+import { blocksOf, PAGES, shellExamplesOf } from "./manual.ts";
+import type { Ended } from "./run-here.ts";
+
+const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
+
+/** These build, install or test the project, or need Linux's profiler. `npm run verify` checks their flags. */
+const NOT_RUN = /^npm (?:install|pack|run|test)\b|^node_modules\/|\bperf\b/u;
+/** Together they take minutes. */
+const LONG_ONLY = /quorate (?:tour|verify|lab run)\b/u;
+const UNTIL_CTRL_C = /quorate (?:watch |lease keep-alive |dash$)/u;
+/** manual-hosts.test.ts plays this page, which needs several hosts. */
+const OPERATING = "docs/operating.md";
+
+const SQLITE = `exec "${process.execPath}" --no-warnings -e '
+  const [file, query] = process.argv.slice(1);
+  const rows = new (require("node:sqlite").DatabaseSync)(file).prepare(query).all();
+  for (const row of rows) console.log(Object.values(row).join("|"));' "$@"`;
+
+type Prepare = (quorate: LocalQuorate, shell: ManualShell) => unknown;
+
+/** What a page's prose asks for before its examples. Default: a running cluster of one. */
+const PREPARATIONS: Readonly<Record<string, Prepare>> = {
+  "README.md": () => {},
+  "docs/tour.md": () => {},
+  "docs/lab.md": () => {},
+  "docs/testing/verify.md": (quorate) => quorate.up(),
+  "docs/store.md": (quorate, shell) => {
+    shell.addProgram("reload", "echo reloaded");
+    return quorate.up("-n", "1");
+  },
+  "docs/data-directory.md": async (quorate, shell) => {
+    // The tests need nothing but npm, so Node's SQLite runs the queries.
+    shell.addProgram("sqlite3", SQLITE);
+    await quorate.up("-n", "1");
+    await quorate.succeed("stop", "n1");
+  },
+  "docs/testing/histories.md": (_, shell) => {
+    const history = blocksOf("docs/testing/histories.md", "json").join("");
+    writeFileSync(join(shell.folder, "run.ndjson"), history);
+  },
+};
+
+/** The other pages show process ids, terms and times, which differ with each run. */
+const EXACT_OUTPUT: ReadonlySet<string> = new Set(["docs/store.md"]);
+
+function adapted(command: string): string {
+  // The project is installed and built, and starting the cluster is all that is left of `npm start`.
+  if (command === "npm start") return "quorate up";
+  return command.replace("--for 1m", "--for 2s").replaceAll(/--at \d+s/gu, "--at 1s");
+}
+
+async function runUntilCtrlC(
+  quorate: LocalQuorate,
+  shell: ManualShell,
+  command: string,
+): Promise<Ended> {
+  const running = shell.start(command);
+  const watched = /quorate watch (\S+)/u.exec(command)?.[1];
+  if (watched === undefined) await running.printed;
+  else while (!running.hasPrinted()) await quorate.succeed("put", watched, "changed");
+  const ended = await running.stop("SIGINT");
+  assert.notEqual(ended.stdout, "", `${command}\n${ended.stderr}`);
+  return ended.code === 130 ? { ...ended, code: 0 } : ended;
+}
+
+for (const page of PAGES.filter((name) => name !== OPERATING)) {
+  const examples = shellExamplesOf(page).filter(
+    ({ command }) => !NOT_RUN.test(command) && (IS_LONG || !LONG_ONLY.test(command)),
+  );
+  if (examples.length === 0) continue;
+  test(`${page}: its commands work twice in a row`, async (context) => {
+    const quorate = await LocalQuorate.prepare(context, 5);
+    const shell = new ManualShell(context, quorate);
+    await (PREPARATIONS[page] ?? (() => quorate.up("-n", "1")))(quorate, shell);
+    for (const round of [1, 2]) {
+      for (const { command, printed } of examples) {
+        const { code, stdout, stderr } = UNTIL_CTRL_C.test(command)
+          ? await runUntilCtrlC(quorate, shell, command)
+          : await shell.run(adapted(command));
+        const where = `round ${round}: ${command}\n${stdout}${stderr}`;
+        assert.equal(code, 0, where);
+        // A later round finds more keys and revisions, but a refusal that the page shows must recur.
+        const isCompared = round === 1 || command.includes("||");
+        if (printed !== null && EXACT_OUTPUT.has(page) && isCompared) {
+          assert.equal(stdout, printed, where);
+        }
+      }
+    }
+  });
+}

@@ -1,0 +1,64 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+export const REPOSITORY: string = fileURLToPath(new URL("../../../..", import.meta.url));
+
+/** Every page of the manual, by its path in the repository. */
+export const PAGES: readonly string[] = [
+  "README.md",
+  ...readdirSync(join(REPOSITORY, "docs"), { recursive: true, encoding: "utf8" })
+    .filter((name) => name.endsWith(".md"))
+    .map((name) => `docs/${name}`),
+];
+
+/** One line that the manual tells the reader to type. */
+export interface ShellExample {
+  readonly command: string;
+  /** The output that the page shows; null where it shows none. */
+  readonly printed: string | null;
+}
+
+/** The fenced blocks of a page that have one of these languages; "" is a block without one. */
+export function blocksOf(page: string, ...languages: readonly string[]): string[] {
+  const markdown = readFileSync(join(REPOSITORY, page), "utf8");
+  return [...markdown.matchAll(/^ *```(?<language>\w*)\n(?<text>.*?)^ *```$/gmsu)]
+    .filter(({ groups }) => languages.includes(groups?.["language"] ?? ""))
+    .map(({ groups }) => groups?.["text"] ?? "");
+}
+
+export function programsOf(page: string): string[] {
+  return blocksOf(page, "ts", "js");
+}
+
+/** Transcripts come first: the output that they show does not count on the other examples. */
+export function shellExamplesOf(page: string): ShellExample[] {
+  const transcripts = blocksOf(page, "console", "").flatMap((block) =>
+    block
+      .split(/^\$ /mu)
+      .slice(1)
+      .map((example) => {
+        const end = example.indexOf("\n");
+        return { command: example.slice(0, end), printed: example.slice(end + 1) };
+      }),
+  );
+  const lines = blocksOf(page, "sh", "bash").flatMap((block) => block.split("\n"));
+  const commands = lines.map((line) => line.replace(/(?:^|\s+)#.*/u, "").trim());
+  return [
+    ...transcripts,
+    ...commands.filter((command) => command !== "").map((command) => ({ command, printed: null })),
+  ];
+}
+
+/** Moves the nodes of an example to this machine: host 10.0.0.N gets the Nth port from `basePort`. */
+export function onLoopback(text: string, basePort: number): string {
+  return (
+    text
+      // Every address: the cluster of `npm start` may be running at those of the documents.
+      .replaceAll(/127\.0\.0\.1:700\d/gu, `127.0.0.1:${basePort}`)
+      .replaceAll(
+        /10\.0\.0\.(\d):7001/gu,
+        (_, host: string) => `127.0.0.1:${basePort + Number(host) - 1}`,
+      )
+  );
+}
