@@ -46,6 +46,11 @@ const WITH_APPLICATION = 0x80;
 const SWEPT_PER_ENTRY = 16;
 const SWEPT_PER_CHANGE = 3;
 
+/** A lease and its keys. */
+export interface LeaseView extends Lease {
+  readonly keys: readonly Uint8Array[];
+}
+
 /**
  * The replicated key-value store, in memory, with the meaning of etcd v3 (docs/store.md). One revision
  * counts every command that changed a key, and what keys held before can be read until it is compacted.
@@ -159,8 +164,12 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return selectPart(this.#state.versions, selection, moment);
   }
 
-  leaseOf(id: LeaseId): Lease | null {
-    return this.#state.leases.find(id);
+  /** A lease, or null. `isKeysWanted`: with copies of its keys, in their order. */
+  leaseOf(id: LeaseId, isKeysWanted = false): LeaseView | null {
+    const lease = this.#state.leases.find(id);
+    if (lease === null) return null;
+    const keys = isKeysWanted ? this.leaseKeys(id).map((key) => key.slice()) : [];
+    return { id, ttlMs: lease.ttlMs, endsAtMs: lease.endsAtMs, keys };
   }
 
   /** The keys of a lease after the key `after`, in their order: views that hold until the next entry. */

@@ -145,6 +145,11 @@ export class SqliteStorage implements Storage {
     this.#requests.send({ kind: "raiseFormat", formatVersion, ticket });
   }
 
+  /** @deprecated Use {@link SqliteStorage.requireStoreLevel} with level 2. */
+  refuseFirstRelease(): void {
+    this.requireStoreLevel(2);
+  }
+
   /**
    * `full`: there is no room for a write, which waits and is tried again every 500 ms. What is
    * stored stays readable.
