@@ -1,22 +1,23 @@
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
-import { test } from "node:test";
+import type { TestContext } from "node:test";
 
-import type { QuorateClient } from "@quorate/wire/client";
 import { op } from "@quorate/wire/client";
 
 import { Daemons } from "../../../node/test/harness/daemons.ts";
-import { releasedPrograms } from "../../../node/test/released/released-programs.ts";
+import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
+import type { ReleasedPrograms } from "../../../node/test/released/released-programs.ts";
+import {
+  releasedLibrary,
+  RELEASES,
+  testWith,
+} from "../../../node/test/released/released-programs.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 import { type Program, runHere, TODAY } from "./run-here.ts";
 
-const RELEASED = releasedPrograms();
-const skip = typeof RELEASED === "string" ? RELEASED : false;
-
-/** The command line of the first release: one load serves all its commands. */
-async function firstRelease(): Promise<Program> {
-  assert.ok(typeof RELEASED !== "string");
-  const modules = join(dirname(RELEASED.quorate), "../dist");
+/** The command line of a release: one load serves all its commands. */
+async function commandOf(programs: ReleasedPrograms): Promise<Program> {
+  const modules = join(dirname(programs.quorate), "../dist");
   const { runCommandLine } = (await import(join(modules, "command-line.js"))) as {
     runCommandLine: (...given: [...Parameters<Program>, addCommands: unknown]) => Promise<number>;
   };
@@ -46,26 +47,26 @@ function offeredIn(help: string): string[] {
     .flatMap((line) => /^ {2}(\S+(?:, --\S+)?)/u.exec(line)?.[1]?.split(/, |\|/u) ?? []);
 }
 
-test("every command and every flag of the first release is there", { skip }, async (t) => {
-  const first = await firstRelease();
+async function compareHelp(t: TestContext, programs: ReleasedPrograms): Promise<void> {
+  const released = await commandOf(programs);
   const help = async (program: Program, ...names: string[]): Promise<string[]> =>
     offeredIn((await run(program, "/nowhere", [...names, "--help"])).printed);
   const isCommand = (name: string): boolean => /^[a-z][a-z-]+$/u.test(name);
-  const all = (await help(first)).filter((name) => isCommand(name) && name !== "quorate");
-  const members = (await help(first, "member")).filter(
+  const all = (await help(released)).filter((name) => isCommand(name) && name !== "quorate");
+  const members = (await help(released, "member")).filter(
     (name) => isCommand(name) && name !== "quorate",
   );
   assert.ok(all.includes("up") && members.includes("promote"));
   const commands = [[], ...all.map((name) => [name]), ...members.map((name) => ["member", name])];
   for (const command of commands) {
     const today = new Set(await help(TODAY, ...command));
-    const gone = (await help(first, ...command)).filter(
+    const gone = (await help(released, ...command)).filter(
       (name) => !today.has(name) && name !== "quorate",
     );
     assert.deepEqual(gone, [], `quorate ${command.join(" ")}`);
   }
   t.diagnostic(`${commands.length} commands`);
-});
+}
 
 /** Each command that prints JSON and needs no second node, in an order in which each has work. */
 const COMMANDS = [
@@ -92,6 +93,15 @@ const COMMANDS = [
   ["status"],
 ] as const;
 
+/** The same for the commands that 179b542 added. They run after the first of {@link COMMANDS}. */
+const STORE_COMMANDS = [
+  ["get", "k", "--prefix"],
+  ["lease", "grant", "600s"],
+  ["lease", "list"],
+  ["compact", "1"],
+  ["del", "none", "--prefix"],
+] as const;
+
 /** Paths of what `then` has and `now` has not, or has as another type. Null stands for any type. */
 function lostIn(then: unknown, now: unknown, path: string): string[] {
   if (then === null || now === null) return [];
@@ -107,36 +117,35 @@ function lostIn(then: unknown, now: unknown, path: string): string[] {
   );
 }
 
-test(
-  "every field of the first release's JSON is there, and every exit code",
-  { skip },
-  async (t) => {
-    const { stateHome, basePort } = await LocalQuorate.prepare(t, 1);
-    const answersOf = async (program: Program): Promise<Answer[]> => {
-      const answers: Answer[] = [];
-      for (const command of [["up", "-n", "1", "--base-port", `${basePort}`], ...COMMANDS]) {
-        answers.push(await run(program, stateHome, ["-o", "json", ...command]));
-      }
-      return answers;
-    };
-    const now = await answersOf(TODAY);
-    const then = await answersOf(await firstRelease());
-    for (const [at, { code, printed }] of then.entries()) {
-      const command = `quorate ${COMMANDS[at - 1]?.join(" ") ?? "up"}`;
-      assert.equal(now[at]?.code, code, command);
-      const lost = lostIn(JSON.parse(printed), JSON.parse(now[at]?.printed ?? ""), "");
-      assert.deepEqual(lost, [], command);
+async function compareJson(
+  t: TestContext,
+  programs: ReleasedPrograms,
+  commands: readonly (readonly string[])[],
+): Promise<void> {
+  const { stateHome, basePort } = await LocalQuorate.prepare(t, 1);
+  const answersOf = async (program: Program): Promise<Answer[]> => {
+    const answers: Answer[] = [];
+    for (const command of [["up", "-n", "1", "--base-port", `${basePort}`], ...commands]) {
+      answers.push(await run(program, stateHome, ["-o", "json", ...command]));
     }
-  },
-);
+    return answers;
+  };
+  const now = await answersOf(TODAY);
+  const then = await answersOf(await commandOf(programs));
+  for (const [at, { code, printed }] of then.entries()) {
+    const command = `quorate ${commands[at - 1]?.join(" ") ?? "up"}`;
+    assert.equal(now[at]?.code, code, command);
+    const lost = lostIn(JSON.parse(printed), JSON.parse(now[at]?.printed ?? ""), "");
+    assert.deepEqual(lost, [], command);
+  }
+}
 
-/** The client library of the first release, on a store at revision 1 that has the key `leased`. */
-async function useFirstLibrary(cluster: Daemons): Promise<void> {
-  assert.ok(typeof RELEASED !== "string");
-  const library = (await import(RELEASED.client)) as { QuorateClient: typeof QuorateClient };
+/** The client library of a release, on a store at revision 1 that has the key `leased`. */
+async function useLibrary(cluster: Daemons, programs: ReleasedPrograms): Promise<void> {
+  const ReleasedClient = (await releasedLibrary(programs)).QuorateClient;
   // It has to understand the follower's redirect.
   const { address } = cluster.otherThan(await cluster.leader());
-  const client = new library.QuorateClient({ endpoints: [address], timeoutMs: 20_000 });
+  const client = new ReleasedClient({ endpoints: [address], timeoutMs: 20_000 });
   try {
     const keys = Array.from({ length: 50 }, (_, at) => `key ${at}`);
     const puts = await Promise.all(keys.map((key) => client.put(key, `of ${key}`)));
@@ -162,16 +171,16 @@ async function useFirstLibrary(cluster: Daemons): Promise<void> {
   }
 }
 
-test("the first release's library and command work with today's nodes", { skip }, async (t) => {
+async function useTodaysNodes(t: TestContext, programs: ReleasedPrograms): Promise<void> {
   const cluster = await Daemons.start(t, { size: 3 });
-  // The store uses what the first release does not know.
+  // The store uses what 787ceaa does not know.
   const lease = await cluster.client.grantLease(600_000, { keepAlive: false });
   await cluster.client.txn({ success: [op.put("leased", "1", { lease })] });
-  await useFirstLibrary(cluster);
+  await useLibrary(cluster, programs);
 
-  const first = await firstRelease();
+  const released = await commandOf(programs);
   const quorate = (...args: string[]): Promise<Answer> =>
-    run(first, cluster.directory, ["--endpoints", cluster.endpoints.join(","), ...args]);
+    run(released, cluster.directory, ["--endpoints", cluster.endpoints.join(","), ...args]);
   assert.equal((await quorate("put", "colour", "blue")).code, 0);
   assert.deepEqual(await quorate("get", "colour"), { code: 0, printed: "blue\n" });
   assert.equal((await quorate("del", "colour")).code, 0);
@@ -182,4 +191,40 @@ test("the first release's library and command work with today's nodes", { skip }
   for (const id of cluster.ids) {
     assert.match(printed, new RegExp(`^${id}\tok\t(leader|follower)`, "mu"));
   }
-});
+}
+
+/** A local cluster of the release is taken over by today's command, and its export is imported. */
+async function takeOverLocalCluster(t: TestContext, programs: ReleasedPrograms): Promise<void> {
+  const { stateHome, basePort } = await LocalQuorate.prepare(t, 1);
+  const succeed = async (program: Program, ...args: string[]): Promise<string> => {
+    const { code, printed } = await run(program, stateHome, args);
+    assert.equal(code, 0, printed);
+    return printed;
+  };
+  const released = await commandOf(programs);
+  const file = join(temporaryFolder(t), "export.ndjson");
+  await succeed(released, "up", "-n", "1", "--base-port", `${basePort}`);
+  await succeed(released, "put", "colour", "blue");
+  await succeed(released, "export", file);
+  await succeed(TODAY, "status", "--wait", "healthy");
+  await succeed(TODAY, "restart", "n1");
+  assert.equal(await succeed(TODAY, "get", "colour"), "blue\n");
+  await succeed(TODAY, "del", "colour");
+  await succeed(TODAY, "import", file);
+  assert.equal(await succeed(released, "get", "colour"), "blue\n");
+}
+
+for (const release of RELEASES) {
+  const commands =
+    release === "787ceaa" ? COMMANDS : [COMMANDS[0], ...STORE_COMMANDS, ...COMMANDS.slice(1)];
+  testWith(release, "every command and every flag is still there", compareHelp);
+  testWith(release, "every JSON field and every exit code is still there", (t, programs) =>
+    compareJson(t, programs, commands),
+  );
+  testWith(release, "its library and its command work with today's nodes", useTodaysNodes);
+}
+testWith(
+  "179b542",
+  "its local cluster and its export work with today's command",
+  takeOverLocalCluster,
+);

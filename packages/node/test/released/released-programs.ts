@@ -12,7 +12,10 @@ import {
 } from "node:fs";
 import { stripTypeScriptTypes } from "node:module";
 import { dirname, join } from "node:path";
+import type { TestContext } from "node:test";
+import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import type * as Library from "@quorate/wire/client";
 
 /** The released commits, oldest first. Their stored data and their protocol stay supported. */
 const COMMITS = {
@@ -20,7 +23,9 @@ const COMMITS = {
   "179b542": "179b542b493c3f647037944404f574c15a415060",
 } as const;
 
-type Release = keyof typeof COMMITS;
+export type Release = keyof typeof COMMITS;
+
+export const RELEASES: readonly Release[] = ["787ceaa", "179b542"];
 
 const REPOSITORY = fileURLToPath(new URL("../../../..", import.meta.url));
 const PACKAGES = ["wire", "node", "cli"] as const;
@@ -58,6 +63,22 @@ export function releasedPrograms(release: Release = "787ceaa"): ReleasedPrograms
     client: join(folder, "packages/wire/dist/client/index.js"),
     embedding: existsSync(embedding) ? embedding : null,
   };
+}
+
+/** Defines a test that gets the programs of `release`. It is skipped in a checkout without that commit. */
+export function testWith(
+  release: Release,
+  title: string,
+  body: (t: TestContext, programs: ReleasedPrograms) => Promise<void> | void,
+): void {
+  const programs = releasedPrograms(release);
+  if (typeof programs === "string") test(`${release}: ${title}`, { skip: programs });
+  else test(`${release}: ${title}`, (t) => body(t, programs));
+}
+
+/** The client library of a release. It has today's types, so call only what that release had. */
+export async function releasedLibrary({ client }: ReleasedPrograms): Promise<typeof Library> {
+  return (await import(client)) as typeof Library;
 }
 
 function hasCommit(commit: string): boolean {

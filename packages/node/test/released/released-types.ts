@@ -5,12 +5,15 @@ import { fileURLToPath } from "node:url";
 
 const REPOSITORY = fileURLToPath(new URL("../../../..", import.meta.url));
 
-/** The doors of the first release, and the sources behind them. */
+/** The entry points of the releases, and their sources. */
 const DOORS: ReadonlyMap<string, string> = new Map([
   ["@quorate/wire", "wire/src/index.ts"],
   ["@quorate/wire/net", "wire/src/net/index.ts"],
   ["@quorate/wire/client", "wire/src/client/index.ts"],
   ["@quorate/wire/history", "wire/src/history/index.ts"],
+  ["@quorate/wire/text", "wire/src/text/index.ts"],
+  ["quorate/node", "node/src/embedding/index.ts"],
+  ["quorate/replay", "node/src/lab/replay/index.ts"],
   ["@quorate/node", "node/src/index.ts"],
   ["@quorate/node/testing", "node/src/testing/index.ts"],
   ["@quorate/cli/verify", "cli/src/verify/index.ts"],
@@ -22,6 +25,7 @@ const DOORS: ReadonlyMap<string, string> = new Map([
  */
 const GROWING: readonly string[] = [
   "wire/src/hello.ts",
+  "node/src/kv/kv-state.ts",
   "node/src/kv/snapshot-error.ts",
   "node/src/raft/raft-core.ts",
   "node/src/testing/coverage.ts",
@@ -45,6 +49,9 @@ const UNIONS: ReadonlyMap<string, { readonly name: string; readonly key: string 
   ["node/src/kv/kv-command.ts", { name: "KvCommand", key: "kind" }],
   ["node/src/kv/kv-result.ts", { name: "KvResult", key: "kind" }],
 ]);
+
+/** Constants behind `export type *`. No program can use them, but the compiler would demand them. */
+const TYPE_ONLY = '"COMPARE_RESULTS" | "SORT_ORDERS" | "SORT_TARGETS"';
 
 const COMPILE = [
   "--ignoreConfig --module nodenext --target es2024 --strict --exactOptionalPropertyTypes",
@@ -75,7 +82,7 @@ function compile(args: readonly string[]): string {
 }
 
 /**
- * What the compiler says to a program that uses every name of the first release as it was declared
+ * What the compiler says to a program that uses every name of a release as it was declared
  * then, with the packages of today. Empty: it compiles.
  *
  * @param released Folder of the release's packages.
@@ -87,12 +94,17 @@ export function faultsOfReleasedProgram(released: string, scratch: string): stri
   declare(join(REPOSITORY, "packages"), today);
   declare(released, then);
   for (const file of globSync("**/*.d.ts", { cwd: then })) pointToToday(then, today, file);
-  const programs = [...DOORS.values()].map((door, at) => {
+  const programs = doorsOf(released).map((door, at) => {
     const program = join(scratch, `program-${at}.ts`);
     writeFileSync(program, useOf(then, door));
     return program;
   });
   return compile(["--noEmit", ...programs]);
+}
+
+/** An older release lacks some. */
+function doorsOf(packages: string): string[] {
+  return [...DOORS.values()].filter((source) => existsSync(join(packages, source)));
 }
 
 /** Every type by its name, and every value as what it was. */
@@ -102,7 +114,7 @@ function useOf(then: string, door: string): string {
     `import type { ${[...names].join(", ")} } from "./today/${door}";`,
     `import * as today from "./today/${door}";`,
     `import * as released from "./released/${door}";`,
-    "export const used: typeof released = today;",
+    `export const used: Omit<typeof released, ${TYPE_ONLY}> = today;`,
   ].join("\n");
 }
 
@@ -123,7 +135,7 @@ function namesOf(source: string): string[] {
 
 /** Writes the declarations of some packages to `target`, as a program uses them. */
 function declare(packages: string, target: string): void {
-  const sources = [...DOORS.values()].map((source) => join(packages, source));
+  const sources = doorsOf(packages).map((source) => join(packages, source));
   const faults = compile([...DECLARE, "--rootDir", packages, "--outDir", target, ...sources]);
   if (faults !== "") throw new Error(faults);
   for (const file of globSync("**/*.d.ts", { cwd: target })) {

@@ -2,12 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 import type { PutReply } from "@quorate/wire";
+import type { Watch } from "@quorate/wire/client";
 import { op, QuorateClient, RequestError } from "@quorate/wire/client";
 import type { Daemon } from "../harness/daemon.ts";
 import { Daemons } from "../harness/daemons.ts";
-import { eventually } from "../harness/eventually.ts";
+import { eventually, until } from "../harness/eventually.ts";
 import { QUORATED } from "../harness/quorated.ts";
-import { releasedPrograms } from "../released/released-programs.ts";
+import { releasedLibrary, releasedPrograms, testWith } from "../released/released-programs.ts";
 import { DirectSender } from "./twice-sender.ts";
 
 const RELEASED = releasedPrograms();
@@ -30,7 +31,7 @@ test(
     const writer = new Writer(client);
     for (const node of cluster.nodes) {
       if (node === cluster.nodes.at(-1)) {
-        await catchUpBySnapshot(cluster, node);
+        await catchUpBySnapshot(cluster, node, FIRST);
         await writer.pausedFor(() => requireOneHash(cluster));
       }
       const before = await cluster.status(await cluster.leader());
@@ -73,6 +74,83 @@ test(
   },
 );
 
+testWith(
+  "179b542",
+  "a rolling upgrade keeps serving, reaches store level 3, and then refuses that release",
+  async (t, programs) => {
+    const { quorated: old } = programs;
+    const cluster = await Daemons.start(t, { size: 3, program: old, flags: FLAGS });
+    const options = { endpoints: cluster.endpoints, timeoutMs: 30_000 };
+    await using released = new (await releasedLibrary(programs)).QuorateClient(options);
+    await using today = new QuorateClient(options);
+    const lease = await released.grantLease(600_000);
+    const { revision } = await released.put("leased", "1", { lease });
+    const watches = [released, today].map((client) =>
+      client.watch({ prefix: "written " }, { startRevision: revision }),
+    );
+    using session = new Session(cluster);
+    const writer = new Writer(released);
+    for (const node of cluster.nodes) {
+      if (node === cluster.nodes.at(-1)) await catchUpBySnapshot(cluster, node, old);
+      // Each release has to lead the other one.
+      await lead(cluster, today, node);
+      await session.write();
+      assert.equal(await hasRandomSessionIds(cluster), false);
+      await node.end("SIGTERM");
+      node.launch({ program: QUORATED });
+      await appliesNewWrites(cluster, node);
+      await lead(cluster, today, node);
+      await today.txn({ success: [op.put("upgraded", node.id)] });
+      await writer.pausedFor(() => requireOneHash(cluster));
+    }
+    await until("store level 3", () => hasRandomSessionIds(cluster));
+    await session.repeatAll();
+
+    const back = cluster.node("n1");
+    await appliesNewWrites(cluster, back);
+    await back.end("SIGTERM");
+    back.launch({ program: old, mayEnd: true });
+    await back.awaitEnd();
+    assert.match(back.lastWords, /has format 4.*reads up to 3/u);
+    back.launch({ program: QUORATED });
+    await writer.stop();
+    await requireOneHash(cluster);
+
+    assert.equal((await today.list({ prefix: "leased" })).kvs[0]?.lease, lease.id);
+    assert.equal((await today.get("upgraded")).found?.version, 3);
+    const written = Array.from({ length: writer.count }, (_, at) => `written ${at}`);
+    for (const watch of watches) assert.deepEqual(await firstKeys(watch, writer.count), written);
+
+    const { id, address } = await cluster.launchJoining();
+    const added = today.changeMembers({ kind: "add", id, address, asLearner: false });
+    await assert.rejects(added, /members do not talk to any more; start it with their release/u);
+  },
+);
+
+async function lead(cluster: Daemons, client: QuorateClient, node: Daemon): Promise<void> {
+  await until(`${node.id} to lead`, async () => {
+    // A transfer fails while its target is still catching up.
+    await client.moveLeader(node.id).catch(() => null);
+    return (await cluster.leader()) === node;
+  });
+}
+
+/** Below store level 3 the id of a session is the index of the entry that opened it. */
+async function hasRandomSessionIds(cluster: Daemons): Promise<boolean> {
+  using session = new Session(cluster);
+  const id = await session.open();
+  return id > (await cluster.status(await cluster.leader())).lastLogIndex;
+}
+
+async function firstKeys(watch: Watch, count: number): Promise<string[]> {
+  const keys: string[] = [];
+  for await (const { events } of watch) {
+    keys.push(...events.map(({ kv }) => kv.keyText()));
+    if (keys.length >= count) break;
+  }
+  return keys;
+}
+
 async function requireOneHash(cluster: Daemons): Promise<void> {
   const statuses = await cluster.converged();
   assert.equal(new Set(statuses.map(({ stateHash }) => stateHash)).size, 1);
@@ -88,14 +166,14 @@ async function appliesNewWrites(cluster: Daemons, node: Daemon): Promise<void> {
 }
 
 /** The last old node is away until only a snapshot helps it. Whoever sends that is upgraded. */
-async function catchUpBySnapshot(cluster: Daemons, old: Daemon): Promise<void> {
+async function catchUpBySnapshot(cluster: Daemons, old: Daemon, program: string): Promise<void> {
   await old.end("SIGTERM");
   const { lastLogIndex } = await cluster.status(await cluster.leader());
   await eventually("the others to cut their logs", async () => {
     const statuses = await cluster.statuses();
     return statuses.every(({ firstLogIndex }) => firstLogIndex > lastLogIndex + 2) ? true : null;
   });
-  old.launch({ program: FIRST });
+  old.launch({ program });
   await old.logged(({ event }) => event === "snapshotInstalled");
   await appliesNewWrites(cluster, old);
 }
@@ -145,13 +223,18 @@ class Session {
     this.#sender.close();
   }
 
-  async #put(serial: number): Promise<PutReply> {
+  /** Returns its id. */
+  async open(): Promise<number> {
     this.#id ??= await eventually("a session", async () => {
       const { address } = await this.#cluster.leader();
       const reply = await this.#sender.ask(address, { type: "OpenSession" });
       return reply?.type === "SessionReply" ? reply.sessionId : null;
     });
-    const session = { sessionId: this.#id, serial, ackedBelow: 1 };
+    return this.#id;
+  }
+
+  async #put(serial: number): Promise<PutReply> {
+    const session = { sessionId: await this.open(), serial, ackedBelow: 1 };
     const put = { key: Session.KEY, value: Buffer.from(`${serial}`), ifRevision: null, session };
     return await eventually(`write ${serial} to be answered`, async () => {
       const { address } = await this.#cluster.leader();
