@@ -38,6 +38,11 @@ export class FrameDecoder {
     this.bodyMaxBytes = bodyMaxBytes;
   }
 
+  /** Whether a body has begun and is not complete. */
+  get isWithinBody(): boolean {
+    return this.#bodyBytes > 0;
+  }
+
   /**
    * Takes the next bytes of the stream and calls `onBody` for each body that they complete, in
    * order, before it returns. A body is valid until the chunk's owner changes the chunk, and is

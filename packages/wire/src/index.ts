@@ -11,6 +11,7 @@ export type {
 } from "./log-entry.ts";
 export { configurationOf } from "./log-entry.ts";
 export type * from "./raft-messages.ts";
+export { FRAGMENTS_CAPABILITY } from "./fragment.ts";
 export type { ConnectionRole, Hello, HelloRefusalCode, HelloRefused } from "./hello.ts";
 export {
   HELLO_REFUSAL_CODES,

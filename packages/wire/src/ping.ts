@@ -7,4 +7,6 @@ export interface Ping {
 export interface Pong {
   readonly type: "Pong";
   readonly nonce: number;
+  /** How long the sender was busy since the previous Ping, in ms: a delay that is not the network's. Absent: 0. */
+  readonly busyMs?: number;
 }

@@ -1,3 +1,4 @@
+import type { Fragment } from "./fragment.ts";
 import type { Hello, HelloRefused } from "./hello.ts";
 import type { HistoryUpdate } from "./history-update.ts";
 import type { Ping, Pong } from "./ping.ts";
@@ -11,6 +12,7 @@ export type WireMessage =
   | HistoryUpdate
   | Ping
   | Pong
+  | Fragment
   | RaftMessage
   | ClientRequest
   | ClientReply;

@@ -485,7 +485,11 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
   }),
   HistoryUpdate: message("HistoryUpdate", { origin: fc.option(identifier), epochs }),
   Ping: message("Ping", { nonce: integer }),
-  Pong: message("Pong", { nonce: integer }),
+  Pong: fc.oneof(
+    message("Pong", { nonce: integer }),
+    message("Pong", { nonce: integer, busyMs: fc.integer({ min: 1 }) }),
+  ),
+  Fragment: message("Fragment", { isFirst: fc.boolean(), roundTripMs: integer, data: bytes() }),
   RequestVote: message("RequestVote", {
     term: integer,
     candidateId: identifier,

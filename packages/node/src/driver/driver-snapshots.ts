@@ -32,6 +32,8 @@ export interface DriverSnapshotsOptions {
   >;
   /** Sends beside the other messages. */
   readonly send: (to: NodeId, message: InstallSnapshot) => void;
+  /** Whether chunks are still on their way to `to`. */
+  readonly isDelivering: (to: NodeId) => boolean;
   /** The core was given something. */
   readonly onInput: () => void;
   /** The state machine's state is that of `point`: entries after it may be applied. */
@@ -67,6 +69,7 @@ export class DriverSnapshots {
         pieceMaxBytes: options.pieceMaxBytes,
         resendTicks: options.resendTicks,
         send: options.send,
+        isDelivering: options.isDelivering,
         onSending: (to, name, totalBytes) => observer.onSnapshotSending?.(to, name, totalBytes),
       },
       stored,

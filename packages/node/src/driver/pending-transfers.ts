@@ -24,6 +24,12 @@ export class PendingTransfers {
     this.#pending.push({ fromTerm, deadlineTick: nowTick + this.#patienceTicks, done });
   }
 
+  /** The core has begun the transfer again. */
+  renew(nowTick: number): void {
+    const deadlineTick = nowTick + this.#patienceTicks;
+    this.#pending = this.#pending.map((transfer) => ({ ...transfer, deadlineTick }));
+  }
+
   /** Answers what `view` decides. */
   settle(view: RaftView, nowTick: number): void {
     if (this.#pending.length === 0) return;

@@ -32,6 +32,7 @@ import { LeaderLease } from "./leader-lease.ts";
 import { PendingProposals } from "./pending-proposals.ts";
 import { PendingReads } from "./pending-reads.ts";
 import { PendingTransfers } from "./pending-transfers.ts";
+import { SlowLinks } from "./slow-links.ts";
 import { PIECE_MAX_BYTES } from "./snapshot-transfer.ts";
 import { TickSource } from "./tick-source.ts";
 
@@ -89,6 +90,7 @@ export class RaftDriver<Result> {
   readonly #snapshots: DriverSnapshots;
   readonly #lease: LeaderLease | null;
   readonly #ticks: TickSource;
+  readonly #slowLinks: SlowLinks;
   #tickCount = 0;
   #stepScheduled = false;
   #stopping = false;
@@ -126,6 +128,7 @@ export class RaftDriver<Result> {
       storage.recovered.snapshot.lastIncludedIndex,
     );
     this.#snapshots = this.#createSnapshots(options);
+    this.#slowLinks = new SlowLinks(this.#core, options.transport, config.electionTicks);
     this.#isRestored = options.isRestored ?? false;
     this.#lease = config.leaseReads ? createLease(options) : null;
     this.#ticks = new TickSource({
@@ -372,6 +375,7 @@ export class RaftDriver<Result> {
           observer.onMessageSent?.(to, message);
           this.#transport.sendBulk(to, message);
         },
+        isDelivering: (to) => this.#transport.isDelivering?.(to) === true,
         onInput: () => this.#scheduleStep(),
         onRestored: ({ lastIncludedIndex }) => {
           this.#core.pauseApplying(false);
@@ -387,7 +391,9 @@ export class RaftDriver<Result> {
     this.#proposeWaiting();
     const nowMs = this.#clock.nowMs();
     this.#tickCount++;
+    this.#slowLinks.beforeTick(this.#lastView);
     this.#core.tick();
+    if (this.#slowLinks.resumeTransfer()) this.#transfers.renew(this.#tickCount);
     const view = this.#core.view();
     this.#lease?.ticked(nowMs);
     this.#lease?.observe(view, nowMs);

@@ -16,6 +16,7 @@ export interface SnapshotSenderOptions {
   /** Ticks of silence after which a piece is sent again. */
   readonly resendTicks: number;
   readonly send: (to: NodeId, message: InstallSnapshot) => void;
+  readonly isDelivering: (to: NodeId) => boolean;
   readonly onSending: (to: NodeId, name: SnapshotName, totalBytes: number) => void;
 }
 
@@ -140,7 +141,9 @@ export class SnapshotSender {
 
   tick(): void {
     if (this.#transfers.size === 0) return;
-    for (const transfer of this.#transfers.values()) transfer.tick();
+    for (const transfer of this.#transfers.values()) {
+      transfer.tick(this.#options.isDelivering(transfer.to));
+    }
     this.#pump();
   }
 

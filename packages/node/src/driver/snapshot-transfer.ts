@@ -144,7 +144,12 @@ export class SnapshotTransfer {
     this.#goOnFrom(this.#storedBytes);
   }
 
-  tick(): void {
+  /** `isDelivering`: the transport is still carrying chunks, so the follower cannot have replied. */
+  tick(isDelivering: boolean): void {
+    if (isDelivering) {
+      this.#silentTicks = 0;
+      return;
+    }
     // Nothing is on its way that could be answered: it waits for its turn.
     if (this.#sentBytes === this.#storedBytes && !this.#isAllSent) return;
     this.#silentTicks += 1;

@@ -74,6 +74,8 @@ export class Gates {
       },
       sendBulk: (to, message) =>
         this.meet("to", to, message, (passed) => transport.sendBulk(to, passed)),
+      isDelivering: (to) => transport.isDelivering?.(to) === true,
+      isCongested: (peer) => transport.isCongested?.(peer) === true,
       flush: () => transport.flush(),
       close: () => transport.close(),
     };

@@ -25,6 +25,13 @@ export interface Transport {
   send(to: NodeId, message: RaftMessage): void;
   /** Fire and forget, beside the other messages: however big, it never holds one of them up. */
   sendBulk(to: NodeId, message: RaftMessage): void;
+  /** Whether bulk data is known to be still on its way to `to`: a reply to it cannot be expected yet. */
+  isDelivering?(to: NodeId): boolean;
+  /**
+   * Whether bulk data saturates a slow link that messages from or to `peer` use. Its silence then says
+   * little: a router drops packets, and TCP takes several round trips to send them again.
+   */
+  isCongested?(peer: NodeId): boolean;
   /** Hands what was sent in this turn to the network now, so that it leaves before a disk write. */
   flush(): void;
   close(): Promise<void>;

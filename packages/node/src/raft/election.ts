@@ -14,6 +14,15 @@ export function tickElection(state: RaftState): void {
   if (state.electionElapsedTicks >= state.electionTimeoutTicks) startPreVote(state);
 }
 
+/** Holds a follower one tick short of giving its leader up. A longer wait is always safe (Raft §5.6). */
+export function excuseLeader(state: RaftState, peer: NodeId): void {
+  if (state.leaderId !== peer || state.leaderSilenceTicks !== state.config.electionTicks - 1) {
+    return;
+  }
+  state.leaderSilenceTicks -= 1;
+  state.electionElapsedTicks = Math.max(0, state.electionElapsedTicks - 1);
+}
+
 /**
  * Asks around whether an election could be won, before it disturbs anybody (Diss. §9.6). Only a
  * server that {@link RaftState.mayCampaign | may campaign} asks.

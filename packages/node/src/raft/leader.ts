@@ -70,6 +70,12 @@ export function loseFollower(state: RaftState, leader: LeaderState, id: NodeId):
   if (!hearsQuorum(state, leader)) becomeFollower(state, null);
 }
 
+/** Holds a follower one tick short of counting as silent. Reads and leases rest on rounds, not on this. */
+export function excuseFollower(state: RaftState, leader: LeaderState, id: NodeId): void {
+  const progress = leader.progress.get(id);
+  if (progress?.silentTicks === state.config.electionTicks - 1) progress.silentTicks -= 1;
+}
+
 /** Leader side of AppendEntries: moves nextIndex and matchIndex, and what is committed. */
 export function handleAppendEntriesReply(
   state: RaftState,

@@ -15,9 +15,9 @@ import type {
 import { dispatch } from "./dispatch.ts";
 import type { ConfigurationCodec } from "./configuration-log.ts";
 import { type CoreImage, imageOf, loadImage } from "./core-image.ts";
-import { countOwnVote, hurryElection, tickElection } from "./election.ts";
+import { countOwnVote, excuseLeader, hurryElection, tickElection } from "./election.ts";
 import { acknowledgeChunk, compactLog, installSnapshot } from "./install-snapshot.ts";
-import { advanceCommitIndex, loseFollower, tickLeader } from "./leader.ts";
+import { advanceCommitIndex, excuseFollower, loseFollower, tickLeader } from "./leader.ts";
 import type { TransferResult } from "./leadership-transfer.ts";
 import { startTransfer } from "./leadership-transfer.ts";
 import type { ChangeOptions, ChangeResult, ConfigurationTarget } from "./membership.ts";
@@ -223,6 +223,13 @@ export class RaftCore implements LiveView {
     const state = this.#state;
     if (state.leader === null) hurryElection(state, peer);
     else loseFollower(state, state.leader, peer);
+  }
+
+  /** The link to `peer` is congested: the next tick does not make its silence an election timeout long. */
+  peerDelayed(peer: NodeId): void {
+    const state = this.#state;
+    if (state.leader === null) excuseLeader(state, peer);
+    else excuseFollower(state, state.leader, peer);
   }
 
   /** The batch of this sequence is durable. */

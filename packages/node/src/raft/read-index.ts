@@ -5,6 +5,12 @@ import { sendHeartbeat } from "./replication.ts";
 import type { LeaderState, PendingRead, RaftState } from "./raft-state.ts";
 import { abortReads } from "./raft-state.ts";
 
+/**
+ * Election timeouts that a forwarded read may take. It needs up to three round trips: its own, the rest
+ * of the leader's round in flight, and the next round.
+ */
+const FORWARDED_READ_ELECTIONS = 3;
+
 /** Takes in a read of this server's own clients: at the leader, or by way of it (Diss. §6.4). */
 export function requestRead(state: RaftState): RequestId {
   const requestId = state.nextReadId;
@@ -24,7 +30,7 @@ export function requestRead(state: RaftState): RequestId {
 export function tickForwardedReads(state: RaftState): void {
   for (const [requestId, read] of state.forwardedReads) {
     read.elapsedTicks += 1;
-    if (read.elapsedTicks < state.config.electionTicks) continue;
+    if (read.elapsedTicks < FORWARDED_READ_ELECTIONS * state.config.electionTicks) continue;
     state.forwardedReads.delete(requestId);
     state.outbox.abortedReads.push(requestId);
   }

@@ -1,5 +1,6 @@
 import type { Founder, Hello, NodeId, OriginId } from "@quorate/wire";
 import {
+  FRAGMENTS_CAPABILITY,
   HISTORY_CAPABILITY,
   LAB_CAPABILITY,
   ORIGIN_CAPABILITY,
@@ -16,6 +17,7 @@ const CAPABILITIES: readonly string[] = [
   STORE_CAPABILITY,
   LAB_CAPABILITY,
   HISTORY_CAPABILITY,
+  FRAGMENTS_CAPABILITY,
 ];
 
 /** Who speaks, and what it knows at this moment. */

@@ -74,6 +74,11 @@ export class TracedCore extends RaftCore {
     super.peerDown(peer);
   }
 
+  override peerDelayed(peer: NodeId): void {
+    this.#sink.cells.push("peerDelayed", peer, END);
+    super.peerDelayed(peer);
+  }
+
   override changeMembers(target: ConfigurationTarget, options: ChangeOptions): ChangeResult {
     this.#sink.cells.push("changeMembers", JSON.stringify([target, options]), END);
     return this.#result(super.changeMembers(target, options));

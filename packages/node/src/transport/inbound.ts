@@ -33,23 +33,23 @@ export class Inbound {
 
   /** What `id` said when it called, or null. */
   helloOf(id: NodeId): Hello | null {
-    return this.#of(id)[0]?.remoteHello ?? null;
+    return this.of(id)[0]?.remoteHello ?? null;
   }
 
   has(id: NodeId): boolean {
-    return this.#of(id).length > 0;
+    return this.of(id).length > 0;
   }
 
   /** Whether `id` has a connection of which this was not asked before. */
   isNews(id: NodeId): boolean {
-    const fresh = this.#of(id).filter((connection) => !this.#asked.has(connection));
+    const fresh = this.of(id).filter((connection) => !this.#asked.has(connection));
     for (const connection of fresh) this.#asked.add(connection);
     return fresh.length > 0;
   }
 
   /** Ends the connections of `id`. */
   end(id: NodeId, why: string): void {
-    for (const connection of this.#of(id)) end(connection, why);
+    for (const connection of this.of(id)) end(connection, why);
   }
 
   close(): void {
@@ -57,7 +57,8 @@ export class Inbound {
     this.#connections.clear();
   }
 
-  #of(id: NodeId): Connection[] {
+  /** The connections of `id`. */
+  of(id: NodeId): Connection[] {
     return [...this.#connections.values()].filter(({ remoteHello }) => remoteHello.from === id);
   }
 }

@@ -5,6 +5,7 @@ import type { Clock, Timer } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import { DialRounds } from "./dial-rounds.ts";
 import type { PeerStart } from "./peer-admission.ts";
+import { PeerOutbox } from "./peer-outbox.ts";
 import type { PeerPlaces } from "./peer-places.ts";
 import { isSameServer } from "./same-server.ts";
 
@@ -70,6 +71,9 @@ export interface PeerLinkOptions {
 /** Dials after a loss that go without a pause: a dying process may accept once more before it is gone. */
 const QUICK_REDIALS = 3;
 
+/** Messages that wait for a connection: as many as a snapshot transfer has in flight. */
+const HELD_MAX = 2;
+
 /**
  * The connection that carries this node's messages to one peer. It is dialed for ever: at once
  * after a loss, then with pauses that double and are drawn at random, so that a cluster's nodes
@@ -92,8 +96,9 @@ export class PeerLink {
   #refusal: HelloRefused | null = null;
   /** The last one that was this node's, of whoever answered. */
   #ownRefusal: HelloRefused | null = null;
-  /** Of an attempt under way: what it was asked to carry last. */
-  #held: RaftMessage | null = null;
+  /** What waits for the attempt in progress. */
+  #held: RaftMessage[] = [];
+  readonly #outbox = new PeerOutbox();
   #isOpen = false;
 
   constructor(options: PeerLinkOptions) {
@@ -105,6 +110,10 @@ export class PeerLink {
     return this.#connection !== null;
   }
 
+  get connection(): Connection | null {
+    return this.#connection;
+  }
+
   /** Where it is connected, as `host:port`; null: it is not. */
   get address(): string | null {
     return this.#connection?.remoteAddress ?? null;
@@ -113,6 +122,11 @@ export class PeerLink {
   /** What the peer said first on the connection that there is now, or null. */
   get answer(): Hello | null {
     return this.#connection?.remoteHello ?? null;
+  }
+
+  /** Whether bulk data is on its way, or waits for the connection that is being made. */
+  get isDelivering(): boolean {
+    return this.#connection?.isDelivering ?? this.#held.length > 0;
   }
 
   get roundTripMs(): number | null {
@@ -166,9 +180,9 @@ export class PeerLink {
     return this.#refusal;
   }
 
-  /** As {@link send}, but one message waits for the connection: it was opened to carry it. */
+  /** As {@link send}, but the newest messages wait for the connection: it was opened to carry them. */
   sendFirst(message: RaftMessage): void {
-    if (this.#connection === null) this.#held = message;
+    if (this.#connection === null) this.#held = [...this.#held, message].slice(-HELD_MAX);
     else this.send(message);
   }
 
@@ -177,9 +191,7 @@ export class PeerLink {
     const connection = this.#connection;
     if (connection === null) return;
     if (connection.queuedBytes > this.#options.limits.queueMaxBytes) return;
-    // Entries never change: all followers are sent the same bytes. A snapshot's buffer is used again.
-    if (message.type === "AppendEntries") connection.sendShared(message);
-    else connection.send(message);
+    this.#outbox.send(connection, message);
   }
 
   flush(): void {
@@ -283,8 +295,7 @@ export class PeerLink {
     this.#refusal = null;
     if (!this.#isGreetingAgain) events.onConnected(connection);
     this.#isGreetingAgain = false;
-    if (this.#held !== null) this.send(this.#held);
-    this.#held = null;
+    for (const message of this.#held.splice(0)) this.send(message);
     if (places.wanted !== this.address) this.#redialAfter(limits.refusedPauseMs);
   }
 
@@ -325,6 +336,7 @@ export class PeerLink {
     }
     const { pauseMs, refusal } = this.#rounds.end();
     this.#noteRefusal(refusal);
+    this.#held = [];
     events.onMissed();
     this.#redialAfter(pauseMs);
   }

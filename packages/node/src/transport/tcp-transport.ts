@@ -13,6 +13,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { Transport, TransportHandlers } from "../ports/transport.ts";
 import { assert } from "../raft/index.ts";
+import { mayStall } from "./congestion.ts";
 import { Inbound } from "./inbound.ts";
 import { LineFaults } from "./line-faults.ts";
 import type { LostDirections, PeerLink, PeerLinkLimits } from "./peer-link.ts";
@@ -163,6 +164,19 @@ export class TcpTransport implements Transport {
   sendBulk(to: NodeId, message: RaftMessage): void {
     if (this.#faults.areNone) this.#peers.get(to)?.sendBulk(message);
     else this.#faults.apply(to, "to", () => this.#peers.get(to)?.sendBulk(message));
+  }
+
+  isDelivering(to: NodeId): boolean {
+    return this.#peers.get(to)?.links.some((link) => link.isDelivering) === true;
+  }
+
+  /** What this node sends to any peer counts: all of it usually leaves by one uplink. */
+  isCongested(peer: NodeId): boolean {
+    const nowMs = (this.#options.stack ?? systemStack).nowMs();
+    const outbound = this.#links().map(({ connection }) => connection);
+    return [...outbound, ...this.#inbound.of(peer)].some(
+      (connection) => connection !== null && mayStall(connection, nowMs),
+    );
   }
 
   flush(): void {

@@ -327,7 +327,7 @@ test("Forwarded read: refused by a server that does not lead, then aborted (Diss
 });
 
 // Rules: 46
-test("Forwarded read: aborted on a new term, on a campaign, and after an election timeout", () => {
+test("Forwarded read: aborted on a new term, on a campaign, and after three election timeouts", () => {
   const pending = (): { server: ServerUnderTest; requestId: number } => {
     const server = new ServerUnderTest({ currentTerm: 1 });
     server.receive("n2", appendEntries({ term: 1 }));
@@ -344,8 +344,9 @@ test("Forwarded read: aborted on a new term, on a campaign, and after an electio
   assert.deepEqual(campaign.server.startPreVote().abortedReads, [campaign.requestId]);
 
   const lost = pending();
-  const aborted = [];
-  for (let ticks = 0; ticks < TICKS.electionTicks; ticks += 1) {
+  const aborted: number[] = [];
+  for (let ticks = 0; ticks < 3 * TICKS.electionTicks; ticks += 1) {
+    assert.equal(aborted.length, 0, "on a distant link its three round trips take that long");
     lost.server.receive("n2", appendEntries({ term: 1, round: ticks }));
     aborted.push(...lost.server.tick().abortedReads);
   }

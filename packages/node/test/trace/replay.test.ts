@@ -78,7 +78,9 @@ test("a trace replays to the same outputs from any checkpoint, under the simulat
 });
 
 test("a trace is bounded, tells a reader what it has lost, and a changed output is noticed", async () => {
-  const [trace] = (await tracesOf(1)).toSorted((a, b) => b.saved.length - a.saved.length);
+  const trace = (await tracesOf(1))
+    .toSorted((a, b) => b.saved.length - a.saved.length)
+    .find((one) => linesOf(one.whole()).some(({ rows }) => rows.some(([kind]) => kind === "send")));
   assert.ok(trace !== undefined && trace.saved.length > 2);
   const lines = linesOf(trace.whole());
   assert.ok(lines.length <= 4);

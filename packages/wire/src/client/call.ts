@@ -322,7 +322,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
 
   #stillSilent(attempt: CurrentAttempt, nowMs: number): void {
     const silentMs = this.#silenceOf(attempt);
-    const limitMs = this.#attemptLimitMs() ?? Infinity;
+    const limitMs = this.#limitOf(attempt);
     if (silentMs >= limitMs) {
       this.#tooSlow(attempt, limitMs);
       return;
@@ -335,6 +335,15 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     const nextMs = isDoubted ? limitMs : Math.min(DOUBT_MS, limitMs);
     attempt.lookMs = nowMs + nextMs - silentMs;
     this.#context.underWay.expect(attempt.lookMs, nowMs);
+  }
+
+  /**
+   * A second copy of a large write would be replicated behind the first, and delay both. It is sent
+   * again when another node leads, or when the connection breaks.
+   */
+  #limitOf({ endpoint }: CurrentAttempt): number {
+    const isLarge = this.#effect === "once" && this.#context.nodes.link(endpoint).hasLargeWrites;
+    return isLarge ? ATTEMPT_MAX_MS : (this.#attemptLimitMs() ?? Infinity);
   }
 
   /**
@@ -351,10 +360,17 @@ export class Call<Result> implements TimedCall, AttemptOwner {
 
   /** A node that reports its status is slow, and reading elsewhere would only add to its work. */
   #askForLife(attempt: CurrentAttempt): () => void {
-    const timer = afterTurns(this.#context.platform.stack, DOUBT_MS, () => {
+    const { stack } = this.#context.platform;
+    const check = (): void => {
+      // The status may be queued behind a large reply that has begun to arrive.
+      if (this.#silenceOf(attempt) < DOUBT_MS) {
+        timer = afterTurns(stack, DOUBT_MS, check);
+        return;
+      }
       this.#giveUp(attempt, "no answer, and none to a question for its status");
       this.#retry();
-    });
+    };
+    let timer = afterTurns(stack, DOUBT_MS, check);
     const isAlive = (): void => timer.cancel();
     const question = this.#context.nodes
       .link(attempt.endpoint)

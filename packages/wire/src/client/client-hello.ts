@@ -1,3 +1,4 @@
+import { FRAGMENTS_CAPABILITY } from "../fragment.ts";
 import {
   type Hello,
   HISTORY_CAPABILITY,
@@ -22,7 +23,7 @@ export function clientHello(clientName: string, bootId: string): Hello {
     bootId,
     advertiseAddress: null,
     softwareVersion: SOFTWARE_VERSION,
-    capabilities: [HISTORY_CAPABILITY, SHARED_ENTRIES_CAPABILITY],
+    capabilities: [FRAGMENTS_CAPABILITY, HISTORY_CAPABILITY, SHARED_ENTRIES_CAPABILITY],
     bootNumber: null,
     configurationIndex: null,
   };

@@ -146,10 +146,18 @@ export class NodeLink {
     return new ConnectionError("timeout", this.#options.endpoint, { message, accepted });
   }
 
-  /** For how long the node has not answered any request of the kind, nor taken a large one. */
+  /** For how long the node has not answered any request of the kind, and no large message has made progress. */
   idleMs(type: ClientRequest["type"]): number {
     const answeredAtMs = this.#answeredAtMs.get(type) ?? Number.NEGATIVE_INFINITY;
-    return this.#options.stack.nowMs() - answeredAtMs;
+    const progressAtMs = this.#connection?.bulkProgress.atMs ?? Number.NEGATIVE_INFINITY;
+    return this.#options.stack.nowMs() - Math.max(answeredAtMs, progressAtMs);
+  }
+
+  /** Whether the unanswered writes are large enough, together, that a slow link takes long to replicate them. */
+  get hasLargeWrites(): boolean {
+    let bytes = 0;
+    for (const { message } of this.#requests.values()) bytes += writtenBytesOf(message);
+    return bytes >= LARGE_VALUE_BYTES;
   }
 
   /** Sends the request now, or as soon as the connection is made. */
@@ -263,7 +271,7 @@ export class NodeLink {
       this.#options.stack.soon(() => this.#refuse(request, "notUpgraded", message));
       return;
     }
-    if (isLarge(request.message) && !hasRoom(connection)) {
+    if (writtenBytesOf(request.message) >= LARGE_VALUE_BYTES && !hasRoom(connection)) {
       this.#unsent.add(request);
       return;
     }
@@ -360,9 +368,9 @@ function isKnownTo({ remoteHello }: Connection, { type }: ClientRequest): boolea
   return capability === undefined || remoteHello.capabilities.includes(capability);
 }
 
-function isLarge(message: ClientRequest): boolean {
-  if (message.type === "Put") return message.value.byteLength >= LARGE_VALUE_BYTES;
-  return message.type === "Txn" && valueBytesOf(message.transaction) >= LARGE_VALUE_BYTES;
+function writtenBytesOf(message: ClientRequest): number {
+  if (message.type === "Put") return message.value.byteLength;
+  return message.type === "Txn" ? valueBytesOf(message.transaction) : 0;
 }
 
 /** Of all values that a transaction may put. */

@@ -7,8 +7,11 @@
  *                 identifier and incarnation), epochs|nil (arrays of number, id and revision)
  *   HistoryUpdate origin|nil, epochs
  *   HelloRefused  code, message, remedy
- *   Ping, Pong    nonce
+ *   Ping          nonce
+ *   Pong          nonce, busyMs (optional)
+ *   Fragment      isFirst, roundTripMs, data
  */
+import type { Fragment } from "../fragment.ts";
 import type { ConnectionRole, Hello, HelloRefused } from "../hello.ts";
 import { HELLO_REFUSAL_CODES } from "../hello.ts";
 import type { Epoch, HistoryUpdate } from "../history-update.ts";
@@ -18,6 +21,7 @@ import {
   asAddress,
   asArray,
   asBoolean,
+  asBytes,
   asIdentifier,
   asIdentifierOrNull,
   asInteger,
@@ -132,4 +136,18 @@ export const helloRefusedCodec: Codec<HelloRefused> = {
 
 export const pingCodec: Codec<Ping> = plainCodec("Ping", 0x03, { nonce: asInteger });
 
-export const pongCodec: Codec<Pong> = plainCodec("Pong", 0x04, { nonce: asInteger });
+export const pongCodec: Codec<Pong> = {
+  code: 0x04,
+  toFields: ({ nonce, busyMs = 0 }, code) => withoutDefaults([code, nonce, busyMs], [0]),
+  fromFields: (fields) => {
+    const nonce = asInteger(fields[1], "nonce");
+    const busyMs = asInteger(fieldOr(fields, 2, 0), "busyMs");
+    return busyMs === 0 ? { type: "Pong", nonce } : { type: "Pong", nonce, busyMs };
+  },
+};
+
+export const fragmentCodec: Codec<Fragment> = plainCodec("Fragment", 0x05, {
+  isFirst: asBoolean,
+  roundTripMs: asInteger,
+  data: asBytes,
+});

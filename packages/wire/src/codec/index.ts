@@ -6,6 +6,7 @@ import { REPLY_CODECS, REQUEST_CODECS } from "../requests/index.ts";
 import type { MessageOf, MessageType, WireMessage } from "../wire-message.ts";
 import type { Codec } from "./codec.ts";
 import {
+  fragmentCodec,
   helloCodec,
   helloRefusedCodec,
   historyUpdateCodec,
@@ -51,6 +52,7 @@ export const CODECS: { readonly [T in MessageType]: Codec<MessageOf<T>> } = {
   HistoryUpdate: historyUpdateCodec,
   Ping: pingCodec,
   Pong: pongCodec,
+  Fragment: fragmentCodec,
   ...RAFT_CODECS,
   ...REQUEST_CODECS,
   ...REPLY_CODECS,

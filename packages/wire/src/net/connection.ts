@@ -1,11 +1,15 @@
 import { decodeBody, encodeFrame, encodeFrameParts } from "../codec/index.ts";
+import { type Fragment, FRAGMENTS_CAPABILITY } from "../fragment.ts";
+import { FrameDecoder } from "../frame.ts";
 import type { Hello } from "../hello.ts";
 import { FRAME_BODY_MAX_BYTES } from "../limits.ts";
+import type { Ping, Pong } from "../ping.ts";
 import type { WireMessage } from "../wire-message.ts";
 import { ConnectionError } from "./connection-error.ts";
 import type { FramedSocket } from "./framed-socket.ts";
 import { KeepAlive, type KeepAliveOptions } from "./keep-alive.ts";
 import type { NetworkStack, StackTimer } from "./network-stack.ts";
+import { Pacer } from "./pacer.ts";
 
 /**
  * What a connection tells its owner; never from within a call of one of its methods but `reject`. An exception
@@ -14,15 +18,14 @@ import type { NetworkStack, StackTimer } from "./network-stack.ts";
  */
 export interface ConnectionHandlers {
   /**
-   * A message that passed the decoder's checks of its form. Never a hello, Ping or Pong. Its
+   * A message that passed the decoder's checks of its form. Never a hello, Ping, Pong or Fragment. Its
    * binary fields may share memory with everything that was read with it: copy what is kept.
    */
   onMessage(message: WireMessage): void;
   /** The messages of one read of the socket have been handed over. */
   onBatchEnd(): void;
   /**
-   * The system has taken a backlog: what a `flush` had left, where that were more than 64 KiB. What
-   * it takes at once is none; see `queuedBytes`.
+   * The queue has drained: it follows whenever a `flush` left more than 64 KiB in `queuedBytes`.
    */
   onDrain?(): void;
   /** The other side broke the protocol. The returned message tells it why, before the connection closes. */
@@ -40,6 +43,20 @@ const SIGN_OF_LIFE_MS = 500;
 /** Pings are numbered from 1: this Pong answers none, and says that its side reads nothing for now. */
 const SIGN_OF_LIFE = { type: "Pong", nonce: 0 } as const;
 
+/** Once this many times `readPauseBytes` wait behind one frame, the backlog goes to the socket, whose limits bound it. */
+const BACKLOG_MAX_FACTOR = 4;
+
+/**
+ * The last progress of bulk data, in either direction. While there is progress, a reply is late because
+ * the link is slow, and not because the other side is stuck.
+ */
+export interface BulkProgress {
+  /** By the stack's clock. */
+  readonly atMs: number;
+  /** Under that load; 0: not known. */
+  readonly roundTripMs: number;
+}
+
 /** How a connection behaves once the hellos are exchanged. */
 export interface ConnectionSettings {
   readonly stack: NetworkStack;
@@ -50,7 +67,7 @@ export interface ConnectionSettings {
 }
 
 /**
- * A live connection after both hellos: messages each way, keep-alive and round-trip time.
+ * A live connection after both hellos: messages each way, pacing, keep-alive and round-trip time.
  * Made by `dial` and `listen`.
  */
 export class Connection {
@@ -59,6 +76,11 @@ export class Connection {
   readonly #socket: FramedSocket;
   readonly #keepAlive: KeepAlive | null;
   readonly #settings: ConnectionSettings;
+  /** Null: the other side does not reassemble fragments. */
+  readonly #pacer: Pacer | null;
+  #fragments = new FrameDecoder(FRAME_BODY_MAX_BYTES);
+  #lastNonce = 0;
+  #bulkProgress: BulkProgress = { atMs: -Infinity, roundTripMs: 0 };
   #handlers: ConnectionHandlers | null = null;
   #toleratedSilenceMs = 0;
   #pausedByOwner = false;
@@ -84,12 +106,18 @@ export class Connection {
       onDrain: () => this.#drained(),
       onClose: (error) => this.#closed(error),
     };
+    this.#pacer = remoteHello.capabilities.includes(FRAGMENTS_CAPABILITY)
+      ? new Pacer(settings.stack, {
+          write: (bytes, start, end) => socket.write(bytes, start, end),
+          ping: () => this.#ping(),
+        })
+      : null;
     this.#keepAlive =
       settings.keepAlive === null
         ? null
         : new KeepAlive(settings.keepAlive, settings.stack, {
-            ping: (nonce) => this.send({ type: "Ping", nonce }),
-            isBlocked: () => socket.isFull,
+            ping: () => this.#ping(),
+            isBlocked: () => socket.isFull || this.backlogBytes > 0,
             onOverdue: () => this.#overdue(settings.keepAlive?.silenceMs ?? 0),
           });
   }
@@ -106,7 +134,21 @@ export class Connection {
 
   /** Bytes that wait, here or in the socket, for the other side to read. */
   get queuedBytes(): number {
-    return this.#socket.queuedBytes;
+    return this.#socket.queuedBytes + this.backlogBytes;
+  }
+
+  /** The part of {@link queuedBytes} that pacing holds back: {@link sendUrgent} overtakes it. */
+  get backlogBytes(): number {
+    return this.isOpen ? (this.#pacer?.backlogBytes ?? 0) : 0;
+  }
+
+  /** Whether bulk data is known to be on its way to the other side. */
+  get isDelivering(): boolean {
+    return this.isOpen && this.#pacer?.isDelivering === true;
+  }
+
+  get bulkProgress(): BulkProgress {
+    return this.#bulkProgress;
   }
 
   /** Whether messages can still be sent; once false, for ever. */
@@ -124,6 +166,17 @@ export class Connection {
     if (this.isOpen) this.sendFrame(encodeFrame(message));
   }
 
+  /** As {@link send}, for a small message that may arrive before those that were sent earlier. */
+  sendUrgent(message: WireMessage): void {
+    if (this.#pacer === null) this.send(message);
+    else if (this.isOpen && !this.#lost.sending) this.#pacer.writeUrgent(encodeFrame(message));
+  }
+
+  /** The messages that are still in the backlog, wholly or in part, will never arrive. */
+  discardBacklog(): void {
+    this.#pacer?.discard();
+  }
+
   /**
    * As {@link send}, but large bytes of the message are not copied: nobody may change them any more,
    * not even after they were sent.
@@ -131,24 +184,52 @@ export class Connection {
    * @returns the bytes of its frame.
    */
   sendShared(message: WireMessage): number {
-    return this.isOpen ? encodeFrameParts(message, this.#sendPart) : 0;
+    if (!this.isOpen) return 0;
+    this.#boundBacklog();
+    const frameBytes = encodeFrameParts(message, this.#sendPart);
+    this.#pauseIfOverLimit();
+    return frameBytes;
   }
 
   /** As {@link send}, of a frame made by `encodeFrame`. Nobody may change it afterwards. */
   sendFrame(frame: Uint8Array): void {
+    this.#boundBacklog();
     this.#sendPart(frame, 0, frame.length);
+    this.#pauseIfOverLimit();
   }
 
   readonly #sendPart = (bytes: Uint8Array, start: number, end: number): void => {
     if (this.#lost.sending) return;
-    this.#socket.write(bytes, start, end);
+    (this.#pacer ?? this.#socket).write(bytes, start, end);
+  };
+
+  #boundBacklog(): void {
+    if ((this.#pacer?.waitingBytes ?? 0) <= BACKLOG_MAX_FACTOR * this.#settings.readPauseBytes) {
+      return;
+    }
+    this.#pacer?.suspend(true);
+    this.#applyPause();
+    this.#settings.stack.soon(() => this.#notifyIfDrained());
+  }
+
+  #pauseIfOverLimit(): void {
     if (this.#isPausedByQueue || !this.#isOverLimit()) return;
     // Only what the system refuses waits for the other side, and only then it tells of a drain.
     this.#socket.flush();
     if (!this.#isOverLimit()) return;
     this.#isPausedByQueue = true;
-    this.#socket.pause();
-  };
+    this.#applyPause();
+  }
+
+  /** A side that does not read sees no Pongs, so it cannot pace: it would wait for ever. */
+  #applyPause(): void {
+    const isPaused = this.#pausedByOwner || this.#isPausedByQueue;
+    const hadBacklog = this.backlogBytes > 0;
+    if (isPaused) this.#socket.pause();
+    else if (this.#handlers !== null) this.#socket.resume();
+    this.#pacer?.suspend(isPaused);
+    if (hadBacklog && isPaused) this.#settings.stack.soon(() => this.#notifyIfDrained());
+  }
 
   /** From now on the other side may be silent for this long, if that is longer than the keep-alive allows. */
   tolerateSilence(durationMs: number): void {
@@ -166,7 +247,7 @@ export class Connection {
    */
   pauseReading(): void {
     this.#pausedByOwner = true;
-    this.#socket.pause();
+    this.#applyPause();
     if (this.#settings.keepAlive !== null) this.#showLife();
   }
 
@@ -175,7 +256,7 @@ export class Connection {
     this.#signTimer?.cancel();
     this.#signTimer = null;
     this.#keepAlive?.heard();
-    if (!this.#isPausedByQueue) this.#socket.resume();
+    this.#applyPause();
   }
 
   /**
@@ -186,15 +267,17 @@ export class Connection {
   lose(lost: { readonly sending: boolean; readonly receiving: boolean }): void {
     const wasCut = this.#isCut();
     this.#lost = { ...lost };
+    if (lost.sending) this.discardBacklog();
     if (!wasCut || this.#isCut()) return;
     // A real line would carry it now. The other side sends no further Ping before its answer.
-    if (this.#owedPong !== null) this.send({ type: "Pong", nonce: this.#owedPong });
+    if (this.#owedPong !== null) this.#sendControl({ type: "Pong", nonce: this.#owedPong });
     this.#owedPong = null;
     this.#keepAlive?.renew();
   }
 
   /** Writes what is queued, then ends the connection. `onClose(null)` follows within a second. */
   close(): void {
+    this.#pacer?.suspend(true);
     this.#socket.end(null);
   }
 
@@ -210,6 +293,7 @@ export class Connection {
       this.#socket.destroy(error);
       return;
     }
+    this.#pacer?.suspend(true);
     this.send(reason);
     this.#socket.end(error);
   }
@@ -221,7 +305,7 @@ export class Connection {
     this.#held = [];
     if (held.length > 0) this.#socket.redeliver(held);
     if (this.#closedBeforeStart !== null) handlers.onClose(this.#closedBeforeStart.error);
-    if (!this.#pausedByOwner && !this.#isPausedByQueue) this.#socket.resume();
+    this.#applyPause();
   }
 
   #receive(body: Uint8Array): void {
@@ -231,16 +315,35 @@ export class Connection {
       return;
     }
     const message = decodeBody(body);
+    if (message.type === "Fragment") this.#reassemble(message, handlers);
+    else this.#dispatch(message, handlers);
+  }
+
+  #reassemble({ isFirst, roundTripMs, data }: Fragment, handlers: ConnectionHandlers): void {
+    if (isFirst) this.#fragments = new FrameDecoder(FRAME_BODY_MAX_BYTES);
+    this.#progressed(roundTripMs);
+    this.#fragments.push(data, (body) => {
+      if (this.isOpen) this.#dispatch(decodeBody(body), handlers);
+    });
+  }
+
+  #dispatch(message: WireMessage, handlers: ConnectionHandlers): void {
     if (message.type === "Ping" && this.#isCut()) this.#owedPong = message.nonce;
     if (this.#lost.receiving) return;
     switch (message.type) {
       case "Ping":
-        this.send({ type: "Pong", nonce: message.nonce });
+        this.#sendControl(
+          this.#pacer?.pongFor(message.nonce) ?? { type: "Pong", nonce: message.nonce },
+        );
+        this.#pauseIfOverLimit();
         break;
       case "Pong":
         // What waits for it meanwhile does not count against it.
         if (message.nonce === SIGN_OF_LIFE.nonce) this.#keepAlive?.taken();
-        else this.#keepAlive?.pongReceived(message.nonce);
+        else if (message.nonce <= this.#lastNonce) this.#pongReceived(message);
+        break;
+      case "Fragment":
+        this.#violated("a Fragment came within a Fragment");
         break;
       case "Hello":
       case "HelloRefused":
@@ -249,6 +352,31 @@ export class Connection {
       default:
         handlers.onMessage(message);
     }
+  }
+
+  #ping(): number {
+    this.#lastNonce += 1;
+    this.#pacer?.pinged(this.#lastNonce);
+    this.#sendControl({ type: "Ping", nonce: this.#lastNonce });
+    return this.#lastNonce;
+  }
+
+  #pongReceived(pong: Pong): void {
+    this.#keepAlive?.pongReceived(pong.nonce);
+    const hadBacklog = this.backlogBytes > 0;
+    if (this.#pacer?.acknowledged(pong) !== true || !hadBacklog) return;
+    this.#progressed(this.#pacer.roundTripMs);
+    this.#keepAlive?.taken();
+    this.#notifyIfDrained();
+  }
+
+  #progressed(roundTripMs: number): void {
+    if (this.#lost.receiving) return;
+    this.#bulkProgress = { atMs: this.#settings.stack.nowMs(), roundTripMs };
+  }
+
+  #sendControl(message: Ping | Pong): void {
+    if (!this.#lost.sending) this.#socket.writeControl(encodeFrame(message));
   }
 
   #isCut(): boolean {
@@ -262,18 +390,20 @@ export class Connection {
   #showLife(): void {
     this.#signTimer ??= this.#settings.stack.after(SIGN_OF_LIFE_MS, () => {
       this.#signTimer = null;
-      if (!this.#socket.isFull) this.send(SIGN_OF_LIFE);
+      if (!this.#socket.isFull) this.#sendControl(SIGN_OF_LIFE);
       this.#showLife();
     });
   }
 
   #isOverLimit(): boolean {
-    return this.queuedBytes > this.#settings.readPauseBytes;
+    return this.#socket.queuedBytes > this.#settings.readPauseBytes;
   }
 
   /** Any bytes are a sign of life: a large frame takes its time on a slow line. */
   #readBatch(): void {
     if (!this.#lost.receiving) this.#keepAlive?.heard();
+    // A side that sends no fragments shows its progress only by the bytes of a frame.
+    if (this.#pacer === null && this.#socket.isWithinFrame) this.#progressed(0);
     this.#handlers?.onBatchEnd();
   }
 
@@ -281,9 +411,13 @@ export class Connection {
     this.#keepAlive?.taken();
     if (this.#isPausedByQueue && !this.#isOverLimit()) {
       this.#isPausedByQueue = false;
-      if (!this.#pausedByOwner) this.#socket.resume();
+      this.#applyPause();
     }
-    if (!this.#socket.isFull) this.#handlers?.onDrain?.();
+    this.#notifyIfDrained();
+  }
+
+  #notifyIfDrained(): void {
+    if (this.isOpen && !this.#socket.isFull && this.backlogBytes === 0) this.#handlers?.onDrain?.();
   }
 
   #overdue(silenceMs: number): void {
@@ -300,6 +434,7 @@ export class Connection {
   }
 
   #closed(error: ConnectionError | null): void {
+    this.discardBacklog();
     this.#keepAlive?.stop();
     this.#signTimer?.cancel();
     if (this.#handlers === null) this.#closedBeforeStart = { error };

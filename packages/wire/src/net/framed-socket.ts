@@ -107,6 +107,11 @@ export class FramedSocket {
     return this.#isFull;
   }
 
+  /** Whether a part of a frame has arrived, and the rest has not. */
+  get isWithinFrame(): boolean {
+    return this.#decoder.isWithinBody;
+  }
+
   /** The largest body from the next frame on. */
   set bodyMaxBytes(bytes: number) {
     this.#decoder.bodyMaxBytes = bytes;
@@ -119,7 +124,7 @@ export class FramedSocket {
   write(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
     if (this.#state !== "open") return;
     this.#outgoing.add(bytes, start, end);
-    const isInStep = this.#wasRead && this.#flushTimer === null;
+    const isInStep = this.#wasRead && this.#gatheredFrames === 0;
     this.#lockstepFrames = isInStep ? this.#lockstepFrames + 1 : 0;
     this.#wasRead = false;
     this.#gatheredFrames += 1;
@@ -129,6 +134,17 @@ export class FramedSocket {
     } else if (this.#gatheredFrames >= GATHERED_FRAMES_MAX) {
       this.flush();
     }
+    this.#queued();
+  }
+
+  /** As {@link write}, for a Ping or a Pong: it does not interrupt two sides that take turns. */
+  writeControl(frame: Uint8Array): void {
+    if (this.#state !== "open") return;
+    this.#outgoing.add(frame);
+    this.#queued();
+  }
+
+  #queued(): void {
     if (this.#overflows()) {
       const message = `the other side does not read: ${this.queuedBytes} bytes wait for it`;
       this.destroy(new ConnectionError("overflow", this.address, { message }));
@@ -166,8 +182,9 @@ export class FramedSocket {
     if (chunks.length > 1) this.#socket.uncork();
   }
 
+  /** Once it is ending it reads on, to see the other side's end. */
   pause(): void {
-    this.#socket.pause();
+    if (this.#state === "open") this.#socket.pause();
   }
 
   resume(): void {

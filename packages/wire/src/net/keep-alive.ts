@@ -10,7 +10,8 @@ export interface KeepAliveOptions {
 
 /** What a {@link KeepAlive} asks of its connection, and tells it. */
 export interface KeepAliveLine {
-  ping(nonce: number): void;
+  /** Sends a Ping, and returns its nonce. Nonces increase. */
+  ping(): number;
   /** Something waits to be written, and the other side does not read. */
   isBlocked(): boolean;
   /** It was silent, or has not read, for `silenceMs`. */
@@ -67,8 +68,9 @@ export class KeepAlive {
     this.heard();
   }
 
+  /** Pongs come in order, so the reply to a later Ping of the connection stands in for a lost one. */
   pongReceived(nonce: number): void {
-    if (this.#pingSentAt === null || nonce !== this.#nonce) return;
+    if (this.#pingSentAt === null || nonce < this.#nonce) return;
     this.roundTripMs = this.#stack.nowMs() - this.#pingSentAt;
     this.#pingSentAt = null;
   }
@@ -115,7 +117,6 @@ export class KeepAlive {
   #ping(): void {
     if (this.#pingSentAt !== null) return;
     this.#pingSentAt = this.#stack.nowMs();
-    this.#nonce += 1;
-    this.#line.ping(this.#nonce);
+    this.#nonce = this.#line.ping();
   }
 }

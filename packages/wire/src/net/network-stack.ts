@@ -88,6 +88,8 @@ export interface NetworkStack {
   createServer(options: ServerOptions, events: ServerEvents): StreamServer;
   /** Milliseconds since some fixed moment, never falling; with fractions. */
   nowMs(): number;
+  /** Total time in which the event loop did not wait for I/O, in ms. Absent: its turns take no time. */
+  busyMs?(): number;
   /** Calls `fn` once, no sooner than `delayMs` from now. */
   after(delayMs: number, fn: () => void): StackTimer;
   /** Calls `fn` once, after what the sockets have ready now has been read. */

@@ -36,6 +36,8 @@ export const systemStack: NetworkStack = {
 
   after: (delayMs: number, fn: () => void): StackTimer => new Timeout(setTimeout(fn, delayMs)),
 
+  busyMs: () => performance.now() - performance.nodeTiming.idleTime,
+
   soon: (fn: () => void): StackTimer => new Immediate(setImmediate(fn)),
 
   wakesSlowly: true,

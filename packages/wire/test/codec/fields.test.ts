@@ -35,6 +35,7 @@ function assertBadField(fields: readonly unknown[], field: string | null = null)
 /** Fields of a message none of which is left out for being the default. */
 const LENGTHS: Readonly<Record<string, number>> = {
   Hello: 17,
+  Pong: 3,
   Get: 6,
   Put: 6,
   Delete: 5,
@@ -52,7 +53,7 @@ const LENGTHS: Readonly<Record<string, number>> = {
 function defaultsOf(type: string): readonly unknown[] {
   const defaults = Object.values(laterFields[type] ?? {});
   // These are not there at all where they have their defaults.
-  if (type === "Status") return [0];
+  if (type === "Status" || type === "Pong") return [0];
   if (type === "LeaseTimeToLive" || type === "LeasesReply") return [null];
   if (type === "LeaseTimeToLiveReply" || type === "Leases") return [false];
   return type === "Hello" ? [...defaults, null, false, null, null] : defaults;
@@ -132,7 +133,7 @@ test("integers: a negative zero becomes zero", () => {
 });
 
 test("types: a code that this version does not know is refused", () => {
-  for (const code of [0, 5, 0x7f, 2 ** 40, -1, "Ping", null, [3]]) {
+  for (const code of [0, 0x0f, 0x7f, 2 ** 40, -1, "Ping", null, [3]]) {
     assert.throws(
       () => decodeBody(packr.pack([code, 1])),
       (error) => error instanceof DecodeError && error.code === "unknownType",

@@ -50,7 +50,7 @@ class Scene {
     { intervalMs: 100, silenceMs: 1000 },
     this.time.stack,
     {
-      ping: () => undefined,
+      ping: () => 1,
       isBlocked: () => this.isBlocked,
       onOverdue: () => (this.overdueCount += 1),
     },

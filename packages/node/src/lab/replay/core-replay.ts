@@ -52,6 +52,8 @@ function give(core: RaftCore, [kind, first, ...rest]: Row): unknown {
       return core.receive(from, messageOf(rest));
     case "propose":
       return core.propose(blankBytes(Number(first)));
+    case "peerDelayed":
+      return core.peerDelayed(from);
     case "peerDown":
       return core.peerDown(from);
     case "pauseApplying":

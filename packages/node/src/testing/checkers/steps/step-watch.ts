@@ -120,6 +120,7 @@ export class StepWatch {
     const tick = core.tick.bind(core);
     const receive = core.receive.bind(core);
     const peerDown = core.peerDown.bind(core);
+    const peerDelayed = core.peerDelayed.bind(core);
     const persisted = core.persisted.bind(core);
     const snapshotTaken = core.snapshotTaken.bind(core);
     const snapshotChunkStored = core.snapshotChunkStored.bind(core);
@@ -137,6 +138,13 @@ export class StepWatch {
       peerDown: (peer) => {
         this.#begin({ kind: "peerDown", peer });
         peerDown(peer);
+      },
+      peerDelayed: (peer) => {
+        const { before } = this.#begin(OTHER);
+        const isOfLeader = before.role !== "leader" && before.leaderId === peer;
+        const isLastTick = this.#silentTicks === this.#config.electionTicks - 1;
+        if (isOfLeader && isLastTick) this.#silentTicks -= 1;
+        peerDelayed(peer);
       },
       persisted: (sequence) => {
         this.#begin(PERSISTED);

@@ -1,0 +1,74 @@
+import type { NodeId } from "@quorate/wire";
+import type { Transport } from "../ports/transport.ts";
+import type { RaftCore, RaftView } from "../raft/index.ts";
+
+/** A leader refuses writes while it hands over, so the wait for one target must end. */
+const TRANSFER_ATTEMPTS_MAX = 30;
+
+/** A leadership transfer in progress. */
+interface Transfer {
+  readonly target: NodeId;
+  readonly attempts: number;
+  /** Entries were on their way to the target during this attempt. */
+  hadEntriesInFlight: boolean;
+}
+
+/** Extends those timeouts of the core that would mistake a link that is busy with bulk data for a failure. */
+export class SlowLinks {
+  readonly #core: RaftCore;
+  readonly #transport: Pick<Transport, "isCongested" | "isDelivering">;
+  readonly #electionTicks: number;
+  #transfer: Transfer | null = null;
+
+  constructor(core: RaftCore, transport: Transport, electionTicks: number) {
+    this.#core = core;
+    this.#transport = transport;
+    this.#electionTicks = electionTicks;
+  }
+
+  /** `view` may be a few ticks old. */
+  beforeTick(view: RaftView): void {
+    for (const peer of this.#overdue(view)) {
+      if (this.#transport.isCongested?.(peer) === true) this.#core.peerDelayed(peer);
+    }
+    const target = view.transferTarget === null ? null : this.#core.view().transferTarget;
+    if (target === null) {
+      this.#transfer = null;
+      return;
+    }
+    if (this.#transfer?.target !== target) {
+      this.#transfer = { target, attempts: 1, hadEntriesInFlight: false };
+    }
+    this.#transfer.hadEntriesInFlight ||= this.#transport.isDelivering?.(target) === true;
+  }
+
+  /**
+   * After a tick: the core gives a transfer up after an election timeout (Diss. §3.10), which is too short
+   * for a large entry on a slow link. Returns whether it was begun again.
+   */
+  resumeTransfer(): boolean {
+    const transfer = this.#transfer;
+    if (transfer === null) return false;
+    const { transferTarget, peers } = this.#core.view();
+    if (transferTarget !== null) return false;
+    this.#transfer = null;
+    const { target, attempts, hadEntriesInFlight } = transfer;
+    const isCatchingUp = peers.some(
+      ({ id, state, recentlyActive }) => id === target && state === "replicate" && recentlyActive,
+    );
+    if (!hadEntriesInFlight || !isCatchingUp || attempts >= TRANSFER_ATTEMPTS_MAX) return false;
+    if (this.#core.transferLeadership(target).kind !== "started") return false;
+    this.#transfer = { target, attempts: attempts + 1, hadEntriesInFlight: false };
+    return true;
+  }
+
+  /** The peers that this node waits for and has not heard for half an election timeout. */
+  #overdue(view: RaftView): NodeId[] {
+    const isOverdue = (silentTicks: number): boolean => 2 * silentTicks >= this.#electionTicks;
+    if (view.role === "leader") {
+      return view.peers.filter(({ silentTicks }) => isOverdue(silentTicks)).map(({ id }) => id);
+    }
+    const silentTicks = view.electionTimeoutTicks - view.electionTicksLeft;
+    return view.leaderId !== null && isOverdue(silentTicks) ? [view.leaderId] : [];
+  }
+}

@@ -1,0 +1,14 @@
+import type { Connection } from "@quorate/wire/net";
+
+/**
+ * A packet that is dropped twice stalls its stream for two retransmission timeouts. On a fast link
+ * this many round trips are far less than an election timeout, and change nothing.
+ */
+const STALL_ROUND_TRIPS = 12;
+const STALL_MAX_MS = 1500;
+
+/** Whether bulk data crossed `connection` so recently that a silence may be TCP recovering from a loss. */
+export function mayStall({ bulkProgress }: Connection, nowMs: number): boolean {
+  const { atMs, roundTripMs } = bulkProgress;
+  return nowMs - atMs < Math.min(STALL_MAX_MS, STALL_ROUND_TRIPS * roundTripMs);
+}

@@ -1,0 +1,72 @@
+import type { AppendEntries, LogIndex, RaftMessage, Term } from "@quorate/wire";
+import type { Connection } from "@quorate/wire/net";
+
+/** An AppendEntries in the connection's backlog. */
+interface Queued {
+  readonly term: Term;
+  readonly prevLogIndex: LogIndex;
+  readonly prevLogTerm: Term;
+  readonly lastIndex: LogIndex;
+  readonly frameBytes: number;
+}
+
+/**
+ * Decides the order in which messages leave for one peer. Entries and snapshot chunks queue, in order.
+ * Heartbeats, votes and replies overtake them, so bulk data on a slow link causes no election.
+ */
+export class PeerOutbox {
+  #queued: Queued[] = [];
+  #queuedBytes = 0;
+
+  send(connection: Connection, message: RaftMessage): void {
+    this.#forgetSent(connection.backlogBytes);
+    if (this.#isSupersededBy(message)) {
+      connection.discardBacklog();
+      this.#forgetSent(0);
+    }
+    if (message.type === "AppendEntries") this.#sendAppend(connection, message);
+    // Copied, because a snapshot's buffer is used again.
+    else if (message.type === "InstallSnapshot") connection.send(message);
+    else connection.sendUrgent(message);
+  }
+
+  #sendAppend(connection: Connection, message: AppendEntries): void {
+    const { term, prevLogIndex, prevLogTerm, entries } = message;
+    if (entries.length === 0) {
+      const next = this.#queued[0];
+      connection.sendUrgent(next === undefined ? message : heartbeatBefore(next, message));
+      // A follower commits no further than a message's last index, so it may need the original too.
+      if (next === undefined || message.leaderCommit <= next.prevLogIndex) return;
+    }
+    // Entries never change: all followers are sent the same bytes.
+    const frameBytes = connection.sendShared(message);
+    if (connection.backlogBytes === 0) return;
+    const lastIndex = prevLogIndex + entries.length;
+    this.#queued.push({ term, prevLogIndex, prevLogTerm, lastIndex, frameBytes });
+    this.#queuedBytes += frameBytes;
+  }
+
+  /** Queued entries are useless in a later term, and when the leader goes back to send them again. */
+  #isSupersededBy(message: RaftMessage): boolean {
+    const last = this.#queued.at(-1);
+    if (last === undefined) return false;
+    if (message.term > last.term) return true;
+    return message.type === "AppendEntries" && message.prevLogIndex < last.lastIndex;
+  }
+
+  #forgetSent(backlogBytes: number): void {
+    for (let first = this.#queued[0]; first !== undefined; first = this.#queued[0]) {
+      if (this.#queuedBytes - first.frameBytes < backlogBytes) return;
+      this.#queuedBytes -= first.frameBytes;
+      this.#queued.shift();
+    }
+  }
+}
+
+/**
+ * The heartbeat that the leader would send if it had not sent `next` yet. Unchanged, it would refer to
+ * entries that it overtakes: the follower would reject it, and the leader would send them again (Raft §5.3).
+ */
+function heartbeatBefore(next: Queued, heartbeat: AppendEntries): AppendEntries {
+  return { ...heartbeat, prevLogIndex: next.prevLogIndex, prevLogTerm: next.prevLogTerm };
+}

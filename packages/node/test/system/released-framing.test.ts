@@ -1,0 +1,49 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { QuorateClient } from "@quorate/wire/client";
+import { Daemons } from "../harness/daemons.ts";
+import { eventually } from "../harness/eventually.ts";
+import { QUORATED } from "../harness/quorated.ts";
+import { releasedPrograms } from "../released/released-programs.ts";
+
+for (const release of ["787ceaa", "179b542"] as const) {
+  const programs = releasedPrograms(release);
+  const skip = typeof programs === "string" ? programs : false;
+
+  test(
+    `large values pass between today's nodes and clients and those of ${release}`,
+    { skip },
+    async (t) => {
+      assert.ok(typeof programs !== "string");
+      const released = (await import(programs.client)) as { QuorateClient: typeof QuorateClient };
+      const cluster = await Daemons.start(t, { size: 3, program: programs.quorated });
+      for (const node of [cluster.node("n1"), cluster.node("n2")]) {
+        await node.end("SIGTERM");
+        node.launch({ program: QUORATED });
+        await cluster.converged();
+      }
+      const options = { endpoints: cluster.endpoints, timeoutMs: 60_000 };
+      const today = new QuorateClient(options);
+      const old = new released.QuorateClient(options);
+      t.after(() => Promise.all([today.close(), old.close()]));
+
+      for (const leader of ["n1", "n3"]) {
+        await eventually(`${leader} to lead`, async () => {
+          await today.moveLeader(leader).catch(() => null);
+          return (await cluster.leaderNow())?.nodeId === leader ? true : null;
+        });
+        for (const [at, [writer, reader]] of (
+          [
+            [today, old],
+            [old, today],
+          ] as const
+        ).entries()) {
+          const value = Buffer.alloc(1_000_000, `${leader} ${at} `);
+          await writer.put("large", value);
+          assert.ok(value.equals((await reader.get("large")).found?.value ?? Buffer.alloc(0)));
+        }
+        await cluster.converged();
+      }
+    },
+  );
+}

@@ -1,0 +1,185 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { WireMessage } from "@quorate/wire";
+import { FRAGMENTS_CAPABILITY } from "@quorate/wire";
+import type { Connection, ConnectionError, ConnectionHandlers } from "@quorate/wire/net";
+import { dial, listen } from "@quorate/wire/net";
+import { Coverage } from "../../src/testing/campaign/coverage.ts";
+import { PromiseLoop } from "../../src/testing/machine/promise-loop.ts";
+import { SeededRandom } from "../../src/testing/machine/seeded-random.ts";
+import { SimProcess } from "../../src/testing/machine/sim-process.ts";
+import { SimScheduler } from "../../src/testing/machine/sim-scheduler.ts";
+import { Trace } from "../../src/testing/machine/trace.ts";
+import { SimStack } from "../../src/testing/network/sim-stack.ts";
+import { SimStreams } from "../../src/testing/network/sim-streams.ts";
+import { CALM_STREAMS } from "../../src/testing/network/stream-faults.ts";
+import { clientHello } from "../server/raw-client.ts";
+
+const MB = 1_000_000;
+/** 4 Mbit/s, and 50 ms each way. */
+const THIN = { bytesPerMs: 500, delayUs: 50_000 };
+
+function put(requestId: number, valueBytes: number): WireMessage {
+  const value = Buffer.alloc(valueBytes, `${requestId} `);
+  return { type: "Put", requestId, key: Buffer.from("k"), value, ifRevision: null, session: null };
+}
+
+/** A listener that sends to the side that dialed it, in simulated time. */
+class Pair {
+  readonly scheduler = new SimScheduler();
+  readonly streams = new SimStreams(
+    this.scheduler,
+    new SeededRandom("pair"),
+    { trace: new Trace(this.scheduler, null), coverage: new Coverage() },
+    { ...CALM_STREAMS, windowBytes: 4 * MB },
+  );
+  readonly receiverProcess = new SimProcess(this.scheduler, 1, () => undefined);
+  readonly received: { readonly id: number; readonly atMs: number }[] = [];
+  receiverBusyMs = 0;
+  closedBy: ConnectionError | null = null;
+
+  get nowMs(): number {
+    return this.scheduler.nowUs / 1000;
+  }
+
+  /** Resolves with the sender's end. */
+  async connect(capabilities: string[] = [FRAGMENTS_CAPABILITY]): Promise<Connection> {
+    const quiet = { onMessage: () => undefined, onBatchEnd: () => undefined };
+    const listener = await listen({
+      host: "sender",
+      port: 1,
+      connectionsMax: 1,
+      helloTimeoutMs: 5000,
+      stack: new SimStack(
+        this.streams,
+        "sender",
+        new SimProcess(this.scheduler, 1, () => undefined),
+      ),
+      accept: () => clientHello({ capabilities: [FRAGMENTS_CAPABILITY] }),
+      onConnection: () => ({ ...quiet, onClose: (error) => (this.closedBy = error) }),
+    });
+    const stack = Object.assign(new SimStack(this.streams, "receiver", this.receiverProcess), {
+      busyMs: () => this.receiverBusyMs,
+    });
+    const handlers: ConnectionHandlers = {
+      ...quiet,
+      onMessage: (message) => this.#receive(message),
+      onClose: () => undefined,
+    };
+    const hello = clientHello({ capabilities });
+    dial({ address: "sender:1", hello, connectTimeoutMs: 5000, handlers, stack });
+    await this.run(1000);
+    const [sender] = listener.connections;
+    assert.ok(sender !== undefined);
+    return sender;
+  }
+
+  async run(durationMs: number): Promise<void> {
+    const promises = new PromiseLoop();
+    const endUs = this.scheduler.nowUs + durationMs * 1000;
+    this.scheduler.schedule(durationMs * 1000, () => undefined);
+    while (this.scheduler.nowUs < endUs && this.scheduler.runNext()) await promises.settle();
+  }
+
+  /** NaN: it has not arrived. */
+  arrivalMs(requestId: number): number {
+    return this.received.find(({ id }) => id === requestId)?.atMs ?? Number.NaN;
+  }
+
+  #receive(message: WireMessage): void {
+    assert.ok(message.type === "Put");
+    const { requestId, value } = message;
+    assert.ok(Buffer.alloc(value.length, `${requestId} `).equals(value), "the value is intact");
+    this.received.push({ id: requestId, atMs: this.nowMs });
+  }
+}
+
+async function thinPair(capabilities?: string[]): Promise<[Pair, Connection]> {
+  const pair = new Pair();
+  pair.streams.links.limit("sender", { up: THIN, down: THIN });
+  return [pair, await pair.connect(capabilities)];
+}
+
+test("pacing: a thin link stays busy, and urgent messages wait for a short queue only", async () => {
+  const [pair, sender] = await thinPair();
+  const startMs = pair.nowMs;
+  sender.send(put(1, 7 * MB));
+  sender.send(put(2, 10));
+  for (let id = 100; id < 160; id++) {
+    const sentMs = pair.nowMs;
+    sender.sendUrgent(put(id, 10));
+    await pair.run(300);
+    assert.ok(pair.arrivalMs(id) - sentMs < 160, `${id} took ${pair.arrivalMs(id) - sentMs} ms`);
+  }
+  assert.ok(pair.arrivalMs(1) - startMs < (1.1 * 7 * MB) / THIN.bytesPerMs);
+});
+
+test("pacing: frames of all sizes arrive whole and in order, also when the sender stops reading or closes", async () => {
+  const [pair, sender] = await thinPair();
+  const random = new SeededRandom("sizes");
+  const ids = Array.from({ length: 200 }, (_, at) => at + 1);
+  for (const id of ids) {
+    const message = put(id, random.pick([0, 100, 4000, 16_384, 70_000]));
+    if (random.chance(0.5)) sender.send(message);
+    else sender.sendShared(message);
+    if (id % 50 === 10) sender.pauseReading();
+    if (id % 50 === 15) sender.resumeReading();
+    await pair.run(random.between(1, 80));
+  }
+  await pair.run(10_000);
+  sender.send(put(201, 100_000));
+  sender.close();
+  await pair.run(1000);
+  assert.deepEqual(
+    pair.received.map(({ id }) => id),
+    [...ids, 201],
+  );
+});
+
+test("pacing: a frame that is discarded between its fragments does not damage the next", async () => {
+  const [pair, sender] = await thinPair();
+  sender.send(put(1, MB));
+  await pair.run(500);
+  sender.discardBacklog();
+  sender.send(put(2, 100_000));
+  await pair.run(3000);
+  assert.deepEqual(
+    pair.received.map(({ id }) => id),
+    [2],
+  );
+});
+
+test("pacing: a side without the capability is sent whole frames, in order", async () => {
+  const [pair, sender] = await thinPair([]);
+  sender.send(put(1, MB));
+  sender.sendUrgent(put(2, 10));
+  assert.equal(sender.backlogBytes, 0);
+  await pair.run(3000);
+  assert.ok(pair.arrivalMs(1) <= pair.arrivalMs(2));
+});
+
+test("pacing: a receiver that blocks its event loop is not taken for a slow link", async () => {
+  const pair = new Pair();
+  const sender = await pair.connect();
+  sender.send(put(1, MB));
+  for (let turn = 0; turn < 5; turn++) {
+    pair.receiverProcess.pause();
+    await pair.run(500);
+    pair.receiverBusyMs += 500;
+    pair.receiverProcess.resume();
+    await pair.run(0.01);
+  }
+  assert.equal(pair.received.length, 1);
+});
+
+test("pacing: the backlog for a side that reads nothing is bounded", async () => {
+  const pair = new Pair();
+  const sender = await pair.connect();
+  pair.receiverProcess.pause();
+  for (let id = 1; id <= 30; id++) {
+    sender.send(put(id, MB));
+    assert.ok(sender.backlogBytes < 8 * MB);
+  }
+  await pair.run(10);
+  assert.equal(pair.closedBy?.kind, "overflow");
+});
