@@ -23,7 +23,7 @@ Before them come canaries, nodes with one broken part: the checks must see each 
   --verbose         with --seed: print every event
   --shrink          when a seed fails, look for a smaller run that fails alike
   --json            print the result as one JSON object
-  --fabric <which>  messages, or streams of bytes with the client library (default: as the seed says)
+  --fabric <which>  messages, streams of bytes, or thin: streams on slow links (default: as the seed says)
   --storage <which> model, or sqlite: real databases in real files (default: as the seed says)
   --canary          plant a bug: this run must fail
   --help            this text
@@ -133,7 +133,7 @@ function overridesOf(values: Values): PlanOverrides {
   const without = dispensables(values.without);
   const { fabric, storage } = values;
   if (fabric !== undefined && !isFabric(fabric)) {
-    throw new UsageError(`--fabric is ${fabric}, not messages or streams`);
+    throw new UsageError(`--fabric is ${fabric}, not messages, streams or thin`);
   }
   if (storage !== undefined && !isStorageKind(storage)) {
     throw new UsageError(`--storage is ${storage}, not model or sqlite`);

@@ -9,6 +9,7 @@ import { SIMULATOR_MUTANTS } from "./simulator.ts";
 import { SNAPSHOT_AND_READ_MUTANTS } from "./snapshots-and-reads.ts";
 import { STORAGE_MUTANTS } from "./storage.ts";
 import { STORE_MUTANTS } from "./store.ts";
+import { THIN_LINK_MUTANTS } from "./thin-links.ts";
 
 const OF_RULES: readonly Mutant[] = [
   ...ELECTION_MUTANTS,
@@ -20,6 +21,7 @@ const OF_RULES: readonly Mutant[] = [
   ...SIMULATOR_MUTANTS,
   ...STORE_MUTANTS,
   ...MISSED_BUG_MUTANTS,
+  ...THIN_LINK_MUTANTS,
 ];
 
 /** One break of each rule and row of docs/raft-rules.md, and some of what judges the others. */

@@ -53,7 +53,7 @@ export function isDispensable(name: string): name is Dispensable {
 }
 
 export function isFabric(name: string): name is Fabric {
-  return name === "messages" || name === "streams";
+  return name === "messages" || name === "streams" || name === "thin";
 }
 
 export function isStorageKind(name: string): name is StorageKind {

@@ -11,6 +11,7 @@ import type { DiskSpeed } from "../disk/sim-storage.ts";
 import type { SnapshotHabits } from "../machine/sim-life.ts";
 import type { StreamFaults } from "../network/stream-faults.ts";
 import { CALM_STREAMS } from "../network/stream-faults.ts";
+import { NOT_ON_THIN_LINKS, type ThinLinks, thinPlanOf } from "./thin-plan.ts";
 import { CALM_DISK } from "../disk/sim-storage.ts";
 
 /** What every run may suffer. Each seed switches about half of them on (swarm testing). */
@@ -62,8 +63,8 @@ const STREAM_FAULTS = [
 export type Fault = (typeof COMMON_FAULTS)[number] | (typeof STREAM_FAULTS)[number];
 export const FAULTS: readonly Fault[] = [...COMMON_FAULTS, ...STREAM_FAULTS];
 
-/** What carries the messages of a run. */
-export type Fabric = "messages" | "streams";
+/** What carries the messages of a run. `thin`: streams over links of limited bandwidth. */
+export type Fabric = "messages" | "streams" | "thin";
 
 /** What the nodes of a run keep their logs in: a model of a database, or real ones. */
 export type StorageKind = "model" | "sqlite";
@@ -85,6 +86,8 @@ export interface SimulationPlan {
   readonly network: NetworkFaults;
   /** Of a run over streams of bytes; null: over whole messages. */
   readonly streams: StreamFaults | null;
+  /** Null: machines have unlimited bandwidth. */
+  readonly thinLinks: ThinLinks | null;
   readonly disk: DiskSpeed;
   /** Mean time that a turn of a node's loop takes: messages and reads come before it applies. */
   readonly turnMeanUs: number;
@@ -157,6 +160,14 @@ const STORE_PART = 2 / 3;
 /** Of all plans: they take several times as long as the others. */
 const STREAMS_PART = 1 / 12;
 
+/** Of the other plans: they move megabytes. */
+const THIN_PART = 1 / 100;
+
+function drawFabric(random: SeededRandom): Fabric {
+  if (random.chance(STREAMS_PART)) return "streams";
+  return random.chance(THIN_PART) ? "thin" : "messages";
+}
+
 /**
  * Draws a plan, and leaves out these faults: nothing else about it changes. Some of all plans
  * are of streams, unless `fabric` says which.
@@ -164,8 +175,12 @@ const STREAMS_PART = 1 / 12;
 export function drawPlan(
   random: SeededRandom,
   without: readonly Fault[] = [],
-  fabric: Fabric = random.fork("fabric").chance(STREAMS_PART) ? "streams" : "messages",
+  fabric: Fabric = drawFabric(random.fork("fabric")),
 ): SimulationPlan {
+  if (fabric === "thin") {
+    const plan = drawPlan(random, [...without, ...NOT_ON_THIN_LINKS], "streams");
+    return thinPlanOf(plan, random.fork("thin links"));
+  }
   const dice = new FaultDice(random, COMMON_FAULTS, without);
   const streamRandom = random.fork("streams");
   const streamDice = new FaultDice(streamRandom, STREAM_FAULTS, without);
@@ -189,6 +204,7 @@ export function drawPlan(
     faults,
     network: drawNetwork(random, dice),
     streams: isOfStreams ? drawStreams(streamRandom, streamDice) : null,
+    thinLinks: null,
     disk: drawDisk(random, dice),
     turnMeanUs: random.fork("turns").pick([0, 100, 1_000]),
     faultGapMeanUs: random.pick([80_000, 250_000, 800_000]),

@@ -27,6 +27,7 @@ import {
 } from "../calm/calm-checks.ts";
 import { exerciseMembers } from "../calm/calm-members.ts";
 import { meetSnapshot } from "../calm/calm-snapshots.ts";
+import { crossThinLinks, limitLinks } from "../calm/thin-links.ts";
 import { tempt } from "../calm/impostor.ts";
 import { allMembers, isVoter } from "../../raft/index.ts";
 import type { NodeParts } from "../machine/sim-life.ts";
@@ -165,6 +166,7 @@ async function run(
   random: SeededRandom,
   createClient: CreateClient | undefined,
 ): Promise<void> {
+  limitLinks(cluster, plan, random.fork("thin links"));
   const bootRandom = random.fork("boot");
   for (const node of cluster.nodes) {
     cluster.scheduler.schedule(bootRandom.below(20_000), () => node.start());
@@ -202,6 +204,8 @@ async function run(
   await subscriber?.requireTruth();
   await requireBoundedLogs(cluster, plan);
   await requireNoHalfOpen(cluster);
+  // The checks below assume the round trips of a local network.
+  if (plan.thinLinks !== null) return crossThinLinks(cluster, plan.thinLinks, random.fork("bulk"));
   await turnAway(cluster);
   await tempt(cluster);
   await disturb(cluster, plan, random.fork("disturb"));

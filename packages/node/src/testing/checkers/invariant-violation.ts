@@ -27,6 +27,7 @@ export const INVARIANTS = [
   "Bounded Log",
   "Bounded Windows",
   "No Disruption",
+  "Sent Once",
   "Leadership Transfer",
   "Rules Of A Step",
   "Acknowledged Writes Survive",

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import type { LogEntry, LogIndex, NodeId, RangeSelection } from "@quorate/wire";
+import type { KeyRange, LogEntry, LogIndex, NodeId, RangeSelection } from "@quorate/wire";
 import type { DecodedCommand } from "../../kv/kv-command.ts";
 import type { KvResult } from "../../kv/kv-result.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
@@ -155,9 +155,8 @@ export class StoreChecker {
   }
 
   #checkState(node: NodeId, machine: KvStateMachine, revision: number): void {
-    const part = machine.readRange({ ...EVERYTHING, revision });
     const expected = this.model.select(EVERYTHING, revision).kvs;
-    const found = "code" in part ? part.code : plain(part.kvs);
+    const found = plain(readEverything(machine, revision));
     requireInvariant(
       isDeepStrictEqual(found, expected),
       "Store As Modelled",
@@ -176,6 +175,18 @@ export class StoreChecker {
       () => `${node} has the leases ${JSON.stringify(found)}, not ${JSON.stringify(expected)}`,
     );
   }
+}
+
+/** All records at `revision`, part after part, or the code of the refusal. */
+function readEverything(machine: KvStateMachine, revision: number): unknown[] | string {
+  const kvs: unknown[] = [];
+  for (let rest: KeyRange | null = EVERYTHING; rest !== null;) {
+    const part = machine.readRange({ ...EVERYTHING, ...rest, revision });
+    if ("code" in part) return part.code;
+    kvs.push(...part.kvs);
+    ({ rest } = part);
+  }
+  return kvs;
 }
 
 /** With text for bytes, and without the methods of records. */

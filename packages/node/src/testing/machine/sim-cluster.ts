@@ -92,7 +92,8 @@ export class SimCluster implements SimWorld {
     const hasFiles = plan.usesSqlite && parts.createStorage === undefined;
     this.#folder = hasFiles ? makeSimulationFolder() : null;
     if (hasFiles) this.coverage.add("sqliteRuns");
-    if (plan.streams !== null) this.coverage.add("streamRuns");
+    if (plan.thinLinks !== null) this.coverage.add("thinRuns");
+    else if (plan.streams !== null) this.coverage.add("streamRuns");
     this.#powerRandom = random.fork("power");
     for (const id of plan.configuration.voters) this.#add(id, plan.configuration);
     if (this.nodes.length % 2 === 0) this.coverage.add("evenSizedClusters");

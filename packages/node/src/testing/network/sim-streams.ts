@@ -3,6 +3,7 @@ import type { Coverage } from "../campaign/coverage.ts";
 import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { SimProcess } from "../machine/sim-process.ts";
 import type { SimScheduler } from "../machine/sim-scheduler.ts";
+import { SimLinks } from "./sim-links.ts";
 import type { SocketNetwork } from "./sim-socket.ts";
 import { SimSocket } from "./sim-socket.ts";
 import type { StreamFaults } from "./stream-faults.ts";
@@ -14,6 +15,9 @@ const RESEND_MAX_US = 400_000;
 /** A slow reader takes this many bytes at most, so seldom. */
 const SLOW_READ_BYTES = 600;
 const SLOW_READ_MEAN_US = 3_000;
+
+/** On a limited link connections interleave every few packets. */
+const LIMITED_SEGMENT_BYTES = 4096;
 
 /** A machine in the network. */
 interface Host {
@@ -60,6 +64,8 @@ export class SimStreams implements SocketNetwork {
   readonly #hosts = new Map<string, Host>();
   readonly #pipes = new Map<SimSocket, Pipe>();
   readonly #blocked = new Set<string>();
+  /** Bandwidth is no fault: {@link calm} leaves it as it is. */
+  readonly links: SimLinks;
   faults: StreamFaults;
 
   constructor(
@@ -72,6 +78,7 @@ export class SimStreams implements SocketNetwork {
     this.#random = random;
     this.#trace = record.trace;
     this.#coverage = record.coverage;
+    this.links = new SimLinks(scheduler);
     this.faults = faults;
   }
 
@@ -80,7 +87,7 @@ export class SimStreams implements SocketNetwork {
   }
 
   get segmentMaxBytes(): number {
-    return this.faults.segmentMaxBytes;
+    return this.links.areLimited ? LIMITED_SEGMENT_BYTES : this.faults.segmentMaxBytes;
   }
 
   /** Connections of which one side believes in the other in vain. */
@@ -208,7 +215,7 @@ export class SimStreams implements SocketNetwork {
     const atUs = Math.max(pipe.lastArrivalUs, this.#scheduler.nowUs + this.#latencyUs());
     pipe.lastArrivalUs = atUs + Math.ceil((length * 1000) / this.faults.bytesPerMs);
     this.#scheduler.schedule(pipe.lastArrivalUs - this.#scheduler.nowUs, () => {
-      this.#arrive(from, pipe);
+      this.links.carry(pipe.from.name, pipe.to.name, length, () => this.#arrive(from, pipe));
     });
     if (breaksAt === -1) return;
     if (breaksAt > 0 && breaksAt < length) this.#coverage.add("streamResets");

@@ -1,0 +1,60 @@
+import { configurationOf } from "@quorate/wire";
+import { PIECE_MAX_BYTES } from "../../driver/snapshot-transfer.ts";
+import { SESSION_TTL_DEFAULT_MS } from "../../kv/kv-command.ts";
+import { STORE_LIMITS } from "../../kv/store-limits.ts";
+import { RAFT_DEFAULTS } from "../../raft/index.ts";
+import type { SeededRandom } from "../machine/seeded-random.ts";
+import type { LinkLimit } from "../network/sim-links.ts";
+import type { Fault, SimulationPlan } from "./simulation-plan.ts";
+
+/** Which links are thin: both directions of every node, one direction of each, or those of one machine. */
+const SHAPES = ["all", "uplinks", "downlinks", "oneNode", "client"] as const;
+
+export interface ThinLinks extends LinkLimit {
+  readonly shape: (typeof SHAPES)[number];
+}
+
+/**
+ * Wrong clocks cause elections by themselves, a damaged snapshot is rightly sent twice, and megabytes in tiny
+ * reads take too long to simulate.
+ */
+export const NOT_ON_THIN_LINKS: readonly Fault[] = [
+  "clockDrift",
+  "clockJump",
+  "oddRead",
+  "slowReader",
+  "smallWindow",
+  "snapshotDamage",
+];
+
+/** Turns a plan over streams into one with the daemon's default timeouts, large values and thin links. */
+export function thinPlanOf(plan: SimulationPlan, random: SeededRandom): SimulationPlan {
+  const voters = ["n1", "n2", "n3", "n4", "n5"].slice(0, random.pick([3, 3, 5]));
+  return {
+    ...plan,
+    thinLinks: {
+      shape: random.pick(SHAPES),
+      // 4 and 10 Mbit/s.
+      bytesPerMs: random.pick([500, 500, 1250]),
+      // A round trip crosses four links at most: 100 ms.
+      delayUs: random.pick([500, 25_000, 25_000]),
+    },
+    configuration: configurationOf({ voters }),
+    raft: { ...RAFT_DEFAULTS, trailingEntries: 1, leaseReads: plan.raft.leaseReads },
+    snapshots: {
+      ...plan.snapshots,
+      logBytes: 100_000,
+      pieceMaxBytes: PIECE_MAX_BYTES,
+      sendBytesPerSecond: 64 * 1024 * 1024,
+    },
+    changeGapMeanUs: null,
+    sessionTtlMs: SESSION_TTL_DEFAULT_MS,
+    store: { limits: STORE_LIMITS, userCount: 0 },
+    // Larger than a connection's first send window, so that faults hit frames between their fragments.
+    valueBytes: 20_000,
+    thinkMeanUs: 200_000,
+    faultGapMeanUs: 800_000,
+    requestTimeoutUs: 5_000_000,
+    usesSqlite: false,
+  };
+}

@@ -1,0 +1,71 @@
+import type { Mutant } from "../mutant.ts";
+
+const test = "packages/node/test/sim/thin-links.test.ts";
+
+/** Each removes one part of what carries bulk data over slow links. The simulator must notice: rule 62. */
+export const THIN_LINK_MUTANTS: readonly Mutant[] = [
+  {
+    rule: 62,
+    name: "bulk-data-is-not-paced",
+    file: "packages/wire/src/net/connection.ts",
+    find: "remoteHello.capabilities.includes(FRAGMENTS_CAPABILITY)",
+    replace: "false",
+    test,
+  },
+  {
+    rule: 62,
+    name: "send-window-ignores-delay",
+    file: "packages/wire/src/net/send-window.ts",
+    find: "const TARGET_DELAY_MS = 40;",
+    replace: "const TARGET_DELAY_MS = 40_000;",
+    test,
+  },
+  {
+    rule: 62,
+    name: "heartbeats-wait-behind-entries",
+    file: "packages/wire/src/net/connection.ts",
+    find: "if (this.#pacer === null) this.send(message);",
+    replace: "if (true) this.send(message);",
+    test,
+  },
+  {
+    rule: 62,
+    name: "heartbeats-refer-to-entries-they-overtake",
+    file: "packages/node/src/transport/peer-outbox.ts",
+    find: "next === undefined ? message : heartbeatBefore(next, message)",
+    replace: "message",
+    test,
+  },
+  {
+    rule: 62,
+    name: "a-stalled-link-is-a-dead-leader",
+    file: "packages/node/src/driver/slow-links.ts",
+    find: "this.#core.peerDelayed(peer);",
+    replace: ";",
+    test,
+  },
+  {
+    rule: 62,
+    name: "transfers-do-not-wait-for-entries",
+    file: "packages/node/src/driver/slow-links.ts",
+    find: "const TRANSFER_ATTEMPTS_MAX = 30;",
+    replace: "const TRANSFER_ATTEMPTS_MAX = 1;",
+    test,
+  },
+  {
+    rule: 62,
+    name: "snapshot-chunks-in-flight-are-resent",
+    file: "packages/node/src/driver/snapshot-transfer.ts",
+    find: "if (isDelivering) {",
+    replace: "if (false) {",
+    test,
+  },
+  {
+    rule: 62,
+    name: "arriving-replies-count-as-silence",
+    file: "packages/wire/src/client/node-link.ts",
+    find: "Math.max(answeredAtMs, progressAtMs)",
+    replace: "answeredAtMs",
+    test,
+  },
+];
