@@ -19,7 +19,6 @@ export interface Proof {
 const LONG = [
   "power-cut",
   "big-store",
-  "manual-commands",
   "catch-up",
   "large-start",
   "system/transfer",
@@ -78,6 +77,11 @@ export const PROOFS: readonly Proof[] = [
     what: "the tests that have a long form: power cuts, large states, the course's labs, the stories",
     whole: { minutes: 22, command: ["test.ts", "--long", ...LONG] },
     part: (seed) => ({ minutes: 1, command: ["test.ts", "--long", pick(LONG, seed)] }),
+  },
+  {
+    name: "manual",
+    what: "the manual's commands work twice in a row, with the lab's stories and quorate verify",
+    whole: { minutes: 8, command: ["test.ts", "--long", "manual-commands"] },
   },
   {
     name: "bugs",

@@ -54,7 +54,11 @@ const EXACT_OUTPUT: ReadonlySet<string> = new Set(["docs/store.md"]);
 function adapted(command: string): string {
   // The project is installed and built, and starting the cluster is all that is left of `npm start`.
   if (command === "npm start") return "quorate up";
-  return command.replace("--for 1m", "--for 2s").replaceAll(/--at \d+s/gu, "--at 1s");
+  // There is no terminal for --dash, and the recording is shortened.
+  return command
+    .replace(" --dash", "")
+    .replace("--for 1m", "--for 500ms")
+    .replaceAll(/--at \d+s/gu, "--at 1ms");
 }
 
 async function runUntilCtrlC(

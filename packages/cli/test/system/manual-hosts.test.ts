@@ -77,7 +77,6 @@ test(`${PAGE}: its cluster starts, grows and is repaired, with each command give
     assert.deepEqual(await members(), before, command);
   };
   const commands = shellExamplesOf(PAGE).map(({ command }) => command);
-  await type("export QUORATE_TIMEOUT=60s");
   for (const [at, command] of commands.entries()) {
     if (!command.startsWith("quorated")) {
       const lost = /member replace (\S+)/u.exec(command)?.[1];

@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
@@ -70,9 +70,11 @@ export class ManualShell {
 
   #spawn(script: string): { group: number; ended: Promise<Ended>; stdout: NodeJS.ReadableStream } {
     const { basePort, stateHome } = this.#quorate;
+    // A cluster that exists keeps its ports, and may have lost the node that had the first.
+    const isNew = !existsSync(join(stateHome, "quorate", "demo"));
     const local = onLoopback(script, basePort)
       .replaceAll("npx quorate", "quorate")
-      .replace(/\bquorate up\b/u, `quorate up --base-port ${basePort}`)
+      .replace(/\bquorate up\b/u, isNew ? `quorate up --base-port ${basePort}` : "quorate up")
       .replaceAll("~/.local/state", stateHome);
     // Nothing else is inherited: QUORATE_ENDPOINTS could name a cluster of the developer's.
     const { PATH = "", TMPDIR = "/tmp" } = process.env;
@@ -82,6 +84,7 @@ export class ManualShell {
         PATH: `${this.folder}/bin:${PATH}`,
         TMPDIR,
         HOME: stateHome,
+        QUORATE_TIMEOUT: "60s",
         XDG_STATE_HOME: stateHome,
       },
       stdio: ["ignore", "pipe", "pipe"],
