@@ -1,5 +1,6 @@
 import type { NodeStatus } from "@quorate/wire";
 import { QuorateClient } from "@quorate/wire/client";
+import { ConnectionError, parseAddress, resolveHost, systemStack } from "@quorate/wire/net";
 
 import { identifyNodes } from "./identify-nodes.ts";
 import type { NodeAnswer, NodeObservation } from "./node-health.ts";
@@ -81,8 +82,18 @@ export async function observeCluster(
     clientName: "quorate-status",
   });
   try {
-    return await observeNodes(knownNodes(target), (address) => client.status(address));
+    return await observeNodes(knownNodes(target), async (address) => {
+      await resolveWithin(address, timeoutMs);
+      return client.status(address);
+    });
   } finally {
     await client.close();
   }
+}
+
+/** A slow name server must not use up the short time in which a node has to reply. */
+async function resolveWithin(address: string, timeoutMs: number): Promise<void> {
+  const host = parseAddress(address)?.host;
+  const found = host === undefined ? [] : await resolveHost(host, systemStack, timeoutMs);
+  if (found instanceof Error) throw new ConnectionError("unresolved", address, found);
 }

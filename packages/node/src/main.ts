@@ -12,6 +12,7 @@ import type { LogFile, StandardOutput } from "./reports/log-file.ts";
 import { createLogger, openDestination } from "./reports/log.ts";
 import { endOnDiskFailure, endOnUnhandled, EXIT, SignalHandler } from "./server/process-end.ts";
 import { saveLastTrace } from "./server/last-trace.ts";
+import { OwnNameError } from "./server/listen-by-name.ts";
 import { type QuorateServer, startServer } from "./server/server.ts";
 import { StorageError } from "./storage/index.ts";
 
@@ -77,6 +78,7 @@ function openLines(config: NodeConfig): LogFile | StandardOutput | null {
 }
 
 function exitCodeOf(error: StorageError | ListenError): number {
+  if (error instanceof OwnNameError) return EXIT.temporary;
   const failed = ["damaged", "full", "io"].includes(error.code);
   return failed ? EXIT.io : EXIT.conflict;
 }

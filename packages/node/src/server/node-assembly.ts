@@ -158,7 +158,7 @@ export class NodeAssembly {
    *
    * @throws ListenError when the address is taken.
    */
-  async listen(host: string, port: number): Promise<void> {
+  async listen(host: string, port: number): Promise<Listener> {
     this.#listener = await listen({
       host,
       port,
@@ -168,6 +168,7 @@ export class NodeAssembly {
       onConnection: (connection) => this.#onConnection(connection),
       onRejected: (error) => this.#rejected(error),
     });
+    return this.#listener;
   }
 
   /** Calls its peers and takes part in the cluster. */
@@ -252,6 +253,14 @@ export class NodeAssembly {
         this.#introductions.refused(peer, refusal, byPeer);
         const hasOrigin = this.driver.view().origin !== null;
         if (byPeer) this.#options.onRefused?.({ peer, refusal, hasOrigin });
+      },
+      onUnreachable: (peer, { address, kind, message }) => {
+        // A closed port is usual while a peer starts or restarts.
+        const level = kind === "unresolved" || kind === "timeout" ? "warn" : "info";
+        this.#options.log[level](
+          { peer, address, code: kind },
+          `cannot reach ${peer} at ${message}`,
+        );
       },
       onElsewhere: (...found) => this.telemetry.emit(elsewhereEvent(...found)),
       stack,

@@ -13,6 +13,8 @@ export const EXIT = {
   bug: 70,
   /** The data directory cannot be read or written. */
   io: 74,
+  /** The node's own host name does not lead to this machine yet: a restart may help. */
+  temporary: 75,
 } as const;
 
 /**

@@ -20,6 +20,7 @@ import { silentLogger } from "../reports/log.ts";
 import type { PeerRefusal } from "./assembly-options.ts";
 import { FailureBoundary } from "./failure-boundary.ts";
 import { PORT_LIMITS } from "./assembly-options.ts";
+import { ListenByName } from "./listen-by-name.ts";
 import { NodeAssembly } from "./node-assembly.ts";
 import { identityOf, raftConfigOf } from "./node-setup.ts";
 import { openDirectory } from "./open-directory.ts";
@@ -125,6 +126,7 @@ export class QuorateServer {
   readonly #onHalted: ((error: Error) => void) | undefined;
   readonly #halted = Promise.withResolvers<void>();
   #failure: Error | null = null;
+  #port: ListenByName | null = null;
   #stopped: Promise<void> | null = null;
 
   /** By {@link startServer} only. */
@@ -202,7 +204,19 @@ export class QuorateServer {
   async open(): Promise<void> {
     const address = parseAddress(this.#config.listenAddress);
     assert(address !== null, `${this.#config.listenAddress} went through the checks`);
-    await this.#node.listen(address.host, address.port);
+    const { nodeId, advertiseAddress, initialCluster } = this.#config;
+    this.#port = new ListenByName({
+      address,
+      advertiseAddress,
+      peerAddresses: () =>
+        [...this.status().members, ...initialCluster]
+          .filter(({ id }) => id !== nodeId)
+          .map((member) => member.address),
+      listen: (ip, port) => this.#node.listen(ip, port),
+      stack: systemStack,
+      log: this.#log,
+    });
+    await this.#port.open();
     this.#node.begin();
   }
 
@@ -268,6 +282,7 @@ export class QuorateServer {
       details: { term: currentTerm, role },
     });
     router.beginStop();
+    this.#port?.stop();
     const { electionTimeoutMs } = this.#config;
     await Promise.race([
       this.#halted.promise,

@@ -36,6 +36,8 @@ export interface PeerLinkEvents {
   onDown(refused: boolean): void;
   /** The peer was looked for wherever it may be, and not met. Told each time. */
   onMissed(): void;
+  /** A dial failed without a refusal, in a way that it has not since the last connection. */
+  onUnreachable(error: ConnectionError): void;
   /**
    * The peer does not want this node, or `byPeer` is false: this node wants nothing of the peer. Told
    * once until something else happens.
@@ -74,6 +76,9 @@ const QUICK_REDIALS = 3;
 /** Messages that wait for a connection: as many as a snapshot transfer has in flight. */
 const HELD_MAX = 2;
 
+/** Distinct dial failures that are remembered as reported. */
+const REPORTED_MAX = 16;
+
 /**
  * The connection that carries this node's messages to one peer. It is dialed for ever: at once
  * after a loss, then with pauses that double and are drawn at random, so that a cluster's nodes
@@ -99,6 +104,7 @@ export class PeerLink {
   /** What waits for the attempt in progress. */
   #held: RaftMessage[] = [];
   readonly #outbox = new PeerOutbox();
+  readonly #reported = new Set<string>();
   #isOpen = false;
 
   constructor(options: PeerLinkOptions) {
@@ -293,6 +299,7 @@ export class PeerLink {
     this.#rounds.restart();
     this.#lossOpen = false;
     this.#refusal = null;
+    this.#reported.clear();
     if (!this.#isGreetingAgain) events.onConnected(connection);
     this.#isGreetingAgain = false;
     for (const message of this.#held.splice(0)) this.send(message);
@@ -329,6 +336,7 @@ export class PeerLink {
       this.#redialAfter(1);
       return;
     }
+    this.#report(error);
     this.#rounds.failed(error.refusal);
     if (!places.miss(address)) {
       this.#dial();
@@ -339,6 +347,13 @@ export class PeerLink {
     this.#held = [];
     events.onMissed();
     this.#redialAfter(pauseMs);
+  }
+
+  #report(error: ConnectionError): void {
+    if (error.refusal !== null || this.#reported.has(error.message)) return;
+    if (this.#reported.size >= REPORTED_MAX) this.#reported.clear();
+    this.#reported.add(error.message);
+    this.#options.events.onUnreachable(error);
   }
 
   /** Not an earlier process of the peer, or a copy. */

@@ -19,6 +19,7 @@ const UNHEARD: PeerLinkEvents = {
   onConnected: () => undefined,
   onDown: () => undefined,
   onMissed: () => undefined,
+  onUnreachable: () => undefined,
   onRefused: () => undefined,
 };
 

@@ -48,6 +48,8 @@ export interface TcpTransportOptions {
    * calls, and is met nowhere; told once for each call.
    */
   readonly onElsewhere?: (peer: NodeId, address: string | null, expected: string) => void;
+  /** A dial failed. Each distinct failure is reported once until the peer is connected again. */
+  readonly onUnreachable?: (peer: NodeId, error: ConnectionError) => void;
   /** Default: the machine's own. */
   readonly stack?: NetworkStack;
 }
@@ -300,6 +302,7 @@ export class TcpTransport implements Transport {
           const { wanted } = peer;
           if (wanted !== null && this.#inbound.isNews(id)) onElsewhere?.(id, null, wanted);
         },
+        onUnreachable: (error) => this.#options.onUnreachable?.(id, error),
         onRefused: (refusal, byPeer) => onRefused(id, refusal, byPeer),
       },
       stack: this.#options.stack ?? systemStack,

@@ -4,15 +4,8 @@ import type { WireMessage } from "@quorate/wire";
 import { FRAGMENTS_CAPABILITY } from "@quorate/wire";
 import type { Connection, ConnectionError, ConnectionHandlers } from "@quorate/wire/net";
 import { dial, listen } from "@quorate/wire/net";
-import { Coverage } from "../../src/testing/campaign/coverage.ts";
-import { PromiseLoop } from "../../src/testing/machine/promise-loop.ts";
 import { SeededRandom } from "../../src/testing/machine/seeded-random.ts";
-import { SimProcess } from "../../src/testing/machine/sim-process.ts";
-import { SimScheduler } from "../../src/testing/machine/sim-scheduler.ts";
-import { Trace } from "../../src/testing/machine/trace.ts";
-import { SimStack } from "../../src/testing/network/sim-stack.ts";
-import { SimStreams } from "../../src/testing/network/sim-streams.ts";
-import { CALM_STREAMS } from "../../src/testing/network/stream-faults.ts";
+import { SimulatedNetwork } from "../harness/simulated-network.ts";
 import { clientHello } from "../server/raw-client.ts";
 
 const MB = 1_000_000;
@@ -25,22 +18,11 @@ function put(requestId: number, valueBytes: number): WireMessage {
 }
 
 /** A listener that sends to the side that dialed it, in simulated time. */
-class Pair {
-  readonly scheduler = new SimScheduler();
-  readonly streams = new SimStreams(
-    this.scheduler,
-    new SeededRandom("pair"),
-    { trace: new Trace(this.scheduler, null), coverage: new Coverage() },
-    { ...CALM_STREAMS, windowBytes: 4 * MB },
-  );
-  readonly receiverProcess = new SimProcess(this.scheduler, 1, () => undefined);
+class Pair extends SimulatedNetwork {
+  readonly receiverProcess = this.newProcess();
   readonly received: { readonly id: number; readonly atMs: number }[] = [];
   receiverBusyMs = 0;
   closedBy: ConnectionError | null = null;
-
-  get nowMs(): number {
-    return this.scheduler.nowUs / 1000;
-  }
 
   /** Resolves with the sender's end. */
   async connect(capabilities: string[] = [FRAGMENTS_CAPABILITY]): Promise<Connection> {
@@ -50,15 +32,11 @@ class Pair {
       port: 1,
       connectionsMax: 1,
       helloTimeoutMs: 5000,
-      stack: new SimStack(
-        this.streams,
-        "sender",
-        new SimProcess(this.scheduler, 1, () => undefined),
-      ),
+      stack: this.stackOf("sender"),
       accept: () => clientHello({ capabilities: [FRAGMENTS_CAPABILITY] }),
       onConnection: () => ({ ...quiet, onClose: (error) => (this.closedBy = error) }),
     });
-    const stack = Object.assign(new SimStack(this.streams, "receiver", this.receiverProcess), {
+    const stack = Object.assign(this.stackOf("receiver", this.receiverProcess), {
       busyMs: () => this.receiverBusyMs,
     });
     const handlers: ConnectionHandlers = {
@@ -72,13 +50,6 @@ class Pair {
     const [sender] = listener.connections;
     assert.ok(sender !== undefined);
     return sender;
-  }
-
-  async run(durationMs: number): Promise<void> {
-    const promises = new PromiseLoop();
-    const endUs = this.scheduler.nowUs + durationMs * 1000;
-    this.scheduler.schedule(durationMs * 1000, () => undefined);
-    while (this.scheduler.nowUs < endUs && this.scheduler.runNext()) await promises.settle();
   }
 
   /** NaN: it has not arrived. */

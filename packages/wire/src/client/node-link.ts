@@ -143,7 +143,8 @@ export class NodeLink {
    */
   timedOut(message: string): ConnectionError {
     const accepted = this.isConnected || this.#wasAccepted || this.#dialing?.isAccepted() === true;
-    return new ConnectionError("timeout", this.#options.endpoint, { message, accepted });
+    const why = this.#dialing?.isResolving?.() === true ? ": its name is still being resolved" : "";
+    return new ConnectionError("timeout", this.endpoint, { message: message + why, accepted });
   }
 
   /** For how long the node has not answered any request of the kind, and no large message has made progress. */

@@ -1,13 +1,15 @@
+import { isIP } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 
 import { decodeBody, encodeFrame } from "../codec/index.ts";
 import { type Hello, PROTOCOL_VERSION } from "../hello.ts";
-import { parseAddress } from "./address.ts";
+import { type Address, parseAddress } from "./address.ts";
 import { afterTurns } from "./after-turns.ts";
 import { ConnectionError } from "./connection-error.ts";
 import { Connection, type ConnectionHandlers } from "./connection.ts";
 import { FramedSocket, QUEUE_MAX_BYTES } from "./framed-socket.ts";
 import type { KeepAliveOptions } from "./keep-alive.ts";
+import { NamedDial } from "./named-dial.ts";
 import type { ByteStream, NetworkStack } from "./network-stack.ts";
 import { systemStack } from "./system-stack.ts";
 
@@ -16,7 +18,7 @@ export interface DialOptions {
   readonly address: string;
   /** What this side says about itself, and whom it means to reach. */
   readonly hello: Hello;
-  /** For everything up to the other side's hello: name, TCP, TLS and hello. */
+  /** For TCP, TLS and the other side's hello, at each IP address. The lookup of a name is not included. */
   readonly connectTimeoutMs: number;
   /** Called no sooner than `connected` has been fulfilled; never when it is rejected. */
   readonly handlers: ConnectionHandlers;
@@ -40,21 +42,41 @@ export interface Dialing {
   readonly connected: Promise<Connection>;
   /** Whether the other side has taken the connection, be its process paused or stuck. */
   isAccepted(): boolean;
+  /** Whether it still waits for the addresses of a host name. */
+  isResolving?(): boolean;
   /** Gives up: `connected` is rejected as `closed`. Without effect once it is settled. */
   cancel(): void;
 }
 
 /** Connects to a node and exchanges hellos with it. */
 export function dial(options: DialOptions): Dialing {
-  const { promise, resolve, reject } = Promise.withResolvers<Connection>();
-  // Whoever cancels need not look at the promise any more.
-  promise.catch(() => undefined);
   const address = parseAddress(options.address);
   if (address === null) {
     const message = "not an address of the form host:port";
-    reject(new ConnectionError("unresolved", options.address, { message }));
-    return { connected: promise, isAccepted: () => false, cancel: () => undefined };
+    const connected = Promise.reject(
+      new ConnectionError("unresolved", options.address, { message }),
+    );
+    connected.catch(() => undefined);
+    return { connected, isAccepted: () => false, cancel: () => undefined };
   }
+  const { host, port } = address;
+  const stack = options.stack ?? systemStack;
+  const { resolver } = stack;
+  if (resolver === undefined || isIP(host) !== 0) return dialAt(address, options);
+  const tls = options.tls === undefined ? {} : { tls: { servername: host, ...options.tls } };
+  return new NamedDial({
+    address: options.address,
+    host,
+    stack,
+    resolver,
+    dialAt: (ip, onAccepted) => dialAt({ host: ip, port }, { ...options, ...tls }, onAccepted),
+  });
+}
+
+function dialAt(address: Address, options: DialOptions, onAccepted?: () => void): Dialing {
+  const { promise, resolve, reject } = Promise.withResolvers<Connection>();
+  // Whoever cancels need not look at the promise any more.
+  promise.catch(() => undefined);
   let settled = false;
   let accepted = false;
   const stack = options.stack ?? systemStack;
@@ -62,6 +84,7 @@ export function dial(options: DialOptions): Dialing {
   // Remembered: while a socket that is given up closes, it does not say any more what it was.
   socket.once("connect", () => {
     accepted = true;
+    onAccepted?.();
   });
   const framed = greet(
     socket,

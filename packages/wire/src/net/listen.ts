@@ -53,6 +53,12 @@ export interface Listener {
   readonly port: number;
   /** Those that are past their hello. */
   readonly connections: ReadonlySet<Connection>;
+  /**
+   * Takes connections at the same port of another local address too.
+   *
+   * @throws ListenError when that address cannot be taken.
+   */
+  addHost(host: string): Promise<void>;
   /** Frees the port and closes every connection, in order where the other side takes part. */
   close(): Promise<void>;
 }
@@ -72,7 +78,7 @@ class ListeningPort implements Listener {
   readonly connections: Set<Connection> = new Set();
   readonly #options: ListenOptions;
   readonly #stack: NetworkStack;
-  readonly #server: StreamServer;
+  readonly #servers: StreamServer[] = [];
   readonly #settings: ConnectionSettings;
   /** Every socket, from its first moment. */
   readonly #sockets: Set<ByteStream> = new Set();
@@ -90,7 +96,6 @@ class ListeningPort implements Listener {
       keepAlive: options.keepAlive ?? KEEP_ALIVE,
       readPauseBytes: READ_PAUSE_BYTES,
     };
-    this.#server = this.#createServer();
   }
 
   get host(): string {
@@ -103,8 +108,20 @@ class ListeningPort implements Listener {
 
   async open(): Promise<void> {
     const { host, port } = this.#options;
+    this.#address = { host, port: await this.#bind(host, port) };
+  }
+
+  async addHost(host: string): Promise<void> {
+    await this.#bind(host, this.port);
+  }
+
+  async #bind(host: string, port: number): Promise<number> {
+    const server = this.#createServer();
     try {
-      this.#address = { host, port: await this.#server.listen({ host, port }) };
+      const taken = await server.listen({ host, port });
+      if (this.#closing === null) this.#servers.push(server);
+      else await server.close();
+      return taken;
     } catch (cause) {
       if (!(cause instanceof Error)) throw cause;
       throw new ListenError(cause, { host, port });
@@ -117,7 +134,7 @@ class ListeningPort implements Listener {
   }
 
   async #close(): Promise<void> {
-    const closed = this.#server.close();
+    const closed = Promise.all(this.#servers.map((server) => server.close()));
     for (const connection of this.connections) connection.close();
     for (const greeting of this.#greetings) greeting.abort();
     this.#destroyRest();

@@ -1,5 +1,6 @@
 import type { ConnectionOptions, TlsOptions } from "node:tls";
 import type { Address } from "./address.ts";
+import type { HostResolver } from "./host-resolver.ts";
 
 /** Something that was scheduled and can be taken back. */
 export interface StackTimer {
@@ -94,6 +95,8 @@ export interface NetworkStack {
   after(delayMs: number, fn: () => void): StackTimer;
   /** Calls `fn` once, after what the sockets have ready now has been read. */
   soon(fn: () => void): StackTimer;
+  /** Absent: `connect` and `listen` take host names as they are. */
+  readonly resolver?: HostResolver;
   /** True: a loop that sleeps takes time to wake, so a connection may poll for a quick answer. */
   readonly wakesSlowly?: boolean;
   /** A connection is given up for what the other side sent: no correct program sends that. */

@@ -8,6 +8,7 @@ import {
 import type { ConnectionOptions } from "node:tls";
 
 import type { Address } from "./address.ts";
+import { HostResolver } from "./host-resolver.ts";
 import type {
   NetworkStack,
   ServerEvents,
@@ -21,7 +22,19 @@ const BACKLOG = 511;
 /** Loaded by the first encrypted connection: that takes as long as many a command runs. */
 const tlsModule = (): typeof import("node:tls") => process.getBuiltinModule("node:tls");
 
-/** The machine's own sockets, clock and event loop. */
+const clock: Pick<NetworkStack, "nowMs" | "after"> = {
+  nowMs: () => performance.now(),
+  after: (delayMs, fn) => new Timeout(setTimeout(fn, delayMs)),
+};
+
+/** With the hints of `net.connect`: no query for an address family that this machine does not have. */
+async function lookUp(host: string): Promise<string[]> {
+  const dns = process.getBuiltinModule("node:dns");
+  const found = await dns.promises.lookup(host, { all: true, hints: dns.ADDRCONFIG });
+  return found.map(({ address }) => address);
+}
+
+/** The machine's own sockets, name resolution, clock and event loop. */
 export const systemStack: NetworkStack = {
   connect: ({ host, port }: Address, tls: ConnectionOptions | undefined): Socket => {
     if (tls === undefined) return connectPlain({ host, port });
@@ -32,9 +45,9 @@ export const systemStack: NetworkStack = {
   createServer: (options: ServerOptions, events: ServerEvents): StreamServer =>
     new SystemServer(options, events),
 
-  nowMs: () => performance.now(),
+  resolver: new HostResolver(lookUp, clock),
 
-  after: (delayMs: number, fn: () => void): StackTimer => new Timeout(setTimeout(fn, delayMs)),
+  ...clock,
 
   busyMs: () => performance.now() - performance.nodeTiming.idleTime,
 

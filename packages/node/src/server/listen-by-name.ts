@@ -1,0 +1,176 @@
+import { createSocket } from "node:dgram";
+import { isIP } from "node:net";
+import type { Address, Listener, NetworkStack, StackTimer } from "@quorate/wire/net";
+import { formatAddress, ListenError, parseAddress, resolveHost } from "@quorate/wire/net";
+import type { Log } from "../reports/log.ts";
+
+/** How long a start waits for its own host name. */
+const WAIT_MS = 30_000;
+const RETRY_MS = 1000;
+
+/** How often a running node resolves its own name again. */
+const FOLLOW_MS = 5000;
+const ADDRESSES_MAX = 16;
+const WARNINGS_MAX = 16;
+
+/** These names are loopback on purpose, and never change. */
+const LOCALHOST = /(?:^|\.)localhost\.?$/iu;
+
+/** The node's own host name does not lead to this machine. Unlike a wrong IP address, that may pass by itself. */
+export class OwnNameError extends ListenError {
+  constructor(why: string, address: Address) {
+    super(Object.assign(new Error(why), { code: "EADDRNOTAVAIL" }), address);
+  }
+}
+
+export interface ListenByNameOptions {
+  readonly address: Address;
+  /** Where the other members reach this node, as `host:port`. */
+  readonly advertiseAddress: string;
+  /** Of the other members, as `host:port`. */
+  readonly peerAddresses: () => readonly string[];
+  readonly listen: (ip: string, port: number) => Promise<Listener>;
+  readonly stack: NetworkStack;
+  readonly log: Log;
+}
+
+/**
+ * Opens a node's port at an address that may be a host name. At boot or in a new container, that name may not
+ * resolve yet, or still to a previous address. And many systems map their own name to loopback, where no
+ * other member can reach the node.
+ */
+export class ListenByName {
+  readonly #options: ListenByNameOptions;
+  #timer: StackTimer | null = null;
+  #isStopped = false;
+  readonly #bound = new Set<string>();
+  readonly #warnings = new Set<string>();
+
+  constructor(options: ListenByNameOptions) {
+    this.#options = options;
+  }
+
+  /** @throws ListenError; an {@link OwnNameError} if the name never led to this machine. */
+  async open(): Promise<void> {
+    const { address, listen, stack } = this.#options;
+    if (isIP(address.host) !== 0) {
+      await listen(address.host, address.port);
+      return;
+    }
+    const deadlineMs = stack.nowMs() + WAIT_MS;
+    for (let why = await this.#tryName(); why !== null; why = await this.#tryName()) {
+      if (stack.nowMs() >= deadlineMs) throw new OwnNameError(why, address);
+      this.#warn(`cannot listen at ${formatAddress(address)} yet: ${why}; retrying`);
+      await new Promise<void>((resolve) => stack.after(RETRY_MS, resolve));
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  /** Returns why it failed, or null. */
+  async #tryName(): Promise<string | null> {
+    const { address, listen, stack } = this.#options;
+    const ips = await resolveHost(address.host, stack);
+    if (ips instanceof Error) return `the name does not resolve (${ips.message})`;
+    for (const ip of ips) {
+      try {
+        const listener = await listen(ip, address.port);
+        this.#bound.add(ip);
+        if (!LOCALHOST.test(address.host)) this.#followAfter(0, listener);
+        return null;
+      } catch (error) {
+        if (!isUnavailable(error)) throw error;
+      }
+    }
+    return `the name resolves to ${ips.join(", ")}, which is no address of this machine`;
+  }
+
+  #followAfter(delayMs: number, listener: Listener): void {
+    if (this.#isStopped || this.#bound.size >= ADDRESSES_MAX) return;
+    this.#timer = this.#options.stack.after(delayMs, () => void this.#follow(listener));
+  }
+
+  /** The name may have several addresses of this machine, and gain others while the node runs. */
+  async #follow(listener: Listener): Promise<void> {
+    const { address, advertiseAddress, stack } = this.#options;
+    const ips = await resolveHost(address.host, stack);
+    for (const ip of ips instanceof Error ? [] : ips) {
+      await this.#add(listener, ip, `${address.host} resolves to it`);
+    }
+    const isAdvertised = parseAddress(advertiseAddress)?.host === address.host;
+    if (isAdvertised && [...this.#bound].every((ip) => isLoopback(ip))) await this.#widen(listener);
+    this.#followAfter(FOLLOW_MS, listener);
+  }
+
+  /**
+   * Also listens on the interface that leads to the other members, once one of them is known to be on another
+   * machine. Not on all interfaces: some may face a network that is not trusted.
+   */
+  async #widen(listener: Listener): Promise<void> {
+    const { host } = this.#options.address;
+    this.#warn(
+      `${host} resolves to the loopback address ${listener.host}, which other machines cannot reach: ` +
+        'correct the hosts file, or set "listen"',
+    );
+    const ip = await this.#addressTowardsPeers();
+    if (ip !== null) await this.#add(listener, ip, "it leads to the other members");
+  }
+
+  async #add(listener: Listener, ip: string, why: string): Promise<void> {
+    if (this.#isStopped || this.#bound.has(ip)) return;
+    try {
+      await listener.addHost(ip);
+      this.#bound.add(ip);
+      const address = formatAddress({ host: ip, port: listener.port });
+      this.#options.log.info({ address }, `also listening at ${address}: ${why}`);
+    } catch (error) {
+      if (!(error instanceof ListenError)) throw error;
+      if (!isUnavailable(error)) this.#warn(error.message);
+    }
+  }
+
+  async #addressTowardsPeers(): Promise<string | null> {
+    const { address, peerAddresses, stack } = this.#options;
+    for (const peer of peerAddresses().map((text) => parseAddress(text))) {
+      if (peer === null || peer.host === address.host || this.#isStopped) continue;
+      const ips = await resolveHost(peer.host, stack);
+      for (const ip of ips instanceof Error ? [] : ips) {
+        const source = isLoopback(ip) ? null : await sourceAddressFor(ip, peer.port);
+        if (source !== null) return source;
+      }
+    }
+    return null;
+  }
+
+  #warn(text: string): void {
+    if (this.#warnings.has(text)) return;
+    if (this.#warnings.size >= WARNINGS_MAX) this.#warnings.clear();
+    this.#warnings.add(text);
+    this.#options.log.warn({}, text);
+  }
+}
+
+function isLoopback(ip: string): boolean {
+  return ip === "::1" || ip.startsWith("127.");
+}
+
+function isUnavailable(error: unknown): boolean {
+  return error instanceof ListenError && error.code === "addressUnavailable";
+}
+
+/** The local address that the routing table picks; null without a route. Connecting a UDP socket sends nothing. */
+function sourceAddressFor(ip: string, port: number): Promise<string | null> {
+  return new Promise((resolve) => {
+    const socket = createSocket(isIP(ip) === 6 ? "udp6" : "udp4");
+    const finish = (source: string | null): void => {
+      socket.close();
+      resolve(source);
+    };
+    socket.once("error", () => finish(null));
+    socket.once("connect", () => finish(socket.address().address));
+    socket.connect(port, ip);
+  });
+}

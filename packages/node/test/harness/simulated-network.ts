@@ -1,0 +1,40 @@
+import { Coverage } from "../../src/testing/campaign/coverage.ts";
+import { PromiseLoop } from "../../src/testing/machine/promise-loop.ts";
+import { SeededRandom } from "../../src/testing/machine/seeded-random.ts";
+import { SimProcess } from "../../src/testing/machine/sim-process.ts";
+import { SimScheduler } from "../../src/testing/machine/sim-scheduler.ts";
+import { Trace } from "../../src/testing/machine/trace.ts";
+import { SimStack } from "../../src/testing/network/sim-stack.ts";
+import { SimStreams } from "../../src/testing/network/sim-streams.ts";
+import { CALM_STREAMS } from "../../src/testing/network/stream-faults.ts";
+
+/** The simulator's sockets and time without a cluster, for tests of connections. */
+export class SimulatedNetwork {
+  readonly scheduler: SimScheduler = new SimScheduler();
+  readonly streams: SimStreams = new SimStreams(
+    this.scheduler,
+    new SeededRandom("network"),
+    { trace: new Trace(this.scheduler, null), coverage: new Coverage() },
+    { ...CALM_STREAMS, windowBytes: 4_000_000 },
+  );
+
+  get nowMs(): number {
+    return this.scheduler.nowUs / 1000;
+  }
+
+  newProcess(): SimProcess {
+    return new SimProcess(this.scheduler, 1, () => undefined);
+  }
+
+  stackOf(host: string, process: SimProcess = this.newProcess()): SimStack {
+    return new SimStack(this.streams, host, process);
+  }
+
+  async run(durationMs: number): Promise<void> {
+    const promises = new PromiseLoop();
+    const endUs = this.scheduler.nowUs + durationMs * 1000;
+    this.scheduler.schedule(durationMs * 1000, () => undefined);
+    do await promises.settle();
+    while (this.scheduler.nowUs < endUs && this.scheduler.runNext());
+  }
+}

@@ -1,0 +1,125 @@
+import assert from "node:assert/strict";
+import { networkInterfaces } from "node:os";
+import type { TestContext } from "node:test";
+import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { Listener } from "@quorate/wire/net";
+import { dial, HostResolver, listen } from "@quorate/wire/net";
+import { ListenByName, OwnNameError } from "../../src/server/listen-by-name.ts";
+import { SimulatedNetwork } from "../harness/simulated-network.ts";
+import { clientHello } from "./raw-client.ts";
+
+const QUIET = { onMessage: () => undefined, onBatchEnd: () => undefined, onClose: () => undefined };
+
+/** Reserved for documentation: no machine can listen there. */
+const FOREIGN = "203.0.113.254";
+
+const OWN = Object.values(networkInterfaces())
+  .flat()
+  .find((found) => found?.family === "IPv4" && !found.internal)?.address;
+const skip = OWN === undefined ? "this machine has no address but loopback" : false;
+
+/** A real port, with simulated time and a name server for the name `own.test`. */
+class Scene extends SimulatedNetwork {
+  /** Null: the name does not exist. */
+  record: readonly string[] | null = null;
+  peerAddresses: string[] = [];
+  readonly lines: string[] = [];
+  listener: Listener | null = null;
+  readonly port: ListenByName;
+
+  constructor(t: TestContext) {
+    super();
+    const stack = this.stackOf("node");
+    const lookUp = (): Promise<readonly string[]> =>
+      this.record === null
+        ? Promise.reject(Object.assign(new Error("ENOTFOUND"), { code: "ENOTFOUND" }))
+        : Promise.resolve(this.record);
+    const note = (_fields: unknown, text?: unknown): void => void this.lines.push(String(text));
+    this.port = new ListenByName({
+      address: { host: "own.test", port: 0 },
+      advertiseAddress: "own.test:7001",
+      peerAddresses: () => this.peerAddresses,
+      listen: async (host, port) => {
+        const limits = { connectionsMax: 4, helloTimeoutMs: 60_000 };
+        const accept = (): ReturnType<typeof clientHello> => clientHello({ from: "n1" });
+        this.listener = await listen({ host, port, ...limits, accept, onConnection: () => QUIET });
+        return this.listener;
+      },
+      stack: Object.assign(stack, { resolver: new HostResolver(lookUp, stack) }),
+      log: { debug: note, info: note, warn: note },
+    });
+    t.after(() => {
+      this.port.stop();
+      return this.listener?.close();
+    });
+  }
+
+  async until(isDone: () => boolean): Promise<void> {
+    while (!isDone()) {
+      assert.ok(this.nowMs < 600_000, `waited in vain after: ${this.lines.join("; ")}`);
+      await this.run(100);
+      await nextTurn();
+    }
+  }
+
+  logged(pattern: RegExp): Promise<void> {
+    return this.until(() => this.lines.some((line) => pattern.test(line)));
+  }
+
+  async requireReachable(ip: string): Promise<void> {
+    const address = `${ip}:${this.listener?.port ?? 0}`;
+    const options = { address, hello: clientHello({}), connectTimeoutMs: 60_000, handlers: QUIET };
+    const connection = await dial(options).connected;
+    connection.close();
+    assert.equal(connection.remoteHello.from, "n1");
+  }
+}
+
+test("own name: a start waits while it does not resolve, or resolves to another machine", async (t) => {
+  const scene = new Scene(t);
+  const opened = scene.port.open();
+  await scene.logged(/cannot listen at own.test:0 yet: the name does not resolve/u);
+  scene.record = [FOREIGN];
+  await scene.logged(/resolves to 203.0.113.254, which is no address of this machine/u);
+  scene.record = [FOREIGN, "127.0.0.1"];
+  await scene.until(() => scene.listener !== null);
+  await opened;
+  await scene.requireReachable("127.0.0.1");
+});
+
+test("own name: the wait ends after 30 s, with one warning and an error of its own", async (t) => {
+  const scene = new Scene(t);
+  const failed = assert.rejects(scene.port.open(), OwnNameError);
+  await scene.run(32_000);
+  await failed;
+  assert.equal(scene.lines.length, 1);
+});
+
+test(
+  "own name: on loopback, the node also listens towards a member on another machine",
+  { skip },
+  async (t) => {
+    const scene = new Scene(t);
+    scene.record = ["127.0.0.1"];
+    scene.peerAddresses = ["own.test:7002", "127.0.0.1:7003"];
+    await scene.port.open();
+    await scene.logged(/own.test resolves to the loopback address 127.0.0.1/u);
+    await scene.run(20_000);
+    assert.equal(scene.lines.length, 1, "members on this machine open no other interface");
+    scene.peerAddresses = [`${OWN ?? ""}:7002`];
+    await scene.logged(/also listening at .*: it leads to the other members/u);
+    await scene.requireReachable(OWN ?? "");
+    await scene.requireReachable("127.0.0.1");
+  },
+);
+
+test("own name: an address that it gains later is listened at", { skip }, async (t) => {
+  const scene = new Scene(t);
+  scene.record = ["127.0.0.1"];
+  await scene.port.open();
+  await scene.run(1000);
+  scene.record = [OWN ?? ""];
+  await scene.logged(/also listening at .*: own.test resolves to it/u);
+  await scene.requireReachable(OWN ?? "");
+});

@@ -1,0 +1,159 @@
+import { ConnectionError, type ConnectionErrorKind } from "./connection-error.ts";
+import type { Connection } from "./connection.ts";
+import type { HostResolver, Resolution } from "./host-resolver.ts";
+import type { NetworkStack, StackTimer } from "./network-stack.ts";
+
+/** An address that has not accepted the connection by then is joined by the next one (RFC 8305 §5). */
+const STAGGER_MS = 250;
+
+/** Of the failures of several addresses, the first kind here says most about the node. */
+const KINDS_BY_RELEVANCE: readonly ConnectionErrorKind[] = [
+  "helloRefused",
+  "protocol",
+  "reset",
+  "closed",
+  "refused",
+  "timeout",
+];
+
+/** A connection attempt to one IP address. */
+interface Attempt {
+  readonly connected: Promise<Connection>;
+  isAccepted(): boolean;
+  cancel(): void;
+}
+
+interface Failure {
+  readonly ip: string;
+  readonly error: ConnectionError;
+}
+
+export interface NamedDialOptions {
+  /** `host:port`, as the caller gave it. */
+  readonly address: string;
+  readonly host: string;
+  readonly stack: NetworkStack;
+  readonly resolver: HostResolver;
+  /** Calls `onAccepted` when the TCP connection is established, before the hello is sent. */
+  readonly dialAt: (ip: string, onAccepted: () => void) => Attempt;
+}
+
+/**
+ * Dials a host name: resolves it, then tries its addresses until the right node replies at one. The
+ * connect timeout applies to each address, and does not include the lookup.
+ */
+export class NamedDial {
+  readonly #options: NamedDialOptions;
+  readonly #outcome = Promise.withResolvers<Connection>();
+  readonly #attempts = new Map<string, Attempt>();
+  readonly #failures: Failure[] = [];
+  #untried: string[] = [];
+  #cancelLookup: (() => void) | null;
+  #stagger: StackTimer | null = null;
+  #wasAccepted = false;
+
+  constructor(options: NamedDialOptions) {
+    this.#options = options;
+    // A caller that cancels need not handle the rejection.
+    this.connected.catch(() => undefined);
+    this.#cancelLookup = options.resolver.resolve(options.host, (found) => this.#resolved(found));
+  }
+
+  get connected(): Promise<Connection> {
+    return this.#outcome.promise;
+  }
+
+  isResolving(): boolean {
+    return this.#cancelLookup !== null;
+  }
+
+  isAccepted(): boolean {
+    return this.#wasAccepted;
+  }
+
+  cancel(): void {
+    this.#cancelLookup?.();
+    this.#cancelLookup = null;
+    this.#cancelAttempts(null);
+    const message = "the attempt was given up";
+    this.#outcome.reject(new ConnectionError("closed", this.#options.address, { message }));
+  }
+
+  #resolved(resolution: Resolution): void {
+    this.#cancelLookup = null;
+    if (resolution instanceof Error) {
+      const detail = "code" in resolution ? String(resolution.code) : resolution.message;
+      const details = { message: `the address does not resolve (${detail})`, cause: resolution };
+      this.#outcome.reject(new ConnectionError("unresolved", this.#options.address, details));
+      return;
+    }
+    this.#untried = [...resolution];
+    this.#tryNext();
+  }
+
+  #tryNext(): void {
+    this.#stagger?.cancel();
+    const ip = this.#untried.shift();
+    if (ip === undefined) {
+      if (this.#attempts.size === 0) this.#outcome.reject(this.#combinedFailure());
+      return;
+    }
+    const attempt = this.#options.dialAt(ip, () => {
+      this.#wasAccepted = true;
+      // A second hello at the same node would replace the first connection.
+      this.#cancelAttempts(ip);
+    });
+    this.#attempts.set(ip, attempt);
+    this.#stagger = this.#options.stack.after(STAGGER_MS, () => this.#tryNext());
+    attempt.connected.then(
+      (connection) => {
+        if (this.#attempts.get(ip) === attempt) this.#succeeded(ip, connection);
+        else connection.close();
+      },
+      (error: unknown) => {
+        if (!(error instanceof ConnectionError)) throw error;
+        if (this.#attempts.get(ip) !== attempt) return;
+        this.#attempts.delete(ip);
+        this.#failures.push({ ip, error });
+        this.#tryNext();
+      },
+    );
+  }
+
+  #succeeded(ip: string, connection: Connection): void {
+    this.#attempts.delete(ip);
+    this.#cancelAttempts(null);
+    this.#options.resolver.prefer(this.#options.host, ip);
+    this.#outcome.resolve(connection);
+  }
+
+  /** Their addresses are tried again if the one that is kept fails. */
+  #cancelAttempts(kept: string | null): void {
+    this.#stagger?.cancel();
+    for (const [ip, attempt] of this.#attempts) {
+      if (ip === kept) continue;
+      this.#attempts.delete(ip);
+      this.#untried.push(ip);
+      attempt.cancel();
+    }
+  }
+
+  #combinedFailure(): ConnectionError {
+    const { address } = this.#options;
+    const errors = this.#failures.map(({ error }) => error);
+    const [cause] = errors.sort((left, right) => rankOf(left) - rankOf(right));
+    const message = this.#failures
+      .map(({ ip, error }) => `${error.message.slice(`${address}: `.length)} at ${ip}`)
+      .join("; ");
+    const { kind = "unresolved", refusal = null, accepted = false } = cause ?? {};
+    const details = { message, cause, accepted, ...(refusal === null ? {} : { refusal }) };
+    return new ConnectionError(kind, address, details);
+  }
+}
+
+function rankOf({ kind, refusal, accepted }: ConnectionError): number {
+  // A process that hangs must not be reported as gone because its other address refuses.
+  if (accepted) return KINDS_BY_RELEVANCE.indexOf("reset");
+  const rank = KINDS_BY_RELEVANCE.indexOf(kind);
+  return rank === -1 || refusal?.code === "wrongNode" ? KINDS_BY_RELEVANCE.length : rank;
+}
