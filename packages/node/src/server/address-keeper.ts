@@ -8,8 +8,8 @@ import { addressIn } from "./member-watch.ts";
 const POLL_INTERVAL_MS = 250;
 /** Interval between checks of a member whose address was left as it is. */
 const RECHECK_INTERVAL_MS = 10_000;
-/** One lost packet or failed name lookup must not replace an address. */
-const FAILED_PROBES_MIN = 2;
+/** A probe that fails at once, as on a failed name lookup, is repeated for this long. */
+const FAILING_MIN_MS = 1000;
 
 /** Where a running member says that it is reached. */
 export interface Advertisement {
@@ -23,6 +23,8 @@ export interface AddressKeeperOptions {
   readonly advertisementOf: (id: NodeId) => Advertisement | null;
   /** The address that this node was given for a member when it started, or null. */
   readonly toldOf: (id: NodeId) => string | null;
+  /** Where this node is connected to a peer, or null. */
+  readonly connectedAt: (id: NodeId) => string | null;
   readonly probe: (id: NodeId, address: string) => Promise<ProbeAnswer>;
   /** Validates and proposes a change, exactly as for an operator. */
   readonly change: (request: ChangeMembersRequest, done: (outcome: MembersOutcome) => void) => void;
@@ -31,8 +33,11 @@ export interface AddressKeeperOptions {
 /** A member whose advertised address is not the one in the configuration. */
 interface Mismatch {
   readonly bootId: string;
-  failedProbes: number;
+  /** Since when it answers only at the advertised address. Null: that is not so, or not known. */
+  failingSinceMs: number | null;
   nextCheckMs: number;
+  /** The update only has to wait for another change, so the probes need not be repeated. */
+  isConfirmed?: boolean;
 }
 
 /**
@@ -43,6 +48,7 @@ export class AddressKeeper {
   readonly #options: AddressKeeperOptions;
   readonly #mismatches = new Map<NodeId, Mismatch>();
   #nextPollMs = 0;
+  #configurationIndex = 0;
 
   constructor(options: AddressKeeperOptions) {
     this.#options = options;
@@ -56,6 +62,7 @@ export class AddressKeeper {
     if (before.role === "leader" && before.configuration !== view.configuration) {
       this.#keepChosenAddresses(before, view);
     }
+    this.#configurationIndex = view.configurationIndex;
     const nowMs = this.#options.nowMs();
     if (nowMs < this.#nextPollMs) return;
     this.#nextPollMs = nowMs + POLL_INTERVAL_MS;
@@ -70,7 +77,7 @@ export class AddressKeeper {
       if (isMember && this.#addressOf(id, before) === this.#addressOf(id, view)) continue;
       const bootId = isMember ? this.#options.advertisementOf(id)?.bootId : undefined;
       if (bootId === undefined) this.#mismatches.delete(id);
-      else this.#mismatches.set(id, { bootId, failedProbes: 0, nextCheckMs: Infinity });
+      else this.#mismatches.set(id, { bootId, failingSinceMs: null, nextCheckMs: Infinity });
     }
   }
 
@@ -79,37 +86,58 @@ export class AddressKeeper {
     if (advertiseAddress === null || advertiseAddress === this.#addressOf(id, view)) return;
     let mismatch = this.#mismatches.get(id);
     if (mismatch?.bootId !== bootId) {
-      mismatch = { bootId, failedProbes: 0, nextCheckMs: nowMs };
+      mismatch = { bootId, failingSinceMs: null, nextCheckMs: nowMs };
       this.#mismatches.set(id, mismatch);
     }
     if (nowMs < mismatch.nextCheckMs) return;
     mismatch.nextCheckMs = Infinity;
-    void this.#check(id, advertiseAddress, view, mismatch);
+    if (mismatch.isConfirmed === true) this.#propose(id, advertiseAddress, mismatch);
+    else void this.#check(id, advertiseAddress, view, mismatch);
   }
 
   async #check(id: NodeId, address: string, view: RaftView, mismatch: Mismatch): Promise<void> {
-    const { probe, change, nowMs } = this.#options;
-    const current = this.#addressOf(id, view);
-    // An address that works stays: it may be a name or a proxy that the operator prefers.
-    const works = current !== null && (await probe(id, current)).kind === "answered";
+    const { nowMs } = this.#options;
+    const startMs = nowMs();
+    const hasMoved = await this.#answersOnlyAt(id, address, this.#addressOf(id, view));
     if (this.#mismatches.get(id) !== mismatch) return;
-    mismatch.failedProbes = works ? 0 : mismatch.failedProbes + 1;
-    if (mismatch.failedProbes < FAILED_PROBES_MIN) {
-      mismatch.nextCheckMs = nowMs() + (works ? RECHECK_INTERVAL_MS : POLL_INTERVAL_MS);
+    if (!hasMoved) {
+      mismatch.failingSinceMs = null;
+      mismatch.nextCheckMs = nowMs() + RECHECK_INTERVAL_MS;
       return;
     }
+    mismatch.failingSinceMs ??= startMs;
+    if (nowMs() - mismatch.failingSinceMs < FAILING_MIN_MS) mismatch.nextCheckMs = nowMs();
+    else this.#propose(id, address, mismatch);
+  }
+
+  /**
+   * An address that works stays: it may be a name or a proxy that the operator prefers. Both are probed at
+   * the same time, so that a member that pauses does not look as if it had moved.
+   */
+  async #answersOnlyAt(id: NodeId, advertised: string, current: string | null): Promise<boolean> {
+    const { probe, connectedAt } = this.#options;
+    if (current !== null && connectedAt(id) === current) return false;
+    const answers = async (address: string | null): Promise<boolean> =>
+      address !== null && (await probe(id, address)).kind === "answered";
+    const [atAdvertised, atCurrent] = await Promise.all([answers(advertised), answers(current)]);
+    return atAdvertised && !atCurrent;
+  }
+
+  #propose(id: NodeId, address: string, mismatch: Mismatch): void {
+    const { change, nowMs } = this.#options;
     const request: ChangeMembersRequest = {
       type: "ChangeMembers",
       requestId: 0,
       change: { kind: "updateAddress", id, address },
-      expectedConfigurationIndex: view.configurationIndex,
+      expectedConfigurationIndex: this.#configurationIndex,
       force: false,
       dryRun: false,
     };
     change(request, (outcome) => {
-      const isUnusable =
-        outcome.kind === "refused" && ["invalid", "quorumAtRisk"].includes(outcome.code);
-      mismatch.nextCheckMs = nowMs() + (isUnusable ? RECHECK_INTERVAL_MS : POLL_INTERVAL_MS);
+      const code = outcome.kind === "refused" ? outcome.code : null;
+      mismatch.isConfirmed = code === "conflict" || code === "changeInProgress";
+      const isUnusable = code === "invalid" || code === "quorumAtRisk";
+      mismatch.nextCheckMs = nowMs() + (isUnusable ? RECHECK_INTERVAL_MS : 0);
     });
   }
 

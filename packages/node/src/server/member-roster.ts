@@ -48,6 +48,7 @@ export class MemberRoster {
       nowMs,
       advertisementOf: (id) => (id === identity.nodeId ? own : node.transport.callOf(id)),
       toldOf: (id) => this.toldOf(id),
+      connectedAt: (id) => node.transport.contact(id).address,
       probe: (id, address) => this.#probe.ask(id, address),
       change: (request, done) => this.membership.change(request, done),
     });

@@ -17,16 +17,17 @@ function leading(address: string): RaftView {
 }
 
 /** A leader whose configuration has n2 at `address`, while n2 advertises another. */
-function leaderWith(address: string, answers: (probeCount: number) => boolean) {
-  const state = { view: leading(address), bootId: "first", nowMs: 0, probeCount: 0 };
+function leaderWith(address: string, answers: (address: string, nowMs: number) => boolean) {
+  const state = { view: leading(address), bootId: "first", nowMs: 0 };
   const proposed: MembersChange[] = [];
   const keeper = new AddressKeeper({
     nowMs: () => state.nowMs,
     advertisementOf: () => ({ bootId: state.bootId, advertiseAddress: "advertised:1" }),
     toldOf: () => null,
-    probe: () =>
+    connectedAt: () => null,
+    probe: (_id, probed) =>
       Promise.resolve(
-        answers((state.probeCount += 1))
+        answers(probed, state.nowMs)
           ? { kind: "answered", hello: {} as Hello }
           : { kind: "noAnswer", code: "timeout", reason: "" },
       ),
@@ -41,12 +42,12 @@ function leaderWith(address: string, answers: (probeCount: number) => boolean) {
   return { keeper, state, proposed, runForAMinute };
 }
 
-test("addresses: one that works stays, despite single failed probes, until it stops working", async () => {
+test("addresses: one that works stays, despite short failures and pauses of the member, until it stops working", async () => {
   let isForwarded = true;
-  const { proposed, runForAMinute } = leaderWith(
-    "proxy:1",
-    (count) => isForwarded && count % 2 === 0,
-  );
+  const { proposed, runForAMinute } = leaderWith("proxy:1", (address, nowMs) => {
+    const isPaused = nowMs > 5000 && nowMs < 30_000;
+    return !isPaused && (address !== "proxy:1" || (isForwarded && nowMs > 500));
+  });
   await runForAMinute();
   assert.deepEqual(proposed, []);
   isForwarded = false;
@@ -55,7 +56,10 @@ test("addresses: one that works stays, despite single failed probes, until it st
 });
 
 test("addresses: one that was set ahead of a move stays until the member restarts", async () => {
-  const { keeper, state, proposed, runForAMinute } = leaderWith("future:1", () => false);
+  const { keeper, state, proposed, runForAMinute } = leaderWith(
+    "future:1",
+    (address) => address !== "future:1",
+  );
   keeper.onStep(leading("advertised:1"), state.view);
   await runForAMinute();
   assert.deepEqual(proposed, []);
