@@ -19,8 +19,7 @@ for (const way of ["log", "snapshot"] as const) {
     const cluster = await Daemons.start(t, { size: 3, flags: [...flags, ...window] });
     const client = new QuorateClient({ endpoints: cluster.endpoints, clientName: "load" });
     t.after(() => client.close());
-    const leader = await cluster.leader();
-    const stopped = cluster.otherThan(leader);
+    const stopped = cluster.otherThan(await cluster.leader());
     await stopped.end("SIGTERM");
 
     const keyOf = (number: number): string => `key-${number % 5000}`;
@@ -28,6 +27,8 @@ for (const way of ["log", "snapshot"] as const) {
     const light = { writers: 4, keyOf, value: VALUE, pauseMs: scaled(10, 0) };
     const calm = new Load(client, { ...light, count: scaled(300, 1500) });
     await calm.done();
+    // On a busy machine the heavy load may have caused an election.
+    const leader = await cluster.leader();
     const target = (await cluster.status(leader)).lastLogIndex;
     const memoryBefore = (await cluster.status(leader)).residentBytes;
     const during = new Load(client, { ...light, count: Infinity });
@@ -37,7 +38,7 @@ for (const way of ["log", "snapshot"] as const) {
     await eventually(
       `${stopped.id} to catch up`,
       async () => {
-        const peer = (await cluster.status(leader)).peers.find(({ id }) => id === stopped.id);
+        const peer = (await cluster.leaderNow())?.peers.find(({ id }) => id === stopped.id);
         if (peer?.replication !== undefined && peer.replication !== null) {
           ways.add(peer.replication);
         }
