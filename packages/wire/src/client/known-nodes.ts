@@ -21,7 +21,9 @@ export class KnownNodes {
   /** Only of nodes of the client's history. */
   readonly #nodeIds: Map<string, NodeId> = new Map();
   /** Endpoints that may decide the client's cluster. One that is only asked for its status may not. */
-  readonly #given: Set<string>;
+  readonly #given: ReadonlySet<string>;
+  /** Endpoints that the caller has read from by name. They may decide it too. */
+  readonly #trusted = new Set<string>();
   #history: PinnedHistory;
   #voters: readonly MemberStatus[] = [];
   #configurationIndex: LogIndex = 0;
@@ -91,10 +93,10 @@ export class KnownNodes {
     return avoided;
   }
 
-  /** The caller reads from this endpoint by name, so it may decide the cluster of a client that has none yet. */
+  /** The caller reads from this endpoint by name. */
   trust(endpoint: string): void {
-    if (!this.#history.isOpen || this.#given.size === 0) return;
-    this.#given.add(endpoint);
+    if (this.#trusted.has(endpoint)) return;
+    this.#trusted.add(endpoint);
     this.#greeted(this.link(endpoint));
   }
 
@@ -104,11 +106,37 @@ export class KnownNodes {
    */
   learn(endpoint: string, status: NodeStatus): Mismatch | null {
     const link = this.link(endpoint);
-    if (link.mismatch !== null && status.leaderId !== null) this.#followIfReplaced(link);
+    if (link.mismatch?.refusal.code === "otherHistory") this.#proveByStatus(link, status);
+    if (link.mismatch !== null && status.leaderId !== null) this.#followIfReplaced(link, status);
     const found = link.mismatch;
     if (found === null) this.#learnOwn(endpoint, status);
     else if (found.kind === "unproven") link.renewHello();
     return found;
+  }
+
+  /** For a history without an origin: a new cluster's, or one of the first release. */
+  #proveByStatus(link: NodeLink, status: NodeStatus): void {
+    const hasNoTies = this.#history.isBlank && this.#leaderTerm === 0;
+    if (link.mismatch?.kind === "unproven" && this.#hasOwnMembers(status)) {
+      this.#check(link, true);
+    } else if (hasNoTies && status.leaderId !== null && this.#mayDecide(link.endpoint)) {
+      // The node that answered first may be waiting to join, or be long removed.
+      this.#history.reopen();
+      this.#forgetMembers();
+      for (const one of [link, ...this.#inOrder]) this.#check(one);
+    }
+  }
+
+  #hasOwnMembers({ members }: NodeStatus): boolean {
+    if (this.#voters.length === 0) return !this.#hasOwnNode();
+    const shared = this.#voters.filter((voter) =>
+      members.some(({ id, address }) => id === voter.id && address === voter.address),
+    );
+    return 2 * shared.length > this.#voters.length;
+  }
+
+  #hasOwnNode(): boolean {
+    return this.#inOrder.some((link) => link.isConnected && link.mismatch === null);
   }
 
   #learnOwn(endpoint: string, status: NodeStatus): void {
@@ -117,6 +145,7 @@ export class KnownNodes {
       this.#configurationIndex = status.configurationIndex;
       this.#voters = status.members.filter(({ voter }) => voter);
     }
+    this.#recheckUnproven();
     const isLeader = status.role === "leader" && status.currentTerm >= this.#leaderTerm;
     if (isLeader) this.#leader = endpoint;
     else this.forgetLeader(endpoint);
@@ -143,15 +172,19 @@ export class KnownNodes {
   }
 
   #greeted(link: NodeLink): void {
-    const wasOpen = this.#history.isOpen;
     this.#check(link);
-    if (wasOpen && !this.#history.isOpen) for (const other of this.#inOrder) this.#check(other);
+    if (link.mismatch === null) this.#recheckUnproven();
   }
 
-  #check(link: NodeLink): void {
+  /** The client has learned the cluster's id, its origin or its members. */
+  #recheckUnproven(): void {
+    for (const link of this.#inOrder) if (link.mismatch?.kind === "unproven") this.#check(link);
+  }
+
+  #check(link: NodeLink, hasOwnMembers = false): void {
     const { endpoint, nodeHello } = link;
     if (nodeHello === null) return;
-    const found = this.#mismatchOf(endpoint, nodeHello);
+    const found = this.#mismatchOf(endpoint, nodeHello, hasOwnMembers);
     if (found === null) {
       this.#history.accept(nodeHello);
       this.#nodeIds.set(endpoint, nodeHello.from);
@@ -161,31 +194,44 @@ export class KnownNodes {
     link.setMismatch(found);
   }
 
-  #mismatchOf(endpoint: string, hello: Hello): Mismatch | null {
-    const mayDecide = this.#given.size === 0 || this.#given.has(endpoint);
-    if (mayDecide || !this.#history.isOpen) return this.#history.compare(hello);
-    return mismatch("unproven", `none of the client's own endpoints has confirmed ${hello.from}`);
+  #mayDecide(endpoint: string): boolean {
+    return this.#given.size === 0 || this.#given.has(endpoint) || this.#trusted.has(endpoint);
+  }
+
+  #mismatchOf(endpoint: string, hello: Hello, hasOwnMembers: boolean): Mismatch | null {
+    const history = this.#history;
+    if (history.isOpen && !this.#mayDecide(endpoint)) {
+      return mismatch("unproven", `none of the client's own endpoints has confirmed ${hello.from}`);
+    }
+    const found = history.compare(hello);
+    if (found !== null || hasOwnMembers || history.recognizes(hello)) return found;
+    // Neither side has an origin to compare, but a member or the caller has named this node.
+    const isNamed = this.#nodeIds.get(endpoint) === hello.from || this.#trusted.has(endpoint);
+    if (isNamed && hello.origin === undefined) return null;
+    return mismatch("unproven", `${hello.from} has not shown that it has this cluster's members`);
   }
 
   /**
    * `link` leads to a working cluster of another history. The client follows it only if its own history
    * cannot have a quorum any more: the other one answers at the addresses of a majority of the voters.
    */
-  #followIfReplaced(link: NodeLink): void {
+  #followIfReplaced(link: NodeLink, { members }: NodeStatus): void {
     const { nodeHello, mismatch: found } = link;
     const voterLinks = this.#voterLinks();
     if (nodeHello === null || found === null || !voterLinks.includes(link)) return;
     const next = new PinnedHistory(this.#options.clusterId);
     if (next.compare(nodeHello) !== null) return;
     next.accept(nodeHello);
-    const hasOwnNode = this.#inOrder.some((one) => one.isConnected && one.mismatch === null);
-    const taken = voterLinks.filter((one) => {
-      if (one.nodeHello === null || one.mismatch === null) return false;
-      const isProven = one.mismatch.kind !== "unproven" || !hasOwnNode;
-      return isProven && next.compare(one.nodeHello)?.kind !== "foreign";
+    const hasOwnNode = this.#hasOwnNode();
+    const taken = voterLinks.filter(({ nodeHello: hello, mismatch: other }) => {
+      if (hello === null || other === null || (other.kind === "unproven" && hasOwnNode)) {
+        return false;
+      }
+      const isMember = members.some(({ id }) => id === hello.from);
+      return isMember && next.compare(hello)?.kind !== "foreign";
     });
-    // Members refuse a node that was restored alone: if it has a leader, they all were restored.
-    if (found.kind === "restored" || 2 * taken.length > voterLinks.length) {
+    // Members refuse a node that was restored alone: if it has a leader, they all have its history.
+    if (found.kind === "superseded" || 2 * taken.length > voterLinks.length) {
       this.#follow(next, found.refusal.message);
     } else {
       for (const one of voterLinks) one.warm();
@@ -207,13 +253,17 @@ export class KnownNodes {
     }
     this.#history.endedBy = why;
     this.#history = next;
+    this.#forgetMembers();
+    this.#options.onHistoryChanged(why);
+    for (const link of this.#inOrder) this.#check(link);
+  }
+
+  #forgetMembers(): void {
     this.#nodeIds.clear();
     this.#voters = [];
     this.#configurationIndex = 0;
     this.#leader = null;
     this.#leaderTerm = 0;
-    this.#options.onHistoryChanged(why);
-    for (const link of this.#inOrder) this.#check(link);
   }
 
   /**

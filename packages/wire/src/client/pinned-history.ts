@@ -6,10 +6,10 @@ import type { ClusterId, NodeId, OriginId } from "../ids.ts";
 export interface Mismatch {
   readonly refusal: HelloRefused;
   /**
-   * `unproven`: it may be a member that is far behind. `foreign`: it has other data. `restored`: its data
-   * directory is an older copy of one that the client has met.
+   * `unproven`: it may be a member that is far behind. `foreign`: it has other data. `superseded`: it has
+   * the client's origin, but not the data directory that the client met: that was restored, or replaced.
    */
-  readonly kind: "unproven" | "foreign" | "restored";
+  readonly kind: "unproven" | "foreign" | "superseded";
 }
 
 type Directory = Pick<Hello, "incarnation" | "bootNumber" | "bootId">;
@@ -39,6 +39,21 @@ export class PinnedHistory {
     return this.#directories.size === 0;
   }
 
+  /** Whether the client has neither an origin nor a revision to hold on to. */
+  get isBlank(): boolean {
+    return this.#origin === null && this.revision === 0;
+  }
+
+  /** Forgets the nodes of a blank history. */
+  reopen(): void {
+    this.#directories.clear();
+  }
+
+  /** Whether a node without a mismatch is proven by its hello alone. A cluster id is only a name. */
+  recognizes({ from }: Hello): boolean {
+    return this.isOpen || this.#origin !== null || this.#directories.has(from);
+  }
+
   /** Null: nothing in the node's hello contradicts this history. */
   compare(node: Hello): Mismatch | null {
     const { from, clusterId, origin } = node;
@@ -46,21 +61,10 @@ export class PinnedHistory {
       const message = `${from} belongs to cluster ${clusterId ?? "?"}, and this client to ${this.#clusterId}`;
       return mismatch("foreign", message, "wrongCluster");
     }
-    const known = this.#directories.get(from);
-    const isOtherOrigin = this.#origin !== null && origin !== undefined && origin !== this.#origin;
-    if (isOtherOrigin || (known !== undefined && known.incarnation !== node.incarnation)) {
-      return mismatch(
-        "foreign",
-        `${from} has the data of another cluster named ${clusterId ?? "?"}`,
-      );
+    if (this.#origin !== null && origin !== undefined && origin !== this.#origin) {
+      return mismatch("foreign", hasOtherData(node));
     }
-    if (known !== undefined && isEarlierStart(node, known)) {
-      return mismatch("restored", `${from} was restored from a copy of its data`);
-    }
-    if (known === undefined && this.#origin !== null && origin === undefined) {
-      return mismatch("unproven", `${from} cannot show that it has this cluster's data`);
-    }
-    return this.#compareEpochs(node);
+    return this.#compareDirectory(node) ?? this.#compareEpochs(node);
   }
 
   /** Learns from a node for which {@link compare} found no mismatch. */
@@ -69,6 +73,21 @@ export class PinnedHistory {
     this.#origin ??= origin ?? null;
     this.#directories.set(from, { incarnation, bootNumber, bootId });
     if ((epochs.at(-1)?.number ?? 0) > (this.#epochs.at(-1)?.number ?? 0)) this.#epochs = epochs;
+  }
+
+  #compareDirectory(node: Hello): Mismatch | null {
+    const { from, origin, incarnation } = node;
+    const known = this.#directories.get(from);
+    if (known === undefined) {
+      if (this.#origin === null || origin !== undefined) return null;
+      return mismatch("unproven", `${from} cannot show that it has this cluster's data`);
+    }
+    if (known.incarnation !== incarnation) {
+      // The client may have met a history before it had an origin, and got the origin from its successor.
+      return mismatch(origin === this.#origin ? "superseded" : "foreign", hasOtherData(node));
+    }
+    if (!isEarlierStart(node, known)) return null;
+    return mismatch("superseded", `${from} was restored from a copy of its data`);
   }
 
   /** Epochs are committed entries, so two nodes of one history never disagree on one. */
@@ -86,6 +105,10 @@ export class PinnedHistory {
     const next = epochAt(epochs, ownLast + 1);
     return next !== undefined && next.revision < this.revision ? mismatch("foreign", forked) : null;
   }
+}
+
+function hasOtherData({ from, clusterId }: Hello): string {
+  return `${from} has the data of another cluster named ${clusterId ?? "?"}`;
 }
 
 function epochAt(epochs: readonly Epoch[], number: number): Epoch | undefined {
