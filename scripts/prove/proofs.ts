@@ -47,7 +47,7 @@ const BUGS = [
   "seeded-disk-bugs",
   "seeded-stream-bugs",
   "planted-bugs",
-  "simulate/proof",
+  "simulate/proof/campaigns",
 ];
 
 export const PROOFS: readonly Proof[] = [
@@ -58,6 +58,15 @@ export const PROOFS: readonly Proof[] = [
     part: (seed) => ({
       minutes: 1,
       command: ["simulate.ts", "--seeds", "200", "--from", seed],
+    }),
+  },
+  {
+    name: "applications",
+    what: "simulated programs keep their watches and locks while clusters are rebuilt and restored",
+    whole: { minutes: 3, command: ["simulate.ts", "--applications", "--seeds", "300"] },
+    part: (seed) => ({
+      minutes: 0.5,
+      command: ["simulate.ts", "--applications", "--seeds", "30", "--from", seed],
     }),
   },
   {
@@ -86,7 +95,7 @@ export const PROOFS: readonly Proof[] = [
   {
     name: "bugs",
     what: "the simulator and the fuzzer find what is planted in the product",
-    whole: { minutes: 2, command: ["test.ts", "--long", "/proof/"] },
+    whole: { minutes: 5, command: ["test.ts", "--long", "/proof/"] },
     part: (seed) => ({ minutes: 0.5, command: ["test.ts", "--long", pick(BUGS, seed)] }),
   },
   {

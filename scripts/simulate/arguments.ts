@@ -25,6 +25,7 @@ Before them come canaries, nodes with one broken part: the checks must see each 
   --json            print the result as one JSON object
   --fabric <which>  messages, streams of bytes, or thin: streams on slow links (default: as the seed says)
   --storage <which> model, or sqlite: real databases in real files (default: as the seed says)
+  --applications    programs with watches and locks, on clusters that are rebuilt and restored
   --canary          plant a bug: this run must fail
   --help            this text
 
@@ -72,6 +73,9 @@ export function parseArguments(args: readonly string[]): Arguments {
   if ([seed, minutes, seeds].filter((given) => given !== null).length > 1) {
     throw new UsageError("--seed, --seeds and --minutes exclude each other");
   }
+  if (canary && values.applications) {
+    throw new UsageError("--canary does not go with --applications");
+  }
   const firstSeed = minutes === null ? 1 : Date.now();
   return {
     help,
@@ -110,6 +114,7 @@ function parse(args: readonly string[]) {
     shrink: FLAG,
     json: FLAG,
     canary: FLAG,
+    applications: FLAG,
     help: { ...FLAG, short: "h" },
   } as const;
   try {
@@ -139,6 +144,7 @@ function overridesOf(values: Values): PlanOverrides {
     throw new UsageError(`--storage is ${storage}, not model or sqlite`);
   }
   return {
+    ...(values.applications ? { applications: true } : {}),
     ...(fabric === undefined ? {} : { fabric }),
     ...(storage === undefined ? {} : { storage }),
     ...(without.length === 0 ? {} : { without }),

@@ -45,7 +45,8 @@ export function campaignText(run: CampaignRun, context: ReportContext): string {
     `${pairs} seeds were run twice: ${pairs - unequalSeeds.length} gave the same history again`,
   ];
   if (context.blind !== null) lines.push(...canaryLines(context.blind));
-  for (const [mark, count] of Object.entries(campaign.coverage.toJSON())) {
+  for (const mark of campaign.marks) {
+    const count = campaign.coverage.count(mark);
     lines.push(`  ${mark.padEnd(26)} ${count}`);
   }
   if (seedCount < EFFECTIVE_SEEDS_MIN) {

@@ -1,4 +1,5 @@
 import type { Mutant } from "../mutant.ts";
+import { APPLICATION_MUTANTS } from "./applications.ts";
 import { ELECTION_MUTANTS } from "./elections.ts";
 import { rowMutants } from "./founding-rows.ts";
 import { MEMBER_MUTANTS } from "./members.ts";
@@ -20,6 +21,7 @@ const OF_RULES: readonly Mutant[] = [
   ...RARE_MEETING_MUTANTS,
   ...SIMULATOR_MUTANTS,
   ...STORE_MUTANTS,
+  ...APPLICATION_MUTANTS,
   ...MISSED_BUG_MUTANTS,
   ...THIN_LINK_MUTANTS,
 ];

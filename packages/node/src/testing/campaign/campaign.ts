@@ -1,5 +1,5 @@
 import type { CoverageCounts, CoverageMark } from "./coverage.ts";
-import { Coverage, RARE_MARKS } from "./coverage.ts";
+import { APPLICATION_MARKS, Coverage, COVERAGE_MARKS, RARE_MARKS } from "./coverage.ts";
 import type { PlanOverrides } from "./plan-overrides.ts";
 import { overrideArguments } from "./plan-overrides.ts";
 import type { SimulationFailure, SimulationResult } from "./simulation.ts";
@@ -57,10 +57,15 @@ export class Campaign {
     return this.#failures.toSorted((one, other) => one.seed - other.seed);
   }
 
+  /** What its kind of runs is expected to show. */
+  get marks(): readonly CoverageMark[] {
+    return this.coverage.count("applicationRuns") > 0 ? APPLICATION_MARKS : COVERAGE_MARKS;
+  }
+
   /** What never happened, although enough seeds ran: such a campaign proves little. */
   vacuousMarks(): CoverageMark[] {
     if (this.#seeds < EFFECTIVE_SEEDS_MIN) return [];
-    return this.coverage.missing().filter((mark) => this.#isDue(mark));
+    return this.marks.filter((mark) => this.coverage.count(mark) === 0 && this.#isDue(mark));
   }
 
   /** Whether it had chances enough to happen. */

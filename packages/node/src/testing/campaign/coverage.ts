@@ -127,7 +127,22 @@ export const COVERAGE_MARKS = [
   "leasesEnded",
   "leasesEndedByOtherLeaders",
   "entriesOfSeveralChanges",
+  "locksTaken",
 ] as const;
+
+/** What a campaign of runs with applications must have seen instead. */
+export const APPLICATION_MARKS = [
+  "applicationRuns",
+  "locksLost",
+  "clustersRebuilt",
+  "clustersRestored",
+  "addressesTakenOver",
+  "programsStalled",
+  "historyChangesReported",
+  "watchesEndedByNewHistories",
+] as const;
+
+const ALL_MARKS: readonly CoverageMark[] = [...COVERAGE_MARKS, ...APPLICATION_MARKS];
 
 /** How often something else has to happen before a mark must have been seen. */
 export interface Chances {
@@ -174,10 +189,11 @@ export const RARE_MARKS: Readonly<Partial<Record<CoverageMark, Chances>>> = {
   wrongAddressesCorrected: { of: "streamRuns", atLeast: 40 },
   addressesMistaken: { of: "streamRuns", atLeast: 100 },
   changesWatchedInLibrary: { of: "streamRuns", atLeast: 40 },
+  locksTaken: { of: "streamRuns", atLeast: 30 },
   writesUnknownBySession: { of: "streamRuns", atLeast: 100 },
 };
 
-export type CoverageMark = (typeof COVERAGE_MARKS)[number];
+export type CoverageMark = (typeof COVERAGE_MARKS | typeof APPLICATION_MARKS)[number];
 
 /** Counts by mark. */
 export type CoverageCounts = Readonly<Partial<Record<CoverageMark, number>>>;
@@ -201,7 +217,7 @@ export class Coverage {
 
   /** Adds what another counted, as its {@link toJSON} says it. */
   addCounts(counts: CoverageCounts): void {
-    for (const mark of COVERAGE_MARKS) this.add(mark, counts[mark] ?? 0);
+    for (const mark of ALL_MARKS) this.add(mark, counts[mark] ?? 0);
   }
 
   /** What never happened. */
@@ -210,6 +226,6 @@ export class Coverage {
   }
 
   toJSON(): CoverageCounts {
-    return Object.fromEntries(COVERAGE_MARKS.map((mark) => [mark, this.count(mark)]));
+    return Object.fromEntries(ALL_MARKS.map((mark) => [mark, this.count(mark)]));
   }
 }

@@ -40,6 +40,8 @@ export type SizeName = keyof typeof SIZE_MINIMA;
  * equal overrides give equal runs. The names are those of the command line.
  */
 export interface PlanOverrides {
+  /** Programs use clusters that are rebuilt and restored, instead of the run of one cluster. */
+  readonly applications?: true;
   /** What carries the messages, whatever the seed says. */
   readonly fabric?: Fabric;
   /** What the nodes keep their logs in, whatever the seed says. */
@@ -144,6 +146,7 @@ export function overrideArguments(overrides: PlanOverrides): string[] {
   const kept = storage === undefined ? [] : ["--storage", storage];
   const left = without.length === 0 ? [] : ["--without", without.join(",")];
   return [
+    ...(overrides.applications === true ? ["--applications"] : []),
     ...carried,
     ...kept,
     ...left,

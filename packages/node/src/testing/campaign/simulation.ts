@@ -1,7 +1,10 @@
 import { Coverage } from "./coverage.ts";
 import { FaultInjector } from "./fault-injector.ts";
-import type { Invariant } from "../checkers/invariant-violation.ts";
-import { InvariantViolation, requireInvariant } from "../checkers/invariant-violation.ts";
+import { runApplications } from "../applications/application-run.ts";
+import { Stage } from "../applications/stage.ts";
+import type { SimulationFailure } from "./guarded-run.ts";
+import { alone, catchFailure } from "./guarded-run.ts";
+import { requireInvariant } from "../checkers/invariant-violation.ts";
 import type { PlanOverrides } from "./plan-overrides.ts";
 import { PromptReader } from "../clients/prompt-reader.ts";
 import { faultsWithout, overridePlan } from "./plan-overrides.ts";
@@ -34,6 +37,9 @@ import type { NodeParts } from "../machine/sim-life.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { CreateClient } from "../clients/sim-library-client.ts";
 import { SimLibraryClient } from "../clients/sim-library-client.ts";
+import { SimLockUser } from "../clients/sim-lock-user.ts";
+import { SimProgram } from "../clients/sim-program.ts";
+import { simAddress } from "../network/sim-fabric.ts";
 import { SimSubscriber } from "../clients/sim-subscriber.ts";
 import type { SimulationPlan } from "./simulation-plan.ts";
 import { drawPlan } from "./simulation-plan.ts";
@@ -60,15 +66,7 @@ export interface SimulationOptions {
   readonly overrides?: PlanOverrides;
 }
 
-/** The first guarantee that broke, and what happened before. */
-export interface SimulationFailure {
-  readonly invariant: Invariant;
-  readonly message: string;
-  /** The last events, oldest first. */
-  readonly lastEvents: readonly string[];
-  /** Where an exception came from; null for a broken invariant: its events tell more. */
-  readonly stack: string | null;
-}
+export type { SimulationFailure };
 
 export interface SimulationResult {
   readonly seed: number;
@@ -91,29 +89,38 @@ export async function simulate(
 ): Promise<SimulationResult> {
   const random = randomOf(seed);
   const plan = planOf(seed, options.overrides);
-  const cluster = new SimCluster({
-    plan,
-    random,
-    parts: options.parts ?? {},
-    onEvent: options.onEvent ?? null,
-  });
-  const failure = await alone(cluster, () =>
-    catchFailure(cluster, async () => {
+  const onEvent = options.onEvent ?? null;
+  if (options.overrides?.applications === true) {
+    const stage = new Stage(random, onEvent);
+    const act = (): Promise<void> => runApplications(stage, plan);
+    return resultOf(seed, stage, await alone(stage.promises, () => catchFailure(stage.trace, act)));
+  }
+  const cluster = new SimCluster({ plan, random, parts: options.parts ?? {}, onEvent });
+  const guarded = (): Promise<SimulationFailure | null> =>
+    catchFailure(cluster.trace, async () => {
       await run(cluster, plan, random, options.parts?.createClient);
       // What the last events left to be rejected.
       if (cluster.streams !== null) await cluster.promises.look();
-    }),
-  );
-  const traceHash = cluster.trace.digest();
-  const coverage = new Coverage();
-  coverage.merge(cluster.coverage);
+    });
+  const failure = await (cluster.streams === null ? guarded() : alone(cluster.promises, guarded));
+  const result = resultOf(seed, cluster, failure);
   // Whatever this does to the nodes is none of what happened.
   cluster.dispose();
+  return result;
+}
+
+function resultOf(
+  seed: number,
+  world: Pick<Stage, "trace" | "coverage" | "scheduler">,
+  failure: SimulationFailure | null,
+): SimulationResult {
+  const coverage = new Coverage();
+  coverage.merge(world.coverage);
   return {
     seed,
-    traceHash,
-    eventCount: cluster.trace.count,
-    simulatedMs: cluster.scheduler.nowUs / 1000,
+    traceHash: world.trace.digest(),
+    eventCount: world.trace.count,
+    simulatedMs: world.scheduler.nowUs / 1000,
     coverage,
     failure,
   };
@@ -122,7 +129,8 @@ export async function simulate(
 /** What {@link simulate} does with this seed. */
 export function planOf(seed: number, overrides: PlanOverrides = {}): SimulationPlan {
   const random = randomOf(seed).fork("plan");
-  const drawn = drawPlan(random, faultsWithout(overrides), overrides.fabric);
+  const fabric = overrides.applications === true ? "streams" : overrides.fabric;
+  const drawn = drawPlan(random, faultsWithout(overrides), fabric);
   return overridePlan(drawn, overrides);
 }
 
@@ -137,27 +145,6 @@ const LIBRARY_CLIENTS_MAX = 3;
 interface WritingClient {
   readonly lastAcknowledgedSentUs: number;
   stop(): void;
-}
-
-let earlier: Promise<unknown> = Promise.resolve();
-
-/** Promises of two runs would mix: over streams, one goes after the other. */
-async function alone<Result>(
-  { streams, promises }: SimCluster,
-  act: () => Promise<Result>,
-): Promise<Result> {
-  if (streams === null) return act();
-  const before = earlier;
-  const { promise, resolve } = Promise.withResolvers<void>();
-  earlier = promise;
-  await before;
-  promises.start();
-  try {
-    return await act();
-  } finally {
-    await promises.stop();
-    resolve();
-  }
 }
 
 async function run(
@@ -259,6 +246,7 @@ function startUsers(
   });
   for (const client of writers) client.start();
   const dice = random.fork("stream faults");
+  const lockers = startLockUsers(cluster, streams, plan, random.fork("locks"));
   const injector = new StreamInjector(cluster, streams, writers, { plan, random: dice });
   injector.start();
   const startNewcomers = (): readonly WritingClient[] => {
@@ -269,7 +257,24 @@ function startUsers(
     return [newcomer];
   };
   const watchers = startLibraryWatchers(cluster, streams, plan, random);
-  return { writers, others: [], watchers, startNewcomers, injector, library: writers };
+  return { writers, others: lockers, watchers, startNewcomers, injector, library: writers };
+}
+
+/** In half of the runs over streams, two programs contend for locks and leaderships. */
+function startLockUsers(
+  cluster: SimCluster,
+  streams: SimStreams,
+  plan: SimulationPlan,
+  random: SeededRandom,
+): readonly SimLockUser[] {
+  if (random.chance(0.5)) return [];
+  const { scheduler, promises, trace, coverage } = cluster;
+  const world = { scheduler, streams, promises, trace, coverage };
+  const endpoints = plan.configuration.voters.map(simAddress);
+  return ["l1", "l2"].map((name) => {
+    const program = new SimProgram(name, world, random.fork(name), { endpoints });
+    return new SimLockUser(program, () => cluster.locks);
+  });
 }
 
 function startPromptReader(
@@ -486,23 +491,4 @@ function describe(nodes: readonly SimNode[]): string {
       );
     })
     .join(", ");
-}
-
-async function catchFailure(
-  cluster: SimCluster,
-  act: () => Promise<void>,
-): Promise<SimulationFailure | null> {
-  try {
-    await act();
-    return null;
-  } catch (error) {
-    // Whatever the nodes throw is a finding: a broken assertion of the core as much as a TypeError.
-    const lastEvents = cluster.trace.lastEvents();
-    if (error instanceof InvariantViolation) {
-      return { invariant: error.invariant, message: error.message, lastEvents, stack: null };
-    }
-    const stack = error instanceof Error ? (error.stack ?? null) : null;
-    const message = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
-    return { invariant: "No Exception", message, lastEvents, stack };
-  }
 }

@@ -24,6 +24,8 @@ export const INVARIANTS = [
   "Store As Modelled",
   "Watches Tell All",
   "Leases Last",
+  "Locks Exclude",
+  "One History",
   "Bounded Log",
   "Bounded Windows",
   "No Disruption",

@@ -170,6 +170,18 @@ export class SimDisk {
     this.#hasLostEntries = true;
   }
 
+  /** A disk with the same durable content: a backup. */
+  copy(): SimDisk {
+    const copy = new SimDisk(this.#snapshot.configuration, this.#onDurable, this.#committedHashAt);
+    copy.#snapshot = this.#snapshot;
+    copy.#beforeFirst = this.#beforeFirst;
+    copy.#entries = [...this.#entries];
+    copy.#chain = [...this.#chain];
+    copy.#hardState = this.#hardState;
+    copy.#voteFloor = this.#voteFloor;
+    return copy;
+  }
+
   /** What a process that starts now finds. */
   recover(): RecoveredState {
     return {

@@ -12,16 +12,22 @@ export function incarnationOf(id: NodeId): string {
  * start of each peer was let in last.
  */
 export class SimIdentity {
+  readonly incarnation: string;
   readonly #node: NodeId;
   #bootNumber = 0;
-  readonly #peers = new Map<NodeId, PeerStart>();
+  #peers = new Map<NodeId, PeerStart>();
 
-  constructor(node: NodeId) {
+  constructor(node: NodeId, incarnation: string = incarnationOf(node)) {
     this.#node = node;
+    this.incarnation = incarnation;
   }
 
-  get incarnation(): string {
-    return incarnationOf(this.#node);
+  /** What a backup holds. */
+  copy(): SimIdentity {
+    const copy = new SimIdentity(this.#node, this.incarnation);
+    copy.#bootNumber = this.#bootNumber;
+    copy.#peers = new Map(this.#peers);
+    return copy;
   }
 
   get bootNumber(): number {

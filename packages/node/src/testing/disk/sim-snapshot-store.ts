@@ -58,6 +58,13 @@ export class SimSnapshotFiles {
     return file;
   }
 
+  /** What a backup holds. */
+  copy(): SimSnapshotFiles {
+    const copy = new SimSnapshotFiles();
+    for (const file of this.#files) copy.#files.add({ ...file, pieces: [...file.pieces] });
+    return copy;
+  }
+
   /** What is there of a snapshot that is being received. */
   findReceived(name: SnapshotName): SimFile | null {
     for (const file of this.#files) {

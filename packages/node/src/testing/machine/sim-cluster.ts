@@ -4,6 +4,7 @@ import { configurationOf } from "@quorate/wire";
 import { hasQuorum } from "../../raft/index.ts";
 import { ClusterChecker } from "../checkers/cluster-checker.ts";
 import { LeaseTimes } from "../checkers/lease-times.ts";
+import { LockLedger } from "../checkers/lock-ledger.ts";
 import { Coverage } from "../campaign/coverage.ts";
 import { PromiseLoop } from "./promise-loop.ts";
 import type { SeededRandom } from "./seeded-random.ts";
@@ -53,6 +54,8 @@ export class SimCluster implements SimWorld {
   readonly coverage: Coverage = new Coverage();
   readonly checker: ClusterChecker;
   readonly leaseTimes: LeaseTimes;
+  /** Null: the clocks of this run promise nothing to the holder of a lock. */
+  readonly locks: LockLedger | null;
   readonly trace: Trace;
   readonly network: SimNetwork;
   readonly streams: SimStreams | null;
@@ -83,7 +86,11 @@ export class SimCluster implements SimWorld {
       () => this.scheduler.nowUs,
       clockRateMaxOf(plan),
     );
-    this.checker.history.store.model.onLeaseEnded = (...ended) => this.leaseTimes.ended(...ended);
+    this.locks = clockRateMaxOf(plan) === 1 ? new LockLedger() : null;
+    this.checker.history.store.model.onLeaseEnded = (lease, term) => {
+      this.leaseTimes.ended(lease, term);
+      this.locks?.leaseEnded(lease.id);
+    };
     this.#random = random;
     this.#parts = parts;
     this.#crashRandom = random.fork("crashes");

@@ -152,25 +152,36 @@ export function messageFabric(ingredients: NodeIngredients, network: SimNetwork)
   };
 }
 
+/** The cluster that a node belongs to, and where its members run. */
+export interface NodePlace {
+  readonly clusterId: string;
+  readonly hostOf: (id: NodeId) => string;
+  /** Default: made of the directory's incarnation and boot number, which a restored copy repeats. */
+  readonly bootId?: string;
+}
+
+const ONLY_CLUSTER: NodePlace = { clusterId: SIM_CLUSTER_ID, hostOf: (id) => id };
+
 /** The daemon's own parts, from its sockets on, over streams of bytes. */
 export function streamFabric(
   ingredients: NodeIngredients,
   streams: SimStreams,
   bootstrap: Configuration,
+  { clusterId, hostOf, bootId }: NodePlace = ONLY_CLUSTER,
 ): NodeFabric {
   const { config, process, clock, snapshots, directory } = ingredients;
   const { nodeId } = config;
   const { identity } = directory;
-  const addresses = new Map([...membersOf(bootstrap)].map((id) => [id, simAddress(id)]));
+  const addresses = new Map([...membersOf(bootstrap)].map((id) => [id, simAddress(hostOf(id))]));
   const assembly = new NodeAssembly({
     identity: {
-      clusterId: SIM_CLUSTER_ID,
+      clusterId,
       nodeId,
       incarnation: identity.incarnation,
-      bootId: `${identity.incarnation}-${identity.bootNumber}`,
+      bootId: bootId ?? `${identity.incarnation}-${identity.bootNumber}`,
       softwareVersion: "simulated",
       pid: identity.bootNumber,
-      address: simAddress(nodeId),
+      address: simAddress(hostOf(nodeId)),
       dataDirectory: `/${nodeId}`,
       electionTimeoutMs: config.electionTicks * ingredients.tickIntervalMs,
       heartbeatIntervalMs: config.heartbeatTicks * ingredients.tickIntervalMs,
@@ -189,7 +200,7 @@ export function streamFabric(
     allowFaults: false,
     clock,
     random: ingredients.random.fork("core"),
-    stack: new SimStack(streams, nodeId, process, clock),
+    stack: new SimStack(streams, hostOf(nodeId), process, clock),
     log: { debug: () => undefined, info: () => undefined, warn: () => undefined },
     wallMs: () => Math.round(clock.nowMs()),
     residentBytes: () => 0,
@@ -201,7 +212,7 @@ export function streamFabric(
     clusterClock: assembly.router.clusterClock,
     watches: null,
     begin: () => {
-      void assembly.listen(nodeId, SIM_PORT).then(() => assembly.begin());
+      void assembly.listen(hostOf(nodeId), SIM_PORT).then(() => assembly.begin());
     },
     // Its own connections tell it.
     peerDown: () => undefined,

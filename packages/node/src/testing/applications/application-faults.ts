@@ -1,0 +1,174 @@
+import type { Fault, SimulationPlan } from "../campaign/simulation-plan.ts";
+import type { SimProgram } from "../clients/sim-program.ts";
+import type { SeededRandom } from "../machine/seeded-random.ts";
+import type { Backup } from "./deployment.ts";
+import { Deployment } from "./deployment.ts";
+import type { SimServer } from "./sim-server.ts";
+import type { Stage } from "./stage.ts";
+
+const GAP_MEAN_MS = 500;
+/** Long enough for a lease of 2 s to expire now and then. */
+const DURATION_MEAN_MS = 1200;
+/** Between two of an operator's steps. */
+const OPERATOR_GAP_MEAN_MS = 2500;
+
+export interface FaultTargets {
+  readonly cluster: Deployment;
+  /** Every deployment. Those that take over an address are added. */
+  readonly deployments: Deployment[];
+  readonly programs: readonly SimProgram[];
+  /** The cluster has a new history. */
+  readonly onReplaced: () => void;
+}
+
+/** Breaks nodes, connections and programs; rebuilds and restores the cluster; lets strangers take its addresses. */
+export class ApplicationFaults {
+  readonly #stage: Stage;
+  readonly #targets: FaultTargets;
+  readonly #random: SeededRandom;
+  readonly #backups: Backup[] = [];
+  /** Each ends a fault that is under way. */
+  readonly #repairs = new Set<() => void>();
+  /** The host that a stranger has taken, and programs that are stopped or busy. */
+  readonly #occupied = new Set<string>();
+  #isActive = true;
+
+  constructor(stage: Stage, plan: SimulationPlan, targets: FaultTargets) {
+    this.#stage = stage;
+    this.#targets = targets;
+    this.#random = stage.random.fork("faults");
+    const faults: readonly (readonly [Fault, () => void])[] = [
+      ["crash", () => this.#crash(this.#server())],
+      ["crashLeader", () => this.#crash(targets.cluster.leader ?? this.#server())],
+      ["pause", () => this.#pause(this.#server())],
+      ["partition", () => this.#later(stage.cut(this.#server().host, targets.cluster.hosts))],
+      ["diskStall", () => this.#server().stallDisk(this.#durationMs())],
+      ["streamReset", () => stage.streams.breakOne()],
+      ["halfOpen", () => stage.streams.deaden()],
+      ["clientCut", () => this.#cut(this.#random.pick(targets.programs))],
+      ["clientPause", () => this.#stall(this.#random.pick(targets.programs))],
+    ];
+    const acts = faults.filter(([fault]) => plan.faults.has(fault)).map(([, act]) => act);
+    if (acts.length > 0) this.#repeat(GAP_MEAN_MS, () => this.#random.pick(acts)());
+    this.#repeat(OPERATOR_GAP_MEAN_MS, () => this.#operate());
+  }
+
+  /** Ends all faults, and starts all nodes. */
+  stop(): void {
+    this.#isActive = false;
+    for (const repair of this.#repairs) repair();
+    this.#repairs.clear();
+    this.#stage.streams.calm();
+    const { cluster } = this.#targets;
+    for (const { data } of cluster.servers) data.disk.trouble.end();
+    cluster.start();
+  }
+
+  #repeat(gapMeanMs: number, act: () => void): void {
+    this.#stage.after(this.#random.exponential(gapMeanMs), () => {
+      if (!this.#isActive) return;
+      act();
+      this.#repeat(gapMeanMs, act);
+    });
+  }
+
+  #durationMs(): number {
+    return 1 + this.#random.exponential(DURATION_MEAN_MS);
+  }
+
+  #later(repair: () => void): void {
+    this.#repairs.add(repair);
+    this.#stage.after(this.#durationMs(), () => {
+      if (this.#repairs.delete(repair)) repair();
+    });
+  }
+
+  #server(): SimServer {
+    return this.#random.pick(this.#targets.cluster.servers);
+  }
+
+  /** Starts the node that the host has now, unless a stranger is there. */
+  #startAt(host: string): void {
+    if (this.#occupied.has(host)) return;
+    this.#targets.cluster.servers.find((server) => server.host === host)?.start();
+  }
+
+  #crash(server: SimServer): void {
+    server.crash(this.#random.chance(0.5));
+    this.#later(() => this.#startAt(server.host));
+  }
+
+  #pause({ process, host }: SimServer): void {
+    this.#stage.trace.record("pause", host, 0);
+    process?.pause();
+    this.#later(() => process?.resume());
+  }
+
+  #cut({ name }: SimProgram): void {
+    const hosts = this.#random.shuffle(this.#targets.cluster.hosts);
+    this.#later(this.#stage.cut(name, this.#random.chance(0.5) ? hosts : hosts.slice(1)));
+  }
+
+  #stall(program: SimProgram): void {
+    if (this.#occupied.has(program.name)) return;
+    this.#occupied.add(program.name);
+    this.#stage.coverage.add("programsStalled");
+    const resume = this.#random.chance(0.5)
+      ? program.blockLoop(this.#random.pick([100, 500, 900]))
+      : program.pause();
+    this.#later(() => {
+      this.#occupied.delete(program.name);
+      resume();
+    });
+  }
+
+  #operate(): void {
+    const { cluster, onReplaced } = this.#targets;
+    const step = this.#random.pick([
+      "backUp",
+      "restore",
+      "restore",
+      "rebuild",
+      "stranger",
+    ] as const);
+    if (step === "stranger") {
+      this.#takeOver(this.#server());
+      return;
+    }
+    if (step === "rebuild") {
+      cluster.rebuild();
+      this.#stage.coverage.add("clustersRebuilt");
+      onReplaced();
+    } else if (step === "restore" && this.#backups.length > 0) {
+      cluster.restore(this.#random.pick(this.#backups));
+      this.#stage.coverage.add("clustersRestored");
+      onReplaced();
+    } else if (cluster.history.hasEpoch) {
+      // Without epochs, a client can miss a restore (decision 0017).
+      this.#backups.push(cluster.backUp());
+    }
+    for (const host of cluster.hosts) {
+      this.#stage.after(this.#random.below(300), () => this.#startAt(host));
+    }
+  }
+
+  /** A cluster of one, with the same cluster id, runs at the address of a member for a while. */
+  #takeOver(server: SimServer): void {
+    const { cluster, deployments } = this.#targets;
+    const { host } = server;
+    // At a majority of the addresses it would be a rebuild.
+    if (cluster.hosts.length < 3 || cluster.hosts.some((one) => this.#occupied.has(one))) return;
+    server.crash(true);
+    this.#occupied.add(host);
+    this.#stage.coverage.add("addressesTakenOver");
+    const name = `stranger${deployments.length}`;
+    const stranger = new Deployment(this.#stage, { name, hosts: [host], clusterId: "main" });
+    deployments.push(stranger);
+    stranger.start();
+    this.#later(() => {
+      stranger.stop();
+      this.#occupied.delete(host);
+      this.#startAt(host);
+    });
+  }
+}

@@ -1,0 +1,108 @@
+import { STORE_LIMITS } from "../../kv/store-limits.ts";
+import type { SimulationPlan } from "../campaign/simulation-plan.ts";
+import { nodeNames } from "../campaign/simulation-plan.ts";
+import { requireInvariant } from "../checkers/invariant-violation.ts";
+import { LockLedger } from "../checkers/lock-ledger.ts";
+import { SimLockUser } from "../clients/sim-lock-user.ts";
+import { SimProgram } from "../clients/sim-program.ts";
+import { CALM_STREAMS } from "../network/stream-faults.ts";
+import { ApplicationFaults } from "./application-faults.ts";
+import { checkBusyHolder } from "./busy-holder.ts";
+import { Deployment } from "./deployment.ts";
+import { SimMirror } from "./sim-mirror.ts";
+import { SimWriter } from "./sim-writer.ts";
+import type { Stage } from "./stage.ts";
+
+const LIVENESS_LIMIT_MS = 30_000;
+/** Leases of 2 s and an operator's steps need more time than the plans of one cluster give. */
+const FAULT_TIME_FACTOR = 3;
+const CALM_TURNS = 15;
+
+/**
+ * Programs use a cluster through the client library while it fails, is rebuilt and is restored, beside a
+ * second cluster. Then the faults end, and every program must work again without a restart.
+ */
+export async function runApplications(stage: Stage, plan: SimulationPlan): Promise<void> {
+  stage.coverage.add("applicationRuns");
+  const { cluster, neighbour } = deploy(stage, plan);
+  const deployments = [cluster, neighbour];
+  let ledger = new LockLedger();
+  cluster.onChange = ({ type, kv }) => {
+    if (type === "delete") {
+      ledger.leaseEnded(Buffer.from(kv.key).toString().split("/").at(-1) ?? "");
+    }
+  };
+  const program = (name: string, endpoints = cluster.endpoints, sessions = true): SimProgram =>
+    new SimProgram(name, stage, stage.random.fork(name), { endpoints, sessions });
+  const mixed = stage.random.fork("mixed").shuffle([...cluster.endpoints, ...neighbour.endpoints]);
+  const writers = [
+    program("w1"),
+    program("w2", cluster.endpoints.slice(-1), false),
+    program("w3", mixed),
+  ].map((one) => new SimWriter(one, () => deployments.flatMap(({ histories }) => histories)));
+  const mirrors = ["m1", "m2"].map((name) => new SimMirror(program(name), cluster));
+  const lockers = ["l1", "l2", "l3"].map((name) => new SimLockUser(program(name), () => ledger));
+  // Until a client has been answered, it belongs to whichever cluster answers first.
+  await requireProgress(stage, writers, lockers, 1);
+
+  stage.streams.faults = { ...(plan.streams ?? CALM_STREAMS), slowReaderChance: 0 };
+  const faults = new ApplicationFaults(stage, plan, {
+    cluster,
+    deployments,
+    programs: [...writers, ...mirrors, ...lockers, ...lockers].map((one) => one.program),
+    onReplaced: () => {
+      ledger = new LockLedger();
+    },
+  });
+  await stage.runFor((plan.safetyUs / 1000) * FAULT_TIME_FACTOR);
+  faults.stop();
+
+  await requireProgress(stage, writers, lockers, 1);
+  for (const locker of lockers) locker.isHurried = true;
+  await requireProgress(stage, [], lockers, CALM_TURNS);
+  for (const user of [...writers, ...lockers]) user.stop();
+  await stage.runFor(100);
+  requireInvariant(
+    await stage.runUntil(() => mirrors.every(({ isLevel }) => isLevel), LIVENESS_LIMIT_MS),
+    "Watches Tell All",
+    () => "a watcher of a healed cluster lacks a change",
+  );
+  await checkBusyHolder(stage, cluster, (endpoints) => program("busy", endpoints));
+}
+
+function deploy(stage: Stage, plan: SimulationPlan): Record<"cluster" | "neighbour", Deployment> {
+  const random = stage.random.fork("deployments");
+  const size = plan.configuration.voters.length;
+  const cluster = new Deployment(stage, {
+    name: "main",
+    hosts: nodeNames(size === 1 ? 1 : Math.min(5, Math.max(3, size - 1))),
+    storeLimits: plan.store?.limits ?? STORE_LIMITS,
+  });
+  const clusterId = random.pick(["main", "other"]);
+  const neighbour = new Deployment(stage, { name: "neighbour", hosts: ["other"], clusterId });
+  cluster.start();
+  // A cluster of one elects itself at once, and would win every race for a new client.
+  stage.after(random.below(2000), () => neighbour.start());
+  return { cluster, neighbour };
+}
+
+/** Every writer is acknowledged a write, and every lock user gets so many turns. */
+async function requireProgress(
+  stage: Stage,
+  writers: readonly SimWriter[],
+  lockers: readonly SimLockUser[],
+  turns: number,
+): Promise<void> {
+  const writeGoals = writers.map(({ writes }) => writes + 1);
+  const turnGoals = lockers.map((locker) => locker.turns + turns);
+  const late = (): string[] =>
+    [
+      ...writers.filter(({ writes }, at) => writes < (writeGoals[at] ?? 0)),
+      ...lockers.filter((locker, at) => locker.turns < (turnGoals[at] ?? 0)),
+    ].map(({ program }) => program.name);
+  requireInvariant(
+    await stage.runUntil(() => late().length === 0, LIVENESS_LIMIT_MS),
+    "Liveness",
+    () => `a healthy cluster does not serve ${late().join(", ")}`,
+  );
+}

@@ -1,0 +1,52 @@
+import type { Lock } from "@quorate/wire/client";
+import { requireInvariant } from "../checkers/invariant-violation.ts";
+import type { SimProgram } from "../clients/sim-program.ts";
+import { simAddress } from "../network/sim-fabric.ts";
+import type { Deployment } from "./deployment.ts";
+import type { Stage } from "./stage.ts";
+
+const TTL_MS = 10_000;
+const BLOCK_MS = 500;
+const NOTICE_LIMIT_MS = 1500;
+
+/**
+ * In a healthy cluster, a holder that keeps blocking its event loop keeps its lock, through a failover too.
+ * When its key is deleted, it learns that promptly.
+ */
+export async function checkBusyHolder(
+  stage: Stage,
+  cluster: Deployment,
+  start: (endpoints: string[]) => SimProgram,
+): Promise<void> {
+  // Connected to the leader alone, it needs a handshake after the failover.
+  const program = start(
+    cluster.leader === null ? cluster.endpoints : [simAddress(cluster.leader.host)],
+  );
+  const got: Lock[] = [];
+  program.run(async () => got.push(await program.client.lock("busy", { ttlMs: TTL_MS })));
+  await stage.runUntil(() => got.length > 0, TTL_MS);
+  const [lock] = got;
+  requireInvariant(lock !== undefined, "Liveness", () => "a free lock is not granted");
+
+  const unblock = program.blockLoop(BLOCK_MS);
+  await stage.runFor(program.random.below(TTL_MS / 2));
+  const { leader } = cluster;
+  if (cluster.hosts.length > 1) leader?.crash(true);
+  await stage.runFor(TTL_MS + BLOCK_MS);
+  unblock();
+  requireInvariant(
+    !lock.signal.aborted,
+    "Leases Last",
+    () => `a holder that blocks for ${BLOCK_MS} ms lost its lock: ${String(lock.signal.reason)}`,
+  );
+
+  cluster.onChange = () => undefined;
+  program.run(async () => {
+    await program.client.delete(lock.key);
+  });
+  requireInvariant(
+    await stage.runUntil(() => lock.signal.aborted, NOTICE_LIMIT_MS),
+    "Locks Exclude",
+    () => "a holder does not learn that its key was deleted",
+  );
+}

@@ -1,0 +1,114 @@
+import type { NodeId, WatchEvent } from "@quorate/wire";
+import { configurationOf } from "@quorate/wire";
+import type { StoreLimits } from "../../kv/store-limits.ts";
+import { STORE_LIMITS } from "../../kv/store-limits.ts";
+import { nodeNames } from "../campaign/simulation-plan.ts";
+import { simAddress } from "../network/sim-fabric.ts";
+import type { ServerData } from "./sim-server.ts";
+import { copyOf, emptyData, SimServer } from "./sim-server.ts";
+import type { Stage } from "./stage.ts";
+import { StoreHistory } from "./store-history.ts";
+
+export interface DeploymentOptions {
+  readonly name: string;
+  /** Where n1, n2, … run. */
+  readonly hosts: readonly string[];
+  /** Default: the name. People reuse cluster ids, so two deployments may have the same. */
+  readonly clusterId?: string;
+  readonly storeLimits?: StoreLimits;
+}
+
+/** The data directories of all nodes, copied while they were stopped. */
+export interface Backup {
+  readonly history: StoreHistory;
+  readonly data: readonly ServerData[];
+}
+
+/** A cluster at fixed addresses, which an operator may rebuild, back up and restore. */
+export class Deployment {
+  readonly hosts: readonly string[];
+  /** The present one is the last. */
+  readonly histories: StoreHistory[] = [];
+  onChange: (event: WatchEvent) => void = () => undefined;
+  readonly #stage: Stage;
+  readonly #options: DeploymentOptions;
+  readonly #ids: readonly NodeId[];
+  #servers: readonly SimServer[] = [];
+  #history: StoreHistory;
+
+  /** All nodes are down. */
+  constructor(stage: Stage, options: DeploymentOptions) {
+    this.hosts = options.hosts;
+    this.#stage = stage;
+    this.#options = options;
+    this.#ids = nodeNames(options.hosts.length);
+    this.#history = new StoreHistory(options.name);
+    this.#install([]);
+  }
+
+  get endpoints(): string[] {
+    return this.hosts.map(simAddress);
+  }
+
+  get servers(): readonly SimServer[] {
+    return this.#servers;
+  }
+
+  get history(): StoreHistory {
+    return this.#history;
+  }
+
+  get leader(): SimServer | null {
+    return this.#servers.find(({ isLeader }) => isLeader) ?? null;
+  }
+
+  start(): void {
+    for (const server of this.#servers) server.start();
+  }
+
+  stop(hasPower = true): void {
+    for (const server of this.#servers) server.crash(hasPower);
+  }
+
+  /** Leaves all nodes down, as do {@link restore} and {@link rebuild}. */
+  backUp(): Backup {
+    this.stop();
+    this.#stage.trace.record("back up", this.#options.name, this.#history.revision);
+    return { history: this.#history, data: this.#servers.map(({ data }) => copyOf(data)) };
+  }
+
+  restore({ history, data }: Backup): void {
+    this.stop();
+    this.#stage.trace.record("restore", this.#options.name, 0);
+    this.#history = new StoreHistory(this.#options.name, history);
+    this.#install(data.map(copyOf));
+  }
+
+  /** New, empty data directories, with the same names, addresses and cluster id. */
+  rebuild(): void {
+    this.stop();
+    this.#stage.trace.record("rebuild", this.#options.name, 0);
+    this.#history = new StoreHistory(this.#options.name);
+    this.#install([]);
+  }
+
+  #install(data: readonly ServerData[]): void {
+    const { name, clusterId = name, storeLimits = STORE_LIMITS } = this.#options;
+    const ids = this.#ids;
+    const configuration = configurationOf({ voters: ids });
+    const place = { clusterId, hostOf: (id: NodeId) => this.hosts[ids.indexOf(id)] ?? id };
+    const number = this.histories.push(this.#history);
+    this.#servers = ids.map(
+      (id, at) =>
+        new SimServer(this.#stage, {
+          id,
+          place,
+          configuration,
+          storeLimits,
+          data: data[at] ?? emptyData(id, configuration, `${name}-${number}-${id}`),
+          history: this.#history,
+          onChange: (event) => this.onChange(event),
+        }),
+    );
+  }
+}

@@ -1,0 +1,72 @@
+import { RequestError } from "@quorate/wire/client";
+import { requireInvariant } from "../checkers/invariant-violation.ts";
+import { settled, type SimProgram } from "../clients/sim-program.ts";
+import type { Deployment } from "./deployment.ts";
+import { DATA_PREFIX } from "./sim-writer.ts";
+import { describeChange, type StoreHistory } from "./store-history.ts";
+
+/** Lists the writers' keys and then watches them, as a cache does. All that one watch delivers must fit one history. */
+export class SimMirror {
+  readonly program: SimProgram;
+  readonly #deployment: Deployment;
+  /** The revision up to which it knows the keys. */
+  #revision = 0;
+  /** Each change that the present watch has delivered, by revision. */
+  #seen = new Map<number, string>();
+  #startRevision = 0;
+  /** Histories that one of those changes contradicts. */
+  #excluded = new Set<StoreHistory>();
+
+  constructor(program: SimProgram, deployment: Deployment) {
+    this.program = program;
+    this.#deployment = deployment;
+    program.run(async () => {
+      for (;;) {
+        const ended = await settled(this.#follow());
+        const code = ended instanceof RequestError ? ended.code : "end";
+        program.world.trace.record("unwatched", program.name, code);
+        if (code === "historyChanged") program.world.coverage.add("watchesEndedByNewHistories");
+        await program.sleep(20);
+      }
+    });
+  }
+
+  /** Whether it knows every change of the writers' keys up to now. */
+  get isLevel(): boolean {
+    const { history } = this.#deployment;
+    return this.#fits(history, this.#startRevision, Math.max(history.revision, this.#revision));
+  }
+
+  async #follow(): Promise<void> {
+    const { client, name, world } = this.program;
+    const { revision } = await client.list({ prefix: DATA_PREFIX });
+    this.#revision = revision;
+    this.#startRevision = revision + 1;
+    this.#seen = new Map();
+    this.#excluded = new Set();
+    const watch = client.watch({ prefix: DATA_PREFIX }, { startRevision: revision + 1 });
+    for await (const change of watch) {
+      world.trace.record("watched", name, change.revision);
+      this.#seen.set(change.revision, change.events.map(describeChange).join());
+      const fitting = this.#deployment.histories.filter((history) => {
+        if (!this.#fits(history, this.#startRevision, change.revision)) this.#excluded.add(history);
+        return !this.#excluded.has(history);
+      });
+      requireInvariant(
+        change.revision > this.#revision && fitting.length > 0,
+        "One History",
+        () =>
+          `${name} saw revision ${change.revision} after ${this.#revision}: no history has both`,
+      );
+      this.#revision = change.revision;
+    }
+  }
+
+  #fits(history: StoreHistory, from: number, to: number): boolean {
+    for (let revision = to; revision >= from; revision--) {
+      const changes = history.changesAt(revision).filter((one) => one.includes(` ${DATA_PREFIX}`));
+      if (changes.join() !== (this.#seen.get(revision) ?? "")) return false;
+    }
+    return true;
+  }
+}

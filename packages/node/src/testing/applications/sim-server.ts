@@ -1,0 +1,180 @@
+import type { Configuration, NodeId, WatchEvent } from "@quorate/wire";
+import { SESSION_TTL_DEFAULT_MS } from "../../kv/kv-command.ts";
+import { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type { StoreLimits } from "../../kv/store-limits.ts";
+import { RAFT_DEFAULTS, RaftCore } from "../../raft/index.ts";
+import { SimDisk } from "../disk/sim-disk.ts";
+import { SimIdentity } from "../disk/sim-identity.ts";
+import { SimSnapshotFiles, SimSnapshotStore } from "../disk/sim-snapshot-store.ts";
+import { CALM_DISK, SimStorage } from "../disk/sim-storage.ts";
+import { SimProcess } from "../machine/sim-process.ts";
+import type { NodeFabric, NodeIngredients, NodePlace } from "../network/sim-fabric.ts";
+import { streamFabric } from "../network/sim-fabric.ts";
+import type { Stage } from "./stage.ts";
+import type { StoreHistory } from "./store-history.ts";
+
+const SNAPSHOTS = {
+  logBytes: 10_000,
+  pieceMaxBytes: 4000,
+  sendBytesPerSecond: 10_000_000,
+  damageChance: 0,
+};
+const TRAILING_ENTRIES = 50;
+
+/** A node's data directory. */
+export interface ServerData {
+  readonly disk: SimDisk;
+  readonly files: SimSnapshotFiles;
+  readonly identity: SimIdentity;
+}
+
+export function emptyData(
+  id: NodeId,
+  configuration: Configuration,
+  incarnation: string,
+): ServerData {
+  return {
+    disk: new SimDisk(configuration, () => undefined),
+    files: new SimSnapshotFiles(),
+    identity: new SimIdentity(id, incarnation),
+  };
+}
+
+export function copyOf({ disk, files, identity }: ServerData): ServerData {
+  return { disk: disk.copy(), files: files.copy(), identity: identity.copy() };
+}
+
+export interface SimServerOptions {
+  readonly id: NodeId;
+  readonly place: NodePlace;
+  readonly configuration: Configuration;
+  readonly storeLimits: StoreLimits;
+  readonly data: ServerData;
+  readonly history: StoreHistory;
+  /** Called once for each change of the history. */
+  readonly onChange: (event: WatchEvent) => void;
+}
+
+/** The daemon's own parts with their default timing, on one data directory. */
+export class SimServer {
+  readonly id: NodeId;
+  readonly host: string;
+  readonly data: ServerData;
+  readonly #stage: Stage;
+  readonly #options: SimServerOptions;
+  #life: { process: SimProcess; storage: SimStorage; fabric: NodeFabric } | null = null;
+
+  constructor(stage: Stage, options: SimServerOptions) {
+    this.id = options.id;
+    this.host = options.place.hostOf(options.id);
+    this.data = options.data;
+    this.#stage = stage;
+    this.#options = options;
+  }
+
+  /** Null while it is down. */
+  get process(): SimProcess | null {
+    return this.#life?.process ?? null;
+  }
+
+  get isLeader(): boolean {
+    return this.#life?.fabric.driver.live.role === "leader";
+  }
+
+  start(): void {
+    if (this.#life !== null) return;
+    const { scheduler, streams, trace, coverage } = this.#stage;
+    const { disk, files, identity } = this.data;
+    trace.record("start", this.host, identity.incarnation);
+    streams.up(this.host);
+    identity.started();
+    files.keepOnly(disk.snapshot.lastIncludedIndex, disk.snapshot.lastIncludedTerm);
+    const bootId = `${this.host}-${trace.count}`;
+    const random = this.#stage.random.fork(bootId);
+    const process = new SimProcess(scheduler, 1, () => undefined);
+    const storage = new SimStorage({
+      disk,
+      process,
+      scheduler,
+      random: random.fork("disk"),
+      speed: () => CALM_DISK,
+      coverage,
+      onSyncStarted: () => undefined,
+      onFailure: () => this.crash(true),
+    });
+    const machine = new KvStateMachine();
+    const recorded = { revision: 0 };
+    const ingredients = {
+      ...this.#settings(),
+      process,
+      clock: process,
+      random,
+      machine,
+      directory: this.#directory(process, storage),
+      observer: this.#recorder(machine, recorded),
+    };
+    const { configuration, place } = this.#options;
+    const fabric = streamFabric(ingredients, streams, configuration, { ...place, bootId });
+    this.#life = { process, storage, fabric };
+    fabric.driver.restore(() => {
+      recorded.revision = machine.revision;
+      this.#options.history.record(machine, machine.revision);
+      fabric.begin();
+    });
+  }
+
+  /** Unsynced writes are lost. Without power, its connections stay half open. */
+  crash(hasPower: boolean): void {
+    if (this.#life === null) return;
+    this.#stage.trace.record("crash", this.host, 0);
+    this.#life.process.kill();
+    this.#life.storage.cut();
+    this.#life = null;
+    this.#stage.streams.down(this.host, hasPower);
+    this.data.disk.crash(0);
+    this.data.files.crash();
+  }
+
+  /** No sync ends for this long: the node answers, but stores nothing. */
+  stallDisk(durationMs: number): void {
+    this.#stage.trace.record("disk stall", this.host, durationMs);
+    this.data.disk.trouble.stalledUntilUs = this.#stage.scheduler.nowUs + durationMs * 1000;
+  }
+
+  #settings(): Pick<
+    NodeIngredients,
+    "config" | "tickIntervalMs" | "snapshots" | "sessionTtlMs" | "storeLimits" | "createCore"
+  > {
+    return {
+      config: { ...RAFT_DEFAULTS, trailingEntries: TRAILING_ENTRIES, nodeId: this.id },
+      tickIntervalMs: 10,
+      snapshots: SNAPSHOTS,
+      sessionTtlMs: SESSION_TTL_DEFAULT_MS,
+      storeLimits: this.#options.storeLimits,
+      createCore: (...given) => new RaftCore(...given),
+    };
+  }
+
+  #directory(process: SimProcess, storage: SimStorage): NodeIngredients["directory"] {
+    const { disk, files, identity } = this.data;
+    const later = (done: () => void): void => {
+      this.#stage.scheduler.schedule(CALM_DISK.syncMeanUs, () => process.deliver(done));
+    };
+    const snapshots = new SimSnapshotStore({ files, current: () => disk.snapshot, later });
+    return { storage, snapshots, identity, isFull: () => disk.trouble.isFull, afterSync: later };
+  }
+
+  #recorder(machine: KvStateMachine, recorded: { revision: number }): NodeIngredients["observer"] {
+    const { history, onChange } = this.#options;
+    return {
+      onStep: () => undefined,
+      onApplied: () => {
+        for (const event of history.record(machine, recorded.revision)) onChange(event);
+        recorded.revision = machine.revision;
+      },
+      onSnapshotInstalled: () => {
+        recorded.revision = machine.revision;
+      },
+    };
+  }
+}

@@ -1,0 +1,81 @@
+import { RequestError } from "@quorate/wire/client";
+import { requireInvariant } from "../checkers/invariant-violation.ts";
+import { settled, type SimProgram } from "../clients/sim-program.ts";
+import type { StoreHistory } from "./store-history.ts";
+
+export const DATA_PREFIX = "data/";
+
+interface Acknowledged {
+  readonly revision: number;
+  readonly change: string;
+  readonly cluster: string;
+}
+
+/** Puts values that nobody else puts, and checks each acknowledgement against all histories. */
+export class SimWriter {
+  readonly program: SimProgram;
+  writes = 0;
+  readonly #histories: () => readonly StoreHistory[];
+  #last: Acknowledged | null = null;
+  #wasNotified = false;
+  #isActive = true;
+
+  constructor(program: SimProgram, histories: () => readonly StoreHistory[]) {
+    this.program = program;
+    this.#histories = histories;
+    program.run(() => this.#work());
+  }
+
+  stop(): void {
+    this.#isActive = false;
+  }
+
+  async #work(): Promise<void> {
+    const { program } = this;
+    const { name, random } = program;
+    let count = 0;
+    while (this.#isActive) {
+      count += 1;
+      await this.#put(`${DATA_PREFIX}${random.below(4)}`, `${name}-${count}`);
+      await program.sleep(random.exponential(random.pick([20, 20, 600])));
+    }
+  }
+
+  async #put(key: string, value: string): Promise<void> {
+    const { client, name, world } = this.program;
+    const result = await settled(client.put(key, value));
+    world.trace.record("put", name, result instanceof RequestError ? result.code : result.revision);
+    if (!(result instanceof RequestError)) {
+      this.#acknowledged(result.revision, `put ${key} ${value}`);
+    } else if (result.code === "historyChanged") {
+      this.#wasNotified = true;
+      world.coverage.add("historyChangesReported");
+    }
+  }
+
+  #acknowledged(revision: number, change: string): void {
+    const { name } = this.program;
+    const history = this.#histories().find((one) => one.changesAt(revision).includes(change));
+    requireInvariant(
+      history !== undefined,
+      "Acknowledged Writes Survive",
+      () => `${name}: ${change} was acknowledged at revision ${revision}, and never applied`,
+    );
+    const last = this.#last;
+    if (last !== null) {
+      requireInvariant(
+        last.cluster === history.cluster,
+        "One History",
+        () => `${name} has moved from the cluster ${last.cluster} to ${history.cluster}`,
+      );
+      requireInvariant(
+        this.#wasNotified || history.changesAt(last.revision).includes(last.change),
+        "One History",
+        () => `${name} writes to a history without its ${last.change}, and was not notified`,
+      );
+    }
+    this.#last = { revision, change, cluster: history.cluster };
+    this.#wasNotified = false;
+    this.writes += 1;
+  }
+}

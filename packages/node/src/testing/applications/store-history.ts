@@ -1,0 +1,48 @@
+import type { WatchEvent } from "@quorate/wire";
+import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+
+/** One line for a change, to compare what a client saw with what was applied. */
+export function describeChange({ type, kv }: Pick<WatchEvent, "type" | "kv">): string {
+  const key = Buffer.from(kv.key).toString();
+  return type === "put" ? `put ${key} ${Buffer.from(kv.value).toString()}` : `delete ${key}`;
+}
+
+/** The changes that the nodes of one history have applied, by revision. */
+export class StoreHistory {
+  /** The cluster that has, or had, this history. */
+  readonly cluster: string;
+  revision = 0;
+  hasEpoch = false;
+  readonly #changes = new Map<number, readonly string[]>();
+  /** The history that this one was restored from: it has what the backup's snapshots stand for. */
+  readonly #original: StoreHistory | null;
+
+  constructor(cluster: string, original: StoreHistory | null = null) {
+    this.cluster = cluster;
+    this.#original = original;
+  }
+
+  changesAt(revision: number): readonly string[] {
+    if (revision > this.revision) return [];
+    return this.#changes.get(revision) ?? this.#original?.changesAt(revision) ?? [];
+  }
+
+  /** A node has moved on from `fromRevision`. Returns the changes that no node had applied before. */
+  record(machine: KvStateMachine, fromRevision: number): WatchEvent[] {
+    const fresh: WatchEvent[] = [];
+    const { changes } = machine;
+    for (let revision = fromRevision + 1; revision <= machine.revision; revision++) {
+      if (this.#changes.has(revision)) continue;
+      const events: WatchEvent[] = [];
+      let place = changes.placeOf(revision);
+      for (; place < changes.end && changes.revisionAt(place) === revision; place++) {
+        events.push(machine.eventAt(place, false));
+      }
+      this.#changes.set(revision, events.map(describeChange));
+      fresh.push(...events);
+    }
+    this.revision = Math.max(this.revision, machine.revision);
+    this.hasEpoch ||= machine.epochs.length > 0;
+    return fresh;
+  }
+}

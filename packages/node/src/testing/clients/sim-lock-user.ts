@@ -1,0 +1,59 @@
+import { RequestError } from "@quorate/wire/client";
+import type { Held, LockLedger } from "../checkers/lock-ledger.ts";
+import { settled, type SimProgram } from "./sim-program.ts";
+
+/** One name lies below the other, and holders write keys below both. */
+const NAMES = ["locks/a", "locks/a", "locks/a/b"] as const;
+const TTL_MS = 2000;
+const HOLD_MEANS_MS = [0, 0, 2, 100, 1500] as const;
+
+/** Takes locks and wins elections with the client library, one after the other. */
+export class SimLockUser {
+  readonly program: SimProgram;
+  /** Turns that it has had. */
+  turns = 0;
+  /** Releases at once, so that many handovers happen in a short time. */
+  isHurried = false;
+  readonly #ledger: () => LockLedger | null;
+  readonly #stop = new AbortController();
+
+  /** `ledger`: that of the present history; null: clocks promise nothing. */
+  constructor(program: SimProgram, ledger: () => LockLedger | null) {
+    this.program = program;
+    this.#ledger = ledger;
+    program.run(async () => {
+      while (!this.#stop.signal.aborted) await this.#takeTurn();
+      await program.client.close();
+    });
+  }
+
+  stop(): void {
+    this.#stop.abort();
+  }
+
+  async #takeTurn(): Promise<void> {
+    const { client, random, name: holder, world } = this.program;
+    const name = random.pick(NAMES);
+    const options = { ttlMs: TTL_MS, signal: this.#stop.signal };
+    const ledger = this.#ledger();
+    const held = await settled<Held & AsyncDisposable>(
+      random.chance(0.5) ? client.lock(name, options) : client.campaign(name, holder, options),
+    );
+    if (held instanceof RequestError) {
+      world.trace.record("no lock", holder, held.code);
+      await this.program.sleep(50);
+      return;
+    }
+    this.turns += 1;
+    world.trace.record("locked", holder, `${name} ${held.token}`);
+    world.coverage.add("locksTaken");
+    if (ledger === this.#ledger()) ledger?.acquired(holder, name, held);
+    if (!this.isHurried) {
+      await settled(client.put(`${name}/2026-data`, holder, { signal: held.signal }));
+      await this.program.sleep(random.exponential(random.pick(HOLD_MEANS_MS)));
+    }
+    if (held.signal.aborted) world.coverage.add("locksLost");
+    await held[Symbol.asyncDispose]();
+    await this.program.sleep(random.exponential(this.isHurried ? 2 : 100));
+  }
+}

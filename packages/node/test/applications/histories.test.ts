@@ -1,0 +1,147 @@
+import assert from "node:assert/strict";
+import { Deployment } from "../../src/testing/applications/deployment.ts";
+import { sceneTest } from "./scene.ts";
+
+const HISTORY_CHANGED = { code: "historyChanged" };
+
+for (const clusterId of ["other", "main"]) {
+  sceneTest(
+    `history: a client does not fail over to another cluster named ${clusterId}`,
+    async (scene) => {
+      const cluster = await scene.cluster();
+      const other = await scene.cluster({ name: "other", hosts: ["other"], clusterId });
+      const endpoints = [...cluster.endpoints, ...other.endpoints];
+      const { client, name } = scene.program("app", { endpoints });
+      const join = scene.cut(name, other.hosts);
+      await scene.until(client.put("k", "1"));
+      join();
+
+      cluster.stop();
+      await assert.rejects(scene.until(client.put("k", "2")), /other:7001.*cluster/u);
+      await assert.rejects(scene.until(client.get("k")));
+      assert.equal((await scene.until(client.status("other:7001"))).clusterId, clusterId);
+      await scene.start(cluster);
+      await scene.until(client.put("k", "3"));
+      assert.equal(other.history.revision, 0);
+    },
+  );
+}
+
+sceneTest("history: a cluster without an origin is known by its members", async (scene) => {
+  // It has no origin until all members have been heard.
+  const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
+  for (const server of cluster.servers.slice(1)) server.start();
+  const { client } = scene.program("app", { endpoints: ["n2:7001", "other:7001"] });
+  await scene.until(client.delete("k"));
+  const other = await scene.cluster({ name: "other", hosts: ["other"], clusterId: "main" });
+  cluster.stop();
+  await assert.rejects(scene.until(client.put("k", "2")));
+  await assert.rejects(scene.until(client.get("k")), /this cluster's members/u);
+  await scene.start(cluster);
+  await scene.until(client.put("k", "3"));
+  assert.equal(other.history.revision, 0);
+});
+
+sceneTest(
+  "history: clusterId picks the cluster, and limits what the client follows",
+  async (scene) => {
+    const cluster = await scene.cluster();
+    const other = await scene.cluster({ name: "other", hosts: ["other"] });
+    const endpoints = [...other.endpoints, ...cluster.endpoints];
+    const { client } = scene.program("app", { endpoints, clusterId: "main" });
+    await scene.until(client.put("k", "1"));
+    assert.deepEqual([cluster.history.revision, other.history.revision], [1, 0]);
+
+    cluster.stop();
+    const successor = await scene.cluster({ name: "successor" });
+    await assert.rejects(scene.until(client.put("k", "2")), /belongs to cluster successor/u);
+    assert.equal(successor.history.revision, 0);
+  },
+);
+
+sceneTest("history: a stranger at one member's address is not a rebuild", async (scene) => {
+  const cluster = await scene.cluster();
+  const { client } = scene.program("app", { endpoints: cluster.endpoints.slice(0, 1) });
+  await scene.until(client.put("k", "1"));
+  cluster.stop();
+  const stranger = await scene.cluster({ name: "stranger", hosts: ["n1"], clusterId: "main" });
+  await assert.rejects(scene.until(client.put("k", "2")), { outcome: "notApplied" });
+  for (const server of cluster.servers.slice(1)) server.start();
+  await scene.until(client.put("k", "3"));
+  assert.equal(stranger.history.revision, 0);
+});
+
+sceneTest(
+  "history: after each rebuild an idle client fails once, and then works",
+  async (scene) => {
+    const cluster = await scene.cluster();
+    const { client } = scene.program("app", { endpoints: cluster.endpoints });
+    await scene.until(client.put("k", "first"));
+    // The client notices by a request, and then by itself.
+    for (const idleMs of [0, 12_000]) {
+      cluster.rebuild();
+      await scene.start(cluster);
+      await scene.runFor(idleMs);
+      await assert.rejects(scene.until(client.put("k", "lost")), HISTORY_CHANGED);
+      assert.equal((await scene.until(client.put("k", "again"))).revision, 1);
+      assert.equal((await scene.until(client.get("k"))).found?.text(), "again");
+    }
+  },
+);
+
+for (const restarts of [0, 3]) {
+  sceneTest(
+    `history: a restore ends watches and locks, after ${restarts} more restarts`,
+    async (scene) => {
+      const cluster = await scene.cluster();
+      const app = scene.program("app", { endpoints: cluster.endpoints });
+      const lock = await scene.until(app.client.lock("m", { ttlMs: 600_000 }));
+      const backup = cluster.backUp();
+      await scene.start(cluster);
+      const watch = app.client.watch("k");
+      await scene.until(watch.opened);
+      await scene.until(app.client.put("k", "after the backup"));
+      await scene.until(watch.next());
+
+      // When the client returns, revisions and boot numbers have passed those that it knows.
+      const join = scene.cut("app", cluster.hosts);
+      cluster.restore(backup);
+      for (let count = 0; count < restarts; count++) {
+        await scene.start(cluster);
+        cluster.stop();
+      }
+      await scene.start(cluster);
+      const { client } = scene.program("writer", { endpoints: cluster.endpoints });
+      for (const value of ["a", "b", "c"]) await scene.until(client.put("k", value));
+      join();
+
+      await assert.rejects(scene.until(watch.next()), HISTORY_CHANGED);
+      assert.equal(lock.signal.reason.code, "leaseNotFound");
+      assert.equal(lock.signal.reason.cause.code, "historyChanged");
+      assert.equal((await scene.until(app.client.get("k"))).found?.text(), "c");
+      await scene.until(app.client.put("k", "d"));
+    },
+  );
+}
+
+sceneTest("history: restarts and failovers are not a change of history", async (scene) => {
+  const cluster = await scene.cluster();
+  const { client } = scene.program("app", { endpoints: cluster.endpoints });
+  const watch = client.watch("k", { startRevision: 1 });
+  for (let revision = 1; revision <= 6; revision++) {
+    assert.equal((await scene.until(client.put("k", "v"))).revision, revision);
+    assert.equal((await scene.until(watch.next())).value?.revision, revision);
+    if (revision % 2 === 0) cluster.stop();
+    else cluster.leader?.crash(true);
+    await scene.start(cluster);
+  }
+});
+
+sceneTest("history: a node that never had a leader does not decide the cluster", async (scene) => {
+  new Deployment(scene, { name: "main", hosts: ["lonely", "gone"] }).servers[0]?.start();
+  const { client } = scene.program("app", { endpoints: ["lonely:7001", "n1:7001"] });
+  await assert.rejects(scene.until(client.put("k", "1")), { outcome: "notApplied" });
+  const cluster = await scene.cluster({ name: "real", clusterId: "main" });
+  await scene.until(client.put("k", "2"));
+  assert.equal(cluster.history.revision, 1);
+});

@@ -1,0 +1,45 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { QuorateClientOptions } from "@quorate/wire/client";
+import type { DeploymentOptions } from "../../src/testing/applications/deployment.ts";
+import { Deployment } from "../../src/testing/applications/deployment.ts";
+import { Stage } from "../../src/testing/applications/stage.ts";
+import { alone } from "../../src/testing/campaign/guarded-run.ts";
+import { SimProgram } from "../../src/testing/clients/sim-program.ts";
+import { SeededRandom } from "../../src/testing/machine/seeded-random.ts";
+
+/** Real nodes and real clients in simulated time, steered by a test. */
+export class Scene extends Stage {
+  /** A running cluster that has begun its first epoch. */
+  async cluster(options: Partial<DeploymentOptions> = {}): Promise<Deployment> {
+    const cluster = new Deployment(this, { name: "main", hosts: ["n1", "n2", "n3"], ...options });
+    await this.start(cluster);
+    return cluster;
+  }
+
+  async start(cluster: Deployment): Promise<void> {
+    cluster.start();
+    assert.ok(await this.runUntil(() => cluster.leader !== null, 10_000));
+    await this.runFor(500);
+  }
+
+  program(name: string, options: QuorateClientOptions): SimProgram {
+    return new SimProgram(name, this, this.random.fork(name), options);
+  }
+
+  /** Lets time pass until the promise is settled. */
+  async until<T>(promise: Promise<T>, limitMs = 10_000): Promise<T> {
+    let isSettled = false;
+    const settle = () => (isSettled = true);
+    promise.then(settle, settle);
+    assert.ok(await this.runUntil(() => isSettled, limitMs), `not settled within ${limitMs} ms`);
+    return await promise;
+  }
+}
+
+export function sceneTest(title: string, play: (scene: Scene) => Promise<void>): void {
+  test(title, async () => {
+    const scene = new Scene(new SeededRandom(title));
+    await alone(scene.promises, () => play(scene));
+  });
+}

@@ -1,0 +1,58 @@
+import assert from "node:assert/strict";
+import { sceneTest } from "./scene.ts";
+
+sceneTest("watch: leaves a member that answers but has stopped applying", async (scene) => {
+  const cluster = await scene.cluster();
+  const stuck = cluster.servers.find(({ isLeader }) => !isLeader);
+  assert.ok(stuck !== undefined);
+  const { client } = scene.program("app", { endpoints: [`${stuck.host}:7001`] });
+  const watch = client.watch("k");
+  await scene.until(watch.opened);
+
+  // It still hears from the leader, and so believes that all is well.
+  stuck.data.disk.trouble.isFull = true;
+  const writer = scene.program("writer", { endpoints: cluster.endpoints }).client;
+  for (let count = 0; count < 100; count++) await scene.until(writer.put("other", "v"));
+  const { revision } = await scene.until(writer.put("k", "v"));
+  assert.equal((await scene.until(watch.next(), 6500)).value?.revision, revision);
+});
+
+for (const hosts of [["n1"], ["n1", "n2", "n3"]]) {
+  sceneTest(
+    `watch: an idle one survives a compaction and a restart of ${hosts.length}`,
+    async (scene) => {
+      const cluster = await scene.cluster({ hosts });
+      const watch = scene.program("app", { endpoints: cluster.endpoints }).client.watch("idle");
+      await scene.until(watch.opened);
+      const writer = scene.program("writer", { endpoints: cluster.endpoints }).client;
+      for (const _ of ["once", "again"]) {
+        for (let count = 0; count < 3; count++) await scene.until(writer.put("other", "v"));
+        await scene.until(writer.compact(cluster.history.revision));
+        await scene.runFor(60);
+        cluster.stop();
+        await scene.start(cluster);
+        await scene.runFor(1500);
+      }
+      const { revision } = await scene.until(writer.put("idle", "v"));
+      assert.equal((await scene.until(watch.next())).value?.revision, revision);
+    },
+  );
+}
+
+sceneTest("watch: returns to its node after a restart, if it can reach no other", async (scene) => {
+  const cluster = await scene.cluster();
+  const near = cluster.servers.find(({ isLeader }) => !isLeader);
+  assert.ok(near !== undefined);
+  scene.cut(
+    "app",
+    cluster.hosts.filter((host) => host !== near.host),
+  );
+  const watch = scene.program("app", { endpoints: [`${near.host}:7001`] }).client.watch("k");
+  await scene.until(watch.opened);
+  near.crash(true);
+  await scene.runFor(100);
+  near.start();
+  const writer = scene.program("writer", { endpoints: cluster.endpoints }).client;
+  const { revision } = await scene.until(writer.put("k", "v"));
+  assert.equal((await scene.until(watch.next())).value?.revision, revision);
+});
