@@ -69,7 +69,7 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
     file: `${CLIENT}/store/turn.ts`,
     find: "() => void guard(parts, turn)",
     replace: "() => undefined",
-    test: LOCKS,
+    test: "packages/node/test/server/client-locks.test.ts",
   },
   {
     rule: "store",

@@ -11,7 +11,7 @@ const NOTICE_LIMIT_MS = 1500;
 
 /**
  * In a healthy cluster, a holder that keeps blocking its event loop keeps its lock, through a failover too.
- * When its key is deleted, it learns that promptly.
+ * It learns promptly when its key is deleted, and when it is cut off it gives up before its lease ends.
  */
 export async function checkBusyHolder(
   stage: Stage,
@@ -33,7 +33,6 @@ export async function checkBusyHolder(
   const { leader } = cluster;
   if (cluster.hosts.length > 1) leader?.crash(true);
   await stage.runFor(TTL_MS + BLOCK_MS);
-  unblock();
   requireInvariant(
     !lock.signal.aborted,
     "Leases Last",
@@ -41,12 +40,39 @@ export async function checkBusyHolder(
   );
 
   cluster.onChange = () => undefined;
-  program.run(async () => {
-    await program.client.delete(lock.key);
-  });
+  if (program.random.chance(0.5)) {
+    await checkCutOff(stage, cluster, program, lock);
+    return;
+  }
+  unblock();
+  program.run(() => program.client.delete(lock.key));
   requireInvariant(
     await stage.runUntil(() => lock.signal.aborted, NOTICE_LIMIT_MS),
     "Locks Exclude",
     () => "a holder does not learn that its key was deleted",
+  );
+}
+
+async function checkCutOff(
+  stage: Stage,
+  cluster: Deployment,
+  { name }: SimProgram,
+  lock: Lock,
+): Promise<void> {
+  let isDeleted = false;
+  cluster.onChange = ({ kv }) => {
+    if (Buffer.compare(kv.key, lock.key) !== 0) return;
+    isDeleted = true;
+    requireInvariant(
+      lock.signal.aborted,
+      "Locks Exclude",
+      () => "the lease of a busy holder has ended, and it believes that it has the lock",
+    );
+  };
+  stage.cut(name, cluster.hosts);
+  requireInvariant(
+    await stage.runUntil(() => isDeleted, 2 * TTL_MS),
+    "Leases Last",
+    () => "the lock of a holder that is cut off is not freed",
   );
 }
