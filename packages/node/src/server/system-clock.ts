@@ -9,7 +9,7 @@ const awakeClock: Clock = {
 
   after(delayMs: number, fn: () => void): Timer {
     // Node.js drops the fraction: whoever waits for a moment would be woken before it, and once more.
-    const timeout = setTimeout(fn, Math.ceil(delayMs));
+    const timeout = setTimeout(fn, Math.max(0, Math.ceil(delayMs)));
     return { cancel: () => clearTimeout(timeout) };
   },
 

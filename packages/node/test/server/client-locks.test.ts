@@ -166,3 +166,10 @@ test("election: others see who leads, each value that it proclaims, and who foll
   await leaders.return?.();
   await successor.resign();
 });
+
+test("lock: its name has at most 4,079 bytes", async (t) => {
+  const [client] = await clientsOf(t, 1);
+  assert.ok(client !== undefined);
+  await (await client.lock("n".repeat(4079))).release();
+  await assert.rejects(client.lock("n".repeat(4080)), { code: "tooLarge", message: /4079 bytes/u });
+});

@@ -24,7 +24,8 @@ const tlsModule = (): typeof import("node:tls") => process.getBuiltinModule("nod
 
 const clock: Pick<NetworkStack, "nowMs" | "after"> = {
   nowMs: () => performance.now(),
-  after: (delayMs, fn) => new Timeout(setTimeout(fn, delayMs)),
+  // Node prints a warning for a negative delay, which a deadline that has just passed gives.
+  after: (delayMs, fn) => new Timeout(setTimeout(fn, Math.max(0, delayMs))),
 };
 
 /** With the hints of `net.connect`: no query for an address family that this machine does not have. */

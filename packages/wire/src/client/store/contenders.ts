@@ -2,6 +2,7 @@
  * A contender for a lock or an election puts the key `name/ID` with its lease ID, as etcd's clients do. No
  * other key below the name is a contender: neither an application's own, nor those of the lock `name/sub`.
  */
+import { KEY_MAX_BYTES } from "../../limits.ts";
 import type { ByteSource } from "../byte-argument.ts";
 import { keyArgument } from "../byte-argument.ts";
 import type { RequestOptions } from "../client-options.ts";
@@ -9,6 +10,8 @@ import { RequestError } from "../request-error.ts";
 import type { Reads } from "./reads.ts";
 import type { StoredRecord } from "./stored-record.ts";
 
+/** Leaves space for a slash and a lease id. */
+const NAME_MAX_BYTES: number = KEY_MAX_BYTES - 17;
 const PAGE_KEYS = 500;
 /** What a lease id can begin with. */
 const ID_START = /^[0-9a-f]{0,16}/u;
@@ -26,6 +29,9 @@ export class Contenders {
 
   constructor(name: ByteSource) {
     this.#prefix = Buffer.concat([keyArgument(name), Buffer.from("/")]);
+    if (this.#prefix.length - 1 <= NAME_MAX_BYTES) return;
+    const message = `the name of a lock or an election has at most ${NAME_MAX_BYTES} bytes, not ${this.#prefix.length - 1}`;
+    throw new RequestError("tooLarge", "notApplied", { message });
   }
 
   /** Holds every key that goes on with a hexadecimal digit. */
