@@ -41,7 +41,7 @@ export function emptyData(
 }
 
 export function copyOf({ disk, files, identity }: ServerData): ServerData {
-  return { disk: disk.copy(), files: files.copy(), identity: identity.copy() };
+  return { disk: SimDisk.copyOf(disk), files: files.copy(), identity: identity.copy() };
 }
 
 export interface SimServerOptions {

@@ -65,7 +65,7 @@ export class Campaign {
   /** What never happened, although enough seeds ran: such a campaign proves little. */
   vacuousMarks(): CoverageMark[] {
     if (this.#seeds < EFFECTIVE_SEEDS_MIN) return [];
-    return this.marks.filter((mark) => this.coverage.count(mark) === 0 && this.#isDue(mark));
+    return this.coverage.missing(this.marks).filter((mark) => this.#isDue(mark));
   }
 
   /** Whether it had chances enough to happen. */

@@ -221,8 +221,8 @@ export class Coverage {
   }
 
   /** What never happened. */
-  missing(): CoverageMark[] {
-    return COVERAGE_MARKS.filter((mark) => this.count(mark) === 0);
+  missing(marks: readonly CoverageMark[] = COVERAGE_MARKS): CoverageMark[] {
+    return marks.filter((mark) => this.count(mark) === 0);
   }
 
   toJSON(): CoverageCounts {

@@ -171,14 +171,14 @@ export class SimDisk {
   }
 
   /** A disk with the same durable content: a backup. */
-  copy(): SimDisk {
-    const copy = new SimDisk(this.#snapshot.configuration, this.#onDurable, this.#committedHashAt);
-    copy.#snapshot = this.#snapshot;
-    copy.#beforeFirst = this.#beforeFirst;
-    copy.#entries = [...this.#entries];
-    copy.#chain = [...this.#chain];
-    copy.#hardState = this.#hardState;
-    copy.#voteFloor = this.#voteFloor;
+  static copyOf(disk: SimDisk): SimDisk {
+    const copy = new SimDisk(disk.#snapshot.configuration, disk.#onDurable, disk.#committedHashAt);
+    copy.#snapshot = disk.#snapshot;
+    copy.#beforeFirst = disk.#beforeFirst;
+    copy.#entries = [...disk.#entries];
+    copy.#chain = [...disk.#chain];
+    copy.#hardState = disk.#hardState;
+    copy.#voteFloor = disk.#voteFloor;
     return copy;
   }
 
