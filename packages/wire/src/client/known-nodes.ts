@@ -142,6 +142,7 @@ export class KnownNodes {
   #learnOwn(endpoint: string, status: NodeStatus): void {
     for (const member of status.members) this.link(this.#endpointOf(member.id, member.address));
     if (status.configurationIndex >= this.#configurationIndex) {
+      this.#learnMoves(status.members);
       this.#configurationIndex = status.configurationIndex;
       this.#voters = status.members.filter(({ voter }) => voter);
     }
@@ -151,6 +152,15 @@ export class KnownNodes {
     else this.forgetLeader(endpoint);
     if (isLeader || status.leaderId !== null) {
       this.#leaderTerm = Math.max(this.#leaderTerm, status.currentTerm);
+    }
+  }
+
+  /** An idle client would not notice that a voter's old address has stopped working. */
+  #learnMoves(members: readonly MemberStatus[]): void {
+    for (const { id, address } of members) {
+      if (!this.#voters.some((voter) => voter.id === id && voter.address !== address)) continue;
+      this.#nodeIds.set(address, id);
+      this.link(address);
     }
   }
 
@@ -267,12 +277,18 @@ export class KnownNodes {
   }
 
   /**
-   * One node may have several addresses. An address that the caller gave and that has worked is
-   * preferred to the one that the cluster uses, which may not be reachable from here.
+   * One node may have several addresses. One that the caller gave is preferred to the cluster's, which may
+   * not be reachable from here, but only for as long as it works: the node may have moved.
    */
   #endpointOf(nodeId: NodeId, address: string): string {
-    if (this.#nodeIds.get(address) === nodeId) return address;
-    for (const [endpoint, id] of this.#nodeIds) if (id === nodeId) return endpoint;
+    const known = [...this.#nodeIds].flatMap(([endpoint, id]) => (id === nodeId ? [endpoint] : []));
+    const links = known.flatMap((endpoint) => this.#links.get(endpoint) ?? []);
+    const best =
+      links.find((link) => link.nodeHello?.from === nodeId) ??
+      (known.includes(address)
+        ? null
+        : links.find((link) => !link.isUnreachable && !link.isConnected));
+    if (best !== null && best !== undefined) return best.endpoint;
     this.#nodeIds.set(address, nodeId);
     return address;
   }

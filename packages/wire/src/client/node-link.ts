@@ -95,6 +95,7 @@ export class NodeLink {
   #mismatch: Mismatch | null = null;
   #dialing: Dialing | null = null;
   #lastRequestId = 0;
+  #isUnreachable = false;
   #closed = false;
   /** Whether the newest attempt that failed had been taken by the other side. */
   #wasAccepted = false;
@@ -106,6 +107,11 @@ export class NodeLink {
 
   get isConnected(): boolean {
     return this.#connection !== null;
+  }
+
+  /** Whether the last attempt to connect has failed. */
+  get isUnreachable(): boolean {
+    return this.#isUnreachable;
   }
 
   /** The node's hello with its later updates; null without a connection. */
@@ -227,6 +233,7 @@ export class NodeLink {
       return;
     }
     this.#connection = connection;
+    this.#isUnreachable = false;
     this.#nodeHello = connection.remoteHello;
     const waiting = this.#requests.values();
     this.#options.onHello();
@@ -236,6 +243,7 @@ export class NodeLink {
   }
 
   #notConnected(error: unknown): void {
+    this.#isUnreachable = true;
     this.#dialing = null;
     if (!(error instanceof ConnectionError)) throw error;
     this.#wasAccepted = error.accepted;

@@ -126,6 +126,6 @@ export function mismatch(
   message: string,
   code: HelloRefused["code"] = "otherHistory",
 ): Mismatch {
-  const remedy = "give the client the endpoints of one cluster";
+  const remedy = "check the endpoints, and restart the client if it should use this cluster";
   return { kind, refusal: { type: "HelloRefused", code, message, remedy } };
 }

@@ -83,7 +83,7 @@ export class RequestError extends QuorateError {
 }
 
 export function historyChangedError(why: string, outcome: Outcome = "notApplied"): RequestError {
-  const message = `the cluster was rebuilt or restored: ${why}. Read its state again; this client now uses the new one`;
+  const message = `the cluster was rebuilt or restored: ${why}. Read its state again`;
   return new RequestError("historyChanged", outcome, { message });
 }
 

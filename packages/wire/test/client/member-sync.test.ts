@@ -77,3 +77,18 @@ test("an idle client does not go over to another cluster at a member's address",
   for (const key of ["a", "b", "c"]) await client.get(key, { consistency: "stale" });
   assert.equal(stranger.count("Get"), 0);
 });
+
+test("a client follows members that move, one after the other", async (t) => {
+  const { group, client } = await hurried(t);
+  group.members = group.nodes.slice(0, 2);
+  await client.put("a", "1");
+  for (const [offset, node] of [group.node(1), group.node(0)].entries()) {
+    await node.move();
+    for (let tries = 0; !client.endpoints.includes(node.address); tries += 1) {
+      assert.ok(tries < 2000, `the client has not learnt the address of ${node.id}`);
+      await pause(5);
+    }
+    group.leader = node;
+    assert.equal((await client.put("a", "2")).revision, 2 + offset);
+  }
+});

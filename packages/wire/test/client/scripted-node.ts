@@ -60,6 +60,14 @@ export class ScriptedNode {
     this.#port = this.#listener.port;
   }
 
+  /** Starts again on another port. */
+  async move(): Promise<void> {
+    const old = this.#listener;
+    this.#port = 0;
+    await this.start();
+    await old?.close();
+  }
+
   async stop(): Promise<void> {
     await this.#listener?.close();
   }

@@ -110,7 +110,7 @@ async function guard(
     return;
   }
   if (signal.aborted) return;
-  lease.end(leaseLost(`its key was deleted or overwritten, or lease ${lease.id} has ended`));
+  lease.end(leaseLost(`the key ${Buffer.from(key).toString()} was deleted, or lost its lease`));
   await lease[Symbol.asyncDispose]();
 }
 
