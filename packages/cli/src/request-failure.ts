@@ -75,6 +75,12 @@ const REMEDIES: Readonly<Record<string, readonly string[]>> = {
   faultsNotAllowed: ["start the nodes with --allow-faults", "quorate up (a local cluster)"],
 };
 
+function remediesOf({ code, message }: RequestError): readonly string[] {
+  // The store's quota has the code of a full disk, and another cure.
+  if (message.includes("--store-max-bytes")) return ["quorate del <prefix> --prefix"];
+  return REMEDIES[code] ?? [];
+}
+
 /** The exit code of a failed request, as a row of the table. */
 export function exitReasonOf(error: RequestError, isWrite: boolean): ExitReason {
   // A process that accepts connections and stays silent is there, but paused or stuck.
@@ -150,7 +156,7 @@ export async function explainFailure(failed: FailedRequest): Promise<CommandErro
       : []),
   ];
   const repairs = [
-    ...(REMEDIES[error.code] ?? []),
+    ...remediesOf(error),
     ...repairCommands(report.nodes),
     ...(isUnreachable ? firstSteps(target) : []),
   ];

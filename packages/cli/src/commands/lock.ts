@@ -57,7 +57,12 @@ async function lock(
       await heldUntil(held.signal, interrupted);
       return undefined;
     } finally {
-      await held[Symbol.asyncDispose]();
+      const wasHeld = !held.signal.aborted;
+      await held.release().catch(() => {
+        if (wasHeld) {
+          context.printer.note("warning: the lock could not be released; it ends after its --ttl");
+        }
+      });
     }
   });
 }
@@ -95,23 +100,25 @@ async function runWith(
   const token = String(held.token);
   // On a terminal it has to stay in the group that may read from there.
   const isApart = context.stdin.isTTY !== true;
-  const child = await ChildCommand.start(words, {
-    environment: {
-      ...context.environment,
-      QUORATE_LOCK_KEY: key,
-      QUORATE_LOCK_TOKEN: token,
-      ETCD_LOCK_KEY: key,
-      ETCD_LOCK_REV: token,
-    },
-    input: null,
-    isApart,
-    mark: `QUORATE_LOCK_KEY=${key}`,
-  });
-  context.interrupts.leaveToCommand();
-  const relay = new SignalRelay((signal) => child.signal(signal), { isApart });
-  // What came while it started has reached nobody.
-  if (interrupted.aborted) child.signal("SIGTERM");
+  const environment = {
+    ...context.environment,
+    QUORATE_LOCK_KEY: key,
+    QUORATE_LOCK_TOKEN: token,
+    ETCD_LOCK_KEY: key,
+    ETCD_LOCK_REV: token,
+  };
+  // The command runs before its start is reported, so the relay comes first.
+  const started = Promise.withResolvers<ChildCommand>();
+  const pass = (signal: NodeJS.Signals): void =>
+    void started.promise.then((child) => child.signal(signal));
+  const relay = new SignalRelay(pass, { isApart });
   try {
+    const mark = `QUORATE_LOCK_KEY=${key}`;
+    const child = await ChildCommand.start(words, { environment, input: null, isApart, mark });
+    started.resolve(child);
+    context.interrupts.leaveToCommand();
+    // What came while it started has reached nobody.
+    if (interrupted.aborted) child.signal("SIGTERM");
     const lost = held.signal;
     if (!lost.aborted) await Promise.race([child.ended, once(lost, "abort")]);
     if (!held.signal.aborted) return await child.ended;

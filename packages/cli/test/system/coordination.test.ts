@@ -123,6 +123,26 @@ test("transactions, leases, watches, locks and elections, from a shell", async (
     assert.equal(told(), "got it\n");
   });
 
+  await context.test("lock: signals that would end it go to its command", async () => {
+    for (const signal of ["QUIT", "USR2"]) {
+      const script = `trap 'exit 42' ${signal}; kill -${signal} $PPID; for i in $(seq 200); do sleep 0.1; done`;
+      const child = quorate.spawn(["lock", "signals", "--", "sh", "-c", script]);
+      assert.deepEqual(await once(child, "exit"), [42, null]);
+    }
+  });
+
+  await context.test("lock: endpoints of two clusters get a warning", async (inner) => {
+    const other = await LocalQuorate.prepare(inner, 1);
+    await other.up("-n", "1");
+    const both = await Promise.all([quorate.status(), other.status()]);
+    const endpoints = both.map(({ members }) => members[0]?.address).join();
+    const child = quorate.spawn(["--endpoints", endpoints, "lock", "twice"]);
+    assert.ok(child.stderr !== null);
+    const warning = await lineOf(createInterface({ input: child.stderr })[Symbol.asyncIterator]());
+    assert.match(warning, /^warning: the endpoints name two clusters/u);
+    await interrupted(child);
+  });
+
   await context.test("elect: others see who leads", async () => {
     const leader = quorate.spawn(["elect", "boss", "me"]);
     const lines = linesOf(leader);

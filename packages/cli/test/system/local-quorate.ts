@@ -37,6 +37,7 @@ const OF_A_PROCESS: ReadonlySet<string> = new Set(
 /** One node as `status -o json` tells of it. */
 interface StatusMember {
   readonly id: string;
+  readonly address: string;
   readonly health: string;
   readonly role: string | null;
   readonly term: string | null;
