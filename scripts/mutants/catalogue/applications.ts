@@ -117,6 +117,14 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "store",
+    name: "keep-alive-waits-behind-all-large-writes",
+    file: "packages/node/src/clients/write-window.ts",
+    find: "this.#inFlightBytes + sizeBytes <= this.#windowBytes",
+    replace: "true",
+    test: LOCKS,
+  },
+  {
+    rule: "store",
     name: "lease-ignores-suspension",
     file: `${CLIENT}/store/lease.ts`,
     find: "suspendedMs >= SUSPENSION_MIN_MS ? suspendedMs : 0",

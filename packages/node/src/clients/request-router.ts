@@ -33,6 +33,7 @@ import type { Telemetry } from "../reports/telemetry.ts";
 import type { StoreQuota } from "./store-quota.ts";
 import type { WriteRequest, WriteRequestsOptions } from "./write-requests.ts";
 import { WriteRequests } from "./write-requests.ts";
+import { WriteWindow } from "./write-window.ts";
 
 /** Requests that have exactly one answer. */
 export type AnsweredRequest = RequestAnsweredBy<"anyNode" | "anyMember" | "leader">;
@@ -97,6 +98,7 @@ export class RequestRouter {
   readonly #reads: ReadRequests;
   readonly #writes: WriteRequests;
   readonly #leases: LeaseRequests;
+  readonly #window: WriteWindow;
   /** A request without a handler does not compile. */
   readonly #handlers: { readonly [R in HandledRequest as R["type"]]: Handler<R> } = {
     Get: (request, done, { whenRoom }) => this.#read(request, done, whenRoom),
@@ -133,6 +135,7 @@ export class RequestRouter {
       () => store.clusterTimeMs,
       () => timeOfWaiting(options.driver),
     );
+    this.#window = new WriteWindow(clock);
     this.#reads = new ReadRequests(options);
     this.#writes = new WriteRequests({
       ...options,
@@ -243,6 +246,20 @@ export class RequestRouter {
   }
 
   #write(request: WriteRequest, reply: Reply, sharesEntries = false): void {
+    if (this.#window.passes(request)) this.#propose(request, reply, sharesEntries);
+    else this.#writeThroughWindow(request, reply, sharesEntries);
+  }
+
+  #writeThroughWindow(request: WriteRequest, reply: Reply, sharesEntries: boolean): void {
+    const isTaken = this.#window.add(request, reply, (admitted, counted) => {
+      const refusal = this.#refuseByState(admitted.type);
+      if (refusal === null) this.#propose(admitted, counted, sharesEntries);
+      else counted(this.refuse(admitted.requestId, refusal));
+    });
+    if (!isTaken) reply(this.refuse(request.requestId, { code: "overloaded" }));
+  }
+
+  #propose(request: WriteRequest, reply: Reply, sharesEntries: boolean): void {
     const { quota, driver } = this.#options;
     const isLeader = driver.live.role === "leader";
     const refusal = this.#refuseByDisk() ?? (isLeader ? (quota?.refuse(request) ?? null) : null);

@@ -68,6 +68,7 @@ export class WatchHub {
   /** The store's revision when changes were handed out last. */
   #handedRevision = 0;
   #isScheduled = false;
+  #isStopping = false;
   /** The store's compactRevision when watchers were last checked against it. */
   #compactRevision = 0;
   #holdTimer: Timer | null = null;
@@ -80,6 +81,13 @@ export class WatchHub {
 
   get watcherCount(): number {
     return this.#watchers.size;
+  }
+
+  /** The node is about to stop: its watchers should resume from the newest revision that it can vouch for. */
+  beginStop(): void {
+    this.#isStopping = true;
+    this.#handOut();
+    this.#notifyIdle();
   }
 
   /** For good: nobody is told anything more. */
@@ -276,6 +284,7 @@ export class WatchHub {
     const { revision, compactRevision } = this.#store;
     // A watch that waits for a future revision is sent nothing before it.
     if (toldRevision >= revision) return false;
+    if (this.#isStopping) return true;
     return toldRevision + 1 < compactRevision || nowMs - toldMs >= this.#progressMs;
   }
 

@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import type {
   Hello,
   HelloRefused,
@@ -230,12 +231,15 @@ export class NodeAssembly {
   async stop(): Promise<void> {
     this.#aimed?.stop();
     this.#housekeeper.stop();
-    this.#watches.stop();
+    this.#watches.beginStop();
     // What finds no room was promised to nobody, and may never find any.
     await this.driver.stop(() => this.#options.directory.state() === "full");
     this.telemetry.stop();
     this.#faults.stop();
     await this.transport.close();
+    // Watchers are sent their last progress notifications in a turn of their own.
+    await nextTurn();
+    this.#watches.stop();
     await this.#listener?.close();
   }
 

@@ -80,3 +80,27 @@ sceneTest(
     assert.equal(lease.signal.aborted, true);
   },
 );
+
+sceneTest(
+  "lock: its holder keeps it while others fill a slow link with large values",
+  async (scene) => {
+    const cluster = await scene.cluster({ hosts: ["n1", "n2"] });
+    const connect = (name: string) =>
+      scene.program(name, { endpoints: cluster.endpoints, timeoutMs: 60_000 }).client;
+    const lock = await scene.until(connect("holder").lock("m", { ttlMs: 4000 }));
+    // 4 Mbit/s towards the follower: all values together take 6 s.
+    const follower = cluster.servers.find(({ isLeader }) => !isLeader);
+    scene.streams.links.limit(follower?.host ?? "", { down: { bytesPerMs: 500, delayUs: 50_000 } });
+    const writer = connect("writer");
+    const puts = Array.from({ length: 12 }, (_, at) => writer.put(`k${at}`, Buffer.alloc(250_000)));
+    const revisions = (await scene.until(Promise.all(puts), 30_000)).map(
+      ({ revision }) => revision,
+    );
+    assert.equal(lock.signal.reason, undefined);
+    assert.deepEqual(
+      revisions,
+      revisions.toSorted((a, b) => a - b),
+      "they keep their order",
+    );
+  },
+);

@@ -24,7 +24,7 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
   const unused = (): never => assert.fail("nobody asked for that");
   const view = (): ReturnType<typeof viewOf> => viewOf({ role: "leader", currentTerm: 1 });
   const proposed: Done[] = [];
-  let mostProposed = 0;
+  let [inFlight, mostInFlight] = [0, 0];
   const telemetry = new Telemetry({
     nodeId: "n1",
     clock: systemClock,
@@ -42,10 +42,7 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
     driver: {
       beforeNextBatch: (propose) => propose(),
       live: view(),
-      propose: (_data, done) => {
-        proposed.push(done);
-        mostProposed = Math.max(mostProposed, proposed.length);
-      },
+      propose: (_data, done) => void proposed.push(done),
       readIndex: unused,
       leaseRead: unused,
       entryAt: () => null,
@@ -66,6 +63,16 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
     isRetired: () => false,
     addressOf: () => null,
   });
+  const handle = router.handle.bind(router);
+  router.handle = (request, reply, asker) => {
+    inFlight += 1;
+    mostInFlight = Math.max(mostInFlight, inFlight);
+    const counted: typeof reply = (outcome) => {
+      inFlight -= 1;
+      reply(outcome);
+    };
+    handle(request, counted, asker);
+  };
   const listener = await listen({
     host: "127.0.0.1",
     port: 0,
@@ -98,6 +105,6 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
   await client.until(() => (client.replies.length === 15 ? true : undefined), 30_000);
 
   // 4 MiB, and what was read with them.
-  assert.ok(mostProposed >= 4 && mostProposed <= 8, `${mostProposed} at a time`);
+  assert.ok(mostInFlight >= 4 && mostInFlight <= 8, `${mostInFlight} at a time`);
   client.close();
 });

@@ -3,6 +3,7 @@ import { test } from "node:test";
 
 import { ALL_KEYS, json, op, QuorateClient, type Watch } from "@quorate/wire/client";
 import { leaderOf, localConfigs, startOne, startServers } from "./local-servers.ts";
+import { bytes, RawClient } from "./raw-client.ts";
 
 /** Changes until the one of `lastKey`: each as its revision and its keys. */
 async function changesUntil(watch: Watch, lastKey: string): Promise<string[]> {
@@ -98,4 +99,17 @@ test("client: a range in many parts is of one revision, and sorted as etcd does"
     compactRevision: revision + 1,
   });
   await assert.rejects(client.list("k", { revision: revision + 9 }), { code: "futureRevision" });
+});
+
+test("client: a node that stops sends its idle watches their revision", async (t) => {
+  const [server] = await startServers(t, 1);
+  assert.ok(server !== undefined);
+  const client = await RawClient.connect(server.listenAddress);
+  const range = { key: bytes("idle"), rangeEnd: bytes(""), startRevision: 0, minRevision: 0 };
+  await client.ask({ type: "Watch", ...range, prevKv: false, noPut: false, noDelete: false });
+  await client.ask({ type: "Put", key: bytes("other"), value: bytes("") });
+  await server.stop();
+  await client.until(() => client.closed ?? undefined);
+  const last = client.replies.at(-1);
+  assert.deepEqual(last?.type === "WatchEvents" && [last.revision, last.events], [1, []]);
 });
