@@ -41,7 +41,11 @@ export function emptyData(
 }
 
 export function copyOf({ disk, files, identity }: ServerData): ServerData {
-  return { disk: SimDisk.copyOf(disk), files: files.copy(), identity: identity.copy() };
+  return {
+    disk: SimDisk.copyOf(disk),
+    files: SimSnapshotFiles.copyOf(files),
+    identity: identity.copy(),
+  };
 }
 
 export interface SimServerOptions {

@@ -59,9 +59,9 @@ export class SimSnapshotFiles {
   }
 
   /** What a backup holds. */
-  copy(): SimSnapshotFiles {
+  static copyOf(files: SimSnapshotFiles): SimSnapshotFiles {
     const copy = new SimSnapshotFiles();
-    for (const file of this.#files) copy.#files.add({ ...file, pieces: [...file.pieces] });
+    for (const file of files.#files) copy.#files.add({ ...file, pieces: [...file.pieces] });
     return copy;
   }
 
