@@ -143,7 +143,7 @@ export class ApplicationFaults {
       cluster.restore(this.#random.pick(this.#backups));
       this.#stage.coverage.add("clustersRestored");
       onReplaced();
-    } else if (cluster.history.hasEpoch) {
+    } else if (cluster.history.epochRevision < Infinity) {
       // Without epochs, a client can miss a restore (decision 0017).
       this.#backups.push(cluster.backUp());
     }

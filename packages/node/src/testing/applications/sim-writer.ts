@@ -17,7 +17,7 @@ export class SimWriter {
   writes = 0;
   readonly #histories: () => readonly StoreHistory[];
   #last: Acknowledged | null = null;
-  #wasNotified = false;
+  #mayChangeHistory = false;
   #isActive = true;
 
   constructor(program: SimProgram, histories: () => readonly StoreHistory[]) {
@@ -48,7 +48,7 @@ export class SimWriter {
     if (!(result instanceof RequestError)) {
       this.#acknowledged(result.revision, `put ${key} ${value}`);
     } else if (result.code === "historyChanged") {
-      this.#wasNotified = true;
+      this.#mayChangeHistory = true;
       world.coverage.add("historyChangesReported");
     }
   }
@@ -69,13 +69,14 @@ export class SimWriter {
         () => `${name} has moved from the cluster ${last.cluster} to ${history.cluster}`,
       );
       requireInvariant(
-        this.#wasNotified || history.changesAt(last.revision).includes(last.change),
+        this.#mayChangeHistory || history.changesAt(last.revision).includes(last.change),
         "One History",
         () => `${name} writes to a history without its ${last.change}, and was not notified`,
       );
     }
     this.#last = { revision, change, cluster: history.cluster };
-    this.#wasNotified = false;
+    // Before its first epoch, a client may not be able to tell a history from its successor (decision 0017).
+    this.#mayChangeHistory = revision <= history.epochRevision;
     this.writes += 1;
   }
 }

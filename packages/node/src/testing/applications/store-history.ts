@@ -12,7 +12,8 @@ export class StoreHistory {
   /** The cluster that has, or had, this history. */
   readonly cluster: string;
   revision = 0;
-  hasEpoch = false;
+  /** The revision at which its first epoch began; Infinity: it has none yet. */
+  epochRevision: number = Infinity;
   readonly #changes = new Map<number, readonly string[]>();
   /** The history that this one was restored from: it has what the backup's snapshots stand for. */
   readonly #original: StoreHistory | null;
@@ -42,7 +43,7 @@ export class StoreHistory {
       fresh.push(...events);
     }
     this.revision = Math.max(this.revision, machine.revision);
-    this.hasEpoch ||= machine.epochs.length > 0;
+    this.epochRevision = Math.min(this.epochRevision, machine.epochs[0]?.revision ?? Infinity);
     return fresh;
   }
 }
