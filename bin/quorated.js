@@ -4,7 +4,7 @@ self=$0
 [ -L "$self" ] && self=$(readlink -f "$self")
 here=${self%/*}
 [ "$here" = "$self" ] && here=.
-# Shorter pauses and less memory for a small heap: docs/performance.md.
+# Shorter pauses and less memory for a small heap: docs/reference/performance.md.
 node_flags="--v8-pool-size=1 --max-semi-space-size=8"
 . "$here/own-node.sh"
 */

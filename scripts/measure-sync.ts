@@ -1,7 +1,7 @@
 /**
  * Measures what a durable commit costs on a disk, three ways side by side: SQLite's own sync, and
  * commits without one followed by an own `fdatasync` of the write-ahead log, growing and prefilled.
- * docs/decisions/0002-storage-thread-and-sync.md is built on its figures.
+ * docs/internals/decisions/0002-storage-thread-and-sync.md is built on its figures.
  */
 import "./terminal/closed-output.ts";
 import * as fs from "node:fs";

@@ -12,7 +12,7 @@ import { readOptions } from "./terminal/read-options.ts";
 
 const HELP = `Usage: npm run mutants [-- options]
 
-Breaks each rule of docs/raft-rules.md in one place of the sources (in memory, nothing on the disk
+Breaks each rule of docs/internals/raft-rules.md in one place of the sources (in memory, nothing on the disk
 changes), and runs the tests that keep this rule. One of them must fail: exit 1 where all pass, or
 where the text to be broken is not in the source any more.
 

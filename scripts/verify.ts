@@ -19,10 +19,10 @@ Checks the sources and writes nothing (the compiler's output in dist/ aside). St
   dead-code  knip: exports, files and dependencies that nothing uses
   documents  links and anchors lead somewhere; one title a document; the page of all settings is
              as the code is; the commands, flags, settings and variables in the manual exist
-  rules      docs/raft-rules.md names the tests and the code that keep each rule
+  rules      docs/internals/raft-rules.md names the tests and the code that keep each rule
   leftovers  notes to oneself and vague file names
 
-fix formats, fixes what lint can fix, and writes docs/configuration.md and docs/raft-rules.md.
+fix formats, fixes what lint can fix, and writes docs/reference/configuration.md and docs/internals/raft-rules.md.
 `;
 
 const BIN = "node_modules/.bin";

@@ -4,7 +4,7 @@
  */
 export interface Mutant {
   /**
-   * The rule or row of docs/raft-rules.md that it breaks: its tests must notice it. Those of the
+   * The rule or row of docs/internals/raft-rules.md that it breaks: its tests must notice it. Those of the
    * store have no numbers: each says its test.
    */
   readonly rule: number | `S${string}` | "store";

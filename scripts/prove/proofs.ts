@@ -100,7 +100,7 @@ export const PROOFS: readonly Proof[] = [
   },
   {
     name: "mutants",
-    what: "each rule of docs/raft-rules.md is broken once, and something notices",
+    what: "each rule of docs/internals/raft-rules.md is broken once, and something notices",
     whole: { minutes: 4, command: ["mutants.ts"] },
     part: (seed) => ({
       minutes: 0.5,

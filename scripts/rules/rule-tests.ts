@@ -9,7 +9,7 @@ export interface TestRef {
   readonly title: string | null;
 }
 
-/** Above a test: the rules and rows of docs/raft-rules.md that it keeps. */
+/** Above a test: the rules and rows of docs/internals/raft-rules.md that it keeps. */
 const TAG = /^[ \t]*\/\/ Rules: (?<names>.+)\n/gmu;
 const TEST = /^\s*(?:void |await )?(?:test|it)\(\s*(?<quote>["'`])(?<title>.*?)\k<quote>/su;
 

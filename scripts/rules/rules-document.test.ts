@@ -7,11 +7,11 @@ const DOCUMENT = `# Rules
 
 1. One vote
    a term.
-   - Kept by [\`vote\`](../src/old.ts).
-   - Tests: [gone](../packages/node/test/gone.test.ts),
-     [gone, too](../packages/node/test/gone-too.test.ts)
+   - Kept by [\`vote\`](../../src/old.ts).
+   - Tests: [gone](../../packages/node/test/gone.test.ts),
+     [gone, too](../../packages/node/test/gone-too.test.ts)
 2. Terms rise.
-   - Kept by [\`rise\`](../src/terms.ts).
+   - Kept by [\`rise\`](../../src/terms.ts).
    - Not yet: a test.
 
 ## Rows
@@ -28,7 +28,7 @@ const placeOf = (symbol: string, file: string): string => (symbol === "vote" ? "
 
 test("rules: each item gets the files of its tests, and links to where its code is now", () => {
   const { text, faults } = draftFrom(DOCUMENT, TESTS, placeOf);
-  const tests = "- Tests: [raft/vote](../packages/node/test/raft/vote.test.ts)";
+  const tests = "- Tests: [raft/vote](../../packages/node/test/raft/vote.test.ts)";
   assert.deepEqual(faults, []);
   assert.equal(
     text,

@@ -3,7 +3,7 @@ import { basename, join, relative } from "node:path";
 import type { TestRef } from "./rule-tests.ts";
 import { readRuleTests } from "./rule-tests.ts";
 
-const FOLDER = "docs";
+const FOLDER = "docs/internals";
 const DOCUMENT = join(FOLDER, "raft-rules.md");
 const WIDTH = 100;
 
@@ -96,14 +96,14 @@ async function draft(): Promise<{ readonly document: string } & Draft> {
   return { document, ...draftFrom(document, await readRuleTests(), placeOf) };
 }
 
-/** What is wrong with docs/raft-rules.md. */
+/** What is wrong with docs/internals/raft-rules.md. */
 export async function checkRules(): Promise<string> {
   const { document, text, faults } = await draft();
   const outdated = document === text ? [] : ["the tests or the code have moved on: npm run fix"];
   return [...faults, ...outdated].map((fault) => `${DOCUMENT}: ${fault}`).join("\n");
 }
 
-/** Brings docs/raft-rules.md up to date; resolves to what is left to do by hand. */
+/** Brings docs/internals/raft-rules.md up to date; resolves to what is left to do by hand. */
 export async function writeRules(): Promise<string> {
   const { document, text, faults } = await draft();
   if (document !== text) await writeFile(DOCUMENT, text);

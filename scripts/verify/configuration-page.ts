@@ -1,4 +1,4 @@
-/** Writes docs/configuration.md out of the code that reads flags, files and the environment. */
+/** Writes docs/reference/configuration.md out of the code that reads flags, files and the environment. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -8,7 +8,7 @@ import { SETTINGS } from "../../packages/node/src/config/settings.ts";
 import { type Command, commandProgram } from "./command-program.ts";
 import { listSources } from "./sources.ts";
 
-const PAGE = "docs/configuration.md";
+const PAGE = "docs/reference/configuration.md";
 
 type Row = readonly string[];
 

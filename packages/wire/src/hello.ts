@@ -2,7 +2,7 @@ import type { Epoch } from "./history-update.ts";
 import type { ClusterId, Incarnation, LogIndex, NodeId, OriginId } from "./ids.ts";
 import type { Founder } from "./log-entry.ts";
 
-/** The version of the protocol that this code speaks (docs/protocol.md). */
+/** The version of the protocol that this code speaks (docs/reference/protocol.md). */
 export const PROTOCOL_VERSION = 1;
 
 /**

@@ -20,7 +20,10 @@ import {
 } from "../src/index.ts";
 import { nodeStatusNames } from "./arbitraries.ts";
 
-const DOCUMENT = readFileSync(new URL("../../../docs/protocol.md", import.meta.url), "utf8");
+const DOCUMENT = readFileSync(
+  new URL("../../../docs/reference/protocol.md", import.meta.url),
+  "utf8",
+);
 
 /** The bytes of every `hex` block, in order; each line is bytes, three blanks, words. */
 function exampleBytes(): Uint8Array {
@@ -34,7 +37,7 @@ function written(value: number): string {
   return value.toLocaleString("en-US");
 }
 
-test("docs/protocol.md: the bytes of its example decode to its messages and are ours", () => {
+test("docs/reference/protocol.md: the bytes of its example decode to its messages and are ours", () => {
   const messages: WireMessage[] = [];
   const bytes = exampleBytes();
   new FrameDecoder(FRAME_BODY_MAX_BYTES).push(bytes, (body) => messages.push(decodeBody(body)));
@@ -43,7 +46,7 @@ test("docs/protocol.md: the bytes of its example decode to its messages and are 
   assert.deepEqual(new Uint8Array(Buffer.concat(messages.map(encodeFrame))), new Uint8Array(bytes));
 });
 
-test("docs/protocol.md: gives each message type its code, in its table and where it is described", () => {
+test("docs/reference/protocol.md: gives each message type its code, in its table and where it is described", () => {
   for (const [type, { code }] of Object.entries(CODECS)) {
     const hex = `0x${code.toString(16).padStart(2, "0")}`;
     assert.match(DOCUMENT, new RegExp(`\\| ${hex} +\\| ${type} +\\|`, "u"));
@@ -52,7 +55,7 @@ test("docs/protocol.md: gives each message type its code, in its table and where
   }
 });
 
-test("docs/protocol.md: names every refusal, error code, kind of event and status field", () => {
+test("docs/reference/protocol.md: names every refusal, error code, kind of event and status field", () => {
   for (const word of [...HELLO_REFUSAL_CODES, ...REQUEST_ERROR_CODES]) {
     assert.ok(DOCUMENT.includes(`| \`${word}\` `), `${word} has no row`);
   }
@@ -61,7 +64,7 @@ test("docs/protocol.md: names every refusal, error code, kind of event and statu
   for (const name of nodeStatusNames) assert.match(status, new RegExp(`[| ]${name}[, ]`, "u"));
 });
 
-test("docs/protocol.md: states the limits that the code has", () => {
+test("docs/reference/protocol.md: states the limits that the code has", () => {
   const limits = DOCUMENT.slice(DOCUMENT.indexOf("## Limits"));
   const values = [HELLO_BODY_MAX_BYTES, FRAME_BODY_MAX_BYTES, BODY_VALUES_MAX, KEY_MAX_BYTES];
   for (const limit of [...values, VALUE_MAX_BYTES, ENTRY_DATA_MAX_BYTES]) {

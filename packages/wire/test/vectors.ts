@@ -30,7 +30,7 @@ export function vectorFiles(): string[] {
 
 /**
  * Fields that messages got after their first vectors were written, and what a frame without them
- * means (docs/protocol.md, "What may change").
+ * means (docs/reference/protocol.md, "What may change").
  */
 export const laterFields: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
   Hello: { bootNumber: null, configurationIndex: null },

@@ -26,5 +26,5 @@ const OF_RULES: readonly Mutant[] = [
   ...THIN_LINK_MUTANTS,
 ];
 
-/** One break of each rule and row of docs/raft-rules.md, and some of what judges the others. */
+/** One break of each rule and row of docs/internals/raft-rules.md, and some of what judges the others. */
 export const MUTANTS: readonly Mutant[] = [...OF_RULES, ...rowMutants(OF_RULES)];

@@ -4,7 +4,7 @@ const AS_ETCD = "packages/node/test/etcd/store.test.ts";
 const LEASES = "packages/node/test/kv/leases.test.ts";
 const WATCHES = "packages/node/test/clients/watch-hub.test.ts";
 
-/** The store's own rules, which are etcd's: docs/protocol.md has them. */
+/** The store's own rules, which are etcd's: docs/reference/protocol.md has them. */
 export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",

@@ -23,7 +23,7 @@ Examples:
   quorate check-history run.ndjson --budget 5m --ignore-positions
 
 A history is a file of lines of JSON: what each client asked for, when, and what it was answered.
-Its format: docs/testing/histories.md
+Its format: docs/internals/testing/histories.md
 
 Exit code 0: linearizable. 8: a violation, with the smallest contradiction that was found.
 1: undecided, because the budget ended first or the history can prove nothing.

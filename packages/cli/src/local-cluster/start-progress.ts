@@ -6,7 +6,7 @@ import type { RunFile } from "./run-file.ts";
 
 /**
  * How far the start of a node is that does not listen yet, as the node reports it:
- * docs/data-directory.md.
+ * docs/reference/data-directory.md.
  */
 export interface StartProgress {
   readonly percent: number;

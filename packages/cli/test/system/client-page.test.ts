@@ -17,10 +17,10 @@ true
 10.0.0.7:9090
 `;
 
-test("docs/client.md: its examples run one after the other, print what they say, and run again", async (context) => {
+test("docs/reference/client.md: its examples run one after the other, print what they say, and run again", async (context) => {
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1");
-  const [beginning = "", ...examples] = programsOf("docs/client.md");
+  const [beginning = "", ...examples] = programsOf("docs/reference/client.md");
   const source = [
     beginning,
     ...examples.map((example) => `{\n${example}}`),

@@ -92,15 +92,15 @@ test("an example also runs when it is piped to node --input-type", () => {
   assert.equal(printed.toString(), PRINTED["configuration.ts"]);
 });
 
-test("docs/embedding.md: a cluster for a test answers, and leaves nothing that keeps a process alive", async (context) => {
-  const [source = ""] = programsOf("docs/embedding.md");
+test("docs/guides/embedding.md: a cluster for a test answers, and leaves nothing that keeps a process alive", async (context) => {
+  const [source = ""] = programsOf("docs/guides/embedding.md");
   const asked = `${source}\nconsole.log((await cluster.client.get("greeting")).found.text());`;
   assert.deepEqual(await runApplication(context, asked, 0), [0, "", "hello\n"]);
 });
 
-test("docs/embedding.md: the members of a service start, stop, and start again on their data", async (context) => {
+test("docs/guides/embedding.md: the members of a service start, stop, and start again on their data", async (context) => {
   const { basePort, stateHome } = await LocalQuorate.prepare(context, 3);
-  const [, source = "", ...others] = programsOf("docs/embedding.md");
+  const [, source = "", ...others] = programsOf("docs/guides/embedding.md");
   assert.deepEqual(others, [], "a new example needs a test");
   const members = ["a", "b", "c"].map((id) =>
     source
@@ -120,16 +120,16 @@ test("docs/embedding.md: the members of a service start, stop, and start again o
   }
 });
 
-test("docs/installing.md: its import finds the library", async (context) => {
-  const source = `${programsOf("docs/installing.md").join("")}console.log(QuorateClient.name !== "");`;
+test("docs/guides/installing.md: its import finds the library", async (context) => {
+  const source = `${programsOf("docs/guides/installing.md").join("")}console.log(QuorateClient.name !== "");`;
   assert.deepEqual(await runApplication(context, source, 0), [0, "", "true\n"]);
 });
 
 test("the manual has no page whose programs no test runs", () => {
   assert.deepEqual(PAGES.filter((page) => programsOf(page).length > 0).toSorted(), [
     "README.md",
-    "docs/client.md",
-    "docs/embedding.md",
-    "docs/installing.md",
+    "docs/guides/embedding.md",
+    "docs/guides/installing.md",
+    "docs/reference/client.md",
   ]);
 });

@@ -17,7 +17,7 @@ const NOT_RUN = /^npm (?:install|pack|run|test)\b|^node_modules\/|\bperf\b/u;
 const LONG_ONLY = /quorate (?:tour|verify|lab run)\b/u;
 const UNTIL_CTRL_C = /quorate (?:watch |lease keep-alive |dash$)/u;
 /** manual-hosts.test.ts plays this page, which needs several hosts. */
-const OPERATING = "docs/operating.md";
+const OPERATING = "docs/guides/operating.md";
 
 const SQLITE = `exec "${process.execPath}" --no-warnings -e '
   const [file, query] = process.argv.slice(1);
@@ -29,27 +29,27 @@ type Prepare = (quorate: LocalQuorate, shell: ManualShell) => unknown;
 /** What a page's prose asks for before its examples. Default: a running cluster of one. */
 const PREPARATIONS: Readonly<Record<string, Prepare>> = {
   "README.md": () => {},
-  "docs/tour.md": () => {},
-  "docs/lab.md": () => {},
-  "docs/testing/verify.md": (quorate) => quorate.up(),
-  "docs/store.md": (quorate, shell) => {
+  "docs/guides/tour.md": () => {},
+  "docs/guides/lab.md": () => {},
+  "docs/internals/testing/verify.md": (quorate) => quorate.up(),
+  "docs/reference/store.md": (quorate, shell) => {
     shell.addProgram("reload", "echo reloaded");
     return quorate.up("-n", "1");
   },
-  "docs/data-directory.md": async (quorate, shell) => {
+  "docs/reference/data-directory.md": async (quorate, shell) => {
     // The tests need nothing but npm, so Node's SQLite runs the queries.
     shell.addProgram("sqlite3", SQLITE);
     await quorate.up("-n", "1");
     await quorate.succeed("stop", "n1");
   },
-  "docs/testing/histories.md": (_, shell) => {
-    const history = blocksOf("docs/testing/histories.md", "json").join("");
+  "docs/internals/testing/histories.md": (_, shell) => {
+    const history = blocksOf("docs/internals/testing/histories.md", "json").join("");
     writeFileSync(join(shell.folder, "run.ndjson"), history);
   },
 };
 
 /** The other pages show process ids, terms and times, which differ with each run. */
-const EXACT_OUTPUT: ReadonlySet<string> = new Set(["docs/store.md"]);
+const EXACT_OUTPUT: ReadonlySet<string> = new Set(["docs/reference/store.md"]);
 
 function adapted(command: string): string {
   // The project is installed and built, and starting the cluster is all that is left of `npm start`.

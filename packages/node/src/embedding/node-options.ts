@@ -22,7 +22,7 @@ export interface NodeOptions {
   readonly join?: boolean;
   /** A state machine of your own, which all members run beside the key-value store. */
   readonly application?: Application;
-  /** Any other setting of the daemon, as in docs/configuration.md: `{ "election-timeout-ms": 600 }`. */
+  /** Any other setting of the daemon, as in docs/reference/configuration.md: `{ "election-timeout-ms": 600 }`. */
   readonly settings?: Readonly<Record<string, unknown>>;
   /**
    * Called once when the node has stopped serving by itself: its application failed, it hit a bug, or

@@ -16,7 +16,7 @@ export interface ClusterOptions {
   readonly application?: () => Application;
   /** Called when a node has stopped serving by itself, as for `startNode`. */
   readonly onFailure?: (error: Error) => void;
-  /** Settings of all nodes, as in docs/configuration.md. */
+  /** Settings of all nodes, as in docs/reference/configuration.md. */
   readonly settings?: Readonly<Record<string, unknown>>;
 }
 

@@ -52,7 +52,7 @@ export interface LeaseView extends Lease {
 }
 
 /**
- * The replicated key-value store, in memory, with the meaning of etcd v3 (docs/store.md). One revision
+ * The replicated key-value store, in memory, with the meaning of etcd v3 (docs/reference/store.md). One revision
  * counts every command that changed a key, and what keys held before can be read until it is compacted.
  *
  * Deterministic (rule: same entries, same state, same results on every node): it reads nothing but

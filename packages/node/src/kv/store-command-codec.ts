@@ -13,7 +13,7 @@ import { leaseIdOf, leaseWords } from "./lease-id.ts";
  * What stands behind the envelope of a command of version 3; integers are big-endian, u64 holds at
  * most 2^53 - 1, a lease's id is 8 bytes:
  *
- *   txn              MessagePack of its steps (docs/protocol.md)
+ *   txn              MessagePack of its steps (docs/reference/protocol.md)
  *   compact          u64 revision
  *   leaseGrant       id | u64 ttl in ms
  *   leaseRevoke      id

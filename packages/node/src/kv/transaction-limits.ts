@@ -29,7 +29,7 @@ export function noCost(): TransactionCost {
   return { keys: 0, deleted: 0, records: 0, recordBytes: 0, stepValues: 0 };
 }
 
-/** The limit of docs/store.md that `cost` exceeds, or null. */
+/** The limit of docs/reference/store.md that `cost` exceeds, or null. */
 export function refuseCost(cost: TransactionCost): StoreRefusal | null {
   const { keys, deleted, records, recordBytes, stepValues } = cost;
   if (keys > TRANSACTION_KEYS_MAX) {

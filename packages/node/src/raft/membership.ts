@@ -72,7 +72,7 @@ export function changeMembers(
 
 /**
  * Gives the history its origin, once and for all: a plain entry that changes no member. Only when
- * every member can read it (docs/decisions/0009-a-history-has-an-origin.md); `founders` are all of
+ * every member can read it (docs/internals/decisions/0009-a-history-has-an-origin.md); `founders` are all of
  * them, each with its data directory.
  */
 export function mintOrigin(state: RaftState, origin: Origin): ChangeResult {

@@ -42,7 +42,7 @@ interface Mismatch {
 
 /**
  * On a leader, writes the new address of a member that has moved into the configuration, where new
- * members, clients and the command find it (docs/decisions/0019-addresses-follow-members.md).
+ * members, clients and the command find it (docs/internals/decisions/0019-addresses-follow-members.md).
  */
 export class AddressKeeper {
   readonly #options: AddressKeeperOptions;

@@ -67,7 +67,7 @@ type Values = (string | number | Uint8Array | null)[];
  * The database of a data directory, in the storage thread: it blocks for each disk write.
  *
  * SQLite runs with `synchronous = NORMAL`, so a commit only writes to the write-ahead log, and
- * the sync that makes it durable is our own: docs/decisions/0002-storage-thread-and-sync.md.
+ * the sync that makes it durable is our own: docs/internals/decisions/0002-storage-thread-and-sync.md.
  */
 export class LogDatabase {
   readonly #path: string;

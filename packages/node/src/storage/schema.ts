@@ -1,4 +1,4 @@
-/** What a new directory has, and the first release reads; see docs/data-directory.md. */
+/** What a new directory has, and the first release reads; see docs/reference/data-directory.md. */
 export const FORMAT_FIRST_RELEASE = 2;
 
 /**

@@ -19,7 +19,7 @@ export const STORAGE_ERROR_CODES = [
   "io",
 ] as const;
 
-/** See docs/troubleshooting.md for what each one means and what helps. */
+/** See docs/guides/troubleshooting.md for what each one means and what helps. */
 export type StorageErrorCode = (typeof STORAGE_ERROR_CODES)[number];
 
 /** What a {@link StorageError} says: "subject verb. remedy". */

@@ -1,5 +1,5 @@
 /*
- * A trace is rows of cells; docs/recording.md lists them. What a busy node does all the time is written as
+ * A trace is rows of cells; docs/guides/recording.md lists them. What a busy node does all the time is written as
  * numbers, so that it allocates nothing and keeps no message alive. What is rare is one cell of JSON.
  */
 import type { LogEntry, RaftMessage } from "@quorate/wire";

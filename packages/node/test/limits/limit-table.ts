@@ -1,4 +1,4 @@
-/* The limits of docs/store.md and docs/protocol.md. The numbers are the manual's, not the code's constants. */
+/* The limits of docs/reference/store.md and docs/reference/protocol.md. The numbers are the manual's, not the code's constants. */
 import type { LinkFault, Operation, RequestErrorCode, Transaction } from "@quorate/wire";
 import { encodeTransaction } from "@quorate/wire";
 import { bytes } from "../kv/store-under-test.ts";

@@ -20,7 +20,7 @@ const statusWith = (...field: readonly (Uint8Array | readonly number[])[]): Uint
 
 const uint32 = (value: number): number[] => [24, 16, 8, 0].map((shift) => (value >>> shift) & 0xff);
 
-/** The limits of docs/protocol.md on a frame's body. */
+/** The limits of docs/reference/protocol.md on a frame's body. */
 const BODY_LIMITS = [
   {
     name: "bytes",

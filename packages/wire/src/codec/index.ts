@@ -78,7 +78,7 @@ export function isClientReply(message: WireMessage): message is ClientReply {
 }
 
 /**
- * The frame of `message`: length prefix and body (docs/protocol.md). The caller owns the bytes
+ * The frame of `message`: length prefix and body (docs/reference/protocol.md). The caller owns the bytes
  * and may keep or change them. Field ranges are not checked here, the receiver checks them;
  * texts for people are cut to their limit.
  *

@@ -1,6 +1,6 @@
 /**
  * Histories of what clients asked for and were answered, and a checker that tells whether a
- * linearizable store can have given these answers. Their format: docs/testing/histories.md.
+ * linearizable store can have given these answers. Their format: docs/internals/testing/histories.md.
  */
 export type * from "./operation.ts";
 export type * from "./verdict.ts";

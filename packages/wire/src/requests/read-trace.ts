@@ -26,7 +26,7 @@ export interface TracePage {
   /** It does not follow the page before: it is the first, or the node has forgotten what lay between. */
   readonly isFresh: boolean;
   readonly hasMore: boolean;
-  /** One line of a recording, in UTF-8 (docs/recording.md). */
+  /** One line of a recording, in UTF-8 (docs/guides/recording.md). */
   readonly line: Uint8Array;
 }
 

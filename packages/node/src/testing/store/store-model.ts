@@ -42,7 +42,7 @@ export interface ModelPoint {
 
 /**
  * What the committed log makes of an etcd store, in the plainest way and with no line of the product's
- * (docs/store.md). It remembers the store behind each entry.
+ * (docs/reference/store.md). It remembers the store behind each entry.
  */
 export class StoreModel {
   readonly #store = new ModelStore();
