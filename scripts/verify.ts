@@ -5,6 +5,7 @@ import { checkRules, writeRules } from "./rules/rules-document.ts";
 import { readOptions } from "./terminal/read-options.ts";
 import { checkCoreWall } from "./verify/core-wall.ts";
 import { checkDocuments } from "./verify/documents.ts";
+import { checkFigures } from "./verify/figures.ts";
 import { checkLeftovers } from "./verify/leftovers.ts";
 
 const HELP = `Usage: npm run verify [-- step ...]
@@ -18,7 +19,8 @@ Checks the sources and writes nothing (the compiler's output in dist/ aside). St
   core-wall  the consensus core can reach no clock, dice, timer, file or socket
   dead-code  knip: exports, files and dependencies that nothing uses
   documents  links and anchors lead somewhere; one title a document; the page of all settings is
-             as the code is; the commands, flags, settings and variables in the manual exist
+             as the code is; the commands, flags, settings and variables in the manual exist;
+             the README's figures are those of the performance page
   rules      docs/internals/raft-rules.md names the tests and the code that keep each rule
   leftovers  notes to oneself and vague file names
 
@@ -45,6 +47,7 @@ const STEPS: Readonly<Record<string, Check>> = {
       await checkDocuments(),
       await checkConfigurationPage(),
       await checkManualNames(),
+      checkFigures(),
     ];
     return faults.filter((fault) => fault !== "").join("\n");
   },

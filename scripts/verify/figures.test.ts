@@ -1,0 +1,41 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { mismatchedFigures } from "./figures.ts";
+
+const README = `With 1,000 clients: 30,400 writes per second, and 83,700 linearizable
+reads per second. Writes resume 30 ms after the leader is killed. A key takes 454 bytes of memory.`;
+
+const PERFORMANCE = `
+| workload               | p99 | per second |
+| ---------------------- | --: | ---------: |
+| put, 1,000 clients     |  60 |     30,400 |
+| stale get, 256 clients |   7 |    102,800 |
+| get, 256 clients       |   8 |     83,700 |
+
+| event                | p50   |
+| -------------------- | ----- |
+| the leader is killed | 30 ms |
+
+| measurement                    | result    |
+| ------------------------------ | --------- |
+| memory per key, with its value | 454 bytes |
+`;
+
+test("figures: equal figures pass, wherever the README wraps its lines", () => {
+  assert.deepEqual(mismatchedFigures(README, PERFORMANCE), []);
+});
+
+test("figures: a figure from another row is reported with both values", () => {
+  assert.deepEqual(mismatchedFigures(README.replace("83,700", "102,800"), PERFORMANCE), [
+    "README.md: claims 102,800 linearizable reads per second, but docs/reference/performance.md has 83,700",
+  ]);
+});
+
+test("figures: rewording either page does not disable the check", () => {
+  assert.deepEqual(mismatchedFigures(README.replace("writes per", "puts per"), PERFORMANCE), [
+    'README.md: no figure for "writes per second"',
+  ]);
+  assert.deepEqual(mismatchedFigures(README, PERFORMANCE.replace("p50", "median")), [
+    'docs/reference/performance.md: no figure for "the leader is killed" in "p50"',
+  ]);
+});
