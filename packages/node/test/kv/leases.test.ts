@@ -24,6 +24,7 @@ function keepAlive(store: StoreUnderTest, atMs: number): KvResult {
   return store.apply({ kind: "leaseKeepAlive", leaseIds: ["1"] }, { atMs });
 }
 
+// Rules: 51
 test("Leases: one ends where the log says so, whatever the time of other commands", () => {
   const store = withLease();
   store.apply({ kind: "put", key: bytes("other"), value: bytes("v") }, { atMs: 2 * TTL_MS });
