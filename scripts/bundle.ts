@@ -37,7 +37,7 @@ const SQLITE_UNUSED = /(?:^|\/)(?:deps|src|binding\.gyp|README\.md|(?:lib|prebui
 const COMMAND = { quorate: "packages/cli/src/main.ts" };
 const DAEMON = {
   daemon: "packages/node/src/main.ts",
-  "storage-thread": "packages/node/src/storage/storage-thread.ts",
+  "storage-thread": "packages/node/src/storage/thread/storage-thread.ts",
 };
 
 /** The simulator and the replay, which the command starts. A daemon loads nothing of them. */

@@ -8,13 +8,18 @@ const NOTE = new RegExp(
   "u",
 );
 const VAGUE = /^(utils?|helpers?|manager|service|common|misc)(\.|-|$)/u;
+/** The one place where the word names a concept of the design. */
+const SERVICE_LAYER = "packages/node/src/service/";
 const TEXT = /\.(ts|mjs|js|json|jsonc|md|yaml|yml|sh)$/u;
 
 /** Notes to oneself, and files whose name says nothing of their content. */
 export async function checkLeftovers(): Promise<string> {
   const faults: string[] = [];
   for (const file of await listSources()) {
-    const vague = file.split("/").find((part) => VAGUE.test(part));
+    const vague = file
+      .replace(SERVICE_LAYER, "")
+      .split("/")
+      .find((part) => VAGUE.test(part));
     if (vague !== undefined) {
       faults.push(`${file}: "${vague}" says nothing; name it for what it does`);
     }

@@ -10,12 +10,12 @@ export type { NodeConfig, RawSettings } from "./config/node-config.ts";
 export { parseNodeConfig } from "./config/node-config.ts";
 export type { LogLevel } from "./config/settings.ts";
 export * from "./embedding/index.ts";
-export { decodeCommand, encodeCommand } from "./kv/command-codec.ts";
-export type { CommandEnvelope, DecodedCommand, KvCommand } from "./kv/kv-command.ts";
-export type { KvResult } from "./kv/kv-result.ts";
+export { decodeCommand, encodeCommand } from "./kv/commands/command-codec.ts";
+export type { CommandEnvelope, DecodedCommand, KvCommand } from "./kv/commands/kv-command.ts";
+export type { KvResult } from "./kv/commands/kv-result.ts";
 export { KvStateMachine } from "./kv/kv-state-machine.ts";
-export type { KvSnapshotErrorCode } from "./kv/snapshot-error.ts";
-export { KvSnapshotError } from "./kv/snapshot-error.ts";
+export type { KvSnapshotErrorCode } from "./kv/snapshot/snapshot-error.ts";
+export { KvSnapshotError } from "./kv/snapshot/snapshot-error.ts";
 export type { Clock, Timer } from "./ports/clock.ts";
 export type { Random } from "./ports/random.ts";
 export type {

@@ -7,7 +7,7 @@ import type { CommandLine } from "./config/command-line.ts";
 import { ConfigError, formatConfigError } from "./config/config-error.ts";
 import { helpText } from "./config/help.ts";
 import type { NodeConfig } from "./config/node-config.ts";
-import { takeOverCollections } from "./kv/dropped-memory.ts";
+import { takeOverCollections } from "./kv/memory/dropped-memory.ts";
 import type { LogFile, StandardOutput } from "./reports/log-file.ts";
 import { createLogger, openDestination } from "./reports/log.ts";
 import { endOnDiskFailure, endOnUnhandled, EXIT, SignalHandler } from "./server/process-end.ts";

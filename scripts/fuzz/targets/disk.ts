@@ -8,7 +8,10 @@ import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { crc32 } from "node:zlib";
 import type { SnapshotPoint } from "../../../packages/node/src/raft/index.ts";
-import { findSnapshots, openSnapshot } from "../../../packages/node/src/storage/find-snapshots.ts";
+import {
+  findSnapshots,
+  openSnapshot,
+} from "../../../packages/node/src/storage/snapshot/find-snapshots.ts";
 import type { SqliteStorage } from "../../../packages/node/src/storage/index.ts";
 import {
   bootstrapDirectory,
@@ -19,9 +22,9 @@ import {
   ContentHash,
   encodeHeader,
   HEADER_BYTES,
-} from "../../../packages/node/src/storage/snapshot-file.ts";
-import { SnapshotDisk } from "../../../packages/node/src/storage/snapshot-disk.ts";
-import { FileSnapshotStore } from "../../../packages/node/src/storage/snapshot-store.ts";
+} from "../../../packages/node/src/storage/snapshot/snapshot-file.ts";
+import { SnapshotDisk } from "../../../packages/node/src/storage/snapshot/snapshot-disk.ts";
+import { FileSnapshotStore } from "../../../packages/node/src/storage/snapshot/snapshot-store.ts";
 import { writeSnapshot } from "../../../packages/node/src/testing/disk/snapshot-suite.ts";
 import { joined } from "../mutations.ts";
 import type { Mutation, Target } from "../target.ts";

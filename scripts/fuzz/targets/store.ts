@@ -2,11 +2,17 @@ import { configurationOf, encodeConfiguration } from "@quorate/wire";
 import { SeededRandom } from "@quorate/node/testing";
 import { isDeepStrictEqual } from "node:util";
 import { crc32 } from "node:zlib";
-import { decodeCommand, encodeCommand } from "../../../packages/node/src/kv/command-codec.ts";
+import {
+  decodeCommand,
+  encodeCommand,
+} from "../../../packages/node/src/kv/commands/command-codec.ts";
 import type { Application } from "../../../packages/node/src/kv/application.ts";
-import type { DecodedCommand, KvCommand } from "../../../packages/node/src/kv/kv-command.ts";
+import type {
+  DecodedCommand,
+  KvCommand,
+} from "../../../packages/node/src/kv/commands/kv-command.ts";
 import { KvStateMachine } from "../../../packages/node/src/kv/kv-state-machine.ts";
-import { KvSnapshotError } from "../../../packages/node/src/kv/snapshot-error.ts";
+import { KvSnapshotError } from "../../../packages/node/src/kv/snapshot/snapshot-error.ts";
 import { joined, replaced } from "../mutations.ts";
 import type { Mutation, Target } from "../target.ts";
 import { hold } from "../target.ts";

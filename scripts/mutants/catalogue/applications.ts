@@ -102,7 +102,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "session-ids-repeat",
-    file: "packages/node/src/clients/write-requests.ts",
+    file: "packages/node/src/service/write-requests.ts",
     find: "{ sessionId: randomId(random) }",
     replace: "{ sessionId: 7 }",
     test: "packages/node/test/system/released-sessions.test.ts",
@@ -110,7 +110,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "node-drops-a-busy-holder",
-    file: "packages/node/src/clients/client-session.ts",
+    file: "packages/node/src/api/native/client-session.ts",
     find: "Math.min(reply.ttlMs, HOLDER_SILENCE_MAX_MS)",
     replace: "0",
     test: LOCKS,
@@ -118,7 +118,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "keep-alive-waits-behind-all-large-writes",
-    file: "packages/node/src/clients/write-window.ts",
+    file: "packages/node/src/service/write-window.ts",
     find: "this.#inFlightBytes + sizeBytes <= this.#windowBytes",
     replace: "true",
     test: LOCKS,
@@ -150,7 +150,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "idle-watch-misses-a-compaction",
-    file: "packages/node/src/clients/watch-hub.ts",
+    file: "packages/node/src/service/watch/watch-hub.ts",
     find: "toldRevision + 1 < compactRevision || ",
     replace: "",
     test: WATCHES,

@@ -5,7 +5,7 @@ export const MISSED_BUG_MUTANTS: readonly Mutant[] = [
   {
     rule: 49,
     name: "lease-clock-misses-a-replaced-tail",
-    file: "packages/node/src/clients/cluster-clock.ts",
+    file: "packages/node/src/maintenance/cluster-clock.ts",
     find: "before.lastLogIndex === after.lastLogIndex && before.lastLogTerm === after.lastLogTerm;",
     replace: "after.lastLogIndex <= before.lastLogIndex;",
     test: "packages/node/test/clients/read-write-requests.test.ts",
@@ -13,7 +13,7 @@ export const MISSED_BUG_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "transaction-overtakes-gathered-puts",
-    file: "packages/node/src/clients/write-requests.ts",
+    file: "packages/node/src/service/write-requests.ts",
     find: "this.#gathered.propose();",
     replace: "",
     test: "packages/node/test/server/shared-entries.test.ts",
@@ -29,7 +29,7 @@ export const MISSED_BUG_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "storage-thread-misses-a-wake-up",
-    file: "packages/node/src/storage/thread-channel.ts",
+    file: "packages/node/src/storage/thread/thread-channel.ts",
     find:
       "      Atomics.store(this.#words, IS_LOOKING, 0);\n" +
       "      if (Atomics.load(this.#words, SENT) !== this.#taken) setImmediate(serve);\n",

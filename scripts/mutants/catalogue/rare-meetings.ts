@@ -18,7 +18,7 @@ export const RARE_MEETING_MUTANTS: readonly Mutant[] = [
   {
     rule: 45,
     name: "reads-join-those-on-their-way",
-    file: "packages/node/src/clients/read-requests.ts",
+    file: "packages/node/src/service/read-requests.ts",
     find:
       "      const asked = this.#asked;\n      this.#asked = [];\n" +
       "      driver.readIndex((outcome) => {\n",
@@ -38,7 +38,7 @@ export const RARE_MEETING_MUTANTS: readonly Mutant[] = [
   {
     rule: 60,
     name: "starts-are-not-counted",
-    file: "packages/node/src/storage/log-database.ts",
+    file: "packages/node/src/storage/log/log-database.ts",
     find: "found.bootNumber + 1",
     replace: "found.bootNumber",
     test: TEST,

@@ -12,7 +12,7 @@ export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
   {
     rule: 40,
     name: "snapshot-without-sessions",
-    file: "packages/node/src/kv/kv-snapshot.ts",
+    file: "packages/node/src/kv/snapshot/kv-snapshot.ts",
     find: "writeSession(block, next.value);",
     replace: "",
   },
@@ -40,7 +40,7 @@ export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
   {
     rule: 44,
     name: "snapshot-of-no-moment",
-    file: "packages/node/src/kv/kv-snapshot.ts",
+    file: "packages/node/src/kv/snapshot/kv-snapshot.ts",
     find: "this.#moment = { revision, sub: Infinity };",
     replace: "this.#moment = { revision: Infinity, sub: Infinity };",
   },
@@ -75,7 +75,7 @@ export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
   {
     rule: 49,
     name: "sessions-live-by-any-clock",
-    file: "packages/node/src/clients/cluster-clock.ts",
+    file: "packages/node/src/maintenance/cluster-clock.ts",
     find: "Math.max(this.#lastTimeMs, appliedMs, timeMs)",
     replace: "timeMs",
   },

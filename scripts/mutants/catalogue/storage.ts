@@ -5,14 +5,14 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     rule: 54,
     name: "full-disk-takes-writes",
-    file: "packages/node/src/clients/request-router.ts",
+    file: "packages/node/src/service/request-router.ts",
     find: 'state === "ok" ||',
     replace: "true ||",
   },
   {
     rule: 55,
     name: "sync-is-skipped",
-    file: "packages/node/src/storage/wal-file.ts",
+    file: "packages/node/src/storage/log/wal-file.ts",
     find: "fs.fdatasyncSync(this.#descriptor);",
     replace: "",
   },
@@ -26,7 +26,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     rule: 57,
     name: "new-folder-is-not-synced",
-    file: "packages/node/src/storage/bootstrap-directory.ts",
+    file: "packages/node/src/storage/directory/bootstrap-directory.ts",
     find: "  syncDirectory(directory);",
     replace: "",
   },
@@ -47,7 +47,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     rule: 60,
     name: "two-processes-in-one-directory",
-    file: "packages/node/src/storage/log-database.ts",
+    file: "packages/node/src/storage/log/log-database.ts",
     find: 'database.pragma("locking_mode = EXCLUSIVE");',
     replace: "",
   },

@@ -25,7 +25,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "compaction-takes-the-newest-version",
-    file: "packages/node/src/kv/version-store.ts",
+    file: "packages/node/src/kv/mvcc/version-store.ts",
     find: "if (!this.#versions.isDeletion(version)) return;\n    const slot",
     replace: "const slot",
     test: AS_ETCD,
@@ -33,7 +33,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "compacted-history-is-read",
-    file: "packages/node/src/kv/revision-check.ts",
+    file: "packages/node/src/kv/mvcc/revision-check.ts",
     find: "revision >= versions.compactRevision",
     replace: "true",
     test: AS_ETCD,
@@ -65,7 +65,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "new-leader-knows-what-it-applied-only",
-    file: "packages/node/src/clients/cluster-clock.ts",
+    file: "packages/node/src/maintenance/cluster-clock.ts",
     find: "const waitingMs = this.#waitingTimeMs();",
     replace: "const waitingMs = null;",
     test: "packages/node/test/sim/leases.test.ts",
@@ -73,7 +73,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "watch-goes-back-at-a-node-that-lags",
-    file: "packages/node/src/clients/watch-hub.ts",
+    file: "packages/node/src/service/watch/watch-hub.ts",
     find: "Math.max(revision, minRevision) + 1",
     replace: "revision + 1",
     test: WATCHES,
@@ -81,7 +81,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "watch-tears-a-revision",
-    file: "packages/node/src/clients/watch-hub.ts",
+    file: "packages/node/src/service/watch/watch-hub.ts",
     find: "const isPart = lastRevision === revision || watcher.partRevision === revision;",
     replace: "const isPart = false;",
     test: WATCHES,
@@ -97,7 +97,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "answers-of-a-shared-entry-are-mixed-up",
-    file: "packages/node/src/clients/gathered-changes.ts",
+    file: "packages/node/src/service/gathered-changes.ts",
     find: "const result = results[at];",
     replace: "const result = results[0];",
     test: "packages/node/test/clients/gathered-changes.test.ts",
@@ -105,7 +105,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "snapshot-loses-sessions-of-a-shared-entry",
-    file: "packages/node/src/kv/kv-snapshot.ts",
+    file: "packages/node/src/kv/snapshot/kv-snapshot.ts",
     find: "lastActiveIndex < this.#sessionsDoneBelow || this.#written.has(id)",
     replace: "lastActiveIndex <= this.#sessionsDoneBelow",
     test: "packages/node/test/kv/kv-snapshot.test.ts",

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import type { NodeId } from "@quorate/wire";
 import { systemStack } from "@quorate/wire/net";
-import { MemberProbe } from "../clients/member-probe.ts";
+import { MemberProbe } from "../membership/member-probe.ts";
 import type { NodeConfig } from "../config/node-config.ts";
 import type { PeerRefusal } from "../server/assembly-options.ts";
 import { StorageError } from "../storage/index.ts";

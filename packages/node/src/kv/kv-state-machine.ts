@@ -12,9 +12,9 @@ import type { StateMachine, StateRestorer, StateSnapshot } from "../ports/state-
 import { assert } from "../raft/index.ts";
 import { ApplicationError } from "./application-error.ts";
 import type { Application } from "./application.ts";
-import type { ChangeLog } from "./change-log.ts";
-import { decodeCommand } from "./command-codec.ts";
-import { noteDropped } from "./dropped-memory.ts";
+import type { ChangeLog } from "./mvcc/change-log.ts";
+import { decodeCommand } from "./commands/command-codec.ts";
+import { noteDropped } from "./memory/dropped-memory.ts";
 import { HostedApplication, shortHash } from "./hosted-application.ts";
 import type {
   CommandEnvelope,
@@ -22,21 +22,21 @@ import type {
   SessionCommand,
   StateCheck,
   StoreChange,
-} from "./kv-command.ts";
-import { KvRestorer } from "./kv-restorer.ts";
-import type { ChangeResult, KvResult, StoreRefusal } from "./kv-result.ts";
-import { KvSnapshot } from "./kv-snapshot.ts";
+} from "./commands/kv-command.ts";
+import { KvRestorer } from "./snapshot/kv-restorer.ts";
+import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.ts";
+import { KvSnapshot } from "./snapshot/kv-snapshot.ts";
 import type { StoreLevel } from "./kv-state.ts";
 import { KvState } from "./kv-state.ts";
 import type { Lease } from "./lease-table.ts";
-import type { SelectedPart } from "./range-reader.ts";
-import { selectPart } from "./range-reader.ts";
-import { refuseRevision } from "./revision-check.ts";
+import type { SelectedPart } from "./mvcc/range-reader.ts";
+import { selectPart } from "./mvcc/range-reader.ts";
+import { refuseRevision } from "./mvcc/revision-check.ts";
 import type { Moment } from "./session-table.ts";
 import { OUTSTANDING_MAX } from "./session-table.ts";
-import { KvSnapshotError } from "./snapshot-error.ts";
+import { KvSnapshotError } from "./snapshot/snapshot-error.ts";
 import { changeStore, repeatAnswer } from "./store-change.ts";
-import { NONE } from "./version-table.ts";
+import { NONE } from "./mvcc/version-table.ts";
 
 /** Changes with the way that the hash of a state is made: only equal ones can be compared. */
 const HASH_VERSION = 1;

@@ -4,10 +4,10 @@ import { leaseIdOf } from "./lease-id.ts";
 import { LeaseTable } from "./lease-table.ts";
 import { SessionTable } from "./session-table.ts";
 import { StateHash } from "./state-hash.ts";
-import type { VersionRestorer } from "./version-restorer.ts";
-import type { Change, Moment } from "./version-store.ts";
-import { VersionStore } from "./version-store.ts";
-import { NONE } from "./version-table.ts";
+import type { VersionRestorer } from "./mvcc/version-restorer.ts";
+import type { Change, Moment } from "./mvcc/version-store.ts";
+import { VersionStore } from "./mvcc/version-store.ts";
+import { NONE } from "./mvcc/version-table.ts";
 
 /**
  * The commands that the state accepts. 1: single keys and sessions. 2: etcd's data model. 3: epochs and

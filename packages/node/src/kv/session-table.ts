@@ -1,6 +1,6 @@
 import type { LogIndex, RequestErrorCode, Term } from "@quorate/wire";
 import { SequenceMap } from "@quorate/wire";
-import type { ChangeResult } from "./kv-result.ts";
+import type { ChangeResult } from "./commands/kv-result.ts";
 import type { HashSums, StateHash } from "./state-hash.ts";
 
 /** Most sessions at a time: a new one ends the one that was idle for longest. */

@@ -1,13 +1,13 @@
 import type { EntryId, LogEntry, Transaction } from "@quorate/wire";
 import { checksumOfEnd } from "@quorate/wire";
-import type { KeyChange, StoreChange } from "./kv-command.ts";
-import type { ChangeResult, KvResult, StoreRefusal } from "./kv-result.ts";
+import type { KeyChange, StoreChange } from "./commands/kv-command.ts";
+import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.ts";
 import type { KvState } from "./kv-state.ts";
 import { LEASE_TTL_MAX_MS, LEASE_TTL_MIN_MS, LEASES_MAX } from "./lease-table.ts";
-import { compacted, refuseRevision } from "./revision-check.ts";
+import { compacted, refuseRevision } from "./mvcc/revision-check.ts";
 import { refuseTransaction } from "./transaction-check.ts";
 import { TransactionRun } from "./transaction-run.ts";
-import { NONE } from "./version-table.ts";
+import { NONE } from "./mvcc/version-table.ts";
 
 /** What a change did: for its session to keep, and for the client that waits. */
 export interface Changed {

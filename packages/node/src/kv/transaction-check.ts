@@ -1,11 +1,11 @@
 import type { KeyRange, Operation, Transaction } from "@quorate/wire";
 import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
-import { compareBytes } from "./compare-bytes.ts";
-import { keyHash } from "./key-hash.ts";
-import type { HashSeed } from "./key-hash.ts";
-import { endOf, isInRange, isOneKey } from "./key-range.ts";
-import type { StoreRefusal } from "./kv-result.ts";
-import { isKeySize, isValueSize } from "./kv-command.ts";
+import { compareBytes } from "./mvcc/compare-bytes.ts";
+import { keyHash } from "./mvcc/key-hash.ts";
+import type { HashSeed } from "./mvcc/key-hash.ts";
+import { endOf, isInRange, isOneKey } from "./mvcc/key-range.ts";
+import type { StoreRefusal } from "./commands/kv-result.ts";
+import { isKeySize, isValueSize } from "./commands/kv-command.ts";
 
 /** Most compares and operations of a transaction, counted along each way into nested ones. */
 const OPERATIONS_MAX = 128;

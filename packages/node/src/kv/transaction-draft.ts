@@ -1,11 +1,11 @@
 import type { KeyRange, KeyRecord, LeaseId, PutOperation } from "@quorate/wire";
-import { compareBytes } from "./compare-bytes.ts";
-import { isInRange, visitRange, type VersionVisitor } from "./key-range.ts";
+import { compareBytes } from "./mvcc/compare-bytes.ts";
+import { isInRange, visitRange, type VersionVisitor } from "./mvcc/key-range.ts";
 import type { KvState } from "./kv-state.ts";
 import { leaseIdOf } from "./lease-id.ts";
-import type { RangeSource, RecordRevisions } from "./range-reader.ts";
-import type { Moment, VersionStore } from "./version-store.ts";
-import { NONE } from "./version-table.ts";
+import type { RangeSource, RecordRevisions } from "./mvcc/range-reader.ts";
+import type { Moment, VersionStore } from "./mvcc/version-store.ts";
+import { NONE } from "./mvcc/version-table.ts";
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 

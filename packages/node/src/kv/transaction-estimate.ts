@@ -5,10 +5,10 @@
  * depend on exactly these verdicts.
  */
 import type { Operation } from "@quorate/wire";
-import { visitRange } from "./key-range.ts";
-import type { StoreRefusal } from "./kv-result.ts";
+import { visitRange } from "./mvcc/key-range.ts";
+import type { StoreRefusal } from "./commands/kv-result.ts";
 import { noCost, refuseCost } from "./transaction-limits.ts";
-import type { VersionStore } from "./version-store.ts";
+import type { VersionStore } from "./mvcc/version-store.ts";
 
 /** @param start the store's revision, and the keys that the conditions have scanned. */
 export function refuseByEstimate(

@@ -1,5 +1,5 @@
 import { BODY_VALUES_MAX, FRAME_BODY_MAX_BYTES } from "@quorate/wire";
-import type { StoreRefusal } from "./kv-result.ts";
+import type { StoreRefusal } from "./commands/kv-result.ts";
 
 /** What a transaction costs. Every member applies it in one turn of the loop, and the reply is one frame. */
 export interface TransactionCost {

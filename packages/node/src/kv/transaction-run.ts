@@ -9,19 +9,19 @@ import type {
   Transaction,
   TransactionAnswer,
 } from "@quorate/wire";
-import { visitRange, type VersionVisitor } from "./key-range.ts";
-import type { StoreRefusal } from "./kv-result.ts";
+import { visitRange, type VersionVisitor } from "./mvcc/key-range.ts";
+import type { StoreRefusal } from "./commands/kv-result.ts";
 import type { KvState } from "./kv-state.ts";
 import { leaseIdOf, leaseNumber } from "./lease-id.ts";
 import { LEASE_KEYS_MAX } from "./lease-table.ts";
-import { selectAll } from "./range-reader.ts";
-import { refuseRevision } from "./revision-check.ts";
+import { selectAll } from "./mvcc/range-reader.ts";
+import { refuseRevision } from "./mvcc/revision-check.ts";
 import { TransactionDraft } from "./transaction-draft.ts";
 import { refuseByEstimate } from "./transaction-estimate.ts";
 import { exceedsFrame, noCost, refuseCost } from "./transaction-limits.ts";
 import { STEP_VALUES, TRANSACTION_KEYS_MAX } from "./transaction-limits.ts";
-import type { VersionStore } from "./version-store.ts";
-import { NONE } from "./version-table.ts";
+import type { VersionStore } from "./mvcc/version-store.ts";
+import { NONE } from "./mvcc/version-table.ts";
 
 type Step = Exclude<Operation, { kind: "txn" }>;
 

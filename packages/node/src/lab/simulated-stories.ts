@@ -1,5 +1,5 @@
 import type { DescribedEntry, NodeId, NodeStatus } from "@quorate/wire";
-import { encodeCommand } from "../kv/command-codec.ts";
+import { encodeCommand } from "../kv/commands/command-codec.ts";
 import { RaftCore } from "../raft/index.ts";
 import { describeEntry } from "../reports/entry-text.ts";
 import {

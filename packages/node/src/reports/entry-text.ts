@@ -1,8 +1,8 @@
 import type { DescribedEntry, LogEntry, Operation } from "@quorate/wire";
 import { decodeConfiguration } from "@quorate/wire";
 import { textOfBytes, visibleText } from "@quorate/wire/text";
-import { decodeCommand } from "../kv/command-codec.ts";
-import type { DecodedCommand, KeyChange } from "../kv/kv-command.ts";
+import { decodeCommand } from "../kv/commands/command-codec.ts";
+import type { DecodedCommand, KeyChange } from "../kv/commands/kv-command.ts";
 import { memberText } from "./member-events.ts";
 
 const SHOWN_MAX_BYTES = 40;

@@ -1,7 +1,7 @@
 import * as fs from "node:fs";
 import { dirname } from "node:path";
 import type { DestinationStream } from "pino";
-import { makeFolders } from "../storage/make-folders.ts";
+import { makeFolders } from "../storage/directory/make-folders.ts";
 
 /** As much of a beginning or an end tells one part of a log from another: each line has its time. */
 const MARK_BYTES = 256;

@@ -1,5 +1,5 @@
 import type { LogEntry, NodeId } from "@quorate/wire";
-import type { KvResult } from "../kv/kv-result.ts";
+import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { EventDraft } from "./event-text.ts";
 

@@ -1,5 +1,5 @@
 import type { LogEntry, NodeEvent, NodeId, NodeStatus } from "@quorate/wire";
-import type { KvResult } from "../kv/kv-result.ts";
+import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { PersistBatch, RaftView } from "../raft/index.ts";
 import type { SnapshotName } from "../ports/snapshot-store.ts";

@@ -3,7 +3,7 @@ import type { NetworkStack } from "@quorate/wire/net";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import type { CreateCore } from "../driver/raft-driver.ts";
 import type { Endings } from "../faults/aimed-faults.ts";
-import type { KvResult } from "../kv/kv-result.ts";
+import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
 import type { Clock } from "../ports/clock.ts";

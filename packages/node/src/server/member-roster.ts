@@ -1,18 +1,18 @@
 import type { NodeId } from "@quorate/wire";
-import { MemberProbe } from "../clients/member-probe.ts";
-import { Membership } from "../clients/membership.ts";
+import { MemberProbe } from "../membership/member-probe.ts";
+import { Membership } from "../membership/membership.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
-import type { KvResult } from "../kv/kv-result.ts";
+import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { RaftView } from "../raft/index.ts";
 import { LagWatch } from "../reports/lag-watch.ts";
 import type { Telemetry } from "../reports/telemetry.ts";
 import type { PeerStart } from "../transport/peer-admission.ts";
 import type { TcpTransport } from "../transport/tcp-transport.ts";
-import { AddressKeeper } from "./address-keeper.ts";
+import { AddressKeeper } from "../membership/address-keeper.ts";
 import type { NodeAssemblyOptions } from "./assembly-options.ts";
-import { addressIn } from "./member-watch.ts";
-import { knownMembersOf } from "./node-hello.ts";
-import { askWithOrigin } from "./origin-check.ts";
+import { addressIn } from "../membership/member-watch.ts";
+import { knownMembersOf } from "../membership/node-hello.ts";
+import { askWithOrigin } from "../membership/origin-check.ts";
 
 /** The parts of the node that are used. `driver` is not read before the first step. */
 interface NodeParts {

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import type { Configuration, LogIndex, NodeId } from "@quorate/wire";
+import type { LogIndex } from "@quorate/wire";
 import { SOFTWARE_VERSION } from "@quorate/wire";
 import type { NodeConfig } from "../config/node-config.ts";
 import type { Storage } from "../ports/storage.ts";
@@ -42,10 +42,4 @@ export function raftConfigOf(config: NodeConfig): RaftConfig {
 /** Last entry that the disk held when it was opened. */
 export function lastIndexOf({ recovered }: Pick<Storage, "recovered">): LogIndex {
   return recovered.entries.at(-1)?.index ?? recovered.snapshot.lastIncludedIndex;
-}
-
-/** Everybody in a configuration: voters of both sides of a change, and learners. */
-export function membersOf(configuration: Configuration): Set<NodeId> {
-  const { voters, votersOutgoing, learners } = configuration;
-  return new Set([...voters, ...votersOutgoing, ...learners]);
 }

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import type { KvSnapshotError } from "../kv/snapshot-error.ts";
+import type { KvSnapshotError } from "../kv/snapshot/snapshot-error.ts";
 import { damaged, SNAPSHOTS_FOLDER, StorageError } from "../storage/index.ts";
 
 /** A snapshot that is whole on the disk, and that the state machine does not take. */

@@ -1,15 +1,19 @@
-export type { BootstrapOptions } from "./bootstrap-directory.ts";
-export { bootstrapDirectory } from "./bootstrap-directory.ts";
-export { isBootstrapped } from "./check-directory.ts";
-export type { LockHolder, LockState } from "./directory-lock.ts";
-export { readLock } from "./directory-lock.ts";
+export type { BootstrapOptions } from "./directory/bootstrap-directory.ts";
+export { bootstrapDirectory } from "./directory/bootstrap-directory.ts";
+export { isBootstrapped } from "./directory/check-directory.ts";
+export type { LockHolder, LockState } from "./directory/directory-lock.ts";
+export { readLock } from "./directory/directory-lock.ts";
 export type { DirectoryListener, OpenStorageOptions } from "./open-storage.ts";
 export { openStorage } from "./open-storage.ts";
-export { SNAPSHOTS_FOLDER } from "./schema.ts";
-export type { FileSnapshotStore } from "./snapshot-store.ts";
+export { SNAPSHOTS_FOLDER } from "./log/schema.ts";
+export type { FileSnapshotStore } from "./snapshot/snapshot-store.ts";
 export { shortageOf } from "./shortage.ts";
 export type { Shortage } from "./shortage.ts";
 export type { SqliteStorage } from "./sqlite-storage.ts";
 export type { StorageErrorCode } from "./storage-error.ts";
 export { damaged, STORAGE_ERROR_CODES, StorageError } from "./storage-error.ts";
-export type { DirectoryIdentity, ExpectedIdentity, PeerIdentity } from "./thread-messages.ts";
+export type {
+  DirectoryIdentity,
+  ExpectedIdentity,
+  PeerIdentity,
+} from "./thread/thread-messages.ts";

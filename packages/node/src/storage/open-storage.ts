@@ -5,17 +5,21 @@ import { decodeKeptEntries, markLasting } from "@quorate/wire";
 import type { LogEntry } from "@quorate/wire";
 
 import type { SnapshotPoint } from "../raft/index.ts";
-import { removeUnfinishedBootstraps } from "./bootstrap-directory.ts";
-import { checkDirectory } from "./check-directory.ts";
-import { DirectoryLock, lockedError } from "./directory-lock.ts";
-import { findSnapshots } from "./find-snapshots.ts";
-import { OpeningSnapshot } from "./opening-snapshot.ts";
-import { DATABASE_FILE, SNAPSHOTS_FOLDER } from "./schema.ts";
+import { removeUnfinishedBootstraps } from "./directory/bootstrap-directory.ts";
+import { checkDirectory } from "./directory/check-directory.ts";
+import { DirectoryLock, lockedError } from "./directory/directory-lock.ts";
+import { findSnapshots } from "./snapshot/find-snapshots.ts";
+import { OpeningSnapshot } from "./snapshot/opening-snapshot.ts";
+import { DATABASE_FILE, SNAPSHOTS_FOLDER } from "./log/schema.ts";
 import { SqliteStorage } from "./sqlite-storage.ts";
 import type { OpenedDirectory } from "./sqlite-storage.ts";
 import { fromErrorRecord, StorageError } from "./storage-error.ts";
-import { channelMemory } from "./thread-channel.ts";
-import type { ExpectedIdentity, StorageReport, StorageThreadOptions } from "./thread-messages.ts";
+import { channelMemory } from "./thread/thread-channel.ts";
+import type {
+  ExpectedIdentity,
+  StorageReport,
+  StorageThreadOptions,
+} from "./thread/thread-messages.ts";
 
 export interface OpenStorageOptions {
   readonly directory: string;

@@ -5,16 +5,16 @@ import type { NodeId } from "@quorate/wire";
 import type { Storage } from "../ports/storage.ts";
 import { assert } from "../raft/index.ts";
 import type { PersistBatch, RecoveredState } from "../raft/index.ts";
-import { BatchOrder } from "./batch-order.ts";
-import type { DirectoryLock } from "./directory-lock.ts";
-import { SnapshotDisk } from "./snapshot-disk.ts";
-import { FileSnapshotStore } from "./snapshot-store.ts";
-import type { FoundSnapshots } from "./snapshot-store.ts";
+import { BatchOrder } from "./log/batch-order.ts";
+import type { DirectoryLock } from "./directory/directory-lock.ts";
+import { SnapshotDisk } from "./snapshot/snapshot-disk.ts";
+import { FileSnapshotStore } from "./snapshot/snapshot-store.ts";
+import type { FoundSnapshots } from "./snapshot/snapshot-store.ts";
 import type { Shortage } from "./shortage.ts";
-import { FORMAT_FIRST_RELEASE } from "./schema.ts";
+import { FORMAT_FIRST_RELEASE } from "./log/schema.ts";
 import { fromErrorRecord } from "./storage-error.ts";
-import { RequestSender } from "./thread-channel.ts";
-import type { DirectoryIdentity, PeerIdentity, StorageReport } from "./thread-messages.ts";
+import { RequestSender } from "./thread/thread-channel.ts";
+import type { DirectoryIdentity, PeerIdentity, StorageReport } from "./thread/thread-messages.ts";
 
 interface Waiting {
   readonly ticket: number;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AnswerQueue } from "../../src/clients/answer-queue.ts";
-import { AnswerTurns, TURN_BYTES } from "../../src/clients/answer-turns.ts";
-import { UnreadAnswers } from "../../src/clients/unread-answers.ts";
+import { AnswerQueue } from "../../src/api/native/answer-queue.ts";
+import { AnswerTurns, TURN_BYTES } from "../../src/api/native/answer-turns.ts";
+import { UnreadAnswers } from "../../src/api/native/unread-answers.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
 const VALUE_BYTES = 1_000_000;

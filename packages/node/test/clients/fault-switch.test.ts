@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LinkFault } from "@quorate/wire";
-import { FaultSwitch } from "../../src/clients/fault-switch.ts";
+import { FaultSwitch } from "../../src/faults/fault-switch.ts";
 import { silentLogger } from "../../src/reports/log.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { Machine } from "../server/sim-machine.ts";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClientReply, ClientRequest, Role, StorageState } from "@quorate/wire";
-import { encodeCommand } from "../../src/kv/command-codec.ts";
+import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import type { AnsweredRequest, RouterOptions } from "../../src/clients/request-router.ts";
-import { RequestRouter } from "../../src/clients/request-router.ts";
+import type { AnsweredRequest, RouterOptions } from "../../src/service/request-router.ts";
+import { RequestRouter } from "../../src/service/request-router.ts";
 import { shortageOf } from "../../src/storage/index.ts";
 import { viewOf } from "../testing/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ClusterClock } from "../../src/clients/cluster-clock.ts";
-import { GatheredChanges } from "../../src/clients/gathered-changes.ts";
+import { ClusterClock } from "../../src/maintenance/cluster-clock.ts";
+import { GatheredChanges } from "../../src/service/gathered-changes.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
-import { decodeCommand } from "../../src/kv/command-codec.ts";
-import type { CommandEnvelope, KeyChange } from "../../src/kv/kv-command.ts";
-import type { KvResult } from "../../src/kv/kv-result.ts";
+import { decodeCommand } from "../../src/kv/commands/command-codec.ts";
+import type { CommandEnvelope, KeyChange } from "../../src/kv/commands/kv-command.ts";
+import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { viewOf } from "../testing/checkers/view-of.ts";
 

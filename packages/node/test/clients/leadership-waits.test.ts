@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEADERSHIP_WAIT_MAX_MS, LeadershipWaits } from "../../src/clients/leadership-waits.ts";
+import { LEADERSHIP_WAIT_MAX_MS, LeadershipWaits } from "../../src/service/leadership-waits.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
 function waiting() {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { NewPlace } from "../../src/clients/member-plan.ts";
-import { judgePlace } from "../../src/clients/member-place.ts";
-import type { ProbeAnswer } from "../../src/clients/member-probe.ts";
+import type { NewPlace } from "../../src/membership/member-plan.ts";
+import { judgePlace } from "../../src/membership/member-place.ts";
+import type { ProbeAnswer } from "../../src/membership/member-probe.ts";
 import { clientHello } from "../server/raw-client.ts";
 
 const PLACE: NewPlace = { id: "n2", address: "b:1", isNewcomer: false, takenBy: null };

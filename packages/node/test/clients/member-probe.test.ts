@@ -4,7 +4,7 @@ import type { TestContext } from "node:test";
 import { test } from "node:test";
 import type { Hello, HelloRefused } from "@quorate/wire";
 import { listen, systemStack } from "@quorate/wire/net";
-import { MemberProbe } from "../../src/clients/member-probe.ts";
+import { MemberProbe } from "../../src/membership/member-probe.ts";
 import { freePorts } from "../harness/free-ports.ts";
 import { clientHello } from "../server/raw-client.ts";
 

@@ -4,9 +4,9 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { ChangeMembersRequest, Configuration, MembersChange } from "@quorate/wire";
 import type { ConfigurationTarget, PeerView, RaftView } from "../../src/raft/index.ts";
 import type { ChangeOutcome } from "../../src/driver/driver-outcomes.ts";
-import type { ProbeAnswer } from "../../src/clients/member-probe.ts";
-import type { MembersOutcome } from "../../src/clients/membership.ts";
-import { Membership } from "../../src/clients/membership.ts";
+import type { ProbeAnswer } from "../../src/membership/member-probe.ts";
+import type { MembersOutcome } from "../../src/membership/membership.ts";
+import { Membership } from "../../src/membership/membership.ts";
 
 const MEMBERS: Configuration = {
   voters: ["n1", "n2", "n3"],

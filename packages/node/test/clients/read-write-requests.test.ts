@@ -8,16 +8,16 @@ import type {
   Role,
   SessionOperation,
 } from "@quorate/wire";
-import { encodeCommand } from "../../src/kv/command-codec.ts";
+import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { RaftView } from "../../src/raft/index.ts";
-import { ClusterClock } from "../../src/clients/cluster-clock.ts";
-import { describeMissingWrite } from "../../src/clients/missing-writes.ts";
-import { describeQuorum } from "../../src/clients/quorum-arithmetic.ts";
-import { ReadFreshness, UNKNOWN_AGE_MS } from "../../src/clients/read-freshness.ts";
-import { ReadRequests } from "../../src/clients/read-requests.ts";
-import type { Refusal } from "../../src/clients/refusal.ts";
-import { WriteRequests } from "../../src/clients/write-requests.ts";
+import { ClusterClock } from "../../src/maintenance/cluster-clock.ts";
+import { describeMissingWrite } from "../../src/service/missing-writes.ts";
+import { describeQuorum } from "../../src/membership/quorum-arithmetic.ts";
+import { ReadFreshness, UNKNOWN_AGE_MS } from "../../src/service/read-freshness.ts";
+import { ReadRequests } from "../../src/service/read-requests.ts";
+import type { Refusal } from "../../src/service/refusal.ts";
+import { WriteRequests } from "../../src/service/write-requests.ts";
 import { peerOf, viewOf } from "../testing/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { LabRequests } from "../../src/clients/lab-requests.ts";
+import { LabRequests } from "../../src/service/lab-requests.ts";
 import { systemClock } from "../../src/server/system-clock.ts";
 
 /** For routers of tests that look into no node. */

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { WatchRequest } from "@quorate/wire";
-import type { Watcher, WatchMessage } from "../../src/clients/watch-hub.ts";
-import { WatchHub } from "../../src/clients/watch-hub.ts";
+import type { Watcher, WatchMessage } from "../../src/service/watch/watch-hub.ts";
+import { WatchHub } from "../../src/service/watch/watch-hub.ts";
 import { bytes, readAll, restoreInto, StoreUnderTest } from "../kv/store-under-test.ts";
 import { SimClock } from "../server/sim-clock.ts";
 

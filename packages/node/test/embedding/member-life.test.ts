@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { DATABASE_FILE, UNFINISHED_SUFFIX } from "../../src/storage/schema.ts";
+import { DATABASE_FILE, UNFINISHED_SUFFIX } from "../../src/storage/log/schema.ts";
 import { until } from "../harness/eventually.ts";
 import {
   assertCounts,

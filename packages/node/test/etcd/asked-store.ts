@@ -1,5 +1,5 @@
 import type { LeaseId, RequestErrorCode } from "@quorate/wire";
-import type { KvCommand } from "../../src/kv/kv-command.ts";
+import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { plain } from "../../src/testing/checkers/store-checker.ts";
 import type { ByteText } from "../../src/testing/store/model-store.ts";
 import type { ModelTransactionAnswer } from "../../src/testing/store/model-transaction.ts";

@@ -1,4 +1,4 @@
-import type { KvCommand } from "../../src/kv/kv-command.ts";
+import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { isIn } from "../../src/testing/store/model-store.ts";
 import type { ModelTransactionAnswer } from "../../src/testing/store/model-transaction.ts";
 import type { AskedAnswer, AskedStore } from "./asked-store.ts";

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogEntry } from "@quorate/wire";
 import type { Application } from "../../src/kv/application.ts";
-import { encodeCommand } from "../../src/kv/command-codec.ts";
+import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { HostedApplication } from "../../src/kv/hosted-application.ts";
-import type { KvCommand } from "../../src/kv/kv-command.ts";
+import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { KvSnapshotError } from "../../src/kv/snapshot-error.ts";
+import { KvSnapshotError } from "../../src/kv/snapshot/snapshot-error.ts";
 import { bytes, readAll, restoreInto, StoreUnderTest } from "./store-under-test.ts";
 
 /** Its state is all that it was told. */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decodeKeptEntries, encodeEntries, markLasting } from "@quorate/wire";
 import type { LogEntry } from "@quorate/wire";
-import { encodeCommand } from "../../src/kv/command-codec.ts";
+import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { bytes, readAll } from "./store-under-test.ts";
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ChangeLog } from "../../src/kv/change-log.ts";
-import { pushInOrder } from "../../src/kv/change-order.ts";
-import { NONE, VersionTable } from "../../src/kv/version-table.ts";
+import { ChangeLog } from "../../src/kv/mvcc/change-log.ts";
+import { pushInOrder } from "../../src/kv/mvcc/change-order.ts";
+import { NONE, VersionTable } from "../../src/kv/mvcc/version-table.ts";
 
 type Changes = readonly (readonly [revision: number, sub: number])[];
 

@@ -3,8 +3,8 @@ import { test } from "node:test";
 import type { SessionOperation } from "@quorate/wire";
 import { ENTRY_DATA_MAX_BYTES, KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
 import fc from "fast-check";
-import { decodeCommand, encodeCommand } from "../../src/kv/command-codec.ts";
-import type { CommandEnvelope, KvCommand } from "../../src/kv/kv-command.ts";
+import { decodeCommand, encodeCommand } from "../../src/kv/commands/command-codec.ts";
+import type { CommandEnvelope, KvCommand } from "../../src/kv/commands/kv-command.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const hex = (data: Uint8Array): string => Buffer.from(data).toString("hex");

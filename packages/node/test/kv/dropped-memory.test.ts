@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 
-const MODULE = new URL("../../src/kv/dropped-memory.ts", import.meta.url).href;
+const MODULE = new URL("../../src/kv/memory/dropped-memory.ts", import.meta.url).href;
 
 test("noteDropped: a process that allocates nothing still gives the memory back, each time", () => {
   const program = `

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { keyHash } from "../../src/kv/key-hash.ts";
-import { KeyIndex } from "../../src/kv/key-index.ts";
+import { keyHash } from "../../src/kv/mvcc/key-hash.ts";
+import { KeyIndex } from "../../src/kv/mvcc/key-index.ts";
 
 test("KeyIndex: finds what is in it and nothing else, also where hashes collide", () => {
   // Few different hashes, all in one shard: long runs, wrapped around the end of the table.

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogEntry } from "@quorate/wire";
 import fc from "fast-check";
-import type { KeyChange, KvCommand } from "../../src/kv/kv-command.ts";
-import { encodeCommand } from "../../src/kv/command-codec.ts";
-import type { KvResult } from "../../src/kv/kv-result.ts";
+import type { KeyChange, KvCommand } from "../../src/kv/commands/kv-command.ts";
+import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
+import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 
 const key = fc.uint8Array({ minLength: 1, maxLength: 3, max: 3 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { KvResult } from "../../src/kv/kv-result.ts";
+import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { bytes, StoreUnderTest } from "./store-under-test.ts";
 
 const TTL_MS = 5000;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EntryId, SessionOperation } from "@quorate/wire";
 import fc from "fast-check";
-import type { KvResult } from "../../src/kv/kv-result.ts";
+import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { StoreUnderTest, bytes, rangeAt, readAll, restoreInto } from "./store-under-test.ts";
 

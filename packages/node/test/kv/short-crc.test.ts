@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 } from "node:zlib";
 import fc from "fast-check";
-import { crcOf } from "../../src/kv/short-crc.ts";
+import { crcOf } from "../../src/kv/snapshot/short-crc.ts";
 
 test("crcOf: is zlib's CRC-32 of any part of any bytes", () => {
   const bytes = fc.uint8Array({ maxLength: 600, size: "max" });

@@ -1,7 +1,7 @@
 import type { Operation, SessionOperation } from "@quorate/wire";
-import { encodeCommand } from "../../src/kv/command-codec.ts";
-import type { KvCommand } from "../../src/kv/kv-command.ts";
-import type { KvResult } from "../../src/kv/kv-result.ts";
+import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
+import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
+import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { readAll, restoreInto } from "../../src/testing/store/whole-snapshot.ts";
 

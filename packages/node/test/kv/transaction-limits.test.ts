@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Operation, SessionOperation, Transaction } from "@quorate/wire";
 import { decodeBody, encodeFrame } from "@quorate/wire";
-import type { KvResult } from "../../src/kv/kv-result.ts";
+import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { doing, filled, first, inBatches, keyAt, MIB, nested } from "../limits/operations.ts";
 import { NO_BYTES, only, put, read, remove, times } from "../limits/operations.ts";
 import { bytes, StoreUnderTest } from "./store-under-test.ts";

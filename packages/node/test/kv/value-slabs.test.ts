@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { SLAB_BYTES, ValueSlabs } from "../../src/kv/value-slabs.ts";
+import { SLAB_BYTES, ValueSlabs } from "../../src/kv/memory/value-slabs.ts";
 import { StoreUnderTest, bytes, readAll, restoreInto } from "./store-under-test.ts";
 
 /** Pairs by slot, with what each must be. */

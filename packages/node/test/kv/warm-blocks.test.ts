@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { LASTING_MIN_BYTES } from "@quorate/wire";
-import { EntryMemory } from "../../src/kv/entry-memory.ts";
-import { WarmBlocks } from "../../src/kv/warm-blocks.ts";
+import { EntryMemory } from "../../src/kv/memory/entry-memory.ts";
+import { WarmBlocks } from "../../src/kv/memory/warm-blocks.ts";
 
 test("WarmBlocks: a block is given out only when the other thread has done with it, and once", () => {
   const warming: { block: ArrayBufferLike; done: () => void }[] = [];

@@ -1,8 +1,8 @@
 import type { Operation } from "@quorate/wire/history";
 import type { NodeId, SessionOperation } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/node/testing";
-import type { KvCommand } from "../../src/kv/kv-command.ts";
-import type { KvResult } from "../../src/kv/kv-result.ts";
+import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
+import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
 import type { SimNode } from "../../src/testing/machine/sim-node.ts";
 import type { RaftGroup } from "./raft-group.ts";

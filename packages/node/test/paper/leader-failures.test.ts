@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeId } from "@quorate/wire";
-import { encodeCommand } from "../../src/kv/command-codec.ts";
-import type { KvCommand } from "../../src/kv/kv-command.ts";
-import type { KvResult } from "../../src/kv/kv-result.ts";
+import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
+import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
+import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { Cluster } from "../../src/testing/stepped/cluster.ts";
 import { TICKS } from "../harness/hand-driven/server-under-test.ts";

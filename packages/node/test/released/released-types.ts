@@ -205,7 +205,7 @@ function withNewMembers(text: string, from: string, today: string): string {
   const [source = "", { name, key } = { name: "", key: "" }] =
     [...UNIONS].find(([path]) => from.endsWith(path.replace(/\.ts$/u, ".d.ts"))) ?? [];
   const known = `{ readonly ${key}: Released["${key}"] }`;
-  const added = `Exclude<import(${wayTo(from, join(today, source))}).${name}, ${known}>`;
+  const added = `Exclude<import(${wayTo(from, sourceOf(today, source))}).${name}, ${known}>`;
   return `${text.replace(`export type ${name} =`, "type Released =")}
 export type ${name} = Released | ${added};
 `;

@@ -6,7 +6,7 @@ import type {
   RaftMessage,
 } from "@quorate/wire";
 import { decodeConfiguration } from "@quorate/wire";
-import { decodeCommand } from "../../src/kv/command-codec.ts";
+import { decodeCommand } from "../../src/kv/commands/command-codec.ts";
 
 /** A message in the words of the paper, on one line. */
 export function messageText(message: RaftMessage): string {

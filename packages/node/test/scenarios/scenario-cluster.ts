@@ -1,6 +1,6 @@
 import type { LogEntry, NodeId, RaftMessage } from "@quorate/wire";
-import { decodeCommand } from "../../src/kv/command-codec.ts";
-import type { KvResult } from "../../src/kv/kv-result.ts";
+import { decodeCommand } from "../../src/kv/commands/command-codec.ts";
+import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import type { Posted } from "../../src/testing/stepped/cluster.ts";
 import { Cluster } from "../../src/testing/stepped/cluster.ts";
 import { TICKS } from "../harness/hand-driven/server-under-test.ts";

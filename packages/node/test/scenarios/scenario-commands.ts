@@ -1,6 +1,6 @@
 import type { NodeId, SessionOperation, Term } from "@quorate/wire";
-import { encodeCommand } from "../../src/kv/command-codec.ts";
-import type { KvCommand } from "../../src/kv/kv-command.ts";
+import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
+import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import type { RaftConfig } from "../../src/raft/index.ts";
 import type { Posted } from "../../src/testing/stepped/cluster.ts";
 import type { ClusterStart } from "../../src/testing/stepped/cluster-start.ts";

@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Hello, MembersChange } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import type { RaftView } from "../../src/raft/index.ts";
-import { AddressKeeper } from "../../src/server/address-keeper.ts";
+import { AddressKeeper } from "../../src/membership/address-keeper.ts";
 
 const MOVE: MembersChange = { kind: "updateAddress", id: "n2", address: "advertised:1" };
 

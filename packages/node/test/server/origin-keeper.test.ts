@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Hello, NodeId, Origin } from "@quorate/wire";
 import { configurationOf, ORIGIN_CAPABILITY } from "@quorate/wire";
-import { OriginKeeper } from "../../src/server/origin-keeper.ts";
+import { OriginKeeper } from "../../src/membership/origin-keeper.ts";
 import { viewOf } from "../testing/checkers/view-of.ts";
 
 type Answer = Pick<Hello, "incarnation" | "capabilities" | "origin">;

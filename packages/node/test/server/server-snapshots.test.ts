@@ -7,7 +7,7 @@ import {
   FORMAT_LEVEL_3,
   MAGIC,
   PREAMBLE_BYTES,
-} from "../../src/kv/snapshot-format.ts";
+} from "../../src/kv/snapshot/snapshot-format.ts";
 import type { PersistBatch } from "../../src/raft/index.ts";
 import { openDirectory } from "../../src/server/open-directory.ts";
 import type { QuorateServer } from "../../src/server/server.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { KvCommand } from "../../src/kv/kv-command.ts";
-import type { KvResult } from "../../src/kv/kv-result.ts";
+import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
+import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { RaftGroup } from "../mit/raft-group.ts";
 
 const TTL_MS = 10_000;

@@ -6,8 +6,8 @@ import type { TestContext } from "node:test";
 
 import { encodeEntries } from "@quorate/wire";
 
-import { DATABASE_FILE } from "../../src/storage/schema.ts";
-import { StorageLoop } from "../../src/storage/storage-loop.ts";
+import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
+import { StorageLoop } from "../../src/storage/thread/storage-loop.ts";
 import { entriesOf } from "../../src/testing/disk/storage-suite.ts";
 import { SeededRandom } from "../../src/testing/machine/seeded-random.ts";
 import { SimClock } from "../server/sim-clock.ts";

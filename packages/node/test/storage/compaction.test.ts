@@ -7,8 +7,8 @@ import { encodeEntries } from "@quorate/wire";
 import SqliteDatabase from "better-sqlite3";
 
 import type { SnapshotSwitch } from "../../src/raft/index.ts";
-import { DATABASE_FILE } from "../../src/storage/schema.ts";
-import { StorageLoop } from "../../src/storage/storage-loop.ts";
+import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
+import { StorageLoop } from "../../src/storage/thread/storage-loop.ts";
 import { entriesOf, pointAt } from "../../src/testing/disk/storage-suite.ts";
 import { bootstrapped } from "./data-place.ts";
 

@@ -7,8 +7,8 @@ import type { TestContext } from "node:test";
 import type { EntryId } from "@quorate/wire";
 import SqliteDatabase from "better-sqlite3";
 
-import { entryChecksum } from "../../src/storage/checksum.ts";
-import { PAGE_BYTES } from "../../src/storage/schema.ts";
+import { entryChecksum } from "../../src/storage/log/checksum.ts";
+import { PAGE_BYTES } from "../../src/storage/log/schema.ts";
 import {
   assertEntries,
   entriesOf,

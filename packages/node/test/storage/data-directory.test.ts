@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 import { configurationOf } from "@quorate/wire";
 import SqliteDatabase from "better-sqlite3";
 
-import { rowChecksum } from "../../src/storage/checksum.ts";
+import { rowChecksum } from "../../src/storage/log/checksum.ts";
 import { bootstrapDirectory, readLock, StorageError } from "../../src/storage/index.ts";
 import type { StorageErrorCode } from "../../src/storage/index.ts";
 import { entriesOf, persist } from "../../src/testing/disk/storage-suite.ts";

@@ -10,8 +10,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { encodeEntries } from "@quorate/wire";
 
 import { bootstrapDirectory } from "../../src/storage/index.ts";
-import { LogDatabase } from "../../src/storage/log-database.ts";
-import { DATABASE_FILE } from "../../src/storage/schema.ts";
+import { LogDatabase } from "../../src/storage/log/log-database.ts";
+import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
 import { writeSnapshot } from "../../src/testing/disk/snapshot-suite.ts";
 import { assertEntries, entriesOf, persist } from "../../src/testing/disk/storage-suite.ts";
 import { bootstrapOptions, open } from "./data-place.ts";

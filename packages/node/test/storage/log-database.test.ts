@@ -4,10 +4,10 @@ import { test } from "node:test";
 
 import { encodeEntries } from "@quorate/wire";
 
-import { LogDatabase } from "../../src/storage/log-database.ts";
-import { DATABASE_FILE } from "../../src/storage/schema.ts";
-import type { StorageWrite } from "../../src/storage/thread-messages.ts";
-import { WalFile } from "../../src/storage/wal-file.ts";
+import { LogDatabase } from "../../src/storage/log/log-database.ts";
+import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
+import type { StorageWrite } from "../../src/storage/thread/thread-messages.ts";
+import { WalFile } from "../../src/storage/log/wal-file.ts";
 import { entriesOf, pointAt } from "../../src/testing/disk/storage-suite.ts";
 import { bootstrapped } from "./data-place.ts";
 

@@ -5,7 +5,7 @@ import { raceForFolders } from "../harness/folder-race.ts";
 import { temporaryFolder } from "../harness/temporary-folder.ts";
 
 test("two nodes that make the same folders at once both find them made", async (context) => {
-  const url = new URL("../../src/storage/make-folders.ts", import.meta.url).href;
+  const url = new URL("../../src/storage/directory/make-folders.ts", import.meta.url).href;
   const maker = { url, name: "makeFolders", extra: [0o700] };
   assert.deepEqual(await raceForFolders(temporaryFolder(context), maker), []);
 });

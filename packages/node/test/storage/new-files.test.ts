@@ -7,8 +7,8 @@ import { test } from "node:test";
 import type { TestContext } from "node:test";
 
 import { bootstrapDirectory } from "../../src/storage/index.ts";
-import { LogDatabase } from "../../src/storage/log-database.ts";
-import { DATABASE_FILE } from "../../src/storage/schema.ts";
+import { LogDatabase } from "../../src/storage/log/log-database.ts";
+import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
 import { writeSnapshot } from "../../src/testing/disk/snapshot-suite.ts";
 import { bootstrapOptions, bootstrapped, open, temporaryFolder } from "./data-place.ts";
 

@@ -8,11 +8,11 @@ import type { LogEntry } from "@quorate/wire";
 import { decodeEntries, encodeEntries } from "@quorate/wire";
 
 import type { PersistBatch } from "../../src/raft/index.ts";
-import { LogDatabase } from "../../src/storage/log-database.ts";
-import { DATABASE_FILE, PAGE_BYTES } from "../../src/storage/schema.ts";
+import { LogDatabase } from "../../src/storage/log/log-database.ts";
+import { DATABASE_FILE, PAGE_BYTES } from "../../src/storage/log/schema.ts";
 import { StorageError } from "../../src/storage/storage-error.ts";
-import type { DirectoryContents, StorageWrite } from "../../src/storage/thread-messages.ts";
-import { WalFile } from "../../src/storage/wal-file.ts";
+import type { DirectoryContents, StorageWrite } from "../../src/storage/thread/thread-messages.ts";
+import { WalFile } from "../../src/storage/log/wal-file.ts";
 import { entriesOf, pointAt } from "../../src/testing/disk/storage-suite.ts";
 import { bootstrapped, flipByte } from "./data-place.ts";
 

@@ -7,10 +7,10 @@ import { syncBuiltinESMExports } from "node:module";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
 
-import { BLOCK_BYTES, CACHED_BYTES } from "../../src/storage/snapshot-appender.ts";
-import { SnapshotDisk } from "../../src/storage/snapshot-disk.ts";
-import { HEADER_BYTES } from "../../src/storage/snapshot-file.ts";
-import { FileSnapshotStore } from "../../src/storage/snapshot-store.ts";
+import { BLOCK_BYTES, CACHED_BYTES } from "../../src/storage/snapshot/snapshot-appender.ts";
+import { SnapshotDisk } from "../../src/storage/snapshot/snapshot-disk.ts";
+import { HEADER_BYTES } from "../../src/storage/snapshot/snapshot-file.ts";
+import { FileSnapshotStore } from "../../src/storage/snapshot/snapshot-store.ts";
 import { writeSnapshot } from "../../src/testing/disk/snapshot-suite.ts";
 import { SeededRandom } from "../../src/testing/machine/seeded-random.ts";
 import { eventually } from "../harness/eventually.ts";

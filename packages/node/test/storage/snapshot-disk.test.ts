@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { open } from "node:fs/promises";
 import { test } from "node:test";
-import { SnapshotDisk } from "../../src/storage/snapshot-disk.ts";
+import { SnapshotDisk } from "../../src/storage/snapshot/snapshot-disk.ts";
 import { temporaryFolder } from "../harness/temporary-folder.ts";
 
 const MEBIBYTE = 1024 * 1024;

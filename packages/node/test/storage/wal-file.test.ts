@@ -7,16 +7,16 @@ import type { TestContext } from "node:test";
 
 import { encodeEntries } from "@quorate/wire";
 
-import { LogDatabase } from "../../src/storage/log-database.ts";
-import type { OpenWal } from "../../src/storage/log-database.ts";
-import { DATABASE_FILE, PAGE_BYTES } from "../../src/storage/schema.ts";
+import { LogDatabase } from "../../src/storage/log/log-database.ts";
+import type { OpenWal } from "../../src/storage/log/log-database.ts";
+import { DATABASE_FILE, PAGE_BYTES } from "../../src/storage/log/schema.ts";
 import { StorageError } from "../../src/storage/storage-error.ts";
 import type {
   DirectoryContents,
   ExpectedIdentity,
   StorageWrite,
-} from "../../src/storage/thread-messages.ts";
-import { WalFile } from "../../src/storage/wal-file.ts";
+} from "../../src/storage/thread/thread-messages.ts";
+import { WalFile } from "../../src/storage/log/wal-file.ts";
 import { entriesOf } from "../../src/testing/disk/storage-suite.ts";
 import { bootstrapped, flipByte, walFrames } from "./data-place.ts";
 

@@ -1,5 +1,5 @@
 import type { Configuration, NodeId, WatchEvent } from "@quorate/wire";
-import { SESSION_TTL_DEFAULT_MS } from "../../kv/kv-command.ts";
+import { SESSION_TTL_DEFAULT_MS } from "../../kv/commands/kv-command.ts";
 import { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { StoreLimits } from "../../kv/store-limits.ts";
 import { RAFT_DEFAULTS, RaftCore } from "../../raft/index.ts";

@@ -1,6 +1,6 @@
 import type { LogEntry, NodeId, RaftMessage } from "@quorate/wire";
-import { decodeCommand, encodeCommand } from "../../kv/command-codec.ts";
-import type { KvResult } from "../../kv/kv-result.ts";
+import { decodeCommand, encodeCommand } from "../../kv/commands/command-codec.ts";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type {
   Envelope,

@@ -1,4 +1,4 @@
-import { encodeCommand } from "../../kv/command-codec.ts";
+import { encodeCommand } from "../../kv/commands/command-codec.ts";
 import { hasQuorum } from "../../raft/index.ts";
 import { dueBytes } from "../../driver/snapshot-taker.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";

@@ -1,4 +1,4 @@
-import { SESSION_TTL_DEFAULT_MS } from "../../kv/kv-command.ts";
+import { SESSION_TTL_DEFAULT_MS } from "../../kv/commands/kv-command.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";

@@ -1,7 +1,7 @@
 import { QuorateClient } from "@quorate/wire/client";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import type { ThinLinks } from "../campaign/thin-plan.ts";
-import { encodeCommand } from "../../kv/command-codec.ts";
+import { encodeCommand } from "../../kv/commands/command-codec.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";

@@ -1,5 +1,5 @@
 import { configurationOf } from "@quorate/wire";
-import { SESSION_TTL_DEFAULT_MS } from "../../kv/kv-command.ts";
+import { SESSION_TTL_DEFAULT_MS } from "../../kv/commands/kv-command.ts";
 import { STORE_LIMITS } from "../../kv/store-limits.ts";
 import type { Fabric, Fault, SimulationPlan, StorageKind, StoreHabits } from "./simulation-plan.ts";
 import { FAULTS, nodeNames } from "./simulation-plan.ts";

@@ -1,6 +1,6 @@
 import type { Configuration, NodeId } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
-import { SESSION_TTL_DEFAULT_MS, SESSION_TTL_MIN_MS } from "../../kv/kv-command.ts";
+import { SESSION_TTL_DEFAULT_MS, SESSION_TTL_MIN_MS } from "../../kv/commands/kv-command.ts";
 import type { StoreLimits } from "../../kv/store-limits.ts";
 import { STORE_LIMITS } from "../../kv/store-limits.ts";
 import type { RaftConfig } from "../../raft/index.ts";

@@ -1,6 +1,6 @@
 import { configurationOf } from "@quorate/wire";
 import { PIECE_MAX_BYTES } from "../../driver/snapshot-transfer.ts";
-import { SESSION_TTL_DEFAULT_MS } from "../../kv/kv-command.ts";
+import { SESSION_TTL_DEFAULT_MS } from "../../kv/commands/kv-command.ts";
 import { STORE_LIMITS } from "../../kv/store-limits.ts";
 import { RAFT_DEFAULTS } from "../../raft/index.ts";
 import type { SeededRandom } from "../machine/seeded-random.ts";

@@ -8,7 +8,7 @@ import type {
   Term,
 } from "@quorate/wire";
 import { decodeConfiguration } from "@quorate/wire";
-import type { KvResult } from "../../kv/kv-result.ts";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { HardState, RaftConfig, RaftCore, RaftView } from "../../raft/index.ts";
 import { allMembers, checkState, checkTransition, isVoter } from "../../raft/index.ts";
 import type { Coverage } from "../campaign/coverage.ts";

@@ -1,12 +1,12 @@
 import type { LogEntry, LogIndex, NodeId, SessionOperation } from "@quorate/wire";
-import { decodeCommand, encodeCommand } from "../../kv/command-codec.ts";
+import { decodeCommand, encodeCommand } from "../../kv/commands/command-codec.ts";
 import type {
   ChangeList,
   CommandEnvelope,
   DecodedCommand,
   KeyChange,
-} from "../../kv/kv-command.ts";
-import type { KvResult } from "../../kv/kv-result.ts";
+} from "../../kv/commands/kv-command.ts";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { ModelChange } from "../store/model-store.ts";
 import { endOf, indexAt, placeBefore, placeOf } from "./change-place.ts";
 import { requireInvariant } from "./invariant-violation.ts";

@@ -1,6 +1,6 @@
 import type { EntryId, LogEntry, LogIndex, NodeId, SessionOperation, Term } from "@quorate/wire";
-import type { DecodedCommand } from "../../kv/kv-command.ts";
-import type { KvResult } from "../../kv/kv-result.ts";
+import type { DecodedCommand } from "../../kv/commands/kv-command.ts";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
 import { indexAt } from "./change-place.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 

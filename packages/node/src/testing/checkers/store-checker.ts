@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { KeyRange, LogEntry, LogIndex, NodeId, RangeSelection } from "@quorate/wire";
-import type { DecodedCommand } from "../../kv/kv-command.ts";
-import type { KvResult } from "../../kv/kv-result.ts";
+import type { DecodedCommand } from "../../kv/commands/kv-command.ts";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { ModelChange } from "../store/model-store.ts";
 import { textOf } from "../store/model-store.ts";

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { KeyRange } from "@quorate/wire";
-import type { WatchMessage } from "../../clients/watch-hub.ts";
+import type { WatchMessage } from "../../service/watch/watch-hub.ts";
 import type { ModelChange } from "../store/model-store.ts";
 import { isIn } from "../store/model-store.ts";
 import { requireInvariant } from "./invariant-violation.ts";

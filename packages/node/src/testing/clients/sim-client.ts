@@ -1,6 +1,6 @@
 import type { NodeId } from "@quorate/wire";
-import { encodeCommand } from "../../kv/command-codec.ts";
-import type { KvResult } from "../../kv/kv-result.ts";
+import { encodeCommand } from "../../kv/commands/command-codec.ts";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
 import type { Operation } from "../checkers/history.ts";
 import type { SeededRandom } from "../machine/seeded-random.ts";

@@ -1,7 +1,7 @@
 import type { NodeId } from "@quorate/wire";
 import { QuorateClient, RequestError } from "@quorate/wire/client";
-import { encodeCommand } from "../../kv/command-codec.ts";
-import type { KeyChange } from "../../kv/kv-command.ts";
+import { encodeCommand } from "../../kv/commands/command-codec.ts";
+import type { KeyChange } from "../../kv/commands/kv-command.ts";
 import type { Operation } from "../checkers/history.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import type { SeededRandom } from "../machine/seeded-random.ts";

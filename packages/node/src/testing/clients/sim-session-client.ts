@@ -1,6 +1,6 @@
 import type { SessionOperation } from "@quorate/wire";
-import type { KeyChange, StoreChange } from "../../kv/kv-command.ts";
-import type { KvResult } from "../../kv/kv-result.ts";
+import type { KeyChange, StoreChange } from "../../kv/commands/kv-command.ts";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
 import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";

@@ -1,4 +1,4 @@
-import type { KvCommand } from "../../kv/kv-command.ts";
+import type { KvCommand } from "../../kv/commands/kv-command.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";

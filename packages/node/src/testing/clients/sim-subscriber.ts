@@ -1,7 +1,7 @@
 import type { NodeEvent, NodeStatus } from "@quorate/wire";
 import type { Subscription } from "@quorate/wire/client";
 import { QuorateClient } from "@quorate/wire/client";
-import { encodeCommand } from "../../kv/command-codec.ts";
+import { encodeCommand } from "../../kv/commands/command-codec.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";

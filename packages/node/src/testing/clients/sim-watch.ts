@@ -1,5 +1,5 @@
 import type { WatchRequest } from "@quorate/wire";
-import type { Watcher, WatchHub, WatchLine, WatchMessage } from "../../clients/watch-hub.ts";
+import type { Watcher, WatchHub, WatchLine, WatchMessage } from "../../service/watch/watch-hub.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { SimProcess } from "../machine/sim-process.ts";
 import type { SimScheduler } from "../machine/sim-scheduler.ts";

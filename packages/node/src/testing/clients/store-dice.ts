@@ -6,7 +6,7 @@ import type {
   RangeSelection,
   Transaction,
 } from "@quorate/wire";
-import type { StoreChange } from "../../kv/kv-command.ts";
+import type { StoreChange } from "../../kv/commands/kv-command.ts";
 import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { StoreModel } from "../store/store-model.ts";
 

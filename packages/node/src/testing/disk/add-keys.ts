@@ -1,4 +1,4 @@
-import { encodeCommand } from "../../kv/command-codec.ts";
+import { encodeCommand } from "../../kv/commands/command-codec.ts";
 import { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import { openStorage } from "../../storage/open-storage.ts";
 

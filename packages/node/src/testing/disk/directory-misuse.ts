@@ -1,7 +1,7 @@
 import { configurationOf } from "@quorate/wire";
-import { bootstrapDirectory } from "../../storage/bootstrap-directory.ts";
+import { bootstrapDirectory } from "../../storage/directory/bootstrap-directory.ts";
 import { StorageError } from "../../storage/storage-error.ts";
-import { StorageLoop } from "../../storage/storage-loop.ts";
+import { StorageLoop } from "../../storage/thread/storage-loop.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import type { SqliteDirectory } from "./sqlite-directory.ts";
 

@@ -1,7 +1,7 @@
 import { crc32 } from "node:zlib";
 import { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import { KvSnapshotError } from "../../kv/snapshot-error.ts";
-import { BLOCK_HEAD_BYTES, PREAMBLE_BYTES } from "../../kv/snapshot-format.ts";
+import { KvSnapshotError } from "../../kv/snapshot/snapshot-error.ts";
+import { BLOCK_HEAD_BYTES, PREAMBLE_BYTES } from "../../kv/snapshot/snapshot-format.ts";
 
 /** Where the first block of a snapshot has its records, the header before all others. */
 const FIRST_BODY_AT = PREAMBLE_BYTES + BLOCK_HEAD_BYTES;

@@ -8,7 +8,7 @@ import type {
 } from "../../ports/snapshot-store.ts";
 import { assert } from "../../raft/index.ts";
 import { forge } from "./forged-snapshot.ts";
-import { ContentHash } from "../../storage/snapshot-file.ts";
+import { ContentHash } from "../../storage/snapshot/snapshot-file.ts";
 
 /** A file of a simulated disk. */
 interface SimFile {

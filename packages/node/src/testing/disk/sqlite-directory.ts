@@ -5,8 +5,8 @@ import type { Configuration, NodeId } from "@quorate/wire";
 import SqliteDatabase from "better-sqlite3";
 import type { Database } from "better-sqlite3";
 
-import { writeNewDatabase } from "../../storage/new-database.ts";
-import { DATABASE_FILE, PAGE_BYTES } from "../../storage/schema.ts";
+import { writeNewDatabase } from "../../storage/log/new-database.ts";
+import { DATABASE_FILE, PAGE_BYTES } from "../../storage/log/schema.ts";
 import type { SeededRandom } from "../machine/seeded-random.ts";
 
 /** A disk writes so many bytes whole or not at all. */

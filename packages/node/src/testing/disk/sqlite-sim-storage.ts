@@ -4,16 +4,16 @@ import type { LogEntry } from "@quorate/wire";
 import { configurationOf, decodeEntries, encodeEntries } from "@quorate/wire";
 import type { PersistBatch, RecoveredState } from "../../raft/index.ts";
 import { assert, isAsUpToDate } from "../../raft/index.ts";
-import { BatchOrder } from "../../storage/batch-order.ts";
-import { PAGE_BYTES } from "../../storage/schema.ts";
+import { BatchOrder } from "../../storage/log/batch-order.ts";
+import { PAGE_BYTES } from "../../storage/log/schema.ts";
 import { fromErrorRecord } from "../../storage/storage-error.ts";
-import { StorageLoop } from "../../storage/storage-loop.ts";
+import { StorageLoop } from "../../storage/thread/storage-loop.ts";
 import type {
   DirectoryContents,
   StorageReport,
   StorageRequest,
-} from "../../storage/thread-messages.ts";
-import { WalFile } from "../../storage/wal-file.ts";
+} from "../../storage/thread/thread-messages.ts";
+import { WalFile } from "../../storage/log/wal-file.ts";
 import { TROUBLE_LOOK_US } from "./disk-trouble.ts";
 import { requireNoSecondBootstrap, requireNoSecondProcess } from "./directory-misuse.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";

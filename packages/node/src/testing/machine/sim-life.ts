@@ -1,5 +1,5 @@
 import type { Configuration, NodeId } from "@quorate/wire";
-import type { KvResult } from "../../kv/kv-result.ts";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { StoreLimits } from "../../kv/store-limits.ts";
 import type { Clock } from "../../ports/clock.ts";

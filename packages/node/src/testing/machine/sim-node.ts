@@ -1,9 +1,9 @@
 import type { NodeId, RangeSelection, SessionOperation, WatchRequest } from "@quorate/wire";
-import { encodeCommand } from "../../kv/command-codec.ts";
-import type { KvCommand } from "../../kv/kv-command.ts";
-import type { KvResult, StoreRefusal } from "../../kv/kv-result.ts";
+import { encodeCommand } from "../../kv/commands/command-codec.ts";
+import type { KvCommand } from "../../kv/commands/kv-command.ts";
+import type { KvResult, StoreRefusal } from "../../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
-import type { SelectedPart } from "../../kv/range-reader.ts";
+import type { SelectedPart } from "../../kv/mvcc/range-reader.ts";
 import type { ChangeOptions, ConfigurationTarget, RaftView } from "../../raft/index.ts";
 import { assert } from "../../raft/index.ts";
 import type {

@@ -8,7 +8,7 @@ import type {
   RaftMessage,
   RequestId,
 } from "@quorate/wire";
-import type { KvResult } from "../../kv/kv-result.ts";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type {
   DeferredEnvelope,

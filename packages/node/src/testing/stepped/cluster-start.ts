@@ -1,6 +1,6 @@
 import type { Configuration, LogEntry, LogIndex, NodeId, Term } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
-import { encodeCommand } from "../../kv/command-codec.ts";
+import { encodeCommand } from "../../kv/commands/command-codec.ts";
 import type { RaftConfig } from "../../raft/index.ts";
 import { RaftCore } from "../../raft/index.ts";
 import type { Bounds } from "../checkers/bounds.ts";

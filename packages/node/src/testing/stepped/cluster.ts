@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { LogEntry, LogIndex, NodeId, RaftMessage, RequestId, Term } from "@quorate/wire";
-import type { KvResult } from "../../kv/kv-result.ts";
+import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { ChangeOptions, ChangeResult, RaftCore, RaftView } from "../../raft/index.ts";
 import { Coverage } from "../campaign/coverage.ts";
 import { ClusterChecker } from "../checkers/cluster-checker.ts";

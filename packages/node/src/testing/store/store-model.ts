@@ -1,5 +1,5 @@
 import type { EntryId, LeaseId, LogIndex, RangeSelection, Term } from "@quorate/wire";
-import type { DecodedCommand, KeyChange } from "../../kv/kv-command.ts";
+import type { DecodedCommand, KeyChange } from "../../kv/commands/kv-command.ts";
 import type { ModelSelection } from "./model-range.ts";
 import { selectOf } from "./model-range.ts";
 import type { ModelChange, ModelRecord } from "./model-store.ts";

@@ -4,8 +4,8 @@ import type { Configuration, LogEntry, RaftMessage, RequestId } from "@quorate/w
 import { configurationOf } from "@quorate/wire";
 import type { NodeParts } from "@quorate/node/testing";
 import { SimSnapshotStore, SimStorage } from "@quorate/node/testing";
-import { decodeCommand, encodeCommand } from "../../../src/kv/command-codec.ts";
-import type { KvResult } from "../../../src/kv/kv-result.ts";
+import { decodeCommand, encodeCommand } from "../../../src/kv/commands/command-codec.ts";
+import type { KvResult } from "../../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../../src/kv/kv-state-machine.ts";
 import type { SnapshotWriter } from "../../../src/ports/snapshot-store.ts";
 import type { StateRestorer } from "../../../src/ports/state-machine.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogEntry } from "@quorate/wire";
-import { decodeCommand, encodeCommand } from "../../../src/kv/command-codec.ts";
-import type { KvResult } from "../../../src/kv/kv-result.ts";
+import { decodeCommand, encodeCommand } from "../../../src/kv/commands/command-codec.ts";
+import type { KvResult } from "../../../src/kv/commands/kv-result.ts";
 import { SessionLedger } from "../../../src/testing/checkers/session-ledger.ts";
 import { assertViolates } from "./violates.ts";
 

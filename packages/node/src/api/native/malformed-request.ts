@@ -1,0 +1,19 @@
+import type { RequestId } from "@quorate/wire";
+import { CONNECTION_REQUEST_ID, DecodeError, FrameError } from "@quorate/wire";
+import type { ConnectionError } from "@quorate/wire/net";
+import type { Refusal } from "../../service/refusal.ts";
+
+/** Why a node closes the connection of a client that broke the protocol, and which request did it. */
+export function refuseMalformed(error: ConnectionError): {
+  readonly requestId: RequestId;
+  readonly refusal: Refusal;
+} {
+  const { cause } = error;
+  const isOurs = cause instanceof DecodeError || cause instanceof FrameError;
+  const reason = isOurs ? cause.message : error.message.slice(`${error.address}: `.length);
+  const isTooLarge = isOurs && (cause.code === "bodyTooLarge" || cause.code === "tooManyValues");
+  return {
+    requestId: (cause instanceof DecodeError ? cause.requestId : null) ?? CONNECTION_REQUEST_ID,
+    refusal: { code: isTooLarge ? "tooLarge" : "invalid", message: `malformed request: ${reason}` },
+  };
+}

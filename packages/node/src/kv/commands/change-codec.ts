@@ -1,0 +1,172 @@
+import { checkPassedBytes } from "../../passed-bytes.ts";
+import {
+  FLAG_CONDITION,
+  FLAG_SESSION,
+  HEADER_BYTES,
+  invalid,
+  readSession,
+  SESSION_BYTES,
+  writeHeader,
+  writeSession,
+} from "./command-parts.ts";
+import { EntryMemory } from "../memory/entry-memory.ts";
+import { integerIn, setSafeInteger, wordIn } from "./integers.ts";
+import type { ChangeList, CommandEnvelope, DecodedCommand, KeyChange } from "./kv-command.ts";
+import { isKeySize, isValueSize } from "./kv-command.ts";
+
+const CONDITION_BYTES = 8;
+const LENGTH_BYTES = 4;
+
+/** Their places are the kinds of versions 1 and 2. */
+const KINDS = ["put", "delete"] as const;
+
+const NO_ENVELOPE = { clusterTimeMs: 0, session: null, ifRevision: null } as const;
+
+/** Changes are a part of an entry: it may have more than one. */
+type Change = KeyChange & CommandEnvelope;
+
+/** Where one change lies in an entry: a view of it would take as long as to read it. */
+interface ChangeBytes {
+  readonly data: Uint8Array;
+  readonly from: number;
+  readonly end: number;
+}
+
+const memory = new EntryMemory();
+
+/** @throws TypeError when key or value are no Uint8Array. */
+export function encodeChange(change: Change): Uint8Array {
+  const data = memory.take(sizeOf(change));
+  write(data, new DataView(data.buffer, data.byteOffset, data.length), 0, change);
+  return data;
+}
+
+/** @throws TypeError as {@link encodeChange}. */
+export function encodeChanges({
+  changes,
+  clusterTimeMs,
+}: ChangeList & CommandEnvelope): Uint8Array {
+  let sizeBytes = HEADER_BYTES;
+  for (const change of changes) sizeBytes += LENGTH_BYTES + sizeOf(change);
+  const data = memory.take(sizeBytes);
+  const view = new DataView(data.buffer, data.byteOffset, sizeBytes);
+  writeHeader(view, 0, { version: 4, kind: 1, flags: 0, clusterTimeMs });
+  let at = HEADER_BYTES;
+  for (const change of changes) {
+    const end = write(data, view, at + LENGTH_BYTES, change);
+    view.setUint32(at, end - at - LENGTH_BYTES);
+    at = end;
+  }
+  return data;
+}
+
+function sizeOf(change: Change): number {
+  const { key } = change;
+  checkPassedBytes("key", key);
+  if (change.kind === "put") checkPassedBytes("value", change.value);
+  const valueBytes = change.kind === "put" ? change.value.length : 0;
+  return prefixBytesOf(flagsOf(change)) + 2 + key.length + valueBytes;
+}
+
+/** Returns where the change ends. */
+function write(data: Uint8Array, view: DataView, at: number, change: Change): number {
+  const { key, session, ifRevision = null, clusterTimeMs } = change;
+  const flags = flagsOf(change);
+  writeHeader(view, at, { version: 2, kind: KINDS.indexOf(change.kind) + 1, flags, clusterTimeMs });
+  if (ifRevision !== null) setSafeInteger(view, at + HEADER_BYTES, ifRevision);
+  const keyAt = at + prefixBytesOf(flags);
+  if (session !== null) writeSession(view, keyAt - SESSION_BYTES, session);
+  view.setUint16(keyAt, key.length);
+  data.set(key, keyAt + 2);
+  const valueAt = keyAt + 2 + key.length;
+  if (change.kind === "delete") return valueAt;
+  data.set(change.value, valueAt);
+  return valueAt + change.value.length;
+}
+
+function flagsOf({ ifRevision = null, session }: Change): number {
+  return (ifRevision === null ? 0 : FLAG_CONDITION) | (session === null ? 0 : FLAG_SESSION);
+}
+
+function prefixBytesOf(flags: number): number {
+  const conditionBytes = (flags & FLAG_CONDITION) === 0 ? 0 : CONDITION_BYTES;
+  return HEADER_BYTES + conditionBytes + ((flags & FLAG_SESSION) === 0 ? 0 : SESSION_BYTES);
+}
+
+/** A put or delete of version 1. */
+export function decodeBareChange(kindNumber: number, data: Uint8Array): DecodedCommand {
+  const kind = KINDS[kindNumber - 1];
+  if (kind === undefined) return invalid(`command kind ${kindNumber} is unknown`);
+  return decodeKey(kind, { data, from: 0, end: data.length }, 2, NO_ENVELOPE);
+}
+
+/** A put or delete of version 2, which lies from `from` to before `end`. */
+export function decodeChange(
+  kind: KeyChange["kind"],
+  data: Uint8Array,
+  from = 0,
+  end: number = data.length,
+): DecodedCommand {
+  const flags = data[from + 2] ?? 0;
+  if (flags > (FLAG_CONDITION | FLAG_SESSION)) return invalid(`flags ${flags}`);
+  const prefixBytes = prefixBytesOf(flags);
+  if (end - from < prefixBytes) return invalid(`${end - from} bytes are no command`);
+  const clusterTimeMs = integerIn(data, from + 3);
+  if (!Number.isSafeInteger(clusterTimeMs)) return invalid("a cluster time that is too large");
+  const ifRevision = (flags & FLAG_CONDITION) === 0 ? null : integerIn(data, from + HEADER_BYTES);
+  if (ifRevision !== null && !Number.isSafeInteger(ifRevision)) {
+    return invalid("a revision that is too large");
+  }
+  const hasSession = (flags & FLAG_SESSION) !== 0;
+  const session = hasSession ? readSession(data, from + prefixBytes - SESSION_BYTES) : null;
+  if (session === "bad") return invalid("a session's numbers");
+  return decodeKey(kind, { data, from, end }, from + prefixBytes, {
+    clusterTimeMs,
+    session,
+    ifRevision,
+  });
+}
+
+/** Several changes of version 2; where one of them is none, nothing is done. */
+export function decodeChanges(data: Uint8Array): DecodedCommand {
+  const clusterTimeMs = data.length < HEADER_BYTES ? Number.NaN : integerIn(data, 3);
+  if (data[1] !== 1 || data[2] !== 0 || !Number.isSafeInteger(clusterTimeMs)) {
+    return invalid("no list of changes");
+  }
+  const changes: Change[] = [];
+  for (let at = HEADER_BYTES; at < data.length;) {
+    const from = at + LENGTH_BYTES;
+    at = from + wordIn(data, from - LENGTH_BYTES);
+    const kind =
+      at <= data.length && data[from] === 2 ? KINDS[(data[from + 1] ?? 0) - 1] : undefined;
+    const change = kind === undefined ? null : decodeChange(kind, data, from, at);
+    if (change?.kind !== "put" && change?.kind !== "delete") {
+      return invalid(`the ${changes.length + 1}. of several changes is none`);
+    }
+    changes.push(change);
+  }
+  return { kind: "changes", changes, clusterTimeMs, session: null };
+}
+
+function decodeKey(
+  kind: KeyChange["kind"],
+  { data, from, end }: ChangeBytes,
+  at: number,
+  { clusterTimeMs, session, ifRevision }: CommandEnvelope & { readonly ifRevision: number | null },
+): DecodedCommand {
+  const keyAt = at + 2;
+  if (keyAt > end) return invalid(`${end - from} bytes are no command`);
+  const keyBytes = ((data[at] ?? 0) << 8) | (data[at + 1] ?? 0);
+  const valueBytes = end - keyAt - keyBytes;
+  if (!isKeySize(keyBytes)) return invalid(`a key of ${keyBytes} bytes`);
+  if (valueBytes < 0) return invalid(`a key of ${keyBytes} bytes in ${end - from} bytes`);
+  const key = data.subarray(keyAt, keyAt + keyBytes);
+  if (kind === "delete") {
+    return valueBytes === 0
+      ? { kind, key, clusterTimeMs, session, ifRevision }
+      : invalid(`${valueBytes} bytes after the key of a delete`);
+  }
+  return isValueSize(valueBytes)
+    ? { kind, key, value: data.subarray(keyAt + keyBytes, end), clusterTimeMs, session, ifRevision }
+    : invalid(`a value of ${valueBytes} bytes`);
+}

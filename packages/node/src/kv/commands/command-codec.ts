@@ -1,0 +1,179 @@
+import {
+  decodeBareChange,
+  decodeChange,
+  decodeChanges,
+  encodeChange,
+  encodeChanges,
+} from "./change-codec.ts";
+import {
+  FLAG_SESSION,
+  HEADER_BYTES,
+  invalid,
+  readSession,
+  SESSION_BYTES,
+  writeHeader,
+  writeSession,
+} from "./command-parts.ts";
+import { integerIn, setSafeInteger } from "./integers.ts";
+import type {
+  ApplicationCommand,
+  CommandEnvelope,
+  DecodedCommand,
+  HousekeepingCommand,
+  KvCommand,
+  SessionCommand,
+  StoreChange,
+} from "./kv-command.ts";
+import { isSessionTtl } from "./kv-command.ts";
+import { isRandomId } from "../random-id.ts";
+import { decodeStoreCommand, encodeStoreCommand, STORE_KINDS } from "./store-command-codec.ts";
+
+/*
+ * Layouts; integers are big-endian, u64 holds at most 2^53 - 1:
+ *
+ *   version 1  u8 1 | u8 kind (put, delete) | u16 key length | key | value (put only)
+ *   version 2  u8 2 | u8 kind | u8 flags | u64 cluster time in ms
+ *              | u64 ifRevision (flag 1) | u64 sessionId, serial, ackedBelow (flag 2)
+ *              | put, delete: u16 key length | key | value (put only)
+ *              | openSession: u64 ttl in ms, from level 3 on u64 sessionId
+ *              | keepSession, closeSession: u64 sessionId
+ *   version 3  u8 3 | u8 kind | u8 flags | u64 cluster time in ms | as version 2 (flag 2)
+ *              | see store-command-codec.ts
+ *   version 4  u8 4 | u8 1 | u8 0 | u64 cluster time in ms
+ *              | for each change: u32 length | a put or delete of version 2
+ *
+ * They are a promise: every log on a disk holds them. A new kind of command needs a new number,
+ * and may be proposed only once every member knows it.
+ */
+const KINDS = ["put", "delete", "openSession", "keepSession", "closeSession"] as const;
+type Kind = (typeof KINDS)[number];
+const COMMAND_MIN_BYTES = 4;
+
+const NO_ENVELOPE: CommandEnvelope = { clusterTimeMs: 0, session: null };
+
+/**
+ * Encodes a command of which every part was checked (`isKeySize`, `isValueSize`, `isSessionTtl`,
+ * `isSessionOperation`). Only a put or delete is in a session.
+ *
+ * @throws TypeError when key or value are no Uint8Array.
+ */
+export function encodeCommand(
+  command: KvCommand,
+  envelope: CommandEnvelope = NO_ENVELOPE,
+): Uint8Array {
+  switch (command.kind) {
+    case "put":
+    case "delete":
+      return encodeChange({ ...command, ...envelope });
+    case "changes":
+      return encodeChanges({ ...command, ...envelope });
+    case "openSession":
+    case "keepSession":
+    case "closeSession":
+      return encodeSessionCommand(command, envelope);
+    default:
+      return encodeVersion3(command, envelope);
+  }
+}
+
+function encodeSessionCommand(
+  command: SessionCommand,
+  { clusterTimeMs }: CommandEnvelope,
+): Uint8Array {
+  const ttl = command.kind === "openSession" ? [command.ttlMs] : [];
+  const numbers = command.sessionId === undefined ? ttl : [...ttl, command.sessionId];
+  const data = new Uint8Array(HEADER_BYTES + 8 * numbers.length);
+  const view = new DataView(data.buffer);
+  const kind = KINDS.indexOf(command.kind) + 1;
+  writeHeader(view, 0, { version: 2, kind, flags: 0, clusterTimeMs });
+  for (const [at, number] of numbers.entries()) setSafeInteger(view, HEADER_BYTES + 8 * at, number);
+  return data;
+}
+
+function encodeVersion3(
+  command: StoreChange | HousekeepingCommand | ApplicationCommand,
+  { session, clusterTimeMs }: CommandEnvelope,
+): Uint8Array {
+  const body = encodeStoreCommand(command);
+  const prefixBytes = HEADER_BYTES + (session === null ? 0 : SESSION_BYTES);
+  const data = new Uint8Array(prefixBytes + body.length);
+  const view = new DataView(data.buffer);
+  const flags = session === null ? 0 : FLAG_SESSION;
+  const kind = STORE_KINDS.indexOf(command.kind) + 1;
+  writeHeader(view, 0, { version: 3, kind, flags, clusterTimeMs });
+  if (session !== null) writeSession(view, HEADER_BYTES, session);
+  data.set(body, prefixBytes);
+  return data;
+}
+
+/** Reads a command; never throws. Key and value are views of `data`. */
+export function decodeCommand(data: Uint8Array): DecodedCommand {
+  // Not as a list: that calls an iterator for each command.
+  const version = data[0];
+  const kindNumber = data[1];
+  if (version === undefined || kindNumber === undefined || data.length < COMMAND_MIN_BYTES) {
+    return invalid(`${data.length} bytes are no command`);
+  }
+  switch (version) {
+    case 1:
+      return decodeBareChange(kindNumber, data);
+    case 2:
+      return decodeVersion2(kindNumber, data);
+    case 3:
+      return decodeVersion3(kindNumber, data);
+    case 4:
+      return decodeChanges(data);
+    default:
+      return invalid(`command version ${version} is unknown`);
+  }
+}
+
+function decodeVersion2(kindNumber: number, data: Uint8Array): DecodedCommand {
+  const kind = KINDS[kindNumber - 1];
+  if (kind === undefined) return invalid(`command kind ${kindNumber} is unknown`);
+  return kind === "put" || kind === "delete"
+    ? decodeChange(kind, data)
+    : decodeSessionCommand(kind, data);
+}
+
+function decodeSessionCommand(
+  kind: Exclude<Kind, "put" | "delete">,
+  data: Uint8Array,
+): DecodedCommand {
+  const flags = data[2] ?? 0;
+  if (flags !== 0) return invalid(`flags ${flags}`);
+  const hasDrawnId = kind === "openSession" && data.length === HEADER_BYTES + 16;
+  if (!hasDrawnId && data.length !== HEADER_BYTES + 8) {
+    return invalid(`${data.length} bytes of ${kind}`);
+  }
+  const clusterTimeMs = integerIn(data, 3);
+  if (!Number.isSafeInteger(clusterTimeMs)) return invalid("a cluster time that is too large");
+  const number = integerIn(data, HEADER_BYTES);
+  const envelope = { clusterTimeMs, session: null };
+  if (kind === "openSession") {
+    if (!isSessionTtl(number)) return invalid(`a session of ${number} ms`);
+    if (!hasDrawnId) return { kind, ttlMs: number, ...envelope };
+    const sessionId = integerIn(data, HEADER_BYTES + 8);
+    return isRandomId(sessionId)
+      ? { kind, ttlMs: number, sessionId, ...envelope }
+      : invalid("a session's id is out of range");
+  }
+  return Number.isSafeInteger(number)
+    ? { kind, sessionId: number, ...envelope }
+    : invalid("a session's id is too large");
+}
+
+function decodeVersion3(kindNumber: number, data: Uint8Array): DecodedCommand {
+  const kind = STORE_KINDS[kindNumber - 1];
+  if (kind === undefined) return invalid(`command kind ${kindNumber} of version 3 is unknown`);
+  const flags = data[2] ?? 0;
+  if (flags !== 0 && flags !== FLAG_SESSION) return invalid(`flags ${flags}`);
+  const prefixBytes = HEADER_BYTES + (flags === 0 ? 0 : SESSION_BYTES);
+  if (data.length < prefixBytes) return invalid(`${data.length} bytes are no command`);
+  const clusterTimeMs = integerIn(data, 3);
+  if (!Number.isSafeInteger(clusterTimeMs)) return invalid("a cluster time that is too large");
+  const session = flags === 0 ? null : readSession(data, HEADER_BYTES);
+  if (session === "bad") return invalid("a session's numbers");
+  const command = decodeStoreCommand(kind, data.subarray(prefixBytes));
+  return command === null ? invalid(`no ${kind}`) : { ...command, clusterTimeMs, session };
+}

@@ -1,0 +1,164 @@
+import { DecodeError, decodeTransaction, encodeTransaction } from "@quorate/wire";
+import type { LeaseId } from "@quorate/wire";
+import { getInteger, setSafeInteger } from "./integers.ts";
+import type {
+  ApplicationCommand,
+  HousekeepingCommand,
+  StateCheck,
+  StoreChange,
+} from "./kv-command.ts";
+import { leaseIdOf, leaseWords } from "../lease-id.ts";
+
+/*
+ * What stands behind the envelope of a command of version 3; integers are big-endian, u64 holds at
+ * most 2^53 - 1, a lease's id is 8 bytes:
+ *
+ *   txn              MessagePack of its steps (docs/reference/protocol.md)
+ *   compact          u64 revision
+ *   leaseGrant       id | u64 ttl in ms
+ *   leaseRevoke      id
+ *   leaseKeepAlive   ids
+ *   maintain         u64 compactRevision | u64 index, u8 version of the hash, 16 characters (or nothing)
+ *   upgrade          u8 level
+ *   application      the application's own bytes
+ *   beginEpoch       u64 id
+ */
+export const STORE_KINDS = [
+  "txn",
+  "compact",
+  "leaseGrant",
+  "leaseRevoke",
+  "leaseKeepAlive",
+  "maintain",
+  "upgrade",
+  "application",
+  "beginEpoch",
+] as const;
+const ID_BYTES = 8;
+const HASH_CHARACTERS = 16;
+const CHECK_BYTES: number = 9 + HASH_CHARACTERS;
+
+type StoreCommand = StoreChange | HousekeepingCommand | ApplicationCommand;
+
+export function encodeStoreCommand(command: StoreCommand): Uint8Array {
+  switch (command.kind) {
+    case "txn":
+      return encodeTransaction(command.transaction);
+    case "compact":
+      return integers(command.revision);
+    case "leaseGrant":
+      return Buffer.concat([idBytes([command.leaseId]), integers(command.ttlMs)]);
+    case "leaseRevoke":
+      return idBytes([command.leaseId]);
+    case "leaseKeepAlive":
+      return idBytes(command.leaseIds);
+    case "maintain":
+      return Buffer.concat([integers(command.compactRevision), checkBytes(command.check)]);
+    case "upgrade":
+      return Uint8Array.of(command.level);
+    case "application":
+      return command.command;
+    case "beginEpoch":
+      return integers(command.id);
+  }
+}
+
+/** The command in `body`, or null where it is none of this kind. Bytes in it are views of `body`. */
+export function decodeStoreCommand(
+  kind: StoreCommand["kind"],
+  body: Uint8Array,
+): StoreCommand | null {
+  const view = new DataView(body.buffer, body.byteOffset, body.byteLength);
+  switch (kind) {
+    case "txn":
+      return readTransaction(body);
+    case "compact": {
+      const revision = body.length === 8 ? getInteger(view, 0) : Number.NaN;
+      return Number.isSafeInteger(revision) ? { kind, revision } : null;
+    }
+    case "leaseGrant": {
+      const ttlMs = body.length === ID_BYTES + 8 ? getInteger(view, ID_BYTES) : Number.NaN;
+      const [leaseId] = readIds(body.subarray(0, ID_BYTES)) ?? [];
+      return leaseId === undefined || !Number.isSafeInteger(ttlMs)
+        ? null
+        : { kind, leaseId, ttlMs };
+    }
+    case "leaseRevoke": {
+      const [leaseId, ...others] = readIds(body) ?? [];
+      return leaseId === undefined || others.length > 0 ? null : { kind, leaseId };
+    }
+    case "leaseKeepAlive": {
+      const leaseIds = readIds(body);
+      return leaseIds === null ? null : { kind, leaseIds };
+    }
+    case "maintain":
+      return readMaintenance(body, view);
+    case "upgrade":
+      return body.length === 1 ? { kind, level: view.getUint8(0) } : null;
+    case "application":
+      return { kind, command: body };
+    case "beginEpoch": {
+      const id = body.length === 8 ? getInteger(view, 0) : Number.NaN;
+      return Number.isSafeInteger(id) ? { kind, id } : null;
+    }
+  }
+}
+
+function readTransaction(body: Uint8Array): StoreCommand | null {
+  try {
+    return { kind: "txn", transaction: decodeTransaction(body) };
+  } catch (error) {
+    if (error instanceof DecodeError) return null;
+    throw error;
+  }
+}
+
+function readMaintenance(body: Uint8Array, view: DataView): StoreCommand | null {
+  if (body.length !== 8 && body.length !== 8 + CHECK_BYTES) return null;
+  const compactRevision = getInteger(view, 0);
+  if (!Number.isSafeInteger(compactRevision)) return null;
+  if (body.length === 8) return { kind: "maintain", compactRevision, check: null };
+  const index = getInteger(view, 8);
+  if (!Number.isSafeInteger(index)) return null;
+  const stateHash = Buffer.from(body.subarray(17)).toString("latin1");
+  const check = { index, hashVersion: view.getUint8(16), stateHash };
+  return { kind: "maintain", compactRevision, check };
+}
+
+function checkBytes(check: StateCheck | null): Uint8Array {
+  if (check === null) return new Uint8Array(0);
+  const { index, hashVersion, stateHash } = check;
+  return Buffer.concat([
+    integers(index),
+    Uint8Array.of(hashVersion),
+    Buffer.from(stateHash, "latin1"),
+  ]);
+}
+
+function integers(...values: readonly number[]): Uint8Array {
+  const view = new DataView(new ArrayBuffer(values.length * 8));
+  for (const [at, value] of values.entries()) setSafeInteger(view, at * 8, value);
+  return new Uint8Array(view.buffer);
+}
+
+function idBytes(ids: readonly LeaseId[]): Uint8Array {
+  const view = new DataView(new ArrayBuffer(ids.length * ID_BYTES));
+  for (const [at, id] of ids.entries()) {
+    const { leaseHigh, leaseLow } = leaseWords(id);
+    view.setUint32(at * ID_BYTES, leaseHigh);
+    view.setUint32(at * ID_BYTES + 4, leaseLow);
+  }
+  return new Uint8Array(view.buffer);
+}
+
+function readIds(body: Uint8Array): LeaseId[] | null {
+  if (body.length % ID_BYTES !== 0) return null;
+  const view = new DataView(body.buffer, body.byteOffset, body.byteLength);
+  const ids: LeaseId[] = [];
+  for (let at = 0; at < body.length; at += ID_BYTES) {
+    const id = leaseIdOf({ leaseHigh: view.getUint32(at), leaseLow: view.getUint32(at + 4) });
+    if (id === null) return null;
+    ids.push(id);
+  }
+  return ids;
+}

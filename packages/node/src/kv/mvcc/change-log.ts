@@ -1,0 +1,86 @@
+import { assert } from "../../raft/index.ts";
+
+const CHUNK_BITS = 12;
+const CHUNK_CHANGES = 1 << CHUNK_BITS;
+
+interface Chunk {
+  readonly revisions: Float64Array;
+  readonly versions: Uint32Array;
+}
+
+/**
+ * The changes that are not forgotten, in their order: each is a revision and the slot of the version
+ * that it made. Places count on for ever, and a change keeps its place.
+ */
+export class ChangeLog {
+  readonly #chunks: Chunk[] = [];
+  /** Place of the first change in the first chunk. */
+  #chunksStart = 0;
+  #start = 0;
+  #end = 0;
+
+  /** The place of the oldest change. */
+  get start(): number {
+    return this.#start;
+  }
+
+  /** The place of the next change. */
+  get end(): number {
+    return this.#end;
+  }
+
+  get reservedBytes(): number {
+    return this.#chunks.length * CHUNK_CHANGES * 12;
+  }
+
+  push(revision: number, version: number): void {
+    const offset = this.#offset(this.#end);
+    if (offset === 0) {
+      const revisions = new Float64Array(CHUNK_CHANGES);
+      this.#chunks.push({ revisions, versions: new Uint32Array(CHUNK_CHANGES) });
+    }
+    const { revisions, versions } = this.#chunkOf(this.#end);
+    revisions[offset] = revision;
+    versions[offset] = version;
+    this.#end += 1;
+  }
+
+  /** Forgets the oldest change. */
+  shift(): void {
+    assert(this.#start < this.#end, "there is no change to forget");
+    this.#start += 1;
+    if (this.#start - this.#chunksStart < CHUNK_CHANGES) return;
+    this.#chunks.shift();
+    this.#chunksStart += CHUNK_CHANGES;
+  }
+
+  revisionAt(at: number): number {
+    return this.#chunkOf(at).revisions[this.#offset(at)] ?? 0;
+  }
+
+  versionAt(at: number): number {
+    return this.#chunkOf(at).versions[this.#offset(at)] ?? 0;
+  }
+
+  /** The place of the first change of `revision` or a later one. */
+  placeOf(revision: number): number {
+    let low = this.#start;
+    let high = this.#end;
+    while (low < high) {
+      const middle = Math.floor((low + high) / 2);
+      if (this.revisionAt(middle) < revision) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  #chunkOf(at: number): Chunk {
+    const chunk = this.#chunks[Math.floor((at - this.#chunksStart) / CHUNK_CHANGES)];
+    assert(chunk !== undefined, "no change has this place");
+    return chunk;
+  }
+
+  #offset(at: number): number {
+    return (at - this.#chunksStart) % CHUNK_CHANGES;
+  }
+}

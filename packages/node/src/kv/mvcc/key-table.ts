@@ -1,0 +1,46 @@
+import { assert } from "../../raft/index.ts";
+
+const CHUNK_BITS = 14;
+const CHUNK_SLOTS = 1 << CHUNK_BITS;
+
+/**
+ * The newest version of each key. A key has one slot as long as anything of it is known, so that the
+ * indexes over the keys need not change when a key does. Freed slots are used again.
+ */
+export class KeyTable {
+  readonly #chunks: Uint32Array[] = [];
+  readonly #free: number[] = [];
+  #slotCount = 0;
+
+  get reservedBytes(): number {
+    return this.#chunks.length * CHUNK_SLOTS * 4;
+  }
+
+  /** Takes a slot; its newest version is not set yet. */
+  take(): number {
+    const freed = this.#free.pop();
+    if (freed !== undefined) return freed;
+    const slot = this.#slotCount;
+    this.#slotCount += 1;
+    if (slot % CHUNK_SLOTS === 0) this.#chunks.push(new Uint32Array(CHUNK_SLOTS));
+    return slot;
+  }
+
+  free(slot: number): void {
+    this.#free.push(slot);
+  }
+
+  newestOf(slot: number): number {
+    return this.#chunk(slot)[slot % CHUNK_SLOTS] ?? 0;
+  }
+
+  setNewest(slot: number, version: number): void {
+    this.#chunk(slot)[slot % CHUNK_SLOTS] = version;
+  }
+
+  #chunk(slot: number): Uint32Array {
+    const chunk = this.#chunks[slot >>> CHUNK_BITS];
+    assert(chunk !== undefined, "no key has this slot");
+    return chunk;
+  }
+}

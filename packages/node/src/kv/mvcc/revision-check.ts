@@ -1,0 +1,24 @@
+import type { StoreRefusal } from "../commands/kv-result.ts";
+import type { KvState } from "../kv-state.ts";
+
+/** Why the store cannot be read as it was at `revision` (0: now); null: it can. */
+export function refuseRevision(
+  { revision: newest, versions }: KvState,
+  revision: number,
+): StoreRefusal | null {
+  if (revision > newest) {
+    const message = `the store is at revision ${newest}, not yet at ${revision}`;
+    return { code: "futureRevision", message };
+  }
+  return revision === 0 || revision >= versions.compactRevision
+    ? null
+    : compacted(versions, revision);
+}
+
+export function compacted(
+  { compactRevision }: KvState["versions"],
+  revision: number,
+): StoreRefusal {
+  const message = `revision ${revision} is compacted: the oldest that can be read is ${compactRevision}`;
+  return { code: "compacted", message, compactRevision };
+}

@@ -1,0 +1,397 @@
+import type { Epoch } from "@quorate/wire";
+import type { StateSnapshot } from "../../ports/state-machine.ts";
+import { BlockBuilder } from "./block-builder.ts";
+import { setSafeInteger } from "../commands/integers.ts";
+import { keyAfter } from "../mvcc/key-range.ts";
+import type { KvState } from "../kv-state.ts";
+import { leaseWords } from "../lease-id.ts";
+import type { Lease } from "../lease-table.ts";
+import type { Session } from "../session-table.ts";
+import { responseFields } from "../session-table.ts";
+import {
+  APPLICATION_RECORD_BYTES,
+  BLOCK_TARGET_MAX_BYTES,
+  EPOCH_RECORD_BYTES,
+  FORMAT_LEVEL_1,
+  FORMAT_LEVEL_2,
+  FORMAT_LEVEL_3,
+  KEY_RECORD_BYTES,
+  LEASE_RECORD_BYTES,
+  MAGIC,
+  PREAMBLE_BYTES,
+  RESPONSE_BYTES,
+  SESSION_RECORD_BYTES,
+  TAG_APPLICATION,
+  TAG_EPOCH,
+  TAG_HEADER,
+  TAG_KEY,
+  TAG_LEASE,
+  TAG_SESSION,
+  TAG_TRAILER,
+  TAG_VERSIONS,
+  TRAILER_RECORD_BYTES,
+  VERSION_ROW_BYTES,
+  VERSIONS_RECORD_BYTES,
+} from "./snapshot-format.ts";
+import { PAIR_HEADER_BYTES, sizeOf } from "../memory/value-slabs.ts";
+import type { Moment } from "../mvcc/version-store.ts";
+import type { VersionFields } from "../mvcc/version-table.ts";
+import { NONE } from "../mvcc/version-table.ts";
+
+/** One read looks at no more keys than this, however many of them are not to be written. */
+const KEYS_PER_READ_MAX = 16 * 1024;
+/** Room for the block of a small state. */
+const FIRST_BLOCK_BYTES = 4 * 1024;
+/** No key comes before it. */
+const FIRST_KEY: Uint8Array = new Uint8Array(1);
+
+/**
+ * The store as of one revision, written while newer entries change it. Versions of keys never change,
+ * and none is forgotten until the snapshot ends: it walks the keys in their order, and passes over what
+ * is newer. A session that changes before the walk came by is written out as it was (its preimage).
+ */
+export class KvSnapshot implements StateSnapshot {
+  readonly #state: KvState;
+  readonly #moment: Moment;
+  readonly #compactRevision: number;
+  readonly #isLevel1: boolean;
+  readonly #format: number;
+  readonly #epochs: readonly Epoch[];
+  readonly #header: readonly number[];
+  readonly #appliedIndex: number;
+  readonly #keyCount: number;
+  readonly #digest: string;
+  readonly #sessionCount: number;
+  readonly #sessions: Iterator<Session>;
+  readonly #leases: readonly Lease[];
+  #nextLease = 0;
+  /** Sessions whose last activity is earlier than this are written already. */
+  #sessionsDoneBelow = 0;
+  /** Of those that were last active at that very entry, the ones that are written. */
+  readonly #written = new Set<number>();
+  /** Versions of the key that is being written, the newest first; those that are written are gone. */
+  readonly #found: number[] = [];
+  /** What a block gets. */
+  readonly #run: number[] = [];
+  #versionsWritten = 0;
+  /** The first key that is not written yet; null: all are. */
+  #nextKey: Uint8Array | null = FIRST_KEY;
+  /** Null: there is none. */
+  readonly #application: Uint8Array | null;
+  #applicationDone = 0;
+  #stage: "preamble" | "leases" | "sessions" | "keys" | "application" | "trailer" | "ended" =
+    "preamble";
+  /** Used for one piece after the other: a large state would leave its size behind as garbage. */
+  #block: BlockBuilder | null = null;
+  readonly #preimages: Uint8Array[] = [];
+  #nextPreimage = 0;
+  readonly #onEnd: () => void;
+
+  /**
+   * @param application the state of what is replicated beside the store, or null.
+   * @param onEnd is called once, when the snapshot needs the state no longer.
+   */
+  constructor(state: KvState, application: Uint8Array | null, onEnd: () => void) {
+    const { revision, clusterTimeMs, appliedIndex, versions, sessions, leases, level } = state;
+    const { compactRevision } = versions;
+    this.#state = state;
+    this.#moment = { revision, sub: Infinity };
+    this.#compactRevision = compactRevision;
+    this.#isLevel1 = level === 1;
+    this.#format = { 1: FORMAT_LEVEL_1, 2: FORMAT_LEVEL_2, 3: FORMAT_LEVEL_3 }[level];
+    this.#epochs = state.epochs;
+    const header = [revision, clusterTimeMs, appliedIndex];
+    this.#keyCount = versions.keyCount;
+    this.#header = this.#isLevel1 ? header : [...header, compactRevision + 1, this.#keyCount];
+    this.#digest = state.digest();
+    this.#onEnd = onEnd;
+    this.#appliedIndex = appliedIndex;
+    this.#sessionCount = sessions.count;
+    this.#sessions = sessions.byActivity();
+    this.#leases = leases.copy();
+    this.#application = this.#isLevel1 ? null : application;
+    versions.beginReading();
+    sessions.beforeChange = (session) => this.#keepSession(session);
+  }
+
+  read(maxBytes: number): Uint8Array | null {
+    if (this.#stage === "ended") return null;
+    const target = Math.max(1, Math.min(maxBytes, BLOCK_TARGET_MAX_BYTES));
+    if (this.#stage === "preamble") return this.#begin();
+    this.#block ??= new BlockBuilder(Math.min(target, FIRST_BLOCK_BYTES));
+    const block = this.#block;
+    block.begin(0);
+    this.#writePreimages(block, target);
+    if (this.#stage === "leases") this.#writeLeases(block, target);
+    if (this.#stage === "sessions") this.#writeSessions(block, target);
+    if (this.#stage === "keys") this.#writeKeys(block, target);
+    if (this.#stage === "application") this.#writeApplication(block, target);
+    if (this.#stage === "trailer" && block.bodyBytes < target) {
+      this.#writeTrailer(block);
+      this.release();
+    }
+    return block.takeBlock();
+  }
+
+  release(): void {
+    if (this.#stage === "ended") return;
+    this.#stage = "ended";
+    this.#state.versions.endReading();
+    this.#state.sessions.beforeChange = null;
+    this.#preimages.length = 0;
+    this.#onEnd();
+  }
+
+  #begin(): Uint8Array {
+    const headerBytes = 1 + this.#header.length * 8;
+    const block = new BlockBuilder(PREAMBLE_BYTES + headerBytes);
+    block.begin(PREAMBLE_BYTES);
+    block.view.setUint32(0, MAGIC);
+    block.view.setUint32(4, this.#format);
+    const at = block.reserve(headerBytes);
+    block.view.setUint8(at, TAG_HEADER);
+    for (const [field, value] of this.#header.entries()) {
+      setSafeInteger(block.view, at + 1 + field * 8, value);
+    }
+    for (const epoch of this.#epochs) writeEpoch(block, epoch);
+    this.#stage = "leases";
+    return block.takeBlock();
+  }
+
+  #writePreimages(block: BlockBuilder, target: number): void {
+    while (block.bodyBytes < target && this.#nextPreimage < this.#preimages.length) {
+      const record = this.#preimages[this.#nextPreimage];
+      if (record !== undefined) block.append(record);
+      this.#nextPreimage += 1;
+    }
+    if (this.#nextPreimage < this.#preimages.length) return;
+    this.#preimages.length = 0;
+    this.#nextPreimage = 0;
+  }
+
+  #writeLeases(block: BlockBuilder, target: number): void {
+    for (; this.#nextLease < this.#leases.length; this.#nextLease++) {
+      if (block.bodyBytes >= target) return;
+      const lease = this.#leases[this.#nextLease];
+      if (lease !== undefined) writeLease(block, lease);
+    }
+    this.#stage = "sessions";
+  }
+
+  #writeSessions(block: BlockBuilder, target: number): void {
+    while (block.bodyBytes < target) {
+      const next = this.#sessions.next();
+      // Sessions come by activity: after the first that was active since, no other was not.
+      if (next.done === true || next.value.lastActiveIndex > this.#appliedIndex) {
+        this.#sessionsDoneBelow = this.#appliedIndex + 1;
+        this.#written.clear();
+        this.#stage = "keys";
+        return;
+      }
+      const { id, lastActiveIndex } = next.value;
+      if (lastActiveIndex > this.#sessionsDoneBelow) this.#written.clear();
+      this.#sessionsDoneBelow = lastActiveIndex;
+      this.#written.add(id);
+      writeSession(block, next.value);
+    }
+  }
+
+  #writeKeys(block: BlockBuilder, target: number): void {
+    const run = this.#run;
+    run.length = 0;
+    this.#collectVersions(target - block.bodyBytes);
+    if (this.#isLevel1) for (const version of run) this.#writeKey(block, version);
+    else if (run.length > 0) this.#writeVersions(block, run);
+    const isEnd = this.#nextKey === null && this.#found.length === 0;
+    if (isEnd && this.#preimages.length === 0) this.#stage = "application";
+  }
+
+  /** Finds about so many bytes of the versions that come next. */
+  #collectVersions(bytes: number): void {
+    const { versions } = this.#state;
+    let left = this.#takeFound(bytes);
+    const from = this.#nextKey;
+    if (from === null) return;
+    this.#nextKey = null;
+    let looked = 0;
+    let last = NONE;
+    versions.visitFrom(from, (slot) => {
+      if (left <= 0 || looked >= KEYS_PER_READ_MAX) {
+        this.#nextKey = last === NONE ? from : keyAfter(versions.keyOf(last));
+        return false;
+      }
+      looked += 1;
+      last = versions.newestOf(slot);
+      this.#findVersions(slot);
+      left = this.#takeFound(left);
+      return true;
+    });
+  }
+
+  /** Takes versions of the key that was found last, up to so many bytes; returns how many are left. */
+  #takeFound(bytes: number): number {
+    let left = bytes;
+    while (left > 0) {
+      const version = this.#found.pop();
+      if (version === undefined) break;
+      this.#run.push(version);
+      left -= VERSION_ROW_BYTES + sizeOf(this.#state.versions.bytesOf(version));
+    }
+    return left;
+  }
+
+  #writeApplication(block: BlockBuilder, target: number): void {
+    const state = this.#application;
+    // An empty state is one too: whoever takes it over must forget its own.
+    for (let isWhole = state === null; state !== null && !isWhole;) {
+      const room = target - block.bodyBytes;
+      if (room <= 0) return;
+      const piece = state.subarray(this.#applicationDone, this.#applicationDone + room);
+      const at = block.reserve(APPLICATION_RECORD_BYTES + piece.length);
+      block.view.setUint8(at, TAG_APPLICATION);
+      block.view.setUint32(at + 1, piece.length);
+      block.setBytes(at + APPLICATION_RECORD_BYTES, piece);
+      this.#applicationDone += piece.length;
+      isWhole = this.#applicationDone === state.length;
+    }
+    this.#stage = "trailer";
+  }
+
+  /** Finds what the snapshot has of a key: the newest version first. */
+  #findVersions(slot: number): void {
+    const { versions } = this.#state;
+    const { revision } = this.#moment;
+    const found = this.#found;
+    found.length = 0;
+    if (this.#isLevel1) {
+      const version = versions.versionAt(slot, this.#moment);
+      if (version !== NONE) found.push(version);
+      return;
+    }
+    for (let at = versions.newestOf(slot); at !== NONE; at = versions.olderOf(at)) {
+      const modRevision = versions.modRevisionOf(at);
+      if (modRevision > revision) continue;
+      const isOld = modRevision < this.#compactRevision;
+      // Of what was before the compaction only the newest can still be read.
+      if (!isOld || !versions.isDeletion(at)) found.push(at);
+      if (isOld || modRevision === this.#compactRevision) break;
+    }
+  }
+
+  #writeKey(block: BlockBuilder, version: number): void {
+    const { versions } = this.#state;
+    const fields = versions.fieldsOf(version);
+    const pair = versions.pairOf(version);
+    const keyBytes = versions.keyBytesOf(version);
+    const at = block.reserve(KEY_RECORD_BYTES + pair.length);
+    const { view } = block;
+    view.setUint8(at, TAG_KEY);
+    view.setUint16(at + 1, keyBytes);
+    view.setUint32(at + 3, pair.length - keyBytes);
+    writeNumbers(view, at + 7, fields);
+    block.setBytes(at + KEY_RECORD_BYTES, pair);
+  }
+
+  #writeVersions(block: BlockBuilder, run: readonly number[]): void {
+    const { versions } = this.#state;
+    let pairsBytes = 0;
+    for (const version of run) pairsBytes += sizeOf(versions.bytesOf(version));
+    const rowsBytes = run.length * VERSION_ROW_BYTES;
+    const at = block.reserve(VERSIONS_RECORD_BYTES + rowsBytes + pairsBytes);
+    const { view } = block;
+    view.setUint8(at, TAG_VERSIONS);
+    view.setUint32(at + 1, run.length);
+    view.setUint32(at + 5, pairsBytes);
+    let rowAt = at + VERSIONS_RECORD_BYTES;
+    let pairAt = rowAt + rowsBytes;
+    for (const version of run) {
+      writeRow(view, rowAt, versions.fieldsOf(version));
+      rowAt += VERSION_ROW_BYTES;
+      const pair = versions.pairOf(version);
+      const keyBytes = versions.keyBytesOf(version);
+      const nextAt = pairAt + sizeOf(pair.length);
+      // What a block had there before is not part of it.
+      view.setUint32(nextAt - 4, 0);
+      view.setUint32(pairAt, this.#versionsWritten);
+      view.setUint32(pairAt + 4, keyBytes);
+      view.setUint32(pairAt + 8, pair.length - keyBytes);
+      block.setBytes(pairAt + PAIR_HEADER_BYTES, pair);
+      pairAt = nextAt;
+      this.#versionsWritten += 1;
+    }
+  }
+
+  #keepSession(session: Session): void {
+    const { id, lastActiveIndex, responses } = session;
+    const isWritten = lastActiveIndex < this.#sessionsDoneBelow || this.#written.has(id);
+    if (isWritten || lastActiveIndex > this.#appliedIndex) return;
+    const body = new BlockBuilder(SESSION_RECORD_BYTES + responses.size * RESPONSE_BYTES);
+    writeSession(body, session);
+    this.#preimages.push(body.takeBody());
+  }
+
+  #writeTrailer(block: BlockBuilder): void {
+    const at = block.reserve(TRAILER_RECORD_BYTES);
+    block.view.setUint8(at, TAG_TRAILER);
+    setSafeInteger(block.view, at + 1, this.#keyCount);
+    setSafeInteger(block.view, at + 9, this.#sessionCount);
+    block.setText(at + 17, this.#digest);
+  }
+}
+
+function writeNumbers(view: DataView, at: number, fields: VersionFields): void {
+  setSafeInteger(view, at, fields.createRevision);
+  setSafeInteger(view, at + 8, fields.modRevision);
+  setSafeInteger(view, at + 16, fields.version);
+}
+
+function writeRow(view: DataView, at: number, fields: VersionFields): void {
+  writeNumbers(view, at, fields);
+  view.setUint32(at + 24, fields.valueCrc);
+  view.setUint32(at + 28, fields.keyDigest);
+  view.setUint32(at + 32, fields.leaseHigh);
+  view.setUint32(at + 36, fields.leaseLow);
+  view.setUint32(at + 40, fields.sub);
+}
+
+function writeEpoch(block: BlockBuilder, { number, id, revision }: Epoch): void {
+  const at = block.reserve(EPOCH_RECORD_BYTES);
+  block.view.setUint8(at, TAG_EPOCH);
+  for (const [field, value] of [number, id, revision].entries()) {
+    setSafeInteger(block.view, at + 1 + field * 8, value);
+  }
+}
+
+function writeLease(block: BlockBuilder, { id, ttlMs, endsAtMs }: Lease): void {
+  const at = block.reserve(LEASE_RECORD_BYTES);
+  const { leaseHigh, leaseLow } = leaseWords(id);
+  block.view.setUint8(at, TAG_LEASE);
+  block.view.setUint32(at + 1, leaseHigh);
+  block.view.setUint32(at + 5, leaseLow);
+  setSafeInteger(block.view, at + 9, ttlMs);
+  setSafeInteger(block.view, at + 17, endsAtMs);
+}
+
+function writeSession(block: BlockBuilder, session: Session): void {
+  const { id, ttlMs, lastActiveIndex, lastActiveMs, ackedBelow, responses } = session;
+  let at = block.reserve(SESSION_RECORD_BYTES + responses.size * RESPONSE_BYTES);
+  const { view } = block;
+  view.setUint8(at, TAG_SESSION);
+  at += 1;
+  for (const field of [id, ttlMs, lastActiveIndex, lastActiveMs, ackedBelow]) {
+    setSafeInteger(view, at, field);
+    at += 8;
+  }
+  view.setUint8(at, responses.size);
+  at += 1;
+  for (const [serial, response] of responses.entries()) {
+    const { kind, revision, detail, index, term } = responseFields(response);
+    setSafeInteger(view, at, serial);
+    view.setUint8(at + 8, kind);
+    setSafeInteger(view, at + 9, revision);
+    setSafeInteger(view, at + 17, detail);
+    setSafeInteger(view, at + 25, index);
+    setSafeInteger(view, at + 33, term);
+    at += RESPONSE_BYTES;
+  }
+}

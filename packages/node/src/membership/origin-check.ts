@@ -1,0 +1,44 @@
+import type { Hello, NodeId } from "@quorate/wire";
+import { ORIGIN_CAPABILITY } from "@quorate/wire";
+import { QuorateClient, RequestError } from "@quorate/wire/client";
+import type { OwnHistory } from "../transport/same-history.ts";
+import { refuseNewcomer } from "../transport/same-history.ts";
+import type { ProbeAnswer } from "./member-probe.ts";
+
+const STATUS_TIMEOUT_MS = 2000;
+
+export interface OriginCheckOptions {
+  /** Asks who answers at an address where `id` is to be reached. */
+  readonly ask: (id: NodeId, address: string) => Promise<ProbeAnswer>;
+  readonly own: () => Omit<OwnHistory, "joined">;
+}
+
+/**
+ * As `ask`, and looks at the data of who answers before the members take it in: they must be of this
+ * history, or there must be none.
+ */
+export async function askWithOrigin(
+  { ask, own }: OriginCheckOptions,
+  id: NodeId,
+  address: string,
+): Promise<ProbeAnswer> {
+  const answer = await ask(id, address);
+  if (answer.kind !== "answered") return answer;
+  const reason = refuseNewcomer(own(), await withEmptiness(answer.hello, address));
+  return reason === null ? answer : { kind: "unfit", reason };
+}
+
+/** The first release does not say in its hello whether it has entries, but in its status. */
+async function withEmptiness(hello: Hello, address: string): Promise<Hello> {
+  if (hello.capabilities.includes(ORIGIN_CAPABILITY)) return hello;
+  const client = new QuorateClient({ endpoints: [address], timeoutMs: STATUS_TIMEOUT_MS });
+  try {
+    const { lastLogIndex } = await client.status(address);
+    return { ...hello, isEmpty: lastLogIndex === 0 };
+  } catch (error) {
+    if (!(error instanceof RequestError)) throw error;
+    return hello;
+  } finally {
+    await client.close();
+  }
+}

@@ -1,0 +1,166 @@
+import type {
+  ClientReply,
+  LeaseId,
+  LeaseKeepAliveRequest,
+  LeasesRequest,
+  LeaseTimeToLiveRequest,
+} from "@quorate/wire";
+import { FRAME_BODY_MAX_BYTES } from "@quorate/wire";
+import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
+import type { RaftDriver } from "../driver/raft-driver.ts";
+import { encodeCommand } from "../kv/commands/command-codec.ts";
+import type { KvResult } from "../kv/commands/kv-result.ts";
+import type { KvStateMachine } from "../kv/kv-state-machine.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { ClusterClock } from "../maintenance/cluster-clock.ts";
+import type { ReadRequests, WhenRoom } from "./read-requests.ts";
+import type { Refusal } from "./refusal.ts";
+
+export interface LeaseRequestsOptions {
+  readonly driver: Pick<RaftDriver<KvResult>, "propose" | "view">;
+  readonly store: Pick<KvStateMachine, "leaseOf" | "leaseKeys" | "leases" | "revision" | "level">;
+  readonly clock: Clock;
+  readonly clusterClock: ClusterClock;
+  readonly reads: ReadRequests;
+  /** Why a leader's disk takes nothing; null: it does. */
+  readonly refuseByDisk: () => Refusal | null;
+}
+
+type Done = (answer: ClientReply | Refusal) => void;
+
+interface KeepAlive {
+  readonly request: LeaseKeepAliveRequest;
+  readonly done: Done;
+}
+
+/** Leases in one entry of the log. */
+const KEPT_MAX = 4096;
+
+/** A batch of keep-alives is under way for so long at least: thousands a second are a few entries. */
+const BATCH_MS = 50;
+
+/** Bytes of keys in one page of a lease's keys. */
+const PAGE_BYTES: number = 4 * 1024 * 1024;
+
+/** Answers what leaders are asked about leases. */
+export class LeaseRequests {
+  readonly #options: LeaseRequestsOptions;
+  #waiting: KeepAlive[] = [];
+  #isUnderWay = false;
+
+  constructor(options: LeaseRequestsOptions) {
+    this.#options = options;
+  }
+
+  /** Gives a lease its whole time again. All that are asked for meanwhile share an entry of the log. */
+  keepAlive(request: LeaseKeepAliveRequest, done: Done): void {
+    const refusal = this.#refuse() ?? this.#options.refuseByDisk();
+    if (refusal !== null) {
+      done(refusal);
+      return;
+    }
+    this.#waiting.push({ request, done });
+    if (!this.#isUnderWay) this.#schedule(0);
+  }
+
+  timeToLive(request: LeaseTimeToLiveRequest, done: Done, whenRoom?: WhenRoom): void {
+    const { requestId, leaseId, keysAfter } = request;
+    this.#whenFresh(done, whenRoom, () => {
+      const { store, clusterClock } = this.#options;
+      const { revision } = store;
+      const lease = store.leaseOf(leaseId);
+      const keys = request.keys ? store.leaseKeys(leaseId, keysAfter) : [];
+      const count = countWithin(keys, keysAfter === undefined ? FRAME_BODY_MAX_BYTES : PAGE_BYTES);
+      const hasMoreKeys = count < keys.length;
+      if (hasMoreKeys && keysAfter === undefined) {
+        const message = `the ${keys.length} keys of the lease do not fit into one reply: use a client that reads them in pages`;
+        done({ code: "tooLarge", message });
+        return;
+      }
+      const leftMs = (lease?.endsAtMs ?? 0) - clusterClock.estimate();
+      done({
+        type: "LeaseTimeToLiveReply",
+        requestId,
+        revision,
+        ttlMs: lease === null ? null : Math.max(0, leftMs),
+        grantedTtlMs: lease?.ttlMs ?? 0,
+        keys: keys.slice(0, count).map((key) => new Uint8Array(key)),
+        ...(hasMoreKeys ? { hasMoreKeys } : {}),
+      });
+    });
+  }
+
+  list({ requestId, acceptsJoined }: LeasesRequest, done: Done, whenRoom?: WhenRoom): void {
+    this.#whenFresh(done, whenRoom, () => {
+      const { store } = this.#options;
+      const leases = store.leases().map(({ id }) => id);
+      const form = acceptsJoined === true ? { isJoined: acceptsJoined } : {};
+      done({ type: "LeasesReply", requestId, revision: store.revision, leases, ...form });
+    });
+  }
+
+  #whenFresh(done: Done, whenRoom: WhenRoom | undefined, read: () => void): void {
+    const refusal = this.#refuse();
+    if (refusal === null) this.#options.reads.whenFresh(done, read, whenRoom);
+    else done(refusal);
+  }
+
+  #refuse(): Refusal | null {
+    const { driver, store } = this.#options;
+    const { role, leaderId } = driver.view();
+    if (role !== "leader") return { code: leaderId === null ? "noLeader" : "notLeader", leaderId };
+    return store.level < 2 ? { code: "notUpgraded" } : null;
+  }
+
+  #schedule(delayMs: number): void {
+    this.#isUnderWay = true;
+    this.#options.clock.after(delayMs, () => this.#propose());
+  }
+
+  #propose(): void {
+    const { driver, clusterClock } = this.#options;
+    const batch = this.#waiting.splice(0, KEPT_MAX);
+    if (batch.length === 0) {
+      this.#isUnderWay = false;
+      return;
+    }
+    const refusal = this.#options.refuseByDisk();
+    if (refusal !== null) {
+      for (const { done } of batch) done(refusal);
+      this.#schedule(BATCH_MS);
+      return;
+    }
+    const leaseIds = [...new Set(batch.map(({ request }) => request.leaseId))];
+    const clusterTimeMs = clusterClock.stamp(driver.view().currentTerm);
+    const data = encodeCommand(
+      { kind: "leaseKeepAlive", leaseIds },
+      { clusterTimeMs, session: null },
+    );
+    driver.propose(data, (outcome) => {
+      for (const { request, done } of batch) done(answerOf(request, outcome));
+    });
+    this.#schedule(BATCH_MS);
+  }
+}
+
+/** How many of the first keys have no more than `maxBytes` together. */
+function countWithin(keys: readonly Uint8Array[], maxBytes: number): number {
+  let bytes = 0;
+  const over = keys.findIndex((key) => (bytes += key.length) > maxBytes);
+  return over < 0 ? keys.length : over;
+}
+
+function answerOf(
+  { requestId, leaseId }: LeaseKeepAliveRequest,
+  outcome: ProposalOutcome<KvResult>,
+): ClientReply | Refusal {
+  if (outcome.kind !== "applied") {
+    const { code, leaderId, kind } = outcome;
+    return { code, leaderId, outcome: kind };
+  }
+  const { result } = outcome;
+  const ttls: ReadonlyMap<LeaseId, number> =
+    result.kind === "leasesKept" ? result.ttls : new Map<LeaseId, number>();
+  const ttlMs = ttls.get(leaseId) ?? 0;
+  return { type: "LeaseReply", requestId, revision: result.revision, leaseId, ttlMs };
+}

@@ -1,0 +1,314 @@
+import type {
+  ChangeMembersRequest,
+  ClientReply,
+  ErrorReply,
+  GetRequest,
+  LinkFault,
+  MoveLeaderRequest,
+  NodeId,
+  NodeStatus,
+  RangeRequest,
+  RequestAnsweredBy,
+  RequestId,
+  SetFaultsRequest,
+  StorageState,
+} from "@quorate/wire";
+import { CLIENT_REQUESTS } from "@quorate/wire";
+import type { KvResult } from "../kv/commands/kv-result.ts";
+import type { KvStateMachine } from "../kv/kv-state-machine.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { Shortage } from "../storage/index.ts";
+import { ClusterClock, timeOfWaiting } from "../maintenance/cluster-clock.ts";
+import type { FaultsOutcome } from "../faults/fault-switch.ts";
+import type { Gates } from "../faults/gates.ts";
+import type { LabRequests } from "./lab-requests.ts";
+import { LeaseRequests } from "./lease-requests.ts";
+import type { Membership } from "../membership/membership.ts";
+import type { RaftDriver } from "../driver/raft-driver.ts";
+import { ReadRequests } from "./read-requests.ts";
+import type { WhenRoom } from "./read-requests.ts";
+import type { Refusal } from "./refusal.ts";
+import { describeRefusal } from "./refusal.ts";
+import type { Telemetry } from "../reports/telemetry.ts";
+import type { StoreQuota } from "./store-quota.ts";
+import type { WriteRequest, WriteRequestsOptions } from "./write-requests.ts";
+import { WriteRequests } from "./write-requests.ts";
+import { WriteWindow } from "./write-window.ts";
+
+/** Requests that have exactly one answer. */
+export type AnsweredRequest = RequestAnsweredBy<"anyNode" | "anyMember" | "leader">;
+
+export interface RouterOptions extends Pick<WriteRequestsOptions, "random" | "supportedLevel"> {
+  readonly driver: Pick<
+    RaftDriver<KvResult>,
+    | "propose"
+    | "beforeNextBatch"
+    | "live"
+    | "readIndex"
+    | "leaseRead"
+    | "transferLeadership"
+    | "view"
+    | "lastApplied"
+    | "entryAt"
+  >;
+  readonly store: KvStateMachine;
+  readonly membership: Pick<Membership, "change">;
+  readonly telemetry: Pick<Telemetry, "noteCommit" | "noteRead" | "noteFailure">;
+  readonly clock: Clock;
+  /** How long clients' sessions last in which nothing happens. */
+  readonly sessionTtlMs?: number | undefined;
+  /** Absent: the store may grow without end. */
+  readonly quota?: StoreQuota;
+  readonly status: () => NodeStatus;
+  /** `host:port` of a member, or null. */
+  readonly addressOf: (id: NodeId) => string | null;
+  /** How old this node's state may be at most, in ms. */
+  readonly ageMs: () => number;
+  readonly missingWrite: (key: Uint8Array | null, isFound: boolean) => string | null;
+  readonly storageState: () => StorageState;
+  readonly storageShortage: () => Shortage | null;
+  /** Null: clients may not. */
+  readonly setFaults: ((rules: readonly LinkFault[], ttlMs: number) => FaultsOutcome) | null;
+  readonly lab: LabRequests;
+  /** Absent: the node takes no faults. */
+  readonly gates?: Gates | undefined;
+  /** This node is a member no more: it answers nothing but its status. */
+  readonly isRetired: () => boolean;
+}
+
+type Reply = (reply: ClientReply) => void;
+type Done = (answer: ClientReply | Refusal) => void;
+/** Puts and deletes are most of what a leader gets: they go to the log without a handler, and its closure. */
+type HandledRequest = Exclude<AnsweredRequest, { readonly type: "Put" | "Delete" }>;
+type Handler<Request> = (request: Request, done: Done, asker: Asker) => void;
+
+/** What a client's connection tells of it, beside its requests. */
+export interface Asker {
+  /** Asked before a large answer is made. Absent: there is always room. */
+  readonly whenRoom?: WhenRoom;
+  /** Its writes may share an entry of the log with others: {@link SHARED_ENTRIES_CAPABILITY}. */
+  readonly sharesEntries?: boolean;
+}
+
+/** Answers what clients ask: reads from the store, writes through the log. */
+export class RequestRouter {
+  /** What this node's commands are stamped with while it leads. */
+  readonly clusterClock: ClusterClock;
+  readonly #options: RouterOptions;
+  readonly #reads: ReadRequests;
+  readonly #writes: WriteRequests;
+  readonly #leases: LeaseRequests;
+  readonly #window: WriteWindow;
+  /** A request without a handler does not compile. */
+  readonly #handlers: { readonly [R in HandledRequest as R["type"]]: Handler<R> } = {
+    Get: (request, done, { whenRoom }) => this.#read(request, done, whenRoom),
+    OpenSession: (request, done) => this.#write(request, done),
+    KeepSession: (request, done) => this.#write(request, done),
+    CloseSession: (request, done) => this.#write(request, done),
+    MoveLeader: (request, done) => this.#moveLeader(request, done),
+    ChangeMembers: (request, done) => this.#changeMembers(request, done),
+    SetFaults: (request, done) => this.#setFaults(request, done),
+    Range: (request, done, { whenRoom }) => this.#read(request, done, whenRoom),
+    Txn: (request, done) => this.#write(request, done),
+    Apply: (request, done) => this.#write(request, done),
+    Compact: (request, done) => this.#write(request, done),
+    LeaseGrant: (request, done) => this.#write(request, done),
+    LeaseRevoke: (request, done) => this.#write(request, done),
+    LeaseKeepAlive: (request, done) => this.#leases.keepAlive(request, done),
+    LeaseTimeToLive: (request, done, { whenRoom }) =>
+      this.#leases.timeToLive(request, done, whenRoom),
+    Leases: (request, done, { whenRoom }) => this.#leases.list(request, done, whenRoom),
+    AimFault: (request, done) => done(this.#options.lab.aimFault(request)),
+    ReadLog: (request, done) => done(this.#options.lab.readLog(request)),
+    ReadTrace: (request, done) => done(this.#options.lab.readTrace(request)),
+    Measure: (request, done) => this.#options.lab.measure(request, done),
+    Status: ({ requestId }, done) =>
+      done({ type: "StatusReply", requestId, status: this.#options.status() }),
+  };
+  #stopping = false;
+
+  constructor(options: RouterOptions) {
+    const { telemetry, clock, store } = options;
+    this.#options = options;
+    this.clusterClock = new ClusterClock(
+      () => clock.nowMs(),
+      () => store.clusterTimeMs,
+      () => timeOfWaiting(options.driver),
+    );
+    this.#window = new WriteWindow(clock);
+    this.#reads = new ReadRequests(options);
+    this.#writes = new WriteRequests({
+      ...options,
+      clusterClock: this.clusterClock,
+      noteCommit: (durationMs) => telemetry.noteCommit(durationMs),
+      refuseByDisk: () => this.#refuseByDisk(),
+      refuse: (requestId, refusal) => this.refuse(requestId, refusal),
+    });
+    this.#leases = new LeaseRequests({
+      ...options,
+      clusterClock: this.clusterClock,
+      reads: this.#reads,
+      refuseByDisk: () => this.#refuseByDisk(),
+    });
+  }
+
+  /**
+   * From now on writes, transfers and changes of members are refused as `stopping`; reads and status
+   * are still answered.
+   */
+  beginStop(): void {
+    this.#stopping = true;
+  }
+
+  /** Entries were applied to the store. */
+  applied(): void {
+    this.clusterClock.applied();
+    this.#reads.applied();
+  }
+
+  /** Calls `reply` once, now or later. */
+  handle(request: AnsweredRequest, reply: Reply, asker: Asker = {}): void {
+    const { gates } = this.#options;
+    if (gates === undefined || gates.areNone) this.#route(request, reply, asker);
+    else this.#routeThrough(gates, request, reply, asker);
+  }
+
+  #routeThrough(gates: Gates, request: AnsweredRequest, reply: Reply, asker: Asker): void {
+    const gated: Reply = (answer) => gates.meet("to", null, answer, reply);
+    gates.meet("from", null, request, (passed) => this.#route(passed, gated, asker));
+  }
+
+  #route(request: AnsweredRequest, reply: Reply, asker: Asker): void {
+    const refusal = this.#refuseByState(request.type);
+    const isKeyChange = request.type === "Put" || request.type === "Delete";
+    if (refusal !== null) reply(this.refuse(request.requestId, refusal));
+    else if (isKeyChange) this.#write(request, reply, asker.sharesEntries);
+    else this.#callHandler(request, reply, asker);
+  }
+
+  #callHandler(request: HandledRequest, reply: Reply, asker: Asker): void {
+    const { requestId, type } = request;
+    const done: Done = (answer) => {
+      reply("type" in answer ? answer : this.refuse(requestId, answer));
+    };
+    // TypeScript cannot see that a request meets the handler of its own type.
+    const handler = this.#handlers[type] as Handler<HandledRequest>;
+    handler(request, done, asker);
+  }
+
+  /** The answer to a request that failed; it counts as one. */
+  refuse(requestId: RequestId, refusal: Refusal): ErrorReply {
+    const { telemetry, addressOf } = this.#options;
+    const { code, outcome = "notApplied", leaderId = null, message, compactRevision } = refusal;
+    telemetry.noteFailure();
+    return {
+      type: "ErrorReply",
+      requestId,
+      code,
+      outcome,
+      message: message ?? describeRefusal(code, leaderId),
+      leaderId,
+      leaderAddress: leaderId === null ? null : addressOf(leaderId),
+      compactRevision: compactRevision ?? null,
+    };
+  }
+
+  /** What a node that was removed or that stops leaves to others. */
+  #refuseByState(type: AnsweredRequest["type"]): Refusal | null {
+    const { isRetired, driver } = this.#options;
+    if (!this.#stopping && !isRetired()) return null;
+    const { answeredBy } = CLIENT_REQUESTS[type];
+    if (answeredBy !== "anyNode" && isRetired()) return { code: "notMember" };
+    if (answeredBy !== "leader" || !this.#stopping) return null;
+    return { code: "stopping", leaderId: driver.view().leaderId };
+  }
+
+  /** A leader whose disk takes nothing accepts nothing: it could not answer. */
+  #refuseByDisk(): Refusal | null {
+    const { driver, storageState, storageShortage } = this.#options;
+    const state = storageState();
+    if (state === "ok" || driver.live.role !== "leader") return null;
+    if (state === "full") {
+      const shortage = storageShortage();
+      if (shortage === null) return { code: "storageFull" };
+      const message = `the leader waits: ${shortage.what}. ${shortage.remedy}; reads go on`;
+      return { code: "storageFull", message };
+    }
+    return { code: "overloaded", message: "the leader waits for its disk; try again later" };
+  }
+
+  #read(request: GetRequest | RangeRequest, done: Done, whenRoom?: WhenRoom): void {
+    const counted: Done = (answer) => {
+      if ("type" in answer) this.#options.telemetry.noteRead();
+      done(answer);
+    };
+    this.#reads.read(request, counted, whenRoom);
+  }
+
+  #write(request: WriteRequest, reply: Reply, sharesEntries = false): void {
+    if (this.#window.passes(request)) this.#propose(request, reply, sharesEntries);
+    else this.#writeThroughWindow(request, reply, sharesEntries);
+  }
+
+  #writeThroughWindow(request: WriteRequest, reply: Reply, sharesEntries: boolean): void {
+    const isTaken = this.#window.add(request, reply, (admitted, counted) => {
+      const refusal = this.#refuseByState(admitted.type);
+      if (refusal === null) this.#propose(admitted, counted, sharesEntries);
+      else counted(this.refuse(admitted.requestId, refusal));
+    });
+    if (!isTaken) reply(this.refuse(request.requestId, { code: "overloaded" }));
+  }
+
+  #propose(request: WriteRequest, reply: Reply, sharesEntries: boolean): void {
+    const { quota, driver } = this.#options;
+    const isLeader = driver.live.role === "leader";
+    const refusal = this.#refuseByDisk() ?? (isLeader ? (quota?.refuse(request) ?? null) : null);
+    if (refusal === null) this.#writes.write(request, reply, sharesEntries);
+    else reply(this.refuse(request.requestId, refusal));
+  }
+
+  #setFaults({ requestId, rules, ttlMs }: SetFaultsRequest, done: Done): void {
+    const { setFaults } = this.#options;
+    if (setFaults === null) {
+      done({ code: "faultsNotAllowed" });
+      return;
+    }
+    const outcome = setFaults(rules, ttlMs);
+    if (outcome.kind === "refused") done({ code: "invalid", message: outcome.message });
+    else done({ type: "SetFaultsReply", requestId, rules, ttlMs: outcome.ttlMs });
+  }
+
+  #changeMembers(request: ChangeMembersRequest, done: Done): void {
+    const refusal = this.#refuseByDisk();
+    if (refusal !== null) {
+      done(refusal);
+      return;
+    }
+    this.#options.membership.change(request, (outcome) => {
+      if (outcome.kind === "done") {
+        const { configurationIndex, steps } = outcome;
+        const { requestId } = request;
+        done({ type: "ChangeMembersReply", requestId, configurationIndex, steps });
+        return;
+      }
+      const { message, ...rest } = outcome;
+      done(message === null ? rest : { ...rest, message });
+    });
+  }
+
+  #moveLeader({ requestId, target }: MoveLeaderRequest, done: Done): void {
+    // What is refused at once has had no effect; a transfer that was begun may still come about.
+    let begun = false;
+    this.#options.driver.transferLeadership(target, (outcome) => {
+      if (outcome.kind === "moved") {
+        const { leaderId, term } = outcome;
+        done({ type: "MoveLeaderReply", requestId, leaderId, term });
+        return;
+      }
+      const { code, leaderId, reason } = outcome;
+      const refusal: Refusal = { code, leaderId, outcome: begun ? "unknown" : "notApplied" };
+      done(code === "transferFailed" ? { ...refusal, message: reason } : refusal);
+    });
+    begun = true;
+  }
+}

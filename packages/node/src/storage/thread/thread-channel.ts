@@ -1,0 +1,164 @@
+/*
+ * The way from the event loop to the storage thread. Most batches have only entries: they go through
+ * shared memory, because a message costs more than writing a small batch does. All other requests are
+ * messages. The thread takes both in the order in which they were sent.
+ */
+import type { MessagePort, Worker } from "node:worker_threads";
+import { receiveMessageOnPort } from "node:worker_threads";
+
+import { encodeEntries, encodeEntriesInto } from "@quorate/wire";
+
+import { assert } from "../../raft/index.ts";
+import type { PersistBatch } from "../../raft/index.ts";
+import type { StorageRequest } from "./thread-messages.ts";
+
+/** Only as much of it takes memory as the largest batch had. A larger batch is a message. */
+const RECORDS_MAX_BYTES = 16 * 1024 * 1024;
+
+/** The shared words. Requests are numbered from 1, modulo 2^32. */
+const SENT = 0;
+/** The number of the request that the shared memory holds, and the size of its records. */
+const SHARED_NUMBER = 1;
+const SHARED_BYTES = 2;
+/** 1: the thread looks for requests before it returns to its event loop, and needs no message. */
+const IS_LOOKING = 3;
+const WORDS = 4;
+const TICKET_AT = 4 * WORDS;
+const RECORDS_AT = TICKET_AT + 8;
+
+/** The memory of one channel, for both of its ends. */
+export function channelMemory(): SharedArrayBuffer {
+  return new SharedArrayBuffer(RECORDS_AT + RECORDS_MAX_BYTES);
+}
+
+/** The event loop's end. */
+export class RequestSender {
+  readonly #port: Pick<Worker, "postMessage">;
+  readonly #words: Int32Array;
+  readonly #ticket: Float64Array;
+  readonly #records: Uint8Array;
+  readonly #view: DataView;
+  #sent = 0;
+
+  constructor(port: Pick<Worker, "postMessage">, memory: SharedArrayBuffer) {
+    this.#port = port;
+    this.#words = new Int32Array(memory, 0, WORDS);
+    this.#ticket = new Float64Array(memory, TICKET_AT, 1);
+    this.#records = new Uint8Array(memory, RECORDS_AT);
+    this.#view = new DataView(memory, RECORDS_AT);
+  }
+
+  send(request: StorageRequest, transfer: readonly ArrayBuffer[] = []): void {
+    this.#port.postMessage(request, transfer);
+    this.#count();
+  }
+
+  /** `isAlone`: every earlier batch is durable, so the thread has no use for the shared memory. */
+  sendBatch(batch: PersistBatch, ticket: number, isAlone: boolean): void {
+    const { entries, hardState, snapshot = null, clearsVoteFloor = false } = batch;
+    const isPlain = hardState === null && snapshot === null && !clearsVoteFloor;
+    const sizeBytes = isAlone ? encodeEntriesInto(entries, this.#records, this.#view) : null;
+    if (sizeBytes === null || !isPlain) {
+      // A message that refers to shared memory does not copy it.
+      const bytes =
+        sizeBytes === null ? encodeEntries(entries) : this.#records.subarray(0, sizeBytes);
+      const records = entries.length > 0 ? bytes : null;
+      this.send(
+        { kind: "persist", ticket, hardState, records, snapshot, clearsVoteFloor },
+        sizeBytes === null ? [bytes.buffer as ArrayBuffer] : [],
+      );
+      return;
+    }
+    this.#ticket[0] = ticket;
+    Atomics.store(this.#words, SHARED_BYTES, sizeBytes);
+    Atomics.store(this.#words, SHARED_NUMBER, this.#sent + 1);
+    this.#count();
+    if (Atomics.load(this.#words, IS_LOOKING) === 0) this.#port.postMessage(null);
+  }
+
+  #count(): void {
+    this.#sent = (this.#sent + 1) | 0;
+    Atomics.store(this.#words, SENT, this.#sent);
+    Atomics.notify(this.#words, SENT);
+  }
+}
+
+/** The thread sleeps on the shared memory for so long after a request: the next one mostly follows. */
+const LINGER_MS = 5;
+/** After so many requests it returns to its event loop in any case, for timers and the collector. */
+const REQUESTS_AT_ONCE = 64;
+
+/** The storage thread's end. */
+export class RequestReceiver {
+  readonly #port: MessagePort;
+  readonly #memory: SharedArrayBuffer;
+  readonly #words: Int32Array;
+  readonly #ticket: Float64Array;
+  /** A message that the port has handed over already. */
+  #held: StorageRequest | null = null;
+  #taken = 0;
+  /** Of the last request that the shared memory had: its number comes again after 2^32 others. */
+  #sharedTicket = 0;
+
+  constructor(port: MessagePort, memory: SharedArrayBuffer) {
+    this.#port = port;
+    this.#memory = memory;
+    this.#words = new Int32Array(memory, 0, WORDS);
+    this.#ticket = new Float64Array(memory, TICKET_AT, 1);
+  }
+
+  /** Calls `onRequest` for each request that is not taken by {@link take}. */
+  listen(onRequest: (request: StorageRequest) => void): void {
+    const serve = (): void => {
+      Atomics.store(this.#words, IS_LOOKING, 1);
+      for (let left = REQUESTS_AT_ONCE; left > 0; left -= 1) {
+        Atomics.wait(this.#words, SENT, this.#taken, this.#held === null ? LINGER_MS : Infinity);
+        const request = this.take();
+        if (request !== null) onRequest(request);
+        else if (this.#held === null) break;
+      }
+      // In this order: a sender that still found the thread looking has counted its request by now.
+      Atomics.store(this.#words, IS_LOOKING, 0);
+      if (Atomics.load(this.#words, SENT) !== this.#taken) setImmediate(serve);
+    };
+    this.#port.on("message", (message: StorageRequest | null) => {
+      this.#held = message;
+      serve();
+    });
+  }
+
+  /** The next request; null: none waits. Records in shared memory hold until they are reported durable. */
+  take(): StorageRequest | null {
+    if (Atomics.load(this.#words, SENT) === this.#taken) return null;
+    this.#taken = (this.#taken + 1) | 0;
+    const isShared = Atomics.load(this.#words, SHARED_NUMBER) === this.#taken;
+    const ticket = this.#ticket[0] ?? 0;
+    if (!isShared || ticket === this.#sharedTicket) return this.#takeMessage();
+    this.#sharedTicket = ticket;
+    const records = new Uint8Array(
+      this.#memory,
+      RECORDS_AT,
+      Atomics.load(this.#words, SHARED_BYTES),
+    );
+    return {
+      kind: "persist",
+      ticket,
+      hardState: null,
+      records,
+      snapshot: null,
+      clearsVoteFloor: false,
+    };
+  }
+
+  /** A message is posted before it is counted. Those that are null only wake the thread. */
+  #takeMessage(): StorageRequest {
+    let request = this.#held;
+    this.#held = null;
+    while (request === null) {
+      const next = receiveMessageOnPort(this.#port);
+      assert(next !== undefined, "a request was counted and not sent");
+      request = next.message as StorageRequest | null;
+    }
+    return request;
+  }
+}
