@@ -1,8 +1,8 @@
 import { addCommandsFor } from "./commands/index.ts";
-import { runCommandLine } from "./command-line.ts";
-import { exactArguments } from "./exact-arguments.ts";
-import { installInterrupts } from "./interrupts.ts";
-import { wayIn } from "./way-in.ts";
+import { runCommandLine } from "./shell/command-line.ts";
+import { exactArguments } from "./shell/exact-arguments.ts";
+import { installInterrupts } from "./process/interrupts.ts";
+import { wayIn } from "./cluster/way-in.ts";
 
 process.stdout.on("error", endQuietlyOnClosedPipe);
 process.stderr.on("error", endQuietlyOnClosedPipe);

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { temporaryFolder } from "../../node/test/harness/temporary-folder.ts";
-import { ChildCommand } from "../src/child-command.ts";
+import { ChildCommand } from "../src/process/child-command.ts";
 import { observeProcess } from "../src/local-cluster/process-identity.ts";
 
 const CLINGING = `sh -c 'trap "" TERM; echo $$ > "$PID_FILE"; exec sleep 60'`;

@@ -3,12 +3,12 @@ import { test } from "node:test";
 
 import type { MemberRole, NodeStatus, PeerStatus } from "@quorate/wire";
 
-import type { NodeObservation } from "../src/node-health.ts";
-import { CatchUp, isSettled, movesOf } from "../src/cluster-progress.ts";
-import { reportCluster } from "../src/cluster-report.ts";
-import { describeHealth, describeMissing, repairCommands } from "../src/cluster-wording.ts";
-import { withoutNode } from "../src/loss-plan.ts";
-import { admissionOf, isOut } from "../src/member-progress.ts";
+import type { NodeObservation } from "../src/cluster/node-health.ts";
+import { CatchUp, isSettled, movesOf } from "../src/cluster/cluster-progress.ts";
+import { reportCluster } from "../src/cluster/cluster-report.ts";
+import { describeHealth, describeMissing, repairCommands } from "../src/cluster/cluster-wording.ts";
+import { withoutNode } from "../src/cluster/loss-plan.ts";
+import { admissionOf, isOut } from "../src/cluster/member-progress.ts";
 import { statusOf } from "./dash/synthetic.ts";
 
 const MEMBERS = ["n1", "n2", "n3"].map((id) => ({

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import fc from "fast-check";
 
-import { formatDuration, parseDuration } from "../src/durations.ts";
+import { formatDuration, parseDuration } from "../src/shell/durations.ts";
 
 test("parseDuration: reads a number with a unit", () => {
   assert.equal(parseDuration("500ms"), 500);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { Hints } from "../src/hints.ts";
+import { Hints } from "../src/shell/hints.ts";
 
 const COMMANDS = ["up", "down", "start", "status", "get", "member", "ps", "help", "check-history"];
 

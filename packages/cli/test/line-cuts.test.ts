@@ -3,8 +3,8 @@ import { test } from "node:test";
 
 import { RequestError } from "@quorate/wire/client";
 
-import { failureOf } from "../src/commands/line-request.ts";
-import type { CutOutcome } from "../src/line-cuts.ts";
+import { failureOf } from "../src/commands/local/line-request.ts";
+import type { CutOutcome } from "../src/cluster/line-cuts.ts";
 import {
   uncutLines,
   cutsBetween,
@@ -12,7 +12,7 @@ import {
   describeCuts,
   rulesAt,
   sidesOf,
-} from "../src/line-cuts.ts";
+} from "../src/cluster/line-cuts.ts";
 
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];
 

@@ -6,14 +6,14 @@ import type { LinkFault, MemberRole, NodeStatus } from "@quorate/wire";
 import { type ConnectionErrorKind, ConnectionError } from "@quorate/wire/net";
 import fc from "fast-check";
 
-import { reportCluster } from "../src/cluster-report.ts";
-import { asLocalNode } from "../src/commands/dash.ts";
+import { reportCluster } from "../src/cluster/cluster-report.ts";
+import { asLocalNode } from "../src/commands/cluster/dash.ts";
 import { selectView } from "../src/dash/select.ts";
 import { type ClusterState, emptyCluster, reduce } from "../src/dash/store.ts";
 import { NodeStreams } from "../src/dash/stream.ts";
 import type { LocalNodeReport } from "../src/local-cluster/local-cluster.ts";
-import type { KnownNode } from "../src/observe.ts";
-import { observeNodes } from "../src/observe.ts";
+import type { KnownNode } from "../src/cluster/observe.ts";
+import { observeNodes } from "../src/cluster/observe.ts";
 import { reportFields } from "../src/output/status-table.ts";
 import { addressOf, statusOf } from "./dash/synthetic.ts";
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type { PatienceLimits, Verdict } from "../src/patience.ts";
-import { Patience } from "../src/patience.ts";
+import type { PatienceLimits, Verdict } from "../src/cluster/patience.ts";
+import { Patience } from "../src/cluster/patience.ts";
 
 /** Looks once a second, at one picture after the other, until a verdict other than `wait`. */
 function judgeEach(

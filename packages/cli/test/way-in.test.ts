@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 
-import { quoteForShell, wayIn } from "../src/way-in.ts";
+import { quoteForShell, wayIn } from "../src/cluster/way-in.ts";
 import { temporaryFolder } from "../../node/test/harness/temporary-folder.ts";
 
 function program(path: string): string {

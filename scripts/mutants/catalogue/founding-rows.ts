@@ -155,7 +155,7 @@ const OWN_BREAKS: readonly Break[] = [
   },
   {
     name: "put-shows-no-term",
-    file: "packages/cli/src/commands/put.ts",
+    file: "packages/cli/src/commands/keys/put.ts",
     find: "jsonCount(result.term)",
     replace: "jsonCount(0)",
   },

@@ -1,7 +1,7 @@
 import type { QuorateClient } from "@quorate/wire/client";
 
-import { deleteInParts } from "../commands/delete-in-parts.ts";
-import { CommandError } from "../errors.ts";
+import { deleteInParts } from "../commands/keys/delete-in-parts.ts";
+import { CommandError } from "../shell/errors.ts";
 
 /** The keys of a run: numbers behind a prefix, all of the same length. */
 export class BenchKeys {

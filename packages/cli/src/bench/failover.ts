@@ -1,11 +1,11 @@
 import type { NodeId } from "@quorate/wire";
 import { QuorateClient } from "@quorate/wire/client";
 
-import type { ClusterReport } from "../cluster-report.ts";
-import { ClusterWatch } from "../cluster-watch.ts";
-import { lock, targetOf } from "../commands/lifecycle.ts";
-import type { CommandContext } from "../context.ts";
-import { CommandError } from "../errors.ts";
+import type { ClusterReport } from "../cluster/cluster-report.ts";
+import { ClusterWatch } from "../cluster/cluster-watch.ts";
+import { lock, targetOf } from "../commands/local/lifecycle.ts";
+import type { CommandContext } from "../shell/context.ts";
+import { CommandError } from "../shell/errors.ts";
 import { launchNodes } from "../local-cluster/launch.ts";
 import type { LocalCluster } from "../local-cluster/local-cluster.ts";
 import type { NotedProcess } from "../local-cluster/process-identity.ts";

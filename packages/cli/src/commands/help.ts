@@ -1,8 +1,8 @@
 import { SOFTWARE_VERSION } from "@quorate/wire";
 
-import type { CommandLine } from "../command-line.ts";
-import { CommandError } from "../errors.ts";
-import { describeExitCodes, EXIT_CODES } from "../exit-codes.ts";
+import type { CommandLine } from "../shell/command-line.ts";
+import { CommandError } from "../shell/errors.ts";
+import { describeExitCodes, EXIT_CODES } from "../shell/exit-codes.ts";
 
 const OVERVIEW_EXAMPLES = `
 Examples:

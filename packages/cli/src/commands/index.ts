@@ -1,6 +1,6 @@
 import { Command } from "commander";
 
-import type { CommandLine } from "../command-line.ts";
+import type { CommandLine } from "../shell/command-line.ts";
 
 /** Commands that one file adds. It is loaded when one of them runs, or when help is asked for. */
 export interface CommandFile {
@@ -19,90 +19,111 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
     title: "Local cluster (processes on this machine):",
     files: [
-      { names: ["up"], load: async () => (await import("./up.ts")).addUpCommand },
-      { names: ["down"], load: async () => (await import("./down.ts")).addDownCommand },
-      { names: ["ps"], load: async () => (await import("./ps.ts")).addPsCommand },
-      { names: ["kill"], load: async () => (await import("./kill.ts")).addKillCommand },
-      { names: ["stop"], load: async () => (await import("./stop.ts")).addStopCommand },
-      { names: ["start"], load: async () => (await import("./start.ts")).addStartCommand },
-      { names: ["restart"], load: async () => (await import("./stop.ts")).addRestartCommand },
-      { names: ["pause"], load: async () => (await import("./pause.ts")).addPauseCommand },
+      { names: ["up"], load: async () => (await import("./local/up.ts")).addUpCommand },
+      { names: ["down"], load: async () => (await import("./local/down.ts")).addDownCommand },
+      { names: ["ps"], load: async () => (await import("./local/ps.ts")).addPsCommand },
+      { names: ["kill"], load: async () => (await import("./local/kill.ts")).addKillCommand },
+      { names: ["stop"], load: async () => (await import("./local/stop.ts")).addStopCommand },
+      { names: ["start"], load: async () => (await import("./local/start.ts")).addStartCommand },
+      { names: ["restart"], load: async () => (await import("./local/stop.ts")).addRestartCommand },
+      { names: ["pause"], load: async () => (await import("./local/pause.ts")).addPauseCommand },
       {
         names: ["resume"],
         aliases: ["unpause"],
-        load: async () => (await import("./pause.ts")).addResumeCommand,
+        load: async () => (await import("./local/pause.ts")).addResumeCommand,
       },
       {
         names: ["partition"],
-        load: async () => (await import("./partition.ts")).addPartitionCommand,
+        load: async () => (await import("./local/partition.ts")).addPartitionCommand,
       },
-      { names: ["link"], load: async () => (await import("./link.ts")).addLinkCommand },
-      { names: ["disk"], load: async () => (await import("./disk.ts")).addDiskCommand },
-      { names: ["gate"], load: async () => (await import("./gate.ts")).addGateCommand },
-      { names: ["heal"], load: async () => (await import("./heal.ts")).addHealCommand },
-      { names: ["add-node"], load: async () => (await import("./add-node.ts")).addAddNodeCommand },
+      { names: ["link"], load: async () => (await import("./local/link.ts")).addLinkCommand },
+      { names: ["disk"], load: async () => (await import("./local/disk.ts")).addDiskCommand },
+      { names: ["gate"], load: async () => (await import("./local/gate.ts")).addGateCommand },
+      { names: ["heal"], load: async () => (await import("./local/heal.ts")).addHealCommand },
+      {
+        names: ["add-node"],
+        load: async () => (await import("./local/add-node.ts")).addAddNodeCommand,
+      },
       {
         names: ["remove-node"],
-        load: async () => (await import("./remove-node.ts")).addRemoveNodeCommand,
+        load: async () => (await import("./local/remove-node.ts")).addRemoveNodeCommand,
       },
-      { names: ["logs"], load: async () => (await import("./logs.ts")).addLogsCommand },
+      { names: ["logs"], load: async () => (await import("./local/logs.ts")).addLogsCommand },
     ],
   },
   {
     title: "Keys:",
     files: [
-      { names: ["put"], load: async () => (await import("./put.ts")).addPutCommand },
-      { names: ["get"], load: async () => (await import("./get.ts")).addGetCommand },
-      { names: ["del"], load: async () => (await import("./del.ts")).addDelCommand },
-      { names: ["ls"], load: async () => (await import("./ls.ts")).addLsCommand },
-      { names: ["txn"], load: async () => (await import("./txn.ts")).addTxnCommand },
-      { names: ["watch"], load: async () => (await import("./watch.ts")).addWatchCommand },
-      { names: ["lease"], load: async () => (await import("./lease.ts")).addLeaseCommand },
-      { names: ["lock"], load: async () => (await import("./lock.ts")).addLockCommand },
-      { names: ["elect"], load: async () => (await import("./elect.ts")).addElectCommand },
-      { names: ["export"], load: async () => (await import("./export.ts")).addExportCommand },
-      { names: ["import"], load: async () => (await import("./import.ts")).addImportCommand },
+      { names: ["put"], load: async () => (await import("./keys/put.ts")).addPutCommand },
+      { names: ["get"], load: async () => (await import("./keys/get.ts")).addGetCommand },
+      { names: ["del"], load: async () => (await import("./keys/del.ts")).addDelCommand },
+      { names: ["ls"], load: async () => (await import("./keys/ls.ts")).addLsCommand },
+      { names: ["txn"], load: async () => (await import("./keys/txn.ts")).addTxnCommand },
+      { names: ["watch"], load: async () => (await import("./keys/watch.ts")).addWatchCommand },
+      { names: ["lease"], load: async () => (await import("./keys/lease.ts")).addLeaseCommand },
+      { names: ["lock"], load: async () => (await import("./keys/lock.ts")).addLockCommand },
+      { names: ["elect"], load: async () => (await import("./keys/elect.ts")).addElectCommand },
+      { names: ["export"], load: async () => (await import("./keys/export.ts")).addExportCommand },
+      { names: ["import"], load: async () => (await import("./keys/import.ts")).addImportCommand },
       {
         names: ["compact"],
         aliases: ["compaction"],
-        load: async () => (await import("./compact.ts")).addCompactCommand,
+        load: async () => (await import("./keys/compact.ts")).addCompactCommand,
       },
     ],
   },
   {
     title: "Cluster:",
     files: [
-      { names: ["status"], load: async () => (await import("./status.ts")).addStatusCommand },
-      { names: ["member"], load: async () => (await import("./member.ts")).addMemberCommand },
+      {
+        names: ["status"],
+        load: async () => (await import("./cluster/status.ts")).addStatusCommand,
+      },
+      {
+        names: ["member"],
+        load: async () => (await import("./cluster/member.ts")).addMemberCommand,
+      },
       {
         names: ["move-leader"],
-        load: async () => (await import("./move-leader.ts")).addMoveLeaderCommand,
+        load: async () => (await import("./cluster/move-leader.ts")).addMoveLeaderCommand,
       },
       {
         names: ["dash"],
         aliases: ["top"],
-        load: async () => (await import("./dash.ts")).addDashCommand,
+        load: async () => (await import("./cluster/dash.ts")).addDashCommand,
       },
     ],
   },
   {
     title: "Understand:",
     files: [
-      { names: ["tour", "lab"], load: async () => (await import("./lab.ts")).addLabCommands },
-      { names: ["why"], load: async () => (await import("./why.ts")).addWhyCommand },
-      { names: ["doctor"], load: async () => (await import("./doctor.ts")).addDoctorCommand },
-      { names: ["record"], load: async () => (await import("./record.ts")).addRecordCommand },
-      { names: ["report"], load: async () => (await import("./report.ts")).addReportCommand },
+      {
+        names: ["tour", "lab"],
+        load: async () => (await import("./understand/lab.ts")).addLabCommands,
+      },
+      { names: ["why"], load: async () => (await import("./understand/why.ts")).addWhyCommand },
+      {
+        names: ["doctor"],
+        load: async () => (await import("./understand/doctor.ts")).addDoctorCommand,
+      },
+      {
+        names: ["record"],
+        load: async () => (await import("./understand/record.ts")).addRecordCommand,
+      },
+      {
+        names: ["report"],
+        load: async () => (await import("./understand/report.ts")).addReportCommand,
+      },
     ],
   },
   {
     title: "Proof:",
     files: [
-      { names: ["verify"], load: async () => (await import("./verify.ts")).addVerifyCommand },
-      { names: ["bench"], load: async () => (await import("./bench.ts")).addBenchCommand },
+      { names: ["verify"], load: async () => (await import("./proof/verify.ts")).addVerifyCommand },
+      { names: ["bench"], load: async () => (await import("./proof/bench.ts")).addBenchCommand },
       {
         names: ["check-history"],
-        load: async () => (await import("./check-history.ts")).addCheckHistoryCommand,
+        load: async () => (await import("./proof/check-history.ts")).addCheckHistoryCommand,
       },
     ],
   },

@@ -1,4 +1,4 @@
-import { withoutNode } from "../loss-plan.ts";
+import { withoutNode } from "../cluster/loss-plan.ts";
 import type { LocalActionResult, LocalActions } from "./local-actions.ts";
 import type { ClusterView, NodeRow } from "./select.ts";
 import type { Deed, Fault, StatusMessage } from "./ui-state.ts";

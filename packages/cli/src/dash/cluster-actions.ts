@@ -1,7 +1,7 @@
 /* Keys that run a `quorate` command, and what they say of its effect first. */
 import type { NodeId } from "@quorate/wire";
-import { workingIds } from "../cluster-report.ts";
-import { safeLosses, votingGroups } from "../safe-losses.ts";
+import { workingIds } from "../cluster/cluster-report.ts";
+import { safeLosses, votingGroups } from "../cluster/safe-losses.ts";
 import type { Permissions, Plan } from "./actions.ts";
 import type { ClusterAction } from "./keymap.ts";
 import type { ClusterView, NodeRow } from "./select.ts";

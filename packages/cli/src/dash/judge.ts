@@ -1,4 +1,4 @@
-import { type ClusterReport, reportCluster } from "../cluster-report.ts";
+import { type ClusterReport, reportCluster } from "../cluster/cluster-report.ts";
 import { appendNote, type FeedNote } from "./event-feed.ts";
 import type { NodeLink } from "./node-link.ts";
 import { observationsOf } from "./observations.ts";

@@ -1,6 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 import type { StartProgress } from "../local-cluster/start-progress.ts";
-import type { KnownProcess } from "../node-answer.ts";
+import type { KnownProcess } from "../cluster/node-answer.ts";
 
 /** What the operating system says of a node's process: `paused` is SIGSTOP. */
 export type LocalProcessState = "running" | "paused" | "stopped";

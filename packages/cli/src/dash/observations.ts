@@ -1,5 +1,5 @@
-import type { NodeAnswer, NodeObservation } from "../node-health.ts";
-import { type KnownProcess, observeNode } from "../node-answer.ts";
+import type { NodeAnswer, NodeObservation } from "../cluster/node-health.ts";
+import { type KnownProcess, observeNode } from "../cluster/node-answer.ts";
 import type { LocalNode } from "./local-actions.ts";
 import type { NodeLink } from "./node-link.ts";
 

@@ -1,7 +1,7 @@
 import type { NodeId, NodeStatus, PeerStatus } from "@quorate/wire";
-import type { ClusterHealth, ClusterReport, NodeReport } from "../cluster-report.ts";
-import { statusOf } from "../node-health.ts";
-import { roundTripBetween } from "../round-trip.ts";
+import type { ClusterHealth, ClusterReport, NodeReport } from "../cluster/cluster-report.ts";
+import { statusOf } from "../cluster/node-health.ts";
+import { roundTripBetween } from "../cluster/round-trip.ts";
 import type { FeedLine } from "./event-feed.ts";
 import { lastWitness } from "./link-wording.ts";
 import type { LocalNode } from "./local-actions.ts";

@@ -6,7 +6,7 @@ import {
   type FeedNote,
   insertPastEvents,
 } from "./event-feed.ts";
-import { type ClusterReport, reportCluster } from "../cluster-report.ts";
+import { type ClusterReport, reportCluster } from "../cluster/cluster-report.ts";
 import { lossText, lostEvents, returnText } from "./link-wording.ts";
 import type { LocalNode } from "./local-actions.ts";
 import type { LinkProblem, LinkVerdict, NodeLink } from "./node-link.ts";

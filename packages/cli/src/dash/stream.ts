@@ -1,7 +1,7 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
 import type { SubscribeOptions, Subscription, SubscriptionHandlers } from "@quorate/wire/client";
 import { ConnectionError, type ConnectionErrorKind } from "@quorate/wire/net";
-import { answerOfFailure } from "../node-answer.ts";
+import { answerOfFailure } from "../cluster/node-answer.ts";
 import type { LinkProblem } from "./node-link.ts";
 import type { DashInput, LinkReport } from "./store.ts";
 

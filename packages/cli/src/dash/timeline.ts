@@ -1,6 +1,6 @@
 import type { LogIndex, NodeId, Term } from "@quorate/wire";
-import type { ClusterReport } from "../cluster-report.ts";
-import { leaderStatus } from "../member-progress.ts";
+import type { ClusterReport } from "../cluster/cluster-report.ts";
+import { leaderStatus } from "../cluster/member-progress.ts";
 
 /** From `atMs` on, a node had this role, or was missing in this way. */
 export interface Stint {

@@ -1,5 +1,5 @@
 import type { LogIndex, NodeId } from "@quorate/wire";
-import { roundTripBetween } from "../round-trip.ts";
+import { roundTripBetween } from "../cluster/round-trip.ts";
 import type { NodeLink } from "./node-link.ts";
 
 /** One bucket of the sparklines. */

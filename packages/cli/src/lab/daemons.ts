@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { NodeId, Term } from "@quorate/wire";
 
-import { CommandError } from "../errors.ts";
+import { CommandError } from "../shell/errors.ts";
 import { onFile } from "../local-cluster/file-failure.ts";
 import { daemonProgram } from "../local-cluster/node-process.ts";
 import { firstTakenPort } from "../local-cluster/ports.ts";

@@ -3,8 +3,8 @@ import type { AimedFault, DescribedEntry, Gate, NodeId, NodeStatus } from "@quor
 import { FAULTS_TTL_MAX_MS } from "@quorate/wire";
 import { QuorateClient, RequestError } from "@quorate/wire/client";
 
-import { CommandError } from "../errors.ts";
-import { cutsBetween, rulesAt } from "../line-cuts.ts";
+import { CommandError } from "../shell/errors.ts";
+import { cutsBetween, rulesAt } from "../cluster/line-cuts.ts";
 import type { Cast, Daemons } from "./daemons.ts";
 import type { NodePicture } from "./log-picture.ts";
 

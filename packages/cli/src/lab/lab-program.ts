@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
-import { CommandError } from "../errors.ts";
+import { CommandError } from "../shell/errors.ts";
 
 /** Has `@quorate/node` do a job that needs its core or its storage, in a process of its own. */
 export function runLabProgram<Result>(

@@ -1,7 +1,7 @@
 import type { NodeEventKind, NodeId } from "@quorate/wire";
 
-import { CommandError } from "../errors.ts";
-import { pastEvents } from "../past-events.ts";
+import { CommandError } from "../shell/errors.ts";
+import { pastEvents } from "../cluster/past-events.ts";
 import type { Daemons } from "./daemons.ts";
 import { LabCluster } from "./lab-cluster.ts";
 import { runLabProgram } from "./lab-program.ts";

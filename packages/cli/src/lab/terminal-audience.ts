@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createInterface, type Interface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { CommandContext } from "../context.ts";
+import type { CommandContext } from "../shell/context.ts";
 import type { Tone } from "../output/colors.ts";
 import { passageLines } from "./passage-lines.ts";
 import type { Audience, Passage } from "./story.ts";

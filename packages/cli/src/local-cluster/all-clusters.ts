@@ -1,6 +1,6 @@
 import { join } from "node:path";
 
-import { CommandError } from "../errors.ts";
+import { CommandError } from "../shell/errors.ts";
 import { LocalCluster } from "./local-cluster.ts";
 import { listClusterNames } from "./state-directory.ts";
 

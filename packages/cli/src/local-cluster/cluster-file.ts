@@ -2,7 +2,7 @@ import { join } from "node:path";
 
 import { isIdentifier } from "@quorate/wire";
 
-import { CommandError } from "../errors.ts";
+import { CommandError } from "../shell/errors.ts";
 import type { ClusterPlace } from "./cluster-place.ts";
 import { findPlace, markOf } from "./cluster-place.ts";
 import { readDescription } from "./rebuild-description.ts";

@@ -10,7 +10,7 @@ import {
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { CommandError } from "../errors.ts";
+import { CommandError } from "../shell/errors.ts";
 import { onFile, onFileIfThere } from "./file-failure.ts";
 import { observeProcess, stateOfProcess } from "./process-identity.ts";
 import type { NotedProcess } from "./process-identity.ts";

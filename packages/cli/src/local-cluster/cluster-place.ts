@@ -3,7 +3,7 @@ import { basename, dirname, join, relative, resolve } from "node:path";
 
 import type { ClusterId } from "@quorate/wire";
 
-import { CommandError } from "../errors.ts";
+import { CommandError } from "../shell/errors.ts";
 import { onFileIfThere, systemCode } from "./file-failure.ts";
 import { readDescription } from "./rebuild-description.ts";
 import type { StoredCluster } from "./stored-cluster.ts";

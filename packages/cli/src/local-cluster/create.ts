@@ -3,7 +3,7 @@ import { join } from "node:path";
 
 import type { ClusterId } from "@quorate/wire";
 
-import { CommandError } from "../errors.ts";
+import { CommandError } from "../shell/errors.ts";
 import { openAllClusters } from "./all-clusters.ts";
 import type { ClusterFile, LocalNode } from "./cluster-file.ts";
 import { addressOf, writeClusterFile } from "./cluster-file.ts";

@@ -2,8 +2,8 @@ import { statSync } from "node:fs";
 import { userInfo } from "node:os";
 import { dirname } from "node:path";
 
-import { CommandError } from "../errors.ts";
-import { quoteForShell } from "../way-in.ts";
+import { CommandError } from "../shell/errors.ts";
+import { quoteForShell } from "../cluster/way-in.ts";
 
 /** The `code` of an error of the operating system; null for any other. */
 export function systemCode(error: unknown): string | null {

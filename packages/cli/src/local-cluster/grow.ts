@@ -1,7 +1,7 @@
 import { isIdentifier } from "@quorate/wire";
 import type { NodeId } from "@quorate/wire";
 
-import { CommandError } from "../errors.ts";
+import { CommandError } from "../shell/errors.ts";
 import type { LocalNode } from "./cluster-file.ts";
 import { LOCAL_HOST } from "./create.ts";
 import type { LocalCluster } from "./local-cluster.ts";

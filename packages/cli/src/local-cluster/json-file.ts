@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 
 import { isIdentifier } from "@quorate/wire";
 
-import { CommandError } from "../errors.ts";
+import { CommandError } from "../shell/errors.ts";
 import { onFileIfThere } from "./file-failure.ts";
 
 /** Reads fields of a JSON object and says in one sentence what is wrong with them. */

@@ -1,6 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 
-import { CommandError } from "../errors.ts";
+import { CommandError } from "../shell/errors.ts";
 import type { LaunchedNode } from "./adoption.ts";
 import { adoptUnnoted } from "./adoption.ts";
 import { checkPorts } from "./create.ts";

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import type { NodeId } from "@quorate/wire";
 
-import { CommandError } from "../errors.ts";
+import { CommandError } from "../shell/errors.ts";
 import type { ClusterFile, LocalNode } from "./cluster-file.ts";
 import { addressOf, findCluster, writeClusterFile } from "./cluster-file.ts";
 import type { ClusterPlace } from "./cluster-place.ts";

@@ -1,7 +1,7 @@
 import { accessSync, constants } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 
-import { CommandError } from "../errors.ts";
+import { CommandError } from "../shell/errors.ts";
 import { onFile } from "./file-failure.ts";
 import { holdsNode } from "./node-data.ts";
 import { namesIn } from "./node-folder.ts";

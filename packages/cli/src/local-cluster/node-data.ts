@@ -1,6 +1,6 @@
 import { join } from "node:path";
 
-import { CommandError } from "../errors.ts";
+import { CommandError } from "../shell/errors.ts";
 import { namesIn, nodeFolder } from "./node-folder.ts";
 import { realPathOf } from "./state-directory.ts";
 import type { ClusterFile, LocalNode } from "./stored-cluster.ts";

@@ -4,7 +4,7 @@ import { closeSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { CommandError } from "../errors.ts";
+import { CommandError } from "../shell/errors.ts";
 import type { ClusterFile, LocalNode } from "./cluster-file.ts";
 import { addressOf } from "./cluster-file.ts";
 import { checkDataIsThere, isDataEmpty } from "./node-data.ts";

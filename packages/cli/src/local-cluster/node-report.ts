@@ -2,7 +2,7 @@ import { basename, join } from "node:path";
 
 import type { NodeId } from "@quorate/wire";
 
-import { CommandError } from "../errors.ts";
+import { CommandError } from "../shell/errors.ts";
 import type { ClusterPlace } from "./cluster-place.ts";
 import { systemCode } from "./file-failure.ts";
 import { isDataLost } from "./node-data.ts";

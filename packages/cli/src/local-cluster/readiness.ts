@@ -1,9 +1,9 @@
 import type { Hello, NodeId } from "@quorate/wire";
 
-import { formatDuration } from "../durations.ts";
-import { CommandError } from "../errors.ts";
-import type { PatienceLimits } from "../patience.ts";
-import { Patience } from "../patience.ts";
+import { formatDuration } from "../shell/durations.ts";
+import { CommandError } from "../shell/errors.ts";
+import type { PatienceLimits } from "../cluster/patience.ts";
+import { Patience } from "../cluster/patience.ts";
 import type { GreetingTarget } from "./greeting.ts";
 import { greetUntilReady } from "./greeting.ts";
 import type { LocalNodeReport } from "./local-cluster.ts";

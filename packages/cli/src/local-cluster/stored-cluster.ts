@@ -2,7 +2,7 @@ import { join } from "node:path";
 
 import type { ClusterId, NodeId } from "@quorate/wire";
 
-import { CommandError } from "../errors.ts";
+import { CommandError } from "../shell/errors.ts";
 import type { JsonFields } from "./json-file.ts";
 import { readJsonFields } from "./json-file.ts";
 

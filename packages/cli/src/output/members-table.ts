@@ -1,4 +1,4 @@
-import type { ReportedMember, ReportedMembers } from "../members.ts";
+import type { ReportedMember, ReportedMembers } from "../cluster/members.ts";
 import type { Painter } from "./colors.ts";
 import type { JsonValue } from "./json.ts";
 import { jsonCount } from "./json.ts";

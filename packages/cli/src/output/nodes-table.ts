@@ -1,6 +1,6 @@
-import type { NodeReport } from "../cluster-report.ts";
-import { formatDuration } from "../durations.ts";
-import type { Hints } from "../hints.ts";
+import type { NodeReport } from "../cluster/cluster-report.ts";
+import { formatDuration } from "../shell/durations.ts";
+import type { Hints } from "../shell/hints.ts";
 import type { LocalCluster, LocalNodeReport } from "../local-cluster/local-cluster.ts";
 import { startProgressOf } from "../local-cluster/start-progress.ts";
 import type { Tone } from "./colors.ts";

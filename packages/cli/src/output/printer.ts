@@ -2,7 +2,7 @@ import { EventEmitter, once } from "node:events";
 
 import { visibleLines, visibleText } from "@quorate/wire/text";
 
-import type { Hints } from "../hints.ts";
+import type { Hints } from "../shell/hints.ts";
 import type { Painter } from "./colors.ts";
 import { painterFor } from "./colors.ts";
 import type { JsonValue } from "./json.ts";

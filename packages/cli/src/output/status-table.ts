@@ -1,7 +1,7 @@
-import type { ClusterReport, NodeReport } from "../cluster-report.ts";
-import type { NodeHealth } from "../node-health.ts";
-import { describeHealth, repairCommands } from "../cluster-wording.ts";
-import type { Hints } from "../hints.ts";
+import type { ClusterReport, NodeReport } from "../cluster/cluster-report.ts";
+import type { NodeHealth } from "../cluster/node-health.ts";
+import { describeHealth, repairCommands } from "../cluster/cluster-wording.ts";
+import type { Hints } from "../shell/hints.ts";
 import type { StartProgress } from "../local-cluster/start-progress.ts";
 import type { Painter, Tone } from "./colors.ts";
 import type { JsonValue } from "./json.ts";

@@ -1,4 +1,4 @@
-import { formatDuration } from "../durations.ts";
+import { formatDuration } from "../shell/durations.ts";
 import type { FaultRecord } from "../verify/nemesis.ts";
 import type { VerifyReport } from "../verify/verify-run.ts";
 import type { Painter } from "./colors.ts";

@@ -1,5 +1,5 @@
 import { History, type Moment } from "../dash/history.ts";
-import { formatDuration } from "../durations.ts";
+import { formatDuration } from "../shell/durations.ts";
 import type { Recorded } from "./recording-file.ts";
 import { refuseBeyond } from "./run-summary.ts";
 

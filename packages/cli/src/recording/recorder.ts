@@ -5,7 +5,7 @@ import { type QuorateClient, RequestError } from "@quorate/wire/client";
 
 import type { DashInput } from "../dash/store.ts";
 import { nowMs, openStreams } from "../dash/streams-of.ts";
-import { pathOf } from "../input-file.ts";
+import { pathOf } from "../shell/input-file.ts";
 import { fileFailure, onFile } from "../local-cluster/file-failure.ts";
 import { RECORDING_VERSION } from "./recording-file.ts";
 

@@ -4,8 +4,8 @@ import { decodeLines, visibleText } from "@quorate/wire/text";
 
 import type { Moment } from "../dash/history.ts";
 import { type DashInput, emptyCluster, type LinkReport, reduce } from "../dash/store.ts";
-import { CommandError } from "../errors.ts";
-import type { Input } from "../input-file.ts";
+import { CommandError } from "../shell/errors.ts";
+import type { Input } from "../shell/input-file.ts";
 
 export const RECORDING_VERSION = 1;
 

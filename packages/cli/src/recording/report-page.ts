@@ -4,7 +4,7 @@ import { selectView } from "../dash/select.ts";
 import { escapeMarkup, svgOf } from "../dash/svg.ts";
 import { nodeTable } from "../dash/widgets/node-table.ts";
 import { createPaint } from "../dash/widgets/paint.ts";
-import { formatDuration } from "../durations.ts";
+import { formatDuration } from "../shell/durations.ts";
 import type { RunSummary, Sample } from "./run-summary.ts";
 
 const CHART = { left: 64, width: 880, right: 28, row: 26, height: 120 } as const;

@@ -2,9 +2,9 @@ import type { NodeId } from "@quorate/wire";
 
 import type { Moment } from "../dash/history.ts";
 import type { Stint } from "../dash/timeline.ts";
-import { formatDuration } from "../durations.ts";
-import { CommandError } from "../errors.ts";
-import { leaderStatus } from "../member-progress.ts";
+import { formatDuration } from "../shell/durations.ts";
+import { CommandError } from "../shell/errors.ts";
+import { leaderStatus } from "../cluster/member-progress.ts";
 import type { Recorded } from "./recording-file.ts";
 
 export interface Sample {

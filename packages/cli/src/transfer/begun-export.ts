@@ -1,6 +1,6 @@
 import type { FileHandle } from "node:fs/promises";
 
-import { CommandError } from "../errors.ts";
+import { CommandError } from "../shell/errors.ts";
 import type { ExportLine } from "./record-line.ts";
 import { LineFault, parseLine } from "./record-line.ts";
 

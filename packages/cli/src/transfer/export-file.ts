@@ -2,8 +2,8 @@ import type { FileHandle } from "node:fs/promises";
 import { open, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 
-import { CommandError } from "../errors.ts";
-import { pathOf } from "../input-file.ts";
+import { CommandError } from "../shell/errors.ts";
+import { pathOf } from "../shell/input-file.ts";
 import { fileFailure, isAbsence } from "../local-cluster/file-failure.ts";
 import type { BegunExport } from "./begun-export.ts";
 import { readBegun } from "./begun-export.ts";

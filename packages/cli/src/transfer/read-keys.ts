@@ -1,7 +1,7 @@
 import { decodeLines, EncodingError } from "@quorate/wire/text";
 
-import { CommandError } from "../errors.ts";
-import type { Input } from "../input-file.ts";
+import { CommandError } from "../shell/errors.ts";
+import type { Input } from "../shell/input-file.ts";
 import type { ExportLine, KeyLine } from "./record-line.ts";
 import { LINE_MAX_CHARACTERS, LineFault, parseLine } from "./record-line.ts";
 

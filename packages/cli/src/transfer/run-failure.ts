@@ -1,4 +1,4 @@
-import { CommandError } from "../errors.ts";
+import { CommandError } from "../shell/errors.ts";
 
 /** The same failure, with how to go on from where the work stopped. */
 export function withNextStep(

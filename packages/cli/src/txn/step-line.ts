@@ -3,16 +3,16 @@ import { op } from "@quorate/wire/client";
 import { textOfBytes } from "@quorate/wire/text";
 import { Command, CommanderError } from "commander";
 
-import type { KeyFlags } from "../commands/key-argument.ts";
-import { addKeyArgument, exactBytes, keyOf } from "../commands/key-argument.ts";
-import type { PutChoiceFlags } from "../commands/put-flags.ts";
-import { addPutFlags, putChoicesOf } from "../commands/put-flags.ts";
-import type { RangeFlags } from "../commands/range-argument.ts";
-import { addRangeArguments, keysOf } from "../commands/range-argument.ts";
-import type { SelectFlags } from "../commands/select-flags.ts";
-import { addSelectFlags, selectionOf } from "../commands/select-flags.ts";
-import { CommandError } from "../errors.ts";
-import { bytesOfGoString } from "../go-string.ts";
+import type { KeyFlags } from "../commands/keys/key-argument.ts";
+import { addKeyArgument, exactBytes, keyOf } from "../commands/keys/key-argument.ts";
+import type { PutChoiceFlags } from "../commands/keys/put-flags.ts";
+import { addPutFlags, putChoicesOf } from "../commands/keys/put-flags.ts";
+import type { RangeFlags } from "../commands/keys/range-argument.ts";
+import { addRangeArguments, keysOf } from "../commands/keys/range-argument.ts";
+import type { SelectFlags } from "../commands/keys/select-flags.ts";
+import { addSelectFlags, selectionOf } from "../commands/keys/select-flags.ts";
+import { CommandError } from "../shell/errors.ts";
+import { bytesOfGoString } from "../shell/go-string.ts";
 
 /** What one line of a transaction does. */
 export type LineStep = Step<PutAnswer | ListAnswer | DeleteAnswer>;

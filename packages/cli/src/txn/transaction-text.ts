@@ -2,10 +2,10 @@ import type { Compare } from "@quorate/wire";
 import type { CompareOperands, CompareOperator } from "@quorate/wire/client";
 import { compare, RequestError } from "@quorate/wire/client";
 
-import { wholeNumberArgument } from "../command-line.ts";
-import { leaseIdArgument } from "../commands/lease-id.ts";
-import { CommandError } from "../errors.ts";
-import { bytesOfGoString } from "../go-string.ts";
+import { wholeNumberArgument } from "../shell/command-line.ts";
+import { leaseIdArgument } from "../commands/keys/lease-id.ts";
+import { CommandError } from "../shell/errors.ts";
+import { bytesOfGoString } from "../shell/go-string.ts";
 import type { LineStep } from "./step-line.ts";
 import { stepOf } from "./step-line.ts";
 

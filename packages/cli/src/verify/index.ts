@@ -25,4 +25,4 @@ export {
   type LineCut,
   type NodeAddress,
   setCuts,
-} from "../line-cuts.ts";
+} from "../cluster/line-cuts.ts";

@@ -1,9 +1,9 @@
 import type { LogIndex, NodeEventKind, NodeStatus } from "@quorate/wire";
 
-import { formatDuration } from "../durations.ts";
-import { reportedTermAt } from "../log-tail.ts";
-import { leaderStatus } from "../member-progress.ts";
-import { safeLosses, votingGroups } from "../safe-losses.ts";
+import { formatDuration } from "../shell/durations.ts";
+import { reportedTermAt } from "../cluster/log-tail.ts";
+import { leaderStatus } from "../cluster/member-progress.ts";
+import { safeLosses, votingGroups } from "../cluster/safe-losses.ts";
 import { type Cause, type Evidence, obstacles, slowParts, statusesIn } from "./causes.ts";
 import { countElections, electionsIn, tellsOfLeader } from "./elections.ts";
 

@@ -2,12 +2,12 @@
 import type { AimedFault, NodeEvent, NodeId, NodeStatus } from "@quorate/wire";
 import { describeFault } from "@quorate/wire";
 
-import type { ClusterReport } from "../cluster-report.ts";
-import { describeMissing, repairCommands } from "../cluster-wording.ts";
-import { formatDuration } from "../durations.ts";
-import { describeCuts } from "../line-cuts.ts";
-import { statusOf } from "../node-health.ts";
-import { safeLosses, votingGroups } from "../safe-losses.ts";
+import type { ClusterReport } from "../cluster/cluster-report.ts";
+import { describeMissing, repairCommands } from "../cluster/cluster-wording.ts";
+import { formatDuration } from "../shell/durations.ts";
+import { describeCuts } from "../cluster/line-cuts.ts";
+import { statusOf } from "../cluster/node-health.ts";
+import { safeLosses, votingGroups } from "../cluster/safe-losses.ts";
 
 /** What the nodes say now, and what they decided last. */
 export interface Evidence {

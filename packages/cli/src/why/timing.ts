@@ -1,6 +1,6 @@
 import type { Measurement, NodeId, NodeStatus } from "@quorate/wire";
 
-import { formatDuration } from "../durations.ts";
+import { formatDuration } from "../shell/durations.ts";
 import { countElections, type Election } from "./elections.ts";
 
 /** What was measured of one node, in ms. Null: it could not be. */

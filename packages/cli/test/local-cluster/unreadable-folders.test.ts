@@ -11,7 +11,7 @@ import {
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { CommandError } from "../../src/errors.ts";
+import { CommandError } from "../../src/shell/errors.ts";
 import { openAllClusters } from "../../src/local-cluster/all-clusters.ts";
 import { fileFailure } from "../../src/local-cluster/file-failure.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";

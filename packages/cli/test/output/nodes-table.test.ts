@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { Hints } from "../../src/hints.ts";
+import { Hints } from "../../src/shell/hints.ts";
 import { LocalCluster } from "../../src/local-cluster/local-cluster.ts";
 import { writeRunFile } from "../../src/local-cluster/run-file.ts";
 import { processTable } from "../../src/output/nodes-table.ts";

@@ -13,7 +13,7 @@ import { findFreeBasePort } from "../../src/local-cluster/ports.ts";
 import { signalProcess, stateOfProcess } from "../../src/local-cluster/process-identity.ts";
 import type { RunFile } from "../../src/local-cluster/run-file.ts";
 import { readRunFile } from "../../src/local-cluster/run-file.ts";
-import { wayIn } from "../../src/way-in.ts";
+import { wayIn } from "../../src/cluster/way-in.ts";
 import { claimPorts } from "../../../node/test/harness/free-ports.ts";
 import { whenThisProcessEnds } from "../../../node/test/harness/own-end.ts";
 import type { Ended } from "./run-here.ts";

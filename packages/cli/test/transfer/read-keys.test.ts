@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test } from "node:test";
 
-import { CommandError } from "../../src/errors.ts";
+import { CommandError } from "../../src/shell/errors.ts";
 import { readKeys } from "../../src/transfer/read-keys.ts";
 import { endLine, headLine, keyLine } from "../../src/transfer/record-line.ts";
 

@@ -1,5 +1,5 @@
 import type { NodeStatus, Term } from "@quorate/wire";
-import { reportedTermAt } from "../../log-tail.ts";
+import { reportedTermAt } from "../../cluster/log-tail.ts";
 import type { LogScale } from "../select.ts";
 import type { Paint } from "./paint.ts";
 

@@ -1,7 +1,7 @@
 import type { NodeId } from "@quorate/wire";
 
-import type { LineCut } from "../../line-cuts.ts";
-import { cutsBetween, cutsOneWay } from "../../line-cuts.ts";
+import type { LineCut } from "../../cluster/line-cuts.ts";
+import { cutsBetween, cutsOneWay } from "../../cluster/line-cuts.ts";
 import type { Dice } from "../dice.ts";
 
 /**

@@ -1,0 +1,99 @@
+import type { NodeStatus } from "@quorate/wire";
+import { QuorateClient } from "@quorate/wire/client";
+import { ConnectionError, parseAddress, resolveHost, systemStack } from "@quorate/wire/net";
+
+import { identifyNodes } from "./identify-nodes.ts";
+import type { NodeAnswer, NodeObservation } from "./node-health.ts";
+import type { Target } from "../shell/context.ts";
+import type { LocalNodeReport } from "../local-cluster/local-cluster.ts";
+import type { StartProgress } from "../local-cluster/start-progress.ts";
+import { startProgressOf } from "../local-cluster/start-progress.ts";
+import { answerOfFailure, observeNode } from "./node-answer.ts";
+
+/** A node without an answer counts as silent after this: loopback and local networks are faster. */
+const STATUS_TIMEOUT_MS = 1_000;
+
+/** A node and its address, before it was asked anything. */
+export interface KnownNode {
+  readonly id: string;
+  readonly address: string;
+  readonly local: LocalNodeReport | null;
+}
+
+/** The nodes of a target that are known before anybody was asked. */
+export function knownNodes(target: Target): KnownNode[] {
+  if (target.cluster !== null) {
+    return target.cluster.nodes().map((local) => ({ id: local.id, address: local.address, local }));
+  }
+  return target.endpoints.map((address) => ({ id: address, address, local: null }));
+}
+
+/** Asks who answers at an address for its status. */
+type AskStatus = (address: string) => Promise<NodeStatus>;
+
+async function observe(node: KnownNode, ask: AskStatus): Promise<NodeObservation> {
+  return observeNode(node, await answerOf(node, ask), startOf(node));
+}
+
+/** How far its start is, as its own file says. */
+export function startOf({ local }: KnownNode): StartProgress | null {
+  return local === null ? null : startProgressOf(local);
+}
+
+async function answerOf({ address, local }: KnownNode, ask: AskStatus): Promise<NodeAnswer> {
+  if (local?.state === "paused") return { kind: "silent" };
+  try {
+    return { kind: "answered", status: await ask(address) };
+  } catch (error) {
+    return answerOfFailure(error);
+  }
+}
+
+/** Members that nobody has heard yet, at addresses where nobody was asked. */
+export function membersNotAsked(observations: readonly NodeObservation[]): KnownNode[] {
+  const asked = new Set(observations.map(({ address }) => address));
+  const { members, nodes } = identifyNodes(observations);
+  const heard = new Set(
+    nodes.filter(({ answer }) => answer.kind === "answered").map((node) => node.id),
+  );
+  return members
+    .filter(({ id, address }) => !heard.has(id) && !asked.has(address))
+    .map(({ id, address }) => ({ id, address, local: null }));
+}
+
+/** Asks these nodes, and every member that they name. */
+export async function observeNodes(
+  known: readonly KnownNode[],
+  ask: AskStatus,
+): Promise<NodeObservation[]> {
+  const first = await Promise.all(known.map((node) => observe(node, ask)));
+  const more = await Promise.all(membersNotAsked(first).map((node) => observe(node, ask)));
+  return [...first, ...more];
+}
+
+/** Asks every node of the target, and every member that they name, for its status. */
+export async function observeCluster(
+  target: Target,
+  timeoutMs: number = STATUS_TIMEOUT_MS,
+): Promise<NodeObservation[]> {
+  const client = new QuorateClient({
+    endpoints: [...target.endpoints],
+    timeoutMs: Math.min(timeoutMs, STATUS_TIMEOUT_MS),
+    clientName: "quorate-status",
+  });
+  try {
+    return await observeNodes(knownNodes(target), async (address) => {
+      await resolveWithin(address, timeoutMs);
+      return client.status(address);
+    });
+  } finally {
+    await client.close();
+  }
+}
+
+/** A slow name server must not use up the short time in which a node has to reply. */
+async function resolveWithin(address: string, timeoutMs: number): Promise<void> {
+  const host = parseAddress(address)?.host;
+  const found = host === undefined ? [] : await resolveHost(host, systemStack, timeoutMs);
+  if (found instanceof Error) throw new ConnectionError("unresolved", address, found);
+}

@@ -1,0 +1,210 @@
+import { writeFileSync } from "node:fs";
+import type { NodeId } from "@quorate/wire";
+
+import type { CommandLine } from "../../shell/command-line.ts";
+import { durationArgument, wholeNumberArgument } from "../../shell/command-line.ts";
+import type { CommandContext } from "../../shell/context.ts";
+import type { DashOptions, LocalActionResult, LocalActions, LocalNode } from "../../dash/index.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { openInput, pathOf } from "../../shell/input-file.ts";
+import { onFile } from "../../local-cluster/file-failure.ts";
+import { launchNodes } from "../../local-cluster/launch.ts";
+import type { ClusterLock } from "../../local-cluster/cluster-lock.ts";
+import { lockCluster } from "../../local-cluster/cluster-lock.ts";
+import type { LocalCluster, LocalNodeReport } from "../../local-cluster/local-cluster.ts";
+import { startProgressOf } from "../../local-cluster/start-progress.ts";
+import { loadReplay } from "../../recording/load-replay.ts";
+import { readRecording } from "../../recording/recording-file.ts";
+import { resolveTarget } from "../../cluster/target.ts";
+import { runForKey, takeTour } from "./dash-commands.ts";
+import { dashDefaults } from "./dash-defaults.ts";
+import { checkOutputs } from "../understand/recording-run.ts";
+import { LOCK_TIMEOUT_MS } from "../local/lifecycle.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate dash                in the terminal, until q
+  quorate dash --once         one picture of now, for a bug report
+  quorate dash --read-only    no key changes anything
+  quorate dash --once --svg now.svg
+  quorate dash --replay run.jsonl --at 40s
+
+Leaving the dashboard leaves the nodes running.
+`;
+
+interface DashFlags {
+  readonly once: boolean;
+  readonly plain: boolean;
+  readonly ascii: boolean;
+  readonly readOnly: boolean;
+  readonly fps: number;
+  readonly mouse: boolean;
+  readonly svg?: string;
+  readonly replay?: string;
+  readonly at?: number;
+}
+
+const STOP_GRACE_MS = 5_000;
+const REASON = "quorate dash";
+
+/** What the dashboard knows of a process of this machine. */
+export function asLocalNode(node: LocalNodeReport): LocalNode {
+  const { id, address, pid, run, dataLost } = node;
+  const state = node.state === "down" ? "stopped" : node.state;
+  const starting = startProgressOf(node);
+  const known: LocalNode = { id, address, state, pid, run, dataLost };
+  return starting === null ? known : { ...known, starting };
+}
+
+/** Runs an action and turns its error into a refusal, so that the dashboard goes on. */
+async function attemptWith(
+  hint: (text: string) => string,
+  action: () => Promise<number | null>,
+): Promise<LocalActionResult> {
+  try {
+    return { kind: "done", pid: await action() };
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    const why = [error.message, ...error.why].join("; ");
+    const [remedy] = error.remedies;
+    return { kind: "refused", why, remedy: remedy === undefined ? null : hint(remedy) };
+  }
+}
+
+function notRunning(id: NodeId): CommandError {
+  return new CommandError("failed", `${id} is not running`, { try: [`quorate start ${id}`] });
+}
+
+async function withLock<T>(
+  cluster: LocalCluster,
+  work: (held: ClusterLock) => Promise<T>,
+): Promise<T> {
+  const held = await lockCluster({
+    stateRoot: cluster.stateRoot,
+    clusterName: cluster.name,
+    waitMs: LOCK_TIMEOUT_MS,
+    signal: null,
+    onWait: () => undefined,
+  });
+  try {
+    return await work(held);
+  } finally {
+    held.release();
+  }
+}
+
+async function launch(
+  cluster: LocalCluster,
+  id: NodeId,
+  held: ClusterLock,
+): Promise<number | null> {
+  // A node with a large state takes a while to start, and other keys must not wait for it.
+  const onSpawned = (): void => held.release();
+  await launchNodes(cluster, [id], { signal: null, reason: REASON, onSpawned });
+  return cluster.node(id).pid;
+}
+
+function signalled(cluster: LocalCluster, id: NodeId, signal: "SIGSTOP" | "SIGCONT"): number {
+  const noted = cluster.signal(id, signal);
+  if (noted === null) throw notRunning(id);
+  return noted.pid;
+}
+
+/** What the dashboard's keys do to the processes of a local cluster. */
+function localActionsOf(cluster: LocalCluster, hint: (text: string) => string): LocalActions {
+  const attempt = (action: () => Promise<number | null>): Promise<LocalActionResult> =>
+    attemptWith(hint, action);
+  return {
+    list: () => Promise.resolve(cluster.nodes().map(asLocalNode)),
+    kill: (id) =>
+      attempt(async () => {
+        const noted = await cluster.kill(id, REASON);
+        if (noted === null) throw notRunning(id);
+        return noted.pid;
+      }),
+    start: (id) => attempt(() => withLock(cluster, (held) => launch(cluster, id, held))),
+    restart: (id) =>
+      attempt(() =>
+        withLock(cluster, async (held) => {
+          await cluster.stop(id, STOP_GRACE_MS, REASON);
+          return await launch(cluster, id, held);
+        }),
+      ),
+    pause: (id) => attempt(() => Promise.resolve(signalled(cluster, id, "SIGSTOP"))),
+    resume: (id) => attempt(() => Promise.resolve(signalled(cluster, id, "SIGCONT"))),
+  };
+}
+
+function liveOptions(context: CommandContext, base: DashOptions): DashOptions {
+  const target = resolveTarget(context);
+  const { cluster } = target;
+  const isGreeted = cluster !== null && !base.once && !base.readOnly && base.stdin.isTTY;
+  return {
+    ...base,
+    endpoints: cluster?.nodes().map((node) => node.address) ?? target.endpoints,
+    clusterName: cluster === null ? target.endpoints.join(",") : cluster.name,
+    localActions: cluster === null ? null : localActionsOf(cluster, base.hint),
+    runCommand: (words) => runForKey(context, target, words),
+    ...(isGreeted ? { greeting: "New here? T shows a failover, a split brain and a repair" } : {}),
+  };
+}
+
+async function optionsOf(
+  context: CommandContext,
+  { svg, replay: file, at, ...flags }: DashFlags,
+): Promise<DashOptions> {
+  let base: DashOptions = { ...dashDefaults(context), ...flags };
+  if (svg !== undefined) {
+    checkOutputs([svg], /\.svg$/iu.test(svg), file);
+    const savePicture = (picture: string): void => {
+      onFile(svg, "written", () => writeFileSync(pathOf(svg), picture));
+      context.printer.line(`✓ Wrote ${svg}.`);
+    };
+    base = { ...base, once: true, savePicture };
+  }
+  if (file === undefined) {
+    if (at === undefined) return liveOptions(context, base);
+    throw new CommandError("usage", "--at names a time in a recording", {
+      try: ["quorate dash --replay run.jsonl --at 40s"],
+    });
+  }
+  context.printer.progress("reading the recording");
+  const replay = await loadReplay(
+    readRecording(await openInput(context, file), file),
+    at ?? (base.once ? Infinity : 0),
+  );
+  return { ...base, replay, clusterName: replay.clusterName };
+}
+
+async function dash(context: CommandContext, flags: DashFlags): Promise<number> {
+  const options = await optionsOf(context, flags);
+  context.interrupts.leaveToCommand();
+  // Ink takes a quarter of a second to load, so only this command loads it.
+  const { runDash } = await import("../../dash/index.ts");
+  for (;;) {
+    const ending = await runDash(options);
+    if (ending !== "tour") return ending;
+    await takeTour(context);
+  }
+}
+
+export function addDashCommand({ program, act }: CommandLine): void {
+  program
+    .command("dash")
+    .alias("top")
+    .summary("watch the cluster live in the terminal")
+    .description(
+      "Shows roles, terms, logs and events live; keys break and mend the cluster, and rewind.",
+    )
+    .option("--once", "print one frame and end", false)
+    .option("--svg <file>", "draw that frame as a picture")
+    .option("--replay <file>", "step through a recording instead")
+    .option("--at <duration>", "open it this long after its start", durationArgument)
+    .option("--no-mouse", "leave the mouse to the terminal, to select text")
+    .option("--plain", "lines of text instead of a screen", false)
+    .option("--ascii", "only ASCII characters", false)
+    .option("--read-only", "no key changes anything", false)
+    .option("--fps <count>", "frames a second", wholeNumberArgument("--fps", 1, 30), 10)
+    .addHelpText("after", EXAMPLES)
+    .action((flags: DashFlags) => act((context) => dash(context, flags)));
+}

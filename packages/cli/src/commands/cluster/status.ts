@@ -1,0 +1,99 @@
+import type { CommandLine } from "../../shell/command-line.ts";
+import { Option } from "commander";
+import type { ClusterReport } from "../../cluster/cluster-report.ts";
+import { isSettled } from "../../cluster/cluster-progress.ts";
+import { reportCluster } from "../../cluster/cluster-report.ts";
+import { describeHealth, describeMissing, repairCommands } from "../../cluster/cluster-wording.ts";
+import { ClusterWatch } from "../../cluster/cluster-watch.ts";
+import type { CommandContext, Target } from "../../shell/context.ts";
+import { formatDuration } from "../../shell/durations.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { printPlan } from "../../cluster/loss-plan.ts";
+import { observeCluster } from "../../cluster/observe.ts";
+import { healthLine, reportFields, statusTable } from "../../output/status-table.ts";
+import { resolveTarget } from "../../cluster/target.ts";
+import { noNodeAnswers } from "../../cluster/unreachable.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate status
+  quorate status --wait healthy --timeout 20s   until all members are up and level, or exit code 8
+  quorate status --wait leader
+  quorate status -o json | jq -r .leader
+
+Works without a quorum and with any node that answers; exit code 4 if none does.
+`;
+
+type Awaited = "healthy" | "leader";
+
+interface StatusOptions {
+  readonly wait?: Awaited;
+  readonly plan: boolean;
+}
+
+const CONDITIONS: Readonly<Record<Awaited, (report: ClusterReport) => boolean>> = {
+  healthy: isSettled,
+  leader: (report) => report.leader !== null && report.lossesSafe >= 0,
+};
+
+async function waitFor(context: CommandContext, target: Target, wait: Awaited): Promise<void> {
+  const { timeoutMs } = context.options;
+  const isMet = CONDITIONS[wait];
+  const watch = new ClusterWatch(target);
+  try {
+    const met = await watch.until((report) => (isMet(report) ? report : null), timeoutMs, null);
+    if (met !== null) return;
+    const report = watch.report();
+    printReport(context, report);
+    throw new CommandError("checkFailed", `not ${wait} after ${formatDuration(timeoutMs)}`, {
+      why: [describeHealth(report).text],
+      try: [...repairCommands(report.nodes), "quorate status"],
+    });
+  } finally {
+    await watch.close();
+  }
+}
+
+function printReport(context: CommandContext, report: ClusterReport, hasPlan = false): void {
+  const { printer } = context;
+  printer.table(statusTable(report, printer));
+  if (printer.isTerminal || printer.format === "table") {
+    printer.line(healthLine(report, printer.paint, printer.hints));
+  } else if (printer.format === "simple") {
+    printer.note(healthLine(report, printer.paintError, printer.hints));
+  }
+  const plan = hasPlan && report.members.length > 0 ? { plan: printPlan(printer, report) } : {};
+  printer.document("ClusterStatus", { ...reportFields(report), ...plan });
+}
+
+async function status(context: CommandContext, options: StatusOptions): Promise<void> {
+  const target = resolveTarget(context);
+  if (options.wait !== undefined) await waitFor(context, target, options.wait);
+  const report = reportCluster(await observeCluster(target, context.options.timeoutMs));
+  printReport(context, report, options.plan);
+  if (report.health !== "unreachable") return;
+  const isStarting = report.nodes.some(({ health }) => health === "starting");
+  if (isStarting) {
+    throw new CommandError("unreachable", "no node answers yet", {
+      why: [describeMissing(report.nodes) ?? "they start"],
+      try: ["quorate status --wait healthy --timeout 5m", ...repairCommands(report.nodes)],
+    });
+  }
+  throw noNodeAnswers(target, report);
+}
+
+export function addStatusCommand({ program, act }: CommandLine): void {
+  program
+    .command("status")
+    .summary("who leads, who is up, how far each node is")
+    .description("Asks every node and prints one row for each.")
+    .addOption(
+      new Option("--wait <condition>", "wait (at most --timeout) until it holds").choices([
+        "healthy",
+        "leader",
+      ]),
+    )
+    .option("--plan", "also the votes, the majority, and what each loss would leave", false)
+    .addHelpText("after", EXAMPLES)
+    .action((options: StatusOptions) => act((context) => status(context, options)));
+}

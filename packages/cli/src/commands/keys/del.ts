@@ -1,0 +1,122 @@
+import type { Keys, StoredRecord } from "@quorate/wire/client";
+import { RequestError } from "@quorate/wire/client";
+
+import type { CommandLine } from "../../shell/command-line.ts";
+import type { CommandContext } from "../../shell/context.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { jsonBytes, jsonCount } from "../../output/json.ts";
+import type { Printer } from "../../output/printer.ts";
+import { formerFields, recordFields } from "../../output/record-json.ts";
+import { RecordText } from "../../output/record-text.ts";
+import { deleteInParts } from "./delete-in-parts.ts";
+import { requestKeys } from "./keys.ts";
+import type { RangeFlags } from "./range-argument.ts";
+import { addRangeArguments, keysOf } from "./range-argument.ts";
+import type { ConditionFlags } from "./write-condition.ts";
+import { addIfRevision, ifRevisionOf } from "./write-condition.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate del hello
+  quorate del hello --if-rev 12    only if nobody has changed it since
+  quorate del users/ --prefix      all of them, as one change
+  quorate del "" --prefix --in-parts   every key, however many there are
+  quorate del hello --prev-kv      also print what it held
+
+Deleting a key that does not exist is no failure: "deleted 0" is printed. With --prev-kv, and of a
+range, the number alone is printed, as etcdctl does.
+`;
+
+interface DelFlags extends ConditionFlags, RangeFlags {
+  readonly prevKv: boolean;
+  readonly inParts: boolean;
+}
+
+async function del(
+  context: CommandContext,
+  [keyText, endText]: readonly [string, string | undefined],
+  flags: DelFlags,
+): Promise<void> {
+  const named = keysOf(keyText, endText, flags);
+  const ifRevision = ifRevisionOf(flags);
+  if (named.kind === "range") {
+    if (ifRevision === null) return deleteRange(context, named.keys, flags);
+    throw new CommandError("usage", "--if-rev is about one key, not about a range");
+  }
+  const { keys: key } = named;
+  const { prevKv } = flags;
+  const { printer } = context;
+  const result = await requestKeys(context, { isWrite: true }, (client) =>
+    client.delete(key, { ifRevision, prevKv }),
+  );
+  const former = result.prevKv ?? null;
+  if (prevKv) await printDeleted(printer, former === null ? [] : [former]);
+  else printer.line(`deleted ${result.deleted ? 1 : 0}`);
+  printer.document("DeleteResult", {
+    key: jsonBytes(key),
+    deleted: result.deleted,
+    revision: jsonCount(result.revision),
+    index: jsonCount(result.index),
+    term: jsonCount(result.term),
+    ...(prevKv ? { prevKv: formerFields(former) } : {}),
+  });
+}
+
+async function deleteRange(
+  context: CommandContext,
+  keys: Keys,
+  { prevKv, inParts }: DelFlags,
+): Promise<void> {
+  const { printer } = context;
+  if (prevKv && inParts) {
+    throw new CommandError("usage", "--prev-kv and --in-parts: only one of them can be meant");
+  }
+  const result = await requestKeys(context, { isWrite: true }, async (client) => {
+    if (inParts) return deleteInParts(client, keys);
+    try {
+      return await client.deleteRange(keys, { prevKv });
+    } catch (error) {
+      if (!(error instanceof RequestError) || error.code !== "tooLarge") throw error;
+      throw new CommandError("failed", error.message, {
+        try: ["the same with --in-parts   (several changes, one after the other)"],
+        cause: error,
+      });
+    }
+  });
+  const { deleted, prevKvs, revision, index, term } = result;
+  await printDeleted(printer, prevKvs, deleted);
+  printer.document("DeleteRangeResult", {
+    deleted,
+    revision: jsonCount(revision),
+    index: jsonCount(index),
+    term: jsonCount(term),
+    ...(prevKv ? { prevKvs: prevKvs.map((record) => recordFields(record)) } : {}),
+  });
+}
+
+/** How many keys are gone, and what was asked for of them. */
+async function printDeleted(
+  printer: Printer,
+  prevKvs: readonly StoredRecord[],
+  deleted: number = prevKvs.length,
+): Promise<void> {
+  if (printer.format === "json") return;
+  const text = new RecordText(printer);
+  await text.line(String(deleted));
+  await text.records(prevKvs);
+  await text.end();
+}
+
+export function addDelCommand({ program, act }: CommandLine): void {
+  const command = program
+    .command("del")
+    .summary("delete keys")
+    .description("Deletes keys. Returns when a majority has the change on disk.");
+  addIfRevision(addRangeArguments(command))
+    .option("--prev-kv", "also print what was deleted", false)
+    .option("--in-parts", "in several changes: for more than 20,000 keys", false)
+    .addHelpText("after", EXAMPLES)
+    .action((key: string, rangeEnd: string | undefined, flags: DelFlags) =>
+      act((context) => del(context, [key, rangeEnd], flags)),
+    );
+}

@@ -1,0 +1,104 @@
+import type { CommandLine } from "../../shell/command-line.ts";
+import type { CommandContext } from "../../shell/context.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { jsonBytes, jsonCount } from "../../output/json.ts";
+import { RecordText } from "../../output/record-text.ts";
+import { exactBytes } from "./key-argument.ts";
+import { requestKeys } from "./keys.ts";
+import { holderTtlOption } from "./lease-ttl.ts";
+import { heldUntil } from "./lock.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate elect scheduler 10.0.0.7:8080   waits until it leads, and leads until Ctrl-C
+  quorate elect --listen scheduler        who leads now, and each new leader
+
+Printed are the leader's key and what it proclaims, each on a line.
+`;
+
+interface ElectFlags {
+  readonly listen: boolean;
+  readonly ttl: number;
+}
+
+interface LeaderFacts {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  /** Grows with each leader. */
+  readonly token: number;
+}
+
+async function printLeader(
+  { printer }: CommandContext,
+  { key, value, token }: LeaderFacts,
+): Promise<void> {
+  if (printer.format === "json") {
+    const fields = { key: jsonBytes(key), value: jsonBytes(value), token: jsonCount(token) };
+    await printer.entry("Leader", fields);
+    return;
+  }
+  const text = new RecordText(printer);
+  await text.key(key);
+  await text.value(value);
+  await text.end();
+}
+
+function lead(
+  context: CommandContext,
+  name: Uint8Array,
+  value: Uint8Array,
+  ttlMs: number,
+): Promise<void> {
+  const interrupted = context.interrupts.claim();
+  return requestKeys(context, { isWrite: true }, async (client) => {
+    try {
+      await using leadership = await client.campaign(name, value, { ttlMs, signal: interrupted });
+      const { key, token, signal } = leadership;
+      await printLeader(context, { key, value, token });
+      await heldUntil(signal, interrupted);
+    } catch (error) {
+      interrupted.throwIfAborted();
+      throw error;
+    }
+  });
+}
+
+function listen(context: CommandContext, name: Uint8Array): Promise<void> {
+  return requestKeys(context, { isWrite: false }, async (client) => {
+    // An observer waits for a node for ever. Whoever mistyped an endpoint is told by this.
+    await client.leader(name);
+    for await (const { key, value, createRevision } of client.observe(name)) {
+      await printLeader(context, { key, value, token: createRevision });
+    }
+  });
+}
+
+function elect(
+  context: CommandContext,
+  [nameText, valueText]: readonly [string, string | undefined],
+  flags: ElectFlags,
+): Promise<void> {
+  const name = exactBytes(nameText, "key");
+  if (flags.listen && valueText === undefined) return listen(context, name);
+  if (!flags.listen && valueText !== undefined) {
+    return lead(context, name, exactBytes(valueText, "value"), flags.ttl);
+  }
+  throw new CommandError("usage", "elect takes a value to proclaim, or --listen", {
+    try: [`quorate elect scheduler me`, "quorate elect --listen scheduler"],
+  });
+}
+
+export function addElectCommand({ program, act }: CommandLine): void {
+  program
+    .command("elect")
+    .summary("lead, or see who does")
+    .description("Takes part in an election, and leads once it has won.")
+    .argument("<name>", "of the election")
+    .argument("[value]", "what others see of the leader")
+    .option("-l, --listen", "only tell who leads", false)
+    .addOption(holderTtlOption())
+    .addHelpText("after", EXAMPLES)
+    .action((name: string, value: string | undefined, flags: ElectFlags) =>
+      act((context) => elect(context, [name, value], flags)),
+    );
+}

@@ -1,0 +1,86 @@
+import type {
+  Keys,
+  ListResult,
+  QuorateClient,
+  SelectOptions,
+  StoredRecord,
+} from "@quorate/wire/client";
+
+import type { CommandContext } from "../../shell/context.ts";
+import { jsonCount, jsonDocumentInPieces } from "../../output/json.ts";
+import { recordFields } from "../../output/record-json.ts";
+import { RecordText } from "../../output/record-text.ts";
+import type { Freshness } from "./get.ts";
+import { requestKeys } from "./keys.ts";
+import { orderedRange, PAGE_KEYS } from "./ordered-range.ts";
+
+/** How a range is read and shown. */
+interface RangeReading {
+  readonly selection: SelectOptions;
+  readonly freshness: Freshness;
+  readonly valueOnly: boolean;
+}
+
+type Records = AsyncIterable<StoredRecord> | Iterable<StoredRecord>;
+
+/** Prints keys as etcdctl does: each key on a line, its value on the next one. */
+export async function getRange(
+  context: CommandContext,
+  keys: Keys,
+  reading: RangeReading,
+): Promise<void> {
+  const { printer } = context;
+  const options = { ...reading.selection, ...reading.freshness };
+  const { keysOnly = false, countOnly = false } = options;
+  await requestKeys(context, { isWrite: false }, async (client) => {
+    if (printer.format === "json") {
+      const { revision, count, more, kvs, ageMs } = await readCounted(client, keys, options);
+      const fields = { revision: jsonCount(revision), count, more, kvs: [], ageMs };
+      const pieces = jsonDocumentInPieces("RangeResult", fields, {
+        name: "kvs",
+        items: kvs,
+        toJson: (record) => recordFields(record, { keysOnly }),
+      });
+      for await (const piece of pieces) await printer.flow(piece);
+    } else if (countOnly) printer.bytes(`${(await client.list(keys, options)).count}\n`);
+    else {
+      const text = new RecordText(printer);
+      for await (const { key, value } of await read(client, keys, options)) {
+        if (!reading.valueOnly) await text.key(key);
+        // Values that were read to be sorted by are not shown.
+        await (keysOnly ? text.line("") : text.value(value));
+      }
+      await text.end();
+    }
+  });
+}
+
+/** The nodes pick a few records much faster than this program could from all of them. */
+function isFew({ limit = 0, countOnly = false }: SelectOptions): boolean {
+  return countOnly || (limit > 0 && limit <= PAGE_KEYS);
+}
+
+async function read(
+  client: QuorateClient,
+  keys: Keys,
+  options: SelectOptions & Freshness,
+): Promise<Records> {
+  const isUpwards = options.sortBy === "key" && options.order !== "descend";
+  if (isUpwards || !isFew(options)) return orderedRange(client, keys, options);
+  return (await client.list(keys, options)).kvs;
+}
+
+/** Counts first, and then reads the records at the revision of that count. */
+async function readCounted(
+  client: QuorateClient,
+  keys: Keys,
+  options: SelectOptions & Freshness,
+): Promise<Omit<ListResult, "kvs"> & { readonly kvs: Records }> {
+  if (isFew(options)) return client.list(keys, options);
+  const { limit = 0, revision: asked = 0 } = options;
+  const counted = await client.list(keys, { ...options, countOnly: true });
+  if (counted.count === 0) return counted;
+  const revision = asked === 0 ? counted.revision : asked;
+  const kvs = orderedRange(client, keys, { ...options, revision });
+  return { ...counted, more: limit > 0 && counted.count > limit, kvs };
+}

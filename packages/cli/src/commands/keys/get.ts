@@ -1,0 +1,184 @@
+import type { KeyValue, ReadConsistency } from "@quorate/wire";
+import type { QuorateClient } from "@quorate/wire/client";
+import { textOfBytes, visibleLines } from "@quorate/wire/text";
+import { InvalidArgumentError, Option } from "commander";
+
+import type { CommandLine } from "../../shell/command-line.ts";
+import { durationArgument } from "../../shell/command-line.ts";
+import type { CommandContext } from "../../shell/context.ts";
+import { formatDuration } from "../../shell/durations.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { jsonBytes, jsonCount } from "../../output/json.ts";
+import { hexText } from "../../output/record-text.ts";
+import { getRange } from "./get-range.ts";
+import { describeKey, keyWords } from "./key-argument.ts";
+import { requestKeys } from "./keys.ts";
+import type { RangeFlags } from "./range-argument.ts";
+import { addRangeArguments, keysOf } from "./range-argument.ts";
+import type { SelectFlags } from "./select-flags.ts";
+import { addSelectFlags, selectionOf } from "./select-flags.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate get hello
+  quorate get config --value-only > config.json   exactly the bytes of the value
+  quorate get hello --consistency stale           what one node has, even without a quorum
+  quorate get hello --max-staleness 500ms         stale, but by no more than half a second
+  quorate get hello -o json                       with revisions
+  quorate get users/ --prefix --limit 10          keys and their values, each on a line
+  quorate get a m                                 the keys from a up to m, without m
+  quorate get hello --rev 12                      what it held at revision 12
+
+One key: its value alone is printed, and exit code 3 says that there is no such key. Several keys,
+--keys-only and --count-only: what etcdctl prints, and no key is no failure.
+`;
+
+/**
+ * A node reports this age if it does not know how old its state is, because it has heard no leader
+ * yet.
+ */
+const UNKNOWN_AGE_MS: number = Number.MAX_SAFE_INTEGER;
+
+/** How old a stale answer may be, as part of a sentence. */
+function describeAge(ageMs: number): string {
+  return ageMs === UNKNOWN_AGE_MS
+    ? "of unknown age: no leader is heard"
+    : `up to ${formatDuration(ageMs)} old`;
+}
+
+/** How old an answer may be. */
+export interface Freshness {
+  readonly consistency: ReadConsistency;
+  readonly maxStalenessMs?: number;
+}
+
+interface GetFlags extends RangeFlags, SelectFlags {
+  readonly maxStaleness?: number;
+  readonly consistency: ReadConsistency;
+  readonly valueOnly: boolean;
+  readonly printValueOnly: boolean;
+}
+
+/** Reads `--consistency`. etcdctl has one letter for each. */
+function consistencyArgument(text: string): ReadConsistency {
+  const level = LEVELS.find((known) => known === text || known === LETTERS[text]);
+  if (level !== undefined) return level;
+  throw new InvalidArgumentError(`Allowed choices are ${LEVELS.join(", ")}.`);
+}
+
+const LEVELS = ["linearizable", "stale"] as const;
+const LETTERS: Readonly<Record<string, ReadConsistency>> = { l: "linearizable", s: "stale" };
+
+function notFound(key: Uint8Array, revision: number, staleMs: number | null): CommandError {
+  return new CommandError("notFound", `key ${describeKey(key)} not found (revision ${revision})`, {
+    why: staleMs === null ? [] : [`one node's state was asked, ${describeAge(staleMs)}`],
+    try: [`quorate put ${keyWords(key)} <value>`],
+  });
+}
+
+/** The value as it is shown to a person. On a terminal nothing in it may act as a command. */
+function shownValue(value: Uint8Array): string {
+  return visibleLines(textOfBytes(value));
+}
+
+function get(
+  context: CommandContext,
+  [keyText, endText]: readonly [string, string | undefined],
+  flags: GetFlags,
+): Promise<void> {
+  const named = keysOf(keyText, endText, flags);
+  const selection = selectionOf(flags);
+  const { maxStaleness, valueOnly, printValueOnly, keysOnly, countOnly } = flags;
+  const freshness: Freshness =
+    maxStaleness === undefined
+      ? { consistency: flags.consistency }
+      : { consistency: "stale", maxStalenessMs: Math.round(maxStaleness) };
+  if (named.kind === "key" && !keysOnly && !countOnly) {
+    const { revision = 0 } = selection;
+    return getKey(context, named.keys, { freshness, revision, valueOnly });
+  }
+  const reading = { selection, freshness, valueOnly: valueOnly || printValueOnly };
+  return getRange(context, named.keys, reading);
+}
+
+interface KeyReading {
+  readonly freshness: Freshness;
+  /** 0: as it is now. */
+  readonly revision: number;
+  /** Exactly its bytes. */
+  readonly valueOnly: boolean;
+}
+
+interface FoundKey {
+  readonly found: KeyValue | null;
+  readonly revision: number;
+  readonly appliedIndex: number | null;
+  readonly ageMs: number;
+}
+
+async function readKey(
+  client: QuorateClient,
+  key: Uint8Array,
+  { freshness, revision }: KeyReading,
+): Promise<FoundKey> {
+  if (revision === 0) return client.get(key, freshness);
+  const { kvs, ageMs } = await client.list(key, { revision, ...freshness });
+  return { found: kvs[0] ?? null, revision, appliedIndex: null, ageMs };
+}
+
+async function getKey(
+  context: CommandContext,
+  key: Uint8Array,
+  reading: KeyReading,
+): Promise<void> {
+  const { valueOnly, freshness } = reading;
+  const { consistency } = freshness;
+  const { found, revision, appliedIndex, ageMs } = await requestKeys(
+    context,
+    { isWrite: false },
+    (client) => readKey(client, key, reading),
+  );
+  if (found === null) throw notFound(key, revision, consistency === "stale" ? ageMs : null);
+  const { printer } = context;
+  if (printer.format !== "json" || valueOnly) {
+    const isExact = valueOnly || !printer.isTerminal;
+    if (printer.isHex) printer.bytes(hexText(found.value));
+    else printer.bytes(isExact ? found.value : shownValue(found.value));
+    // On a terminal the prompt must not stick to the value; in a pipe only its bytes count.
+    if (!valueOnly || printer.isTerminal) printer.bytes("\n");
+    if (ageMs === UNKNOWN_AGE_MS) printer.note(`(one node's state, ${describeAge(ageMs)})`);
+    return;
+  }
+  printer.document("GetResult", {
+    key: jsonBytes(key),
+    value: jsonBytes(found.value),
+    createRevision: jsonCount(found.createRevision),
+    modRevision: jsonCount(found.modRevision),
+    version: jsonCount(found.version),
+    revision: jsonCount(revision),
+    appliedIndex: jsonCount(appliedIndex),
+    consistency,
+    ageMs,
+  });
+}
+
+export function addGetCommand({ program, act }: CommandLine): void {
+  const command = program
+    .command("get")
+    .summary("read keys")
+    .description("Reads keys. The answer is linearizable, unless you ask for a stale one.");
+  addSelectFlags(addRangeArguments(command))
+    .addOption(
+      new Option("--consistency <level>", "linearizable: as fresh as any acknowledged write")
+        .choices(LEVELS)
+        .argParser(consistencyArgument)
+        .default("linearizable"),
+    )
+    .option("--max-staleness <duration>", "a stale answer, but at most this old", durationArgument)
+    .option("--value-only", "the bytes of the value and nothing else", false)
+    .option("--print-value-only", "values without their keys, each on a line", false)
+    .addHelpText("after", EXAMPLES)
+    .action((key: string, rangeEnd: string | undefined, flags: GetFlags) =>
+      act((context) => get(context, [key, rangeEnd], flags)),
+    );
+}

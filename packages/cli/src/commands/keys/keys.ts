@@ -1,0 +1,75 @@
+import { QuorateClient, RequestError } from "@quorate/wire/client";
+
+import type { CommandContext, Target } from "../../shell/context.ts";
+import { resolveTarget } from "../../cluster/target.ts";
+
+/**
+ * Sends one request to the cluster that the command line means. If it fails, the nodes are asked
+ * why.
+ */
+export function requestKeys<T>(
+  context: CommandContext,
+  request: { readonly isWrite: boolean },
+  send: (client: QuorateClient) => Promise<T>,
+): Promise<T> {
+  return requestFrom(context, resolveTarget(context), request, send);
+}
+
+/** The same for a target that is known already. */
+export async function requestFrom<T>(
+  context: CommandContext,
+  target: Target,
+  request: { readonly isWrite: boolean },
+  send: (client: QuorateClient) => Promise<T>,
+): Promise<T> {
+  const { timeoutMs } = context.options;
+  const client = new QuorateClient({
+    endpoints: [...target.endpoints],
+    // Another cluster may have taken the ports of a local one that is stopped.
+    ...(target.cluster === null ? {} : { clusterId: target.cluster.file.clusterId }),
+    timeoutMs,
+    clientName: "quorate",
+  });
+  const began = performance.now();
+  if (target.cluster === null) warnOfTwoClusters(context, client, target.endpoints);
+  try {
+    return await send(client);
+  } catch (error) {
+    if (!(error instanceof RequestError)) throw error;
+    traceAttempts(context, target, error);
+    const tookMs = performance.now() - began;
+    const { explainFailure } = await import("../../cluster/request-failure.ts");
+    throw await explainFailure({ error, target, tookMs, isWrite: request.isWrite });
+  } finally {
+    await client.close();
+  }
+}
+
+/** The client uses whichever cluster answers first, so the next command may use the other one. */
+function warnOfTwoClusters(
+  { printer }: CommandContext,
+  client: QuorateClient,
+  endpoints: readonly string[],
+): void {
+  if (endpoints.length < 2) return;
+  const clusters = new Map<string, string>();
+  const note = async (endpoint: string): Promise<void> => {
+    const { clusterId } = await client.status(endpoint);
+    if (clusters.has(clusterId)) return;
+    clusters.set(clusterId, `${clusterId} at ${endpoint}`);
+    if (clusters.size !== 2) return;
+    const both = [...clusters.values()].join(" and ");
+    printer.note(
+      `warning: the endpoints name two clusters, ${both}; each command uses one of them at random`,
+    );
+  };
+  // An endpoint that is down or slow must not delay the command.
+  for (const endpoint of endpoints) note(endpoint).catch(() => undefined);
+}
+
+function traceAttempts(context: CommandContext, target: Target, error: RequestError): void {
+  context.printer.trace(`${error.code} (${error.outcome}), endpoints: ${target.rule}`);
+  for (const attempt of error.attempts) {
+    context.printer.trace(`${attempt.endpoint}: ${attempt.error.message}`);
+  }
+}

@@ -1,0 +1,40 @@
+import type { CommandLine } from "../../shell/command-line.ts";
+import type { CommandContext } from "../../shell/context.ts";
+import { jsonBytes } from "../../output/json.ts";
+import { RecordText } from "../../output/record-text.ts";
+import type { KeyFlags } from "./key-argument.ts";
+import { addKeyBase64, bytesOfKey } from "./key-argument.ts";
+import { requestKeys } from "./keys.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate ls                     every key
+  quorate ls users/              those that begin with users/
+  quorate ls -o json | jq .key   also keys that hold a line end, or are no text
+
+All keys are of one revision, and come while they are read, however many there are.
+`;
+
+async function ls(context: CommandContext, prefix: string, flags: KeyFlags): Promise<void> {
+  const keys = { prefix: bytesOfKey(prefix, flags) };
+  const { printer } = context;
+  const text = new RecordText(printer);
+  await requestKeys(context, { isWrite: false }, async (client) => {
+    for await (const { key } of client.range(keys, { keysOnly: true })) {
+      if (printer.format === "json") await printer.entry("Key", { key: jsonBytes(key) });
+      else await text.key(key);
+    }
+  });
+  await text.end();
+}
+
+export function addLsCommand({ program, act }: CommandLine): void {
+  const command = program
+    .command("ls")
+    .summary("list keys, one a line")
+    .description("Lists the keys that begin with a prefix: all keys, if there is none.")
+    .argument("[prefix]", "text, or any bytes", "");
+  addKeyBase64(command)
+    .addHelpText("after", EXAMPLES)
+    .action((prefix: string, flags: KeyFlags) => act((context) => ls(context, prefix, flags)));
+}

@@ -1,0 +1,136 @@
+import type { DeleteAnswer, ListAnswer, PutAnswer } from "@quorate/wire/client";
+import { decodeLines } from "@quorate/wire/text";
+
+import type { CommandLine } from "../../shell/command-line.ts";
+import type { CommandContext } from "../../shell/context.ts";
+import { exitCodeOf } from "../../shell/exit-codes.ts";
+import { openInput } from "../../shell/input-file.ts";
+import type { JsonValue } from "../../output/json.ts";
+import { jsonCount } from "../../output/json.ts";
+import { formerFields, recordFields } from "../../output/record-json.ts";
+import { RecordText } from "../../output/record-text.ts";
+import type { LineStep } from "../../txn/step-line.ts";
+import { readTransaction } from "../../txn/transaction-text.ts";
+import { requestKeys } from "./keys.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate txn -i              asks for each part
+  quorate txn < sale.txt      the same from a file, as etcdctl takes it:
+
+    mod("stock") > "0"
+    value("state") = "open"
+
+    put stock "8"
+    put orders/7 paid
+
+    get stock
+
+Three parts, each ended by an empty line: conditions, the requests where all of them hold, and the
+requests where not. A condition compares version, create, mod, value or lease by =, !=, < or >.
+Requests are get, put and del with their flags. "…" takes escapes: "\\n", "\\xfc".
+
+Exit code 7: a condition did not hold. What FAILURE prints was done.
+`;
+
+interface TxnFlags {
+  readonly interactive: boolean;
+}
+
+/** A request that was done, and its answer. */
+interface Done {
+  readonly step: LineStep;
+  readonly answer: PutAnswer | ListAnswer | DeleteAnswer;
+}
+
+async function txn(
+  context: CommandContext,
+  file: string,
+  { interactive }: TxnFlags,
+): Promise<number> {
+  const { printer, stdin } = context;
+  const isTyped = interactive || (file === "-" && stdin.isTTY === true);
+  const typed = await readTransaction(decodeLines(await openInput(context, file)), {
+    announce: (part) => (isTyped ? printer.line(part) : undefined),
+    isWhole: !isTyped,
+  });
+  const result = await requestKeys(context, { isWrite: true }, (client) => client.txn(typed));
+  const { succeeded, responses, revision, index, term } = result;
+  const steps = succeeded ? typed.success : typed.failure;
+  const done = responses.flatMap((answer, at) => {
+    const step = steps[at];
+    return step === undefined ? [] : [{ step, answer }];
+  });
+  if (printer.format !== "json") await printAnswers(context, succeeded, done);
+  printer.document("TxnResult", {
+    succeeded,
+    revision: jsonCount(revision),
+    index: jsonCount(index),
+    term: jsonCount(term),
+    responses: done.map(answerFields),
+  });
+  return exitCodeOf(succeeded ? "done" : "conditionFalse");
+}
+
+async function printAnswers(
+  { printer }: CommandContext,
+  succeeded: boolean,
+  done: readonly Done[],
+): Promise<void> {
+  const text = new RecordText(printer);
+  await text.line(succeeded ? "SUCCESS" : "FAILURE");
+  for (const one of done) {
+    await text.line("");
+    await printAnswer(text, one);
+  }
+  await text.end();
+}
+
+async function printAnswer(text: RecordText, { step, answer }: Done): Promise<void> {
+  switch (answer.kind) {
+    case "put":
+      await text.line("OK");
+      await text.records(answer.prevKv === null ? [] : [answer.prevKv]);
+      break;
+    case "deleteRange":
+      await text.line(String(answer.deleted));
+      await text.records(answer.prevKvs);
+      break;
+    case "range":
+      if (isChosen(step, "countOnly")) await text.line(String(answer.count));
+      await text.records(answer.kvs);
+  }
+}
+
+function isChosen({ operation }: LineStep, flag: "countOnly" | "keysOnly"): boolean {
+  return operation.kind === "range" && operation[flag];
+}
+
+function answerFields({ step, answer }: Done): JsonValue {
+  switch (answer.kind) {
+    case "put":
+      return { kind: "put", prevKv: formerFields(answer.prevKv) };
+    case "deleteRange": {
+      const { kind, deleted, prevKvs } = answer;
+      return { kind, deleted, prevKvs: prevKvs.map((record) => recordFields(record)) };
+    }
+    case "range": {
+      const { kind, count, more, kvs } = answer;
+      const keysOnly = isChosen(step, "keysOnly");
+      return { kind, count, more, kvs: kvs.map((record) => recordFields(record, { keysOnly })) };
+    }
+  }
+}
+
+export function addTxnCommand({ program, act }: CommandLine): void {
+  program
+    .command("txn")
+    .summary("several requests as one change")
+    .description(
+      "Does several things as one change, where conditions hold. Nobody sees a part of it.",
+    )
+    .argument("[file]", "the transaction; without it, or -: standard input", "-")
+    .option("-i, --interactive", "ask for each part", false)
+    .addHelpText("after", EXAMPLES)
+    .action((file: string, flags: TxnFlags) => act((context) => txn(context, file, flags)));
+}

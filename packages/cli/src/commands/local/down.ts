@@ -1,0 +1,155 @@
+import { join } from "node:path";
+
+import type { CommandLine } from "../../shell/command-line.ts";
+import { confirm } from "../../shell/confirm.ts";
+import type { CommandContext } from "../../shell/context.ts";
+import { adoptUnnoted } from "../../local-cluster/adoption.ts";
+import { deleteDescription, isOnlyDescription } from "../../local-cluster/delete-cluster.ts";
+import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
+import { isDataEmpty } from "../../local-cluster/node-data.ts";
+import { findClusterFolder } from "../../cluster/target.ts";
+import { graceOption, lock, printKept } from "./lifecycle.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate down                 stop all nodes, keep their data: quorate up brings them back
+  quorate down --purge -y      and delete data and logs
+`;
+
+interface DownOptions {
+  readonly purge: boolean;
+  readonly yes: boolean;
+  readonly grace: number;
+}
+
+/** A node that was stopped, and whether it had to be killed. */
+export interface StoppedNode {
+  readonly id: string;
+  readonly ending: "stopped" | "killed";
+}
+
+/** Nodes that have data but no `run.json`. Only the node itself can tell whether it runs. */
+async function findLostProcesses(cluster: LocalCluster): Promise<void> {
+  const lost = cluster
+    .nodes()
+    .filter(
+      ({ run, dataDirectory, trouble }) =>
+        run === null && trouble === null && !isDataEmpty(dataDirectory),
+    );
+  if (lost.length > 0) await adoptUnnoted(cluster, lost);
+}
+
+/** Stops every node side by side: SIGTERM, after `graceMs` SIGKILL. */
+export async function stopAll(
+  cluster: LocalCluster,
+  graceMs: number,
+  reason: string,
+): Promise<StoppedNode[]> {
+  await findLostProcesses(cluster);
+  const stopped = await Promise.all(
+    cluster
+      .nodes()
+      .map(async ({ id }) => ({ id, ending: await cluster.stop(id, graceMs, reason) })),
+  );
+  return stopped.flatMap(({ id, ending }) => (ending === null ? [] : [{ id, ending }]));
+}
+
+function describeStopped(stopped: readonly StoppedNode[]): string {
+  if (stopped.length === 0) return "No node was running.";
+  const parts = stopped.map(({ id, ending }) => (ending === "killed" ? `${id} (killed)` : id));
+  return `Stopped ${parts.join(", ")}.`;
+}
+
+/** Deletes the description of a cluster if it is damaged and there are no nodes beside it. */
+async function forget(context: CommandContext, name: string, options: DownOptions): Promise<void> {
+  const { printer } = context;
+  await confirm(context, `Forget cluster "${name}"? It has no data here.`, options.yes);
+  const held = await lock(context, name, null);
+  try {
+    deleteDescription(join(context.stateRoot, name));
+  } finally {
+    held.release();
+  }
+  printer.line(`Forgot cluster "${name}": it had no data here.`);
+  printer.document("DownResult", { name, stopped: [], purged: true, kept: [] });
+}
+
+async function confirmPurge(
+  context: CommandContext,
+  cluster: LocalCluster,
+  options: DownOptions,
+): Promise<void> {
+  const { name, place } = cluster;
+  const what = place.kind === "own" ? "cluster" : "the copy";
+  await confirm(context, `Delete all data of ${what} "${name}"?`, options.yes);
+}
+
+function printPurged(
+  context: CommandContext,
+  cluster: LocalCluster,
+  kept: readonly string[],
+): void {
+  const { name, place } = cluster;
+  const { printer } = context;
+  if (place.kind === "own") printer.line(`Deleted cluster "${name}" and its data.`);
+  else printer.line(`Deleted the copy "${name}". ${place.original ?? "The other"} is as it was.`);
+  printKept(context, kept);
+}
+
+async function stop(
+  context: CommandContext,
+  cluster: LocalCluster,
+  options: DownOptions,
+): Promise<void> {
+  const { printer } = context;
+  const stopped = await stopAll(cluster, options.grace, "quorate down");
+  printer.line(describeStopped(stopped));
+  const kept = options.purge ? cluster.delete() : [];
+  if (options.purge) printPurged(context, cluster, kept);
+  else {
+    const back = printer.hints.in("Back again: quorate up");
+    printer.line(`The data is kept in ${cluster.file.directory}   ${back}`);
+  }
+  printer.document("DownResult", {
+    name: cluster.name,
+    stopped: stopped.map(({ id, ending }) => ({ id, ending })),
+    purged: options.purge,
+    kept,
+  });
+}
+
+async function down(context: CommandContext, options: DownOptions): Promise<void> {
+  const { printer } = context;
+  const { clusterName } = context.options;
+  if (options.purge && clusterName !== null && isOnlyDescription(context.stateRoot, clusterName)) {
+    await forget(context, clusterName, options);
+    return;
+  }
+  const cluster = findClusterFolder(context);
+  if (cluster === null) {
+    printer.line("There is no local cluster: nothing to stop.");
+    printer.document("DownResult", { name: null, stopped: [], purged: false, kept: [] });
+    return;
+  }
+  if (options.purge) cluster.refuseLink();
+  if (options.purge) await confirmPurge(context, cluster, options);
+  const held = await lock(context, cluster.name, null);
+  try {
+    cluster.reload();
+    await stop(context, cluster, options);
+  } finally {
+    held.release();
+  }
+}
+
+export function addDownCommand({ program, act }: CommandLine): void {
+  program
+    .command("down")
+    .summary("stop a local cluster")
+    .description("Stops every node of a local cluster. Its data stays, unless --purge is given.")
+    .option("--purge", "delete data and logs too", false)
+    .option("-y, --yes", "do not ask before deleting", false)
+    .addOption(graceOption())
+    .addHelpText("after", EXAMPLES)
+    .action((options: DownOptions) => act((context) => down(context, options)));
+}

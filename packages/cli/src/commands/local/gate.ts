@@ -1,0 +1,87 @@
+import type { Gate, GatedMessage } from "@quorate/wire";
+import { GATED_CLIENT_MESSAGES, GATED_PEER_MESSAGES } from "@quorate/wire";
+import { Argument } from "commander";
+
+import { type CommandLine, wholeNumberArgument } from "../../shell/command-line.ts";
+import type { CommandContext } from "../../shell/context.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { aimAll, forOption } from "./fault-request.ts";
+import { look, resolveMember } from "./line-request.ts";
+
+const MESSAGES = [...GATED_PEER_MESSAGES, ...GATED_CLIENT_MESSAGES];
+
+const EXAMPLES = `
+Examples:
+  quorate gate n1 crash --send AppendEntriesReply --index 7   stored entry 7, not answered
+  quorate gate leader crash --send PutReply                   committed a put, not answered
+  quorate gate leader drop --send AppendEntries --peer n3
+  quorate gate n2 hold --receive RequestVote --for 5s
+
+Held messages pass when the gate ends. Undo: quorate heal; after a crash: quorate start
+`;
+
+interface GateFlags {
+  readonly send?: GatedMessage;
+  readonly receive?: GatedMessage;
+  readonly peer?: string;
+  readonly index?: number;
+  readonly commit?: number;
+  readonly term?: number;
+  readonly for: number;
+}
+
+function messageArgument(text: string): GatedMessage {
+  const typed = text.toLowerCase().replaceAll(/[-_\s]/gu, "");
+  const message = MESSAGES.find((known) => known.toLowerCase() === typed);
+  if (message !== undefined) return message;
+  throw new CommandError("usage", `no gate stops "${text}"`, {
+    why: [`messages: ${MESSAGES.join(", ")}`],
+  });
+}
+
+async function gate(
+  context: CommandContext,
+  name: string,
+  action: Gate["action"],
+  flags: GateFlags,
+): Promise<void> {
+  const { send, receive, index = null, commit = null, term = null } = flags;
+  const message = send ?? receive;
+  if (message === undefined || (send !== undefined && receive !== undefined)) {
+    throw new CommandError("usage", "gate takes one of --send and --receive", {
+      try: ["quorate gate --help"],
+    });
+  }
+  const asked = await look(context);
+  const peer = flags.peer === undefined ? null : resolveMember(flags.peer, asked);
+  const direction = send === undefined ? "from" : "to";
+  const fault: Gate = { kind: "gate", action, direction, message, peer, index, commit, term };
+  await aimAll(asked, [{ id: resolveMember(name, asked), fault }], flags.for);
+}
+
+export function addGateCommand({ program, act }: CommandLine): void {
+  const count = (name: string) => wholeNumberArgument(name, 1, Number.MAX_SAFE_INTEGER);
+  program
+    .command("gate")
+    .summary("hold or drop chosen messages, or crash a node at one")
+    .description(`Stops chosen messages of a node: ${MESSAGES.join(", ")}.`)
+    .argument("<node>", "its name, or leader")
+    .addArgument(
+      new Argument("<action>", "what happens to such a message").choices(["hold", "drop", "crash"]),
+    )
+    .option("--send <message>", "just before the node sends it", messageArgument)
+    .option("--receive <message>", "just before the node takes it in", messageArgument)
+    .option("--peer <node>", "only to or from this node")
+    .option(
+      "--index <n>",
+      "only if it carries or acknowledges this entry, or a later one",
+      count("--index"),
+    )
+    .option("--commit <n>", "only if it says that this entry is committed", count("--commit"))
+    .option("--term <n>", "only from this term on", count("--term"))
+    .addOption(forOption("fault"))
+    .addHelpText("after", EXAMPLES)
+    .action((node: string, action: Gate["action"], flags: GateFlags) =>
+      act((context) => gate(context, node, action, flags)),
+    );
+}

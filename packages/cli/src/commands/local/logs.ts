@@ -1,0 +1,110 @@
+import { watch } from "node:fs";
+import { basename, dirname } from "node:path";
+
+import type { CommandLine } from "../../shell/command-line.ts";
+import { wholeNumberArgument } from "../../shell/command-line.ts";
+import type { CommandContext } from "../../shell/context.ts";
+import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
+import { LogFollower } from "../../local-cluster/node-log.ts";
+import { realPathOf } from "../../local-cluster/state-directory.ts";
+import { formatLogLine } from "../../output/log-line.ts";
+import { requireLocalCluster } from "../../cluster/target.ts";
+import { SELECTOR_HELP } from "./lifecycle.ts";
+import { selectLocal } from "./stop.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate logs                 the newest lines of every node
+  quorate logs n2 -n 1000
+  quorate logs leader -f       and what comes, until Ctrl-C
+  quorate logs n1 --raw | jq   the lines as the node wrote them: JSON
+`;
+
+interface LogsOptions {
+  readonly follow: boolean;
+  readonly lines: number;
+  readonly raw: boolean;
+}
+
+interface NodeLog {
+  readonly id: string;
+  readonly path: string;
+  readonly follower: LogFollower;
+}
+
+function printLine(context: CommandContext, line: string, prefix: string, isRaw: boolean): void {
+  context.printer.bytes(`${prefix}${isRaw ? line : formatLogLine(line)}\n`);
+}
+
+function prefixOf(context: CommandContext, log: NodeLog, logs: readonly NodeLog[]): string {
+  return logs.length === 1 ? "" : `${context.printer.paint("strong", log.id)} `;
+}
+
+/** Prints what is appended, until Ctrl-C. That is the normal end, so it is no failure. */
+function follow(context: CommandContext, logs: readonly NodeLog[], isRaw: boolean): Promise<void> {
+  const signal = context.interrupts.claim();
+  const printNew = (log: NodeLog): void => {
+    const prefix = isRaw ? "" : prefixOf(context, log, logs);
+    log.follower.readNew((line) => printLine(context, line, prefix, isRaw));
+  };
+  return new Promise((resolve) => {
+    // Watches the folder, because a log that is too long is renamed and goes on in a new file.
+    const watchers = logs.map((log) => {
+      const name = basename(log.path);
+      return watch(dirname(log.path), (_event, changed) => {
+        if (changed === null || changed === name) printNew(log);
+      });
+    });
+    for (const log of logs) printNew(log);
+    signal.addEventListener("abort", () => {
+      for (const watcher of watchers) watcher.close();
+      resolve();
+    });
+  });
+}
+
+function logOf(cluster: LocalCluster, id: string): NodeLog {
+  const path = cluster.node(id).logPath;
+  return { id, path, follower: new LogFollower(path) };
+}
+
+async function printLogs(
+  context: CommandContext,
+  selectors: readonly string[],
+  options: LogsOptions,
+): Promise<void> {
+  const cluster = requireLocalCluster(context);
+  const wanted = selectors.length === 0 ? ["all"] : selectors;
+  const states = ["running", "paused", "down"] as const;
+  const ids = await selectLocal(context, cluster, wanted, states);
+  const isRaw = options.raw || context.printer.format === "json";
+  const shown = ids.map((id) => logOf(cluster, id)).filter((log) => realPathOf(log.path) !== null);
+  for (const log of shown) {
+    const prefix = isRaw ? "" : prefixOf(context, log, shown);
+    for (const line of log.follower.newest(options.lines)) printLine(context, line, prefix, isRaw);
+  }
+  if (options.follow) await follow(context, shown, isRaw);
+}
+
+export function addLogsCommand({ program, act }: CommandLine): void {
+  program
+    .command("logs")
+    .summary("print the logs of local nodes")
+    .description(
+      "Prints the newest lines of the logs of nodes, all of them if none is named. A node keeps its " +
+        "log in two parts of 8 MiB at most, node.log and node.log.1.",
+    )
+    .argument("[nodes...]", SELECTOR_HELP)
+    .option("-f, --follow", "go on with new lines, until Ctrl-C", false)
+    .option(
+      "-n, --lines <count>",
+      "how many lines of each node",
+      wholeNumberArgument("-n", 0, 1e6),
+      100,
+    )
+    .option("--raw", "the lines as the node wrote them", false)
+    .addHelpText("after", EXAMPLES)
+    .action((nodes: string[], options: LogsOptions) =>
+      act((context) => printLogs(context, nodes, options)),
+    );
+}

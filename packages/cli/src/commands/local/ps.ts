@@ -1,0 +1,82 @@
+import type { CommandLine } from "../../shell/command-line.ts";
+import type { CommandContext } from "../../shell/context.ts";
+import type { AllClusters } from "../../local-cluster/all-clusters.ts";
+import { openAllClusters } from "../../local-cluster/all-clusters.ts";
+import { processFields, processTable } from "../../output/nodes-table.ts";
+import type { Table } from "../../output/table.ts";
+import { findClusterFolder } from "../../cluster/target.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate ps         processes of the local cluster
+  quorate ps -a      of every local cluster, running or not
+`;
+
+interface PsOptions {
+  readonly all: boolean;
+}
+
+function clustersToShow(context: CommandContext, options: PsOptions): AllClusters {
+  if (options.all) return openAllClusters(context.stateRoot);
+  const cluster = findClusterFolder(context);
+  return { clusters: cluster === null ? [] : [cluster], unreadable: [] };
+}
+
+/** A cluster that cannot be read gets a row too, because its data is still there. */
+function tableOf(context: CommandContext, { clusters, unreadable }: AllClusters): Table {
+  const { paint } = context.printer;
+  const { columns, rows } = processTable(clusters, context.printer, Date.now());
+  const others = unreadable.map(({ name, folder }) => [
+    name,
+    "-",
+    paint("bad", "cannot be read"),
+    "-",
+    "-",
+    "-",
+    folder,
+  ]);
+  return { columns, rows: [...rows, ...others] };
+}
+
+function ps(context: CommandContext, options: PsOptions): void {
+  const { printer } = context;
+  const found = clustersToShow(context, options);
+  const { clusters, unreadable } = found;
+  const isNone = clusters.length + unreadable.length === 0;
+  if (isNone) printer.note(printer.hints.in("There is no local cluster. Start one: quorate up"));
+  else printer.table(tableOf(context, found));
+  for (const { name, place } of clusters) {
+    if (place.original !== null) printer.note(`${name}: the same cluster is in ${place.original}`);
+  }
+  for (const { name, error } of unreadable) {
+    const remedies = printer.hints.in(error.remedies.join("   ·   "));
+    const next = remedies === "" ? "" : `   try: ${remedies}`;
+    printer.note(`${name}: ${[error.message, ...error.why].join("; ")}${next}`);
+  }
+  printer.document("ProcessList", {
+    clusters: clusters.map((cluster) => ({
+      name: cluster.name,
+      clusterId: cluster.file.clusterId,
+      directory: cluster.file.directory,
+      nodes: cluster.nodes().map(processFields),
+      copyOf: cluster.place.original,
+    })),
+    unreadable: unreadable.map(({ name, folder, error }) => ({
+      name,
+      directory: folder,
+      what: error.message,
+      why: error.why,
+      try: error.remedies,
+    })),
+  });
+}
+
+export function addPsCommand({ program, act }: CommandLine): void {
+  program
+    .command("ps")
+    .summary("processes of local clusters")
+    .description("Lists the processes of a local cluster: state, pid, address, data.")
+    .option("-a, --all", "every local cluster", false)
+    .addHelpText("after", EXAMPLES)
+    .action((options: PsOptions) => act((context) => ps(context, options)));
+}

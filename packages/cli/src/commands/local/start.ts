@@ -1,0 +1,170 @@
+import type { NodeId } from "@quorate/wire";
+
+import type { ClusterReport } from "../../cluster/cluster-report.ts";
+import { describeMargin } from "../../cluster/cluster-wording.ts";
+import { ClusterWatch } from "../../cluster/cluster-watch.ts";
+import type { CommandLine } from "../../shell/command-line.ts";
+import type { CommandContext } from "../../shell/context.ts";
+import { CommandError } from "../../shell/errors.ts";
+import type { ClusterLock } from "../../local-cluster/cluster-lock.ts";
+import type { LaunchedNode } from "../../local-cluster/launch.ts";
+import { launchNodes } from "../../local-cluster/launch.ts";
+import type { LocalCluster, LocalNodeReport } from "../../local-cluster/local-cluster.ts";
+import type { RunFile } from "../../local-cluster/run-file.ts";
+import { describeStarts } from "../../local-cluster/start-progress.ts";
+import { selectNodes } from "../../cluster/node-selector.ts";
+import { processFields } from "../../output/nodes-table.ts";
+import { reportFields } from "../../output/status-table.ts";
+import { requireLocalCluster } from "../../cluster/target.ts";
+import { lock, reportCatchUp, targetOf } from "./lifecycle.ts";
+import { showingStarts } from "./while-starting.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate start            every node that is down
+  quorate start n2
+  quorate start all --no-wait
+
+A node comes back with its data and its port, and is sent what it missed.
+A paused node is not down: quorate resume.
+`;
+
+interface StartOptions {
+  readonly wait: boolean;
+}
+
+function nodesToStart(cluster: LocalCluster, selectors: readonly string[]): NodeId[] {
+  const nodes = cluster.nodes().map(({ id, state }) => ({ id, state, role: null }));
+  const wanted = selectors.length === 0 ? ["all"] : selectors;
+  const role = wanted.find((selector) => selector === "leader" || selector === "follower");
+  if (role !== undefined) {
+    throw new CommandError("usage", `start ${role}: a node that is down has no role`, {
+      try: ["quorate start", "quorate ps"],
+    });
+  }
+  return selectNodes({
+    selectors: wanted,
+    nodes,
+    states: ["down"],
+    pick: (count) => Math.floor(Math.random() * count),
+  });
+}
+
+function describeNotDown(node: LocalNodeReport): string {
+  return node.state === "paused"
+    ? `! ${node.id} is paused, not down: quorate resume ${node.id}`
+    : `${node.id} already runs (pid ${node.pid ?? "-"}).`;
+}
+
+/** Unless `--no-wait` was given, every launched node has answered by now. */
+function howItStarts({ bootId }: RunFile): string {
+  return bootId === null ? "takes in its data, and will answer" : "answers";
+}
+
+function printLaunched(
+  context: CommandContext,
+  cluster: LocalCluster,
+  launched: readonly LaunchedNode[],
+): void {
+  const { printer } = context;
+  for (const { id, run, adopted } of launched) {
+    const how = adopted ? "was running without a note of it" : howItStarts(run);
+    const { address } = cluster.node(id);
+    printer.line(`${printer.paint("good", "✓")} ${id} ${how} on ${address} (pid ${run.pid})`);
+  }
+}
+
+/** What to say about nodes that were selected but are not down. */
+function printNotDown(
+  context: CommandContext,
+  cluster: LocalCluster,
+  ids: readonly NodeId[],
+): void {
+  const others = cluster.nodes().filter((node) => node.state !== "down");
+  const named = others.filter((node) => ids.includes(node.id));
+  const paused = others.filter((node) => node.state === "paused" && !ids.includes(node.id));
+  for (const node of [...named, ...paused]) {
+    context.printer.line(context.printer.hints.in(describeNotDown(node)));
+  }
+  const starts = describeStarts(cluster.nodes());
+  if (starts !== "") context.printer.line(context.printer.hints.in(`${starts}   (quorate status)`));
+  if (named.length + paused.length === 0) context.printer.line("No node is down.");
+}
+
+async function waitForCatchUp(
+  context: CommandContext,
+  cluster: LocalCluster,
+  ids: readonly NodeId[],
+  signal: AbortSignal,
+): Promise<ClusterReport | null> {
+  const running = cluster.nodes().filter((node) => node.state === "running").length;
+  if (running < Math.floor(cluster.file.nodes.length / 2) + 1) return null;
+  const watch = new ClusterWatch(targetOf(cluster));
+  try {
+    return await reportCatchUp(context, watch, ids, signal);
+  } finally {
+    await watch.close();
+  }
+}
+
+/**
+ * Starts nodes that are down, and tells how they come back. `held` is the cluster's lock: it is
+ * released as soon as their processes run.
+ */
+export async function startNodes(
+  context: CommandContext,
+  cluster: LocalCluster,
+  ids: readonly NodeId[],
+  options: StartOptions & { readonly held: ClusterLock },
+): Promise<void> {
+  const { printer } = context;
+  const signal = context.interrupts.claim();
+  const down = ids.filter((id) => cluster.node(id).state === "down");
+  const launched = await showingStarts(context, cluster, () =>
+    launchNodes(cluster, down, {
+      leavesSlow: !options.wait,
+      signal,
+      reason: "quorate start",
+      onSpawned: () => options.held.release(),
+    }),
+  );
+  printLaunched(context, cluster, launched);
+  const report =
+    options.wait && down.length > 0 ? await waitForCatchUp(context, cluster, down, signal) : null;
+  if (report !== null) printer.line(`${describeMargin(report)}.`);
+  printer.document("StartResult", {
+    started: launched.map(({ id }) => id),
+    processes: cluster.nodes().map(processFields),
+    status: report === null ? null : reportFields(report),
+  });
+}
+
+async function start(
+  context: CommandContext,
+  selectors: readonly string[],
+  options: StartOptions,
+): Promise<void> {
+  const cluster = requireLocalCluster(context);
+  const held = await lock(context, cluster.name, null);
+  try {
+    const ids = nodesToStart(cluster, selectors);
+    const isNothingToDo = ids.every((id) => cluster.node(id).state !== "down");
+    if (isNothingToDo) printNotDown(context, cluster, ids);
+    await startNodes(context, cluster, ids, { ...options, held });
+  } finally {
+    held.release();
+  }
+}
+
+export function addStartCommand({ program, act }: CommandLine): void {
+  program
+    .command("start")
+    .summary("start nodes of a local cluster that are down")
+    .description("Starts nodes that are down, all of them if none is named.")
+    .argument("[nodes...]", "name of a node, random or all; several allowed")
+    .option("--no-wait", "do not wait until they have caught up")
+    .addHelpText("after", EXAMPLES)
+    .action((nodes: string[], options: StartOptions) =>
+      act((context) => start(context, nodes, options)),
+    );
+}

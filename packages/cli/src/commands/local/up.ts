@@ -1,0 +1,267 @@
+import type { NodeId } from "@quorate/wire";
+
+import type { ClusterReport } from "../../cluster/cluster-report.ts";
+import { CatchUp, haveCaughtUp } from "../../cluster/cluster-progress.ts";
+import { describeMargin } from "../../cluster/cluster-wording.ts";
+import { ClusterWatch } from "../../cluster/cluster-watch.ts";
+import type { CommandLine } from "../../shell/command-line.ts";
+import { durationArgument, wholeNumberArgument } from "../../shell/command-line.ts";
+import { confirm } from "../../shell/confirm.ts";
+import type { CommandContext } from "../../shell/context.ts";
+import { formatDuration } from "../../shell/durations.ts";
+import { CommandError } from "../../shell/errors.ts";
+import type { ClusterLock } from "../../local-cluster/cluster-lock.ts";
+import type { RequestedShape } from "../../local-cluster/create.ts";
+import { createCluster, openForUp } from "../../local-cluster/create.ts";
+import type { LaunchedNode } from "../../local-cluster/launch.ts";
+import { launchNodes, rollBack, withOthers } from "../../local-cluster/launch.ts";
+import { LocalCluster } from "../../local-cluster/local-cluster.ts";
+import { describeStarts } from "../../local-cluster/start-progress.ts";
+import { reportFields } from "../../output/status-table.ts";
+import { processFields, startedTable } from "../../output/nodes-table.ts";
+import { CLUSTER_NAME_DEFAULT, nameInHints } from "../../cluster/target.ts";
+import { lock, printKept, targetOf } from "./lifecycle.ts";
+import { stopAll } from "./down.ts";
+import { showingStarts } from "./while-starting.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate up                                  three nodes on 127.0.0.1:7001 to 7003
+  quorate up -n 5 --name five --base-port 7101
+  quorate up --fresh -y                       delete the data of the last time and begin anew
+
+The nodes go on after this command and its terminal are gone: quorate down stops them.
+Nodes with much data take a while to start. The command waits as long as they make progress, and
+never ends them. Run it again to start nodes that are down.
+Exit code 9: a port is taken, or the cluster exists with other nodes or ports.
+`;
+
+const NODES_MAX = 99;
+/** If there is no leader and no progress for this long, something is wrong. */
+const STILL_MS = 20_000;
+const STOP_GRACE_MS = 5_000;
+
+interface UpOptions {
+  readonly nodes?: number;
+  readonly basePort?: number;
+  readonly dir?: string;
+  readonly fresh: boolean;
+  readonly yes: boolean;
+  /** False: `--no-wait`. True: neither flag. */
+  readonly wait: number | boolean;
+}
+
+/** A cluster that is being started. */
+interface Ascent {
+  readonly cluster: LocalCluster;
+  readonly isNew: boolean;
+  readonly held: ClusterLock;
+  readonly signal: AbortSignal;
+  readonly began: number;
+  /** False: `--no-wait`. Null: as long as the nodes make progress. */
+  readonly waitMs: number | null | false;
+}
+
+async function removeOld(context: CommandContext, name: string): Promise<void> {
+  const old = LocalCluster.open(context.stateRoot, name);
+  if (old === null) return;
+  await stopAll(old, STOP_GRACE_MS, "quorate up --fresh");
+  const kept = old.delete();
+  context.printer.line(`Deleted the data of cluster "${name}".`);
+  printKept(context, kept);
+}
+
+async function openOrCreate(
+  context: CommandContext,
+  name: string,
+  shape: RequestedShape,
+): Promise<{ cluster: LocalCluster; isNew: boolean }> {
+  const existing = openForUp(context.stateRoot, name, shape);
+  if (existing !== null) return { cluster: existing, isNew: false };
+  return { cluster: await createCluster(context.stateRoot, name, shape), isNew: true };
+}
+
+async function launch(context: CommandContext, ascent: Ascent): Promise<LaunchedNode[]> {
+  const { cluster, isNew, signal, waitMs } = ascent;
+  const down = cluster.nodes().filter((node) => node.state === "down");
+  if (down.length === 0) return [];
+  const verb = isNew ? "Starting" : "Starting what is down of";
+  context.printer.line(`${verb} cluster "${cluster.name}" in ${cluster.file.directory}`);
+  const launched = await showingStarts(context, cluster, () =>
+    launchNodes(
+      cluster,
+      down.map(({ id }) => id),
+      {
+        longestMs: waitMs === false ? null : waitMs,
+        leavesSlow: waitMs === false,
+        signal,
+        reason: "quorate up",
+        areNew: isNew,
+        onSpawned: () => releaseEarly(ascent),
+      },
+    ),
+  );
+  const check = context.printer.paint("good", "✓");
+  context.printer.line(launched.map(({ id, run }) => `${check} ${id} pid ${run.pid}`).join("  "));
+  return launched;
+}
+
+/**
+ * If a new cluster does not start, it is deleted again. Until then no other command knows of it.
+ */
+function releaseEarly({ isNew, held }: Ascent): void {
+  if (!isNew) held.release();
+}
+
+function runningIn({ nodes }: ClusterReport): NodeId[] {
+  return nodes.filter((node) => node.localState === "running").map(({ id }) => id);
+}
+
+/** Waits until a leader leads and every running node has caught up. */
+async function waitForLeader(context: CommandContext, ascent: Ascent): Promise<ClusterReport> {
+  const { cluster, isNew, began, signal, waitMs } = ascent;
+  const watch = new ClusterWatch(targetOf(cluster));
+  const catchUp = new CatchUp();
+  const look = (report: ClusterReport): ClusterReport | null =>
+    catchUp.isDone(report, runningIn(report)) ? report : null;
+  // A time that somebody gave is kept, even if the nodes still make progress.
+  const leftMs = typeof waitMs === "number" ? began + waitMs - performance.now() : null;
+  const limits = { stillMs: leftMs === null ? STILL_MS : Infinity, longestMs: leftMs };
+  try {
+    const { found } = await showingStarts(context, cluster, () =>
+      watch.whileMoving(look, limits, signal),
+    );
+    if (found !== null) return found;
+    throw notSettled(cluster, watch.report(), performance.now() - began);
+  } catch (error) {
+    const ids = cluster.nodes().map(({ id }) => id);
+    throw signal.aborted && !isNew ? withOthers(cluster, ids, error) : error;
+  } finally {
+    await watch.close();
+  }
+}
+
+function notSettled(cluster: LocalCluster, report: ClusterReport, waitedMs: number): CommandError {
+  const starts = describeStarts(cluster.nodes());
+  const waited = `waited ${formatDuration(waitedMs)}`;
+  if (starts !== "") {
+    return new CommandError("checkFailed", "the nodes are not ready yet: they go on", {
+      why: [starts, waited],
+      try: ["quorate status", "quorate up"],
+    });
+  }
+  const ids = runningIn(report).filter((id) => !haveCaughtUp(report, [id]));
+  if (report.leader !== null && ids.length > 0) {
+    return new CommandError("checkFailed", `${ids.join(", ")} did not catch up in time`, {
+      why: [`${report.leader.id} leads: ${describeMargin(report)}`, waited],
+      try: ["quorate status", ...ids.map((id) => `quorate logs ${id}`)],
+    });
+  }
+  return new CommandError("checkFailed", "the nodes run, but no leader was elected in time", {
+    why: [describeMargin(report), waited],
+    try: ["quorate status", "quorate logs", "quorate resume all"],
+  });
+}
+
+function printRunning(
+  context: CommandContext,
+  { cluster, began }: Ascent,
+  launched: readonly LaunchedNode[],
+  report: ClusterReport | null,
+): void {
+  const { printer } = context;
+  const nodes = cluster.nodes();
+  if (launched.length === 0) printer.line(`Cluster "${cluster.name}" already runs.`);
+  if (report?.leader !== null && report !== null) {
+    const took = formatDuration(performance.now() - began);
+    const since = launched.length === 0 ? "" : ` after ${took}`;
+    const led = `${report.leader.id} leads term ${report.leader.term ?? "-"}${since}`;
+    printer.line(`${printer.paint("good", "✓")} ${led}. ${describeMargin(report)}.`);
+  }
+  for (const node of nodes.filter((candidate) => candidate.state === "paused")) {
+    const remedy = printer.hints.in(`quorate resume ${node.id}`);
+    printer.line(`${printer.paint("warning", "!")} ${node.id} is paused: ${remedy}`);
+  }
+  const starts = describeStarts(nodes);
+  if (starts !== "") printer.line(`${printer.paint("warning", "!")} ${starts}`);
+  printer.table(startedTable(nodes, report?.nodes ?? []), "readable");
+  const next = ["put hello world", "get hello", "kill leader --wait", "dash", "tour", "down"];
+  const commands = next.map((words) => printer.hints.in(`quorate ${words}`));
+  printer.line(`Next:  ${commands.join("  ·  ")}`);
+  printer.document("UpResult", {
+    name: cluster.name,
+    directory: cluster.file.directory,
+    alreadyRunning: launched.length === 0,
+    started: launched.map(({ id }) => id),
+    processes: nodes.map(processFields),
+    status: report === null ? null : reportFields(report),
+  });
+}
+
+async function ascend(context: CommandContext, ascent: Ascent): Promise<void> {
+  const { cluster, isNew, signal, waitMs } = ascent;
+  let launched: readonly LaunchedNode[] = [];
+  try {
+    launched = await launch(context, ascent);
+    if (!cluster.file.bootstrapped) cluster.noteBootstrapped();
+    const report = waitMs === false ? null : await waitForLeader(context, ascent);
+    printRunning(context, ascent, launched, report);
+  } catch (error) {
+    if (!signal.aborted || !isNew) throw error;
+    const started = launched.filter((node) => !node.adopted).map(({ id }) => id);
+    await rollBack(cluster, started, "quorate up");
+    cluster.delete();
+    throw error;
+  }
+}
+
+async function up(context: CommandContext, options: UpOptions): Promise<void> {
+  const name = context.options.clusterName ?? CLUSTER_NAME_DEFAULT;
+  nameInHints(context, name);
+  const shape: RequestedShape = {
+    nodeCount: options.nodes ?? null,
+    basePort: options.basePort ?? null,
+    directory: options.dir ?? null,
+  };
+  if (options.fresh && LocalCluster.open(context.stateRoot, name) !== null) {
+    await confirm(context, `Delete all data of cluster "${name}"?`, options.yes);
+  }
+  const signal = context.interrupts.claim();
+  const held = await lock(context, name, signal);
+  try {
+    if (options.fresh) await removeOld(context, name);
+    const opened = await openOrCreate(context, name, shape);
+    const waitMs = options.wait === true ? null : options.wait;
+    await ascend(context, { ...opened, held, signal, began: performance.now(), waitMs });
+  } finally {
+    held.release();
+  }
+}
+
+export function addUpCommand({ program, act }: CommandLine): void {
+  program
+    .command("up")
+    .summary("start a cluster on this machine")
+    .description("Starts a cluster of processes on this machine and waits for its leader.")
+    .option(
+      "-n, --nodes <count>",
+      "how many nodes (default: 3)",
+      wholeNumberArgument("-n", 1, NODES_MAX),
+    )
+    .option(
+      "--base-port <port>",
+      "port of the first node; the others follow (default: 7001)",
+      wholeNumberArgument("--base-port", 1, 65_535),
+    )
+    .option("--dir <folder>", "where logs and data go (default: the user's state folder)")
+    .option("--fresh", "delete the data of the cluster first", false)
+    .option("-y, --yes", "do not ask before deleting", false)
+    .option(
+      "--wait [duration]",
+      "longest wait for the leader (default: as long as nodes get any further)",
+      durationArgument,
+    )
+    .option("--no-wait", "return as soon as the processes answer, or take in a large state")
+    .addHelpText("after", EXAMPLES)
+    .action((options: UpOptions) => act((context) => up(context, options)));
+}

@@ -1,0 +1,38 @@
+import type { CommandContext } from "../../shell/context.ts";
+import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
+import { describeStarts } from "../../local-cluster/start-progress.ts";
+import { ProgressLine } from "../../output/progress-line.ts";
+
+/** Without a terminal, the first line comes after this time. */
+const FIRST_NOTE_MS = 5_000;
+const NOTE_INTERVAL_MS = 30_000;
+
+/**
+ * Shows the progress of starting nodes while `work` waits for them. On a terminal this is one line
+ * that changes, elsewhere a few plain lines. Quick starts show nothing. `work` must print nothing.
+ */
+export async function showingStarts<Result>(
+  context: CommandContext,
+  cluster: LocalCluster,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  const text = (): string => describeStarts(cluster.nodes());
+  const line = new ProgressLine(context.stderr, context.options.quiet);
+  const note = (): void => {
+    const told = text();
+    if (told !== "") context.printer.note(told);
+    timer = setTimeout(note, NOTE_INTERVAL_MS);
+  };
+  let timer = setTimeout(note, FIRST_NOTE_MS);
+  if (context.stderr.isTTY === true) clearTimeout(timer);
+  line.show(() => {
+    const told = text();
+    return told === "" ? "" : `  ${told}   Ctrl-C leaves them to it`;
+  });
+  try {
+    return await work();
+  } finally {
+    clearTimeout(timer);
+    line.end();
+  }
+}

@@ -1,0 +1,317 @@
+import type { Command } from "commander";
+import { Option } from "commander";
+
+import { BenchKeys } from "../../bench/bench-keys.ts";
+import { ClientPool } from "../../bench/client-pool.ts";
+import type { FailoverSignal } from "../../bench/failover.ts";
+import { Latencies } from "../../bench/latencies.ts";
+import type { LoadPlan, LoadResult } from "../../bench/load.ts";
+import { Load } from "../../bench/load.ts";
+import type { CommandLine } from "../../shell/command-line.ts";
+import { wholeNumberArgument } from "../../shell/command-line.ts";
+import type { CommandContext, Target } from "../../shell/context.ts";
+import { formatDuration } from "../../shell/durations.ts";
+import type { JsonValue } from "../../output/json.ts";
+import { ProgressLine } from "../../output/progress-line.ts";
+import { requireLocalCluster, resolveTarget } from "../../cluster/target.ts";
+import { requestFrom } from "../keys/keys.ts";
+import { targetOf } from "../local/lifecycle.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate bench put                          256 clients on 16 connections
+  quorate bench put --clients 1 --conns 1    how long one write takes
+  quorate bench put --rate 2000              times under a steady load
+  quorate bench get --consistency stale
+  quorate bench mixed --read-percent 90
+  quorate bench watch --watchers 1000
+  quorate bench failover --rounds 10         kills the leader of a local cluster
+
+The load comes from this process, and takes its share of this machine. With --rate, times count from the
+moment at which a request was due. Keys begin with --prefix, and are deleted at the end.
+`;
+
+const COUNT_MAX = 1_000_000_000;
+const VALUE_MAX_BYTES = 1_000_000;
+const KEY_MAX_BYTES = 1_024;
+const PREFIX = "bench/";
+const PREFIX_HELP = "what the keys begin with";
+
+interface LoadFlags {
+  readonly conns: number;
+  readonly clients: number;
+  readonly total: number;
+  readonly rate?: number;
+  readonly valSize: number;
+  readonly keySize: number;
+  readonly prefix: string;
+}
+
+interface KeyFlags extends LoadFlags {
+  readonly consistency: "linearizable" | "stale";
+  readonly readPercent: number;
+}
+
+interface FailoverFlags {
+  readonly rounds: number;
+  readonly signal: FailoverSignal;
+  readonly cut?: true;
+  readonly follower?: true;
+  readonly prefix: string;
+}
+
+interface Bench {
+  readonly context: CommandContext;
+  readonly pool: ClientPool;
+  readonly keys: BenchKeys;
+  readonly plan: LoadPlan;
+}
+
+/** Runs a benchmark that needs these keys, and leaves none of them behind. */
+async function withKeys(
+  context: CommandContext,
+  target: Target,
+  keys: BenchKeys,
+  run: () => Promise<void>,
+): Promise<void> {
+  await requestFrom(context, target, { isWrite: true }, async (client) => {
+    await keys.refuseOthers(client);
+    try {
+      await run();
+    } finally {
+      await keys.remove(client);
+    }
+  });
+}
+
+async function withLoad(
+  context: CommandContext,
+  flags: LoadFlags,
+  isReading: boolean,
+  run: (bench: Bench) => Promise<void>,
+): Promise<void> {
+  const { conns, clients, total, rate = null, prefix, keySize } = flags;
+  const keys = new BenchKeys(prefix, keySize, total);
+  const signal = context.interrupts.claim();
+  const target = resolveTarget(context);
+  await withKeys(context, target, keys, async () => {
+    const pool = new ClientPool(target.endpoints, {
+      connections: Math.min(conns, clients),
+      timeoutMs: context.options.timeoutMs,
+      isSpread: isReading,
+    });
+    try {
+      await run({ context, pool, keys, plan: { clients, total, ratePerSecond: rate, signal } });
+    } finally {
+      await pool.close();
+    }
+  });
+}
+
+async function benchKeys(
+  context: CommandContext,
+  workload: string,
+  readShare: number,
+  flags: KeyFlags,
+): Promise<void> {
+  const { consistency, valSize } = flags;
+  const value = Buffer.alloc(valSize, "v");
+  await withLoad(context, flags, readShare === 1, async ({ pool, keys, plan }) => {
+    // Each connection is there, and reads find something.
+    const first = keys.at(0);
+    await pool.of(0).put(first, value);
+    await Promise.all(pool.all.map((client) => client.get(first)));
+    const load = new Load(plan);
+    const result = await showing(context, load, plan, () =>
+      load.run((number, client) =>
+        isRead(number, readShare)
+          ? pool.of(client).get(first, { consistency })
+          : pool.of(client).put(keys.at(number), value),
+      ),
+    );
+    report(context, { workload, flags, result });
+  });
+}
+
+/** Reads and writes are mixed evenly, and alike in each run. */
+function isRead(number: number, share: number): boolean {
+  return Math.floor((number + 1) * share) > Math.floor(number * share);
+}
+
+async function benchWatch(
+  context: CommandContext,
+  flags: LoadFlags & { readonly watchers: number },
+): Promise<void> {
+  const { loadWatches } = await import("../../bench/watch-load.ts");
+  const { watchers, valSize } = flags;
+  await withLoad(context, flags, false, async ({ pool, keys, plan }) => {
+    const watchPlan = { ...plan, watchers, key: keys.at(0), valueBytes: valSize };
+    const { deliveries, ...result } = await loadWatches(pool, watchPlan);
+    const more = { watchers, deliveries: timesOf(deliveries) };
+    report(context, { workload: "watch", flags, result, more });
+    context.printer.line(`until a watcher has the change: ${describeTimes(deliveries)}`);
+  });
+}
+
+async function benchFailover(context: CommandContext, flags: FailoverFlags): Promise<void> {
+  const { rounds, prefix } = flags;
+  const kind = flags.cut === true ? "cut" : flags.signal;
+  const victim = flags.follower === true ? "follower" : "leader";
+  const { measureFailover } = await import("../../bench/failover.ts");
+  const cluster = requireLocalCluster(context);
+  const gaps = new Latencies();
+  const progress = new ProgressLine(context.stderr, context.options.quiet);
+  progress.show(() => `${kind}, ${victim}: ${gaps.count} of ${rounds} times`);
+  const signal = context.interrupts.claim();
+  const keys = new BenchKeys(prefix, prefix.length + 1, 1);
+  const plan = { rounds, kind, victim, key: keys.at(0), signal } as const;
+  await withKeys(context, targetOf(cluster), keys, async () => {
+    try {
+      await measureFailover(context, cluster, plan, gaps);
+    } finally {
+      progress.end();
+    }
+  });
+  const { printer } = context;
+  printer.line(`writes stopped for ${describeTimes(gaps)} (${rounds} times ${kind}, ${victim})`);
+  printer.document("BenchResult", {
+    workload: "failover",
+    fault: kind,
+    victim,
+    rounds,
+    ...timesOf(gaps),
+  });
+}
+
+async function showing(
+  { stderr, options }: CommandContext,
+  load: Load,
+  { total }: LoadPlan,
+  run: () => Promise<LoadResult>,
+): Promise<LoadResult> {
+  const progress = new ProgressLine(stderr, options.quiet);
+  const beganMs = performance.now();
+  progress.show(
+    () => `${load.done} of ${total} requests in ${formatDuration(performance.now() - beganMs)}`,
+  );
+  try {
+    return await run();
+  } finally {
+    progress.end();
+  }
+}
+
+interface Measured {
+  readonly workload: string;
+  readonly flags: LoadFlags;
+  readonly result: LoadResult;
+  readonly more?: Readonly<Record<string, JsonValue>>;
+}
+
+function report({ printer }: CommandContext, { workload, flags, result, more }: Measured): void {
+  const { conns, clients, valSize, rate } = flags;
+  const { latencies, failed, firstFailure, tookMs, processorUs } = result;
+  if (latencies.count === 0 && firstFailure !== null) throw firstFailure;
+  const perSecond = (latencies.count * 1_000) / tookMs;
+  printer.line(`${workload}: ${Math.round(perSecond)} a second, ${describeTimes(latencies)}`);
+  if (firstFailure !== null) {
+    printer.note(`${failed} requests failed, the first one: ${firstFailure.message}`);
+  }
+  printer.document("BenchResult", {
+    workload,
+    conns,
+    clients,
+    rate: rate ?? null,
+    valueBytes: valSize,
+    requests: latencies.count,
+    failed,
+    tookUs: Math.round(tookMs * 1_000),
+    processorUs,
+    perSecond: Number(perSecond.toFixed(1)),
+    ...timesOf(latencies),
+    ...more,
+  });
+}
+
+function describeTimes(latencies: Latencies): string {
+  const [middle, late, most] = [0.5, 0.99, 1].map((share) => formatDuration(latencies.at(share)));
+  return `p50 ${middle}, p99 ${late}, at most ${most}`;
+}
+
+function timesOf(latencies: Latencies): Record<string, JsonValue> {
+  const us = (share: number): number => Math.round(latencies.at(share) * 1_000);
+  return { p50Us: us(0.5), p90Us: us(0.9), p95Us: us(0.95), p99Us: us(0.99), maxUs: us(1) };
+}
+
+interface LoadDefaults {
+  readonly conns: number;
+  readonly clients: number;
+  readonly total: number;
+}
+
+/** With the names of etcd's own benchmark. */
+function addLoadOptions(command: Command, { conns, clients, total }: LoadDefaults): Command {
+  const count = (name: string, max = COUNT_MAX) => wholeNumberArgument(name, 1, max);
+  return command
+    .option("--conns <n>", "connections", count("--conns", 10_000), conns)
+    .option("--clients <n>", "requests that are under way at a time", count("--clients"), clients)
+    .option("--total <n>", "requests", count("--total"), total)
+    .option("--rate <n>", "requests a second; default: as many as can be", count("--rate"))
+    .option("--val-size <n>", "bytes of a value", count("--val-size", VALUE_MAX_BYTES), 256)
+    .option("--key-size <n>", "bytes of a key", count("--key-size", KEY_MAX_BYTES), 16)
+    .option("--prefix <text>", PREFIX_HELP, PREFIX);
+}
+
+function consistencyOption(): Option {
+  return new Option("--consistency <level>", "of reads")
+    .choices(["linearizable", "stale"])
+    .default("linearizable");
+}
+
+export function addBenchCommand({ program, act }: CommandLine): void {
+  const bench = program
+    .command("bench")
+    .summary("measure a cluster under load")
+    .description("Measures how many requests a cluster answers, and how long they take.")
+    .addHelpText("after", EXAMPLES)
+    .action(() => act(() => bench.outputHelp()));
+  const many = { conns: 16, clients: 256, total: 50_000 };
+  addLoadOptions(bench.command("put").summary("writes of different keys"), many).action(
+    (flags: KeyFlags) => act((context) => benchKeys(context, "put", 0, flags)),
+  );
+  addLoadOptions(bench.command("get").summary("reads of one key"), many)
+    .addOption(consistencyOption())
+    .action((flags: KeyFlags) => act((context) => benchKeys(context, "get", 1, flags)));
+  addLoadOptions(bench.command("mixed").summary("reads and writes"), many)
+    .addOption(consistencyOption())
+    .option("--read-percent <n>", "reads", wholeNumberArgument("--read-percent", 0, 100), 80)
+    .action((flags: KeyFlags) =>
+      act((context) => benchKeys(context, "mixed", flags.readPercent / 100, flags)),
+    );
+  addLoadOptions(bench.command("watch").summary("how soon watchers have a change"), {
+    conns: 16,
+    clients: 1,
+    total: 200,
+  })
+    .option("--watchers <n>", "of one key", wholeNumberArgument("--watchers", 1, 100_000), 100)
+    .action((flags: LoadFlags & { readonly watchers: number }) =>
+      act((context) => benchWatch(context, flags)),
+    );
+  bench
+    .command("failover")
+    .summary("for how long writes stop when the leader fails")
+    .option("--rounds <n>", "times", wholeNumberArgument("--rounds", 1, 10_000), 10)
+    .addOption(
+      new Option("--signal <name>", "SIGKILL: it dies, SIGSTOP: it freezes, SIGTERM: it hands over")
+        .choices(["SIGKILL", "SIGSTOP", "SIGTERM"])
+        .default("SIGKILL"),
+    )
+    .addOption(
+      new Option("--cut", "instead of a signal: its messages are lost, silently").conflicts(
+        "signal",
+      ),
+    )
+    .option("--follower", "it happens to a follower")
+    .option("--prefix <text>", PREFIX_HELP, PREFIX)
+    .action((flags: FailoverFlags) => act((context) => benchFailover(context, flags)));
+}

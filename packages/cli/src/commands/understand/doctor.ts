@@ -1,0 +1,149 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { NodeStatus } from "@quorate/wire";
+import { type NodeInspector, QuorateClient, RequestError } from "@quorate/wire/client";
+
+import type { CommandLine } from "../../shell/command-line.ts";
+import type { CommandContext } from "../../shell/context.ts";
+import { formatDuration } from "../../shell/durations.ts";
+import { exitCodeOf } from "../../shell/exit-codes.ts";
+import { statusOf } from "../../cluster/node-health.ts";
+import { pastEvents } from "../../cluster/past-events.ts";
+import { roundTripBetween } from "../../cluster/round-trip.ts";
+import { obstacles, statusesIn } from "../../why/causes.ts";
+import { electionsIn } from "../../why/elections.ts";
+import { checkTiming, type NodeTiming } from "../../why/timing.ts";
+import { look } from "../local/line-request.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate doctor
+  quorate doctor -o json
+
+To make the disks work it adds up to 40 entries to the log, which change no key.
+Exit code 8: there is advice.
+`;
+
+const MEASURE_MS = 2000;
+const PROBE_INTERVAL_MS = 50;
+const HEADINGS = ["NODE", "SYNC p50", "SYNC max", "ROUND TRIP", "LOOP DELAY", "CLOCK"];
+
+/** A node of the first release refuses to measure, and a cluster without a leader to write. */
+function orNull<T>(request: Promise<T>): Promise<T | null> {
+  return request.catch((error: unknown) => {
+    if (error instanceof RequestError) return null;
+    throw error;
+  });
+}
+
+/** Deletes under a condition that is never true: each is synced by every node, and changes nothing. */
+async function causeSyncs(client: QuorateClient): Promise<void> {
+  const signal = AbortSignal.timeout(MEASURE_MS);
+  while (!signal.aborted) {
+    await orNull(client.delete("quorate-doctor", { ifRevision: Number.MAX_SAFE_INTEGER, signal }));
+    await sleep(PROBE_INTERVAL_MS);
+  }
+}
+
+async function readClock(node: NodeInspector): Promise<NodeTiming["clock"]> {
+  const askedMs = Date.now();
+  const told = await orNull(node.measure(0));
+  const errorMs = (Date.now() - askedMs) / 2;
+  return told === null ? null : { aheadMs: told.wallMs - askedMs - errorMs, errorMs };
+}
+
+async function measure(
+  client: QuorateClient,
+  address: string,
+  before: NodeStatus,
+  all: readonly NodeStatus[],
+): Promise<NodeTiming> {
+  const node = client.inspect(address);
+  const measured = await orNull(node.measure(MEASURE_MS));
+  const clock = await readClock(node);
+  const status = (await orNull(client.status(address))) ?? before;
+  const trips = all.flatMap((peer) => roundTripBetween(status, peer.nodeId, peer) ?? []);
+  const events = await pastEvents(client, address);
+  const nowMs = Date.now() + (clock?.aheadMs ?? 0);
+  return {
+    status,
+    syncP50Ms: measured?.syncP50Ms ?? status.persistP50Ms,
+    syncMaxMs: measured?.syncMaxMs ?? status.persistP99Ms,
+    roundTripMs: trips.length === 0 ? null : Math.max(...trips),
+    loopDelayMaxMs: measured?.loopDelayMaxMs ?? null,
+    clock,
+    elections: electionsIn(events, nowMs),
+    rememberedMs: nowMs - (events[0]?.wallMs ?? nowMs),
+  };
+}
+
+function rowOf({
+  status,
+  syncP50Ms,
+  syncMaxMs,
+  roundTripMs,
+  loopDelayMaxMs,
+  clock,
+}: NodeTiming): string[] {
+  const times = [syncP50Ms, syncMaxMs, roundTripMs, loopDelayMaxMs].map((ms) =>
+    ms === null ? "-" : formatDuration(ms),
+  );
+  const ahead =
+    clock === null
+      ? "-"
+      : (clock.aheadMs < 0 ? "-" : "+") + formatDuration(Math.abs(clock.aheadMs));
+  return [status.nodeId, ...times, ahead];
+}
+
+async function doctor(context: CommandContext): Promise<number> {
+  const { printer, options } = context;
+  const { report, target } = await look(context);
+  await using client = new QuorateClient({
+    endpoints: [...target.endpoints],
+    timeoutMs: MEASURE_MS + options.timeoutMs,
+    clientName: "quorate-doctor",
+    sessions: false,
+  });
+  printer.progress(`measuring for ${formatDuration(MEASURE_MS)}`);
+  const measuring = report.nodes.flatMap((node) => {
+    const status = statusOf(node);
+    return status === null ? [] : measure(client, node.address, status, statusesIn(report));
+  });
+  const [nodes] = await Promise.all([Promise.all(measuring), causeSyncs(client)]);
+  const faults = obstacles(report).map(({ code, text, remedy }) => ({
+    name: code,
+    text,
+    advice: remedy,
+  }));
+  const checks = [...faults, ...checkTiming(nodes)];
+  printer.table(
+    { columns: HEADINGS.map((heading) => ({ heading })), rows: nodes.map(rowOf) },
+    "readable",
+  );
+  for (const { text, advice } of checks) {
+    printer.line(
+      advice === null
+        ? `${printer.paint("good", "✓")} ${text}`
+        : `${printer.paint("warning", "!")} ${text}\n  do: ${printer.hints.in(advice)}`,
+    );
+  }
+  printer.document("DoctorResult", {
+    nodes: nodes.map(({ status, elections, ...figures }) => ({
+      id: status.nodeId,
+      ...figures,
+      elections: elections.map((one) => ({ ...one })),
+    })),
+    checks: checks.map((check) => ({ ...check })),
+  });
+  return exitCodeOf(checks.every(({ advice }) => advice === null) ? "done" : "checkFailed");
+}
+
+export function addDoctorCommand({ program, act }: CommandLine): void {
+  program
+    .command("doctor")
+    .summary("measure disks, lines, loops and clocks, and advise")
+    .description(
+      "Measures syncs, round trips, loop delay and clocks, and holds them against Raft's timing rule.",
+    )
+    .addHelpText("after", EXAMPLES)
+    .action(() => act(doctor));
+}

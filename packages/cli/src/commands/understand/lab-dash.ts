@@ -1,0 +1,43 @@
+import type { CommandContext } from "../../shell/context.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { Daemons } from "../../lab/daemons.ts";
+import { Stage } from "../../lab/stage.ts";
+import type { Story } from "../../lab/story.ts";
+import { dashDefaults } from "../cluster/dash-defaults.ts";
+
+/** Tells a story below the dashboard of its nodes, which stays until the user leaves. */
+export async function performInDash(
+  context: CommandContext,
+  story: Story,
+  isStepped: boolean,
+): Promise<number> {
+  const { runDash, whyPlain, Narration } = await import("../../dash/index.ts");
+  const defaults = dashDefaults(context);
+  if (whyPlain(defaults) !== null || context.stdin.isTTY !== true) {
+    throw new CommandError("usage", "--dash needs a terminal", {
+      try: [`quorate lab run ${story.name}`],
+    });
+  }
+  context.interrupts.leaveToCommand();
+  await using daemons = await Daemons.reserve();
+  const left = new AbortController();
+  const narration = new Narration(isStepped);
+  const played = new Stage(daemons, narration, left.signal).perform(story).then(
+    () => narration.end("It went as the paper says."),
+    (error: unknown) => {
+      narration.end(`The story failed: ${error instanceof Error ? error.message : ""}.`);
+      return left.signal.aborted ? undefined : error;
+    },
+  );
+  const code = await runDash({
+    ...defaults,
+    endpoints: [daemons.addressOf("n1")],
+    clusterName: story.name,
+    narration,
+  });
+  left.abort();
+  narration.leave();
+  const failure = await played;
+  if (failure instanceof Error) throw failure;
+  return code === "tour" ? 0 : code;
+}

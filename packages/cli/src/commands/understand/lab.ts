@@ -1,0 +1,162 @@
+import type { CommandLine } from "../../shell/command-line.ts";
+import type { CommandContext } from "../../shell/context.ts";
+import { formatDuration } from "../../shell/durations.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { Daemons } from "../../lab/daemons.ts";
+import { Stage } from "../../lab/stage.ts";
+import { STORIES } from "../../lab/stories/index.ts";
+import { tour } from "../../lab/stories/partitions.ts";
+import type { Audience, Passage, Story } from "../../lab/story.ts";
+import { type Pace, TerminalAudience } from "../../lab/terminal-audience.ts";
+import { performInDash } from "./lab-dash.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate lab list
+  quorate lab run split-brain
+  quorate lab run figure-8 --step          Enter goes on
+  quorate lab run figure-7 --step --dash   below the live dashboard
+  quorate lab run --all
+
+Each story has nodes and data of its own, and removes them. Exit code 8: an outcome was not the paper's.
+`;
+
+interface RunFlags {
+  readonly all: boolean;
+  readonly step: boolean;
+  readonly dash: boolean;
+}
+
+function list({ printer }: CommandContext): void {
+  printer.table({
+    columns: [{ heading: "STORY" }, { heading: "WHAT HAPPENS" }],
+    rows: STORIES.map(({ name, title }) => [name, title]),
+  });
+  if (printer.isTerminal) printer.line(printer.hints.in("Play one: quorate lab run split-brain"));
+  printer.document("LabList", {
+    stories: STORIES.map(({ name, title, rule, read }) => ({ name, title, rule, read })),
+  });
+}
+
+function storyNamed(name: string): Story {
+  const story = STORIES.find((one) => one.name === name);
+  if (story !== undefined) return story;
+  const alike = STORIES.filter((one) => one.name.startsWith(name.toLowerCase().slice(0, 5))).slice(
+    0,
+    2,
+  );
+  throw new CommandError("notFound", `there is no story "${name}"`, {
+    try: [...alike.map((one) => `quorate lab run ${one.name}`), "quorate lab list"],
+  });
+}
+
+/** Resolves with why it failed, or null. */
+async function perform(
+  story: Story,
+  audience: Audience,
+  signal: AbortSignal,
+): Promise<string | null> {
+  await using daemons = await Daemons.reserve();
+  try {
+    await new Stage(daemons, audience, signal).perform(story);
+    return null;
+  } catch (error) {
+    signal.throwIfAborted();
+    if (!(error instanceof Error)) throw error;
+    return [error.message, ...(error instanceof CommandError ? error.why : [])].join("\n");
+  }
+}
+
+async function tell(context: CommandContext, stories: readonly Story[], pace: Pace): Promise<void> {
+  const { printer } = context;
+  const signal = context.interrupts.claim();
+  using terminal = new TerminalAudience(context, pace, signal);
+  const results = [];
+  for (const story of stories) {
+    const beganMs = performance.now();
+    const narration: Pick<Passage, "kind" | "text">[] = [];
+    const hear = (passage: Passage): void => {
+      narration.push(passage);
+      terminal.hear(passage);
+    };
+    const failure = await perform(story, { hear, pause: () => terminal.pause() }, signal);
+    const tookMs = Math.round(performance.now() - beganMs);
+    printer.line(
+      failure === null
+        ? printer.paint(
+            "good",
+            `\n✓ ${story.name} went as the paper says (${formatDuration(tookMs)})`,
+          )
+        : printer.paint("bad", `\n✗ ${story.name}: ${failure}`),
+    );
+    results.push({ name: story.name, passed: failure === null, failure, tookMs, narration });
+  }
+  printer.document("LabResult", { stories: results });
+  const failed = results.filter(({ passed }) => !passed);
+  if (failed.length > 0) {
+    throw new CommandError("checkFailed", `${failed.length} of ${results.length} stories failed`, {
+      why: failed.map(({ name, failure }) => `${name}: ${failure}`),
+      try: [`quorate lab run ${failed[0]?.name} --step --dash`],
+    });
+  }
+  if (results.length > 1) {
+    printer.line(printer.paint("good", `✓ all ${results.length} stories passed`));
+  }
+}
+
+async function run(
+  context: CommandContext,
+  names: readonly string[],
+  flags: RunFlags,
+): Promise<number | void> {
+  const stories = flags.all ? STORIES : names.map(storyNamed);
+  const [first, ...more] = stories;
+  if (first === undefined || (flags.all && names.length > 0) || (flags.dash && more.length > 0)) {
+    throw new CommandError(
+      "usage",
+      flags.dash ? "--dash shows one story" : "lab run takes names of stories, or --all",
+      {
+        try: ["quorate lab run split-brain", "quorate lab list"],
+      },
+    );
+  }
+  return await (flags.dash
+    ? performInDash(context, first, flags.step)
+    : tell(context, stories, flags.step ? "step" : "fast"));
+}
+
+export function addLabCommands({ program, act }: CommandLine): void {
+  program
+    .command("tour")
+    .summary("see a failover, a split brain and a repair, in two minutes")
+    .description(
+      "Plays a failover, a split brain and the repair of the logs on five nodes of its own.",
+    )
+    .option("--step", "go on only at Enter", false)
+    .addHelpText("after", "\nExamples:\n  quorate tour\n  quorate tour --step\n")
+    .action(({ step }: Pick<RunFlags, "step">) =>
+      act((context) => {
+        const isWatched = context.printer.isTerminal && context.printer.format !== "json";
+        return tell(context, [tour], step ? "step" : isWatched ? "reading" : "fast");
+      }),
+    );
+  const lab = program
+    .command("lab")
+    .summary("play the situations of the Raft paper on real nodes")
+    .description(
+      "Plays situations of the Raft paper on real nodes, tells them, and checks their outcome.",
+    )
+    .addHelpText("after", EXAMPLES)
+    .action(() => act(() => lab.outputHelp()));
+  lab
+    .command("list")
+    .summary("all stories")
+    .action(() => act(list));
+  lab
+    .command("run [stories...]")
+    .summary("play stories")
+    .option("--all", "every story, one after the other", false)
+    .option("--step", "wait at each moment that matters", false)
+    .option("--dash", "watch it in the dashboard", false)
+    .action((names: string[], flags: RunFlags) => act((context) => run(context, names, flags)));
+}

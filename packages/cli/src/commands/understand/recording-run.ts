@@ -1,0 +1,82 @@
+import { accessSync, constants, existsSync, mkdtempSync, rmSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join, resolve } from "node:path";
+
+import type { CommandContext } from "../../shell/context.ts";
+import { watchingClient } from "../../dash/streams-of.ts";
+import { formatDuration } from "../../shell/durations.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { pathOf } from "../../shell/input-file.ts";
+import { onFile } from "../../local-cluster/file-failure.ts";
+import { ProgressLine } from "../../output/progress-line.ts";
+import { Recorder } from "../../recording/recorder.ts";
+import { look } from "../local/line-request.ts";
+
+/** Records the cluster for `durationMs`, or (null) until Ctrl-C. */
+export async function recordTo(
+  context: CommandContext,
+  path: string,
+  durationMs: number | null,
+): Promise<Record<"tookMs" | "bytes" | "events" | "gaps", number>> {
+  const { target } = await look(context);
+  await using client = watchingClient(target.endpoints);
+  using recorder = new Recorder(client, path);
+  const beganMs = performance.now();
+  const timed = new AbortController();
+  const timer = durationMs === null ? undefined : setTimeout(() => timed.abort(), durationMs);
+  const end = AbortSignal.any([context.interrupts.claim(), timed.signal]);
+  const progress = new ProgressLine(context.stderr, context.options.quiet);
+  progress.show(
+    () =>
+      `recording: ${formatDuration(performance.now() - beganMs)}, ${recorder.events} events, ${(recorder.bytes / 1e6).toFixed(1)} MB; Ctrl-C ends it`,
+  );
+  try {
+    await recorder.run(target.cluster?.name ?? target.endpoints.join(","), end);
+  } finally {
+    clearTimeout(timer);
+    progress.end();
+  }
+  for (const [id, why] of recorder.refusals) context.printer.note(`No trace of ${id}: ${why}`);
+  const { bytes, events, gaps } = recorder;
+  return { tookMs: Math.round(performance.now() - beganMs), bytes, events, gaps };
+}
+
+/** Does `work` with a place for a recording that nobody asked to keep. It stays only if the work fails after it. */
+export async function withScratchFile(
+  { printer }: CommandContext,
+  work: (path: string) => Promise<void>,
+): Promise<void> {
+  const folder = onFile(tmpdir(), "written", () => mkdtempSync(join(tmpdir(), "quorate-record-")));
+  const path = join(folder, "run.jsonl");
+  try {
+    await work(path);
+    rmSync(path, { force: true });
+  } finally {
+    if (existsSync(path)) printer.note(`The recording is kept, for --from: ${path}`);
+    else rmSync(folder, { recursive: true });
+  }
+}
+
+/** An incident cannot be recorded again: no file is replaced without a word, and never the one that is read. */
+export function checkOutputs(
+  paths: readonly string[],
+  force: boolean,
+  input: string | undefined,
+): void {
+  const all = [...paths, ...(input === undefined ? [] : [input])].map((path) => resolve(path));
+  if (new Set(all).size < all.length) {
+    throw new CommandError("usage", "the same file is named twice");
+  }
+  for (const path of paths) {
+    onFile(path, "written", () => accessSync(pathOf(dirname(path)), constants.W_OK));
+  }
+  const taken = paths.find(
+    (path) =>
+      onFile(path, "written", () => statSync(pathOf(path), { throwIfNoEntry: false }))?.isFile() ===
+      true,
+  );
+  if (taken === undefined || force) return;
+  throw new CommandError("localConflict", `${taken} is there already`, {
+    try: ["another name", "--force replaces it"],
+  });
+}

@@ -1,0 +1,319 @@
+import { SOFTWARE_VERSION } from "@quorate/wire";
+import { parseWholeNumber } from "@quorate/wire/text";
+import { Command, CommanderError, Help, Option } from "commander";
+
+import type { CommandContext, GlobalOptions, Surroundings } from "./context.ts";
+import { parseDuration } from "./durations.ts";
+import { CommandError, printError } from "./errors.ts";
+import { sameAsInEtcdctl } from "./etcdctl-words.ts";
+import { environmentValue } from "./environment-value.ts";
+import { exitCodeOf } from "./exit-codes.ts";
+import { Hints } from "./hints.ts";
+import { checkClusterName } from "../local-cluster/cluster-file.ts";
+import type { Environment } from "../local-cluster/state-directory.ts";
+import { stateRootOf } from "../local-cluster/state-directory.ts";
+import type { OutputFormat } from "../output/printer.ts";
+import { OUTPUT_FORMATS, Printer } from "../output/printer.ts";
+import { CLUSTER_NAME_DEFAULT, parseEndpoints } from "../cluster/target.ts";
+
+/** What commands are added to. */
+export interface CommandLine {
+  readonly program: Command;
+  /** What was typed, with each `--`. */
+  readonly args: readonly string[];
+  readonly surroundings: Surroundings;
+  /**
+   * Runs the body of a command with its context. The body resolves with the exit code; nothing
+   * means 0.
+   */
+  readonly act: (body: (context: CommandContext) => Promise<number | void> | void) => Promise<void>;
+}
+
+interface RawGlobalOptions {
+  readonly endpoints?: readonly string[];
+  readonly name?: string;
+  readonly timeout: number;
+  readonly output: OutputFormat;
+  readonly hex: boolean;
+  readonly color: boolean;
+  readonly quiet: boolean;
+  readonly verbose: boolean;
+}
+
+/** Reads a duration for commander. */
+export function durationArgument(text: string): number {
+  const durationMs = parseDuration(text);
+  if (durationMs !== null) return durationMs;
+  const isAmbiguous = /\d,\d/u.test(text);
+  throw new CommandError("usage", `"${text}" is not a duration`, {
+    why: [
+      "a duration is a number and a unit, at most 24h",
+      ...(isAmbiguous ? ["a comma before three digits may part thousands, or a fraction"] : []),
+    ],
+    try: ["500ms", "5s", "1.5m"],
+  });
+}
+
+/** Reads a time to wait, which must be above 0. */
+function timeoutArgument(text: string): number {
+  const durationMs = durationArgument(text);
+  if (durationMs > 0) return durationMs;
+  throw new CommandError("usage", `"${text}" leaves no time for an answer`, {
+    try: ["500ms", "5s"],
+  });
+}
+
+/** Reads a whole number for commander. `max`: up to 2^53 - 1. */
+export function wholeNumberArgument(name: string, min: number, max: number) {
+  return (text: string): number => {
+    const value = parseWholeNumber(text);
+    if (value !== null && value >= min && value <= max) return value;
+    const isAmbiguous = /\d[., ]\d/u.test(text);
+    throw new CommandError(
+      "usage",
+      `${name}: "${text}" is not a whole number from ${min} to ${max}`,
+      isAmbiguous ? { why: ["digits are parted by nothing, or by _: 1000, 1_000"] } : {},
+    );
+  };
+}
+
+function outputArgument(text: string): OutputFormat {
+  const format = OUTPUT_FORMATS.find((known) => known === text);
+  if (format !== undefined) return format;
+  throw new CommandError("usage", `"${text}" is not an output format`, {
+    try: OUTPUT_FORMATS.map((known) => `-o ${known}`),
+  });
+}
+
+function addGlobalOptions(program: Command): void {
+  const endpoints = (text: string): string[] => parseEndpoints(text, "--endpoints");
+  program
+    .optionsGroup("Global options:")
+    .addOption(
+      new Option("--endpoints <host:port,…>", "nodes to talk to (env QUORATE_ENDPOINTS)").argParser(
+        endpoints,
+      ),
+    )
+    .addOption(
+      new Option("--name <cluster>", "local cluster (env QUORATE_CLUSTER)").argParser(
+        checkClusterName,
+      ),
+    )
+    .addOption(
+      new Option(
+        "--timeout <duration>",
+        "longest wait for an answer: 500ms, 5s, 1m (env QUORATE_TIMEOUT)",
+      )
+        .default(5_000, "5s")
+        .argParser(timeoutArgument),
+    )
+    .addOption(
+      new Option("-o, --output <format>", `${OUTPUT_FORMATS.join(", ")} (env QUORATE_OUTPUT)`)
+        .default("simple")
+        .argParser(outputArgument),
+    )
+    .option("-w, --write-out <format>", "etcdctl's name for --output", outputArgument)
+    .option("--command-timeout <time>", "etcdctl's name for --timeout", timeoutArgument)
+    .option("--hex", "print keys and values as \\x68\\x69, except in JSON", false)
+    .option("--no-color", "no colours (env NO_COLOR)")
+    .option("-q, --quiet", "only results and errors", false)
+    .option("-v, --verbose", "on stderr: which endpoints were chosen, and why", false)
+    .helpOption("-h, --help", "show the help of a command");
+  program.on("option:write-out", (text: string) =>
+    program.setOptionValueWithSource("output", outputArgument(text), "cli"),
+  );
+  program.on("option:command-timeout", (text: string) =>
+    program.setOptionValueWithSource("timeout", timeoutArgument(text), "cli"),
+  );
+}
+
+/** Flags, and for those that were not given the environment. @throws CommandError `usage`. */
+function globalOptionsOf(program: Command, environment: Environment): GlobalOptions {
+  const raw = program.opts<RawGlobalOptions>();
+  const isFlagged = (name: string): boolean => program.getOptionValueSource(name) === "cli";
+  const orFromEnvironment = <T>(
+    name: keyof RawGlobalOptions,
+    flag: T,
+    variable: string,
+    parse: (text: string) => T,
+  ): T => (isFlagged(name) ? flag : (environmentValue(environment, variable, parse) ?? flag));
+  return {
+    endpoints: raw.endpoints ?? null,
+    clusterName: orFromEnvironment("name", raw.name ?? null, "QUORATE_CLUSTER", checkClusterName),
+    clusterNameFlagged: isFlagged("name"),
+    timeoutMs: orFromEnvironment("timeout", raw.timeout, "QUORATE_TIMEOUT", timeoutArgument),
+    output: orFromEnvironment("output", raw.output, "QUORATE_OUTPUT", outputArgument),
+    hex: raw.hex,
+    color: raw.color,
+    quiet: raw.quiet,
+    verbose: raw.verbose,
+  };
+}
+
+function printerFor(surroundings: Surroundings, options: GlobalOptions, hints: Hints): Printer {
+  const { stdout, stderr, environment } = surroundings;
+  const { color, quiet, verbose } = options;
+  if (options.endpoints !== null) hints.aboutEndpoints(options.endpoints);
+  const { clusterName } = options;
+  if (clusterName !== null && clusterName !== CLUSTER_NAME_DEFAULT) hints.aboutCluster(clusterName);
+  return new Printer({
+    hints,
+    stdout,
+    stderr,
+    environment,
+    color,
+    quiet,
+    verbose,
+    format: options.output,
+    hex: options.hex,
+  });
+}
+
+/** Turns commander's error for a wrong command line into one of this program's own. */
+function usageError(
+  error: CommanderError,
+  program: Command,
+  args: readonly string[],
+): CommandError {
+  const [first = "", ...rest] = error.message.replace(/^error: /u, "").split("\n");
+  const suggestions = rest
+    .flatMap(
+      (line) => /Did you mean (?:one of )?(?<names>.+)\?/u.exec(line)?.groups?.["names"] ?? [],
+    )
+    .flatMap((names) => names.split(", "));
+  const command = args.find((argument) => program.commands.some((c) => c.name() === argument));
+  const helpCommand = command === undefined ? "quorate help" : `quorate ${command} --help`;
+  const remedies = [
+    ...sameAsInEtcdctl(first, command),
+    ...suggestions.map((name) => describeSuggestion(name, command)),
+    helpCommand,
+  ];
+  return new CommandError("usage", first, { try: [...new Set(remedies)], cause: error });
+}
+
+function describeSuggestion(name: string, command: string | undefined): string {
+  if (!name.startsWith("-")) return `quorate ${name}`;
+  return command === undefined ? `quorate ${name}` : `quorate ${command} ${name}`;
+}
+
+function toCommandError(error: unknown, program: Command, args: readonly string[]): CommandError {
+  if (error instanceof CommandError) return error;
+  if (error instanceof CommanderError) return usageError(error, program, args);
+  const what = error instanceof Error ? error.message : String(error);
+  return new CommandError("failed", what, { cause: error });
+}
+
+/** A command's own options, then the global ones under the same heading as in the overview. */
+function helpFormat(): Partial<Help> {
+  const help = new Help();
+  return {
+    showGlobalOptions: true,
+    // Commander puts it under the global heading a second time, alone.
+    visibleOptions: (command) =>
+      help
+        .visibleOptions(command)
+        .filter((option) => command.parent === null || option.long !== "--help"),
+    optionDescription: (option) => help.optionDescription(option).replace(" (default: false)", ""),
+    styleTitle: (title) => (title === "Global Options:" ? "Global options:" : title),
+  };
+}
+
+/** With `record`, `-o` may name the file as well as the format. */
+function withRecordFile(args: readonly string[], isCommand: (name: string) => boolean): string[] {
+  const command = args.findIndex((word, at) => isCommand(word) && args[at - 1] !== "--name");
+  if (args[command] !== "record") return [...args];
+  return args.flatMap((word, at) => {
+    const joined = /^(?:-o|--output=|--output$)(.*)$/su.exec(word)?.[1];
+    const value = joined === "" ? args[at + 1] : joined;
+    if (at < command || joined === undefined || OUTPUT_FORMATS.some((format) => format === value)) {
+      return word;
+    }
+    return joined === "" ? "--file" : ["--file", joined];
+  });
+}
+
+/** Runs a command line. Resolves with the exit code after everything was written. */
+export async function runCommandLine(
+  args: readonly string[],
+  surroundings: Surroundings,
+  addCommands: (line: CommandLine, args: readonly string[]) => Promise<void> | void,
+): Promise<number> {
+  let exitCode = exitCodeOf("done");
+  const program = new Command("quorate");
+  const isCommand = (name: string): boolean => program.commands.some((c) => c.name() === name);
+  const hints = new Hints(surroundings.wayIn, isCommand);
+  const line: CommandLine = {
+    program,
+    args,
+    surroundings,
+    act: async (body) => {
+      const options = globalOptionsOf(program, surroundings.environment);
+      const printer = printerFor(surroundings, options, hints);
+      const stateRoot = stateRootOf(surroundings.environment);
+      exitCode = (await body({ ...surroundings, options, printer, stateRoot })) ?? exitCode;
+    },
+  };
+  program
+    .version(SOFTWARE_VERSION, "-V, --version", "print the version")
+    .exitOverride()
+    .configureOutput({
+      writeOut: (text) => void surroundings.stdout.write(hints.inHelp(text)),
+      // Errors are printed below, once, in the form that was asked for.
+      writeErr: () => undefined,
+      outputError: () => undefined,
+    })
+    .helpCommand(false)
+    .configureHelp(helpFormat());
+  addGlobalOptions(program);
+  await addCommands(line, args);
+  try {
+    await program.parseAsync(withRecordFile(args, isCommand), { from: "user" });
+    return exitCode;
+  } catch (error) {
+    if (isHelpOrVersion(error)) return exitCodeOf("done");
+    if (isWithoutCommand(error)) {
+      program.outputHelp();
+      return exitCodeOf("done");
+    }
+    return reportFailure(error, { program, args, surroundings, hints });
+  }
+}
+
+function isHelpOrVersion(error: unknown): boolean {
+  return error instanceof CommanderError && error.exitCode === 0;
+}
+
+/** Somebody who types only `quorate` is new, and needs the overview: this is no failure. */
+function isWithoutCommand(error: unknown): boolean {
+  return error instanceof CommanderError && error.code === "commander.help";
+}
+
+interface Failed {
+  readonly program: Command;
+  readonly args: readonly string[];
+  readonly surroundings: Surroundings;
+  readonly hints: Hints;
+}
+
+/** Reporting a failure must not fail itself, so a wrong variable counts as not set here. */
+function optionsForFailure({ program, surroundings }: Failed): GlobalOptions {
+  const { environment } = surroundings;
+  for (const seen of [environment, { QUORATE_OUTPUT: environment["QUORATE_OUTPUT"] }]) {
+    try {
+      return globalOptionsOf(program, seen);
+    } catch (error) {
+      if (!(error instanceof CommandError)) throw error;
+    }
+  }
+  return globalOptionsOf(program, {});
+}
+
+function reportFailure(error: unknown, failed: Failed): number {
+  const known = toCommandError(error, failed.program, failed.args);
+  const printer = printerFor(failed.surroundings, optionsForFailure(failed), failed.hints);
+  const exitCode = exitCodeOf(known.code);
+  printError(printer, known, exitCode);
+  const isSurprise = known.code === "failed" && known.cause !== undefined;
+  if (isSurprise && known.cause instanceof Error) printer.trace(known.cause.stack ?? "");
+  return exitCode;
+}

@@ -1,0 +1,39 @@
+import { open } from "node:fs/promises";
+
+import { bytesOfText } from "@quorate/wire/text";
+
+import type { CommandContext } from "./context.ts";
+import { CommandError } from "./errors.ts";
+import { fileFailure, isAbsence } from "../local-cluster/file-failure.ts";
+import { checkInput } from "./standard-input.ts";
+
+/** Pieces of a file, as they are read. */
+export type Input = AsyncIterable<Uint8Array | string>;
+
+/** Opens the file that a command is to read; `-` is standard input. @throws CommandError. */
+export async function openInput(
+  { stdin }: CommandContext,
+  file: string,
+): Promise<NodeJS.ReadableStream> {
+  if (file === "-") {
+    checkInput(stdin);
+    return stdin;
+  }
+  try {
+    const handle = await open(pathOf(file));
+    if ((await handle.stat()).isDirectory()) {
+      await handle.close();
+      throw new CommandError("usage", `${file} is a folder, not a file`);
+    }
+    return handle.createReadStream();
+  } catch (error) {
+    if (isAbsence(error)) throw new CommandError("notFound", `there is no file ${file}`);
+    throw fileFailure(file, "read", error);
+  }
+}
+
+/** Its name may be no UTF-8. */
+export function pathOf(file: string): string | Buffer {
+  const bytes = file.isWellFormed() ? null : bytesOfText(file);
+  return bytes === null ? file : Buffer.from(bytes);
+}
