@@ -117,6 +117,10 @@ importers:
         version: 4.10.2
 
   packages/wire:
+    dependencies:
+      msgpackr:
+        specifier: 'catalog:'
+        version: 2.1.3
     devDependencies:
       '@types/node':
         specifier: 'catalog:'
@@ -124,9 +128,6 @@ importers:
       fast-check:
         specifier: 'catalog:'
         version: 4.10.2
-      msgpackr:
-        specifier: 'catalog:'
-        version: 2.1.3
 
   scripts:
     devDependencies:

@@ -117,7 +117,7 @@ test("malformed requests: the library reports the reason, and does not send the 
   const withOperand = (operand: unknown): Promise<unknown> =>
     node.client.txn({ compare: [{ ...valid, operand } as typeof valid] });
   await assert.rejects(withOperand(-1), { ...refused, message: /operand is not an integer/u });
-  await assert.rejects(withOperand(1n), { ...refused, message: /has no bigint/u });
+  await assert.rejects(withOperand(Symbol("1")), { ...refused, message: /cannot be sent/u });
   assert.equal(node.server.status().requestsFailed, 1);
 
   let step: Parameters<typeof op.txn>[0] = {};

@@ -1,103 +1,145 @@
+import { Packr, RESERVE_START_SPACE, REUSE_BUFFER_MODE } from "msgpackr/index-no-eval";
+
 import { unclearedBytes } from "../bytes.ts";
 import { EncodeError } from "../errors.ts";
 import { BODY_VALUES_MAX, FRAME_PREFIX_BYTES } from "../limits.ts";
 import { ByteParts } from "./byte-parts.ts";
 
-/*
- * Fields as MessagePack: numbers, text, bytes, true, false, null, arrays and plain objects, each in its
- * shortest form. A small frame is written straight into a block that it shares with others. A large one
- * is measured first, and written once into memory of its own size.
- */
-
-/** From this size on, a frame in parts has bytes as they are: below it, a copy costs less. */
+/** A binary field of this size or more is sent from where it is. Below it, a copy costs less. */
 const SHARED_BYTES_MIN: number = 64 * 1024;
+const ARENA_BYTES: number = 64 * 1024;
+const ALIGNMENT_BYTES = 8;
+const BIN_16 = 0xc5;
+const BIN_32 = 0xc6;
 
-/**
- * The frame of `fields`, length prefix included. The caller owns it: nothing else refers to its
- * bytes.
- *
- * @throws EncodeError where the body would have more than `bodyMaxBytes`, or too many values.
- */
-export function packFrame(fields: readonly unknown[], bodyMaxBytes: number): Uint8Array {
-  const writer = blockWithRoom();
-  const { end: start } = writer;
-  if (!writer.tryFrame(fields, bodyMaxBytes)) return packMeasured(fields, bodyMaxBytes);
-  return writer.bytes.subarray(start, writer.end);
+/** msgpackr appends to its arena and never overwrites it, so a frame needs no copy. */
+interface Arena extends Buffer {
+  /** Bounds of the value that was packed last. */
+  start: number;
+  readonly end: number;
 }
 
-function blockWithRoom(): BodyWriter {
-  if (block === null || block.leftBytes < FRAME_PREFIX_BYTES + SMALL_BYTES) {
-    block = new BodyWriter(BLOCK_BYTES, true);
-  }
-  return block;
-}
+const packr = new Packr({
+  useRecords: false,
+  variableMapSize: true,
+  encodeUndefinedAsNil: true,
+  useToJSON: false,
+});
+renewArena();
 
-function packMeasured(fields: readonly unknown[], bodyMaxBytes: number): Uint8Array {
-  const bodyBytes = checkedSizeOf(fields, bodyMaxBytes);
-  const writer = new BodyWriter(FRAME_PREFIX_BYTES + bodyBytes);
-  writer.writePrefix(bodyBytes);
-  writer.write(fields);
-  return writer.bytes;
-}
-
-/** Takes the bytes from `start` to before `end`, which never change. A view would cost as much as to write them. */
+/** Receives the bytes from `start` to before `end`, which never change. A view would cost as much as packing them. */
 export type TakePart = (bytes: Uint8Array, start: number, end: number) => void;
 
 /**
- * Gives the bytes of {@link packFrame} to `take` in parts, in their order, and returns how many they are.
- * The last large bytes among `fields` are a part of their own, without a copy: nobody may change them any more.
+ * The frame of `fields`, length prefix included. The caller owns its bytes.
  *
- * @throws EncodeError as {@link packFrame}, before any part is given.
+ * @throws EncodeError if the body would have more than `bodyMaxBytes`, or too many values.
+ */
+export function packFrame(fields: readonly unknown[], bodyMaxBytes: number): Uint8Array {
+  const parts: Uint8Array[] = [];
+  const frameBytes = packFrameParts(fields, bodyMaxBytes, (bytes, start, end) => {
+    parts.push(new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start));
+  });
+  const [first] = parts;
+  if (first?.length === frameBytes) return first;
+  const frame = unclearedBytes(frameBytes);
+  let at = 0;
+  for (const part of parts) {
+    frame.set(part, at);
+    at += part.length;
+  }
+  return frame;
+}
+
+/**
+ * Passes the bytes of {@link packFrame} to `take` in order, and returns their number. The last large binary
+ * field is not copied, so it must not change any more.
+ *
+ * @throws EncodeError as {@link packFrame}, before any part is passed.
  */
 export function packFrameParts(
   fields: readonly unknown[],
   bodyMaxBytes: number,
   take: TakePart,
 ): number {
-  const writer = blockWithRoom();
-  const { end: start } = writer;
-  if (writer.tryFrame(fields, bodyMaxBytes)) {
-    const { bytes, end } = writer;
-    take(bytes, start, end);
-    return end - start;
+  const at = fields.findLastIndex(isShared);
+  const shared = at === -1 ? null : fields[at];
+  if (isShared(shared)) return packAround(fields, at, shared, { bodyMaxBytes, take });
+  const arena = pack(fields);
+  const { start, end } = arena;
+  arena.writeUInt32BE(checkedBodyBytes(fields, end - start, bodyMaxBytes), start);
+  take(arena, start, end);
+  return end - start;
+}
+
+/** MessagePack of `value` alone, in memory of its own: a log entry must not keep an arena alive. */
+export function packValue(value: unknown): Uint8Array {
+  const arena = pack(value);
+  return new Uint8Array(arena.subarray(arena.start + FRAME_PREFIX_BYTES, arena.end));
+}
+
+/** Packs the length of `shared` in its place. A uint and the header of a bin differ only in their first byte. */
+function packAround(
+  fields: readonly unknown[],
+  at: number,
+  shared: Uint8Array | ByteParts,
+  { bodyMaxBytes, take }: { readonly bodyMaxBytes: number; readonly take: TakePart },
+): number {
+  const { byteLength } = shared;
+  let tailBytes = 0;
+  for (const field of fields.slice(at + 1)) {
+    const { start, end } = pack(field);
+    tailBytes += end - start - FRAME_PREFIX_BYTES;
   }
-  let frameBytes = 0;
-  for (const part of largeParts(fields, bodyMaxBytes)) {
-    frameBytes += part.length;
+  const arena = pack(fields.with(at, byteLength));
+  const { start, end } = arena;
+  const frameBytes = end - start + byteLength;
+  arena.writeUInt32BE(checkedBodyBytes(fields, frameBytes, bodyMaxBytes), start);
+  const gap = end - tailBytes;
+  if (byteLength > 0xffff) arena[gap - 5] = BIN_32;
+  else arena[gap - 3] = BIN_16;
+  take(arena, start, gap);
+  for (const part of shared instanceof ByteParts ? shared.parts : [shared]) {
     take(part, 0, part.length);
   }
+  if (tailBytes > 0) take(arena, gap, end);
   return frameBytes;
 }
 
-function largeParts(fields: readonly unknown[], bodyMaxBytes: number): Uint8Array[] {
-  const at = fields.findLastIndex(isShared);
-  const shared = fields[at];
-  if (!isShared(shared)) return [packMeasured(fields, bodyMaxBytes)];
-  const bodyBytes = checkedSizeOf(fields, bodyMaxBytes);
-  const behind = fields.slice(at + 1);
-  let tailBytes = 0;
-  for (const field of behind) tailBytes += sizeOf(field);
-  const head = new BodyWriter(FRAME_PREFIX_BYTES + bodyBytes - shared.byteLength - tailBytes);
-  head.writePrefix(bodyBytes);
-  head.writeArrayHeader(fields.length);
-  for (const field of fields.slice(0, at)) head.write(field);
-  head.writeBytesHeader(shared.byteLength);
-  const parts = shared instanceof ByteParts ? shared.parts : [shared];
-  if (tailBytes === 0) return [head.bytes, ...parts];
-  const tail = new BodyWriter(tailBytes);
-  for (const field of behind) tail.write(field);
-  return [head.bytes, ...parts, tail.bytes];
+/** Leaves space for a length prefix. Read the bounds before anything else is packed. */
+function pack(value: unknown): Arena {
+  // msgpackr aligns each value to 8 bytes. Stepping back, and reserving what the previous frame used of
+  // that word, keeps frames adjacent: a connection then writes many of them as one buffer.
+  const used = packr.position % ALIGNMENT_BYTES;
+  packr.position -= used;
+  try {
+    const options = REUSE_BUFFER_MODE | RESERVE_START_SPACE | (used + FRAME_PREFIX_BYTES);
+    const arena = packr.pack(value, options) as Arena;
+    arena.start += used;
+    // Each arena is as large as the one before, so a large message would make every small one pin megabytes.
+    if (arena.length > 2 * ARENA_BYTES) renewArena();
+    return arena;
+  } catch (error) {
+    throw new TypeError(`a field has no MessagePack form: ${String(error)}`, { cause: error });
+  }
 }
 
-/** MessagePack of `value` alone, owned by the caller. */
-export function packValue(value: unknown): Uint8Array {
-  const writer = new BodyWriter(sizeOf(value));
-  writer.write(value);
-  return writer.bytes;
+function renewArena(): void {
+  packr.useBuffer(Buffer.allocUnsafeSlow(ARENA_BYTES));
 }
 
-function checkedSizeOf(fields: readonly unknown[], bodyMaxBytes: number): number {
-  const bodyBytes = sizeOf(fields);
+function isShared(field: unknown): field is Uint8Array | ByteParts {
+  if (typeof field !== "object") return false;
+  if (field instanceof ByteParts) return true;
+  return field instanceof Uint8Array && field.byteLength >= SHARED_BYTES_MIN;
+}
+
+function checkedBodyBytes(
+  fields: readonly unknown[],
+  frameBytes: number,
+  bodyMaxBytes: number,
+): number {
+  const bodyBytes = frameBytes - FRAME_PREFIX_BYTES;
   if (bodyBytes > bodyMaxBytes) {
     throw new EncodeError("tooLarge", `a body of ${bodyBytes} bytes, at most ${bodyMaxBytes}`);
   }
@@ -115,253 +157,4 @@ function countValues(value: unknown): number {
   let count = 1;
   for (const child of children) count += countValues(child);
   return count;
-}
-
-function isShared(field: unknown): field is Uint8Array | ByteParts {
-  if (field instanceof ByteParts) return true;
-  return field instanceof Uint8Array && field.byteLength >= SHARED_BYTES_MIN;
-}
-
-/** Bytes of a value, which {@link BodyWriter} writes exactly so. */
-function sizeOf(value: unknown): number {
-  switch (typeof value) {
-    case "number":
-      return sizeOfNumber(value);
-    case "string":
-      return sizeWithHeader(Buffer.byteLength(value), 32);
-    case "object":
-      return value === null ? 1 : sizeOfObject(value);
-    case "boolean":
-    case "undefined":
-      return 1;
-    default:
-      throw new TypeError(`a message has no ${typeof value}`);
-  }
-}
-
-function sizeOfNumber(value: number): number {
-  if (!Number.isInteger(value) || Object.is(value, -0)) return 9;
-  if (value >= 0) {
-    if (value < 0x80) return 1;
-    if (value <= 0xff) return 2;
-    if (value <= 0xffff) return 3;
-    return value <= 0xffff_ffff ? 5 : 9;
-  }
-  if (value >= -0x20) return 1;
-  if (value >= -0x80) return 2;
-  if (value >= -0x8000) return 3;
-  return value >= -0x8000_0000 ? 5 : 9;
-}
-
-/** `shortLength`: below it, the length stands in the first byte. */
-function sizeWithHeader(length: number, shortLength: number): number {
-  if (length < shortLength) return 1 + length;
-  if (length <= 0xff) return 2 + length;
-  return (length <= 0xffff ? 3 : 5) + length;
-}
-
-function sizeOfObject(value: object): number {
-  if (value instanceof Uint8Array || value instanceof ByteParts) {
-    return sizeWithHeader(value.byteLength, 0);
-  }
-  if (Array.isArray(value)) {
-    let sizeBytes = listHeaderBytes(value.length);
-    for (const element of value) sizeBytes += sizeOf(element);
-    return sizeBytes;
-  }
-  const names = Object.keys(value);
-  let sizeBytes = listHeaderBytes(names.length);
-  for (const name of names) {
-    sizeBytes += sizeOf(name) + sizeOf((value as Readonly<Record<string, unknown>>)[name]);
-  }
-  return sizeBytes;
-}
-
-function listHeaderBytes(length: number): number {
-  if (length < 16) return 1;
-  return length <= 0xffff ? 3 : 5;
-}
-
-/** Small frames are cut from blocks of this size: memory of its own would cost each more than its bytes. */
-const BLOCK_BYTES: number = 64 * 1024;
-const SMALL_BYTES: number = BLOCK_BYTES / 8;
-let block: BodyWriter | null = null;
-
-const UTF_8 = new TextEncoder();
-const DOUBLE = new DataView(new ArrayBuffer(8));
-
-class BodyWriter {
-  readonly bytes: Uint8Array<ArrayBuffer>;
-  #at = 0;
-
-  /** Nothing that would end behind this is copied: the frame is given up. */
-  #limit: number;
-
-  /** `isBlock`: not all of it will be written, so it is cleared. */
-  constructor(sizeBytes: number, isBlock = false) {
-    this.#limit = sizeBytes;
-    this.bytes = isBlock ? new Uint8Array(sizeBytes) : unclearedBytes(sizeBytes);
-  }
-
-  /** Of what was written. */
-  get end(): number {
-    return this.#at;
-  }
-
-  get leftBytes(): number {
-    return this.bytes.length - this.#at;
-  }
-
-  /** Appends a small frame, for which there is room; false: it is larger, and nothing was appended. */
-  tryFrame(fields: readonly unknown[], bodyMaxBytes: number): boolean {
-    const start = this.#at;
-    this.#at += FRAME_PREFIX_BYTES;
-    this.#limit = this.#at + Math.min(bodyMaxBytes, SMALL_BYTES);
-    let end: number;
-    try {
-      this.#writeArray(fields);
-      end = this.#at;
-    } finally {
-      this.#at = start;
-    }
-    if (end > this.#limit) return false;
-    this.writePrefix(end - start - FRAME_PREFIX_BYTES);
-    this.#at = end;
-    return true;
-  }
-
-  writePrefix(bodyBytes: number): void {
-    this.#writeUint32(bodyBytes);
-  }
-
-  write(value: unknown): void {
-    if (typeof value === "number") this.#writeNumber(value);
-    else if (value === null || value === undefined) this.#writeByte(0xc0);
-    else if (typeof value === "object") this.#writeObject(value);
-    else if (typeof value === "boolean") this.#writeByte(value ? 0xc3 : 0xc2);
-    else if (typeof value === "string") this.#writeText(value);
-    else throw new TypeError(`a message has no ${typeof value}`);
-  }
-
-  writeArrayHeader(length: number): void {
-    if (length < 16) this.#writeByte(0x90 | length);
-    else this.#writeLength(length, 0xdc);
-  }
-
-  writeBytesHeader(length: number): void {
-    if (length > 0xff) this.#writeLength(length, 0xc5);
-    else this.#writeTwo(0xc4, length);
-  }
-
-  #writeObject(value: object): void {
-    if (Array.isArray(value)) this.#writeArray(value);
-    else if (value instanceof Uint8Array) this.#writeBytes(value);
-    else if (value instanceof ByteParts) this.#writeParts(value);
-    else this.#writeMap(value as Readonly<Record<string, unknown>>);
-  }
-
-  #writeArray(elements: readonly unknown[]): void {
-    this.writeArrayHeader(elements.length);
-    for (let at = 0; at < elements.length && this.#at <= this.#limit; at += 1) {
-      this.write(elements[at]);
-    }
-  }
-
-  #writeBytes(bytes: Uint8Array): void {
-    this.writeBytesHeader(bytes.length);
-    this.#copy(bytes);
-  }
-
-  #writeParts({ parts, byteLength }: ByteParts): void {
-    this.writeBytesHeader(byteLength);
-    for (const part of parts) this.#copy(part);
-  }
-
-  #copy(bytes: Uint8Array): void {
-    const { length } = bytes;
-    if (this.#at + length <= this.#limit) this.bytes.set(bytes, this.#at);
-    this.#at += length;
-  }
-
-  #writeMap(map: Readonly<Record<string, unknown>>): void {
-    const names = Object.keys(map);
-    if (names.length < 16) this.#writeByte(0x80 | names.length);
-    else this.#writeLength(names.length, 0xde);
-    for (const name of names) {
-      this.#writeText(name);
-      this.write(map[name]);
-    }
-  }
-
-  #writeText(text: string): void {
-    const length = Buffer.byteLength(text);
-    if (length < 32) this.#writeByte(0xa0 | length);
-    else if (length <= 0xff) this.#writeTwo(0xd9, length);
-    else this.#writeLength(length, 0xda);
-    if (this.#at + length > this.#limit) this.#at += length;
-    else if (length === text.length) this.#writeAscii(text);
-    else this.#at += UTF_8.encodeInto(text, this.bytes.subarray(this.#at)).written;
-  }
-
-  #writeAscii(text: string): void {
-    for (let at = 0; at < text.length; at += 1) this.bytes[this.#at + at] = text.charCodeAt(at);
-    this.#at += text.length;
-  }
-
-  #writeNumber(value: number): void {
-    const sizeBytes = sizeOfNumber(value);
-    const isNegative = value < 0;
-    switch (sizeBytes) {
-      case 1:
-        this.#writeByte(value & 0xff);
-        break;
-      case 2:
-        this.#writeTwo(isNegative ? 0xd0 : 0xcc, value & 0xff);
-        break;
-      case 3:
-        this.#writeByte(isNegative ? 0xd1 : 0xcd);
-        this.#writeUint16(value & 0xffff);
-        break;
-      case 5:
-        this.#writeByte(isNegative ? 0xd2 : 0xce);
-        this.#writeUint32(value >>> 0);
-        break;
-      default:
-        this.#writeByte(0xcb);
-        DOUBLE.setFloat64(0, value);
-        this.#writeUint32(DOUBLE.getUint32(0));
-        this.#writeUint32(DOUBLE.getUint32(4));
-    }
-  }
-
-  /** `format` has a length of 16 bits, and the one after it one of 32. */
-  #writeLength(length: number, format: number): void {
-    if (length <= 0xffff) {
-      this.#writeByte(format);
-      this.#writeUint16(length);
-    } else {
-      this.#writeByte(format + 1);
-      this.#writeUint32(length);
-    }
-  }
-
-  #writeByte(byte: number): void {
-    this.bytes[this.#at] = byte;
-    this.#at += 1;
-  }
-
-  #writeTwo(first: number, second: number): void {
-    this.bytes[this.#at] = first;
-    this.bytes[this.#at + 1] = second;
-    this.#at += 2;
-  }
-
-  #writeUint16(value: number): void {
-    this.#writeTwo(value >>> 8, value & 0xff);
-  }
-
-  #writeUint32(value: number): void {
-    this.#writeUint16(value >>> 16);
-    this.#writeUint16(value & 0xffff);
-  }
 }

@@ -1,4 +1,4 @@
-/** One field of bytes that lie in several places: a frame in parts sends them from there. */
+/** A top-level binary field of more than 255 bytes, in chunks that are sent without being joined. */
 export class ByteParts {
   readonly parts: readonly Uint8Array[];
   readonly byteLength: number;

@@ -167,3 +167,23 @@ test("encodeFrameParts: large bytes are a part as they are, small ones are copie
   const tooLarge = { ...found, value: new Uint8Array(FRAME_BODY_MAX_BYTES) };
   assert.throws(() => partsOf({ ...reply, ageMs: 0, found: tooLarge }), EncodeError);
 });
+
+test("encodeFrame: after a large message, a small frame keeps little memory alive", () => {
+  const value = new Uint8Array(1024 * 1024);
+  const found = { value, createRevision: 1, modRevision: 1, version: 1, lease: null };
+  const events = [{ type: "put", kv: { ...found, key: Uint8Array.of(1) }, prevKv: null }] as const;
+  encodeFrame({ type: "WatchEvents", requestId: 1, revision: 1, isPart: false, events });
+  assert.ok(encodeFrame({ type: "Ping", nonce: 1 }).buffer.byteLength <= 128 * 1024);
+});
+
+test("encodeFrameParts: small frames follow each other in memory, and stay as they were", () => {
+  const parts: { bytes: Uint8Array; start: number; end: number }[] = [];
+  for (let nonce = 0; nonce < 30_000; nonce += 1) {
+    encodeFrameParts({ type: "Ping", nonce }, (bytes, start, end) => parts.push({ bytes, start, end }));
+  }
+  const gaps = parts.filter(({ start }, at) => start !== parts[at - 1]?.end);
+  assert.ok(gaps.length <= 10, `${gaps.length} gaps`);
+  for (const [nonce, { bytes, start, end }] of parts.entries()) {
+    assert.deepEqual(decodeBody(bytes.subarray(start + 4, end)), { type: "Ping", nonce });
+  }
+});
