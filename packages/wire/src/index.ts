@@ -32,6 +32,7 @@ export { CONNECTION_REQUEST_ID, REQUEST_ERROR_CODES } from "./requests/error-rep
 export type { MessageOf, MessageType, WireMessage } from "./wire-message.ts";
 export { decodeBody, encodeFrame, isClientRequest, isRaftMessage } from "./codec/index.ts";
 export { CLIENT_REQUESTS } from "./requests/index.ts";
+export type { Permission } from "./requests/definition.ts";
 export type { ReplyTo, RequestAnsweredBy } from "./requests/index.ts";
 export { decodeConfiguration, encodeConfiguration } from "./codec/configuration.ts";
 export { isLeaseId } from "./codec/records.ts";

@@ -8,6 +8,7 @@ import type {
   SessionOperation,
   WatchEvent,
 } from "@quorate/wire";
+import { hasFeature, upgradedLevel } from "./features.ts";
 import type { StateMachine, StateRestorer, StateSnapshot } from "../ports/state-machine.ts";
 import { assert } from "../raft/index.ts";
 import { ApplicationError } from "./application-error.ts";
@@ -26,7 +27,7 @@ import type {
 import { KvRestorer } from "./snapshot/kv-restorer.ts";
 import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.ts";
 import { KvSnapshot } from "./snapshot/kv-snapshot.ts";
-import type { StoreLevel } from "./kv-state.ts";
+import type { StoreLevel } from "./features.ts";
 import { KvState } from "./kv-state.ts";
 import type { Lease } from "./lease-table.ts";
 import type { SelectedPart } from "./mvcc/range-reader.ts";
@@ -99,7 +100,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const { end } = state.versions.changes;
     const result = this.#applyCommand(entry);
     // The first release remembers nothing but the newest values.
-    if (state.level === 1 && state.revision > revision) state.versions.compact(state.revision);
+    if (!hasFeature(state, "mvcc") && state.revision > revision) {
+      state.versions.compact(state.revision);
+    }
     const made = state.versions.changes.end - end;
     state.versions.sweep(SWEPT_PER_ENTRY + SWEPT_PER_CHANGE * made, this.#heldFrom);
     return result;
@@ -357,11 +360,12 @@ export class KvStateMachine implements StateMachine<KvResult> {
           : { kind: "applicationAnswer", revision, answer };
       }
       case "upgrade":
-        if (command.level >= 3) state.level = 3;
-        else if (command.level > state.level) state.level = 2;
+        state.level = upgradedLevel(state.level, command.level);
         return { kind: "upgraded", revision };
       case "beginEpoch":
-        if (state.level < 3) return { kind: "invalid", revision, reason: "an epoch below level 3" };
+        if (!hasFeature(state, "epochs")) {
+          return { kind: "invalid", revision, reason: "an epoch below level 3" };
+        }
         state.beginEpoch(command.id);
         return { kind: "epochBegun", revision };
     }

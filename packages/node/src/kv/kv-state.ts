@@ -1,5 +1,7 @@
 import type { Epoch, LeaseId } from "@quorate/wire";
 import { EPOCHS_MAX } from "@quorate/wire";
+import type { StoreLevel } from "./features.ts";
+import { hasFeature } from "./features.ts";
 import { leaseIdOf } from "./lease-id.ts";
 import { LeaseTable } from "./lease-table.ts";
 import { SessionTable } from "./session-table.ts";
@@ -8,12 +10,6 @@ import type { VersionRestorer } from "./mvcc/version-restorer.ts";
 import type { Change, Moment } from "./mvcc/version-store.ts";
 import { VersionStore } from "./mvcc/version-store.ts";
 import { NONE } from "./mvcc/version-table.ts";
-
-/**
- * The commands that the state accepts. 1: single keys and sessions. 2: etcd's data model. 3: epochs and
- * random session ids. A log entry raises the level once every member supports it; it never falls.
- */
-export type StoreLevel = 1 | 2 | 3;
 
 /** Everything that applying an entry depends on. */
 export class KvState {
@@ -34,7 +30,7 @@ export class KvState {
   digest(): string {
     const { revision, clusterTimeMs, level, versions } = this;
     this.sessions.updateHash();
-    if (level === 1) return this.hash.digest([revision, clusterTimeMs]);
+    if (!hasFeature(this, "mvcc")) return this.hash.digest([revision, clusterTimeMs]);
     const epoch = this.epochs.at(-1);
     const ofEpoch = epoch === undefined ? [] : [epoch.number, epoch.id, epoch.revision];
     return this.hash.digest([

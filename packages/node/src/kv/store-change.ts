@@ -1,5 +1,6 @@
 import type { EntryId, LogEntry, Transaction } from "@quorate/wire";
 import { checksumOfEnd } from "@quorate/wire";
+import { hasFeature } from "./features.ts";
 import type { KeyChange, StoreChange } from "./commands/kv-command.ts";
 import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.ts";
 import type { KvState } from "./kv-state.ts";
@@ -80,7 +81,7 @@ function doChange(
   command: StoreChange,
   at: EntryId,
 ): ChangeResult | Changed | StoreRefusal {
-  if (state.level < 2) return { code: "notUpgraded" };
+  if (!hasFeature(state, "mvcc")) return { code: "notUpgraded" };
   switch (command.kind) {
     case "txn":
       return transact(state, command.transaction, at);

@@ -9,6 +9,7 @@ import type {
   Transaction,
   TransactionAnswer,
 } from "@quorate/wire";
+import { hasFeature } from "./features.ts";
 import { visitRange, type VersionVisitor } from "./mvcc/key-range.ts";
 import type { StoreRefusal } from "./commands/kv-result.ts";
 import type { KvState } from "./kv-state.ts";
@@ -62,7 +63,7 @@ export class TransactionRun {
     this.#store = state.versions;
     this.#revision = revision;
     this.#draft = new TransactionDraft(state, revision);
-    this.#hasExactLimits = state.level >= 3;
+    this.#hasExactLimits = hasFeature(state, "exactTransactionLimits");
   }
 
   /** Applies all of the transaction, or refuses it and changes nothing. */

@@ -1,11 +1,11 @@
 import type { LogEntry, Term } from "@quorate/wire";
+import type { Proposer } from "../service/proposer.ts";
+import { hasFeature } from "../kv/features.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
-import type { RaftDriver } from "../driver/raft-driver.ts";
-import { encodeCommand } from "../kv/commands/command-codec.ts";
 import type { HousekeepingCommand } from "../kv/commands/kv-command.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import type { StoreLevel } from "../kv/kv-state.ts";
+import type { StoreLevel } from "../kv/features.ts";
 import { randomId } from "../kv/random-id.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
@@ -15,7 +15,7 @@ import type { ClusterClock } from "./cluster-clock.ts";
 import { HistoryMarks } from "./history-marks.ts";
 
 export interface HousekeeperOptions {
-  readonly driver: Pick<RaftDriver<KvResult>, "propose" | "view">;
+  readonly proposer: Proposer;
   readonly store: KvStateMachine;
   readonly clock: Clock;
   readonly clusterClock: ClusterClock;
@@ -80,7 +80,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
       this.#timer = null;
       return;
     }
-    if (this.#options.store.level < 3) this.#upgrade(after);
+    if (!hasFeature(this.#options.store, "epochs")) this.#upgrade(after);
     else if (this.#epochTerm !== after.currentTerm) this.#beginEpoch(after.currentTerm);
     this.#timer ??= this.#options.clock.after(LOOK_MS, () => this.#look());
   }
@@ -106,16 +106,12 @@ export class Housekeeper implements DriverObserver<KvResult> {
 
   /** Does not wait for other proposals: clients detect a restore only if the epoch precedes new writes. */
   #beginEpoch(term: Term): void {
-    const { driver, clusterClock, random, takesWrites } = this.#options;
+    const { proposer, random, takesWrites } = this.#options;
     if (!takesWrites()) return;
     this.#epochTerm = term;
-    const envelope = { clusterTimeMs: clusterClock.stamp(term), session: null };
-    driver.propose(
-      encodeCommand({ kind: "beginEpoch", id: randomId(random) }, envelope),
-      ({ kind }) => {
-        if (kind !== "applied" && this.#epochTerm === term) this.#epochTerm = 0;
-      },
-    );
+    proposer.propose({ kind: "beginEpoch", id: randomId(random) }, null, ({ kind }) => {
+      if (kind !== "applied" && this.#epochTerm === term) this.#epochTerm = 0;
+    });
   }
 
   #look(): void {
@@ -123,7 +119,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
     this.#timer = clock.after(LOOK_MS, () => this.#look());
     this.#sample();
     this.#sweep();
-    if (store.level < 2 || this.#isProposing) return;
+    if (!hasFeature(store, "mvcc") || this.#isProposing) return;
     const compactRevision = this.#oldestToKeep();
     const isDue = this.#isLeaseDue();
     const isNews = store.revision !== this.#checkedRevision || this.#applicationChecksDue > 0;
@@ -196,11 +192,10 @@ export class Housekeeper implements DriverObserver<KvResult> {
   }
 
   #propose(command: HousekeepingCommand): void {
-    const { driver, clusterClock, takesWrites } = this.#options;
+    const { proposer, takesWrites } = this.#options;
     if (this.#isProposing || !takesWrites()) return;
     this.#isProposing = true;
-    const clusterTimeMs = clusterClock.stamp(driver.view().currentTerm);
-    driver.propose(encodeCommand(command, { clusterTimeMs, session: null }), () => {
+    proposer.propose(command, null, () => {
       this.#isProposing = false;
     });
   }

@@ -1,6 +1,6 @@
 import type { Configuration, Hello, NodeId } from "@quorate/wire";
 import { HISTORY_CAPABILITY, STORE_CAPABILITY } from "@quorate/wire";
-import type { StoreLevel } from "../kv/kv-state.ts";
+import type { StoreLevel } from "../kv/features.ts";
 import { allMembers } from "../raft/index.ts";
 
 /**

@@ -10,9 +10,12 @@ import type {
 } from "@quorate/wire";
 import type { Connection, ConnectionError, ConnectionHandlers, Listener } from "@quorate/wire/net";
 import { listen } from "@quorate/wire/net";
+import { WatchRequests } from "../service/watch/watch-requests.ts";
+import { ALLOW_ALL } from "../service/request-context.ts";
+import { NodeService } from "../service/node-service.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import type { StoreLevel } from "../kv/kv-state.ts";
+import type { StoreLevel } from "../kv/features.ts";
 import { STORE_LIMITS } from "../kv/store-limits.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
 import { StoreQuota } from "../service/store-quota.ts";
@@ -76,6 +79,7 @@ export class NodeAssembly {
   readonly #shortages: ShortageWatch;
   readonly #watches: WatchHub;
   readonly #sharedStatus: SharedStatus;
+  readonly #service: NodeService;
   readonly #housekeeper: Housekeeper;
   readonly #storeLimits: StoreLimits;
   readonly #storeWatch: StoreWatch;
@@ -129,8 +133,9 @@ export class NodeAssembly {
     this.#roster = new MemberRoster(options, this);
     this.driver = this.#createDriver();
     this.router = this.#createRouter();
+    this.#service = this.#createService();
     this.#housekeeper = new Housekeeper({
-      driver: this.driver,
+      proposer: this.router.proposer,
       store,
       clock,
       clusterClock: this.router.clusterClock,
@@ -376,14 +381,21 @@ export class NodeAssembly {
     if (connection.remoteHello.role === "peer") return this.transport.accept(connection);
     return new ClientSession({
       connection,
-      router: this.router,
-      telemetry: this.telemetry,
+      service: this.#service,
       log: this.#options.log,
       turns: this.#answerTurns,
       unread: this.#unread,
       leadershipWaits: this.#leadershipWaits,
-      watches: { hub: this.#watches, store: this.store },
-      streams: {
+    });
+  }
+
+  #createService(): NodeService {
+    return new NodeService({
+      policy: this.#options.policy ?? ALLOW_ALL,
+      router: this.router,
+      watches: new WatchRequests(this.#watches, this.store),
+      telemetry: this.telemetry,
+      subscriptions: {
         bootId: this.#options.identity.bootId,
         clock: this.#options.clock,
         events: this.telemetry.events,

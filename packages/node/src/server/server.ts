@@ -1,4 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
+import type { Policy } from "../service/request-context.ts";
 import type { ReadOutcome } from "../driver/driver-outcomes.ts";
 import { STORE_LIMITS } from "../kv/store-limits.ts";
 import type { NodeStatus } from "@quorate/wire";
@@ -34,6 +35,8 @@ import { systemRandom } from "./system-random.ts";
 export interface ServerDependencies {
   /** A state machine that all members run beside the key-value store. Default: none. */
   readonly application?: Application;
+  /** Is asked about every request and stream of a client. Default: all are allowed. */
+  readonly policy?: Policy;
   /** Default: no log. */
   readonly log?: Logger;
   readonly clock?: Clock;
@@ -161,6 +164,7 @@ export class QuorateServer {
       links: PEER_LINK_DEFAULTS,
       storeLimits: config.storeLimits ?? STORE_LIMITS,
       allowFaults: config.allowFaults,
+      policy: dependencies.policy,
       endings: {
         crash: () => process.kill(process.pid, "SIGKILL"),
         failDisk: dependencies.onFailure ?? abort,

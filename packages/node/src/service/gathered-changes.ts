@@ -1,11 +1,9 @@
-import { markLasting } from "@quorate/wire";
+import type { Proposer } from "./proposer.ts";
 import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
-import { encodeCommand } from "../kv/commands/command-codec.ts";
 import type { CommandEnvelope, KeyChange } from "../kv/commands/kv-command.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import { assert } from "../raft/index.ts";
-import type { ClusterClock } from "../maintenance/cluster-clock.ts";
 import type { Refusal } from "./refusal.ts";
 
 /** The waiter of each change is either settled or refused, once. */
@@ -16,19 +14,19 @@ interface BatchHandlers<Waiter> {
   readonly settle: (waiter: Waiter, outcome: ProposalOutcome<KvResult>) => void;
 }
 
-/** What is larger by itself gains nothing by company. */
+/** Maximum size of a batch. A larger write is proposed alone. */
 const GATHERED_MAX_BYTES: number = 64 * 1024;
 
 /** What a change takes in an entry beside its key and value, at most. */
 const CHANGE_OVERHEAD_BYTES = 64;
 
 /**
- * Changes of keys that came since the last batch. They share an entry of the log: what an entry costs
- * every member, from its checksum to its row on the disk, is paid once for all of them.
+ * Batches the puts and deletes that arrive within one turn into one log entry. Every member then pays for the
+ * checksum and the row on its disk only once.
  */
 export class GatheredChanges<Waiter> {
-  readonly #driver: Pick<RaftDriver<KvResult>, "propose" | "live" | "beforeNextBatch">;
-  readonly #clusterClock: ClusterClock;
+  readonly #driver: Pick<RaftDriver<KvResult>, "beforeNextBatch">;
+  readonly #proposer: Proposer;
   readonly #handlers: BatchHandlers<Waiter>;
   #changes: (KeyChange & CommandEnvelope)[] = [];
   #waiters: Waiter[] = [];
@@ -36,12 +34,12 @@ export class GatheredChanges<Waiter> {
   readonly #propose = (): void => this.propose();
 
   constructor(
-    driver: Pick<RaftDriver<KvResult>, "propose" | "live" | "beforeNextBatch">,
-    clusterClock: ClusterClock,
+    driver: Pick<RaftDriver<KvResult>, "beforeNextBatch">,
+    proposer: Proposer,
     handlers: BatchHandlers<Waiter>,
   ) {
     this.#driver = driver;
-    this.#clusterClock = clusterClock;
+    this.#proposer = proposer;
     this.#handlers = handlers;
   }
 
@@ -57,7 +55,7 @@ export class GatheredChanges<Waiter> {
     this.#changes.push(change);
     this.#waiters.push(waiter);
     this.#sizeBytes += sizeBytes;
-    // What has no room for company does not wait for any.
+    // A full batch does not wait.
     if (this.#sizeBytes >= GATHERED_MAX_BYTES) this.propose();
     else if (this.#changes.length === 1) this.#driver.beforeNextBatch(this.#propose);
   }
@@ -76,12 +74,9 @@ export class GatheredChanges<Waiter> {
       for (const waiter of waiters) this.#handlers.refuse(waiter, refusal);
       return;
     }
-    const clusterTimeMs = this.#clusterClock.stamp(this.#driver.live.currentTerm);
-    const isAlone = changes.length === 1;
-    const data = isAlone
-      ? encodeCommand(first, { clusterTimeMs, session: first.session })
-      : encodeCommand({ kind: "changes", changes }, { clusterTimeMs, session: null });
-    this.#driver.propose(markLasting(data), (outcome) => this.#settleAll(waiters, outcome));
+    const done = (outcome: ProposalOutcome<KvResult>): void => this.#settleAll(waiters, outcome);
+    if (changes.length === 1) this.#proposer.propose(first, first.session, done);
+    else this.#proposer.propose({ kind: "changes", changes }, null, done);
   }
 
   #settleAll(waiters: readonly Waiter[], outcome: ProposalOutcome<KvResult>): void {

@@ -6,9 +6,10 @@ import type {
   LeaseTimeToLiveRequest,
 } from "@quorate/wire";
 import { FRAME_BODY_MAX_BYTES } from "@quorate/wire";
+import type { Proposer } from "./proposer.ts";
+import { hasFeature } from "../kv/features.ts";
 import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
-import { encodeCommand } from "../kv/commands/command-codec.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -17,7 +18,8 @@ import type { ReadRequests, WhenRoom } from "./read-requests.ts";
 import type { Refusal } from "./refusal.ts";
 
 export interface LeaseRequestsOptions {
-  readonly driver: Pick<RaftDriver<KvResult>, "propose" | "view">;
+  readonly driver: Pick<RaftDriver<KvResult>, "view">;
+  readonly proposer: Proposer;
   readonly store: Pick<KvStateMachine, "leaseOf" | "leaseKeys" | "leases" | "revision" | "level">;
   readonly clock: Clock;
   readonly clusterClock: ClusterClock;
@@ -109,7 +111,7 @@ export class LeaseRequests {
     const { driver, store } = this.#options;
     const { role, leaderId } = driver.view();
     if (role !== "leader") return { code: leaderId === null ? "noLeader" : "notLeader", leaderId };
-    return store.level < 2 ? { code: "notUpgraded" } : null;
+    return hasFeature(store, "mvcc") ? null : { code: "notUpgraded" };
   }
 
   #schedule(delayMs: number): void {
@@ -118,7 +120,6 @@ export class LeaseRequests {
   }
 
   #propose(): void {
-    const { driver, clusterClock } = this.#options;
     const batch = this.#waiting.splice(0, KEPT_MAX);
     if (batch.length === 0) {
       this.#isUnderWay = false;
@@ -131,12 +132,7 @@ export class LeaseRequests {
       return;
     }
     const leaseIds = [...new Set(batch.map(({ request }) => request.leaseId))];
-    const clusterTimeMs = clusterClock.stamp(driver.view().currentTerm);
-    const data = encodeCommand(
-      { kind: "leaseKeepAlive", leaseIds },
-      { clusterTimeMs, session: null },
-    );
-    driver.propose(data, (outcome) => {
+    this.#options.proposer.propose({ kind: "leaseKeepAlive", leaseIds }, null, (outcome) => {
       for (const { request, done } of batch) done(answerOf(request, outcome));
     });
     this.#schedule(BATCH_MS);

@@ -1,4 +1,5 @@
 import type { ClientReply, GetRequest, RangeRequest } from "@quorate/wire";
+import { hasFeature } from "../kv/features.ts";
 import { isKeySize } from "../kv/commands/kv-command.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -153,7 +154,7 @@ export class ReadRequests {
       const appliedIndex = driver.lastApplied;
       return { type: "GetReply", requestId, found: store.read(key), revision, appliedIndex, ageMs };
     }
-    if (store.level < 2) return { code: "notUpgraded" };
+    if (!hasFeature(store, "mvcc")) return { code: "notUpgraded" };
     const part = store.readRange(request);
     return "code" in part ? part : { type: "RangeReply", requestId, revision, ...part, ageMs };
   }

@@ -14,6 +14,8 @@ import type {
   StorageState,
 } from "@quorate/wire";
 import { CLIENT_REQUESTS } from "@quorate/wire";
+import type { RequestContext } from "./request-context.ts";
+import { Proposer } from "./proposer.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -80,20 +82,13 @@ type Reply = (reply: ClientReply) => void;
 type Done = (answer: ClientReply | Refusal) => void;
 /** Puts and deletes are most of what a leader gets: they go to the log without a handler, and its closure. */
 type HandledRequest = Exclude<AnsweredRequest, { readonly type: "Put" | "Delete" }>;
-type Handler<Request> = (request: Request, done: Done, asker: Asker) => void;
+type Handler<Request> = (request: Request, done: Done, context: RequestContext) => void;
 
-/** What a client's connection tells of it, beside its requests. */
-export interface Asker {
-  /** Asked before a large answer is made. Absent: there is always room. */
-  readonly whenRoom?: WhenRoom;
-  /** Its writes may share an entry of the log with others: {@link SHARED_ENTRIES_CAPABILITY}. */
-  readonly sharesEntries?: boolean;
-}
-
-/** Answers what clients ask: reads from the store, writes through the log. */
+/** Dispatches authorized requests that have one reply: reads to the store, writes to the log. */
 export class RequestRouter {
   /** What this node's commands are stamped with while it leads. */
   readonly clusterClock: ClusterClock;
+  readonly proposer: Proposer;
   readonly #options: RouterOptions;
   readonly #reads: ReadRequests;
   readonly #writes: WriteRequests;
@@ -101,23 +96,23 @@ export class RequestRouter {
   readonly #window: WriteWindow;
   /** A request without a handler does not compile. */
   readonly #handlers: { readonly [R in HandledRequest as R["type"]]: Handler<R> } = {
-    Get: (request, done, { whenRoom }) => this.#read(request, done, whenRoom),
+    Get: (request, done, context) => this.#read(request, done, roomFor(request, context)),
     OpenSession: (request, done) => this.#write(request, done),
     KeepSession: (request, done) => this.#write(request, done),
     CloseSession: (request, done) => this.#write(request, done),
     MoveLeader: (request, done) => this.#moveLeader(request, done),
     ChangeMembers: (request, done) => this.#changeMembers(request, done),
     SetFaults: (request, done) => this.#setFaults(request, done),
-    Range: (request, done, { whenRoom }) => this.#read(request, done, whenRoom),
+    Range: (request, done, context) => this.#read(request, done, roomFor(request, context)),
     Txn: (request, done) => this.#write(request, done),
     Apply: (request, done) => this.#write(request, done),
     Compact: (request, done) => this.#write(request, done),
     LeaseGrant: (request, done) => this.#write(request, done),
     LeaseRevoke: (request, done) => this.#write(request, done),
     LeaseKeepAlive: (request, done) => this.#leases.keepAlive(request, done),
-    LeaseTimeToLive: (request, done, { whenRoom }) =>
-      this.#leases.timeToLive(request, done, whenRoom),
-    Leases: (request, done, { whenRoom }) => this.#leases.list(request, done, whenRoom),
+    LeaseTimeToLive: (request, done, context) =>
+      this.#leases.timeToLive(request, done, roomFor(request, context)),
+    Leases: (request, done, context) => this.#leases.list(request, done, roomFor(request, context)),
     AimFault: (request, done) => done(this.#options.lab.aimFault(request)),
     ReadLog: (request, done) => done(this.#options.lab.readLog(request)),
     ReadTrace: (request, done) => done(this.#options.lab.readTrace(request)),
@@ -135,11 +130,12 @@ export class RequestRouter {
       () => store.clusterTimeMs,
       () => timeOfWaiting(options.driver),
     );
+    this.proposer = new Proposer(options.driver, this.clusterClock);
     this.#window = new WriteWindow(clock);
     this.#reads = new ReadRequests(options);
     this.#writes = new WriteRequests({
       ...options,
-      clusterClock: this.clusterClock,
+      proposer: this.proposer,
       noteCommit: (durationMs) => telemetry.noteCommit(durationMs),
       refuseByDisk: () => this.#refuseByDisk(),
       refuse: (requestId, refusal) => this.refuse(requestId, refusal),
@@ -147,6 +143,7 @@ export class RequestRouter {
     this.#leases = new LeaseRequests({
       ...options,
       clusterClock: this.clusterClock,
+      proposer: this.proposer,
       reads: this.#reads,
       refuseByDisk: () => this.#refuseByDisk(),
     });
@@ -167,33 +164,38 @@ export class RequestRouter {
   }
 
   /** Calls `reply` once, now or later. */
-  handle(request: AnsweredRequest, reply: Reply, asker: Asker = {}): void {
+  handle(request: AnsweredRequest, reply: Reply, context: RequestContext): void {
     const { gates } = this.#options;
-    if (gates === undefined || gates.areNone) this.#route(request, reply, asker);
-    else this.#routeThrough(gates, request, reply, asker);
+    if (gates === undefined || gates.areNone) this.#route(request, reply, context);
+    else this.#routeThrough(gates, request, reply, context);
   }
 
-  #routeThrough(gates: Gates, request: AnsweredRequest, reply: Reply, asker: Asker): void {
+  #routeThrough(
+    gates: Gates,
+    request: AnsweredRequest,
+    reply: Reply,
+    context: RequestContext,
+  ): void {
     const gated: Reply = (answer) => gates.meet("to", null, answer, reply);
-    gates.meet("from", null, request, (passed) => this.#route(passed, gated, asker));
+    gates.meet("from", null, request, (passed) => this.#route(passed, gated, context));
   }
 
-  #route(request: AnsweredRequest, reply: Reply, asker: Asker): void {
+  #route(request: AnsweredRequest, reply: Reply, context: RequestContext): void {
     const refusal = this.#refuseByState(request.type);
     const isKeyChange = request.type === "Put" || request.type === "Delete";
     if (refusal !== null) reply(this.refuse(request.requestId, refusal));
-    else if (isKeyChange) this.#write(request, reply, asker.sharesEntries);
-    else this.#callHandler(request, reply, asker);
+    else if (isKeyChange) this.#write(request, reply, context.sharesEntries);
+    else this.#callHandler(request, reply, context);
   }
 
-  #callHandler(request: HandledRequest, reply: Reply, asker: Asker): void {
+  #callHandler(request: HandledRequest, reply: Reply, context: RequestContext): void {
     const { requestId, type } = request;
     const done: Done = (answer) => {
       reply("type" in answer ? answer : this.refuse(requestId, answer));
     };
     // TypeScript cannot see that a request meets the handler of its own type.
     const handler = this.#handlers[type] as Handler<HandledRequest>;
-    handler(request, done, asker);
+    handler(request, done, context);
   }
 
   /** The answer to a request that failed; it counts as one. */
@@ -213,7 +215,7 @@ export class RequestRouter {
     };
   }
 
-  /** What a node that was removed or that stops leaves to others. */
+  /** Rejects requests that a removed or stopping node must not serve. */
   #refuseByState(type: AnsweredRequest["type"]): Refusal | null {
     const { isRetired, driver } = this.#options;
     if (!this.#stopping && !isRetired()) return null;
@@ -237,7 +239,7 @@ export class RequestRouter {
     return { code: "overloaded", message: "the leader waits for its disk; try again later" };
   }
 
-  #read(request: GetRequest | RangeRequest, done: Done, whenRoom?: WhenRoom): void {
+  #read(request: GetRequest | RangeRequest, done: Done, whenRoom: WhenRoom): void {
     const counted: Done = (answer) => {
       if ("type" in answer) this.#options.telemetry.noteRead();
       done(answer);
@@ -311,4 +313,8 @@ export class RequestRouter {
     });
     begun = true;
   }
+}
+
+function roomFor({ requestId }: AnsweredRequest, context: RequestContext): WhenRoom {
+  return (build) => context.whenRoom(requestId, build);
 }

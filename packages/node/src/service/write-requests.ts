@@ -16,8 +16,9 @@ import type {
   SessionOperation,
   TxnRequest,
 } from "@quorate/wire";
-import { CLIENT_REQUESTS, ENTRY_DATA_MAX_BYTES, markLasting, VALUE_MAX_BYTES } from "@quorate/wire";
-import { encodeCommand } from "../kv/commands/command-codec.ts";
+import { CLIENT_REQUESTS, VALUE_MAX_BYTES } from "@quorate/wire";
+import type { Proposer } from "./proposer.ts";
+import { hasFeature } from "../kv/features.ts";
 import type { CommandEnvelope, KeyChange, KvCommand } from "../kv/commands/kv-command.ts";
 import {
   isKeySize,
@@ -27,12 +28,11 @@ import {
 } from "../kv/commands/kv-command.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import type { StoreLevel } from "../kv/kv-state.ts";
+import type { StoreLevel } from "../kv/features.ts";
 import { randomId } from "../kv/random-id.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import { refuseTransaction } from "../kv/transaction-check.ts";
-import type { ClusterClock } from "../maintenance/cluster-clock.ts";
 import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import { GatheredChanges } from "./gathered-changes.ts";
@@ -56,10 +56,10 @@ export type WriteRequest =
   | CloseSessionRequest;
 
 export interface WriteRequestsOptions {
-  readonly driver: Pick<RaftDriver<KvResult>, "propose" | "beforeNextBatch" | "live">;
+  readonly driver: Pick<RaftDriver<KvResult>, "beforeNextBatch" | "live">;
   readonly store: Pick<KvStateMachine, "level" | "hasApplication">;
   readonly clock: Clock;
-  readonly clusterClock: ClusterClock;
+  readonly proposer: Proposer;
   /** How long a session lasts in which nothing happens. Default: {@link SESSION_TTL_DEFAULT_MS}. */
   readonly sessionTtlMs?: number | undefined;
   readonly random: Random;
@@ -95,7 +95,7 @@ export class WriteRequests {
 
   constructor(options: WriteRequestsOptions) {
     this.#options = options;
-    this.#gathered = new GatheredChanges(options.driver, options.clusterClock, {
+    this.#gathered = new GatheredChanges(options.driver, options.proposer, {
       refuseByDisk: options.refuseByDisk,
       refuse: ({ reply, requestId }, refusal) => reply(options.refuse(requestId, refusal)),
       settle: (waiter, outcome) => this.#settle(waiter, outcome),
@@ -117,21 +117,16 @@ export class WriteRequests {
   }
 
   #proposeAlone(request: WriteRequest, reply: Reply): void {
-    const { driver, clock, clusterClock, refuse } = this.#options;
+    const { proposer, clock, refuse } = this.#options;
     const { requestId } = request;
     const leaseId = "leaseId" in request ? request.leaseId : "";
     const waiter = { reply, requestId, leaseId, proposedMs: clock.nowMs() };
     // Requests of one connection keep their order.
     this.#gathered.propose();
-    const clusterTimeMs = clusterClock.stamp(driver.live.currentTerm);
-    const session = sessionOf(request);
-    const data = encodeCommand(this.#commandOf(request), { clusterTimeMs, session });
-    if (data.length > ENTRY_DATA_MAX_BYTES) {
-      const message = `an encoded request has at most ${ENTRY_DATA_MAX_BYTES} bytes, not ${data.length}`;
-      reply(refuse(requestId, { code: "tooLarge", message }));
-      return;
-    }
-    driver.propose(markLasting(data), (outcome) => this.#settle(waiter, outcome));
+    const refusal = proposer.propose(this.#commandOf(request), sessionOf(request), (outcome) =>
+      this.#settle(waiter, outcome),
+    );
+    if (refusal !== null) reply(refuse(requestId, refusal));
   }
 
   #settle(waiter: Waiter, outcome: ProposalOutcome<KvResult>): void {
@@ -151,7 +146,7 @@ export class WriteRequests {
   #mayGather(request: WriteRequest): request is PutRequest | DeleteRequest {
     const isKeyChange = request.type === "Put" || request.type === "Delete";
     const { store, driver } = this.#options;
-    return isKeyChange && store.level >= 2 && driver.live.role === "leader";
+    return isKeyChange && hasFeature(store, "batchedWrites") && driver.live.role === "leader";
   }
 
   /** A member of the first release would pass over a command that it does not know. */
@@ -160,12 +155,19 @@ export class WriteRequests {
     if (type === "Apply" && !store.hasApplication) {
       return { code: "invalid", message: "the cluster runs no application beside the store" };
     }
-    if (type === "OpenSession" && store.level < 3 && driver.live.role === "leader") {
+    if (
+      type === "OpenSession" &&
+      !hasFeature(store, "randomSessionIds") &&
+      driver.live.role === "leader"
+    ) {
       // Its id would be a log index, which a cluster that is rebuilt at these addresses uses again.
       const message = "the members are about to agree on their release";
-      return this.#options.supportedLevel() === 3 ? { code: "notReady", message } : null;
+      return hasFeature({ level: this.#options.supportedLevel() }, "randomSessionIds")
+        ? { code: "notReady", message }
+        : null;
     }
-    const isKnownToAll = store.level >= 2 || CLIENT_REQUESTS[type].capability === undefined;
+    const isKnownToAll =
+      hasFeature(store, "mvcc") || CLIENT_REQUESTS[type].capability === undefined;
     // Others than the leader say who leads.
     return isKnownToAll || driver.live.role !== "leader" ? null : { code: "notUpgraded" };
   }
@@ -192,7 +194,7 @@ export class WriteRequests {
         return {
           kind: "openSession",
           ttlMs,
-          ...(store.level < 3 ? {} : { sessionId: randomId(random) }),
+          ...(hasFeature(store, "randomSessionIds") ? { sessionId: randomId(random) } : {}),
         };
       }
       case "KeepSession":

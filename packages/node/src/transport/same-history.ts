@@ -1,3 +1,4 @@
+import { hasFeature } from "../kv/features.ts";
 import type {
   ClusterId,
   Configuration,
@@ -54,7 +55,9 @@ function refuseRelease(
   { nodeId, level = 1 }: Pick<OwnHistory, "nodeId" | "level">,
   hello: Hello,
 ): HelloRefused | null {
-  if (level < 3 || hello.capabilities.includes(HISTORY_CAPABILITY)) return null;
+  if (!hasFeature({ level }, "epochs") || hello.capabilities.includes(HISTORY_CAPABILITY)) {
+    return null;
+  }
   return {
     type: "HelloRefused",
     code: "protocolVersion",

@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listen } from "@quorate/wire/net";
+import { WatchRequests } from "../../src/service/watch/watch-requests.ts";
+import { ALLOW_ALL } from "../../src/service/request-context.ts";
+import { NodeService } from "../../src/service/node-service.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { AnswerTurns } from "../../src/api/native/answer-turns.ts";
@@ -64,15 +67,22 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
     addressOf: () => null,
   });
   const handle = router.handle.bind(router);
-  router.handle = (request, reply, asker) => {
+  router.handle = (request, reply, context) => {
     inFlight += 1;
     mostInFlight = Math.max(mostInFlight, inFlight);
     const counted: typeof reply = (outcome) => {
       inFlight -= 1;
       reply(outcome);
     };
-    handle(request, counted, asker);
+    handle(request, counted, context);
   };
+  const service = new NodeService({
+    policy: ALLOW_ALL,
+    router,
+    telemetry,
+    watches: new WatchRequests(new WatchHub(store, systemClock), store),
+    subscriptions: { bootId: "b", clock: systemClock, events: new EventRing(1), status: unused },
+  });
   const listener = await listen({
     host: "127.0.0.1",
     port: 0,
@@ -82,14 +92,11 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
     onConnection: (connection) =>
       new ClientSession({
         connection,
-        router,
-        telemetry,
+        service,
         log: silentLogger(),
         turns: new AnswerTurns(systemClock),
         unread: new UnreadAnswers(),
         leadershipWaits: new LeadershipWaits(systemClock),
-        watches: { hub: new WatchHub(store, systemClock), store },
-        streams: { bootId: "b", clock: systemClock, events: new EventRing(1), status: unused },
       }),
   });
   t.after(() => listener.close());

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClientReply, ClientRequest, Role, StorageState } from "@quorate/wire";
+import { contextOf } from "./context-of.ts";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { AnsweredRequest, RouterOptions } from "../../src/service/request-router.ts";
@@ -26,7 +27,7 @@ function answersOf(role: Role, state: StorageState): (request: AnsweredRequest) 
   const router = routerOf(role, () => state);
   return (request) => {
     const replies: ClientReply[] = [];
-    router.handle(request, (reply) => replies.push(reply));
+    router.handle(request, (reply) => replies.push(reply), contextOf());
     return replies;
   };
 }
@@ -120,7 +121,7 @@ for (const [later, code] of [
     ];
     const replies: ClientReply[] = [];
     for (const request of requests) {
-      router.handle(request, (reply) => replies.push(reply), { sharesEntries: true });
+      router.handle(request, (reply) => replies.push(reply), contextOf({ sharesEntries: true }));
     }
     assert.equal(replies.length, 0);
     state = later;

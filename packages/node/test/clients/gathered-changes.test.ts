@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Proposer } from "../../src/service/proposer.ts";
 import { ClusterClock } from "../../src/maintenance/cluster-clock.ts";
 import { GatheredChanges } from "../../src/service/gathered-changes.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
@@ -34,11 +35,15 @@ class Leader {
     };
     const live = viewOf({ role: "leader", currentTerm: 3 });
     const beforeNextBatch = (then: () => void): void => void this.#beforeNextBatch.push(then);
-    this.gathered = new GatheredChanges({ propose, live, beforeNextBatch }, clock, {
-      refuseByDisk: () => null,
-      refuse: () => assert.fail("the disk takes writes"),
-      settle: (told: Outcome[], outcome) => told.push(outcome),
-    });
+    this.gathered = new GatheredChanges(
+      { beforeNextBatch },
+      new Proposer({ propose, live }, clock),
+      {
+        refuseByDisk: () => null,
+        refuse: () => assert.fail("the disk takes writes"),
+        settle: (told: Outcome[], outcome) => told.push(outcome),
+      },
+    );
   }
 
   add(...changes: readonly (KeyChange & CommandEnvelope)[]): Outcome[] {

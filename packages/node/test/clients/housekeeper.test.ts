@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogEntry } from "@quorate/wire";
+import { Proposer } from "../../src/service/proposer.ts";
 import { ClusterClock } from "../../src/maintenance/cluster-clock.ts";
 import { Housekeeper } from "../../src/maintenance/housekeeper.ts";
 import type { Refusal } from "../../src/service/refusal.ts";
@@ -44,13 +45,16 @@ class Leader {
 
   constructor(view: RaftView = viewOf({ role: "leader", origin: { id: "o", founders: [] } })) {
     this.#housekeeper = new Housekeeper({
-      driver: {
-        propose: (data, done) => {
-          const result = this.#apply(data);
-          done({ kind: "applied", index: this.#index, term: 1, result });
+      proposer: new Proposer(
+        {
+          propose: (data, done) => {
+            const result = this.#apply(data);
+            done({ kind: "applied", index: this.#index, term: 1, result });
+          },
+          live: view,
         },
-        view: () => view,
-      },
+        this.#clusterClock,
+      ),
       store: this.store,
       clock: this.clock,
       clusterClock: this.#clusterClock,

@@ -17,6 +17,7 @@ import { describeQuorum } from "../../src/membership/quorum-arithmetic.ts";
 import { ReadFreshness, UNKNOWN_AGE_MS } from "../../src/service/read-freshness.ts";
 import { ReadRequests } from "../../src/service/read-requests.ts";
 import type { Refusal } from "../../src/service/refusal.ts";
+import { Proposer } from "../../src/service/proposer.ts";
 import { WriteRequests } from "../../src/service/write-requests.ts";
 import { peerOf, viewOf } from "../testing/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";
@@ -45,24 +46,28 @@ class Node {
   #index = 0;
 
   constructor() {
+    const live = viewOf({ role: "leader", currentTerm: 3 });
+    const clusterClock = new ClusterClock(
+      () => this.clock.nowMs(),
+      () => this.store.clusterTimeMs,
+      () => null,
+    );
     this.writes = new WriteRequests({
-      driver: {
-        beforeNextBatch: (propose) => propose(),
-        propose: (data, done) => {
-          this.#index += 1;
-          const index = this.#index;
-          const result = this.store.apply({ index, term: 3, kind: "command", data });
-          done({ kind: "applied", index, term: 3, result });
+      driver: { beforeNextBatch: (propose) => propose(), live },
+      proposer: new Proposer(
+        {
+          propose: (data, done) => {
+            this.#index += 1;
+            const index = this.#index;
+            const result = this.store.apply({ index, term: 3, kind: "command", data });
+            done({ kind: "applied", index, term: 3, result });
+          },
+          live,
         },
-        live: viewOf({ role: "leader", currentTerm: 3 }),
-      },
+        clusterClock,
+      ),
       store: this.store,
       clock: this.clock,
-      clusterClock: new ClusterClock(
-        () => this.clock.nowMs(),
-        () => this.store.clusterTimeMs,
-        () => null,
-      ),
       random: { below: () => 7 },
       supportedLevel: () => 1,
       noteCommit: () => undefined,

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClientReply } from "@quorate/wire";
+import { contextOf } from "./context-of.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
@@ -51,7 +52,7 @@ function replyTo(outcome: ProposalOutcome<KvResult>): ClientReply | undefined {
   const replies: ClientReply[] = [];
   const write = { key: new Uint8Array(1), value: new Uint8Array(1) };
   const put = { ...write, ifRevision: null, session: null };
-  router.handle({ type: "Put", requestId: 7, ...put }, (reply) => replies.push(reply));
+  router.handle({ type: "Put", requestId: 7, ...put }, (reply) => replies.push(reply), contextOf());
   assert.equal(replies.length, 1);
   return replies[0];
 }
@@ -83,7 +84,7 @@ test("RequestRouter: a server that stops begins neither writes nor transfers", (
     { type: "MoveLeader", requestId: 2, target: null },
     { type: "MoveLeader", requestId: 3, target: "n2" },
   ] as const) {
-    router.handle(request, (reply) => replies.push(reply));
+    router.handle(request, (reply) => replies.push(reply), contextOf());
   }
   assert.deepEqual(
     replies.map((reply) => reply.type === "ErrorReply" && [reply.code, reply.outcome]),

@@ -3,10 +3,10 @@ import { test } from "node:test";
 import type { ClientReply, ClientRequest, WireMessage } from "@quorate/wire";
 import { encodeFrame } from "@quorate/wire";
 import { compare, op } from "@quorate/wire/client";
-import { bytes, clientHello, numbered, RawClient } from "../server/raw-client.ts";
-import { watchOf } from "./limit-table.ts";
+import { SAMPLES } from "./request-samples.ts";
+import { clientHello, numbered, RawClient } from "../server/raw-client.ts";
 import { LimitsNode, type Request } from "./limits-node.ts";
-import { doing, isAbsent, MIB, only, read, times } from "./operations.ts";
+import { MIB, times } from "./operations.ts";
 
 function frameOf(...parts: readonly (Uint8Array | readonly number[])[]): Uint8Array {
   const frame = Buffer.concat([Buffer.alloc(4), ...parts.map((part) => Uint8Array.from(part))]);
@@ -125,49 +125,6 @@ test("malformed requests: the library reports the reason, and does not send the 
   await assert.rejects(node.client.txn(step), { code: "tooManyOperations", outcome: "notApplied" });
   await node.client.put("k", "v");
 });
-
-const KEY = bytes("k");
-const SESSION = { sessionId: 1, serial: 1, ackedBelow: 1 };
-const FRESH = { consistency: "stale", maxStalenessMs: 1, minRevision: 0 } as const;
-const LINE = { peer: "p", direction: "to", dropRate: 0, delayMs: 1 } as const;
-const LEASE = { leaseId: "ffffffffffffffff" };
-
-/** One request of each type. A new type does not compile without one. */
-const SAMPLES: {
-  readonly [T in ClientRequest["type"]]: Omit<Extract<Request, { type: T }>, "type">;
-} = {
-  Get: { key: KEY, ...FRESH },
-  Put: { key: KEY, value: KEY, ifRevision: 1, session: SESSION },
-  Delete: { key: KEY, ifRevision: 1, session: SESSION },
-  Range: { ...read(only(KEY)), ...FRESH },
-  Txn: { session: null, transaction: { ...doing(read(only(KEY))), compare: [isAbsent(KEY)] } },
-  Compact: { session: null, compactRevision: 1 },
-  Watch: watchOf(KEY),
-  LeaseGrant: { ...LEASE, session: null, ttlMs: 60_000 },
-  LeaseKeepAlive: LEASE,
-  LeaseTimeToLive: { ...LEASE, keys: true },
-  Leases: {},
-  LeaseRevoke: { ...LEASE, session: SESSION },
-  Apply: { command: KEY },
-  OpenSession: {},
-  KeepSession: { sessionId: 1 },
-  CloseSession: { sessionId: 1 },
-  Status: { leadWaitMs: 1 },
-  Subscribe: { resume: { bootId: "b", sequence: 1 }, stateRateMaxHz: 1, eventBacklogMax: 1 },
-  Cancel: {},
-  MoveLeader: { target: "p" },
-  ChangeMembers: {
-    change: { kind: "remove", id: "p" },
-    expectedConfigurationIndex: 1,
-    force: false,
-    dryRun: true,
-  },
-  SetFaults: { rules: [LINE], ttlMs: 1 },
-  AimFault: { fault: { kind: "link", ...LINE, jitterMs: 0 }, ttlMs: 1 },
-  ReadLog: { lastIndex: 1, count: 1 },
-  ReadTrace: { bootId: "b", position: 1 },
-  Measure: { durationMs: 0 },
-};
 
 const EXTREMES = [
   0,

@@ -67,6 +67,7 @@ export function asAimedFault(value: unknown, field: string): AimedFault {
 
 export const aimFaultRequest: RequestDefinition<AimFaultRequest, AimFaultReply, "anyNode"> = {
   answeredBy: "anyNode",
+  permission: "administer",
   effect: "read",
   capability: LAB_CAPABILITY,
   request: plainCodec("AimFault", 0x5a, {

@@ -147,6 +147,7 @@ export const changeMembersRequest: RequestDefinition<
   "leader"
 > = {
   answeredBy: "leader",
+  permission: "administer",
   effect: "write",
   request: changeMembersCodec,
   replies: { ChangeMembersReply: changeMembersReplyCodec },

@@ -14,6 +14,7 @@ export interface CloseSessionRequest {
 
 export const closeSessionRequest: RequestDefinition<CloseSessionRequest, SessionReply, "leader"> = {
   answeredBy: "leader",
+  permission: "connect",
   effect: "read",
   request: plainCodec("CloseSession", 0x29, {
     requestId: asInteger,

@@ -37,6 +37,7 @@ const compactCodec: Codec<CompactRequest> = {
 
 export const compactRequest: RequestDefinition<CompactRequest, CompactReply, "leader"> = {
   answeredBy: "leader",
+  permission: "administer",
   effect: "write",
   capability: STORE_CAPABILITY,
   request: compactCodec,

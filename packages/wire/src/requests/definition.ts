@@ -7,6 +7,13 @@ import type { Codec } from "../codec/codec.ts";
  */
 export type AnsweredBy = "session" | "anyNode" | "anyMember" | "leader";
 
+/**
+ * What a caller needs for a request. `connect`: sessions, and ending its own streams. `read` and `write`:
+ * keys, leases and an application's commands. `monitor`: a node's status and events. `administer`: members,
+ * compaction, faults, and the log, which shows every key.
+ */
+export type Permission = "connect" | "read" | "write" | "monitor" | "administer";
+
 /** Everything about one request of clients that both sides have to know. */
 export interface RequestDefinition<
   Request,
@@ -14,6 +21,7 @@ export interface RequestDefinition<
   By extends AnsweredBy,
 > {
   readonly answeredBy: By;
+  readonly permission: Permission;
   /**
    * `read`: said twice it does no more than once, so the client repeats it until it is answered.
    * `write`: it does not, once a node may have it.

@@ -37,6 +37,7 @@ const deleteCodec: Codec<DeleteRequest> = {
 
 export const deleteRequest: RequestDefinition<DeleteRequest, DeleteReply, "leader"> = {
   answeredBy: "leader",
+  permission: "write",
   effect: "write",
   request: deleteCodec,
   replies: {

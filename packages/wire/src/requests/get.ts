@@ -107,6 +107,7 @@ function asKeyValue(fields: Fields): KeyValue | null {
 
 export const getRequest: RequestDefinition<GetRequest, GetReply, "anyMember"> = {
   answeredBy: "anyMember",
+  permission: "read",
   effect: "read",
   request: getCodec,
   replies: { GetReply: getReplyCodec },

@@ -84,6 +84,7 @@ export const leaseTimeToLiveRequest: RequestDefinition<
   "leader"
 > = {
   answeredBy: "leader",
+  permission: "read",
   effect: "read",
   capability: STORE_CAPABILITY,
   request: timeToLiveCodec,

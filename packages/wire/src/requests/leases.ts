@@ -66,6 +66,7 @@ function asJoinedIds(joined: unknown, field: string): LeaseId[] {
 
 export const leasesRequest: RequestDefinition<LeasesRequest, LeasesReply, "leader"> = {
   answeredBy: "leader",
+  permission: "read",
   effect: "read",
   capability: STORE_CAPABILITY,
   request: leasesCodec,

@@ -30,6 +30,7 @@ export interface MeasureReply extends Measurement {
 
 export const measureRequest: RequestDefinition<MeasureRequest, MeasureReply, "anyNode"> = {
   answeredBy: "anyNode",
+  permission: "monitor",
   effect: "read",
   capability: LAB_CAPABILITY,
   request: plainCodec("Measure", 0x5d, { requestId: asInteger, durationMs: asMeasure }),

@@ -19,6 +19,7 @@ export interface MoveLeaderReply {
 
 export const moveLeaderRequest: RequestDefinition<MoveLeaderRequest, MoveLeaderReply, "leader"> = {
   answeredBy: "leader",
+  permission: "administer",
   effect: "write",
   request: plainCodec("MoveLeader", 0x24, { requestId: asInteger, target: asIdentifierOrNull }),
   replies: {

@@ -13,6 +13,7 @@ export interface OpenSessionRequest {
 
 export const openSessionRequest: RequestDefinition<OpenSessionRequest, SessionReply, "leader"> = {
   answeredBy: "leader",
+  permission: "connect",
   // Opened twice, the one that nobody uses ends by itself.
   effect: "read",
   request: plainCodec("OpenSession", 0x27, { requestId: asInteger }),

@@ -57,6 +57,7 @@ const putReplyCodec: Codec<PutReply> = {
 
 export const putRequest: RequestDefinition<PutRequest, PutReply, "leader"> = {
   answeredBy: "leader",
+  permission: "write",
   effect: "write",
   request: putCodec,
   replies: {

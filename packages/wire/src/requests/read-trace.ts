@@ -37,6 +37,7 @@ export interface ReadTraceReply extends TracePage {
 
 export const readTraceRequest: RequestDefinition<ReadTraceRequest, ReadTraceReply, "anyNode"> = {
   answeredBy: "anyNode",
+  permission: "administer",
   effect: "read",
   capability: LAB_CAPABILITY,
   request: plainCodec("ReadTrace", 0x5c, {

@@ -37,6 +37,7 @@ const statusCodec: Codec<StatusRequest> = {
 
 export const statusRequest: RequestDefinition<StatusRequest, StatusReply, "anyNode"> = {
   answeredBy: "anyNode",
+  permission: "monitor",
   effect: "read",
   request: statusCodec,
   replies: {

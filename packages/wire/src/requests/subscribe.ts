@@ -110,6 +110,7 @@ const streamEventsCodec: Codec<StreamEvents> = {
 
 export const subscribeRequest: RequestDefinition<SubscribeRequest, StreamMessage, "session"> = {
   answeredBy: "session",
+  permission: "monitor",
   effect: "read",
   request: subscribeCodec,
   replies: {

@@ -83,6 +83,7 @@ const watchEventsCodec: Codec<WatchEvents> = {
 export const watchRequest: RequestDefinition<WatchRequest, WatchCreated | WatchEvents, "session"> =
   {
     answeredBy: "session",
+    permission: "read",
     effect: "read",
     capability: STORE_CAPABILITY,
     request: watchCodec,

@@ -11,9 +11,10 @@ import type {
 import { isClientRequest, SHARED_ENTRIES_CAPABILITY } from "@quorate/wire";
 import type { Connection, ConnectionHandlers } from "@quorate/wire/net";
 import { ConnectionError } from "@quorate/wire/net";
+import type { RequestContext } from "../../service/request-context.ts";
+import type { NodeService, OpenSubscription } from "../../service/node-service.ts";
 import { AnswerQueue } from "./answer-queue.ts";
 import type { AnswerTurns } from "./answer-turns.ts";
-import type { ClientWatchesOptions } from "./client-watches.ts";
 import { ClientWatches } from "./client-watches.ts";
 import type { LeadershipWaits } from "../../service/leadership-waits.ts";
 import { copyRange } from "../../kv/mvcc/key-range.ts";
@@ -21,16 +22,13 @@ import type { Log } from "../../reports/log.ts";
 import { refuseMalformed } from "./malformed-request.ts";
 import type { Refusal } from "../../service/refusal.ts";
 import { refuseCrowdedReply, refuseFailedReply } from "./reply-failure.ts";
-import type { AnsweredRequest, Asker, RequestRouter } from "../../service/request-router.ts";
-import { Subscription } from "../../reports/subscription.ts";
-import type { StreamSink, SubscriptionOptions } from "../../reports/subscription.ts";
-import type { Telemetry } from "../../reports/telemetry.ts";
+import type { AnsweredRequest } from "../../service/request-router.ts";
+import type { StreamSink } from "../../reports/subscription.ts";
 import type { UnreadAnswers } from "./unread-answers.ts";
 
 export interface ClientSessionOptions {
   readonly connection: Connection;
-  readonly router: RequestRouter;
-  readonly telemetry: Telemetry;
+  readonly service: NodeService;
   readonly log: Log;
   /** Shared by all clients of the node. */
   readonly turns: AnswerTurns;
@@ -38,9 +36,6 @@ export interface ClientSessionOptions {
   readonly unread: UnreadAnswers;
   /** Shared by all clients of the node. */
   readonly leadershipWaits: LeadershipWaits;
-  readonly watches: Pick<ClientWatchesOptions, "hub" | "store">;
-  /** What a subscription needs beside its request and its sink. */
-  readonly streams: Omit<SubscriptionOptions, "request" | "sink">;
 }
 
 /** With this many requests unanswered no more are read, until half of them are answered. */
@@ -61,24 +56,29 @@ const STREAMS_MAX = 16;
 /** One client's connection: its requests in, answers out in any order, streams until cancelled. */
 export class ClientSession implements ConnectionHandlers {
   readonly #options: ClientSessionOptions;
-  readonly #streams = new Map<RequestId, Subscription>();
+  readonly #streams = new Map<RequestId, OpenSubscription>();
   readonly #answers: AnswerQueue;
   readonly #watches: ClientWatches;
   readonly #reply = (reply: ClientReply): void => this.#answer(reply);
-  /** What the router has to know of this client with each write. */
-  readonly #writer: Asker;
+  readonly #context: RequestContext;
   #unanswered = 0;
   #unansweredBytes = 0;
   #paused = false;
 
   constructor(options: ClientSessionOptions) {
     this.#options = options;
-    const { connection, turns, unread, watches } = options;
-    const { capabilities } = connection.remoteHello;
-    this.#writer = { sharesEntries: capabilities.includes(SHARED_ENTRIES_CAPABILITY) };
+    const { connection, service, turns, unread } = options;
+    const { capabilities, from } = connection.remoteHello;
     this.#answers = new AnswerQueue(connection, turns, unread);
+    this.#context = {
+      caller: { name: from, address: connection.remoteAddress },
+      sharesEntries: capabilities.includes(SHARED_ENTRIES_CAPABILITY),
+      whenRoom: (requestId, build) =>
+        this.#answers.whenRoom(requestId, () => this.#read(requestId, build)),
+    };
     this.#watches = new ClientWatches({
-      ...watches,
+      service,
+      context: this.#context,
       answers: this.#answers,
       turns,
       refuse: (requestId, refusal) => this.#refuse(requestId, refusal),
@@ -120,7 +120,7 @@ export class ClientSession implements ConnectionHandlers {
 
   onViolation(error: ConnectionError): ErrorReply {
     const { requestId, refusal } = refuseMalformed(error);
-    return this.#options.router.refuse(requestId, refusal);
+    return this.#options.service.refuse(requestId, refusal);
   }
 
   onBatchEnd(): void {
@@ -155,40 +155,32 @@ export class ClientSession implements ConnectionHandlers {
   #put(request: PutRequest): void {
     const { length } = request.value;
     this.#begin(length);
-    this.#options.router.handle(request, (reply) => this.#answer(reply, length), this.#writer);
+    this.#options.service.handle(request, this.#context, (reply) => this.#answer(reply, length));
   }
 
   #handle(request: AnsweredRequest): void {
-    const { router } = this.#options;
     const { requestId } = request;
     if (request.type === "Status") {
       this.#status(request);
     } else if (request.type === "AimFault") {
       // The fault may end the process before this turn does.
-      router.handle(request, this.#reply);
+      this.#submit(request);
       this.#options.connection.flush();
     } else if (request.type === "ReadLog" || request.type === "ReadTrace") {
-      this.#answers.inOwnTurn(requestId, () =>
-        this.#read(requestId, () => router.handle(request, this.#reply)),
-      );
+      this.#answers.inOwnTurn(requestId, () => this.#read(requestId, () => this.#submit(request)));
     } else if (request.type === "Get") {
       // One that will wait must not hold on to all that was read with it.
       const isWaiting = this.#answers.isWaiting;
-      this.#handleRead(isWaiting ? { ...request, key: new Uint8Array(request.key) } : request);
+      this.#submit(isWaiting ? { ...request, key: new Uint8Array(request.key) } : request);
     } else if (request.type === "Range") {
-      this.#handleRead({ ...request, ...copyRange(request) });
-    } else if (request.type === "LeaseTimeToLive" || request.type === "Leases") {
-      this.#handleRead(request);
+      this.#submit({ ...request, ...copyRange(request) });
     } else {
-      router.handle(request, this.#reply, this.#writer);
+      this.#submit(request);
     }
   }
 
-  #handleRead(request: AnsweredRequest): void {
-    const { requestId } = request;
-    const whenRoom = (answer: () => void): void =>
-      this.#answers.whenRoom(requestId, () => this.#read(requestId, answer));
-    this.#options.router.handle(request, this.#reply, { whenRoom });
+  #submit(request: AnsweredRequest): void {
+    this.#options.service.handle(request, this.#context, this.#reply);
   }
 
   /** A read changes no state, so the node can go on after one has thrown. */
@@ -202,10 +194,10 @@ export class ClientSession implements ConnectionHandlers {
   }
 
   #status(request: StatusRequest): void {
-    const { router, leadershipWaits } = this.#options;
+    const { leadershipWaits } = this.#options;
     const { requestId, leadWaitMs } = request;
     // It tells whether the node is well: that does not wait behind values.
-    const read = (): void => this.#read(requestId, () => router.handle(request, this.#reply));
+    const read = (): void => this.#read(requestId, () => this.#submit(request));
     const answer = (): void => this.#answers.whenRoom(requestId, read, true);
     if (leadWaitMs === undefined) answer();
     else leadershipWaits.add(this, leadWaitMs, answer);
@@ -235,7 +227,7 @@ export class ClientSession implements ConnectionHandlers {
   }
 
   #refuse(requestId: RequestId, refusal: Refusal): void {
-    this.#options.connection.send(this.#options.router.refuse(requestId, refusal));
+    this.#options.connection.send(this.#options.service.refuse(requestId, refusal));
   }
 
   /** A request is answered, or not to be. */
@@ -249,7 +241,7 @@ export class ClientSession implements ConnectionHandlers {
   }
 
   #subscribe(request: SubscribeRequest): void {
-    const { connection, telemetry, streams } = this.#options;
+    const { connection, service } = this.#options;
     const { requestId } = request;
     if (this.#streams.has(requestId) || this.#streams.size >= STREAMS_MAX) {
       const message = this.#streams.has(requestId)
@@ -264,9 +256,12 @@ export class ClientSession implements ConnectionHandlers {
         return connection.queuedBytes;
       },
     };
-    const subscription = new Subscription({ ...streams, request, sink });
+    const subscription = service.subscribe(request, this.#context, sink);
+    if ("code" in subscription) {
+      this.#refuse(requestId, subscription);
+      return;
+    }
     this.#streams.set(requestId, subscription);
-    telemetry.addListener(subscription);
     subscription.start();
   }
 
@@ -284,7 +279,6 @@ export class ClientSession implements ConnectionHandlers {
     const subscription = this.#streams.get(requestId);
     if (subscription === undefined) return;
     this.#streams.delete(requestId);
-    this.#options.telemetry.removeListener(subscription);
     subscription.end();
   }
 }

@@ -1,9 +1,10 @@
 import { crc32 } from "node:zlib";
 import { EPOCHS_MAX, SequenceMap } from "@quorate/wire";
+import { hasFeature } from "../features.ts";
 import type { StateRestorer } from "../../ports/state-machine.ts";
 import { isKeySize, isValueSize } from "../commands/kv-command.ts";
 import type { ChangeResult } from "../commands/kv-result.ts";
-import type { StoreLevel } from "../kv-state.ts";
+import type { StoreLevel } from "../features.ts";
 import { KvState } from "../kv-state.ts";
 import { leaseIdOf } from "../lease-id.ts";
 import { RecordReader } from "./record-reader.ts";
@@ -160,13 +161,14 @@ export class KvRestorer implements StateRestorer {
     this.#state.revision = reader.safeInteger();
     this.#state.clusterTimeMs = reader.safeInteger();
     this.#state.appliedIndex = reader.safeInteger();
-    const { revision, level } = this.#state;
+    const { revision } = this.#state;
+    const hasMvcc = hasFeature(this.#state, "mvcc");
     // The first release remembers nothing but the newest values.
-    const compactRevision = level >= 2 ? reader.safeInteger() - 1 : revision > 0 ? revision : -1;
+    const compactRevision = hasMvcc ? reader.safeInteger() - 1 : revision > 0 ? revision : -1;
     if (compactRevision > revision) {
       throw damaged("it was compacted at a later revision than its own");
     }
-    const keys = level >= 2 ? Math.min(reader.safeInteger(), RESERVED_KEYS_MAX) : 0;
+    const keys = hasMvcc ? Math.min(reader.safeInteger(), RESERVED_KEYS_MAX) : 0;
     this.#versions = this.#state.versions.beginRestore(compactRevision, keys);
   }
 

@@ -1,4 +1,5 @@
 import type { Epoch } from "@quorate/wire";
+import { hasFeature } from "../features.ts";
 import type { StateSnapshot } from "../../ports/state-machine.ts";
 import { BlockBuilder } from "./block-builder.ts";
 import { setSafeInteger } from "../commands/integers.ts";
@@ -97,7 +98,7 @@ export class KvSnapshot implements StateSnapshot {
     this.#state = state;
     this.#moment = { revision, sub: Infinity };
     this.#compactRevision = compactRevision;
-    this.#isLevel1 = level === 1;
+    this.#isLevel1 = !hasFeature(state, "mvcc");
     this.#format = { 1: FORMAT_LEVEL_1, 2: FORMAT_LEVEL_2, 3: FORMAT_LEVEL_3 }[level];
     this.#epochs = state.epochs;
     const header = [revision, clusterTimeMs, appliedIndex];

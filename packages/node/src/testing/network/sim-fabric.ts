@@ -1,5 +1,6 @@
 import type { Configuration, NodeId } from "@quorate/wire";
 import { ORIGIN_CAPABILITY } from "@quorate/wire";
+import { Proposer } from "../../service/proposer.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { StoreLimits } from "../../kv/store-limits.ts";
@@ -134,7 +135,7 @@ export function messageFabric(ingredients: NodeIngredients, network: SimNetwork)
     storeLimits === null
       ? null
       : new Housekeeper({
-          driver,
+          proposer: new Proposer(driver, clusterClock),
           store: machine,
           clock,
           clusterClock,

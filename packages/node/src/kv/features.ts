@@ -1,0 +1,30 @@
+/**
+ * The store's level decides which commands it accepts. A log entry raises it once every member supports
+ * the new one, and it never falls.
+ */
+export type StoreLevel = 1 | 2 | 3;
+
+const NEWEST_LEVEL: StoreLevel = 3;
+
+/** The level that brings each feature. Level 1 has single keys and sessions. */
+const FEATURES = {
+  /** etcd's data model: ranges, transactions, watches, leases and old revisions. */
+  mvcc: 2,
+  /** Several puts and deletes in one log entry. */
+  batchedWrites: 2,
+  epochs: 3,
+  randomSessionIds: 3,
+  /** Before it, a transaction's limits are checked against an estimate. */
+  exactTransactionLimits: 3,
+} as const;
+
+export type Feature = keyof typeof FEATURES;
+
+export function hasFeature({ level }: { readonly level: number }, feature: Feature): boolean {
+  return level >= FEATURES[feature];
+}
+
+/** The level after an upgrade command. A level from a later release counts as the newest. */
+export function upgradedLevel(current: StoreLevel, wanted: number): StoreLevel {
+  return Math.max(current, Math.min(wanted, NEWEST_LEVEL)) as StoreLevel;
+}

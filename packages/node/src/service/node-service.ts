@@ -1,0 +1,81 @@
+import type {
+  ClientReply,
+  ClientRequest,
+  ErrorReply,
+  RequestId,
+  SubscribeRequest,
+  WatchRequest,
+} from "@quorate/wire";
+import { CLIENT_REQUESTS } from "@quorate/wire";
+import type { StreamSink, SubscriptionOptions } from "../reports/subscription.ts";
+import { Subscription } from "../reports/subscription.ts";
+import type { Telemetry } from "../reports/telemetry.ts";
+import type { Refusal } from "./refusal.ts";
+import type { Policy, RequestContext } from "./request-context.ts";
+import type { AnsweredRequest, RequestRouter } from "./request-router.ts";
+import type { WatchLine } from "./watch/watch-hub.ts";
+import type { OpenWatch, WatchRequests } from "./watch/watch-requests.ts";
+
+export interface NodeServiceOptions {
+  readonly policy: Policy;
+  readonly router: Pick<RequestRouter, "handle" | "refuse">;
+  readonly watches: WatchRequests;
+  readonly telemetry: Pick<Telemetry, "addListener" | "removeListener">;
+  readonly subscriptions: Omit<SubscriptionOptions, "request" | "sink">;
+}
+
+/** A stream of a node's states and events. It sends nothing before `start`. */
+export type OpenSubscription = Pick<Subscription, "start" | "onDrain" | "end">;
+
+/** All that a front end can ask of a node. Every request and every stream passes the policy here. */
+export class NodeService {
+  readonly #options: NodeServiceOptions;
+
+  constructor(options: NodeServiceOptions) {
+    this.#options = options;
+  }
+
+  /** Calls `reply` once, now or later. */
+  handle(
+    request: AnsweredRequest,
+    context: RequestContext,
+    reply: (reply: ClientReply) => void,
+  ): void {
+    const refusal = this.#authorize(request, context);
+    if (refusal === null) this.#options.router.handle(request, reply, context);
+    else reply(this.refuse(request.requestId, refusal));
+  }
+
+  watch(request: WatchRequest, context: RequestContext, line: WatchLine): OpenWatch | Refusal {
+    return this.#authorize(request, context) ?? this.#options.watches.open(request, line);
+  }
+
+  subscribe(
+    request: SubscribeRequest,
+    context: RequestContext,
+    sink: StreamSink,
+  ): OpenSubscription | Refusal {
+    const refusal = this.#authorize(request, context);
+    if (refusal !== null) return refusal;
+    const { telemetry, subscriptions } = this.#options;
+    const subscription = new Subscription({ ...subscriptions, request, sink });
+    telemetry.addListener(subscription);
+    return {
+      start: () => subscription.start(),
+      onDrain: () => subscription.onDrain(),
+      end: () => {
+        telemetry.removeListener(subscription);
+        subscription.end();
+      },
+    };
+  }
+
+  /** The reply to a request that failed. It is counted as a failure. */
+  refuse(requestId: RequestId, refusal: Refusal): ErrorReply {
+    return this.#options.router.refuse(requestId, refusal);
+  }
+
+  #authorize(request: ClientRequest, { caller }: RequestContext): Refusal | null {
+    return this.#options.policy(caller, CLIENT_REQUESTS[request.type].permission, request);
+  }
+}

@@ -1,0 +1,40 @@
+import type { SessionOperation } from "@quorate/wire";
+import { ENTRY_DATA_MAX_BYTES, markLasting } from "@quorate/wire";
+import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
+import type { RaftDriver } from "../driver/raft-driver.ts";
+import { encodeCommand } from "../kv/commands/command-codec.ts";
+import type { KvResult } from "../kv/commands/kv-result.ts";
+import type { ClusterClock } from "../maintenance/cluster-clock.ts";
+import type { Refusal } from "./refusal.ts";
+
+type Command = Parameters<typeof encodeCommand>[0];
+
+/** The only way from a command of the store into the log. */
+export class Proposer {
+  readonly #driver: Pick<RaftDriver<KvResult>, "propose" | "live">;
+  readonly #clusterClock: ClusterClock;
+
+  constructor(driver: Pick<RaftDriver<KvResult>, "propose" | "live">, clusterClock: ClusterClock) {
+    this.#driver = driver;
+    this.#clusterClock = clusterClock;
+  }
+
+  /**
+   * Stamps the command with the cluster time, encodes it and proposes it. Returns a refusal, and never calls
+   * `done`, if it does not fit into an entry: only a transaction or an application's command can be that large.
+   */
+  propose(
+    command: Command,
+    session: SessionOperation | null,
+    done: (outcome: ProposalOutcome<KvResult>) => void,
+  ): Refusal | null {
+    const clusterTimeMs = this.#clusterClock.stamp(this.#driver.live.currentTerm);
+    const data = encodeCommand(command, { clusterTimeMs, session });
+    if (data.length > ENTRY_DATA_MAX_BYTES) {
+      const message = `an encoded request has at most ${ENTRY_DATA_MAX_BYTES} bytes, not ${data.length}`;
+      return { code: "tooLarge", message };
+    }
+    this.#driver.propose(markLasting(data), done);
+    return null;
+  }
+}

@@ -1,0 +1,28 @@
+import type { ClientRequest, Permission, RequestId } from "@quorate/wire";
+import type { Refusal } from "./refusal.ts";
+
+/** The sender of a request, as far as its front end knows. */
+export interface Caller {
+  /** What the client calls itself. It is not authenticated. */
+  readonly name: string;
+  /** `host:port` of its connection. */
+  readonly address: string;
+}
+
+/** What a front end passes to the service with every request. One per connection is enough. */
+export interface RequestContext {
+  readonly caller: Caller;
+  /** Whether its writes may share a log entry, and so an index, with other writes. */
+  readonly sharesEntries: boolean;
+  /** Backpressure: calls `build` once the caller can take a reply that may be large. */
+  whenRoom(requestId: RequestId, build: () => void): void;
+}
+
+/** Decides whether a caller may make a request. Null: it may. */
+export type Policy = (
+  caller: Caller,
+  permission: Permission,
+  request: ClientRequest,
+) => Refusal | null;
+
+export const ALLOW_ALL: Policy = () => null;

@@ -1,0 +1,60 @@
+import type { WatchCreated, WatchEvents, WatchRequest } from "@quorate/wire";
+import { isKeySize } from "../../kv/commands/kv-command.ts";
+import { hasFeature } from "../../kv/features.ts";
+import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import { copyRange } from "../../kv/mvcc/key-range.ts";
+import type { Refusal } from "../refusal.ts";
+import { compactedRefusal, keySizeRefusal } from "../refusal.ts";
+import type { WatchHub, WatchLine } from "./watch-hub.ts";
+
+type WatchedStore = Pick<KvStateMachine, "revision" | "compactRevision" | "level">;
+
+/** A watch that a front end pulls events from, whenever its line is notified and has capacity. */
+export interface OpenWatch {
+  /** Its first reply. */
+  readonly created: WatchCreated;
+  /** Null: there is nothing to send. After a refusal the watch must be closed. */
+  next(): WatchEvents | Refusal | null;
+  close(): void;
+}
+
+/** Validates watch requests, and opens them at the hub. */
+export class WatchRequests {
+  readonly #hub: WatchHub;
+  readonly #store: WatchedStore;
+
+  constructor(hub: WatchHub, store: WatchedStore) {
+    this.#hub = hub;
+    this.#store = store;
+  }
+
+  open(request: WatchRequest, line: WatchLine): OpenWatch | Refusal {
+    const [hub, store] = [this.#hub, this.#store];
+    const refusal = this.#validate(request);
+    if (refusal !== null) return refusal;
+    const { requestId, startRevision } = request;
+    // The watcher keeps its request, which must not keep the frame.
+    const watcher = hub.open({ ...request, ...copyRange(request) }, line);
+    if (watcher === null) return compactedRefusal(startRevision, store.compactRevision);
+    const { revision } = store;
+    return {
+      created: { type: "WatchCreated", requestId, revision, startRevision: watcher.revision },
+      next: () => {
+        const message = hub.next(watcher);
+        if (message === "compacted") {
+          return compactedRefusal(watcher.revision, store.compactRevision);
+        }
+        return message === null ? null : { type: "WatchEvents", requestId, ...message };
+      },
+      close: () => hub.close(watcher),
+    };
+  }
+
+  #validate({ key, minRevision }: WatchRequest): Refusal | null {
+    if (!hasFeature(this.#store, "mvcc")) return { code: "notUpgraded" };
+    if (key.length === 0) return { code: "invalid", message: "key is not provided" };
+    if (!isKeySize(key.length)) return keySizeRefusal(key);
+    if (minRevision < Number.MAX_SAFE_INTEGER) return null;
+    return { code: "invalid", message: `no revision follows ${minRevision}` };
+  }
+}

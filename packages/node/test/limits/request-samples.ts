@@ -1,0 +1,48 @@
+import type { ClientRequest } from "@quorate/wire";
+import { bytes } from "../server/raw-client.ts";
+import { watchOf } from "./limit-table.ts";
+import { type Request } from "./limits-node.ts";
+import { doing, isAbsent, only, read } from "./operations.ts";
+
+const KEY = bytes("k");
+const SESSION = { sessionId: 1, serial: 1, ackedBelow: 1 };
+const FRESH = { consistency: "stale", maxStalenessMs: 1, minRevision: 0 } as const;
+const LINE = { peer: "p", direction: "to", dropRate: 0, delayMs: 1 } as const;
+const LEASE = { leaseId: "ffffffffffffffff" };
+
+/** One request of each type. A new type does not compile without one. */
+export const SAMPLES: {
+  readonly [T in ClientRequest["type"]]: Omit<Extract<Request, { type: T }>, "type">;
+} = {
+  Get: { key: KEY, ...FRESH },
+  Put: { key: KEY, value: KEY, ifRevision: 1, session: SESSION },
+  Delete: { key: KEY, ifRevision: 1, session: SESSION },
+  Range: { ...read(only(KEY)), ...FRESH },
+  Txn: { session: null, transaction: { ...doing(read(only(KEY))), compare: [isAbsent(KEY)] } },
+  Compact: { session: null, compactRevision: 1 },
+  Watch: watchOf(KEY),
+  LeaseGrant: { ...LEASE, session: null, ttlMs: 60_000 },
+  LeaseKeepAlive: LEASE,
+  LeaseTimeToLive: { ...LEASE, keys: true },
+  Leases: {},
+  LeaseRevoke: { ...LEASE, session: SESSION },
+  Apply: { command: KEY },
+  OpenSession: {},
+  KeepSession: { sessionId: 1 },
+  CloseSession: { sessionId: 1 },
+  Status: { leadWaitMs: 1 },
+  Subscribe: { resume: { bootId: "b", sequence: 1 }, stateRateMaxHz: 1, eventBacklogMax: 1 },
+  Cancel: {},
+  MoveLeader: { target: "p" },
+  ChangeMembers: {
+    change: { kind: "remove", id: "p" },
+    expectedConfigurationIndex: 1,
+    force: false,
+    dryRun: true,
+  },
+  SetFaults: { rules: [LINE], ttlMs: 1 },
+  AimFault: { fault: { kind: "link", ...LINE, jitterMs: 0 }, ttlMs: 1 },
+  ReadLog: { lastIndex: 1, count: 1 },
+  ReadTrace: { bootId: "b", position: 1 },
+  Measure: { durationMs: 0 },
+};
