@@ -179,7 +179,9 @@ test("encodeFrame: after a large message, a small frame keeps little memory aliv
 test("encodeFrameParts: small frames follow each other in memory, and stay as they were", () => {
   const parts: { bytes: Uint8Array; start: number; end: number }[] = [];
   for (let nonce = 0; nonce < 30_000; nonce += 1) {
-    encodeFrameParts({ type: "Ping", nonce }, (bytes, start, end) => parts.push({ bytes, start, end }));
+    encodeFrameParts({ type: "Ping", nonce }, (bytes, start, end) =>
+      parts.push({ bytes, start, end }),
+    );
   }
   const gaps = parts.filter(({ start }, at) => start !== parts[at - 1]?.end);
   assert.ok(gaps.length <= 10, `${gaps.length} gaps`);
