@@ -1,4 +1,5 @@
-import { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/wire/client";
+import { connect } from "../connect.ts";
 
 /** Clients of one cluster, each with connections of its own. */
 export class ClientPool {
@@ -9,7 +10,7 @@ export class ClientPool {
     this.#clients = Array.from({ length: connections }, (_, at) => {
       const first = isSpread ? at % endpoints.length : 0;
       const own = isSpread ? endpoints.slice(first, first + 1) : [...endpoints];
-      return new QuorateClient({ endpoints: own, timeoutMs, clientName: "quorate-bench" });
+      return connect({ endpoints: own, timeoutMs, clientName: "quorate-bench" });
     });
   }
 

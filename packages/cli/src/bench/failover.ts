@@ -1,6 +1,7 @@
 import type { NodeId } from "@quorate/wire";
-import { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/wire/client";
 
+import { connect } from "../connect.ts";
 import type { ClusterReport } from "../cluster/cluster-report.ts";
 import { ClusterWatch } from "../cluster/cluster-watch.ts";
 import { lock, targetOf } from "../commands/local/lifecycle.ts";
@@ -44,7 +45,7 @@ export async function measureFailover(
     const victim = nodes.find(({ id }) => (id === leader) === (plan.victim === "leader"));
     if (victim === undefined) continue;
     const peers = nodes.filter((node) => node !== victim).map(({ id }) => id);
-    const client = new QuorateClient({
+    const client = connect({
       endpoints: [...targetOf(cluster).endpoints],
       timeoutMs: CLIENT_TIMEOUT_MS,
       clientName: "quorate-bench",

@@ -1,7 +1,8 @@
 import type { NodeStatus } from "@quorate/wire";
 import type { Subscription } from "@quorate/wire/client";
-import { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/wire/client";
 
+import { connect } from "../connect.ts";
 import type { ClusterReport } from "./cluster-report.ts";
 import type { NodeAnswer, NodeObservation } from "./node-health.ts";
 import { movesOf } from "./cluster-progress.ts";
@@ -42,7 +43,7 @@ export class ClusterWatch {
     this.#target = target;
     this.#stateRateHz = stateRateHz;
     const addresses = knownNodes(target).map((node) => node.address);
-    this.#client = new QuorateClient({
+    this.#client = connect({
       endpoints: addresses,
       timeoutMs: CONNECT_TIMEOUT_MS,
       clientName: "quorate-watch",

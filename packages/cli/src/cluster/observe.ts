@@ -1,7 +1,7 @@
 import type { NodeStatus } from "@quorate/wire";
-import { QuorateClient } from "@quorate/wire/client";
 import { ConnectionError, parseAddress, resolveHost, systemStack } from "@quorate/wire/net";
 
+import { connect } from "../connect.ts";
 import { identifyNodes } from "./identify-nodes.ts";
 import type { NodeAnswer, NodeObservation } from "./node-health.ts";
 import type { Target } from "../shell/context.ts";
@@ -76,7 +76,7 @@ export async function observeCluster(
   target: Target,
   timeoutMs: number = STATUS_TIMEOUT_MS,
 ): Promise<NodeObservation[]> {
-  const client = new QuorateClient({
+  const client = connect({
     endpoints: [...target.endpoints],
     timeoutMs: Math.min(timeoutMs, STATUS_TIMEOUT_MS),
     clientName: "quorate-status",

@@ -1,4 +1,5 @@
-import { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/wire/client";
+import { connect } from "../connect.ts";
 import type { DashInput } from "./store.ts";
 import { NodeStreams } from "./stream.ts";
 
@@ -17,7 +18,7 @@ export function nowMs(): number {
 }
 
 export function watchingClient(endpoints: readonly string[]): QuorateClient {
-  return new QuorateClient({
+  return connect({
     endpoints: [...endpoints],
     timeoutMs: CONNECT_TIMEOUT_MS,
     clientName: "quorate-dash",

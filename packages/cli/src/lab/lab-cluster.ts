@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { AimedFault, DescribedEntry, Gate, NodeId, NodeStatus } from "@quorate/wire";
 import { FAULTS_TTL_MAX_MS } from "@quorate/wire";
-import { QuorateClient, RequestError } from "@quorate/wire/client";
+import { type QuorateClient, RequestError } from "@quorate/wire/client";
 
+import { connect } from "../connect.ts";
 import { CommandError } from "../shell/errors.ts";
 import { cutsBetween, rulesAt } from "../cluster/line-cuts.ts";
 import type { Cast, Daemons } from "./daemons.ts";
@@ -56,7 +57,7 @@ export class LabCluster {
 
   /** A new client that begins at `id`. */
   client(id: NodeId, sessions = true): QuorateClient {
-    const client = new QuorateClient({
+    const client = connect({
       endpoints: [this.daemons.addressOf(id)],
       timeoutMs: PATIENCE_MS,
       clientName: "quorate-lab",

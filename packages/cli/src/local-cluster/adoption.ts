@@ -1,8 +1,8 @@
 import { dirname } from "node:path";
 
 import type { NodeId } from "@quorate/wire";
-import { QuorateClient } from "@quorate/wire/client";
 
+import { connect } from "../connect.ts";
 import { greet } from "./greeting.ts";
 import type { LocalCluster, LocalNodeReport } from "./local-cluster.ts";
 import { wasStartedIn } from "./process-folder.ts";
@@ -28,7 +28,7 @@ async function findUnnoted(cluster: LocalCluster, node: LocalNodeReport): Promis
   const target = { address: node.address, clusterId, nodeId: node.id };
   const hello = await greet(target, GREETING_TIMEOUT_MS).catch(() => null);
   if (hello === null || hello.from !== node.id || hello.clusterId !== clusterId) return null;
-  const client = new QuorateClient({ endpoints: [node.address], timeoutMs: GREETING_TIMEOUT_MS });
+  const client = connect({ endpoints: [node.address], timeoutMs: GREETING_TIMEOUT_MS });
   const status = await client.status(node.address).catch(() => null);
   await client.close();
   const observed = status === null ? null : observeProcess(status.pid);

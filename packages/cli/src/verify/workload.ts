@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { QuorateClient } from "@quorate/wire/client";
 import type { Operation } from "@quorate/wire/history";
 
+import { connect } from "../connect.ts";
 import { Acknowledged } from "./acknowledged.ts";
 import { Dice } from "./dice.ts";
 import { KeySpace } from "./key-space.ts";
@@ -103,7 +103,7 @@ export class Workload {
 
   async #work(number: number, dice: Dice, pacer: Pacer): Promise<void> {
     const options = this.#options;
-    const client = new QuorateClient({
+    const client = connect({
       endpoints: dice.shuffle(options.endpoints),
       timeoutMs: options.timeoutMs,
       clientName: `verify-${number}`,

@@ -1,5 +1,6 @@
-import { QuorateClient, RequestError } from "@quorate/wire/client";
+import { type QuorateClient, RequestError } from "@quorate/wire/client";
 
+import { connect } from "../../connect.ts";
 import type { CommandContext, Target } from "../../shell/context.ts";
 import { resolveTarget } from "../../cluster/target.ts";
 
@@ -23,12 +24,11 @@ export async function requestFrom<T>(
   send: (client: QuorateClient) => Promise<T>,
 ): Promise<T> {
   const { timeoutMs } = context.options;
-  const client = new QuorateClient({
+  const client = connect({
     endpoints: [...target.endpoints],
     // Another cluster may have taken the ports of a local one that is stopped.
     ...(target.cluster === null ? {} : { clusterId: target.cluster.file.clusterId }),
     timeoutMs,
-    clientName: "quorate",
   });
   const began = performance.now();
   if (target.cluster === null) warnOfTwoClusters(context, client, target.endpoints);

@@ -1,6 +1,7 @@
 import type { NodeId } from "@quorate/wire";
-import { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/wire/client";
 
+import { connect } from "../../connect.ts";
 import type { ClusterReport } from "../../cluster/cluster-report.ts";
 import { reportCluster } from "../../cluster/cluster-report.ts";
 import type { CommandContext, Target } from "../../shell/context.ts";
@@ -45,10 +46,9 @@ export function clientOf({
   context,
   target,
 }: Pick<AskedCluster, "context" | "target">): QuorateClient {
-  return new QuorateClient({
+  return connect({
     endpoints: [...target.endpoints],
     timeoutMs: Math.min(REQUEST_TIMEOUT_MS, context.options.timeoutMs),
-    clientName: "quorate",
   });
 }
 

@@ -3,9 +3,9 @@ import { copyFileSync, existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 
-import { QuorateClient } from "@quorate/wire/client";
 import { Option } from "commander";
 
+import { connect } from "../../connect.ts";
 import { isSettled } from "../../cluster/cluster-progress.ts";
 import { reportCluster } from "../../cluster/cluster-report.ts";
 import { describeHealth, repairCommands } from "../../cluster/cluster-wording.ts";
@@ -115,7 +115,7 @@ async function openTarget(context: CommandContext, asked: Target): Promise<Opene
   const nodes = members.map(({ id, address }) => ({ id, address }));
   const endpoints = nodes.map(({ address }) => address);
   const watch = new ClusterWatch({ ...asked, endpoints }, STATES_A_SECOND);
-  const client = new QuorateClient({
+  const client = connect({
     endpoints,
     timeoutMs: REQUEST_TIMEOUT_MS,
     clientName: "quorate-verify",

@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeStatus } from "@quorate/wire";
-import { type NodeInspector, QuorateClient, RequestError } from "@quorate/wire/client";
+import { type NodeInspector, type QuorateClient, RequestError } from "@quorate/wire/client";
 
+import { connect } from "../../connect.ts";
 import type { CommandLine } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
@@ -97,7 +98,7 @@ function rowOf({
 async function doctor(context: CommandContext): Promise<number> {
   const { printer, options } = context;
   const { report, target } = await look(context);
-  await using client = new QuorateClient({
+  await using client = connect({
     endpoints: [...target.endpoints],
     timeoutMs: MEASURE_MS + options.timeoutMs,
     clientName: "quorate-doctor",
