@@ -68,7 +68,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/maintenance/cluster-clock.ts",
     find: "const waitingMs = this.#waitingTimeMs();",
     replace: "const waitingMs = null;",
-    test: "packages/node/test/sim/leases.test.ts",
+    test: "packages/node/test/clients/read-write-requests.test.ts",
   },
   {
     rule: "store",
