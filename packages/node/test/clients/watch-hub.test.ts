@@ -222,3 +222,16 @@ test("WatchHub: a slow reader of a large transaction gets it whole, swept or not
     ],
   );
 });
+
+test("WatchHub: without watchers it reads no compacted change, at a stop or in a turn that was scheduled", () => {
+  const watch = new WatchUnderTest();
+  const watcher = watch.watch();
+  assert.ok(watcher !== null);
+  watch.put("k");
+  watch.hub.close(watcher);
+  for (let count = 0; count < 20_000; count++) watch.put("k");
+  watch.compact(20_001);
+  while (watch.store.machine.sweep());
+  assert.doesNotThrow(() => watch.hub.beginStop());
+  assert.doesNotThrow(() => watch.clock.pass(0));
+});

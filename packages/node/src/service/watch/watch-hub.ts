@@ -246,6 +246,8 @@ export class WatchHub {
   }
 
   #handOut(): void {
+    // Without watchers no change is held, and the position may lie in what was compacted.
+    if (this.#watchers.size === 0) return;
     const { changes } = this.#store;
     for (let place = this.#next; place < changes.end; place++) {
       if (!this.#index.mayWatch(this.#store.changedDigestAt(place))) continue;
