@@ -9,7 +9,7 @@ const NOTE = new RegExp(
 );
 const VAGUE = /^(utils?|helpers?|manager|service|common|misc)(\.|-|$)/u;
 /** The one place where the word names a concept of the design. */
-const SERVICE_LAYER = "packages/node/src/service/";
+const SERVICE_LAYER = /^packages\/node\/(?:src|test)\/service\//u;
 const TEXT = /\.(ts|mjs|js|json|jsonc|md|yaml|yml|sh)$/u;
 
 /** Notes to oneself, and files whose name says nothing of their content. */

@@ -57,7 +57,9 @@ export async function collectNames(): Promise<Names> {
       .filter((file) => file === `scripts/${script}.ts` || file.startsWith(`scripts/${script}/`))
       .flatMap((file) => [...readFileSync(file, "utf8").matchAll(SCRIPT_FLAG)])
       .map(([, option, inHelp]) => `--${option ?? inHelp}`);
-  const others = sources.flatMap((file) => /^scripts\/([\w-]+)\.ts$/u.exec(file)?.[1] ?? []);
+  const others = sources.flatMap(
+    (file) => /^scripts\/((?:measure\/)?[\w-]+)\.ts$/u.exec(file)?.[1] ?? [],
+  );
   return {
     program: await commandProgram(),
     scripts: new Map(

@@ -1,5 +1,13 @@
-export type { ClusterId, Incarnation, LogIndex, NodeId, OriginId, RequestId, Term } from "./ids.ts";
-export { isIdentifier } from "./ids.ts";
+export type {
+  ClusterId,
+  Incarnation,
+  LogIndex,
+  NodeId,
+  OriginId,
+  RequestId,
+  Term,
+} from "./protocol/ids.ts";
+export { isIdentifier } from "./protocol/ids.ts";
 export type {
   Configuration,
   EntryId,
@@ -8,11 +16,11 @@ export type {
   LogEntry,
   MemberAddress,
   Origin,
-} from "./log-entry.ts";
-export { configurationOf } from "./log-entry.ts";
-export type * from "./raft-messages.ts";
-export { FRAGMENTS_CAPABILITY } from "./fragment.ts";
-export type { ConnectionRole, Hello, HelloRefusalCode, HelloRefused } from "./hello.ts";
+} from "./protocol/log-entry.ts";
+export { configurationOf } from "./protocol/log-entry.ts";
+export type * from "./protocol/raft-messages.ts";
+export { FRAGMENTS_CAPABILITY } from "./protocol/fragment.ts";
+export type { ConnectionRole, Hello, HelloRefusalCode, HelloRefused } from "./protocol/hello.ts";
 export {
   HELLO_REFUSAL_CODES,
   HISTORY_CAPABILITY,
@@ -21,22 +29,22 @@ export {
   PROTOCOL_VERSION,
   SHARED_ENTRIES_CAPABILITY,
   STORE_CAPABILITY,
-} from "./hello.ts";
-export type { Epoch, HistoryUpdate } from "./history-update.ts";
-export { EPOCHS_MAX } from "./history-update.ts";
-export type * from "./client-messages.ts";
-export type * from "./store.ts";
-export * from "./aimed-fault.ts";
-export { NODE_EVENT_KINDS } from "./node-event.ts";
-export { CONNECTION_REQUEST_ID, REQUEST_ERROR_CODES } from "./requests/error-reply.ts";
-export type { MessageOf, MessageType, WireMessage } from "./wire-message.ts";
-export { decodeBody, encodeFrame, isClientRequest, isRaftMessage } from "./codec/index.ts";
-export { CLIENT_REQUESTS } from "./requests/index.ts";
-export type { Permission } from "./requests/definition.ts";
-export type { ReplyTo, RequestAnsweredBy } from "./requests/index.ts";
-export { decodeConfiguration, encodeConfiguration } from "./codec/configuration.ts";
-export { isLeaseId } from "./codec/records.ts";
-export { decodeTransaction, encodeTransaction } from "./codec/transaction.ts";
+} from "./protocol/hello.ts";
+export type { Epoch, HistoryUpdate } from "./protocol/history-update.ts";
+export { EPOCHS_MAX } from "./protocol/history-update.ts";
+export type * from "./protocol/client-messages.ts";
+export type * from "./protocol/store.ts";
+export * from "./protocol/aimed-fault.ts";
+export { NODE_EVENT_KINDS } from "./protocol/node-event.ts";
+export { CONNECTION_REQUEST_ID, REQUEST_ERROR_CODES } from "./protocol/requests/error-reply.ts";
+export type { MessageOf, MessageType, WireMessage } from "./protocol/wire-message.ts";
+export { decodeBody, encodeFrame, isClientRequest, isRaftMessage } from "./protocol/codec/index.ts";
+export { CLIENT_REQUESTS } from "./protocol/requests/index.ts";
+export type { Permission } from "./protocol/requests/definition.ts";
+export type { ReplyTo, RequestAnsweredBy } from "./protocol/requests/index.ts";
+export { decodeConfiguration, encodeConfiguration } from "./protocol/codec/configuration.ts";
+export { isLeaseId } from "./protocol/codec/records.ts";
+export { decodeTransaction, encodeTransaction } from "./protocol/codec/transaction.ts";
 export {
   checksumOfEnd,
   decodeEntries,
@@ -45,11 +53,11 @@ export {
   encodeEntriesInto,
   EntryWriter,
   visitRecords,
-} from "./codec/entries.ts";
-export { isLasting, LASTING_MIN_BYTES, markLasting } from "./lasting-memory.ts";
-export { FrameDecoder } from "./frame.ts";
-export type { DecodeErrorCode, EncodeErrorCode, FrameErrorCode } from "./errors.ts";
-export { DecodeError, EncodeError, FrameError, QuorateError } from "./errors.ts";
+} from "./protocol/codec/entries.ts";
+export { isLasting, LASTING_MIN_BYTES, markLasting } from "./protocol/lasting-memory.ts";
+export { FrameDecoder } from "./protocol/frame.ts";
+export type { DecodeErrorCode, EncodeErrorCode, FrameErrorCode } from "./protocol/errors.ts";
+export { DecodeError, EncodeError, FrameError, QuorateError } from "./protocol/errors.ts";
 export {
   APPEND_ENTRIES_MAX_BYTES,
   BODY_VALUES_MAX,
@@ -61,7 +69,7 @@ export {
   KEY_MAX_BYTES,
   NESTING_MAX_DEPTH,
   VALUE_MAX_BYTES,
-} from "./limits.ts";
-export { SOFTWARE_VERSION } from "./software-version.ts";
-export { copyShared, unclearedBytes } from "./bytes.ts";
-export { SequenceMap } from "./sequence-map.ts";
+} from "./protocol/limits.ts";
+export { SOFTWARE_VERSION } from "./protocol/software-version.ts";
+export { copyShared, unclearedBytes } from "./protocol/bytes.ts";
+export { SequenceMap } from "./protocol/sequence-map.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import test from "node:test";
 
-import { CODECS } from "../src/codec/index.ts";
+import { CODECS } from "../src/protocol/codec/index.ts";
 import type { WireMessage } from "../src/index.ts";
 import {
   BODY_VALUES_MAX,

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import fc from "fast-check";
 
-import { SequenceMap } from "../src/sequence-map.ts";
+import { SequenceMap } from "../src/protocol/sequence-map.ts";
 
 test("SequenceMap: holds what a Map holds, also where keys want the same place", () => {
   const keys = fc

@@ -8,7 +8,7 @@ test("software version: the code and all packages say the same", () => {
   for (const folder of ["", "packages/wire/", "packages/node/", "packages/cli/"]) {
     const file = new URL(`../../../${folder}package.json`, import.meta.url);
     const { version } = JSON.parse(readFileSync(file, "utf8")) as { readonly version: string };
-    const remedy = `packages/wire/src/software-version.ts has to say what ${folder}package.json says`;
+    const remedy = `packages/wire/src/protocol/software-version.ts has to say what ${folder}package.json says`;
     assert.equal(SOFTWARE_VERSION, version, remedy);
   }
 });

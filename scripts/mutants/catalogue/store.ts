@@ -2,7 +2,7 @@ import type { Mutant } from "../mutant.ts";
 
 const AS_ETCD = "packages/node/test/etcd/store.test.ts";
 const LEASES = "packages/node/test/kv/leases.test.ts";
-const WATCHES = "packages/node/test/clients/watch-hub.test.ts";
+const WATCHES = "packages/node/test/service/watch-hub.test.ts";
 
 /** The store's own rules, which are etcd's: docs/reference/protocol.md has them. */
 export const STORE_MUTANTS: readonly Mutant[] = [
@@ -68,7 +68,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/maintenance/cluster-clock.ts",
     find: "const waitingMs = this.#waitingTimeMs();",
     replace: "const waitingMs = null;",
-    test: "packages/node/test/clients/read-write-requests.test.ts",
+    test: "packages/node/test/service/read-write-requests.test.ts",
   },
   {
     rule: "store",
@@ -100,7 +100,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "packages/node/src/service/gathered-changes.ts",
     find: "const result = results[at];",
     replace: "const result = results[0];",
-    test: "packages/node/test/clients/gathered-changes.test.ts",
+    test: "packages/node/test/service/gathered-changes.test.ts",
   },
   {
     rule: "store",

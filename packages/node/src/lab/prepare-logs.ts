@@ -1,7 +1,7 @@
 import type { LogIndex, NodeId, Term } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import { bootstrapDirectory, openStorage } from "../storage/index.ts";
-import { preparedEntry } from "../testing/stepped/cluster-start.ts";
+import { preparedEntry } from "../sim/stepped/cluster-start.ts";
 
 /** A cluster as a figure of the paper draws it. */
 export interface PreparedLogs {

@@ -6,10 +6,10 @@ import {
   WithoutCommitRule,
   WithoutJointConsensus,
   WithoutPreVote,
-} from "../testing/broken/missing-rules.ts";
-import type { ClusterStart } from "../testing/stepped/cluster-start.ts";
-import { Cluster } from "../testing/stepped/cluster.ts";
-import { TICKS } from "../testing/stepped/inputs.ts";
+} from "../sim/broken/missing-rules.ts";
+import type { ClusterStart } from "../sim/stepped/cluster-start.ts";
+import { Cluster } from "../sim/stepped/cluster.ts";
+import { TICKS } from "../sim/stepped/inputs.ts";
 
 /** All nodes at one moment. The command tells the story of it, and judges. */
 type Scene = (Pick<NodeStatus, "nodeId" | "role" | "currentTerm" | "leaderId" | "commitIndex"> & {

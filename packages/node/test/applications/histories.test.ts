@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { Deployment } from "../../src/testing/applications/deployment.ts";
+import { Deployment } from "../../src/sim/applications/deployment.ts";
 import { sceneTest } from "./scene.ts";
 
 const HISTORY_CHANGED = { code: "historyChanged" };

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { checkBusyHolder } from "../../src/testing/applications/busy-holder.ts";
+import { checkBusyHolder } from "../../src/sim/applications/busy-holder.ts";
 import { sceneTest } from "./scene.ts";
 
 for (const round of [1, 2, 3]) {

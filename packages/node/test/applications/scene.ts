@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { QuorateClientOptions } from "@quorate/wire/client";
-import type { DeploymentOptions } from "../../src/testing/applications/deployment.ts";
-import { Deployment } from "../../src/testing/applications/deployment.ts";
-import { Stage } from "../../src/testing/applications/stage.ts";
-import { alone } from "../../src/testing/campaign/guarded-run.ts";
-import { SimProgram } from "../../src/testing/clients/sim-program.ts";
-import { SeededRandom } from "../../src/testing/machine/seeded-random.ts";
+import type { DeploymentOptions } from "../../src/sim/applications/deployment.ts";
+import { Deployment } from "../../src/sim/applications/deployment.ts";
+import { Stage } from "../../src/sim/applications/stage.ts";
+import { alone } from "../../src/sim/campaign/guarded-run.ts";
+import { SimProgram } from "../../src/sim/clients/sim-program.ts";
+import { SeededRandom } from "../../src/sim/machine/seeded-random.ts";
 
 /** Real nodes and real clients in simulated time, steered by a test. */
 export class Scene extends Stage {

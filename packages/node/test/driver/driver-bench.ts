@@ -11,7 +11,7 @@ import type { PersistBatch } from "../../src/raft/index.ts";
 import { RAFT_DEFAULTS } from "../../src/raft/index.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
 import { RaftDriver } from "../../src/driver/raft-driver.ts";
-import { SimSnapshotFiles, SimSnapshotStore } from "../../src/testing/disk/sim-snapshot-store.ts";
+import { SimSnapshotFiles, SimSnapshotStore } from "../../src/sim/disk/sim-snapshot-store.ts";
 
 export const TICK_MS = 10;
 

@@ -9,7 +9,7 @@ import type { PersistBatch, RaftConfig, RecoveredState } from "../../src/raft/in
 import { RAFT_DEFAULTS } from "../../src/raft/index.ts";
 import type { DriverObserver } from "../../src/driver/driver-outcomes.ts";
 import { RaftDriver } from "../../src/driver/raft-driver.ts";
-import { SimSnapshotFiles, SimSnapshotStore } from "../../src/testing/disk/sim-snapshot-store.ts";
+import { SimSnapshotFiles, SimSnapshotStore } from "../../src/sim/disk/sim-snapshot-store.ts";
 
 const TICK_MS = 10;
 

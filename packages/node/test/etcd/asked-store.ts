@@ -1,10 +1,10 @@
 import type { LeaseId, RequestErrorCode } from "@quorate/wire";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
-import { plain } from "../../src/testing/checkers/store-checker.ts";
-import type { ByteText } from "../../src/testing/store/model-store.ts";
-import type { ModelTransactionAnswer } from "../../src/testing/store/model-transaction.ts";
-import type { ModelEvent } from "../../src/testing/store/store-model.ts";
-import { StoreModel } from "../../src/testing/store/store-model.ts";
+import { plain } from "../../src/sim/checkers/store-checker.ts";
+import type { ByteText } from "../../src/sim/store/model-store.ts";
+import type { ModelTransactionAnswer } from "../../src/sim/store/model-transaction.ts";
+import type { ModelEvent } from "../../src/sim/store/store-model.ts";
+import { StoreModel } from "../../src/sim/store/store-model.ts";
 import { StoreUnderTest } from "../kv/store-under-test.ts";
 
 /** What a command came to. */

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import type { Operation } from "@quorate/wire";
 import { QuorateClient, RequestError } from "@quorate/wire/client";
-import { plain } from "../../src/testing/checkers/store-checker.ts";
-import { textOf } from "../../src/testing/store/model-store.ts";
-import type { ModelTransactionAnswer } from "../../src/testing/store/model-transaction.ts";
+import { plain } from "../../src/sim/checkers/store-checker.ts";
+import { textOf } from "../../src/sim/store/model-store.ts";
+import type { ModelTransactionAnswer } from "../../src/sim/store/model-transaction.ts";
 import { DirectSender } from "../system/twice-sender.ts";
 import { branchesOf, keysOf, selectOptionsOf } from "./client-arguments.ts";
 import type { EtcdOperation } from "./operations.ts";

@@ -1,6 +1,6 @@
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
-import { isIn } from "../../src/testing/store/model-store.ts";
-import type { ModelTransactionAnswer } from "../../src/testing/store/model-transaction.ts";
+import { isIn } from "../../src/sim/store/model-store.ts";
+import type { ModelTransactionAnswer } from "../../src/sim/store/model-transaction.ts";
 import type { AskedAnswer, AskedStore } from "./asked-store.ts";
 import type {
   EtcdAnswer,

@@ -9,9 +9,9 @@ import type {
   Transaction,
 } from "@quorate/wire";
 import type { ClientErrorCode } from "@quorate/wire/client";
-import type { ModelRecord } from "../../src/testing/store/model-store.ts";
-import type { ModelTransactionAnswer } from "../../src/testing/store/model-transaction.ts";
-import type { ModelEvent } from "../../src/testing/store/store-model.ts";
+import type { ModelRecord } from "../../src/sim/store/model-store.ts";
+import type { ModelTransactionAnswer } from "../../src/sim/store/model-transaction.ts";
+import type { ModelEvent } from "../../src/sim/store/store-model.ts";
 import type {
   ByteText,
   Compare,

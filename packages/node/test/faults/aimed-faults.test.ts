@@ -4,7 +4,7 @@ import type { AimedFault, Gate, RaftMessage, WeakLink } from "@quorate/wire";
 import { AimedFaults } from "../../src/faults/aimed-faults.ts";
 import type { Clock } from "../../src/ports/clock.ts";
 import type { Storage } from "../../src/ports/storage.ts";
-import { SeededRandom } from "../../src/testing/index.ts";
+import { SeededRandom } from "../../src/sim/index.ts";
 import { LineFaults } from "../../src/transport/line-faults.ts";
 import { appendEntries, appendReply, entry } from "../harness/hand-driven/server-under-test.ts";
 

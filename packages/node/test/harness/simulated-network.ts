@@ -1,12 +1,12 @@
-import { Coverage } from "../../src/testing/campaign/coverage.ts";
-import { PromiseLoop } from "../../src/testing/machine/promise-loop.ts";
-import { SeededRandom } from "../../src/testing/machine/seeded-random.ts";
-import { SimProcess } from "../../src/testing/machine/sim-process.ts";
-import { SimScheduler } from "../../src/testing/machine/sim-scheduler.ts";
-import { Trace } from "../../src/testing/machine/trace.ts";
-import { SimStack } from "../../src/testing/network/sim-stack.ts";
-import { SimStreams } from "../../src/testing/network/sim-streams.ts";
-import { CALM_STREAMS } from "../../src/testing/network/stream-faults.ts";
+import { Coverage } from "../../src/sim/campaign/coverage.ts";
+import { PromiseLoop } from "../../src/sim/machine/promise-loop.ts";
+import { SeededRandom } from "../../src/sim/machine/seeded-random.ts";
+import { SimProcess } from "../../src/sim/machine/sim-process.ts";
+import { SimScheduler } from "../../src/sim/machine/sim-scheduler.ts";
+import { Trace } from "../../src/sim/machine/trace.ts";
+import { SimStack } from "../../src/sim/network/sim-stack.ts";
+import { SimStreams } from "../../src/sim/network/sim-streams.ts";
+import { CALM_STREAMS } from "../../src/sim/network/stream-faults.ts";
 
 /** The simulator's sockets and time without a cluster, for tests of connections. */
 export class SimulatedNetwork {

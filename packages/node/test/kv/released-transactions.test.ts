@@ -5,7 +5,7 @@ import type { KeyRange, Operation, SessionOperation, Transaction } from "@quorat
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import type * as Store from "../../src/kv/kv-state-machine.ts";
-import { SeededRandom } from "../../src/testing/machine/seeded-random.ts";
+import { SeededRandom } from "../../src/sim/machine/seeded-random.ts";
 import { filled, isAbsent, NO_BYTES, put, read, remove, times } from "../limits/operations.ts";
 import { releasedPrograms } from "../released/released-programs.ts";
 import { StoreUnderTest } from "./store-under-test.ts";

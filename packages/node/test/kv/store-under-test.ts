@@ -3,7 +3,7 @@ import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { readAll, restoreInto } from "../../src/testing/store/whole-snapshot.ts";
+import { readAll, restoreInto } from "../../src/sim/store/whole-snapshot.ts";
 
 export { readAll, restoreInto };
 

@@ -9,12 +9,12 @@ import { STORE_LIMITS } from "../../src/kv/store-limits.ts";
 import { RAFT_DEFAULTS } from "../../src/raft/index.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
 import { PIECE_MAX_BYTES } from "../../src/driver/snapshot-transfer.ts";
-import { SimCluster } from "../../src/testing/machine/sim-cluster.ts";
-import type { NetworkFaults } from "../../src/testing/network/sim-network.ts";
-import { CALM_NETWORK } from "../../src/testing/network/sim-network.ts";
-import type { SimNode } from "../../src/testing/machine/sim-node.ts";
-import type { SimulationPlan } from "../../src/testing/campaign/simulation-plan.ts";
-import { drawPlan, FAULTS, nodeNames } from "../../src/testing/campaign/simulation-plan.ts";
+import { SimCluster } from "../../src/sim/machine/sim-cluster.ts";
+import type { NetworkFaults } from "../../src/sim/network/sim-network.ts";
+import { CALM_NETWORK } from "../../src/sim/network/sim-network.ts";
+import type { SimNode } from "../../src/sim/machine/sim-node.ts";
+import type { SimulationPlan } from "../../src/sim/campaign/simulation-plan.ts";
+import { drawPlan, FAULTS, nodeNames } from "../../src/sim/campaign/simulation-plan.ts";
 import { RpcMeter } from "./rpc-meter.ts";
 
 /** "The tester generously allows solutions to complete elections in one second." */

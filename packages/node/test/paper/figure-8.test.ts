@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Term } from "@quorate/wire";
-import type { Posted } from "../../src/testing/stepped/cluster.ts";
-import { Cluster } from "../../src/testing/stepped/cluster.ts";
+import type { Posted } from "../../src/sim/stepped/cluster.ts";
+import { Cluster } from "../../src/sim/stepped/cluster.ts";
 
 const hasEntryOf = ({ message }: Posted, term: Term): boolean =>
   message.type === "AppendEntries" && message.entries.some((entry) => entry.term === term);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster } from "../../src/testing/stepped/cluster.ts";
+import { Cluster } from "../../src/sim/stepped/cluster.ts";
 import {
   appendEntries,
   appendReply,

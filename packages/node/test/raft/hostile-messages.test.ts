@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { LogEntry, RaftMessage } from "@quorate/wire";
 import fc from "fast-check";
 import { checkState, InvariantError } from "../../src/raft/index.ts";
-import { Cluster } from "../../src/testing/stepped/cluster.ts";
+import { Cluster } from "../../src/sim/stepped/cluster.ts";
 import { entry, ServerUnderTest, TICKS } from "../harness/hand-driven/server-under-test.ts";
 
 const nodeId = fc.constantFrom("n1", "n2", "n3", "stranger");

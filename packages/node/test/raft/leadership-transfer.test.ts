@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { NodeId } from "@quorate/wire";
-import { Cluster } from "../../src/testing/stepped/cluster.ts";
+import { Cluster } from "../../src/sim/stepped/cluster.ts";
 import {
   appendEntries,
   appendReply,

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { decodeConfiguration } from "@quorate/wire";
 import type { LogIndex, NodeId } from "@quorate/wire";
 import type { ChangeResult } from "../../src/raft/index.ts";
-import { Cluster } from "../../src/testing/stepped/cluster.ts";
+import { Cluster } from "../../src/sim/stepped/cluster.ts";
 import {
   appendEntries,
   appendReply,

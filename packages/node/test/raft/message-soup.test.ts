@@ -3,8 +3,8 @@ import { test } from "node:test";
 import type { LogIndex, NodeId } from "@quorate/wire";
 import fc from "fast-check";
 import { allMembers } from "../../src/raft/index.ts";
-import type { Read } from "../../src/testing/stepped/cluster.ts";
-import { Cluster } from "../../src/testing/stepped/cluster.ts";
+import type { Read } from "../../src/sim/stepped/cluster.ts";
+import { Cluster } from "../../src/sim/stepped/cluster.ts";
 import { command, TICKS } from "../harness/hand-driven/server-under-test.ts";
 
 type Kind =

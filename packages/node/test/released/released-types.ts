@@ -41,7 +41,7 @@ const GROWING: readonly string[] = [
 const ERROR_CODES = {
   name: "REQUEST_ERROR_CODES",
   released: "wire/src/client-messages.ts",
-  today: "wire/src/requests/error-reply.ts",
+  today: "wire/src/protocol/requests/error-reply.ts",
 };
 
 const CLIENT_CODES = "wire/src/client/request-error.ts";
@@ -94,10 +94,10 @@ function compile(args: readonly string[]): string {
 export function faultsOfReleasedProgram(released: string, scratch: string): string {
   const today = join(scratch, "today");
   const then = join(scratch, "released");
-  declare(join(REPOSITORY, "packages"), today);
-  declare(released, then);
+  declare(join(REPOSITORY, "packages"), today, movedFolder);
+  declare(released, then, (source) => source);
   for (const file of globSync("**/*.d.ts", { cwd: then })) pointToToday(then, today, file);
-  const programs = doorsOf(released).map((door, at) => {
+  const programs = doorsOf(released, (source) => source).map((door, at) => {
     const program = join(scratch, `program-${at}.ts`);
     writeFileSync(program, useOf(then, door));
     return program;
@@ -105,17 +105,24 @@ export function faultsOfReleasedProgram(released: string, scratch: string): stri
   return compile(["--noEmit", ...programs]);
 }
 
+/** Maps a path of the releases to its folder today. */
+function movedFolder(source: string): string {
+  return source
+    .replace("node/src/testing/", "node/src/sim/")
+    .replace(/^wire\/src\/(?=codec\/|requests\/|(?!index\.)[^/]+$)/u, "wire/src/protocol/");
+}
+
 /** An older release lacks some. */
-function doorsOf(packages: string): string[] {
-  return [...DOORS.values()].filter((source) => existsSync(join(packages, source)));
+function doorsOf(packages: string, locate: (source: string) => string): string[] {
+  return [...DOORS.values()].map(locate).filter((source) => existsSync(join(packages, source)));
 }
 
 /** Every type by its name, and every value as what it was. */
 function useOf(then: string, door: string): string {
   const names = new Set(namesOf(join(then, door)));
   return [
-    `import type { ${[...names].join(", ")} } from "./today/${door}";`,
-    `import * as today from "./today/${door}";`,
+    `import type { ${[...names].join(", ")} } from "./today/${movedFolder(door)}";`,
+    `import * as today from "./today/${movedFolder(door)}";`,
     `import * as released from "./released/${door}";`,
     `export const used: Omit<typeof released, ${TYPE_ONLY}> = today;`,
   ].join("\n");
@@ -137,14 +144,14 @@ function namesOf(source: string): string[] {
 }
 
 /** Writes the declarations of some packages to `target`, as a program uses them. */
-function declare(packages: string, target: string): void {
-  const sources = doorsOf(packages).map((source) => join(packages, source));
+function declare(packages: string, target: string, locate: (source: string) => string): void {
+  const sources = doorsOf(packages, locate).map((source) => join(packages, source));
   const faults = compile([...DECLARE, "--rootDir", packages, "--outDir", target, ...sources]);
   if (faults !== "") throw new Error(faults);
   for (const file of globSync("**/*.d.ts", { cwd: target })) {
     const path = join(target, file);
     const text = readFileSync(path, "utf8").replaceAll(/"@quorate\/\w+(?:\/\w+)?"/gu, (name) =>
-      wayTo(path, join(target, DOORS.get(name.slice(1, -1)) ?? name)),
+      wayTo(path, join(target, locate(DOORS.get(name.slice(1, -1)) ?? name))),
     );
     writeFileSync(path, asUsed(text));
   }
@@ -194,8 +201,8 @@ function withNewClientCodes(text: string, from: string, today: string): string {
 
 /** Where today's file stands that was at `source` in the release: some have moved since. */
 function sourceOf(today: string, source: string): string {
-  const declarations = source.replace(/\.ts$/u, ".d.ts");
-  if (existsSync(join(today, declarations))) return join(today, source);
+  const declarations = movedFolder(source).replace(/\.ts$/u, ".d.ts");
+  if (existsSync(join(today, declarations))) return join(today, movedFolder(source));
   const [moved = declarations] = globSync(`**/${basename(declarations)}`, { cwd: today });
   return join(today, moved.replace(/\.d\.ts$/u, ".ts"));
 }

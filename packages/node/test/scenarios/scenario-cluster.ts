@@ -1,8 +1,8 @@
 import type { LogEntry, NodeId, RaftMessage } from "@quorate/wire";
 import { decodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
-import type { Posted } from "../../src/testing/stepped/cluster.ts";
-import { Cluster } from "../../src/testing/stepped/cluster.ts";
+import type { Posted } from "../../src/sim/stepped/cluster.ts";
+import { Cluster } from "../../src/sim/stepped/cluster.ts";
 import { TICKS } from "../harness/hand-driven/server-under-test.ts";
 import { messageText } from "./message-text.ts";
 import { diskText, serverText } from "./server-text.ts";

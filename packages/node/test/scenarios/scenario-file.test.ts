@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { InvariantViolation } from "../../src/testing/checkers/invariant-violation.ts";
-import { Cluster } from "../../src/testing/stepped/cluster.ts";
+import { InvariantViolation } from "../../src/sim/checkers/invariant-violation.ts";
+import { Cluster } from "../../src/sim/stepped/cluster.ts";
 import { appendReply } from "../harness/hand-driven/server-under-test.ts";
 import { ScenarioRun } from "./scenario-commands.ts";
 import { formatScenario, parseScenario } from "./scenario-file.ts";

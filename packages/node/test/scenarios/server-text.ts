@@ -1,6 +1,6 @@
 import type { EntryId, LogEntry, LogIndex } from "@quorate/wire";
 import type { RaftCore, RaftView } from "../../src/raft/index.ts";
-import type { SimDisk } from "../../src/testing/disk/sim-disk.ts";
+import type { SimDisk } from "../../src/sim/disk/sim-disk.ts";
 import { configurationText } from "./message-text.ts";
 
 /** Equal terms in a row from here on are told as `term x count`. */

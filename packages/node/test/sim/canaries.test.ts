@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blindSpots, CANARIES } from "@quorate/node/testing";
-import { ElectionLedger } from "../../src/testing/checkers/election-ledger.ts";
-import { Coverage } from "../../src/testing/campaign/coverage.ts";
+import { ElectionLedger } from "../../src/sim/checkers/election-ledger.ts";
+import { Coverage } from "../../src/sim/campaign/coverage.ts";
 
 const isLong = process.env["QUORATE_LONG_TESTS"] === "1";
 /**

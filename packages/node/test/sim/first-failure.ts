@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import type { Invariant, NodeParts, SimulationFailure } from "@quorate/node/testing";
 import { SeededRandom, simulate } from "@quorate/node/testing";
-import type { Fabric, SimulationPlan } from "../../src/testing/campaign/simulation-plan.ts";
-import { drawPlan } from "../../src/testing/campaign/simulation-plan.ts";
+import type { Fabric, SimulationPlan } from "../../src/sim/campaign/simulation-plan.ts";
+import { drawPlan } from "../../src/sim/campaign/simulation-plan.ts";
 
 /** A bug must show itself within so many seeds. */
 const SEEDS = 100;

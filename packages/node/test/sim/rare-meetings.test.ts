@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { CoverageMark, PlanOverrides } from "@quorate/node/testing";
 import { describeFailure } from "@quorate/node/testing";
-import { planOf, simulate } from "../../src/testing/campaign/simulation.ts";
-import type { SimulationPlan } from "../../src/testing/campaign/simulation-plan.ts";
-import { FAULTS } from "../../src/testing/campaign/simulation-plan.ts";
+import { planOf, simulate } from "../../src/sim/campaign/simulation.ts";
+import type { SimulationPlan } from "../../src/sim/campaign/simulation-plan.ts";
+import { FAULTS } from "../../src/sim/campaign/simulation-plan.ts";
 
 /** Runs over streams take several times as long as others. */
 const QUIET: PlanOverrides = {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PlanOverrides } from "@quorate/node/testing";
 import { describeFailure } from "@quorate/node/testing";
-import { planOf, simulate } from "../../src/testing/campaign/simulation.ts";
+import { planOf, simulate } from "../../src/sim/campaign/simulation.ts";
 
 const overrides: PlanOverrides = { fabric: "thin", sizes: { nodes: 3 } };
 

@@ -8,8 +8,8 @@ import { encodeEntries } from "@quorate/wire";
 
 import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
 import { StorageLoop } from "../../src/storage/thread/storage-loop.ts";
-import { entriesOf } from "../../src/testing/disk/storage-suite.ts";
-import { SeededRandom } from "../../src/testing/machine/seeded-random.ts";
+import { entriesOf } from "../../src/sim/disk/storage-suite.ts";
+import { SeededRandom } from "../../src/sim/machine/seeded-random.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { bootstrapped } from "./data-place.ts";
 

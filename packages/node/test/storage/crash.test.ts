@@ -12,7 +12,7 @@ import { fileURLToPath } from "node:url";
 import type { LogEntry } from "@quorate/wire";
 
 import { StorageError } from "../../src/storage/index.ts";
-import { assertEntries, entriesOf, persist } from "../../src/testing/disk/storage-suite.ts";
+import { assertEntries, entriesOf, persist } from "../../src/sim/disk/storage-suite.ts";
 import { bootstrapped, crashImage, flipByte, open, walFrames } from "./data-place.ts";
 
 interface StorageProcess {

@@ -14,7 +14,7 @@ import SqliteDatabase from "better-sqlite3";
 import { rowChecksum } from "../../src/storage/log/checksum.ts";
 import { bootstrapDirectory, readLock, StorageError } from "../../src/storage/index.ts";
 import type { StorageErrorCode } from "../../src/storage/index.ts";
-import { entriesOf, persist } from "../../src/testing/disk/storage-suite.ts";
+import { entriesOf, persist } from "../../src/sim/disk/storage-suite.ts";
 import {
   bootstrapOptions,
   bootstrapped,

@@ -12,8 +12,8 @@ import { encodeEntries } from "@quorate/wire";
 import { bootstrapDirectory } from "../../src/storage/index.ts";
 import { LogDatabase } from "../../src/storage/log/log-database.ts";
 import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
-import { writeSnapshot } from "../../src/testing/disk/snapshot-suite.ts";
-import { assertEntries, entriesOf, persist } from "../../src/testing/disk/storage-suite.ts";
+import { writeSnapshot } from "../../src/sim/disk/snapshot-suite.ts";
+import { assertEntries, entriesOf, persist } from "../../src/sim/disk/storage-suite.ts";
 import { bootstrapOptions, open } from "./data-place.ts";
 
 const DISK_MIB = 32;

@@ -6,10 +6,10 @@ import { configurationOf } from "@quorate/wire";
 import { Coverage, SeededRandom, SimDisk, SimProcess, SimScheduler } from "@quorate/node/testing";
 import type { HardState, PersistBatch, SnapshotSwitch } from "../../src/raft/index.ts";
 import { StorageError } from "../../src/storage/index.ts";
-import { CALM_DISK } from "../../src/testing/disk/sim-storage.ts";
-import { makeSimulationFolder } from "../../src/testing/disk/simulation-folder.ts";
-import { SqliteDirectory } from "../../src/testing/disk/sqlite-directory.ts";
-import { SqliteSimStorage } from "../../src/testing/disk/sqlite-sim-storage.ts";
+import { CALM_DISK } from "../../src/sim/disk/sim-storage.ts";
+import { makeSimulationFolder } from "../../src/sim/disk/simulation-folder.ts";
+import { SqliteDirectory } from "../../src/sim/disk/sqlite-directory.ts";
+import { SqliteSimStorage } from "../../src/sim/disk/sqlite-sim-storage.ts";
 
 const RUNS = 25;
 const STEPS = 50;

@@ -11,8 +11,8 @@ import { BLOCK_BYTES, CACHED_BYTES } from "../../src/storage/snapshot/snapshot-a
 import { SnapshotDisk } from "../../src/storage/snapshot/snapshot-disk.ts";
 import { HEADER_BYTES } from "../../src/storage/snapshot/snapshot-file.ts";
 import { FileSnapshotStore } from "../../src/storage/snapshot/snapshot-store.ts";
-import { writeSnapshot } from "../../src/testing/disk/snapshot-suite.ts";
-import { SeededRandom } from "../../src/testing/machine/seeded-random.ts";
+import { writeSnapshot } from "../../src/sim/disk/snapshot-suite.ts";
+import { SeededRandom } from "../../src/sim/machine/seeded-random.ts";
 import { eventually } from "../harness/eventually.ts";
 import { temporaryFolder } from "../harness/temporary-folder.ts";
 

@@ -9,8 +9,8 @@ import { configurationOf } from "@quorate/wire";
 
 import { bootstrapDirectory, StorageError } from "../../src/storage/index.ts";
 import type { SqliteStorage } from "../../src/storage/index.ts";
-import { snapshotStoreContract, writeSnapshot } from "../../src/testing/disk/snapshot-suite.ts";
-import { persist } from "../../src/testing/disk/storage-suite.ts";
+import { snapshotStoreContract, writeSnapshot } from "../../src/sim/disk/snapshot-suite.ts";
+import { persist } from "../../src/sim/disk/storage-suite.ts";
 import { bootstrapOptions, bootstrapped, crashImage, flipByte, open } from "./data-place.ts";
 
 /** Switches to the file of this point, without any log. */

@@ -25,7 +25,7 @@ import {
   persist,
   pointAt,
   storageContract,
-} from "../../src/testing/disk/storage-suite.ts";
+} from "../../src/sim/disk/storage-suite.ts";
 import {
   bootstrapOptions,
   bootstrapped,

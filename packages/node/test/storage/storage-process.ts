@@ -10,7 +10,7 @@ import * as fs from "node:fs";
 
 import { openStorage, StorageError } from "../../src/storage/index.ts";
 import type { SqliteStorage } from "../../src/storage/index.ts";
-import { entriesOf } from "../../src/testing/disk/storage-suite.ts";
+import { entriesOf } from "../../src/sim/disk/storage-suite.ts";
 
 const [directory = "", task = "hold", place = "0"] = process.argv.slice(2);
 let failures = 0;

@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { TraceReplay } from "../../src/lab/replay/trace-replay.ts";
 import { simulateStory } from "../../src/lab/simulated-stories.ts";
 import type { RaftCore } from "../../src/raft/index.ts";
-import { simulate } from "../../src/testing/index.ts";
-import { Cluster } from "../../src/testing/stepped/cluster.ts";
+import { simulate } from "../../src/sim/index.ts";
+import { Cluster } from "../../src/sim/stepped/cluster.ts";
 import { NodeTrace, type TraceLine } from "../../src/trace/node-trace.ts";
 import { scaled } from "../system/scale.ts";
 

@@ -1,4 +1,4 @@
-import type { NodeId } from "../ids.ts";
+import type { NodeId } from "../protocol/ids.ts";
 import type { ConnectionError } from "../net/index.ts";
 import type { AnswerError, Attempt } from "./request-error.ts";
 

@@ -1,6 +1,6 @@
 import { isAnyArrayBuffer } from "node:util/types";
 
-import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "../limits.ts";
+import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "../protocol/limits.ts";
 import { invalidArgument } from "./invalid-argument.ts";
 import { RequestError } from "./request-error.ts";
 

@@ -1,8 +1,8 @@
-import type { ClientReply, ClientRequest } from "../client-messages.ts";
-import type { RequestId } from "../ids.ts";
-import type { ReplyTo } from "../requests/index.ts";
-import { CLIENT_REQUESTS } from "../requests/index.ts";
-import type { MessageOf } from "../wire-message.ts";
+import type { ClientReply, ClientRequest } from "../protocol/client-messages.ts";
+import type { RequestId } from "../protocol/ids.ts";
+import type { ReplyTo } from "../protocol/requests/index.ts";
+import { CLIENT_REQUESTS } from "../protocol/requests/index.ts";
+import type { MessageOf } from "../protocol/wire-message.ts";
 import type { NodeNeed } from "./node-search.ts";
 
 /** One operation of the client, with all attempts that it takes. */

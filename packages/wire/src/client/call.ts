@@ -1,4 +1,4 @@
-import type { ClientReply, ErrorReply, Outcome } from "../client-messages.ts";
+import type { ClientReply, ErrorReply, Outcome } from "../protocol/client-messages.ts";
 import { afterTurns } from "../net/after-turns.ts";
 import { ConnectionError, type StackTimer } from "../net/index.ts";
 import { AttemptLog } from "./attempt-log.ts";

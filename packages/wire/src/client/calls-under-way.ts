@@ -1,5 +1,5 @@
 import type { NetworkStack, StackTimer } from "../net/index.ts";
-import { SequenceMap } from "../sequence-map.ts";
+import { SequenceMap } from "../protocol/sequence-map.ts";
 import { afterLong } from "./long-timer.ts";
 import type { RequestError } from "./request-error.ts";
 

@@ -1,6 +1,6 @@
-import type { LinkFault, MembersChange } from "../client-messages.ts";
-import { isIdentifier, type NodeId } from "../ids.ts";
-import { FAULTS_TTL_MAX_MS } from "../limits.ts";
+import type { LinkFault, MembersChange } from "../protocol/client-messages.ts";
+import { isIdentifier, type NodeId } from "../protocol/ids.ts";
+import { FAULTS_TTL_MAX_MS } from "../protocol/limits.ts";
 import { endpointArgument } from "./endpoint-argument.ts";
 import { invalidArgument } from "./invalid-argument.ts";
 

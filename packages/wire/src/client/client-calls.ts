@@ -1,4 +1,4 @@
-import type { SessionOperation, SessionReply } from "../client-messages.ts";
+import type { SessionOperation, SessionReply } from "../protocol/client-messages.ts";
 import { type AskedCall, Call, type CallContext, type CallOwner } from "./call.ts";
 import { type CallRequest, callRequest } from "./call-request.ts";
 import { invalidArgument } from "./invalid-argument.ts";

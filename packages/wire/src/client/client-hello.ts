@@ -1,11 +1,11 @@
-import { FRAGMENTS_CAPABILITY } from "../fragment.ts";
+import { FRAGMENTS_CAPABILITY } from "../protocol/fragment.ts";
 import {
   type Hello,
   HISTORY_CAPABILITY,
   PROTOCOL_VERSION,
   SHARED_ENTRIES_CAPABILITY,
-} from "../hello.ts";
-import { SOFTWARE_VERSION } from "../software-version.ts";
+} from "../protocol/hello.ts";
+import { SOFTWARE_VERSION } from "../protocol/software-version.ts";
 
 const NAME_MAX_UNITS = 64;
 

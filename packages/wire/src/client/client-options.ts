@@ -1,5 +1,5 @@
-import type { KeyValue, ReadConsistency, WritePosition } from "../client-messages.ts";
-import type { LogIndex, NodeId, Term } from "../ids.ts";
+import type { KeyValue, ReadConsistency, WritePosition } from "../protocol/client-messages.ts";
+import type { LogIndex, NodeId, Term } from "../protocol/ids.ts";
 import type { StoredRecord } from "./store/stored-record.ts";
 
 export interface QuorateClientOptions {

@@ -1,4 +1,4 @@
-export type { NodeStatus } from "../client-messages.ts";
+export type { NodeStatus } from "../protocol/client-messages.ts";
 export type { ClientPlatform } from "./client-platform.ts";
 export type { ByteSource } from "./byte-argument.ts";
 export type {
@@ -13,7 +13,7 @@ export type {
   RequestOptions,
   WriteOptions,
 } from "./client-options.ts";
-export type { LeaseId, Compare, SortOrder, SortTarget } from "../store.ts";
+export type { LeaseId, Compare, SortOrder, SortTarget } from "../protocol/store.ts";
 export type { NodeInspector } from "./node-inspector.ts";
 export { QuorateClient } from "./quorate-client.ts";
 export {

@@ -1,6 +1,6 @@
-import type { MemberStatus, NodeStatus } from "../client-messages.ts";
-import type { Hello } from "../hello.ts";
-import type { ClusterId, LogIndex, NodeId, Term } from "../ids.ts";
+import type { MemberStatus, NodeStatus } from "../protocol/client-messages.ts";
+import type { Hello } from "../protocol/hello.ts";
+import type { ClusterId, LogIndex, NodeId, Term } from "../protocol/ids.ts";
 import { NodeLink, type LinkOptions } from "./node-link.ts";
 import { type Mismatch, mismatch, PinnedHistory } from "./pinned-history.ts";
 

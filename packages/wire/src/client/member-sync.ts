@@ -1,5 +1,5 @@
 import type { NetworkStack, StackTimer } from "../net/index.ts";
-import type { NodeStatus } from "../node-status.ts";
+import type { NodeStatus } from "../protocol/node-status.ts";
 import type { KnownNodes } from "./known-nodes.ts";
 
 /** Far less than it takes to replace every member of a cluster, one after the other. */

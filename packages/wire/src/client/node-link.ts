@@ -1,10 +1,10 @@
-import type { ClientReply, ClientRequest, RequestErrorCode } from "../client-messages.ts";
-import { isClientReply } from "../codec/index.ts";
-import { EncodeError } from "../errors.ts";
-import type { Hello } from "../hello.ts";
-import { HISTORY_CAPABILITY } from "../hello.ts";
-import type { HistoryUpdate } from "../history-update.ts";
-import type { RequestId } from "../ids.ts";
+import type { ClientReply, ClientRequest, RequestErrorCode } from "../protocol/client-messages.ts";
+import { isClientReply } from "../protocol/codec/index.ts";
+import { EncodeError } from "../protocol/errors.ts";
+import type { Hello } from "../protocol/hello.ts";
+import { HISTORY_CAPABILITY } from "../protocol/hello.ts";
+import type { HistoryUpdate } from "../protocol/history-update.ts";
+import type { RequestId } from "../protocol/ids.ts";
 import {
   type Connection,
   ConnectionError,
@@ -13,11 +13,11 @@ import {
   type KeepAliveOptions,
   type NetworkStack,
 } from "../net/index.ts";
-import { CONNECTION_REQUEST_ID } from "../requests/error-reply.ts";
-import { CLIENT_REQUESTS } from "../requests/index.ts";
-import { SequenceMap } from "../sequence-map.ts";
-import type { Transaction } from "../store.ts";
-import type { WireMessage } from "../wire-message.ts";
+import { CONNECTION_REQUEST_ID } from "../protocol/requests/error-reply.ts";
+import { CLIENT_REQUESTS } from "../protocol/requests/index.ts";
+import { SequenceMap } from "../protocol/sequence-map.ts";
+import type { Transaction } from "../protocol/store.ts";
+import type { WireMessage } from "../protocol/wire-message.ts";
 import type { Mismatch } from "./pinned-history.ts";
 
 /**

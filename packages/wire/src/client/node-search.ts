@@ -1,4 +1,4 @@
-import type { NodeStatus, StatusRequest } from "../client-messages.ts";
+import type { NodeStatus, StatusRequest } from "../protocol/client-messages.ts";
 import { ConnectionError, type StackTimer } from "../net/index.ts";
 import { AttemptLog } from "./attempt-log.ts";
 import type { ClientPlatform } from "./client-platform.ts";

@@ -1,4 +1,4 @@
-import type { ReadConsistency } from "../client-messages.ts";
+import type { ReadConsistency } from "../protocol/client-messages.ts";
 import { invalidArgument } from "./invalid-argument.ts";
 
 /** What limits one request, in full. */

@@ -1,6 +1,6 @@
-import type { Hello, HelloRefused } from "../hello.ts";
-import { type Epoch, EPOCHS_MAX } from "../history-update.ts";
-import type { ClusterId, NodeId, OriginId } from "../ids.ts";
+import type { Hello, HelloRefused } from "../protocol/hello.ts";
+import { type Epoch, EPOCHS_MAX } from "../protocol/history-update.ts";
+import type { ClusterId, NodeId, OriginId } from "../protocol/ids.ts";
 
 /** Why a node does not belong to a client's history. */
 export interface Mismatch {

@@ -1,6 +1,11 @@
-import type { LinkFault, MembersChange, MemberStatus, NodeStatus } from "../client-messages.ts";
-import type { LogIndex, NodeId } from "../ids.ts";
-import type { LeaseId } from "../store.ts";
+import type {
+  LinkFault,
+  MembersChange,
+  MemberStatus,
+  NodeStatus,
+} from "../protocol/client-messages.ts";
+import type { LogIndex, NodeId } from "../protocol/ids.ts";
+import type { LeaseId } from "../protocol/store.ts";
 import type { ByteSource } from "./byte-argument.ts";
 import { type CallRequest, callRequest } from "./call-request.ts";
 import {

@@ -1,4 +1,4 @@
-import type { RequestErrorCode } from "../client-messages.ts";
+import type { RequestErrorCode } from "../protocol/client-messages.ts";
 
 /** Refusals that every node would repeat, at any time. */
 export const FINAL_CODES: ReadonlySet<RequestErrorCode> = new Set([

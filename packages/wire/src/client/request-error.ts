@@ -1,6 +1,6 @@
-import type { ErrorReply, Outcome, RequestErrorCode } from "../client-messages.ts";
-import { QuorateError } from "../errors.ts";
-import type { NodeId } from "../ids.ts";
+import type { ErrorReply, Outcome, RequestErrorCode } from "../protocol/client-messages.ts";
+import { QuorateError } from "../protocol/errors.ts";
+import type { NodeId } from "../protocol/ids.ts";
 import type { ConnectionError } from "../net/index.ts";
 
 /** A node answered a request with a refusal. */

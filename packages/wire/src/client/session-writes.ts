@@ -1,4 +1,4 @@
-import type { SessionOperation } from "../client-messages.ts";
+import type { SessionOperation } from "../protocol/client-messages.ts";
 import type { NetworkStack } from "../net/index.ts";
 import type { CallOwner } from "./call.ts";
 import type { RequestLimits } from "./options-argument.ts";

@@ -1,4 +1,4 @@
-import type { SessionOperation } from "../client-messages.ts";
+import type { SessionOperation } from "../protocol/client-messages.ts";
 import type { NetworkStack, StackTimer } from "../net/index.ts";
 import { afterLong, atDeadline } from "./long-timer.ts";
 import type { RequestLimits } from "./options-argument.ts";

@@ -1,5 +1,10 @@
-import type { ClientReply, NodeEvent, NodeStatus, SubscribeRequest } from "../client-messages.ts";
-import { isIdentifier } from "../ids.ts";
+import type {
+  ClientReply,
+  NodeEvent,
+  NodeStatus,
+  SubscribeRequest,
+} from "../protocol/client-messages.ts";
+import { isIdentifier } from "../protocol/ids.ts";
 import { ConnectionError } from "../net/index.ts";
 import type { ClientCalls, ClientPart } from "./client-calls.ts";
 import { invalidArgument } from "./invalid-argument.ts";

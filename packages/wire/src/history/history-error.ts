@@ -1,4 +1,4 @@
-import { QuorateError } from "../errors.ts";
+import { QuorateError } from "../protocol/errors.ts";
 
 /**
  * - `notJson`: the line is no JSON object.

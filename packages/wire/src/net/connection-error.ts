@@ -1,5 +1,5 @@
-import type { HelloRefused } from "../hello.ts";
-import { QuorateError } from "../errors.ts";
+import type { HelloRefused } from "../protocol/hello.ts";
+import { QuorateError } from "../protocol/errors.ts";
 
 export const CONNECTION_ERROR_KINDS = [
   "refused",

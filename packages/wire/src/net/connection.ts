@@ -1,10 +1,10 @@
-import { decodeBody, encodeFrame, encodeFrameParts } from "../codec/index.ts";
-import { type Fragment, FRAGMENTS_CAPABILITY } from "../fragment.ts";
-import { FrameDecoder } from "../frame.ts";
-import type { Hello } from "../hello.ts";
-import { FRAME_BODY_MAX_BYTES } from "../limits.ts";
-import type { Ping, Pong } from "../ping.ts";
-import type { WireMessage } from "../wire-message.ts";
+import { decodeBody, encodeFrame, encodeFrameParts } from "../protocol/codec/index.ts";
+import { type Fragment, FRAGMENTS_CAPABILITY } from "../protocol/fragment.ts";
+import { FrameDecoder } from "../protocol/frame.ts";
+import type { Hello } from "../protocol/hello.ts";
+import { FRAME_BODY_MAX_BYTES } from "../protocol/limits.ts";
+import type { Ping, Pong } from "../protocol/ping.ts";
+import type { WireMessage } from "../protocol/wire-message.ts";
 import { ConnectionError } from "./connection-error.ts";
 import type { FramedSocket } from "./framed-socket.ts";
 import { KeepAlive, type KeepAliveOptions } from "./keep-alive.ts";

@@ -1,8 +1,8 @@
 import { isIP } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 
-import { decodeBody, encodeFrame } from "../codec/index.ts";
-import { type Hello, PROTOCOL_VERSION } from "../hello.ts";
+import { decodeBody, encodeFrame } from "../protocol/codec/index.ts";
+import { type Hello, PROTOCOL_VERSION } from "../protocol/hello.ts";
 import { type Address, parseAddress } from "./address.ts";
 import { afterTurns } from "./after-turns.ts";
 import { ConnectionError } from "./connection-error.ts";

@@ -1,6 +1,6 @@
-import { DecodeError, FrameError } from "../errors.ts";
-import { FrameDecoder } from "../frame.ts";
-import { FRAME_BODY_MAX_BYTES, HELLO_BODY_MAX_BYTES } from "../limits.ts";
+import { DecodeError, FrameError } from "../protocol/errors.ts";
+import { FrameDecoder } from "../protocol/frame.ts";
+import { FRAME_BODY_MAX_BYTES, HELLO_BODY_MAX_BYTES } from "../protocol/limits.ts";
 import { BusyPoll } from "./busy-poll.ts";
 import { ConnectionError, connectionErrorFrom } from "./connection-error.ts";
 import type { ByteStream, NetworkStack, StackTimer } from "./network-stack.ts";

@@ -1,5 +1,5 @@
-import { decodeBody, encodeFrame } from "../codec/index.ts";
-import { type Hello, type HelloRefused, PROTOCOL_VERSION } from "../hello.ts";
+import { decodeBody, encodeFrame } from "../protocol/codec/index.ts";
+import { type Hello, type HelloRefused, PROTOCOL_VERSION } from "../protocol/hello.ts";
 import { formatAddress } from "./address.ts";
 import { ConnectionError } from "./connection-error.ts";
 import { FramedSocket } from "./framed-socket.ts";

@@ -1,6 +1,6 @@
 import type { TlsOptions } from "node:tls";
 
-import type { Hello, HelloRefused } from "../hello.ts";
+import type { Hello, HelloRefused } from "../protocol/hello.ts";
 import { type ConnectionError, connectionErrorFrom } from "./connection-error.ts";
 import { Connection, type ConnectionHandlers, type ConnectionSettings } from "./connection.ts";
 import { type FramedSocket, QUEUE_MAX_BYTES } from "./framed-socket.ts";

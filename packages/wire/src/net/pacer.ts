@@ -1,7 +1,7 @@
-import type { TakePart } from "../codec/body-writer.ts";
-import { encodeFrameParts } from "../codec/index.ts";
-import { FRAME_PREFIX_BYTES } from "../limits.ts";
-import type { Pong } from "../ping.ts";
+import type { TakePart } from "../protocol/codec/body-writer.ts";
+import { encodeFrameParts } from "../protocol/codec/index.ts";
+import { FRAME_PREFIX_BYTES } from "../protocol/limits.ts";
+import type { Pong } from "../protocol/ping.ts";
 import { LoopStalls } from "./loop-stalls.ts";
 import type { NetworkStack } from "./network-stack.ts";
 import { OutgoingFrames } from "./outgoing-frames.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { recordsOf } from "../../src/codec/entries-memo.ts";
+import { recordsOf } from "../../src/protocol/codec/entries-memo.ts";
 import type { AppendEntries, LogEntry } from "../../src/index.ts";
 import { decodeBody, encodeEntries, encodeFrame } from "../../src/index.ts";
 

@@ -1,5 +1,5 @@
-import { encodeFrameParts } from "../../src/codec/index.ts";
-import type { WireMessage } from "../../src/wire-message.ts";
+import { encodeFrameParts } from "../../src/protocol/codec/index.ts";
+import type { WireMessage } from "../../src/protocol/wire-message.ts";
 
 /** What `encodeFrameParts` gives; a part that is given whole is the same object. */
 export function partsOf(message: WireMessage): Uint8Array[] {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { decodeBody, encodeFrame } from "../../src/codec/index.ts";
+import { decodeBody, encodeFrame } from "../../src/protocol/codec/index.ts";
 import { partsOf } from "./frame-parts.ts";
 
 for (const sizes of [[8192], [8193], [70_000, 0, 3], [0, 1_000_000]]) {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeFrame } from "../../src/codec/index.ts";
+import { encodeFrame } from "../../src/protocol/codec/index.ts";
 import { systemStack } from "../../src/net/system-stack.ts";
 import { looseSocket } from "./loose-socket.ts";
 

@@ -1,12 +1,12 @@
 import type { NodeId, RaftMessage, Term } from "@quorate/wire";
 import { checkState, checkTransition, hasQuorum, isAsUpToDate } from "../../raft/index.ts";
-import { checkPersistedStep } from "../../testing/checkers/steps/commit-rules.ts";
+import { checkPersistedStep } from "../../sim/checkers/steps/commit-rules.ts";
 import {
   checkAppendEntriesStep,
   checkReplyStep,
-} from "../../testing/checkers/steps/replication-rules.ts";
-import { requireRule, type Step, type TermAt } from "../../testing/checkers/steps/step.ts";
-import { checkPreVoteStep } from "../../testing/checkers/steps/vote-rules.ts";
+} from "../../sim/checkers/steps/replication-rules.ts";
+import { requireRule, type Step, type TermAt } from "../../sim/checkers/steps/step.ts";
+import { checkPreVoteStep } from "../../sim/checkers/steps/vote-rules.ts";
 import { messageOf, type Row } from "../../trace/trace-rows.ts";
 import type { CoreReplay } from "./core-replay.ts";
 

@@ -23,9 +23,9 @@ import type {
   RecoveredState,
 } from "../../../src/raft/index.ts";
 import { checkState, checkTransition, RaftCore } from "../../../src/raft/index.ts";
-import { CODEC, targetOf, TICKS } from "../../../src/testing/stepped/inputs.ts";
+import { CODEC, targetOf, TICKS } from "../../../src/sim/stepped/inputs.ts";
 
-export * from "../../../src/testing/stepped/inputs.ts";
+export * from "../../../src/sim/stepped/inputs.ts";
 
 const NO_ENTRY: EntryId = { index: 0, term: 0 };
 

@@ -16,7 +16,7 @@ import type {
   RaftView,
 } from "../../../src/raft/index.ts";
 import { RaftCore } from "../../../src/raft/index.ts";
-import type { SimulationPlan } from "../../../src/testing/campaign/simulation-plan.ts";
+import type { SimulationPlan } from "../../../src/sim/campaign/simulation-plan.ts";
 import { assertCaughtAs, assertIs, firstFailure } from "../first-failure.ts";
 
 /** A core that is right but for what `change` makes of its messages. */

@@ -14,7 +14,7 @@ import { ReadRequests } from "../../../src/service/read-requests.ts";
 import { Subscription } from "../../../src/reports/subscription.ts";
 import { Admission } from "../../../src/transport/peer-admission.ts";
 import { PEER_LINK_DEFAULTS } from "../../../src/transport/tcp-transport.ts";
-import type { SimulationPlan } from "../../../src/testing/campaign/simulation-plan.ts";
+import type { SimulationPlan } from "../../../src/sim/campaign/simulation-plan.ts";
 import { assertIs, firstFailure } from "../first-failure.ts";
 
 const hasOddReads = ({ faults }: SimulationPlan): boolean => faults.has("oddRead");

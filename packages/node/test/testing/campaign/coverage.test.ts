@@ -9,7 +9,7 @@ import {
   simulate,
 } from "@quorate/node/testing";
 import type { CoverageCounts } from "@quorate/node/testing";
-import { RARE_MARKS } from "../../../src/testing/campaign/coverage.ts";
+import { RARE_MARKS } from "../../../src/sim/campaign/coverage.ts";
 
 test("Coverage: what never happened is missing, and nothing else", () => {
   const coverage = new Coverage();

@@ -1,11 +1,7 @@
 import { test } from "node:test";
 import type { AppendEntries, LogEntry } from "@quorate/wire";
 import type { RaftView } from "../../../src/raft/index.ts";
-import {
-  checkMessage,
-  checkUncommitted,
-  checkWindows,
-} from "../../../src/testing/checkers/bounds.ts";
+import { checkMessage, checkUncommitted, checkWindows } from "../../../src/sim/checkers/bounds.ts";
 import { peerOf, viewOf } from "./view-of.ts";
 import { assertViolates } from "./violates.ts";
 

@@ -6,8 +6,8 @@ import { InvariantViolation } from "@quorate/node/testing";
 import type { Invariant } from "@quorate/node/testing";
 import type { HardState, PersistBatch, RaftView } from "../../../src/raft/index.ts";
 import { InvariantError, RAFT_DEFAULTS, RaftCore } from "../../../src/raft/index.ts";
-import { SimDisk } from "../../../src/testing/disk/sim-disk.ts";
-import { Cluster } from "../../../src/testing/stepped/cluster.ts";
+import { SimDisk } from "../../../src/sim/disk/sim-disk.ts";
+import { Cluster } from "../../../src/sim/stepped/cluster.ts";
 import { appendEntries, CODEC } from "../../harness/hand-driven/server-under-test.ts";
 import { entryOf, peerOf, viewOf } from "./view-of.ts";
 

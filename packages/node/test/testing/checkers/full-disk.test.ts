@@ -1,7 +1,7 @@
 import { test } from "node:test";
 import type { EntryKind, LogEntry } from "@quorate/wire";
 import type { RaftView } from "../../../src/raft/index.ts";
-import { FullDisk } from "../../../src/testing/checkers/full-disk.ts";
+import { FullDisk } from "../../../src/sim/checkers/full-disk.ts";
 import { assertViolates } from "./violates.ts";
 import { viewOf } from "./view-of.ts";
 

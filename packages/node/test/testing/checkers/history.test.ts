@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeCommand } from "../../../src/kv/commands/command-codec.ts";
-import type { Operation } from "../../../src/testing/checkers/history.ts";
-import { History } from "../../../src/testing/checkers/history.ts";
+import type { Operation } from "../../../src/sim/checkers/history.ts";
+import { History } from "../../../src/sim/checkers/history.ts";
 import { assertViolates } from "./violates.ts";
 
 const key = Buffer.from("key");

@@ -4,12 +4,12 @@ import type { Configuration, RaftMessage } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import { simulate } from "@quorate/node/testing";
 import { KvStateMachine } from "../../../src/kv/kv-state-machine.ts";
-import { checkStamp } from "../../../src/testing/checkers/cluster-time.ts";
+import { checkStamp } from "../../../src/sim/checkers/cluster-time.ts";
 import {
   checkLeaseRead,
   checkLoyalQuorum,
   LeaseWatch,
-} from "../../../src/testing/checkers/lease-watch.ts";
+} from "../../../src/sim/checkers/lease-watch.ts";
 import { viewOf } from "./view-of.ts";
 import { assertViolates } from "./violates.ts";
 

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogEntry } from "@quorate/wire";
-import { chainHash, EMPTY_CHAIN } from "../../../src/testing/checkers/chain-hash.ts";
-import { CommittedLedger } from "../../../src/testing/checkers/committed-ledger.ts";
-import { ElectionLedger } from "../../../src/testing/checkers/election-ledger.ts";
-import { LogMatching } from "../../../src/testing/checkers/log-matching.ts";
-import { VoteLedger } from "../../../src/testing/checkers/vote-ledger.ts";
+import { chainHash, EMPTY_CHAIN } from "../../../src/sim/checkers/chain-hash.ts";
+import { CommittedLedger } from "../../../src/sim/checkers/committed-ledger.ts";
+import { ElectionLedger } from "../../../src/sim/checkers/election-ledger.ts";
+import { LogMatching } from "../../../src/sim/checkers/log-matching.ts";
+import { VoteLedger } from "../../../src/sim/checkers/vote-ledger.ts";
 import { entryOf } from "./view-of.ts";
 import { assertViolates } from "./violates.ts";
 

@@ -1,11 +1,11 @@
 import { test } from "node:test";
 import { configurationOf } from "@quorate/wire";
 import type { HardState } from "../../../src/raft/index.ts";
-import { checkCommitQuorum, checkCommitTerm } from "../../../src/testing/checkers/commit-quorum.ts";
-import { checkDurableProgress } from "../../../src/testing/checkers/durable-progress.ts";
-import { checkLeaderAppendOnly } from "../../../src/testing/checkers/leader-append-only.ts";
-import { checkReplicationBelief } from "../../../src/testing/checkers/replication-belief.ts";
-import { checkViewProgress } from "../../../src/testing/checkers/view-progress.ts";
+import { checkCommitQuorum, checkCommitTerm } from "../../../src/sim/checkers/commit-quorum.ts";
+import { checkDurableProgress } from "../../../src/sim/checkers/durable-progress.ts";
+import { checkLeaderAppendOnly } from "../../../src/sim/checkers/leader-append-only.ts";
+import { checkReplicationBelief } from "../../../src/sim/checkers/replication-belief.ts";
+import { checkViewProgress } from "../../../src/sim/checkers/view-progress.ts";
 import { peerOf, viewOf } from "./view-of.ts";
 import { assertViolates } from "./violates.ts";
 

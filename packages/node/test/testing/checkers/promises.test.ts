@@ -1,6 +1,6 @@
 import { test } from "node:test";
 import type { AppendEntriesReply, RequestVote } from "@quorate/wire";
-import { checkOwnVote, checkPromise } from "../../../src/testing/checkers/promises.ts";
+import { checkOwnVote, checkPromise } from "../../../src/sim/checkers/promises.ts";
 import { assertViolates } from "./violates.ts";
 
 const disk = { hardState: { currentTerm: 3, votedFor: "n2", commitIndex: 0 }, lastIndex: 5 };

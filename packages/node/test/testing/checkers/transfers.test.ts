@@ -4,7 +4,7 @@ import {
   checkNoLease,
   checkNoProposals,
   checkTarget,
-} from "../../../src/testing/checkers/transfers.ts";
+} from "../../../src/sim/checkers/transfers.ts";
 import { entryOf, viewOf } from "./view-of.ts";
 import { assertViolates } from "./violates.ts";
 

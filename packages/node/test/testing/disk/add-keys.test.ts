@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { addKeys } from "../../../src/testing/disk/add-keys.ts";
+import { addKeys } from "../../../src/sim/disk/add-keys.ts";
 import { eventually } from "../../harness/eventually.ts";
 import { hasOrigin, leaderOf, localConfigs, startOne } from "../../server/local-servers.ts";
 

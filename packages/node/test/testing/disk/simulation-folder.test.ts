@@ -7,10 +7,10 @@ import { pathToFileURL } from "node:url";
 import {
   makeSimulationFolder,
   removeOwnSimulationFolders,
-} from "../../../src/testing/disk/simulation-folder.ts";
+} from "../../../src/sim/disk/simulation-folder.ts";
 
 const SOURCE = pathToFileURL(
-  join(import.meta.dirname, "../../../src/testing/disk/simulation-folder.ts"),
+  join(import.meta.dirname, "../../../src/sim/disk/simulation-folder.ts"),
 ).href;
 
 test("simulation folders: what a killed process left goes when another one is made", () => {

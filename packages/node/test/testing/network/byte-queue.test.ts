@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ByteQueue } from "../../../src/testing/network/byte-queue.ts";
+import { ByteQueue } from "../../../src/sim/network/byte-queue.ts";
 import { SeededRandom } from "@quorate/node/testing";
 
 test("ByteQueue: gives the bytes in their order, whatever the pieces", () => {

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Coverage, SeededRandom, SimScheduler } from "@quorate/node/testing";
-import type { NetworkFaults } from "../../../src/testing/network/sim-network.ts";
-import { CALM_NETWORK, SimNetwork } from "../../../src/testing/network/sim-network.ts";
-import { Trace } from "../../../src/testing/machine/trace.ts";
+import type { NetworkFaults } from "../../../src/sim/network/sim-network.ts";
+import { CALM_NETWORK, SimNetwork } from "../../../src/sim/network/sim-network.ts";
+import { Trace } from "../../../src/sim/machine/trace.ts";
 
 const MESSAGES = 400;
 

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ByteStream } from "@quorate/wire/net";
 import { Coverage, SeededRandom, SimProcess, SimScheduler } from "@quorate/node/testing";
-import { SimStack } from "../../../src/testing/network/sim-stack.ts";
-import { SimStreams } from "../../../src/testing/network/sim-streams.ts";
-import { CALM_STREAMS } from "../../../src/testing/network/stream-faults.ts";
-import type { StreamFaults } from "../../../src/testing/network/stream-faults.ts";
-import { Trace } from "../../../src/testing/machine/trace.ts";
+import { SimStack } from "../../../src/sim/network/sim-stack.ts";
+import { SimStreams } from "../../../src/sim/network/sim-streams.ts";
+import { CALM_STREAMS } from "../../../src/sim/network/stream-faults.ts";
+import type { StreamFaults } from "../../../src/sim/network/stream-faults.ts";
+import { Trace } from "../../../src/sim/machine/trace.ts";
 
 /** Two machines, one of which listens. */
 class Pair {

@@ -1,5 +1,5 @@
-import type { WatchEvents } from "../../client-messages.ts";
-import type { WatchEvent } from "../../store.ts";
+import type { WatchEvents } from "../../protocol/client-messages.ts";
+import type { WatchEvent } from "../../protocol/store.ts";
 import { storedRecord } from "./stored-record.ts";
 import type { KeyEvent, WatchChange } from "./watch-options.ts";
 

@@ -1,4 +1,4 @@
-import type { Compare, CompareResult, LeaseId } from "../../store.ts";
+import type { Compare, CompareResult, LeaseId } from "../../protocol/store.ts";
 import { type ByteSource, valueArgument } from "../byte-argument.ts";
 import { invalidArgument } from "../invalid-argument.ts";
 import { wholeNumber } from "../options-argument.ts";

@@ -2,7 +2,7 @@
  * A contender for a lock or an election puts the key `name/ID` with its lease ID, as etcd's clients do. No
  * other key below the name is a contender: neither an application's own, nor those of the lock `name/sub`.
  */
-import { KEY_MAX_BYTES } from "../../limits.ts";
+import { KEY_MAX_BYTES } from "../../protocol/limits.ts";
 import type { ByteSource } from "../byte-argument.ts";
 import { keyArgument } from "../byte-argument.ts";
 import type { RequestOptions } from "../client-options.ts";

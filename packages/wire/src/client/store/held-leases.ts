@@ -1,5 +1,5 @@
 import type { StackTimer } from "../../net/index.ts";
-import type { LeaseId } from "../../store.ts";
+import type { LeaseId } from "../../protocol/store.ts";
 import { callRequest } from "../call-request.ts";
 import type { ClientCalls } from "../client-calls.ts";
 import { type ClientLease, leaseLost } from "./lease.ts";

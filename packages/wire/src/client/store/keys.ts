@@ -1,4 +1,4 @@
-import type { KeyRange } from "../../store.ts";
+import type { KeyRange } from "../../protocol/store.ts";
 import { type ByteSource, keyArgument, prefixArgument } from "../byte-argument.ts";
 import { invalidArgument } from "../invalid-argument.ts";
 

@@ -1,5 +1,5 @@
-import { isLeaseId } from "../../codec/records.ts";
-import type { LeaseId } from "../../store.ts";
+import { isLeaseId } from "../../protocol/codec/records.ts";
+import type { LeaseId } from "../../protocol/store.ts";
 import { invalidArgument } from "../invalid-argument.ts";
 
 /** A lease: its id, or whatever has one. */

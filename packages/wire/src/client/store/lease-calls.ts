@@ -1,4 +1,4 @@
-import type { LeaseId } from "../../store.ts";
+import type { LeaseId } from "../../protocol/store.ts";
 import { callRequest } from "../call-request.ts";
 import type { ClientCalls } from "../client-calls.ts";
 import type { RequestOptions } from "../client-options.ts";

@@ -1,4 +1,4 @@
-import type { LeaseId } from "../../store.ts";
+import type { LeaseId } from "../../protocol/store.ts";
 import type { StackTimer } from "../../net/index.ts";
 import { callRequest } from "../call-request.ts";
 import type { ClientCalls, ClientPart } from "../client-calls.ts";

@@ -1,5 +1,5 @@
-import type { RangeReply } from "../../client-messages.ts";
-import type { KeyRecord, RangeSelection, SortTarget } from "../../store.ts";
+import type { RangeReply } from "../../protocol/client-messages.ts";
+import type { KeyRecord, RangeSelection, SortTarget } from "../../protocol/store.ts";
 import type { ClientCalls } from "../client-calls.ts";
 import { limitsLeft } from "../limits-left.ts";
 import type { RequestLimits } from "../options-argument.ts";

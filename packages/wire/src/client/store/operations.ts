@@ -2,7 +2,7 @@
  * The steps of a transaction. They are exported as `op`: `op.put("a", "1")`. Each checks and copies what it
  * is given, and throws a RequestError `invalid` or `tooLarge`.
  */
-import type { KeyRange } from "../../store.ts";
+import type { KeyRange } from "../../protocol/store.ts";
 import { type ByteSource, keyArgument, valueArgument } from "../byte-argument.ts";
 import { invalidArgument } from "../invalid-argument.ts";
 import { PassedOptions } from "../options-argument.ts";

@@ -1,6 +1,6 @@
-import type { ReadConsistency } from "../../client-messages.ts";
-import type { KeyRange, RangeSelection, SortOrder, SortTarget } from "../../store.ts";
-import { SORT_ORDERS, SORT_TARGETS } from "../../store.ts";
+import type { ReadConsistency } from "../../protocol/client-messages.ts";
+import type { KeyRange, RangeSelection, SortOrder, SortTarget } from "../../protocol/store.ts";
+import { SORT_ORDERS, SORT_TARGETS } from "../../protocol/store.ts";
 import type { RequestOptions } from "../client-options.ts";
 import type { KnownNodes } from "../known-nodes.ts";
 import { endpointArgument } from "../endpoint-argument.ts";

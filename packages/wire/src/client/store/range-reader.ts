@@ -1,5 +1,5 @@
-import type { RangeReply } from "../../client-messages.ts";
-import type { RangeSelection } from "../../store.ts";
+import type { RangeReply } from "../../protocol/client-messages.ts";
+import type { RangeSelection } from "../../protocol/store.ts";
 import type { ClientCalls } from "../client-calls.ts";
 import { LoopStream } from "../loop-stream.ts";
 import type { RequestLimits } from "../options-argument.ts";

@@ -1,4 +1,4 @@
-import type { ClientReply } from "../../client-messages.ts";
+import type { ClientReply } from "../../protocol/client-messages.ts";
 import { type ByteSource, keyArgument } from "../byte-argument.ts";
 import type { ClientCalls } from "../client-calls.ts";
 import type { GetOptions, GetResult } from "../client-options.ts";

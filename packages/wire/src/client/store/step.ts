@@ -1,4 +1,4 @@
-import type { Operation, OperationAnswer } from "../../store.ts";
+import type { Operation, OperationAnswer } from "../../protocol/store.ts";
 
 /** One step of a transaction, made by one of the functions of `op`. */
 export class Step<Answer> {

@@ -1,5 +1,5 @@
-import type { KeyValue } from "../../client-messages.ts";
-import type { KeyRecord, LeaseId } from "../../store.ts";
+import type { KeyValue } from "../../protocol/client-messages.ts";
+import type { KeyRecord, LeaseId } from "../../protocol/store.ts";
 import { invalidArgument } from "../invalid-argument.ts";
 
 /** What a key holds, with ways to read it. */

@@ -1,13 +1,13 @@
-import type { WritePosition } from "../../client-messages.ts";
-import { NESTED_MAX, transactionFields } from "../../codec/transaction.ts";
-import { BODY_VALUES_MAX, FRAME_BODY_MAX_BYTES } from "../../limits.ts";
+import type { WritePosition } from "../../protocol/client-messages.ts";
+import { NESTED_MAX, transactionFields } from "../../protocol/codec/transaction.ts";
+import { BODY_VALUES_MAX, FRAME_BODY_MAX_BYTES } from "../../protocol/limits.ts";
 import type {
   Compare,
   Operation,
   OperationAnswer,
   Transaction,
   TransactionAnswer,
-} from "../../store.ts";
+} from "../../protocol/store.ts";
 import { invalidArgument } from "../invalid-argument.ts";
 import { RequestError } from "../request-error.ts";
 import { Step, type Steps } from "./step.ts";

@@ -1,6 +1,6 @@
-import type { ClientReply, RequestErrorCode } from "../../client-messages.ts";
+import type { ClientReply, RequestErrorCode } from "../../protocol/client-messages.ts";
 import { ConnectionError, type StackTimer } from "../../net/index.ts";
-import type { KeyRange } from "../../store.ts";
+import type { KeyRange } from "../../protocol/store.ts";
 import { AttemptLog } from "../attempt-log.ts";
 import type { ClientCalls, ClientPart } from "../client-calls.ts";
 import { atDeadline } from "../long-timer.ts";

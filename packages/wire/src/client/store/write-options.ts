@@ -1,4 +1,4 @@
-import type { WritePosition } from "../../client-messages.ts";
+import type { WritePosition } from "../../protocol/client-messages.ts";
 import type { RequestOptions, WriteOptions } from "../client-options.ts";
 import type { PutChoices } from "./operations.ts";
 import type { StoredRecord } from "./stored-record.ts";

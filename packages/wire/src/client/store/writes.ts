@@ -1,5 +1,5 @@
-import type { ClientReply, WritePosition } from "../../client-messages.ts";
-import type { Compare } from "../../store.ts";
+import type { ClientReply, WritePosition } from "../../protocol/client-messages.ts";
+import type { Compare } from "../../protocol/store.ts";
 import { type ByteSource, keyArgument, valueArgument } from "../byte-argument.ts";
 import { callRequest } from "../call-request.ts";
 import type { ClientCalls } from "../client-calls.ts";

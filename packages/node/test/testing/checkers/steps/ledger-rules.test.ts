@@ -3,18 +3,18 @@ import { test } from "node:test";
 import type { AppendEntriesReply, NodeId } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import type { Output } from "../../../../src/raft/index.ts";
-import { ExpectedAnswers } from "../../../../src/testing/checkers/steps/expected-answers.ts";
-import { ReadRules } from "../../../../src/testing/checkers/steps/read-rules.ts";
-import { RetirementRules } from "../../../../src/testing/checkers/steps/retirement-rules.ts";
+import { ExpectedAnswers } from "../../../../src/sim/checkers/steps/expected-answers.ts";
+import { ReadRules } from "../../../../src/sim/checkers/steps/read-rules.ts";
+import { RetirementRules } from "../../../../src/sim/checkers/steps/retirement-rules.ts";
 import {
   checkReceivedStep,
   checkTakenStep,
   ExpectedPieces,
   expectedPieceReply,
   expectedStoredReply,
-} from "../../../../src/testing/checkers/steps/snapshot-rules.ts";
-import type { Step } from "../../../../src/testing/checkers/steps/step.ts";
-import { TransferRules } from "../../../../src/testing/checkers/steps/transfer-rules.ts";
+} from "../../../../src/sim/checkers/steps/snapshot-rules.ts";
+import type { Step } from "../../../../src/sim/checkers/steps/step.ts";
+import { TransferRules } from "../../../../src/sim/checkers/steps/transfer-rules.ts";
 import { outputOf } from "../../../harness/hand-driven/server-under-test.ts";
 import { entryOf, peerOf, viewOf } from "../view-of.ts";
 import { assertViolates } from "../violates.ts";

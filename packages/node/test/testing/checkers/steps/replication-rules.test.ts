@@ -3,14 +3,14 @@ import { test } from "node:test";
 import type { AppendEntriesReply } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import type { RaftView } from "../../../../src/raft/index.ts";
-import { checkPersistedStep } from "../../../../src/testing/checkers/steps/commit-rules.ts";
+import { checkPersistedStep } from "../../../../src/sim/checkers/steps/commit-rules.ts";
 import {
   checkAppendEntriesStep,
   checkHeard,
   checkPeerDown,
   checkReplyStep,
   expectedReply,
-} from "../../../../src/testing/checkers/steps/replication-rules.ts";
+} from "../../../../src/sim/checkers/steps/replication-rules.ts";
 import { entryOf, peerOf } from "../view-of.ts";
 import { assertViolates } from "../violates.ts";
 import { appendEntries, refusal, stepOf, WORLD } from "./step-of.ts";

@@ -8,7 +8,7 @@ import type {
 import { configurationOf } from "@quorate/wire";
 import type { RaftConfig, RaftView } from "../../../../src/raft/index.ts";
 import { RAFT_DEFAULTS } from "../../../../src/raft/index.ts";
-import type { Step, StepWorld } from "../../../../src/testing/checkers/steps/step.ts";
+import type { Step, StepWorld } from "../../../../src/sim/checkers/steps/step.ts";
 import { viewOf } from "../view-of.ts";
 
 export const CONFIG: RaftConfig = { ...RAFT_DEFAULTS, nodeId: "n1" };

@@ -5,7 +5,7 @@ import { decodeConfiguration, encodeConfiguration, configurationOf } from "@quor
 import { InvariantViolation } from "@quorate/node/testing";
 import type { DeferredEnvelope, Output, RaftConfig, RaftView } from "../../../../src/raft/index.ts";
 import { RAFT_DEFAULTS, RaftCore } from "../../../../src/raft/index.ts";
-import { StepWatch } from "../../../../src/testing/checkers/steps/step-watch.ts";
+import { StepWatch } from "../../../../src/sim/checkers/steps/step-watch.ts";
 import {
   appendEntries,
   appendReply,

@@ -14,7 +14,7 @@ import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { StoreLimits } from "../../src/kv/store-limits.ts";
 import { StoreWatch } from "../../src/reports/store-watch.ts";
 import type { RaftView } from "../../src/raft/index.ts";
-import { SimSnapshotFiles, SimSnapshotStore } from "../../src/testing/disk/sim-snapshot-store.ts";
+import { SimSnapshotFiles, SimSnapshotStore } from "../../src/sim/disk/sim-snapshot-store.ts";
 import { doing, filled, first, keyAt, put as putStep, remove } from "../limits/operations.ts";
 import { readAll, restoreInto } from "../kv/store-under-test.ts";
 import { SimClock } from "../server/sim-clock.ts";

@@ -1,5 +1,5 @@
 /** Measures the dashboard and the way through the tour, in a real terminal. */
-import "./terminal/closed-output.ts";
+import "../terminal/closed-output.ts";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -7,13 +7,13 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { busySecond, driven } from "../packages/cli/test/dash/driven.ts";
-import { Tmux } from "../packages/cli/test/system/tmux.ts";
-import { threadsNs } from "./bench/costs.ts";
-import { printFigure } from "./measure/print.ts";
-import { readOptions } from "./terminal/read-options.ts";
+import { busySecond, driven } from "../../packages/cli/test/dash/driven.ts";
+import { Tmux } from "../../packages/cli/test/system/tmux.ts";
+import { threadsNs } from "../bench/costs.ts";
+import { printFigure } from "./print.ts";
+import { readOptions } from "../terminal/read-options.ts";
 
-const USAGE = `Usage: node --expose-gc --conditions=@quorate/source scripts/measure-dash.ts [options]
+const USAGE = `Usage: node --expose-gc --conditions=@quorate/source scripts/measure/dash.ts [options]
 
   --base-port N  first of five free ports  (default: 7660)
   --help         print this
@@ -21,12 +21,12 @@ const USAGE = `Usage: node --expose-gc --conditions=@quorate/source scripts/meas
 Needs tmux. Prints the time from npm start to the repaired log of the tour, without a key that hurries it; the
 processor time of a dashboard of 120x40 on five nodes under full load; and its heap over a simulated hour.`;
 
-const ROOT = resolve(import.meta.dirname, "..");
+const ROOT = resolve(import.meta.dirname, "../..");
 const PROGRAM = join(ROOT, "bin/quorate.js");
 const PATIENCE_MS = 300_000;
 const PAGE_MS = 10_000;
 
-const { values } = readOptions("scripts/measure-dash.ts", {
+const { values } = readOptions("scripts/measure/dash.ts", {
   options: {
     "base-port": { type: "string", default: "7660" },
     help: { type: "boolean", default: false },

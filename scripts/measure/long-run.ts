@@ -1,21 +1,21 @@
 /** Measures what shows only in time: a quiet cluster, one that is watched, and one under a long load. */
-import "./terminal/closed-output.ts";
+import "../terminal/closed-output.ts";
 import assert from "node:assert/strict";
 import { availableParallelism } from "node:os";
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeStatus } from "@quorate/wire";
 import { QuorateClient } from "@quorate/wire/client";
-import { ClientPool } from "../packages/cli/src/bench/client-pool.ts";
-import type { LoadResult } from "../packages/cli/src/bench/load.ts";
-import { Load } from "../packages/cli/src/bench/load.ts";
-import { costsSince, countCosts, countWakeUps, stolenUs, threadsNs } from "./bench/costs.ts";
-import { percentile } from "./measure/load.ts";
-import { LocalNodes } from "./measure/local-nodes.ts";
-import { printFigure } from "./measure/print.ts";
-import { readOptions } from "./terminal/read-options.ts";
+import { ClientPool } from "../../packages/cli/src/bench/client-pool.ts";
+import type { LoadResult } from "../../packages/cli/src/bench/load.ts";
+import { Load } from "../../packages/cli/src/bench/load.ts";
+import { costsSince, countCosts, countWakeUps, stolenUs, threadsNs } from "../bench/costs.ts";
+import { percentile } from "./load.ts";
+import { LocalNodes } from "./local-nodes.ts";
+import { printFigure } from "./print.ts";
+import { readOptions } from "../terminal/read-options.ts";
 
-const USAGE = `Usage: node --conditions=@quorate/source scripts/measure-long-run.ts [options]
+const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/long-run.ts [options]
 
   --keys N       keys, with values of 256 bytes  (default: 1000000)
   --passes N     times that each is written      (default: 10)
@@ -41,7 +41,7 @@ const YOUNG_PASSES = 2;
 const STOLEN_STEP_MS = 10;
 const VALUE = new Uint8Array(256);
 
-const { values } = readOptions("scripts/measure-long-run.ts", {
+const { values } = readOptions("scripts/measure/long-run.ts", {
   options: {
     keys: { type: "string", default: "1000000" },
     passes: { type: "string", default: "10" },
@@ -209,7 +209,7 @@ async function withCluster(
   basePort: number,
   use: (nodes: LocalNodes, pool: ClientPool) => Promise<void>,
 ): Promise<void> {
-  const nodes = new LocalNodes(resolve(import.meta.dirname, ".."), basePort);
+  const nodes = new LocalNodes(resolve(import.meta.dirname, "../.."), basePort);
   const pool = new ClientPool(nodes.endpoints, {
     connections: CONNECTIONS,
     timeoutMs: 30_000,

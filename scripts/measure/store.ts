@@ -2,11 +2,11 @@
  * Measures the key-value store alone: memory a key, the longest pause while it grows, and what a
  * snapshot, a restore and overwriting cost. Nothing is written to a disk.
  */
-import "./terminal/closed-output.ts";
+import "../terminal/closed-output.ts";
 import { parseArgs } from "node:util";
 import { KvStateMachine, encodeCommand } from "@quorate/node";
 
-const USAGE = `Usage: node --conditions=@quorate/source scripts/measure-store.ts [options]
+const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/store.ts [options]
 
   --keys N         keys to put                                        (default: 1000000)
   --value-bytes N  bytes of each value                                (default: 256)

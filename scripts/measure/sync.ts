@@ -3,7 +3,7 @@
  * commits without one followed by an own `fdatasync` of the write-ahead log, growing and prefilled.
  * docs/internals/decisions/0002-storage-thread-and-sync.md is built on its figures.
  */
-import "./terminal/closed-output.ts";
+import "../terminal/closed-output.ts";
 import * as fs from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
@@ -20,7 +20,7 @@ interface Database {
   close(): void;
 }
 
-const USAGE = `Usage: node scripts/measure-sync.ts [options]
+const USAGE = `Usage: node scripts/measure/sync.ts [options]
 
   --directory D   where to write; a folder in it is made and removed  (default: .)
   --commits N     commits in each way                                (default: 600)
@@ -47,7 +47,7 @@ interface Contender {
 }
 
 function loadDatabaseClass(): new (path: string) => Database {
-  const require = createRequire(new URL("../packages/node/package.json", import.meta.url));
+  const require = createRequire(new URL("../../packages/node/package.json", import.meta.url));
   return require(DRIVER) as new (path: string) => Database;
 }
 

@@ -1,13 +1,13 @@
 /** Measures what grows: watchers, keys, and a start with all of them, on three local nodes. */
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import "./terminal/closed-output.ts";
-import { LocalNodes } from "./measure/local-nodes.ts";
-import { measureKeys } from "./measure/keys.ts";
-import { measureSideBySide } from "./measure/side-by-side.ts";
-import { measureWatchers } from "./measure/watchers.ts";
+import "../terminal/closed-output.ts";
+import { LocalNodes } from "./local-nodes.ts";
+import { measureKeys } from "./keys.ts";
+import { measureSideBySide } from "./side-by-side.ts";
+import { measureWatchers } from "./watchers.ts";
 
-const USAGE = `Usage: node --conditions=@quorate/source scripts/measure-scale.ts [options]
+const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/scale.ts [options]
 
   --watchers N   watches, on one key and then on a key each    (default: 10000)
   --rounds N     puts of each key that are delivered to them   (default: 20)
@@ -32,7 +32,7 @@ const { values } = parseArgs({
 });
 
 async function main(): Promise<void> {
-  const clone = resolve(import.meta.dirname, "..");
+  const clone = resolve(import.meta.dirname, "../..");
   const basePort = Number(values["base-port"]);
   if (values.beside !== undefined) await measureSideBySide(clone, values.beside, basePort);
   const nodes = new LocalNodes(clone, basePort);

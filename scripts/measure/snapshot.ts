@@ -2,7 +2,7 @@
  * Measures what a snapshot of a large store costs those who use it meanwhile: one server in this
  * process, clients in another, real files.
  */
-import "./terminal/closed-output.ts";
+import "../terminal/closed-output.ts";
 import type { ChildProcess } from "node:child_process";
 import { fork } from "node:child_process";
 import { once } from "node:events";
@@ -15,7 +15,7 @@ import type { QuorateServer } from "@quorate/node";
 import { parseNodeConfig, startServer } from "@quorate/node";
 import { QuorateClient } from "@quorate/wire/client";
 
-const USAGE = `Usage: node --conditions=@quorate/source scripts/measure-snapshot.ts [options]
+const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/snapshot.ts [options]
 
   --mebibytes N    values in the store                                (default: 1024)
   --value-bytes N  bytes of each value                                (default: 4096)

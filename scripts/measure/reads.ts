@@ -2,7 +2,7 @@
  * Measures what clients that ask for large values cost the node that they ask, and a writer beside
  * them: real processes, the readers in one of their own.
  */
-import "./terminal/closed-output.ts";
+import "../terminal/closed-output.ts";
 import type { ChildProcess } from "node:child_process";
 import { fork } from "node:child_process";
 import { once } from "node:events";
@@ -12,9 +12,9 @@ import { parseArgs } from "node:util";
 import type { Hello } from "@quorate/wire";
 import { PROTOCOL_VERSION } from "@quorate/wire";
 import { dial } from "@quorate/wire/net";
-import { LocalNodes } from "./measure/local-nodes.ts";
+import { LocalNodes } from "./local-nodes.ts";
 
-const USAGE = `Usage: node --conditions=@quorate/source scripts/measure-reads.ts [options]
+const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/reads.ts [options]
 
   --connections N  that ask for the value                           (default: 5)
   --requests N     for the value on each, at once                   (default: 600)
@@ -185,7 +185,7 @@ const { values } = parseArgs({
     writers: { type: "string", default: "1" },
     seconds: { type: "string", default: "5" },
     rounds: { type: "string", default: "3" },
-    checkout: { type: "string", default: resolve(import.meta.dirname, "..") },
+    checkout: { type: "string", default: resolve(import.meta.dirname, "../..") },
     "base-port": { type: "string", default: "7640" },
     readers: { type: "string" },
     help: { type: "boolean", default: false },
