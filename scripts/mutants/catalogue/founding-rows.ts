@@ -149,8 +149,8 @@ const OWN_BREAKS: readonly Break[] = [
   },
   {
     name: "watches-hear-nothing",
-    file: "packages/node/src/server/node-assembly.ts",
-    find: "this.#watches.applied();",
+    file: "packages/node/src/server/serving-assembly.ts",
+    find: "this.watches.applied();",
     replace: "",
   },
   {

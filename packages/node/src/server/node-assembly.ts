@@ -1,32 +1,14 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type {
-  Hello,
-  HelloRefused,
-  LogEntry,
-  LogIndex,
-  NodeId,
-  NodeStatus,
-  StorageState,
-} from "@quorate/wire";
+import type { Hello, HelloRefused, NodeStatus, StorageState } from "@quorate/wire";
 import type { Connection, ConnectionError, ConnectionHandlers, Listener } from "@quorate/wire/net";
 import { listen } from "@quorate/wire/net";
-import { WatchRequests } from "../service/watch/watch-requests.ts";
-import { ALLOW_ALL } from "../service/request-context.ts";
-import { NodeService } from "../service/node-service.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import type { StoreLevel } from "../kv/features.ts";
 import { STORE_LIMITS } from "../kv/store-limits.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
-import { StoreQuota } from "../service/store-quota.ts";
 import { StoreWatch } from "../reports/store-watch.ts";
 import type { Shortage } from "../storage/index.ts";
 import { TcpTransport } from "../transport/tcp-transport.ts";
-import { AnswerTurns } from "../api/native/answer-turns.ts";
-import { LeadershipWaits } from "../service/leadership-waits.ts";
-import { Housekeeper } from "../maintenance/housekeeper.ts";
-import { WatchHub } from "../service/watch/watch-hub.ts";
-import { ClientSession } from "../api/native/client-session.ts";
 import { FaultSwitch } from "../faults/fault-switch.ts";
 import { LabRequests } from "../service/lab-requests.ts";
 import { AimedFaults } from "../faults/aimed-faults.ts";
@@ -35,30 +17,27 @@ import { Introductions } from "../membership/introductions.ts";
 import { elsewhereEvent } from "../reports/member-events.ts";
 import { MemberRoster } from "./member-roster.ts";
 import { MemberWatch, peersOf } from "../membership/member-watch.ts";
-import { describeMissingWrite } from "../service/missing-writes.ts";
-import { supportedLevel } from "../membership/supported-level.ts";
 import { lastIndexOf } from "./node-setup.ts";
+import { ServingAssembly } from "./serving-assembly.ts";
 import { assembleStatus } from "../reports/node-status.ts";
 import type { NodeGauges } from "../reports/node-status.ts";
-import { type SharedStatus, shareStatus } from "../reports/shared-status.ts";
 import { dueBytes } from "../driver/snapshot-taker.ts";
 import { noteDropped } from "../kv/memory/dropped-memory.ts";
 import { Observers } from "../reports/observers.ts";
 import { RaftDriver } from "../driver/raft-driver.ts";
 import { OriginKeeper } from "../membership/origin-keeper.ts";
 import { ReadFreshness } from "../service/read-freshness.ts";
-import { RequestRouter } from "../service/request-router.ts";
+import type { RequestRouter } from "../service/request-router.ts";
 import { ShortageWatch } from "../reports/shortage-watch.ts";
 import { Telemetry } from "../reports/telemetry.ts";
-import { UnreadAnswers } from "../api/native/unread-answers.ts";
 
 /** Newest entries of the log that a status describes. */
 const LOG_TAIL_ENTRIES = 256;
 
 /**
- * One node, put together from its parts: the driver on its directory, the connections to its
- * peers, the port with hellos and client sessions, and what it reports of itself. Whoever owns it
- * decides what it runs on and when it starts and ends.
+ * Wires up one node as a replica: the driver, its storage, the connections to its peers, the port
+ * and the status. {@link ServingAssembly} adds the parts that serve clients. The owner supplies the
+ * environment (real or simulated), and starts and stops the node.
  */
 export class NodeAssembly {
   readonly store: KvStateMachine;
@@ -73,14 +52,8 @@ export class NodeAssembly {
   readonly #faults: FaultSwitch;
   readonly #aimed: AimedFaults | null;
   readonly #lab: LabRequests;
-  readonly #answerTurns: AnswerTurns;
-  readonly #leadershipWaits: LeadershipWaits;
-  readonly #unread = new UnreadAnswers();
   readonly #shortages: ShortageWatch;
-  readonly #watches: WatchHub;
-  readonly #sharedStatus: SharedStatus;
-  readonly #service: NodeService;
-  readonly #housekeeper: Housekeeper;
+  readonly #serving: ServingAssembly;
   readonly #storeLimits: StoreLimits;
   readonly #storeWatch: StoreWatch;
   readonly #roster: MemberRoster;
@@ -98,8 +71,6 @@ export class NodeAssembly {
       nowMs: () => clock.nowMs(),
       confirm: (done) => this.driver.readIndex(({ kind }) => done(kind === "ready")),
     });
-    this.#answerTurns = new AnswerTurns(clock);
-    this.#leadershipWaits = new LeadershipWaits(clock);
     this.transport = this.#createTransport();
     this.#faults = new FaultSwitch({
       nodeId: identity.nodeId,
@@ -120,8 +91,6 @@ export class NodeAssembly {
       () => this.#shortage(),
       (draft) => this.telemetry.emit(draft),
     );
-    this.#sharedStatus = shareStatus(() => this.status(), clock);
-    this.#watches = new WatchHub(store, clock);
     this.#aimed = this.#createAimedFaults();
     this.#lab = new LabRequests({
       driver: () => this.driver,
@@ -132,18 +101,8 @@ export class NodeAssembly {
     });
     this.#roster = new MemberRoster(options, this);
     this.driver = this.#createDriver();
-    this.router = this.#createRouter();
-    this.#service = this.#createService();
-    this.#housekeeper = new Housekeeper({
-      proposer: this.router.proposer,
-      store,
-      clock,
-      clusterClock: this.router.clusterClock,
-      limits: this.#storeLimits,
-      takesWrites: () => this.#storageState() === "ok",
-      random: options.random,
-      supportedLevel: () => this.#supportedLevel(),
-    });
+    this.#serving = this.#createServing();
+    this.router = this.#serving.router;
     this.#storeWatch = new StoreWatch({
       store,
       maxBytes: this.#storeLimits.maxBytes,
@@ -218,7 +177,7 @@ export class NodeAssembly {
       storeMaxBytes: this.#storeLimits.maxBytes,
       compactRevision: Math.max(0, this.store.compactRevision),
       leases: this.store.leaseCount,
-      watches: this.#watches.watcherCount,
+      watches: this.#serving.watches.watcherCount,
       faultsAllowed: this.#options.allowFaults,
       faults: this.transport.faults,
       aimedFaults: this.#aimed?.all ?? [],
@@ -235,8 +194,8 @@ export class NodeAssembly {
   /** Ends everything in order, but for the directory: that is its owner's. */
   async stop(): Promise<void> {
     this.#aimed?.stop();
-    this.#housekeeper.stop();
-    this.#watches.beginStop();
+    this.#serving.housekeeper.stop();
+    this.#serving.watches.beginStop();
     // What finds no room was promised to nobody, and may never find any.
     await this.driver.stop(() => this.#options.directory.state() === "full");
     this.telemetry.stop();
@@ -244,7 +203,7 @@ export class NodeAssembly {
     await this.transport.close();
     // Watchers are sent their last progress notifications in a turn of their own.
     await nextTurn();
-    this.#watches.stop();
+    this.#serving.watches.stop();
     await this.#listener?.close();
   }
 
@@ -315,9 +274,9 @@ export class NodeAssembly {
         this.#createOriginKeeper(),
         // The driver comes before the parts that use it.
         {
-          onStep: (before, after) => this.#housekeeper.onStep(before, after),
+          onStep: (before, after) => this.#serving.housekeeper.onStep(before, after),
           onApplied: (entry, result) => {
-            this.#housekeeper.onApplied(entry, result);
+            this.#serving.housekeeper.onApplied(entry, result);
             this.#storeWatch.onApplied(entry, result);
             if (result?.kind === "upgraded") this.#enforceLevel();
             else if (result?.kind === "epochBegun") this.#updateClients();
@@ -337,36 +296,20 @@ export class NodeAssembly {
     });
   }
 
-  #createRouter(): RequestRouter {
-    return new RequestRouter({
+  #createServing(): ServingAssembly {
+    return new ServingAssembly(this.#options, {
       driver: this.driver,
-      store: this.store,
-      membership: this.#roster.membership,
+      transport: this.transport,
       telemetry: this.telemetry,
-      clock: this.#options.clock,
-      sessionTtlMs: this.#options.sessionTtlMs,
-      random: this.#options.random,
-      supportedLevel: () => this.#supportedLevel(),
-      quota: new StoreQuota(this.store, this.#storeLimits),
+      roster: this.#roster,
+      freshness: this.#freshness,
+      lab: this.#lab,
+      faults: this.#faults,
+      gates: this.#aimed?.gates,
+      storeLimits: this.#storeLimits,
       status: () => this.status(),
-      // A client is sent where the leader was met, should the members have a wrong address of it.
-      addressOf: (id) => this.transport.contact(id).address ?? this.#roster.addressOf(id),
-      ageMs: () => this.#freshness.ageMs(this.driver.live, this.driver.lastApplied),
-      missingWrite: (key, isFound) => {
-        const { lastApplied } = this.driver;
-        const { commitIndex, lastLogIndex, configuration } = this.driver.view();
-        const isMember = configuration.voters.length > 0;
-        const entryAt = (index: LogIndex): LogEntry | null => this.driver.entryAt(index);
-        const log = { lastApplied, commitIndex, lastLogIndex, entryAt };
-        return describeMissingWrite(key, isFound, { isMember, ...log });
-      },
       storageState: () => this.#storageState(),
       storageShortage: () => this.#shortage(),
-      setFaults: this.#options.allowFaults
-        ? (rules, ttlMs) => this.#faults.set(rules, ttlMs)
-        : null,
-      lab: this.#lab,
-      gates: this.#aimed?.gates,
       isRetired: () => this.#introductions.isRetired,
     });
   }
@@ -379,38 +322,7 @@ export class NodeAssembly {
 
   #onConnection(connection: Connection): ConnectionHandlers {
     if (connection.remoteHello.role === "peer") return this.transport.accept(connection);
-    return new ClientSession({
-      connection,
-      service: this.#service,
-      log: this.#options.log,
-      turns: this.#answerTurns,
-      unread: this.#unread,
-      leadershipWaits: this.#leadershipWaits,
-    });
-  }
-
-  #createService(): NodeService {
-    return new NodeService({
-      policy: this.#options.policy ?? ALLOW_ALL,
-      router: this.router,
-      watches: new WatchRequests(this.#watches, this.store),
-      telemetry: this.telemetry,
-      subscriptions: {
-        bootId: this.#options.identity.bootId,
-        clock: this.#options.clock,
-        events: this.telemetry.events,
-        status: this.#sharedStatus,
-      },
-    });
-  }
-
-  #supportedLevel(): StoreLevel {
-    const answerOf = (id: NodeId): Hello | null => this.transport.answerOf(id);
-    return supportedLevel(
-      this.driver.view().configuration,
-      this.#options.identity.nodeId,
-      answerOf,
-    );
+    return this.#serving.accept(connection);
   }
 
   /** Keeps releases without the store's level away from the directory and from the log. */
@@ -472,16 +384,13 @@ export class NodeAssembly {
       freshness: this.#freshness,
       view: () => this.driver.live,
       lastApplied: () => this.driver.lastApplied,
-      onApplied: () => {
-        this.router.applied();
-        this.#watches.applied();
-      },
-      onRestored: () => this.#watches.restored(),
+      onApplied: () => this.#serving.applied(),
+      onRestored: () => this.#serving.watches.restored(),
       onReceived: (from, message) => this.#introductions.received(from, message),
       onStep: (view) => {
         this.#roster.membership.observe(view);
         this.#shortages.look();
-        this.#leadershipWaits.observe(view.role === "leader");
+        this.#serving.observe(view);
       },
     });
   }

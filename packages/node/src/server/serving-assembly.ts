@@ -1,0 +1,163 @@
+import type { LogEntry, LogIndex, NodeStatus, StorageState } from "@quorate/wire";
+import type { Connection, ConnectionHandlers } from "@quorate/wire/net";
+import { AnswerTurns } from "../api/native/answer-turns.ts";
+import { ClientSession } from "../api/native/client-session.ts";
+import { UnreadAnswers } from "../api/native/unread-answers.ts";
+import type { RaftDriver } from "../driver/raft-driver.ts";
+import type { FaultSwitch } from "../faults/fault-switch.ts";
+import type { Gates } from "../faults/gates.ts";
+import type { KvResult } from "../kv/commands/kv-result.ts";
+import type { StoreLevel } from "../kv/features.ts";
+import type { StoreLimits } from "../kv/store-limits.ts";
+import { Housekeeper } from "../maintenance/housekeeper.ts";
+import { supportedLevel } from "../membership/supported-level.ts";
+import type { RaftView } from "../raft/index.ts";
+import { shareStatus } from "../reports/shared-status.ts";
+import type { Telemetry } from "../reports/telemetry.ts";
+import type { LabRequests } from "../service/lab-requests.ts";
+import { LeadershipWaits } from "../service/leadership-waits.ts";
+import { describeMissingWrite } from "../service/missing-writes.ts";
+import { NodeService } from "../service/node-service.ts";
+import type { ReadFreshness } from "../service/read-freshness.ts";
+import { ALLOW_ALL } from "../service/request-context.ts";
+import { RequestRouter } from "../service/request-router.ts";
+import { StoreQuota } from "../service/store-quota.ts";
+import { WatchHub } from "../service/watch/watch-hub.ts";
+import { WatchRequests } from "../service/watch/watch-requests.ts";
+import type { Shortage } from "../storage/index.ts";
+import type { TcpTransport } from "../transport/tcp-transport.ts";
+import type { NodeAssemblyOptions } from "./assembly-options.ts";
+import type { MemberRoster } from "./member-roster.ts";
+
+/** The parts of a node that its service is built on. */
+export interface ReplicaParts {
+  readonly driver: RaftDriver<KvResult>;
+  readonly transport: TcpTransport;
+  readonly telemetry: Telemetry;
+  readonly roster: MemberRoster;
+  readonly freshness: ReadFreshness;
+  readonly lab: LabRequests;
+  readonly faults: FaultSwitch;
+  /** Undefined if the node accepts no aimed faults. */
+  readonly gates: Gates | undefined;
+  readonly storeLimits: StoreLimits;
+  readonly status: () => NodeStatus;
+  readonly storageState: () => StorageState;
+  readonly storageShortage: () => Shortage | null;
+  readonly isRetired: () => boolean;
+}
+
+/** Wires up the half of a node that serves clients: the service, its front end and store maintenance. */
+export class ServingAssembly {
+  readonly router: RequestRouter;
+  readonly housekeeper: Housekeeper;
+  readonly watches: WatchHub;
+  readonly #options: NodeAssemblyOptions;
+  readonly #replica: ReplicaParts;
+  readonly #service: NodeService;
+  readonly #answerTurns: AnswerTurns;
+  readonly #leadershipWaits: LeadershipWaits;
+  readonly #unread = new UnreadAnswers();
+
+  constructor(options: NodeAssemblyOptions, replica: ReplicaParts) {
+    const { clock, store } = options;
+    this.#options = options;
+    this.#replica = replica;
+    this.#answerTurns = new AnswerTurns(clock);
+    this.#leadershipWaits = new LeadershipWaits(clock);
+    this.watches = new WatchHub(store, clock);
+    this.router = this.#createRouter();
+    this.#service = this.#createService();
+    this.housekeeper = new Housekeeper({
+      proposer: this.router.proposer,
+      store,
+      clock,
+      clusterClock: this.router.clusterClock,
+      limits: replica.storeLimits,
+      takesWrites: () => replica.storageState() === "ok",
+      random: options.random,
+      supportedLevel: () => this.#supportedLevel(),
+    });
+  }
+
+  /** Serves a client connection that has completed its handshake. */
+  accept(connection: Connection): ConnectionHandlers {
+    return new ClientSession({
+      connection,
+      service: this.#service,
+      log: this.#options.log,
+      turns: this.#answerTurns,
+      unread: this.#unread,
+      leadershipWaits: this.#leadershipWaits,
+    });
+  }
+
+  /** Call after each step of the core. */
+  observe(view: RaftView): void {
+    this.#leadershipWaits.observe(view.role === "leader");
+  }
+
+  /** Call after entries or a snapshot have changed the store. */
+  applied(): void {
+    this.router.applied();
+    this.watches.applied();
+  }
+
+  #createRouter(): RequestRouter {
+    const { store, clock, sessionTtlMs, random, allowFaults } = this.#options;
+    const replica = this.#replica;
+    const { driver, transport, roster } = replica;
+    return new RequestRouter({
+      driver,
+      store,
+      membership: roster.membership,
+      telemetry: replica.telemetry,
+      clock,
+      sessionTtlMs,
+      random,
+      supportedLevel: () => this.#supportedLevel(),
+      quota: new StoreQuota(store, replica.storeLimits),
+      status: replica.status,
+      // Prefer the address at which the peer was reached: the configured one may be out of date.
+      addressOf: (id) => transport.contact(id).address ?? roster.addressOf(id),
+      ageMs: () => replica.freshness.ageMs(driver.live, driver.lastApplied),
+      missingWrite: (key, isFound) => {
+        const { lastApplied } = driver;
+        const { commitIndex, lastLogIndex, configuration } = driver.view();
+        const isMember = configuration.voters.length > 0;
+        const entryAt = (index: LogIndex): LogEntry | null => driver.entryAt(index);
+        const log = { lastApplied, commitIndex, lastLogIndex, entryAt };
+        return describeMissingWrite(key, isFound, { isMember, ...log });
+      },
+      storageState: replica.storageState,
+      storageShortage: replica.storageShortage,
+      setFaults: allowFaults ? (rules, ttlMs) => replica.faults.set(rules, ttlMs) : null,
+      lab: replica.lab,
+      gates: replica.gates,
+      isRetired: replica.isRetired,
+    });
+  }
+
+  #createService(): NodeService {
+    const { policy, store, identity, clock } = this.#options;
+    const { telemetry, status } = this.#replica;
+    return new NodeService({
+      policy: policy ?? ALLOW_ALL,
+      router: this.router,
+      watches: new WatchRequests(this.watches, store),
+      telemetry,
+      subscriptions: {
+        bootId: identity.bootId,
+        clock,
+        events: telemetry.events,
+        status: shareStatus(status, clock),
+      },
+    });
+  }
+
+  #supportedLevel(): StoreLevel {
+    const { driver, transport } = this.#replica;
+    const { nodeId } = this.#options.identity;
+    return supportedLevel(driver.view().configuration, nodeId, (id) => transport.answerOf(id));
+  }
+}
