@@ -31,7 +31,7 @@ export {
 } from "./campaign/plan-overrides.ts";
 export type { Fabric, StorageKind } from "./campaign/simulation-plan.ts";
 export { SeededRandom } from "./machine/seeded-random.ts";
-export type { CrashableStorage, NodeParts } from "./machine/sim-life.ts";
+export type { NodeParts } from "./machine/sim-life.ts";
 export type { FailingRun, Shrunk, ShrinkOptions } from "./campaign/shrink.ts";
 export { shrinkFailure } from "./campaign/shrink.ts";
 export { SimDisk } from "./disk/sim-disk.ts";
@@ -39,7 +39,7 @@ export { SimProcess } from "./machine/sim-process.ts";
 export type { SimSnapshotStoreOptions } from "./disk/sim-snapshot-store.ts";
 export { SimSnapshotStore } from "./disk/sim-snapshot-store.ts";
 export { SimScheduler } from "./machine/sim-scheduler.ts";
-export type { DiskSpeed, SimStorageContext } from "./disk/sim-storage.ts";
+export type { CrashableStorage, DiskSpeed, SimStorageContext } from "./disk/sim-storage.ts";
 export { SimStorage } from "./disk/sim-storage.ts";
 export type {
   SimulationFailure,

@@ -14,7 +14,8 @@ import type { NetworkFaults } from "../../src/sim/network/sim-network.ts";
 import { CALM_NETWORK } from "../../src/sim/network/sim-network.ts";
 import type { SimNode } from "../../src/sim/machine/sim-node.ts";
 import type { SimulationPlan } from "../../src/sim/campaign/simulation-plan.ts";
-import { drawPlan, FAULTS, nodeNames } from "../../src/sim/campaign/simulation-plan.ts";
+import { drawPlan } from "../../src/sim/campaign/draw-plan.ts";
+import { FAULTS, nodeNames } from "../../src/sim/campaign/simulation-plan.ts";
 import { RpcMeter } from "./rpc-meter.ts";
 
 /** "The tester generously allows solutions to complete elections in one second." */

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { Invariant, NodeParts, SimulationFailure } from "@quorate/node/testing";
 import { SeededRandom, simulate } from "@quorate/node/testing";
 import type { Fabric, SimulationPlan } from "../../src/sim/campaign/simulation-plan.ts";
-import { drawPlan } from "../../src/sim/campaign/simulation-plan.ts";
+import { drawPlan } from "../../src/sim/campaign/draw-plan.ts";
 
 /** A bug must show itself within so many seeds. */
 const SEEDS = 100;

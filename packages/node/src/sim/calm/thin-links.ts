@@ -1,6 +1,5 @@
 import { QuorateClient } from "@quorate/wire/client";
-import type { SimulationPlan } from "../campaign/simulation-plan.ts";
-import type { ThinLinks } from "../campaign/thin-plan.ts";
+import type { SimulationPlan, ThinLinks } from "../campaign/simulation-plan.ts";
 import { encodeCommand } from "../../kv/commands/command-codec.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import type { SeededRandom } from "../machine/seeded-random.ts";

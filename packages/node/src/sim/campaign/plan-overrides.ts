@@ -1,7 +1,13 @@
 import { configurationOf } from "@quorate/wire";
 import { SESSION_TTL_DEFAULT_MS } from "../../kv/commands/kv-command.ts";
 import { STORE_LIMITS } from "../../kv/store-limits.ts";
-import type { Fabric, Fault, SimulationPlan, StorageKind, StoreHabits } from "./simulation-plan.ts";
+import type {
+  Fabric,
+  Fault,
+  SimulationPlan,
+  StorageKind,
+  StoreSettings,
+} from "./simulation-plan.ts";
 import { FAULTS, nodeNames } from "./simulation-plan.ts";
 
 /** What a cluster does by itself, and can do without. */
@@ -86,7 +92,7 @@ export function overridePlan(plan: SimulationPlan, overrides: PlanOverrides): Si
   };
 }
 
-function storeWith({ store }: SimulationPlan, userCount: number | undefined): StoreHabits | null {
+function storeWith({ store }: SimulationPlan, userCount: number | undefined): StoreSettings | null {
   if (userCount === undefined) return store;
   if (store !== null) return { ...store, userCount };
   return userCount === 0 ? null : { limits: STORE_LIMITS, userCount };

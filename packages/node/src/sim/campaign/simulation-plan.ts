@@ -1,21 +1,14 @@
 import type { Configuration, NodeId } from "@quorate/wire";
-import { configurationOf } from "@quorate/wire";
-import { SESSION_TTL_DEFAULT_MS, SESSION_TTL_MIN_MS } from "../../kv/commands/kv-command.ts";
 import type { StoreLimits } from "../../kv/store-limits.ts";
-import { STORE_LIMITS } from "../../kv/store-limits.ts";
 import type { RaftConfig } from "../../raft/index.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
+import type { LinkLimit } from "../network/sim-links.ts";
 import type { NetworkFaults } from "../network/sim-network.ts";
-import { CALM_NETWORK } from "../network/sim-network.ts";
 import type { DiskSpeed } from "../disk/sim-storage.ts";
-import type { SnapshotHabits } from "../machine/sim-life.ts";
+import type { SnapshotSettings } from "../machine/snapshot-settings.ts";
 import type { StreamFaults } from "../network/stream-faults.ts";
-import { CALM_STREAMS } from "../network/stream-faults.ts";
-import { NOT_ON_THIN_LINKS, type ThinLinks, thinPlanOf } from "./thin-plan.ts";
-import { CALM_DISK } from "../disk/sim-storage.ts";
 
 /** What every run may suffer. Each seed switches about half of them on (swarm testing). */
-const COMMON_FAULTS = [
+export const COMMON_FAULTS = [
   "crash",
   "crashDuringSync",
   "powerCut",
@@ -48,7 +41,7 @@ const COMMON_FAULTS = [
 ] as const;
 
 /** What a run over streams of bytes may suffer beside them. */
-const STREAM_FAULTS = [
+export const STREAM_FAULTS = [
   "streamReset",
   "oddRead",
   "slowReader",
@@ -70,11 +63,18 @@ export type Fabric = "messages" | "streams" | "thin";
 export type StorageKind = "model" | "sqlite";
 
 /** How the store of etcd's kind is used. */
-export interface StoreHabits {
+export interface StoreSettings {
   /** How much it remembers. */
   readonly limits: StoreLimits;
   /** Clients that use it as etcd's clients do. */
   readonly userCount: number;
+}
+
+/** Which links are thin: both directions of every node, one direction of each, or those of one machine. */
+export const THIN_LINK_SHAPES = ["all", "uplinks", "downlinks", "oneNode", "client"] as const;
+
+export interface ThinLinks extends LinkLimit {
+  readonly shape: (typeof THIN_LINK_SHAPES)[number];
 }
 
 /** Everything that a seed decides before the run begins. Times in simulated units. */
@@ -94,7 +94,7 @@ export interface SimulationPlan {
   /** Mean time between two faults that the injector causes. */
   readonly faultGapMeanUs: number;
   readonly crashDuringSyncChance: number;
-  readonly snapshots: SnapshotHabits;
+  readonly snapshots: SnapshotSettings;
   /** At the end a server is sent a snapshot that its own log contradicts. */
   readonly meetsSnapshots: boolean;
   /** Mean time between two changes of members that the operator asks for; null: none. */
@@ -105,7 +105,7 @@ export interface SimulationPlan {
   /** How long a session lasts that the client library lets fall silent. */
   readonly sessionTtlMs: number;
   /** What is done that the first release cannot; null: nothing. */
-  readonly store: StoreHabits | null;
+  readonly store: StoreSettings | null;
   readonly keyCount: number;
   /** Values are at least this long: what makes a snapshot take its time. */
   readonly valueBytes: number;
@@ -121,165 +121,6 @@ export interface SimulationPlan {
   readonly safetyUs: number;
   /** The nodes keep their logs in real databases, instead of in a model of them. */
   readonly usesSqlite: boolean;
-}
-
-const SIZES = [1, 2, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7] as const;
-
-/**
- * The faults of a plan. Those that are left out are drawn all the same: without one of them a seed
- * still gives the same plan in all else.
- */
-class FaultDice {
-  /** What the run suffers. */
-  readonly faults: ReadonlySet<Fault>;
-  readonly #drawn: ReadonlySet<Fault>;
-  readonly #random: SeededRandom;
-
-  constructor(random: SeededRandom, kinds: readonly Fault[], without: readonly Fault[]) {
-    this.#random = random;
-    this.#drawn = new Set(kinds.filter(() => random.chance(0.5)));
-    this.faults = new Set([...this.#drawn].filter((fault) => !without.includes(fault)));
-  }
-
-  /** One of `choices` if the run suffers `fault`, else `calm`. */
-  pick<Value>(fault: Fault, choices: readonly Value[], calm: Value): Value {
-    const value = this.#drawn.has(fault) ? this.#random.pick(choices) : calm;
-    return this.faults.has(fault) ? value : calm;
-  }
-}
-
-/** Of all plans: the sessions of their library clients last as short as the store allows. */
-const SHORT_SESSIONS_PART = 2 / 3;
-
-/** Of all plans: they end with a snapshot that meets another log. */
-const MEETINGS_PART = 1 / 4;
-
-/** Of all plans: they use what the first release has not. */
-const STORE_PART = 2 / 3;
-
-/** Of all plans: they take several times as long as the others. */
-const STREAMS_PART = 1 / 12;
-
-/** Of the other plans: they move megabytes. */
-const THIN_PART = 1 / 100;
-
-function drawFabric(random: SeededRandom): Fabric {
-  if (random.chance(STREAMS_PART)) return "streams";
-  return random.chance(THIN_PART) ? "thin" : "messages";
-}
-
-/**
- * Draws a plan, and leaves out these faults: nothing else about it changes. Some of all plans
- * are of streams, unless `fabric` says which.
- */
-export function drawPlan(
-  random: SeededRandom,
-  without: readonly Fault[] = [],
-  fabric: Fabric = drawFabric(random.fork("fabric")),
-): SimulationPlan {
-  if (fabric === "thin") {
-    const plan = drawPlan(random, [...without, ...NOT_ON_THIN_LINKS], "streams");
-    return thinPlanOf(plan, random.fork("thin links"));
-  }
-  const dice = new FaultDice(random, COMMON_FAULTS, without);
-  const streamRandom = random.fork("streams");
-  const streamDice = new FaultDice(streamRandom, STREAM_FAULTS, without);
-  const isOfStreams = fabric === "streams";
-  const faults = new Set([...dice.faults, ...(isOfStreams ? streamDice.faults : [])]);
-  const heartbeatTicks = random.between(1, 3);
-  return {
-    configuration: configurationOf({ voters: nodeNames(random.pick(SIZES)) }),
-    tickIntervalMs: 10,
-    raft: {
-      heartbeatTicks,
-      electionTicks: heartbeatTicks * random.between(3, 6),
-      appendEntriesMaxBytes: random.pick([1, 200, 1024 * 1024]),
-      inFlightMaxMessages: random.pick([1, 2, 8, 64]),
-      inFlightMaxBytes: random.pick([100, 1000, 8 * 1024 * 1024]),
-      uncommittedMaxBytes: random.pick([300, 2000, 64 * 1024 * 1024]),
-      applyMaxBytes: random.pick([1, 200, 1024 * 1024]),
-      trailingEntries: random.pick([1, 10, 100]),
-      leaseReads: random.chance(0.25),
-    },
-    faults,
-    network: drawNetwork(random, dice),
-    streams: isOfStreams ? drawStreams(streamRandom, streamDice) : null,
-    thinLinks: null,
-    disk: drawDisk(random, dice),
-    turnMeanUs: random.fork("turns").pick([0, 100, 1_000]),
-    faultGapMeanUs: random.pick([80_000, 250_000, 800_000]),
-    crashDuringSyncChance: dice.pick("crashDuringSync", [0.002, 0.01, 0.03], 0),
-    snapshots: {
-      logBytes: random.pick([300, 2000, 10_000, Number.MAX_SAFE_INTEGER]),
-      pieceMaxBytes: random.pick([40, 300, 4000]),
-      sendBytesPerSecond: random.pick([10_000, 100_000, 10_000_000]),
-      damageChance: faults.has("snapshotDamage") ? 0.3 : 0,
-    },
-    meetsSnapshots: random.fork("meetings").chance(MEETINGS_PART),
-    changeGapMeanUs: random.pick([null, 60_000, 200_000, 600_000]),
-    clientCount: random.between(1, 6),
-    sessionCount: random.between(0, 3),
-    sessionTtlMs: random.fork("ttl").chance(SHORT_SESSIONS_PART)
-      ? SESSION_TTL_MIN_MS
-      : SESSION_TTL_DEFAULT_MS,
-    store: drawStore(random.fork("store"), isOfStreams),
-    keyCount: random.pick([1, 3, 10, 50]),
-    valueBytes: random.pick([0, 0, 100, 500]),
-    thinkMeanUs: random.pick([3_000, 10_000, 40_000]),
-    readChance: random.pick([0.1, 0.4, 0.8]),
-    promptReadShare: random.fork("prompt reads").pick([0, 0.05, 0.3]),
-    nonsenseChance: random.fork("nonsense").pick([0, 0, 0.01, 0.1]),
-    requestTimeoutUs: random.pick([100_000, 400_000, 1_500_000]),
-    safetyUs: random.pick([2_000_000, 4_000_000, 8_000_000]),
-    usesSqlite: random.chance(0.05),
-  };
-}
-
-/** Over streams the daemon's own parts see to it that there is one. */
-function drawStore(random: SeededRandom, isOfStreams: boolean): StoreHabits | null {
-  if (!random.chance(STORE_PART) && !isOfStreams) return null;
-  // Mostly so little that leaders compact the store by themselves.
-  const historyBytes = random.pick([200, 2000, STORE_LIMITS.historyBytes]);
-  const history = { historyBytes, historyRevisions: random.pick([10, 100]), historyMs: 1000 };
-  return { limits: { ...STORE_LIMITS, ...history }, userCount: random.between(1, 2) };
-}
-
-function drawNetwork(random: SeededRandom, dice: FaultDice): NetworkFaults {
-  return {
-    ...CALM_NETWORK,
-    dropChance: dice.pick("drop", [0.01, 0.05, 0.2], 0),
-    duplicateChance: dice.pick("duplicate", [0.01, 0.1, 0.5], 0),
-    reorderChance: dice.pick("reorder", [0.1, 0.5, 1], 0),
-    replayChance: dice.pick("replay", [0.01, 0.1], 0),
-    delayMeanUs: random.pick([150, 1_000, 8_000]),
-    longDelayChance: dice.pick("longDelay", [0.001, 0.01], 0),
-    longDelayMaxUs: random.pick([100_000, 1_000_000]),
-    arrivalGridUs: random.pick([1, 100, 2_000]),
-  };
-}
-
-function drawStreams(random: SeededRandom, dice: FaultDice): StreamFaults {
-  return {
-    ...CALM_STREAMS,
-    latencyMeanUs: random.pick([150, 1_000, 8_000]),
-    arrivalGridUs: random.pick([1, 100, 2_000]),
-    bytesPerMs: random.pick([200, 5_000, 100_000]),
-    segmentMaxBytes: random.pick([700, 1_460, 64 * 1024]),
-    windowBytes: dice.pick("smallWindow", [1_500, 6_000], CALM_STREAMS.windowBytes),
-    resetChance: dice.pick("streamReset", [0.0005, 0.005], 0),
-    oddReadChance: dice.pick("oddRead", [0.05, 0.5, 0.9], 0),
-    slowReaderChance: dice.pick("slowReader", [0.05, 0.3], 0),
-    resetAfterCutChance: dice.pick("resetAfterCut", [0.2, 0.9], 0),
-  };
-}
-
-function drawDisk(random: SeededRandom, dice: FaultDice): DiskSpeed {
-  return {
-    ...CALM_DISK,
-    syncMeanUs: random.pick([100, 1_000, 10_000]),
-    slowSyncChance: dice.pick("slowDisk", [0.002, 0.02], 0),
-    slowSyncMaxUs: random.pick([100_000, 800_000]),
-  };
 }
 
 /** The ids of a new cluster. */

@@ -35,14 +35,14 @@ import { tempt } from "../calm/impostor.ts";
 import { allMembers, isVoter } from "../../raft/index.ts";
 import type { NodeParts } from "../machine/sim-life.ts";
 import type { SimNode } from "../machine/sim-node.ts";
-import type { CreateClient } from "../clients/sim-library-client.ts";
+import type { CreateClient } from "../clients/create-client.ts";
 import { SimLibraryClient } from "../clients/sim-library-client.ts";
 import { SimLockUser } from "../clients/sim-lock-user.ts";
 import { SimProgram } from "../clients/sim-program.ts";
 import { simAddress } from "../network/sim-fabric.ts";
 import { SimSubscriber } from "../clients/sim-subscriber.ts";
 import type { SimulationPlan } from "./simulation-plan.ts";
-import { drawPlan } from "./simulation-plan.ts";
+import { drawPlan } from "./draw-plan.ts";
 import { turnAway } from "../calm/strangers.ts";
 
 /** How long a healed majority may take to serve a write, and a healed cluster to agree. */

@@ -4,15 +4,8 @@ import { SESSION_TTL_DEFAULT_MS } from "../../kv/commands/kv-command.ts";
 import { STORE_LIMITS } from "../../kv/store-limits.ts";
 import { RAFT_DEFAULTS } from "../../raft/index.ts";
 import type { SeededRandom } from "../machine/seeded-random.ts";
-import type { LinkLimit } from "../network/sim-links.ts";
 import type { Fault, SimulationPlan } from "./simulation-plan.ts";
-
-/** Which links are thin: both directions of every node, one direction of each, or those of one machine. */
-const SHAPES = ["all", "uplinks", "downlinks", "oneNode", "client"] as const;
-
-export interface ThinLinks extends LinkLimit {
-  readonly shape: (typeof SHAPES)[number];
-}
+import { THIN_LINK_SHAPES } from "./simulation-plan.ts";
 
 /**
  * Wrong clocks cause elections by themselves, a damaged snapshot is rightly sent twice, and megabytes in tiny
@@ -33,7 +26,7 @@ export function thinPlanOf(plan: SimulationPlan, random: SeededRandom): Simulati
   return {
     ...plan,
     thinLinks: {
-      shape: random.pick(SHAPES),
+      shape: random.pick(THIN_LINK_SHAPES),
       // 4 and 10 Mbit/s.
       bytesPerMs: random.pick([500, 500, 1250]),
       // A round trip crosses four links at most: 100 ms.

@@ -12,13 +12,9 @@ import { SimProcess } from "../machine/sim-process.ts";
 import { SimStack } from "../network/sim-stack.ts";
 import type { SimStreams } from "../network/sim-streams.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
+import type { CreateClient } from "./create-client.ts";
 
 const BURST_MAX_WRITES = 12;
-
-/** What a client is made of: a test replaces one to break it and see it caught. */
-export type CreateClient = (
-  ...given: ConstructorParameters<typeof QuorateClient>
-) => Pick<QuorateClient, "put" | "delete" | "get" | "close">;
 
 /**
  * A process that uses the client library, over simulated connections: it puts values that nobody

@@ -20,6 +20,16 @@ export const CALM_DISK: DiskSpeed = { syncMeanUs: 300, slowSyncChance: 0, slowSy
 /** How often a write that found no room is tried again, as the real storage does. */
 export const FULL_RETRY_MS = 500;
 
+/** A storage whose machine can lose power. */
+export interface CrashableStorage extends Storage {
+  /** The machine loses power: the oldest `survivors` of what was not synced are there all the same. */
+  cut(survivors: number): void;
+  /** `full`: there is no room for a write, which waits. */
+  state(): "ok" | "full";
+  /** How often its directory was started, as that says itself; absent: a model counts. */
+  readonly bootNumber?: number;
+}
+
 /** What a simulated storage works with. */
 export interface SimStorageContext {
   readonly disk: SimDisk;

@@ -9,7 +9,8 @@ import { Coverage } from "../campaign/coverage.ts";
 import { PromiseLoop } from "./promise-loop.ts";
 import type { SeededRandom } from "./seeded-random.ts";
 import { CALM_NETWORK, SimNetwork } from "../network/sim-network.ts";
-import type { NodeParts, SnapshotHabits } from "./sim-life.ts";
+import type { NodeParts } from "./sim-life.ts";
+import type { SnapshotSettings } from "./snapshot-settings.ts";
 import { SimNode } from "./sim-node.ts";
 import { SimStreams } from "../network/sim-streams.ts";
 import { SimScheduler } from "./sim-scheduler.ts";
@@ -377,7 +378,7 @@ export class SimCluster implements SimWorld {
 }
 
 /** A state that remembers what was takes more to send: it is to arrive while the calm lasts. */
-function snapshotsOf({ snapshots, store }: SimulationPlan): SnapshotHabits {
+function snapshotsOf({ snapshots, store }: SimulationPlan): SnapshotSettings {
   if (store === null) return snapshots;
   const { sendBytesPerSecond } = snapshots;
   return { ...snapshots, sendBytesPerSecond: Math.max(sendBytesPerSecond, HISTORY_RATE) };

@@ -4,7 +4,6 @@ import { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { StoreLimits } from "../../kv/store-limits.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { SnapshotStore } from "../../ports/snapshot-store.ts";
-import type { Storage } from "../../ports/storage.ts";
 import type { RaftConfig } from "../../raft/index.ts";
 import { RaftCore } from "../../raft/index.ts";
 import { SuspendAwareClock } from "../../server/suspend-aware-clock.ts";
@@ -18,25 +17,16 @@ import type { SimDisk } from "../disk/sim-disk.ts";
 import type { NodeFabric, NodeIngredients } from "../network/sim-fabric.ts";
 import { messageFabric, streamFabric } from "../network/sim-fabric.ts";
 import type { SimIdentity } from "../disk/sim-identity.ts";
-import type { CreateClient } from "../clients/sim-library-client.ts";
+import type { CreateClient } from "../clients/create-client.ts";
 import { SimProcess } from "./sim-process.ts";
 import type { SimSnapshotFiles, SimSnapshotStoreOptions } from "../disk/sim-snapshot-store.ts";
 import { isContentOf, SimSnapshotStore } from "../disk/sim-snapshot-store.ts";
-import type { DiskSpeed, SimStorageContext } from "../disk/sim-storage.ts";
+import type { CrashableStorage, DiskSpeed, SimStorageContext } from "../disk/sim-storage.ts";
 import { FULL_RETRY_MS, SimStorage } from "../disk/sim-storage.ts";
+import type { SnapshotSettings } from "./snapshot-settings.ts";
 import type { SimWorld } from "./sim-world.ts";
 import type { SqliteDirectory } from "../disk/sqlite-directory.ts";
 import { SqliteSimStorage } from "../disk/sqlite-sim-storage.ts";
-
-/** A storage whose machine can lose power. */
-export interface CrashableStorage extends Storage {
-  /** The machine loses power: the oldest `survivors` of what was not synced are there all the same. */
-  cut(survivors: number): void;
-  /** `full`: there is no room for a write, which waits. */
-  state(): "ok" | "full";
-  /** How often its directory was started, as that says itself; absent: a model counts. */
-  readonly bootNumber?: number;
-}
 
 /** Replaces parts of every node: a test does so to break one and see it caught. */
 export interface NodeParts {
@@ -52,20 +42,11 @@ export interface NodeParts {
   readonly admitsWiped?: boolean;
 }
 
-/** How a node takes and sends snapshots. */
-export interface SnapshotHabits {
-  readonly logBytes: number;
-  readonly pieceMaxBytes: number;
-  readonly sendBytesPerSecond: number;
-  /** How likely what was received is not what was sent, and has to be sent again. */
-  readonly damageChance: number;
-}
-
 /** What is the same in every life of a node. */
 export interface LifeOptions {
   readonly config: RaftConfig;
   readonly configuration: Configuration;
-  readonly snapshots: SnapshotHabits;
+  readonly snapshots: SnapshotSettings;
   readonly sessionTtlMs: number;
   /** Null: the store stays as the first release has it. */
   readonly storeLimits: StoreLimits | null;

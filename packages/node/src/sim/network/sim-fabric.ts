@@ -24,7 +24,7 @@ import type { SeededRandom } from "../machine/seeded-random.ts";
 import { SimDirectory } from "../disk/sim-directory.ts";
 import type { SimDirectoryOptions } from "../disk/sim-directory.ts";
 import type { SimNetwork } from "./sim-network.ts";
-import type { SnapshotHabits } from "../machine/sim-life.ts";
+import type { SnapshotSettings } from "../machine/snapshot-settings.ts";
 import type { SimProcess } from "../machine/sim-process.ts";
 import { incarnationOf } from "../disk/sim-identity.ts";
 import { SimStack } from "./sim-stack.ts";
@@ -41,7 +41,7 @@ export const SIM_CLUSTER_ID = "simulated";
 export interface NodeIngredients {
   readonly config: RaftConfig;
   readonly tickIntervalMs: number;
-  readonly snapshots: SnapshotHabits;
+  readonly snapshots: SnapshotSettings;
   /** Of sessions that the node opens for clients by itself. */
   readonly sessionTtlMs: number;
   /** Null: the store stays as the first release has it, as far as the fabric can see to it. */
