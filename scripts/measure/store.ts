@@ -5,6 +5,7 @@
 import "../terminal/closed-output.ts";
 import { parseArgs } from "node:util";
 import { KvStateMachine, encodeCommand } from "@quorate/node";
+import { SeededRandom } from "@quorate/wire/random";
 
 const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/store.ts [options]
 
@@ -72,12 +73,6 @@ function collectGarbage(): void {
 function residentBytes(): number {
   collectGarbage();
   return process.memoryUsage.rss();
-}
-
-/** A repeatable sequence of numbers from 0 to below 2^32 (an LCG of Numerical Recipes). */
-function sequence(seed: number): () => number {
-  let state = seed;
-  return () => (state = (Math.imul(state, 1664525) + 1013904223) >>> 0);
 }
 
 class Load {
@@ -157,9 +152,9 @@ function measure(options: {
   const reserved = Math.round(machine.reservedBytes / keys);
   print("memory", `${perKey} bytes a key: ${payload} payload, ${reserved} outside the heap`);
   measureSnapshot(machine, chunkBytes);
-  const random = sequence(1);
+  const random = new SeededRandom("overwrites");
   const overwriting = timed(overwrites, () => {
-    load.put(random() % keys);
+    load.put(random.below(keys));
     return true;
   });
   printPauses("overwrite", overwriting);

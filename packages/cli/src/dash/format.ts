@@ -1,4 +1,5 @@
 import stringWidth from "string-width";
+import { formatBytes } from "@quorate/wire/text";
 
 const PRINTABLE_ASCII = /^[ -~]*$/u;
 
@@ -79,8 +80,7 @@ export function milliseconds(ms: number | null): string {
 
 /** Memory or disk: "70M". */
 export function bytes(size: number): string {
-  const megabytes = size / (1024 * 1024);
-  return megabytes < 1024 ? `${Math.round(megabytes)}M` : `${(megabytes / 1024).toFixed(1)}G`;
+  return formatBytes(size, "compact");
 }
 
 /** Local time of day: "12:04:31", or "12:04:31.250". */

@@ -1,54 +1,46 @@
-/** Random numbers that follow from a seed, so that a run can be repeated. */
+import { SeededRandom } from "@quorate/wire/random";
+
+/** The random source of a verify run: a {@link SeededRandom} that also draws fractions. */
 export class Dice {
   readonly #origin: string;
-  #state: number;
+  readonly #random: SeededRandom;
 
-  /** Equal origins (a seed, and what it is for) give equal throws. */
+  /** The same `origin` (a seed and a purpose) gives the same sequence. */
   constructor(origin: string) {
     this.#origin = origin;
-    // FNV-1a, 32 bits.
-    let hash = 0x811c9dc5;
-    for (const unit of Buffer.from(origin)) hash = Math.imul(hash ^ unit, 0x01000193);
-    this.#state = hash >>> 0;
+    this.#random = new SeededRandom(origin);
   }
 
-  /** Dice for `purpose`, independent of how often these were thrown. */
+  /** A source for `purpose`, independent of how many numbers this one has produced. */
   fork(purpose: string): Dice {
     return new Dice(`${this.#origin}/${purpose}`);
   }
 
-  /** A number from 0 to below 1 (mulberry32). */
+  /** A number in [0, 1). */
   unit(): number {
-    this.#state = (this.#state + 0x6d2b79f5) | 0;
-    let mixed = Math.imul(this.#state ^ (this.#state >>> 15), 1 | this.#state);
-    mixed = (mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed)) ^ mixed;
-    return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
+    return this.#random.unit();
   }
 
-  /** A whole number from 0 to below `exclusiveMax`. */
+  /** An integer in [0, `exclusiveMax`); 0 if that range is empty. */
   below(exclusiveMax: number): number {
     return Math.floor(this.unit() * exclusiveMax);
   }
 
-  /** A number from `min` to below `max`. */
+  /** A number in [`min`, `max`). */
   between(min: number, max: number): number {
     return min + this.unit() * (max - min);
   }
 
   chance(probability: number): boolean {
-    return this.unit() < probability;
+    return this.#random.chance(probability);
   }
 
-  /** One of `items`; undefined where there is none. */
+  /** One of `items`; undefined if there are none. */
   pick<Item>(items: readonly Item[]): Item | undefined {
     return items[this.below(items.length)];
   }
 
-  /** The same items in another order. */
   shuffle<Item>(items: readonly Item[]): Item[] {
-    return items
-      .map((item) => ({ item, place: this.unit() }))
-      .toSorted((left, right) => left.place - right.place)
-      .map(({ item }) => item);
+    return this.#random.shuffle(items);
   }
 }

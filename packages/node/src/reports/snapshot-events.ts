@@ -1,18 +1,9 @@
 import type { NodeId } from "@quorate/wire";
+import { formatBytes } from "@quorate/wire/text";
 import type { SnapshotName } from "../ports/snapshot-store.ts";
 import type { SnapshotWork } from "../driver/driver-outcomes.ts";
 import type { EventDraft } from "./event-text.ts";
 import { formatDuration } from "./event-text.ts";
-
-/** `640 KiB`, `1.2 GiB`: two or three digits and a unit. */
-export function formatBytes(bytes: number): string {
-  let [size, unit] = [bytes / 1024, "KiB"];
-  for (const next of ["MiB", "GiB", "TiB"]) {
-    if (size < 1000) break;
-    [size, unit] = [size / 1024, next];
-  }
-  return `${size < 10 ? size.toFixed(1) : Math.round(size)} ${unit}`;
-}
 
 export function snapshotTaken(name: SnapshotName, work: SnapshotWork): EventDraft {
   return {
@@ -36,7 +27,7 @@ export function snapshotSending(to: NodeId, name: SnapshotName, totalBytes: numb
   return {
     kind: "snapshotSending",
     severity: "info",
-    text: `began to send ${to} the snapshot at ${at(name)}, ${formatBytes(totalBytes)}`,
+    text: `began to send ${to} the snapshot at ${at(name)}, ${formatBytes(totalBytes, "binary")}`,
     details: { to, index: name.lastIncludedIndex, term: name.lastIncludedTerm, bytes: totalBytes },
   };
 }
@@ -55,7 +46,7 @@ function at({ lastIncludedIndex, lastIncludedTerm }: SnapshotName): string {
 }
 
 function cost({ bytes, durationMs }: SnapshotWork): string {
-  return `${formatBytes(bytes)} in ${formatDuration(durationMs)}`;
+  return `${formatBytes(bytes, "binary")} in ${formatDuration(durationMs)}`;
 }
 
 function detailsOf(name: SnapshotName, { bytes, durationMs }: SnapshotWork): EventDraft["details"] {

@@ -30,7 +30,7 @@ export {
   SIZE_MINIMA,
 } from "./campaign/plan-overrides.ts";
 export type { Fabric, StorageKind } from "./campaign/simulation-plan.ts";
-export { SeededRandom } from "./machine/seeded-random.ts";
+export { SeededRandom } from "@quorate/wire/random";
 export type { NodeParts } from "./machine/sim-life.ts";
 export type { FailingRun, Shrunk, ShrinkOptions } from "./campaign/shrink.ts";
 export { shrinkFailure } from "./campaign/shrink.ts";

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { QuorateClientOptions } from "@quorate/wire/client";
+import { SeededRandom } from "@quorate/wire/random";
 import type { DeploymentOptions } from "../../src/sim/applications/deployment.ts";
 import { Deployment } from "../../src/sim/applications/deployment.ts";
 import { Stage } from "../../src/sim/applications/stage.ts";
 import { alone } from "../../src/sim/campaign/guarded-run.ts";
 import { SimProgram } from "../../src/sim/clients/sim-program.ts";
-import { SeededRandom } from "../../src/sim/machine/seeded-random.ts";
 
 /** Real nodes and real clients in simulated time, steered by a test. */
 export class Scene extends Stage {

@@ -1,6 +1,6 @@
+import { SeededRandom } from "@quorate/wire/random";
 import { Coverage } from "../../src/sim/campaign/coverage.ts";
 import { PromiseLoop } from "../../src/sim/machine/promise-loop.ts";
-import { SeededRandom } from "../../src/sim/machine/seeded-random.ts";
 import { SimProcess } from "../../src/sim/machine/sim-process.ts";
 import { SimScheduler } from "../../src/sim/machine/sim-scheduler.ts";
 import { Trace } from "../../src/sim/machine/trace.ts";

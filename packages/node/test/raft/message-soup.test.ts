@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogIndex, NodeId } from "@quorate/wire";
 import fc from "fast-check";
+import { SeededRandom } from "@quorate/wire/random";
 import { allMembers } from "../../src/raft/index.ts";
 import type { Read } from "../../src/sim/stepped/cluster.ts";
 import { Cluster } from "../../src/sim/stepped/cluster.ts";
@@ -73,11 +74,8 @@ class Soup {
   /** The first `size` of seven servers vote; the others wait to be added. */
   constructor(size: number, seed: number) {
     const ids = Array.from({ length: 7 }, (_, offset) => `n${offset + 1}`);
-    let state = seed;
-    const below = (exclusiveMax: number): number => {
-      state = (Math.imul(state, 1664525) + 1013904223) >>> 0;
-      return Math.floor((state / 2 ** 32) * exclusiveMax);
-    };
+    const random = new SeededRandom(String(seed));
+    const below = (exclusiveMax: number): number => Math.floor(random.unit() * exclusiveMax);
     this.cluster = new Cluster({
       logs: Object.fromEntries(ids.map((id) => [id, []])),
       voters: ids.slice(0, size),

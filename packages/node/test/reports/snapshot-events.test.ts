@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
-  formatBytes,
   snapshotInstalled,
   snapshotSending,
   snapshotTaken,
@@ -23,15 +22,4 @@ test("snapshot events: say where it ends, how large it is and how long it took",
       "took over the leader's snapshot at 1040@7, 64 MiB in 1.2 s",
     ],
   );
-});
-
-test("snapshot events: sizes have two or three digits and a unit", () => {
-  assert.deepEqual([0, 700, 10_240, 1_048_576, 1.5 * 2 ** 30, 2 ** 50].map(formatBytes), [
-    "0.0 KiB",
-    "0.7 KiB",
-    "10 KiB",
-    "1.0 MiB",
-    "1.5 GiB",
-    "1024 TiB",
-  ]);
 });

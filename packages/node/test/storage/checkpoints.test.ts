@@ -5,11 +5,11 @@ import { test } from "node:test";
 import type { TestContext } from "node:test";
 
 import { encodeEntries } from "@quorate/wire";
+import { SeededRandom } from "@quorate/wire/random";
 
 import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
 import { StorageLoop } from "../../src/storage/thread/storage-loop.ts";
 import { entriesOf } from "../../src/sim/disk/storage-suite.ts";
-import { SeededRandom } from "../../src/sim/machine/seeded-random.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { bootstrapped } from "./data-place.ts";
 

@@ -6,13 +6,13 @@ import type { FileHandle } from "node:fs/promises";
 import { syncBuiltinESMExports } from "node:module";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
+import { SeededRandom } from "@quorate/wire/random";
 
 import { BLOCK_BYTES, CACHED_BYTES } from "../../src/storage/snapshot/snapshot-appender.ts";
 import { SnapshotDisk } from "../../src/storage/snapshot/snapshot-disk.ts";
 import { HEADER_BYTES } from "../../src/storage/snapshot/snapshot-file.ts";
 import { FileSnapshotStore } from "../../src/storage/snapshot/snapshot-store.ts";
 import { writeSnapshot } from "../../src/sim/disk/snapshot-suite.ts";
-import { SeededRandom } from "../../src/sim/machine/seeded-random.ts";
 import { eventually } from "../harness/eventually.ts";
 import { temporaryFolder } from "../harness/temporary-folder.ts";
 

@@ -6,6 +6,7 @@ import { connect } from "node:net";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 import { encodeFrame, VALUE_MAX_BYTES } from "@quorate/wire";
+import { SeededRandom } from "@quorate/wire/random";
 import type { Daemon } from "../harness/daemon.ts";
 import { Daemons } from "../harness/daemons.ts";
 import { bytes, numbered, clientHello, RawClient } from "../server/raw-client.ts";
@@ -68,14 +69,9 @@ async function assertServes({ address }: Daemon, key: string): Promise<number> {
   return performance.now() - beganMs;
 }
 
-/** Numbers that are the same in every run (mulberry32). */
 function seededBytes(seed: number, count: number): Uint8Array {
-  let state = seed;
-  return Uint8Array.from({ length: count }, () => {
-    state = (state + 0x6d2b79f5) | 0;
-    const mixed = Math.imul(state ^ (state >>> 15), state | 1);
-    return (mixed ^ (mixed >>> 14)) & 0xff;
-  });
+  const random = new SeededRandom(String(seed));
+  return Uint8Array.from({ length: count }, () => random.below(256));
 }
 
 test(

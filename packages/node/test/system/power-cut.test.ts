@@ -15,7 +15,7 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 import { QuorateClient } from "@quorate/wire/client";
-import { SeededRandom } from "../../src/sim/machine/seeded-random.ts";
+import { SeededRandom } from "@quorate/wire/random";
 import type { Draw } from "./cut-disk.ts";
 import { eventually } from "../harness/eventually.ts";
 import { Daemons } from "../harness/daemons.ts";

@@ -4,7 +4,7 @@ import type { Hello } from "@quorate/wire";
 import { QuorateClient } from "@quorate/wire/client";
 import type { NetworkStack } from "@quorate/wire/net";
 import { ConnectionError, dial, HostResolver, listen } from "@quorate/wire/net";
-import { SeededRandom } from "../../src/sim/machine/seeded-random.ts";
+import { SeededRandom } from "@quorate/wire/random";
 import { PEER_LINK_DEFAULTS, TcpTransport } from "../../src/transport/tcp-transport.ts";
 import { SimulatedNetwork } from "../harness/simulated-network.ts";
 import { clientHello } from "../server/raw-client.ts";

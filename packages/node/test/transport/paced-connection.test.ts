@@ -4,7 +4,7 @@ import type { WireMessage } from "@quorate/wire";
 import { FRAGMENTS_CAPABILITY } from "@quorate/wire";
 import type { Connection, ConnectionError, ConnectionHandlers } from "@quorate/wire/net";
 import { dial, listen } from "@quorate/wire/net";
-import { SeededRandom } from "../../src/sim/machine/seeded-random.ts";
+import { SeededRandom } from "@quorate/wire/random";
 import { SimulatedNetwork } from "../harness/simulated-network.ts";
 import { clientHello } from "../server/raw-client.ts";
 

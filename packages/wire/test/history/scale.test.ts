@@ -52,7 +52,7 @@ const WORKLOADS: readonly (readonly [name: string, options: MadeOptions, tier: s
 
 for (const [name, options, tier] of WORKLOADS) {
   test(`scale: ${OPERATIONS} operations over 100 keys in few steps each: ${name}`, (context) => {
-    const operations = new MadeStore(options, randomOf(7)).run();
+    const operations = new MadeStore(options, randomOf(3)).run();
     const good = check(context, name, operations);
     assert.ok(good.kind === "linearizable", formatVerdict(good));
     assert.equal(good.tier, tier);

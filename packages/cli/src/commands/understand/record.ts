@@ -1,3 +1,4 @@
+import { formatBytes } from "@quorate/wire/text";
 import { type CommandLine, durationArgument } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
@@ -76,7 +77,7 @@ async function recordLive(
   if (file === undefined) return null;
   const watch = `${printer.hints.in("quorate dash --replay")} ${quoteForShell(file)}`;
   printer.line(
-    `✓ Recorded ${formatDuration(made.tookMs)} with ${made.events} events (${(made.bytes / 1e6).toFixed(1)} MB).   Watch: ${watch}`,
+    `✓ Recorded ${formatDuration(made.tookMs)} with ${made.events} events (${formatBytes(made.bytes, "decimal")}).   Watch: ${watch}`,
   );
   return { file, ...made };
 }

@@ -1,6 +1,7 @@
 import { accessSync, constants, existsSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
+import { formatBytes } from "@quorate/wire/text";
 
 import type { CommandContext } from "../../shell/context.ts";
 import { watchingClient } from "../../dash/streams-of.ts";
@@ -28,7 +29,7 @@ export async function recordTo(
   const progress = new ProgressLine(context.stderr, context.options.quiet);
   progress.show(
     () =>
-      `recording: ${formatDuration(performance.now() - beganMs)}, ${recorder.events} events, ${(recorder.bytes / 1e6).toFixed(1)} MB; Ctrl-C ends it`,
+      `recording: ${formatDuration(performance.now() - beganMs)}, ${recorder.events} events, ${formatBytes(recorder.bytes, "decimal")}; Ctrl-C ends it`,
   );
   try {
     await recorder.run(target.cluster?.name ?? target.endpoints.join(","), end);

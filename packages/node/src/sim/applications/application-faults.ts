@@ -1,6 +1,6 @@
+import type { SeededRandom } from "@quorate/wire/random";
 import type { Fault, SimulationPlan } from "../campaign/simulation-plan.ts";
 import type { SimProgram } from "../clients/sim-program.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { Backup } from "./deployment.ts";
 import { Deployment } from "./deployment.ts";
 import type { SimServer } from "./sim-server.ts";

@@ -1,6 +1,6 @@
+import type { SeededRandom } from "@quorate/wire/random";
 import { Coverage } from "../campaign/coverage.ts";
 import { PromiseLoop } from "../machine/promise-loop.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 import { SimScheduler } from "../machine/sim-scheduler.ts";
 import { Trace } from "../machine/trace.ts";
 import { SimStreams } from "../network/sim-streams.ts";

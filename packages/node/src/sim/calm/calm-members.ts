@@ -1,9 +1,9 @@
 import type { Configuration, NodeId } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
 import type { ConfigurationTarget } from "../../raft/index.ts";
 import { allMembers } from "../../raft/index.ts";
 import { exerciseMistakes } from "./calm-mistakes.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import { addressesOf, without, withLearner } from "../clients/sim-operator.ts";

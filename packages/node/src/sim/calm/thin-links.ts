@@ -1,8 +1,8 @@
 import { QuorateClient } from "@quorate/wire/client";
+import type { SeededRandom } from "@quorate/wire/random";
 import type { SimulationPlan, ThinLinks } from "../campaign/simulation-plan.ts";
 import { encodeCommand } from "../../kv/commands/command-codec.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import { SimProcess } from "../machine/sim-process.ts";

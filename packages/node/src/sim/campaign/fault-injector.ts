@@ -1,4 +1,4 @@
-import type { SeededRandom } from "../machine/seeded-random.ts";
+import type { SeededRandom } from "@quorate/wire/random";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { Fault, SimulationPlan } from "./simulation-plan.ts";

@@ -1,3 +1,4 @@
+import { SeededRandom } from "@quorate/wire/random";
 import { Coverage } from "./coverage.ts";
 import { FaultInjector } from "./fault-injector.ts";
 import { runApplications } from "../applications/application-run.ts";
@@ -8,7 +9,6 @@ import { requireInvariant } from "../checkers/invariant-violation.ts";
 import type { PlanOverrides } from "./plan-overrides.ts";
 import { PromptReader } from "../clients/prompt-reader.ts";
 import { faultsWithout, overridePlan } from "./plan-overrides.ts";
-import { SeededRandom } from "../machine/seeded-random.ts";
 import { outliveSessions } from "../calm/session-silence.ts";
 import { SimClient } from "../clients/sim-client.ts";
 import { SimCluster } from "../machine/sim-cluster.ts";

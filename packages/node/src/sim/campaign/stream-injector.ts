@@ -1,5 +1,5 @@
 import type { ByteStream } from "@quorate/wire/net";
-import type { SeededRandom } from "../machine/seeded-random.ts";
+import type { SeededRandom } from "@quorate/wire/random";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import { fallSilent, hasShortSessions } from "../calm/session-silence.ts";
 import { SIM_CONNECTIONS_MAX, SIM_PORT } from "../network/sim-fabric.ts";

@@ -1,9 +1,9 @@
 import { configurationOf } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
 import { PIECE_MAX_BYTES } from "../../driver/snapshot-transfer.ts";
 import { SESSION_TTL_DEFAULT_MS } from "../../kv/commands/kv-command.ts";
 import { STORE_LIMITS } from "../../kv/store-limits.ts";
 import { RAFT_DEFAULTS } from "../../raft/index.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { Fault, SimulationPlan } from "./simulation-plan.ts";
 import { THIN_LINK_SHAPES } from "./simulation-plan.ts";
 

@@ -1,5 +1,5 @@
 import type { LogEntry, LogIndex } from "@quorate/wire";
-import { RunningHash } from "../machine/running-hash.ts";
+import { RunningHash } from "@quorate/wire/random";
 
 /** The chain hash before the first entry. */
 export const EMPTY_CHAIN = 0;

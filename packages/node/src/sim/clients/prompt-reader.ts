@@ -1,6 +1,6 @@
 import { QuorateClient, RequestError } from "@quorate/wire/client";
+import type { SeededRandom } from "@quorate/wire/random";
 import type { Operation } from "../checkers/history.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import { simAddress } from "../network/sim-fabric.ts";
 import type { SimNode } from "../machine/sim-node.ts";

@@ -1,9 +1,9 @@
 import type { NodeId } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
 import { encodeCommand } from "../../kv/commands/command-codec.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
 import type { Operation } from "../checkers/history.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { ReadAnswer, SimNode } from "../machine/sim-node.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";

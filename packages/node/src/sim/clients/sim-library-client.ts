@@ -1,10 +1,10 @@
 import type { NodeId } from "@quorate/wire";
 import { QuorateClient, RequestError } from "@quorate/wire/client";
+import type { SeededRandom } from "@quorate/wire/random";
 import { encodeCommand } from "../../kv/commands/command-codec.ts";
 import type { KeyChange } from "../../kv/commands/kv-command.ts";
 import type { Operation } from "../checkers/history.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import { simAddress } from "../network/sim-fabric.ts";
 import type { SimNode } from "../machine/sim-node.ts";

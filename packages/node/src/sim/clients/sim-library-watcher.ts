@@ -1,8 +1,8 @@
 import type { Watch } from "@quorate/wire/client";
 import { QuorateClient, RequestError } from "@quorate/wire/client";
+import type { SeededRandom } from "@quorate/wire/random";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import { WatchedChanges } from "../checkers/watched-changes.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import { SimProcess } from "../machine/sim-process.ts";
 import { simAddress } from "../network/sim-fabric.ts";

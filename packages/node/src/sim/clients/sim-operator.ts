@@ -1,8 +1,8 @@
 import type { Configuration, MemberAddress, NodeId } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
 import type { ConfigurationTarget } from "../../raft/index.ts";
 import { allMembers } from "../../raft/index.ts";
 import type { CoverageMark } from "../campaign/coverage.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";

@@ -1,8 +1,8 @@
 import type { QuorateClientOptions } from "@quorate/wire/client";
 import { QuorateClient, RequestError } from "@quorate/wire/client";
+import type { SeededRandom } from "@quorate/wire/random";
 import type { Coverage } from "../campaign/coverage.ts";
 import type { PromiseLoop } from "../machine/promise-loop.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 import { SimProcess } from "../machine/sim-process.ts";
 import type { SimScheduler } from "../machine/sim-scheduler.ts";
 import type { Trace } from "../machine/trace.ts";

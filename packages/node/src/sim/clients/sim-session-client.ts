@@ -1,8 +1,8 @@
 import type { SessionOperation } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
 import type { KeyChange, StoreChange } from "../../kv/commands/kv-command.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import { StoreDice } from "./store-dice.ts";

@@ -1,6 +1,6 @@
+import type { SeededRandom } from "@quorate/wire/random";
 import type { KvCommand } from "../../kv/commands/kv-command.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import { StoreDice } from "./store-dice.ts";

@@ -1,9 +1,9 @@
 import type { NodeEvent, NodeStatus } from "@quorate/wire";
 import type { Subscription } from "@quorate/wire/client";
 import { QuorateClient } from "@quorate/wire/client";
+import type { SeededRandom } from "@quorate/wire/random";
 import { encodeCommand } from "../../kv/commands/command-codec.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import { simAddress } from "../network/sim-fabric.ts";
 import type { SimNode } from "../machine/sim-node.ts";

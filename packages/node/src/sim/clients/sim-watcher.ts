@@ -1,7 +1,7 @@
 import type { WatchRequest } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import { WatchedChanges } from "../checkers/watched-changes.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { SimWatch } from "./sim-watch.ts";

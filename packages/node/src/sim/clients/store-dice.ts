@@ -6,8 +6,8 @@ import type {
   RangeSelection,
   Transaction,
 } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
 import type { StoreChange } from "../../kv/commands/kv-command.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { StoreModel } from "../store/store-model.ts";
 
 /** All clients use the same few leases: they meet those of others, and such as are over. */

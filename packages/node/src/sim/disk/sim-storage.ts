@@ -1,8 +1,8 @@
+import type { SeededRandom } from "@quorate/wire/random";
 import type { Storage } from "../../ports/storage.ts";
 import type { PersistBatch, RecoveredState } from "../../raft/index.ts";
 import type { Coverage } from "../campaign/coverage.ts";
 import { TROUBLE_LOOK_US } from "./disk-trouble.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { SimDisk } from "./sim-disk.ts";
 import type { SimProcess } from "../machine/sim-process.ts";
 import type { SimScheduler } from "../machine/sim-scheduler.ts";

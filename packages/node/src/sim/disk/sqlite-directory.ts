@@ -4,10 +4,10 @@ import { join } from "node:path";
 import type { Configuration, NodeId } from "@quorate/wire";
 import SqliteDatabase from "better-sqlite3";
 import type { Database } from "better-sqlite3";
+import type { SeededRandom } from "@quorate/wire/random";
 
 import { writeNewDatabase } from "../../storage/log/new-database.ts";
 import { DATABASE_FILE, PAGE_BYTES } from "../../storage/log/schema.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 
 /** A disk writes so many bytes whole or not at all. */
 const SECTOR_BYTES = 512;

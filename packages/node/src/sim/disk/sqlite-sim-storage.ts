@@ -2,6 +2,7 @@ import { crc32 } from "node:zlib";
 
 import type { LogEntry } from "@quorate/wire";
 import { configurationOf, decodeEntries, encodeEntries } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
 import type { PersistBatch, RecoveredState } from "../../raft/index.ts";
 import { assert, isAsUpToDate } from "../../raft/index.ts";
 import { BatchOrder } from "../../storage/log/batch-order.ts";
@@ -17,7 +18,6 @@ import { WalFile } from "../../storage/log/wal-file.ts";
 import { TROUBLE_LOOK_US } from "./disk-trouble.ts";
 import { requireNoSecondBootstrap, requireNoSecondProcess } from "./directory-misuse.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { CrashableStorage, SimStorageContext } from "./sim-storage.ts";
 import { syncDurationUs } from "./sim-storage.ts";
 import type { DirectoryImage, SqliteDirectory } from "./sqlite-directory.ts";

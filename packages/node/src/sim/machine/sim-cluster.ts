@@ -1,13 +1,13 @@
 import { rmSync } from "node:fs";
 import type { Configuration, NodeId } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
 import { hasQuorum } from "../../raft/index.ts";
 import { ClusterChecker } from "../checkers/cluster-checker.ts";
 import { LeaseTimes } from "../checkers/lease-times.ts";
 import { LockLedger } from "../checkers/lock-ledger.ts";
 import { Coverage } from "../campaign/coverage.ts";
 import { PromiseLoop } from "./promise-loop.ts";
-import type { SeededRandom } from "./seeded-random.ts";
 import { CALM_NETWORK, SimNetwork } from "../network/sim-network.ts";
 import type { NodeParts } from "./sim-life.ts";
 import type { SnapshotSettings } from "./snapshot-settings.ts";

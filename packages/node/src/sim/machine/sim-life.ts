@@ -1,4 +1,5 @@
 import type { Configuration, NodeId } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { StoreLimits } from "../../kv/store-limits.ts";
@@ -12,7 +13,6 @@ import type { CreateCore, RaftDriver } from "../../driver/raft-driver.ts";
 import { FullDisk } from "../checkers/full-disk.ts";
 import { LeaseWatch } from "../checkers/lease-watch.ts";
 import { TROUBLE_LOOK_US } from "../disk/disk-trouble.ts";
-import type { SeededRandom } from "./seeded-random.ts";
 import type { SimDisk } from "../disk/sim-disk.ts";
 import type { NodeFabric, NodeIngredients } from "../network/sim-fabric.ts";
 import { messageFabric, streamFabric } from "../network/sim-fabric.ts";

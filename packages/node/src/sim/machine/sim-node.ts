@@ -1,4 +1,5 @@
 import type { NodeId, RangeSelection, SessionOperation, WatchRequest } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
 import { encodeCommand } from "../../kv/commands/command-codec.ts";
 import type { KvCommand } from "../../kv/commands/kv-command.ts";
 import type { KvResult, StoreRefusal } from "../../kv/commands/kv-result.ts";
@@ -16,7 +17,6 @@ import { StorageError } from "../../storage/storage-error.ts";
 import { checkStamp } from "../checkers/cluster-time.ts";
 import { canRestore } from "../disk/forged-snapshot.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
-import type { SeededRandom } from "./seeded-random.ts";
 import { SimWatch } from "../clients/sim-watch.ts";
 import { SimDisk } from "../disk/sim-disk.ts";
 import { SimIdentity } from "../disk/sim-identity.ts";

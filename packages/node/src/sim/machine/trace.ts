@@ -1,5 +1,5 @@
 import type { NodeId } from "@quorate/wire";
-import { RunningHash } from "./running-hash.ts";
+import { RunningHash } from "@quorate/wire/random";
 import type { SimScheduler } from "./sim-scheduler.ts";
 
 /** Events that a failure report shows. */

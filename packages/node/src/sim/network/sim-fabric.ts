@@ -1,5 +1,6 @@
 import type { Configuration, NodeId } from "@quorate/wire";
 import { ORIGIN_CAPABILITY } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
 import { Proposer } from "../../service/proposer.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
@@ -20,7 +21,6 @@ import { OriginKeeper } from "../../membership/origin-keeper.ts";
 import type { CreateCore } from "../../driver/raft-driver.ts";
 import { RaftDriver } from "../../driver/raft-driver.ts";
 import { PEER_LINK_DEFAULTS } from "../../transport/tcp-transport.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 import { SimDirectory } from "../disk/sim-directory.ts";
 import type { SimDirectoryOptions } from "../disk/sim-directory.ts";
 import type { SimNetwork } from "./sim-network.ts";

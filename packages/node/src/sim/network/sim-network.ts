@@ -1,6 +1,6 @@
 import type { NodeId } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
 import type { Coverage } from "../campaign/coverage.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { SimScheduler } from "../machine/sim-scheduler.ts";
 import type { Trace } from "../machine/trace.ts";
 

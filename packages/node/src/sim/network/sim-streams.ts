@@ -1,6 +1,6 @@
 import type { Address, ByteStream, ServerEvents, ServerOptions } from "@quorate/wire/net";
+import type { SeededRandom } from "@quorate/wire/random";
 import type { Coverage } from "../campaign/coverage.ts";
-import type { SeededRandom } from "../machine/seeded-random.ts";
 import type { SimProcess } from "../machine/sim-process.ts";
 import type { SimScheduler } from "../machine/sim-scheduler.ts";
 import { SimLinks } from "./sim-links.ts";

@@ -1,19 +1,18 @@
-import type { Random } from "../../ports/random.ts";
-import { assert } from "../../raft/index.ts";
 import { RunningHash } from "./running-hash.ts";
 
 /**
- * Dice whose throws follow from a seed (xoshiro128**). Each purpose gets its own by
- * {@link SeededRandom.fork}, so that one more throw for one purpose shifts no other.
+ * A seeded random source (xoshiro128**). {@link SeededRandom.fork} gives each purpose its own, so an
+ * extra draw for one purpose does not shift the others. Tests and recordings name seeds, so the
+ * sequence for a seed must never change.
  */
-export class SeededRandom implements Random {
+export class SeededRandom {
   readonly #origin: string;
   #a: number;
   #b: number;
   #c: number;
   #d: number;
 
-  /** Equal origins (a seed, and what it is for) give equal throws. */
+  /** The same `origin` (a seed and a purpose) gives the same sequence. */
   constructor(origin: string) {
     this.#origin = origin;
     const words: number[] = [];
@@ -28,18 +27,24 @@ export class SeededRandom implements Random {
     for (let round = 0; round < 8; round++) this.#next();
   }
 
-  /** Dice for `purpose`, independent of how often these were thrown. */
+  /** A source for `purpose`, independent of how many numbers this one has produced. */
   fork(purpose: string): SeededRandom {
     return new SeededRandom(`${this.#origin}/${purpose}`);
   }
 
-  below(exclusiveMax: number): number {
-    assert(exclusiveMax >= 1 && exclusiveMax <= 2 ** 48, `dice with ${exclusiveMax} sides`);
-    const unit = (this.#next() + (this.#next() >>> 11) / 2 ** 21) / 2 ** 32;
-    return Math.floor(unit * exclusiveMax);
+  /** A number in [0, 1). */
+  unit(): number {
+    return (this.#next() + (this.#next() >>> 11) / 2 ** 21) / 2 ** 32;
   }
 
-  /** A whole number in [`min`, `max`]. */
+  /** An integer in [0, `exclusiveMax`), where `exclusiveMax` is 1 to 2^48. */
+  below(exclusiveMax: number): number {
+    const isValid = exclusiveMax >= 1 && exclusiveMax <= 2 ** 48;
+    if (!isValid) throw new RangeError(`the bound must be 1 to 2^48, not ${exclusiveMax}`);
+    return Math.floor(this.unit() * exclusiveMax);
+  }
+
+  /** An integer in [`min`, `max`]. */
   between(min: number, max: number): number {
     return min + this.below(max - min + 1);
   }
@@ -49,7 +54,7 @@ export class SeededRandom implements Random {
     return this.below(2 ** 32) < probability * 2 ** 32;
   }
 
-  /** A whole number, exponentially distributed with this mean: mostly small, at times large. */
+  /** An integer, exponentially distributed with this mean. */
   exponential(mean: number): number {
     return Math.round(-Math.log(1 - this.below(2 ** 32) / 2 ** 32) * mean);
   }

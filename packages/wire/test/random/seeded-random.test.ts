@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SeededRandom } from "@quorate/node/testing";
+import { SeededRandom } from "@quorate/wire/random";
 
 function throws(random: SeededRandom, count: number): number[] {
   return Array.from({ length: count }, () => random.below(1000));
@@ -49,5 +49,5 @@ test("SeededRandom: chance, between, exponential, pick and shuffle keep their pr
   assert.equal(random.chance(1), true);
   assert.ok(["a", "b"].includes(random.pick(["a", "b"])));
   assert.deepEqual(random.shuffle(["a", "b", "c", "d"]).toSorted(), ["a", "b", "c", "d"]);
-  assert.throws(() => random.below(0), /dice with 0 sides/u);
+  assert.throws(() => random.below(0), /must be 1 to 2\^48, not 0/u);
 });

@@ -1,6 +1,6 @@
 /**
- * A 64-bit hash of a sequence of numbers, texts and bytes: two lanes of MurmurHash3's rounds. It
- * tells sequences apart; it is no defence against someone who searches for collisions.
+ * A 64-bit hash of a sequence of numbers, strings and bytes: two lanes of MurmurHash3's rounds. It
+ * is not cryptographic.
  */
 export class RunningHash {
   #low = 0x9e3779b9 | 0;
