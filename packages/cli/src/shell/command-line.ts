@@ -4,7 +4,8 @@ import { Command, CommanderError, Help, Option } from "commander";
 
 import type { CommandContext, GlobalOptions, Surroundings } from "./context.ts";
 import { parseDuration } from "./durations.ts";
-import { CommandError, printError } from "./errors.ts";
+import { CommandError } from "./errors.ts";
+import { printError } from "../output/error-report.ts";
 import { sameAsInEtcdctl } from "./etcdctl-words.ts";
 import { environmentValue } from "./environment-value.ts";
 import { exitCodeOf } from "./exit-codes.ts";

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { CommandError, errorLines, printError } from "../../src/shell/errors.ts";
+import { errorLines, printError } from "../../src/output/error-report.ts";
+import { CommandError } from "../../src/shell/errors.ts";
 import { Hints } from "../../src/shell/hints.ts";
 import { painterFor } from "../../src/output/colors.ts";
 import { jsonBytes, jsonCount, jsonDocument } from "../../src/output/json.ts";

@@ -17,11 +17,11 @@ import { noNodeAnswers } from "../../cluster/unreachable.ts";
 const EXAMPLES = `
 Examples:
   quorate status
-  quorate status --wait healthy --timeout 20s   until all members are up and level, or exit code 8
+  quorate status --wait healthy --timeout 20s   wait until all members have caught up, or exit 8
   quorate status --wait leader
   quorate status -o json | jq -r .leader
 
-Works without a quorum and with any node that answers; exit code 4 if none does.
+Needs no quorum: one reachable node is enough. Exits 4 if no node is reachable.
 `;
 
 type Awaited = "healthy" | "leader";
@@ -75,7 +75,7 @@ async function status(context: CommandContext, options: StatusOptions): Promise<
   const isStarting = report.nodes.some(({ health }) => health === "starting");
   if (isStarting) {
     throw new CommandError("unreachable", "no node answers yet", {
-      why: [describeMissing(report.nodes) ?? "they start"],
+      why: [describeMissing(report.nodes) ?? "the nodes are still starting"],
       try: ["quorate status --wait healthy --timeout 5m", ...repairCommands(report.nodes)],
     });
   }
@@ -85,15 +85,15 @@ async function status(context: CommandContext, options: StatusOptions): Promise<
 export function addStatusCommand({ program, act }: CommandLine): void {
   program
     .command("status")
-    .summary("who leads, who is up, how far each node is")
-    .description("Asks every node and prints one row for each.")
+    .summary("show each node's health, role and log position")
+    .description("Queries every node for its status and prints one row per node.")
     .addOption(
-      new Option("--wait <condition>", "wait (at most --timeout) until it holds").choices([
+      new Option("--wait <condition>", "first wait for this condition, up to --timeout").choices([
         "healthy",
         "leader",
       ]),
     )
-    .option("--plan", "also the votes, the majority, and what each loss would leave", false)
+    .option("--plan", "also show the voters, the quorum, and the effect of losing each node", false)
     .addHelpText("after", EXAMPLES)
     .action((options: StatusOptions) => act((context) => status(context, options)));
 }

@@ -1,3 +1,4 @@
+import type { ReadConsistency } from "@quorate/wire";
 import type {
   Keys,
   ListResult,
@@ -10,9 +11,14 @@ import type { CommandContext } from "../../shell/context.ts";
 import { jsonCount, jsonDocumentInPieces } from "../../output/json.ts";
 import { recordFields } from "../../output/record-json.ts";
 import { RecordText } from "../../output/record-text.ts";
-import type { Freshness } from "./get.ts";
 import { requestKeys } from "./keys.ts";
 import { orderedRange, PAGE_KEYS } from "./ordered-range.ts";
+
+/** How stale a read may be. */
+export interface Freshness {
+  readonly consistency: ReadConsistency;
+  readonly maxStalenessMs?: number;
+}
 
 /** How a range is read and shown. */
 interface RangeReading {

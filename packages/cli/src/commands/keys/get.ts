@@ -10,6 +10,7 @@ import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { jsonBytes, jsonCount } from "../../output/json.ts";
 import { hexText } from "../../output/record-text.ts";
+import type { Freshness } from "./get-range.ts";
 import { getRange } from "./get-range.ts";
 import { describeKey, keyWords } from "./key-argument.ts";
 import { requestKeys } from "./keys.ts";
@@ -44,12 +45,6 @@ function describeAge(ageMs: number): string {
   return ageMs === UNKNOWN_AGE_MS
     ? "of unknown age: no leader is heard"
     : `up to ${formatDuration(ageMs)} old`;
-}
-
-/** How old an answer may be. */
-export interface Freshness {
-  readonly consistency: ReadConsistency;
-  readonly maxStalenessMs?: number;
 }
 
 interface GetFlags extends RangeFlags, SelectFlags {
