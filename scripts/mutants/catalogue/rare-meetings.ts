@@ -39,8 +39,8 @@ export const RARE_MEETING_MUTANTS: readonly Mutant[] = [
     rule: 60,
     name: "starts-are-not-counted",
     file: "packages/node/src/storage/log/log-database.ts",
-    find: "found.bootNumber + 1",
-    replace: "found.bootNumber",
+    find: "this.#identity.bootNumber + 1",
+    replace: "this.#identity.bootNumber",
     test: TEST,
   },
 ];

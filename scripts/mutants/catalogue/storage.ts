@@ -47,7 +47,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     rule: 60,
     name: "two-processes-in-one-directory",
-    file: "packages/node/src/storage/log/log-database.ts",
+    file: "packages/node/src/storage/log/open-database.ts",
     find: 'database.pragma("locking_mode = EXCLUSIVE");',
     replace: "",
   },

@@ -10,7 +10,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { encodeEntries } from "@quorate/wire";
 
 import { bootstrapDirectory } from "../../src/storage/index.ts";
-import { LogDatabase } from "../../src/storage/log/log-database.ts";
+import { openLogDatabase } from "../../src/storage/log/open-database.ts";
 import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
 import { writeSnapshot } from "../../src/sim/disk/snapshot-suite.ts";
 import { assertEntries, entriesOf, persist } from "../../src/sim/disk/storage-suite.ts";
@@ -83,7 +83,7 @@ test("LogDatabase: a checkpoint that finds no room leaves all in the log, and is
   bootstrapDirectory(bootstrapOptions(directory));
   const options = { databasePath: join(directory, DATABASE_FILE), expect: {}, sizeMaxBytes: null };
   const listener = { onSnapshot: () => {}, onEntries: () => {}, onAgain: () => {} };
-  const { database } = LogDatabase.open(options, listener);
+  const { database } = openLogDatabase(options, listener);
   const data = new Uint8Array(1024 * 1024).fill(1);
   const records = encodeEntries(entriesOf(1, 1, 4).map((entry) => ({ ...entry, data })));
   const hardState = { currentTerm: 1, votedFor: "n1", commitIndex: 0 };

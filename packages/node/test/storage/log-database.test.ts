@@ -4,7 +4,7 @@ import { test } from "node:test";
 
 import { encodeEntries } from "@quorate/wire";
 
-import { LogDatabase } from "../../src/storage/log/log-database.ts";
+import { openLogDatabase } from "../../src/storage/log/open-database.ts";
 import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
 import type { StorageWrite } from "../../src/storage/thread/thread-messages.ts";
 import { WalFile } from "../../src/storage/log/wal-file.ts";
@@ -24,7 +24,7 @@ test("LogDatabase: only a full disk lets a write wait, any other failure ends it
     expect: {},
     sizeMaxBytes: null,
   };
-  const { database } = LogDatabase.open(options, {
+  const { database } = openLogDatabase(options, {
     onSnapshot: () => {},
     onEntries: () => {},
     onAgain: () => {},
@@ -52,7 +52,7 @@ class DroppingWal extends WalFile {
 // Rules: 54
 test("LogDatabase: a sync that fails for want of room is a failed sync, and never waited out (rule 54)", (t) => {
   const wals: DroppingWal[] = [];
-  const { database } = LogDatabase.open(
+  const { database } = openLogDatabase(
     { databasePath: join(bootstrapped(t), DATABASE_FILE), expect: {}, sizeMaxBytes: null },
     { onSnapshot: () => {}, onEntries: () => {}, onAgain: () => {} },
     (path) => {

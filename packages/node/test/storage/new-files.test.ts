@@ -7,7 +7,7 @@ import { test } from "node:test";
 import type { TestContext } from "node:test";
 
 import { bootstrapDirectory } from "../../src/storage/index.ts";
-import { LogDatabase } from "../../src/storage/log/log-database.ts";
+import { openLogDatabase } from "../../src/storage/log/open-database.ts";
 import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
 import { writeSnapshot } from "../../src/sim/disk/snapshot-suite.ts";
 import { bootstrapOptions, bootstrapped, open, temporaryFolder } from "./data-place.ts";
@@ -96,7 +96,7 @@ test("LogDatabase: the name of its log is on the disk before anything is committ
   const databasePath = join(directory, DATABASE_FILE);
   assert.equal(fs.existsSync(`${databasePath}-wal`), false);
   const calls = recordCalls(t);
-  const { database } = LogDatabase.open(
+  const { database } = openLogDatabase(
     { databasePath, expect: {}, sizeMaxBytes: null },
     { onSnapshot: () => {}, onEntries: () => {}, onAgain: () => {} },
   );

@@ -8,7 +8,8 @@ import type { LogEntry } from "@quorate/wire";
 import { decodeEntries, encodeEntries } from "@quorate/wire";
 
 import type { PersistBatch } from "../../src/raft/index.ts";
-import { LogDatabase } from "../../src/storage/log/log-database.ts";
+import type { LogDatabase } from "../../src/storage/log/log-database.ts";
+import { openLogDatabase } from "../../src/storage/log/open-database.ts";
 import { DATABASE_FILE, PAGE_BYTES } from "../../src/storage/log/schema.ts";
 import { StorageError } from "../../src/storage/storage-error.ts";
 import type { DirectoryContents, StorageWrite } from "../../src/storage/thread/thread-messages.ts";
@@ -40,7 +41,7 @@ function openDatabase(path: string): Opened {
   };
   const options = { databasePath: path, expect: {}, sizeMaxBytes: null };
   const openWal = (walPath: string): WalFile => new WalFile(walPath, WAL_BYTES);
-  return { ...LogDatabase.open(options, listener, openWal), entries };
+  return { ...openLogDatabase(options, listener, openWal), entries };
 }
 
 function persist({ hardState, entries, snapshot }: Omit<PersistBatch, "sequence">): StorageWrite {

@@ -7,8 +7,9 @@ import type { TestContext } from "node:test";
 
 import { encodeEntries } from "@quorate/wire";
 
-import { LogDatabase } from "../../src/storage/log/log-database.ts";
-import type { OpenWal } from "../../src/storage/log/log-database.ts";
+import type { LogDatabase } from "../../src/storage/log/log-database.ts";
+import { openLogDatabase } from "../../src/storage/log/open-database.ts";
+import type { OpenWal } from "../../src/storage/log/open-database.ts";
 import { DATABASE_FILE, PAGE_BYTES } from "../../src/storage/log/schema.ts";
 import { StorageError } from "../../src/storage/storage-error.ts";
 import type {
@@ -62,7 +63,7 @@ class Place {
   } {
     const options = { databasePath: this.path, expect, sizeMaxBytes: null };
     const listener = { onSnapshot: () => {}, onEntries: () => {}, onAgain: () => {} };
-    return LogDatabase.open(options, listener, openWal);
+    return openLogDatabase(options, listener, openWal);
   }
 
   read(): Image {

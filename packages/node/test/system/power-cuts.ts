@@ -7,7 +7,7 @@ import { decodeEntries } from "@quorate/wire";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { findSnapshots, openSnapshot } from "../../src/storage/snapshot/find-snapshots.ts";
 import { StorageError } from "../../src/storage/index.ts";
-import { LogDatabase } from "../../src/storage/log/log-database.ts";
+import { openLogDatabase } from "../../src/storage/log/open-database.ts";
 import { DATABASE_FILE, SNAPSHOTS_FOLDER } from "../../src/storage/log/schema.ts";
 import { HEADER_BYTES } from "../../src/storage/snapshot/snapshot-file.ts";
 import type { Draw } from "./cut-disk.ts";
@@ -62,7 +62,7 @@ class Told {
 /** What a start finds in `directory`, by the storage's own code: the snapshot, then the log. */
 async function recoveredState(directory: string): Promise<KvStateMachine> {
   const entries: LogEntry[] = [];
-  const { database, contents } = LogDatabase.open(
+  const { database, contents } = openLogDatabase(
     { databasePath: join(directory, DATABASE_FILE), expect: {}, sizeMaxBytes: null },
     {
       onSnapshot: () => {},

@@ -1,8 +1,9 @@
 import type { Timer } from "../../ports/clock.ts";
 import type { Random } from "../../ports/random.ts";
 import type { SnapshotPoint } from "../../raft/index.ts";
-import { LogDatabase } from "../log/log-database.ts";
-import type { OpenWal } from "../log/log-database.ts";
+import type { LogDatabase } from "../log/log-database.ts";
+import { openLogDatabase } from "../log/open-database.ts";
+import type { OpenWal } from "../log/open-database.ts";
 import { fromSystemError, toErrorRecord } from "../storage-error.ts";
 import type { StorageError } from "../storage-error.ts";
 import type {
@@ -87,7 +88,7 @@ export class StorageLoop {
         onEntries: (records: Uint8Array) => host.report({ kind: "entries", records }),
         onAgain: () => host.report({ kind: "entriesAgain" }),
       };
-      const { database, contents } = LogDatabase.open(this.#options, listener, this.#openWal);
+      const { database, contents } = openLogDatabase(this.#options, listener, this.#openWal);
       this.#database = database;
       host.report({ kind: "opened", contents, sizeBytes: database.sizeBytes() });
     } catch (error) {
