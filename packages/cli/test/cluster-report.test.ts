@@ -262,7 +262,7 @@ test("report: a node without its data, and a full disk, are told with what repai
 });
 
 test("report: what a disk waits for is named, whether or not writes go on", () => {
-  const storageShortage = "the disk quota of its user is used up";
+  const storageShortage = "the user's disk quota is exhausted";
   const [, full, short] = reportCluster([
     LEADER,
     answered("n2", { storageState: "full", storageShortage }),

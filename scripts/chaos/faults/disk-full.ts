@@ -40,7 +40,7 @@ async function fillDisk(context: FaultContext, kills: boolean): Promise<FaultOut
     if (!node.isRunning) node.launch();
     await cluster.answers(node);
     await context.cluster.caughtUp(node);
-    seen ??= node.complaintSince(logLength, /full|no room/u);
+    seen ??= node.complaintSince(logLength, /full|out of space/u);
     return seen === null
       ? { kind: "idle", why: `${node.id} needed no room meanwhile` }
       : { kind: "fired", effect: `${(bytes / 2 ** 20).toFixed(0)} MiB filled: ${seen}` };

@@ -66,8 +66,8 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "new-leader-knows-what-it-applied-only",
     file: "packages/node/src/maintenance/cluster-clock.ts",
-    find: "const waitingMs = this.#waitingTimeMs();",
-    replace: "const waitingMs = null;",
+    find: "const unappliedMs = this.#unappliedTimeMs();",
+    replace: "const unappliedMs = null;",
     test: "packages/node/test/service/read-write-requests.test.ts",
   },
   {

@@ -6,11 +6,11 @@ import type { EventDraft } from "../reports/event-text.ts";
 import { Gates } from "./gates.ts";
 import { TroubledDisk } from "./troubled-disk.ts";
 
-/** How a fault ends the node's process. */
+/** The ways in which an injected fault can terminate the node's process. */
 export interface Endings {
-  /** At once, and without a word to anybody. */
+  /** Exits immediately, without notifying peers or clients. */
   crash(): void;
-  /** As after a write that failed. */
+  /** Exits as after a failed write. */
   failDisk(error: Error): void;
 }
 
@@ -25,10 +25,10 @@ export interface AimedFaultsOptions {
 
 const FAULTS_MAX = 64;
 const DELAY_MAX_MS = 60_000;
-/** A timer stands still while the machine is suspended, and a fault's time does not. */
-const LOOK_INTERVAL_MS = 1000;
+/** Maximum timer delay. Timers pause while the machine is suspended, but a fault's TTL does not. */
+const CHECK_INTERVAL_MS = 1000;
 
-/** The faults that a node has on purpose. Each ends when its own time is over. */
+/** The faults injected into a node. Each expires after its own TTL. */
 export class AimedFaults {
   readonly gates: Gates;
   readonly disk: TroubledDisk;
@@ -42,7 +42,7 @@ export class AimedFaults {
     this.#options = options;
     this.disk = new TroubledDisk(storage, clock, (error) => endings.failDisk(error));
     this.gates = new Gates((gate) => {
-      this.#tell(gate, "bad", `${describeFault(gate)}: now`);
+      this.#emit(gate, "bad", `${describeFault(gate)}: now`);
       endings.crash();
     });
   }
@@ -51,7 +51,7 @@ export class AimedFaults {
     return Array.from(this.#aimed.values(), ({ fault }) => fault);
   }
 
-  /** Does what an `AimFault` asks. Says why not, or null. */
+  /** Handles an `AimFault` request. Returns the reason for rejecting it, or null. */
   aim(fault: AimedFault | null, ttlMs: number): string | null {
     if (fault === null || ttlMs === 0) {
       this.#end(fault === null ? [...this.#aimed.keys()] : [targetOf(fault)]);
@@ -60,12 +60,12 @@ export class AimedFaults {
     const refusal = this.#refuse(fault, ttlMs);
     if (refusal !== null) return refusal;
     this.#aimed.set(targetOf(fault), { fault, endMs: this.#options.clock.nowMs() + ttlMs });
-    this.#tell(fault, "warning", `${describeFault(fault)}, on purpose`);
+    this.#emit(fault, "warning", `${describeFault(fault)}, on purpose`);
     this.#apply([fault]);
     return null;
   }
 
-  /** Ends them all, so that nothing holds up a node that stops, and takes no more. */
+  /** Clears all faults, so that none delays the node's shutdown, and rejects new ones. */
   stop(): void {
     this.#isStopped = true;
     this.aim(null, 0);
@@ -74,20 +74,22 @@ export class AimedFaults {
   #refuse(fault: AimedFault, ttlMs: number): string | null {
     const { nodeId } = this.#options;
     if (this.#isStopped) return "the node is stopping";
-    if (ttlMs > FAULTS_TTL_MAX_MS) return `a fault lasts at most ${FAULTS_TTL_MAX_MS} ms`;
-    if (this.#aimed.size >= FAULTS_MAX) return `it has ${FAULTS_MAX} faults already`;
-    if (fault.kind !== "disk" && fault.peer === nodeId) return `${nodeId} has no line to itself`;
+    if (ttlMs > FAULTS_TTL_MAX_MS) return `a fault can last at most ${FAULTS_TTL_MAX_MS} ms`;
+    if (this.#aimed.size >= FAULTS_MAX) {
+      return `the node already has the maximum of ${FAULTS_MAX} faults`;
+    }
+    if (fault.kind !== "disk" && fault.peer === nodeId) return `${nodeId} has no link to itself`;
     if (fault.kind === "gate") return refuseGate(fault);
-    if (fault.delayMs > DELAY_MAX_MS) return `a delay is at most ${DELAY_MAX_MS} ms`;
-    const isEarly = fault.kind === "link" && fault.jitterMs > fault.delayMs;
-    return isEarly ? "a delay cannot vary by more than its length" : null;
+    if (fault.delayMs > DELAY_MAX_MS) return `a delay can be at most ${DELAY_MAX_MS} ms`;
+    const exceedsDelay = fault.kind === "link" && fault.jitterMs > fault.delayMs;
+    return exceedsDelay ? "the jitter cannot exceed the delay" : null;
   }
 
   #end(targets: readonly string[]): void {
     const ended = targets.flatMap((target) => this.#aimed.get(target)?.fault ?? []);
     for (const fault of ended) {
       this.#aimed.delete(targetOf(fault));
-      this.#tell(fault, "good", `no longer ${describeFault(fault)}`);
+      this.#emit(fault, "good", `no longer ${describeFault(fault)}`);
     }
     if (ended.length > 0) this.#apply(ended);
     else this.#arm();
@@ -96,7 +98,7 @@ export class AimedFaults {
   #apply(changed: readonly AimedFault[]): void {
     const { all } = this;
     this.#arm();
-    // New rules let pass whatever is delayed.
+    // Setting the link rules releases all delayed messages, so do it only if they changed.
     if (changed.some(({ kind }) => kind === "link")) {
       this.#options.setLinks(all.filter((fault) => fault.kind === "link"));
     }
@@ -109,23 +111,23 @@ export class AimedFaults {
     this.#timer?.cancel();
     if (this.#aimed.size === 0) return;
     const leftMs = Array.from(this.#aimed.values(), ({ endMs }) => endMs - clock.nowMs());
-    this.#timer = clock.after(Math.max(0, Math.min(LOOK_INTERVAL_MS, ...leftMs)), () => {
+    this.#timer = clock.after(Math.max(0, Math.min(CHECK_INTERVAL_MS, ...leftMs)), () => {
       const over = [...this.#aimed].filter(([, { endMs }]) => endMs <= clock.nowMs());
       this.#end(over.map(([target]) => target));
     });
   }
 
-  /** Under kinds of the first release, whose clients refuse an event of any other. */
-  #tell(fault: AimedFault, severity: EventDraft["severity"], text: string): void {
-    const ofLine = severity === "good" ? "peerConnected" : "peerDisconnected";
-    const kind = fault.kind === "disk" ? "persistSlow" : ofLine;
-    // With the details that those kinds have always had.
+  /** Reuses event kinds of 0.1, whose clients reject any other kind. */
+  #emit(fault: AimedFault, severity: EventDraft["severity"], text: string): void {
+    const linkKind = severity === "good" ? "peerConnected" : "peerDisconnected";
+    const kind = fault.kind === "disk" ? "persistSlow" : linkKind;
+    // Include the details that these kinds have always had.
     const usual = fault.kind === "disk" ? { durationMs: fault.delayMs } : { peer: fault.peer };
     this.#options.emit({ kind, severity, text, details: { ...usual, fault: fault.kind } });
   }
 }
 
-/** Equal for faults that replace each other. */
+/** Faults with the same target replace each other. */
 function targetOf(fault: AimedFault): string {
   if (fault.kind === "disk") return "disk";
   return [fault.kind === "gate" ? fault.message : "link", fault.direction, fault.peer].join(" ");
@@ -133,7 +135,7 @@ function targetOf(fault: AimedFault): string {
 
 const WITH_INDEX = ["AppendEntries", "AppendEntriesReply", "InstallSnapshot", "PutReply"];
 
-/** A gate that no message could meet is a mistake. */
+/** Rejects a gate that no message could ever match. */
 function refuseGate({
   message,
   action,
@@ -143,11 +145,19 @@ function refuseGate({
   commit,
   term,
 }: Gate): string | null {
-  if (index !== null && !WITH_INDEX.includes(message)) return `${message} names no entry`;
-  if (commit !== null && message !== "AppendEntries") return `${message} commits nothing`;
+  if (index !== null && !WITH_INDEX.includes(message)) {
+    return `${message} has no log index to match`;
+  }
+  if (commit !== null && message !== "AppendEntries") {
+    return `${message} has no commit index to match`;
+  }
   if (!GATED_CLIENT_MESSAGES.some((type) => type === message)) return null;
-  if (action === "drop") return `${message} can be held back or end the node, but not be lost`;
-  if (peer !== null || term !== null) return `${message} is of a client: it has no peer or term`;
+  if (action === "drop") {
+    return `a gate can hold ${message} or crash the node at it, but cannot drop it`;
+  }
+  if (peer !== null || term !== null) {
+    return `${message} is a client message, so it has no peer or term`;
+  }
   const isSent = message === "PutReply";
   if (isSent === (direction === "to")) return null;
   return `a node only ${isSent ? "sends" : "receives"} ${message}`;

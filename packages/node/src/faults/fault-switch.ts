@@ -14,13 +14,13 @@ export interface FaultSwitchOptions {
   readonly apply: (rules: readonly LinkFault[]) => void;
 }
 
-/** Rules of one request: a line each way to every member of the largest cluster, with room. */
+/** Maximum rules per request: more than both directions to every member of the largest cluster. */
 const RULES_MAX_COUNT = 256;
 const DELAY_MAX_MS = 60_000;
-/** After a suspension the faults last no longer than this beyond their time. */
-const LOOK_INTERVAL_MS = 1000;
+/** After the machine resumes from suspension, expired faults last at most this much longer. */
+const CHECK_INTERVAL_MS = 1000;
 
-/** Sets the faults of a node's lines, and ends them when their time is over. */
+/** Injects faults into a node's links, and clears them when their TTL expires. */
 export class FaultSwitch {
   readonly #options: FaultSwitchOptions;
   #expiry: Timer | null = null;
@@ -32,26 +32,29 @@ export class FaultSwitch {
     this.#options = options;
   }
 
-  /** These instead of those before, for `ttlMs`. */
+  /** Replaces the current rules with `rules`, for `ttlMs`. */
   set(rules: readonly LinkFault[], ttlMs: number): FaultsOutcome {
-    // Nobody would end them.
+    // No timer would clear them.
     if (this.#isStopped) return { kind: "refused", message: "the node is stopping" };
-    const fault = this.#faultOf(rules, ttlMs);
-    if (fault !== null) return { kind: "refused", message: fault };
+    const problem = this.#validate(rules, ttlMs);
+    if (problem !== null) return { kind: "refused", message: problem };
     const { clock, log } = this.#options;
     this.#expiry?.cancel();
     this.#expiry = null;
     this.#apply(rules);
     if (rules.length === 0) {
-      log.warn("its lines are well again: a client said so");
+      log.warn("link faults cleared by a client");
       return { kind: "set", ttlMs: 0 };
     }
-    log.warn({ rules, ttlMs }, "a client made its lines fail");
+    log.warn({ rules, ttlMs }, "link faults injected by a client");
     this.#waitUntil(clock.nowMs() + ttlMs);
     return { kind: "set", ttlMs };
   }
 
-  /** Weak lines that have times of their own. On the same line, a rule of {@link set} goes first. */
+  /**
+   * Sets link faults that have their own TTLs. A rule from {@link set} for the same link takes
+   * precedence.
+   */
   setAimed(links: readonly LinkFault[]): void {
     this.#aimed = links;
     this.#apply(this.#rules);
@@ -64,37 +67,39 @@ export class FaultSwitch {
     this.#options.apply([...rules, ...this.#aimed.filter(isFree)]);
   }
 
-  /** In steps: a timer stands still while the machine is suspended, and the faults' time does not. */
+  /** Waits in steps, because timers pause while the machine is suspended, but the TTL does not. */
   #waitUntil(endMs: number): void {
     const { clock, log } = this.#options;
-    this.#expiry = clock.after(Math.min(endMs - clock.nowMs(), LOOK_INTERVAL_MS), () => {
+    this.#expiry = clock.after(Math.min(endMs - clock.nowMs(), CHECK_INTERVAL_MS), () => {
       this.#expiry = null;
       if (clock.nowMs() < endMs) {
         this.#waitUntil(endMs);
         return;
       }
-      log.warn("its lines are well again: the time of the faults is over");
+      log.warn("link faults expired");
       this.#apply([]);
     });
   }
 
-  /** Refuses everything from now on; the faults that there are stay. */
+  /** Rejects all further requests. The current faults stay in effect. */
   stop(): void {
     this.#isStopped = true;
     this.#expiry?.cancel();
   }
 
-  #faultOf(rules: readonly LinkFault[], ttlMs: number): string | null {
+  #validate(rules: readonly LinkFault[], ttlMs: number): string | null {
     const { nodeId } = this.#options;
-    if (rules.length > RULES_MAX_COUNT) return `more than ${RULES_MAX_COUNT} rules`;
-    if (rules.length > 0 && (ttlMs <= 0 || ttlMs > FAULTS_TTL_MAX_MS)) {
-      return `faults last more than 0 and at most ${FAULTS_TTL_MAX_MS} ms`;
+    if (rules.length > RULES_MAX_COUNT) {
+      return `a request can have at most ${RULES_MAX_COUNT} rules`;
     }
-    const lines = rules.map(({ peer, direction }) => `${direction} ${peer}`);
-    const twice = lines.find((line, at) => lines.indexOf(line) !== at);
-    if (twice !== undefined) return `two rules for the line ${twice}`;
-    if (rules.some(({ peer }) => peer === nodeId)) return `${nodeId} has no line to itself`;
+    if (rules.length > 0 && (ttlMs <= 0 || ttlMs > FAULTS_TTL_MAX_MS)) {
+      return `faults must last more than 0 and at most ${FAULTS_TTL_MAX_MS} ms`;
+    }
+    const links = rules.map(({ peer, direction }) => `${direction} ${peer}`);
+    const twice = links.find((link, at) => links.indexOf(link) !== at);
+    if (twice !== undefined) return `there are two rules for the link ${twice}`;
+    if (rules.some(({ peer }) => peer === nodeId)) return `${nodeId} has no link to itself`;
     const isTooSlow = rules.some(({ delayMs }) => delayMs > DELAY_MAX_MS);
-    return isTooSlow ? `a delay of more than ${DELAY_MAX_MS} ms` : null;
+    return isTooSlow ? `a delay can be at most ${DELAY_MAX_MS} ms` : null;
   }
 }

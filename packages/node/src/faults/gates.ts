@@ -2,16 +2,16 @@ import type { Gate, LogIndex, NodeId, WireMessage } from "@quorate/wire";
 import { decodeBody, encodeFrame, FRAME_PREFIX_BYTES } from "@quorate/wire";
 import type { Transport } from "../ports/transport.ts";
 
-/** Beyond this, messages of peers are lost: Raft sends them again. Those of clients pass. */
+/** Beyond this limit, peer messages are dropped (Raft resends them), and client messages pass. */
 const HELD_MAX_BYTES = 16 * 1024 * 1024;
-/** What a held message is taken to weigh beside its bytes. */
+/** Estimated memory overhead of each held message. */
 const HELD_OVERHEAD_BYTES = 512;
 
-/** Holds back or drops chosen messages, or ends the process at one. */
+/** Holds or drops matching messages, or crashes the process when one is seen. */
 export class Gates {
   readonly #crash: (gate: Gate) => void;
   #gates: readonly Gate[] = [];
-  /** Each brings its message to the gates again. */
+  /** Each callback runs a held message through the gates again. */
   #held: (() => void)[] = [];
   #heldBytes = 0;
   #afterRelease: () => void = () => undefined;
@@ -24,7 +24,7 @@ export class Gates {
     return this.#gates.length === 0;
   }
 
-  /** These instead of all before. What none of them stops passes now, in its order. */
+  /** Replaces all gates. Held messages that no new gate matches are released in order. */
   set(gates: readonly Gate[]): void {
     const held = this.#held;
     this.#gates = gates;
@@ -42,20 +42,20 @@ export class Gates {
     pass: (message: M) => void,
   ): void {
     const gate = this.#gates.find(
-      (one) => one.direction === direction && (one.peer ?? peer) === peer && stops(one, message),
+      (one) => one.direction === direction && (one.peer ?? peer) === peer && matches(one, message),
     );
     const isFull = gate?.action === "hold" && this.#heldBytes >= HELD_MAX_BYTES;
     if (gate === undefined || (isFull && peer === null)) pass(message);
     else if (gate.action === "crash") this.#crash(gate);
     else if (gate.action === "hold" && !isFull) {
-      // Its bytes may be a view of what the socket has read.
+      // Copy the message: its bytes may be a view of the socket's read buffer.
       const body = encodeFrame(message).subarray(FRAME_PREFIX_BYTES);
       this.#heldBytes += body.length + HELD_OVERHEAD_BYTES;
       this.#held.push(() => this.meet(direction, peer, decodeBody(body) as M, pass));
     }
   }
 
-  /** `transport` with these gates on both its ways. */
+  /** Wraps `transport`, so that the gates apply to both incoming and outgoing messages. */
   around(transport: Transport): Transport {
     return {
       start: (handlers) => {
@@ -82,7 +82,7 @@ export class Gates {
   }
 }
 
-function stops(gate: Gate, message: WireMessage): boolean {
+function matches(gate: Gate, message: WireMessage): boolean {
   return (
     gate.message === message.type &&
     lastIndexIn(message) >= (gate.index ?? 0) &&
@@ -91,7 +91,7 @@ function stops(gate: Gate, message: WireMessage): boolean {
   );
 }
 
-/** The last entry that it carries or acknowledges; 0: none. */
+/** The last entry that the message carries or acknowledges, or 0 if there is none. */
 function lastIndexIn(message: WireMessage): LogIndex {
   switch (message.type) {
     case "AppendEntries":

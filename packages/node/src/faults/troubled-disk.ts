@@ -6,17 +6,20 @@ import type { Shortage } from "../storage/index.ts";
 
 const FULL: Shortage = {
   what: "the disk is full",
-  remedy: "It was made so on purpose: quorate heal",
+  remedy: "This is an injected fault: clear it with quorate heal",
   isOfRoom: true,
 };
 
-/** A storage whose writes begin late, wait for room or fail. What it calls durable is durable. */
+/**
+ * Wraps a storage so that writes are delayed, wait for disk space, or fail. It never acknowledges a
+ * write that is not durable.
+ */
 export class TroubledDisk implements Storage {
   readonly #storage: Storage;
   readonly #clock: Clock;
   readonly #fail: (error: Error) => void;
   #fault: DiskFault | null = null;
-  /** The core has one batch in flight at most. */
+  /** The core has at most one batch in flight. */
   #waiting: Parameters<Storage["persist"]> | null = null;
   #timer: Timer | null = null;
 
@@ -30,12 +33,12 @@ export class TroubledDisk implements Storage {
     return this.#storage.recovered;
   }
 
-  /** As with a real disk, that it is full shows once a write meets it. */
+  /** As with a real disk, a full disk is noticed only when a write is attempted. */
   get shortage(): Shortage | null {
     return this.#waiting !== null && this.#fault?.trouble === "full" ? FULL : null;
   }
 
-  /** A write that waits meets the new fault, or goes on. */
+  /** Replaces the fault, and retries any waiting write under the new one. */
   set(fault: DiskFault | null): void {
     if (fault === this.#fault) return;
     this.#fault = fault;
@@ -47,7 +50,9 @@ export class TroubledDisk implements Storage {
     const fault = this.#fault;
     if (fault === null) this.#storage.persist(batch, done);
     else if (fault.trouble === "failing") {
-      this.#clock.soon(() => this.#fail(new Error("a write failed on purpose")));
+      this.#clock.soon(() =>
+        this.#fail(new Error("a write failed because of an injected disk fault")),
+      );
     } else this.#waiting = [batch, done];
     if (fault?.trouble === "slow") {
       this.#timer = this.#clock.after(fault.delayMs, () => this.#resumeAt(this.#storage));

@@ -4,23 +4,24 @@ import { decodeCommand } from "../kv/commands/command-codec.ts";
 import type { RaftView } from "../raft/index.ts";
 
 /**
- * Time counts on for so long after the newest command. A leader that has leases to look after says
- * the time every second: a longer silence is that of a cluster without a leader, in which nobody could
- * keep alive what is theirs.
+ * Cluster time advances by at most this much after the newest command. While there are leases, a
+ * leader proposes a timestamp every second. A longer gap means that the cluster had no leader, so
+ * no client could renew its lease or session.
  */
 const SILENCE_MAX_MS = 10_000;
 
 /**
- * The time that a leader writes into the commands that it proposes, and by which sessions and leases
- * end (Diss. §6.3). A new leader goes on from the time of the newest command in its log, by its own
- * monotonic clock since it got that. It got it later than it was stamped, so its time is never ahead of
- * the last leader's: no wall clock, no skew between nodes and no change of leaders ends anything early.
- * Time never goes back within a term, and the state machine keeps the greatest across terms.
+ * The time that a leader stamps on its commands, and by which sessions and leases expire (Diss.
+ * §6.3). A new leader continues from the timestamp of the newest command in its log, plus the
+ * monotonic time since it received that command. It received the command after it was stamped, so
+ * its time is never ahead of the previous leader's. Wall clocks, clock skew and leader changes
+ * therefore never expire anything early. Time never decreases within a term, and the state machine
+ * keeps the maximum across terms.
  */
 export class ClusterClock {
   readonly #nowMs: () => number;
   readonly #appliedTimeMs: () => number;
-  readonly #waitingTimeMs: () => number | null;
+  readonly #unappliedTimeMs: () => number | null;
   #receivedMs: number;
   #term: Term = 0;
   #startMs = 0;
@@ -30,30 +31,33 @@ export class ClusterClock {
   #notedMs = 0;
 
   /**
-   * `appliedTimeMs`: the greatest time of any command that was applied. `waitingTimeMs`: the time of the
-   * newest command in the log that is still to be applied; null: there is none.
+   * `appliedTimeMs` returns the highest timestamp of any applied command. `unappliedTimeMs` returns
+   * the timestamp of the newest unapplied command in the log, or null if there is none.
    */
   constructor(
     nowMs: () => number,
     appliedTimeMs: () => number,
-    waitingTimeMs: () => number | null,
+    unappliedTimeMs: () => number | null,
   ) {
     this.#nowMs = nowMs;
     this.#appliedTimeMs = appliedTimeMs;
-    this.#waitingTimeMs = waitingTimeMs;
+    this.#unappliedTimeMs = unappliedTimeMs;
     this.#receivedMs = nowMs();
   }
 
-  /** Notes when entries came into the log, its own as well: it may lead again before it applies them. */
+  /**
+   * Records when entries were last appended, including this node's own: it may lead again before it
+   * applies them.
+   */
   onStep(before: RaftView, after: RaftView): void {
     const isSameLog =
       before.lastLogIndex === after.lastLogIndex && before.lastLogTerm === after.lastLogTerm;
-    // What a new leader begins its term with tells no time.
-    const isBegin = before.role !== "leader" && after.role === "leader";
-    if (!isSameLog && !isBegin) this.#receivedMs = this.#nowMs();
+    // The no-op that a new leader appends has no timestamp.
+    const becameLeader = before.role !== "leader" && after.role === "leader";
+    if (!isSameLog && !becameLeader) this.#receivedMs = this.#nowMs();
   }
 
-  /** Entries were applied: notes when the newest time came in. */
+  /** Call after entries were applied. Records when the newest timestamp was first seen. */
   applied(): void {
     const appliedMs = this.#appliedTimeMs();
     if (appliedMs <= this.#notedTimeMs) return;
@@ -61,24 +65,25 @@ export class ClusterClock {
     this.#notedMs = this.#nowMs();
   }
 
-  /** What the time is by what this node knows: never ahead of a leader's. */
+  /** This node's estimate of the cluster time. It is never ahead of the leader's. */
   estimate(): number {
     this.applied();
     if (this.#notedTimeMs === 0) return this.#appliedTimeMs();
     return this.#since(this.#notedTimeMs, this.#notedMs);
   }
 
-  /** The time of a command that is proposed in `term` now: whole ms. */
+  /** The timestamp, in whole ms, for a command that is proposed now in `term`. */
   stamp(term: Term): number {
     const nowMs = this.#nowMs();
     const appliedMs = this.#appliedTimeMs();
     if (term !== this.#term) {
       this.#term = term;
       this.#startMs = nowMs;
-      // What waits may be of a leader whose time was behind that of all before it.
-      const waitingMs = this.#waitingTimeMs();
+      // An unapplied command may come from a leader whose time was behind that of all its
+      // predecessors.
+      const unappliedMs = this.#unappliedTimeMs();
       this.#startTimeMs =
-        waitingMs === null ? this.estimate() : this.#since(waitingMs, this.#receivedMs);
+        unappliedMs === null ? this.estimate() : this.#since(unappliedMs, this.#receivedMs);
       this.#lastTimeMs = appliedMs;
     }
     const timeMs = Math.floor(this.#startTimeMs + nowMs - this.#startMs);
@@ -86,20 +91,20 @@ export class ClusterClock {
     return this.#lastTimeMs;
   }
 
-  /** What became of `timeMs`, which was not over when it was `atMs` by this node's clock. */
+  /** Advances `timeMs`, which cluster time had reached by local time `atMs`, to the present. */
   #since(timeMs: number, atMs: number): number {
     return Math.floor(timeMs + Math.min(this.#nowMs() - atMs, SILENCE_MAX_MS));
   }
 }
 
-/** The time of the newest command that a node has in its log and has not applied; null: there is none. */
+/** The timestamp of the newest unapplied command in a node's log, or null if there is none. */
 export function timeOfWaiting(
   driver: Pick<RaftDriver<unknown>, "view" | "lastApplied" | "entryAt">,
 ): number | null {
   for (let index = driver.view().lastLogIndex; index > driver.lastApplied; index--) {
     const entry = driver.entryAt(index);
     const command = entry?.kind === "command" ? decodeCommand(entry.data) : null;
-    // Commands of the simplest form tell no time.
+    // Commands in the simplest encoding have no timestamp.
     if (command !== null && command.kind !== "invalid" && command.clusterTimeMs > 0) {
       return command.clusterTimeMs;
     }

@@ -1,4 +1,7 @@
-/** So many marks lie within the limit at most: history is kept longer by what lies between two of them. */
+/**
+ * Maximum number of marks within the limit. History can exceed the limit by the gap between two
+ * marks.
+ */
 const MARKS = 16;
 
 interface Mark {
@@ -7,12 +10,12 @@ interface Mark {
 }
 
 /**
- * Finds the revision behind which a limit's worth of history lies, without asking how much history there is.
- * That figure is of no use while a snapshot or a watch holds on to what was compacted.
+ * Finds the revision after which history has reached a size limit, without using the total size of
+ * the history. That total is misleading while a snapshot or watch pins compacted versions.
  */
 export class HistoryMarks {
   readonly #limitBytes: number;
-  /** The oldest first. */
+  /** Oldest first. */
   #marks: Mark[] = [];
 
   constructor(limitBytes: number) {
@@ -20,8 +23,8 @@ export class HistoryMarks {
   }
 
   /**
-   * Notes where the store is, and returns the newest noted revision after which values of the limit's size
-   * or more have become history; 0: there is none.
+   * Records the store's position. Returns the newest marked revision after which at least the
+   * limit's worth of values has been superseded, or 0 if there is none.
    */
   advance({ revision, supersededBytes }: Mark): number {
     const marks = this.#marks;
@@ -36,7 +39,7 @@ export class HistoryMarks {
     return marks[at]?.revision ?? 0;
   }
 
-  /** The store may be replaced, and count its bytes anew. */
+  /** Needed because the store may be replaced, which resets its byte counter. */
   clear(): void {
     this.#marks.length = 0;
   }

@@ -20,26 +20,34 @@ export interface HousekeeperOptions {
   readonly clock: Clock;
   readonly clusterClock: ClusterClock;
   readonly limits: StoreLimits;
-  /** Whether the disk takes what is written: else nothing is added to what waits for it. */
+  /**
+   * Whether the disk accepts writes. If not, nothing is proposed, to avoid adding to its backlog.
+   */
   readonly takesWrites: () => boolean;
   readonly random: Random;
-  /** The highest level of the store that every member is known to support. */
+  /** The highest store level that every member is known to support. */
   readonly supportedLevel: () => StoreLevel;
 }
 
-/** As often as this a leader looks whether there is something to do. */
-const LOOK_MS = 250;
-/** And as often it says the time while there are leases, so that a successor goes on from there. */
-const SAY_TIME_MS = 1000;
-/** Revisions are remembered with their times in such steps. */
+/** Interval at which a leader checks for maintenance work. */
+const CHECK_INTERVAL_MS = 250;
+/**
+ * Interval at which a leader proposes a timestamp while there are leases, for its successor to
+ * continue from.
+ */
+const TIMESTAMP_INTERVAL_MS = 1000;
+/** Interval between samples of the store's revision. */
 const SAMPLE_MS = 5000;
-/** It costs more to ask for the time than to apply a small entry. */
+/**
+ * Reading the clock costs more than applying a small entry, so it is read once per this many
+ * entries.
+ */
 const SAMPLE_ENTRIES = 64;
 
 /**
- * What a leader does by itself, through the log, so that every member does the same: it takes the store
- * to what all members know, ends leases, forgets what is old, and has the members compare their
- * states. An idle cluster without leases writes nothing.
+ * A leader's background work, proposed through the log so that every member does the same. It
+ * upgrades the store to the level that all members support, expires leases, compacts history, and
+ * has the members compare their state hashes. An idle cluster without leases writes nothing.
  */
 export class Housekeeper implements DriverObserver<KvResult> {
   readonly #options: HousekeeperOptions;
@@ -49,11 +57,11 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #isStopped = false;
   #isProposing = false;
   #isSweeping = false;
-  /** Revisions that the store had at earlier times, the oldest first. */
+  /** The store's revision at earlier times, oldest first. */
   #samples: { readonly atMs: number; readonly revision: number }[] = [];
-  #saidMs = 0;
+  #lastMaintainMs = 0;
   #checkedRevision = 0;
-  /** The last term in which this node proposed an epoch that was not refused. */
+  /** The last term in which this node proposed an epoch that was not rejected. */
   #epochTerm = 0;
   #applicationChecksDue = 0;
 
@@ -64,7 +72,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
     this.#marks = new HistoryMarks(this.#historyMaxBytes);
   }
 
-  /** For good. */
+  /** Stops permanently. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
@@ -82,11 +90,12 @@ export class Housekeeper implements DriverObserver<KvResult> {
     }
     if (!hasFeature(this.#options.store, "epochs")) this.#upgrade(after);
     else if (this.#epochTerm !== after.currentTerm) this.#beginEpoch(after.currentTerm);
-    this.#timer ??= this.#options.clock.after(LOOK_MS, () => this.#look());
+    this.#timer ??= this.#options.clock.after(CHECK_INTERVAL_MS, () => this.#check());
   }
 
   onApplied({ index }: LogEntry, result: KvResult | null): void {
-    // Commands of an application change no revision. One check takes the hashes, the next compares them.
+    // Application commands do not change the revision. One check computes the hashes, and the next
+    // compares them.
     if (result?.kind === "applicationAnswer" && this.#options.store.comparesApplication) {
       this.#applicationChecksDue = 2;
     } else if (result?.kind === "maintained" && this.#applicationChecksDue > 0) {
@@ -99,7 +108,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #upgrade({ origin }: RaftView): void {
     const { store, supportedLevel } = this.#options;
     if (origin === null || this.#isProposing) return;
-    // With an origin, every member is of a release that supports level 2.
+    // If the cluster has an origin, every member runs a release that supports level 2.
     const level = Math.max(2, supportedLevel());
     if (level > store.level) this.#propose({ kind: "upgrade", level });
   }
@@ -114,19 +123,19 @@ export class Housekeeper implements DriverObserver<KvResult> {
     });
   }
 
-  #look(): void {
+  #check(): void {
     const { clock, store } = this.#options;
-    this.#timer = clock.after(LOOK_MS, () => this.#look());
+    this.#timer = clock.after(CHECK_INTERVAL_MS, () => this.#check());
     this.#sample();
     this.#sweep();
     if (!hasFeature(store, "mvcc") || this.#isProposing) return;
     const compactRevision = this.#oldestToKeep();
     const isDue = this.#isLeaseDue();
-    const isNews = store.revision !== this.#checkedRevision || this.#applicationChecksDue > 0;
-    const isTime = clock.nowMs() - this.#saidMs >= SAY_TIME_MS;
-    const hasToSay = isNews || store.noLeaseEndsBeforeMs < Infinity;
-    if (!isDue && compactRevision === 0 && !(isTime && hasToSay)) return;
-    this.#saidMs = clock.nowMs();
+    const hasChanged = store.revision !== this.#checkedRevision || this.#applicationChecksDue > 0;
+    const isIntervalOver = clock.nowMs() - this.#lastMaintainMs >= TIMESTAMP_INTERVAL_MS;
+    const needsTimestamp = hasChanged || store.noLeaseEndsBeforeMs < Infinity;
+    if (!isDue && compactRevision === 0 && !(isIntervalOver && needsTimestamp)) return;
+    this.#lastMaintainMs = clock.nowMs();
     this.#checkedRevision = store.revision;
     this.#propose({ kind: "maintain", compactRevision, check: store.lastCheck });
   }
@@ -136,7 +145,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
     return store.noLeaseEndsBeforeMs <= clusterClock.estimate();
   }
 
-  /** The first revision that is not to be forgotten; 0: there is nothing to forget. */
+  /** The oldest revision to keep, or 0 if there is nothing to compact. */
   #oldestToKeep(): number {
     const { store, limits, clock } = this.#options;
     const { revision } = store;
@@ -150,7 +159,10 @@ export class Housekeeper implements DriverObserver<KvResult> {
     return oldest > compactRevision && isWorthIt ? oldest : 0;
   }
 
-  /** The same by the limit of bytes alone, as if all revisions were of one size. */
+  /**
+   * The oldest revision to keep under the size limit alone, assuming that all revisions have the
+   * same size.
+   */
   #oldestWithinBytes(): number {
     const { store, limits } = this.#options;
     const { revision, payloadBytes, historyBytes, isSweepBehind } = store;
@@ -159,14 +171,15 @@ export class Housekeeper implements DriverObserver<KvResult> {
     const limitBytes = Math.min(this.#historyMaxBytes, freeBytes / 2);
     const marked = this.#marks.advance(store);
     if (historyBytes <= limitBytes) return 0;
-    // Bytes that the last compaction will free must not cause the next. But those that came since must,
-    // or each snapshot would have all that was overwritten during the one before, and take longer.
+    // Bytes that the last compaction has yet to free must not trigger another one. Bytes superseded
+    // since then must, or each snapshot would include everything overwritten during the previous
+    // one, and take longer.
     if (isSweepBehind) return marked > store.compactRevision ? marked : 0;
     const oldest = Math.max(0, store.compactRevision);
     const readableBytes = store.usedBytes - payloadBytes;
     // The rest is pinned by the oldest revision, and one step frees it.
     if (readableBytes <= limitBytes) return oldest + 1;
-    // At least a tenth: it is an entry of the log.
+    // Compact at least a tenth, because each compaction costs a log entry.
     const share = Math.max(0.1, 1 - limitBytes / readableBytes);
     return Math.max(marked, Math.ceil(oldest + Math.max(1, (revision - oldest) * share)));
   }
@@ -181,7 +194,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
     if (old > 0) this.#samples.splice(0, old);
   }
 
-  /** Gives back the memory of what is forgotten, a little at a time, also while nothing is written. */
+  /** Incrementally frees the memory of compacted history, even while there are no writes. */
   #sweep(): void {
     if (this.#isSweeping || !this.#options.store.sweep()) return;
     this.#isSweeping = true;

@@ -7,6 +7,7 @@ import type { LogEntry } from "@quorate/wire";
 import type { SnapshotPoint } from "../raft/index.ts";
 import { removeUnfinishedBootstraps } from "./directory/bootstrap-directory.ts";
 import { checkDirectory } from "./directory/check-directory.ts";
+import type { DirectoryListener } from "./directory-listener.ts";
 import { DirectoryLock, lockedError } from "./directory/directory-lock.ts";
 import { findSnapshots } from "./snapshot/find-snapshots.ts";
 import { OpeningSnapshot } from "./snapshot/opening-snapshot.ts";
@@ -23,38 +24,27 @@ import type {
 
 export interface OpenStorageOptions {
   readonly directory: string;
-  /** Whose data it must be. What is absent is not checked. */
+  /** The cluster and node that the directory must belong to. Omitted fields are not checked. */
   readonly expect?: ExpectedIdentity;
   /**
-   * Called once, when a write or sync failed: nothing more will become durable. End the process
-   * at once with `process.abort()` or a SIGKILL to itself. Not with `process.exit()`: on its way
-   * out SQLite would copy what was never synced from its write-ahead log into the database.
+   * Called once if a write or sync fails; nothing becomes durable after that. Terminate the process
+   * immediately with `process.abort()` or SIGKILL. Do not call `process.exit()`: while it shuts
+   * down, SQLite would copy unsynced data from its write-ahead log into the database.
    */
   readonly onFailure: (error: Error) => void;
-  /** Largest database file, in bytes; see {@link SqliteStorage.state}. Absent: as the disk allows. */
+  /**
+   * Maximum size of the database file in bytes; see {@link SqliteStorage.state}. Default: no limit.
+   */
   readonly sizeMaxBytes?: number;
   readonly listener?: DirectoryListener;
 }
 
-/** Told of a directory while it is read. */
-export interface DirectoryListener {
-  /** So many bytes of the log are read by now; Infinity: all. */
-  onLogRead(bytes: number): void;
-  /**
-   * The next piece of the snapshot's content; keep no view of it. The directory is not known to be
-   * sound yet: what was made of the pieces may be used once it is open.
-   */
-  onSnapshotRead(piece: Uint8Array): void;
-  /** The pieces so far were of another snapshot: forget them. */
-  onSnapshotAgain(): void;
-}
-
 /**
- * Opens a bootstrapped data directory, locks it and reads it. What it holds is durable when the
- * promise is fulfilled, also after a crash.
+ * Opens, locks and reads a bootstrapped data directory. Its contents are durable when the promise
+ * resolves, even if the previous process crashed.
  *
  * @throws StorageError `notBootstrapped`, `locked`, `newerFormat`, `otherCluster`, `otherNode`,
- * `damaged`, `full` or `io`: the directory's data is unchanged.
+ *   `damaged`, `full` or `io`. The directory's data is unchanged.
  */
 export async function openStorage(options: OpenStorageOptions): Promise<SqliteStorage> {
   const directory = resolve(options.directory);
@@ -68,7 +58,7 @@ export async function openStorage(options: OpenStorageOptions): Promise<SqliteSt
   });
   try {
     const snapshotsFolder = join(directory, SNAPSHOTS_FOLDER);
-    const opened = await readDirectory(worker, snapshotsFolder, options.listener ?? DEAF);
+    const opened = await readDirectory(worker, snapshotsFolder, options.listener ?? NO_LISTENER);
     const lock = await DirectoryLock.announce(directory, opened.identity);
     return new SqliteStorage({ worker, memory }, opened, lock, options.onFailure);
   } catch (error) {
@@ -79,13 +69,13 @@ export async function openStorage(options: OpenStorageOptions): Promise<SqliteSt
 }
 
 function startThread(memory: SharedArrayBuffer, options: StorageThreadOptions): Worker {
-  // A thread inherits the options of its process, and with --input-type Node.js starts no file.
+  // A worker inherits its process's options, and with --input-type Node.js refuses to run a file.
   const program = `import ${JSON.stringify(import.meta.resolve("#storage-thread"))}`;
   const entryPoint = new URL(`data:text/javascript,${encodeURIComponent(program)}`);
   return new Worker(entryPoint, { name: "storage", workerData: { options, memory } });
 }
 
-const DEAF: DirectoryListener = {
+const NO_LISTENER: DirectoryListener = {
   onLogRead: () => undefined,
   onSnapshotRead: () => undefined,
   onSnapshotAgain: () => undefined,
@@ -96,7 +86,8 @@ async function readDirectory(
   folder: string,
   listener: DirectoryListener,
 ): Promise<OpenedDirectory> {
-  // A large file takes its time: it is read while the database is, which says that it is the one.
+  // A large snapshot is slow to read, so start on it before the database confirms that it is the
+  // current one.
   const snapshot = new OpeningSnapshot(folder, listener);
   const reading = readDatabase(
     worker,
@@ -123,12 +114,13 @@ function readDatabase(
   const { promise, resolve: fulfil, reject } = Promise.withResolvers<ReadDatabase>();
   const entries: LogEntry[] = [];
   let bytes = 0;
-  const onExit = (): void => reject(new Error("the storage thread ended before it was open"));
+  const onExit = (): void =>
+    reject(new Error("the storage thread exited before it had opened the database"));
   const onReport = (report: StorageReport): void => {
     if (report.kind === "snapshotFound") {
       onSnapshot(report.point);
     } else if (report.kind === "entries") {
-      // The storage thread has just compared each with its row.
+      // The storage thread has just verified each entry's checksum.
       for (const entry of decodeKeptEntries(markLasting(report.records), true)) entries.push(entry);
       bytes += report.records.length;
       onBytes(bytes);
@@ -136,7 +128,7 @@ function readDatabase(
       onBytes(Infinity);
       const { identity, addresses, peers, warning, ...contents } = report.contents;
       const { hardState, snapshot, beforeFirst, voteFloor } = contents;
-      // Entries before a damaged one that the snapshot replaces came as well.
+      // If an entry covered by the snapshot was damaged, the entries before it were sent too.
       const log = entries.filter(({ index }) => index > beforeFirst.index);
       const recovered = { hardState, entries: log, snapshot, beforeFirst, voteFloor };
       fulfil({ identity, addresses, peers, warning, recovered, sizeBytes: report.sizeBytes });

@@ -1,47 +1,51 @@
-/** Something of which a machine has none left for now: a node waits for it, and goes on by itself. */
+/** An exhausted resource, such as disk space. The node waits for it and resumes automatically. */
 export interface Shortage {
-  /** What is missing, as the end of a sentence. */
+  /** Which resource is exhausted, as a clause: "the disk is full". */
   readonly what: string;
-  /** What an operator can do. */
+  /** What an operator can do about it. */
   readonly remedy: string;
-  /** Whether a file may not grow. A write that fails so wrote nothing that counts. */
+  /**
+   * True if the resource is disk space or quota. A write that failed for this reason had no effect.
+   */
   readonly isOfRoom: boolean;
 }
 
-const NO_ROOM: Shortage = {
+const DISK_FULL: Shortage = {
   what: "the disk is full",
-  remedy: "Free space or inodes on it (df -h, df -i)",
+  remedy: "Free up disk space or inodes (df -h, df -i)",
   isOfRoom: true,
 };
 
 const OUT_OF_MEMORY: Shortage = {
-  what: "the machine has no memory left",
-  remedy: "Stop what needs so much, or give the node more",
+  what: "the machine is out of memory",
+  remedy: "Stop other memory-intensive processes, or give the node more memory",
   isOfRoom: false,
 };
 
 const SHORTAGES: Readonly<Record<string, Shortage>> = {
-  SQLITE_FULL: NO_ROOM,
-  ENOSPC: NO_ROOM,
+  SQLITE_FULL: DISK_FULL,
+  ENOSPC: DISK_FULL,
   EDQUOT: {
-    what: "the disk quota of its user is used up",
-    remedy: "Free space that this user takes, or raise the quota (quota -s)",
+    what: "the user's disk quota is exhausted",
+    remedy: "Delete some of this user's files, or raise the quota (quota -s)",
     isOfRoom: true,
   },
   EMFILE: {
     what: "this process has no free file descriptor",
-    remedy: "Raise its limit (ulimit -n), or let fewer clients connect",
+    remedy: "Raise the open file limit (ulimit -n), or reduce the number of clients",
     isOfRoom: false,
   },
   ENFILE: {
     what: "the machine has no free file descriptor",
-    remedy: "Close what has so many files open, or raise fs.file-max",
+    remedy: "Stop the processes that have many files open, or raise fs.file-max",
     isOfRoom: false,
   },
   ENOMEM: OUT_OF_MEMORY,
 };
 
-/** What the error `code` of the system or of SQLite says is missing; null: that is not what it says. */
+/**
+ * The exhausted resource that a system or SQLite error `code` indicates, or null if there is none.
+ */
 export function shortageOf(code: string | null): Shortage | null {
   return code !== null && Object.hasOwn(SHORTAGES, code) ? (SHORTAGES[code] ?? null) : null;
 }

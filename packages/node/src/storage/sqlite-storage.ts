@@ -16,12 +16,12 @@ import { fromErrorRecord } from "./storage-error.ts";
 import { RequestSender } from "./thread/thread-channel.ts";
 import type { DirectoryIdentity, PeerIdentity, StorageReport } from "./thread/thread-messages.ts";
 
-interface Waiting {
+interface PendingWrite {
   readonly ticket: number;
   readonly done: () => void;
 }
 
-/** What a directory held when its thread opened it. */
+/** The contents of a directory at the time the storage thread opened it. */
 export interface OpenedDirectory {
   readonly identity: DirectoryIdentity;
   readonly addresses: readonly (readonly [NodeId, string])[];
@@ -33,13 +33,13 @@ export interface OpenedDirectory {
   readonly sizeBytes: number;
 }
 
-/** Figure 2's persistent state in one SQLite file, written by a thread of its own. */
+/** The persistent state of Figure 2 in one SQLite file, written by a dedicated thread. */
 export class SqliteStorage implements Storage {
   readonly identity: DirectoryIdentity;
   #recovered: RecoveredState;
-  /** Damage that this start found and cut off, as one sentence for people; null: none. */
+  /** Describes the damage that was found and truncated at startup, or null if there was none. */
   readonly warning: string | null;
-  /** The files that batches with a `snapshot` switch to. Closed with the storage. */
+  /** The snapshot files that a batch's `snapshot` refers to. Closed together with the storage. */
   readonly snapshots: FileSnapshotStore;
   readonly #disk: SnapshotDisk;
   readonly #peers: Map<NodeId, PeerIdentity>;
@@ -49,7 +49,7 @@ export class SqliteStorage implements Storage {
   readonly #lock: DirectoryLock;
   readonly #onFailure: (error: Error) => void;
   readonly #order: BatchOrder;
-  readonly #waiting: Waiting[] = [];
+  readonly #pending: PendingWrite[] = [];
   #ticket = 0;
   #sizeBytes: number;
   #isFull = false;
@@ -57,7 +57,7 @@ export class SqliteStorage implements Storage {
   #state: "open" | "closing" | "failed" = "open";
   #finishClosing: (() => void) | null = null;
 
-  /** By {@link openStorage} only. */
+  /** Use {@link openStorage} instead. */
   constructor(
     { worker, memory }: { readonly worker: Worker; readonly memory: SharedArrayBuffer },
     opened: OpenedDirectory,
@@ -88,12 +88,15 @@ export class SqliteStorage implements Storage {
     return this.#recovered;
   }
 
-  /** The core has the recovered entries: from now on `recovered` has none, so that a snapshot frees them. */
+  /**
+   * Drops the entries from `recovered` once the core has them, so that compaction can free their
+   * memory.
+   */
   forgetRecoveredEntries(): void {
     this.#recovered = { ...this.#recovered, entries: [] };
   }
 
-  /** Where each member is reached, as it was last stored: at bootstrap or since. */
+  /** The last stored address of each member. */
   get addresses(): ReadonlyMap<NodeId, string> {
     return this.#addresses;
   }
@@ -102,7 +105,7 @@ export class SqliteStorage implements Storage {
     const point = batch.snapshot?.point;
     assert(point === undefined || this.snapshots.holds(point), "the snapshot's file is not there");
     this.#order.check(batch);
-    const isAlone = this.#state === "open" && this.#waiting.length === 0;
+    const isAlone = this.#state === "open" && this.#pending.length === 0;
     const ticket = this.#nextTicket(() => {
       if (point !== undefined) this.snapshots.switched(point);
       done();
@@ -111,8 +114,8 @@ export class SqliteStorage implements Storage {
   }
 
   /**
-   * Stores where `nodeId` is reached from now on. Durable when the promise is fulfilled; it never
-   * is after a failure.
+   * Stores the address of `nodeId`. The promise resolves once it is durable, and never settles if
+   * the storage fails.
    */
   persistAddress(nodeId: NodeId, address: string): Promise<void> {
     return new Promise((resolveDurable) => {
@@ -122,12 +125,12 @@ export class SqliteStorage implements Storage {
     });
   }
 
-  /** Who `nodeId` was when it was last remembered; null: it never was. */
+  /** The last stored identity of `nodeId`, or null if there is none. */
   peerIdentity(nodeId: NodeId): PeerIdentity | null {
     return this.#peers.get(nodeId) ?? null;
   }
 
-  /** Remembers who `nodeId` is from now on; durable when `done` is called. */
+  /** Stores the identity of `nodeId`, and calls `done` once it is durable. */
   rememberPeer(nodeId: NodeId, peer: PeerIdentity, done: () => void): void {
     const ticket = this.#nextTicket(done);
     this.#peers.set(nodeId, peer);
@@ -135,8 +138,8 @@ export class SqliteStorage implements Storage {
   }
 
   /**
-   * Raises the directory's format, so that a release without this level of the store refuses it: that
-   * release would skip commands in the log, and end up with another state.
+   * Raises the directory's format, so that releases without this store level refuse to open it.
+   * They would skip commands in the log, and their state would diverge.
    */
   requireStoreLevel(level: number): void {
     const formatVersion = FORMAT_FIRST_RELEASE + level - 1;
@@ -151,19 +154,19 @@ export class SqliteStorage implements Storage {
   }
 
   /**
-   * `full`: there is no room for a write, which waits and is tried again every 500 ms. What is
-   * stored stays readable.
+   * `full` means that a write ran out of disk space and is retried every 500 ms. Stored data
+   * remains readable.
    */
   state(): "ok" | "full" {
     return this.#isFull || this.#disk.shortage?.isOfRoom === true ? "full" : "ok";
   }
 
-  /** What a write, or a snapshot's file, waits for; null: for nothing. */
+  /** The exhausted resource that a log write or snapshot is waiting for, or null. */
   shortage(): Shortage | null {
     return this.#isFull ? this.#shortage : this.#disk.shortage;
   }
 
-  /** Sets `sizeMaxBytes` anew; what found no room is tried again at once. */
+  /** Changes `sizeMaxBytes`, and immediately retries any writes that ran out of space. */
   limitSize(sizeMaxBytes: number): void {
     this.#requests.send({ kind: "limitSize", sizeMaxBytes });
   }
@@ -172,9 +175,12 @@ export class SqliteStorage implements Storage {
     return this.#sizeBytes;
   }
 
-  /** As {@link Storage.close}; but what finds no room is given up, and its `done` never called. */
+  /**
+   * Like {@link Storage.close}, except that writes still waiting for disk space are dropped, and
+   * their `done` is never called.
+   */
   async close(): Promise<void> {
-    assert(this.#state !== "closing", "storage is closed once");
+    assert(this.#state !== "closing", "the storage was closed twice");
     await this.#lock.release();
     if (this.#state === "failed") {
       await this.snapshots.close();
@@ -189,9 +195,9 @@ export class SqliteStorage implements Storage {
   }
 
   #nextTicket(done: () => void): number {
-    assert(this.#state !== "closing", "nothing is stored after close");
+    assert(this.#state !== "closing", "a write after the storage was closed");
     this.#ticket += 1;
-    this.#waiting.push({ ticket: this.#ticket, done });
+    this.#pending.push({ ticket: this.#ticket, done });
     return this.#ticket;
   }
 
@@ -207,15 +213,15 @@ export class SqliteStorage implements Storage {
         this.#isFull = true;
         this.#shortage = report.shortage;
         return;
-      case "roomy":
+      case "spaceAvailable":
         this.#isFull = false;
         return;
       case "failed":
         this.#fail(fromErrorRecord(report.error));
         return;
       case "closed":
-        if (this.#isFull) this.#waiting.length = 0;
-        return; // the thread's exit follows
+        if (this.#isFull) this.#pending.length = 0;
+        return; // the thread exits next
       case "entries":
       case "snapshotFound":
       case "entriesAgain":
@@ -227,9 +233,9 @@ export class SqliteStorage implements Storage {
 
   #callDone(durableTicket: number): void {
     if (this.#state === "failed") return;
-    for (let first = this.#waiting[0]; first !== undefined; first = this.#waiting[0]) {
+    for (let first = this.#pending[0]; first !== undefined; first = this.#pending[0]) {
       if (first.ticket > durableTicket) return;
-      this.#waiting.shift();
+      this.#pending.shift();
       first.done();
     }
   }
@@ -238,16 +244,16 @@ export class SqliteStorage implements Storage {
     if (this.#state === "failed") return;
     this.#state = "failed";
     this.#disk.stop();
-    // Not terminated: SQLite would then close the database, and write to a disk that failed.
+    // Do not terminate the thread: SQLite would close the database and write to a failed disk.
     this.#worker.unref();
-    this.#waiting.length = 0;
+    this.#pending.length = 0;
     this.#finishClosing?.();
     this.#onFailure(error);
   }
 
   #onExit(): void {
-    if (this.#state === "closing" && this.#waiting.length === 0) this.#finishClosing?.();
-    else this.#fail(new Error("the storage thread ended"));
+    if (this.#state === "closing" && this.#pending.length === 0) this.#finishClosing?.();
+    else this.#fail(new Error("the storage thread exited unexpectedly"));
   }
 }
 

@@ -4,7 +4,7 @@ import { InvariantError } from "../raft/index.ts";
 import { shortageOf } from "./shortage.ts";
 import { systemRemedy, unnamedErrorCode } from "./system-failure.ts";
 
-/** Every way in which a data directory refuses or fails, as `StorageError.code`. */
+/** The possible values of `StorageError.code`. */
 export const STORAGE_ERROR_CODES = [
   "notBootstrapped",
   "alreadyBootstrapped",
@@ -19,13 +19,13 @@ export const STORAGE_ERROR_CODES = [
   "io",
 ] as const;
 
-/** See docs/guides/troubleshooting.md for what each one means and what helps. */
+/** See docs/guides/troubleshooting.md for the cause and remedy of each. */
 export type StorageErrorCode = (typeof STORAGE_ERROR_CODES)[number];
 
-/** What a {@link StorageError} says: "subject verb. remedy". */
+/** The parts of a {@link StorageError}'s message: "subject verb. remedy". */
 export interface StorageErrorFacts {
   readonly code: StorageErrorCode;
-  /** What it is about: a directory or a file, by its path. */
+  /** The path of the affected directory or file. */
   readonly subject: string;
   /** What is wrong with it. */
   readonly verb: string;
@@ -33,7 +33,7 @@ export interface StorageErrorFacts {
   readonly remedy: string;
 }
 
-/** A data directory that cannot be used, or a write or sync that failed. Never retried. */
+/** An unusable data directory, or a failed write or sync. Never retried. */
 export class StorageError extends QuorateError {
   override readonly name = "StorageError";
   override readonly code: StorageErrorCode;
@@ -50,7 +50,7 @@ export class StorageError extends QuorateError {
   }
 }
 
-/** What crosses from the storage thread: an error loses its class and fields on the way. */
+/** An error as the storage thread sends it: `postMessage` would drop its class and fields. */
 export interface StorageErrorRecord extends StorageErrorFacts {
   readonly cause: string | null;
 }
@@ -78,17 +78,20 @@ export function errorCode(error: unknown): string | null {
   return typeof error.code === "string" ? (unnamedErrorCode(error) ?? error.code) : null;
 }
 
-/** Whether `error` says that another connection has the database. */
+/** Whether `error` means that another connection has locked the database. */
 export function isLocked(error: unknown): boolean {
   return /^SQLITE_(?:BUSY|LOCKED)/u.test(errorCode(error) ?? "");
 }
 
-/** Whether `error` says that the disk, or what may be used of it, is full. */
-export function isNoRoom(error: unknown): boolean {
+/** Whether `error` means that the disk is full or the quota is exhausted. */
+export function isOutOfSpace(error: unknown): boolean {
   return shortageOf(errorCode(error))?.isOfRoom === true;
 }
 
-/** Data that was durable and is not any more: it is refused, never cut (FAST'18, PAR). */
+/**
+ * The error for durable data that was lost or corrupted. The node refuses to start instead of
+ * truncating the data (FAST'18, PAR).
+ */
 export function damaged(subject: string, what: string, cause?: unknown): StorageError {
   return new StorageError(
     {
@@ -96,27 +99,27 @@ export function damaged(subject: string, what: string, cause?: unknown): Storage
       subject,
       verb: `is damaged: ${what}`,
       remedy:
-        "Nothing was changed. Check the disk, keep a copy of the directory, and put a new node " +
-        "with a new name in this one's place: its peers hold what was committed",
+        "Nothing was changed. Check the disk, keep a copy of the directory, and replace this node " +
+        "with a new one under a new name: the other members have the committed data",
     },
     cause === undefined ? {} : { cause },
   );
 }
 
 /**
- * What an error of SQLite or the file system means for the file at `path`.
+ * Converts a SQLite or file system error on `path` into a StorageError.
  *
- * @throws InvariantError where `error` is one: a bug is no operating error.
+ * @throws InvariantError if `error` is one: a bug is not an operational error.
  */
 export function fromSystemError(path: string, doing: string, error: unknown): StorageError {
   if (error instanceof InvariantError) throw error;
   if (error instanceof StorageError) return error;
   const code = errorCode(error) ?? "";
   const options = { cause: error };
-  // SQLITE_ERROR: a statement of ours does not fit the tables that it finds.
+  // SQLITE_ERROR: one of our statements does not match the tables in the file.
   const isUnreadable = code.startsWith("SQLITE_CORRUPT") || code === "SQLITE_NOTADB";
   if (isUnreadable || code === "SQLITE_ERROR") {
-    return damaged(path, `SQLite cannot read it while ${doing} (${code})`, error);
+    return damaged(path, `SQLite reported ${code} while ${doing}`, error);
   }
   if (isLocked(error)) {
     return new StorageError(
@@ -135,7 +138,7 @@ export function fromSystemError(path: string, doing: string, error: unknown): St
       {
         code: shortage.isOfRoom ? "full" : "io",
         subject: path,
-        verb: `${shortage.isOfRoom ? "has no room left" : "failed"} while ${doing}: ${shortage.what} (${code})`,
+        verb: `${shortage.isOfRoom ? "ran out of space" : "failed"} while ${doing}: ${shortage.what} (${code})`,
         remedy: `${shortage.remedy}, then start the node again`,
       },
       options,

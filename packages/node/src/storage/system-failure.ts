@@ -2,23 +2,24 @@ import * as fs from "node:fs";
 import { constants } from "node:os";
 import { dirname } from "node:path";
 
-/** What helps against an error of the operating system, where that is not the disk's fault. */
+/** Remedies for system errors that do not indicate a faulty disk. */
 const REMEDIES: Readonly<Record<string, string>> = {
-  EFBIG: "Raise the limit for the size of its files (ulimit -f), then start the node again",
-  EROFS: "Mount its file system for writing, then start the node again",
-  ELOOP: "Its links lead in a circle: correct the path or the link",
-  ENOTDIR: "A part of the path is a file: correct the path",
+  EFBIG: "Raise the file size limit (ulimit -f), then start the node again",
+  EROFS: "Remount the file system read-write, then start the node again",
+  ELOOP: "The path contains a symbolic link loop: correct the path or the link",
+  ENOTDIR: "A part of the path is a file, not a directory: correct the path",
   ENAMETOOLONG: "Choose a shorter path",
-  ENOENT: "Something of it is not there: is its disk mounted, and do links lead where they should?",
-  ESTALE: "Its network mount is stale: mount it again, then start the node again",
-  ENOTCONN: "Its network mount has lost its server: mount it again, then start the node again",
+  ENOENT:
+    "A file or directory is missing: check that the disk is mounted and that no link is broken",
+  ESTALE: "The network mount is stale: remount it, then start the node again",
+  ENOTCONN: "The network mount is disconnected: remount it, then start the node again",
 };
 
-const NOT_ALLOWED: ReadonlySet<string> = new Set(["EACCES", "EPERM", "SQLITE_PERM"]);
+const ACCESS_DENIED: ReadonlySet<string> = new Set(["EACCES", "EPERM", "SQLITE_PERM"]);
 
 /**
- * The name of an error of the system that Node calls `UNKNOWN`, as it does a used-up quota (EDQUOT) and
- * a stale mount (ESTALE); null: it has another name.
+ * The real name of a system error that Node reports as `UNKNOWN`, such as an exhausted quota
+ * (EDQUOT) or a stale mount (ESTALE). Null for any other error.
  */
 export function unnamedErrorCode(error: Error): string | null {
   const { code, errno } = error as NodeJS.ErrnoException;
@@ -27,38 +28,38 @@ export function unnamedErrorCode(error: Error): string | null {
   return named?.[0] ?? null;
 }
 
-/** Whether the system refused, which says nothing of what is there. */
-function isNotAllowed(code: string): boolean {
-  return NOT_ALLOWED.has(code) || code.startsWith("SQLITE_READONLY");
+/** Whether access was denied. This implies nothing about the state of the data. */
+function isAccessDenied(code: string): boolean {
+  return ACCESS_DENIED.has(code) || code.startsWith("SQLITE_READONLY");
 }
 
-/** The user id of whoever owns `path`, or the nearest folder above it that may be looked at. */
+/** The user id of the owner of `path`, or of its nearest accessible parent. */
 function ownerOf(path: string): number | null {
   for (let at = path; ; at = dirname(at)) {
     try {
       return fs.statSync(at).uid;
     } catch {
-      // Only asked to say more: where nothing may be looked at, there is nothing more to say.
+      // The owner only adds detail to a message, so it is fine not to find one.
       if (at === dirname(at)) return null;
     }
   }
 }
 
 /**
- * What an operator can do after the system's error `code` on `path`. None of it deletes anything:
- * data that cannot be reached is still there.
+ * What an operator can do about system error `code` on `path`. No remedy deletes anything, because
+ * inaccessible data is not lost.
  */
 export function systemRemedy(path: string, code: string): string {
-  if (!isNotAllowed(code)) {
-    return REMEDIES[code] ?? "Check the disk and the rights on it, then start the node again";
+  if (!isAccessDenied(code)) {
+    return REMEDIES[code] ?? "Check the disk and the permissions, then start the node again";
   }
   const user = process.geteuid?.() ?? null;
   const owner = ownerOf(path);
   if (user === null || owner === null || owner === user) {
-    return "What is in it is not lost: give this user the right to read and write all of it";
+    return "The data is not lost: give this user read and write permission on the directory and its files";
   }
   return (
-    `What is in it is not lost: it belongs to user ${owner}, and this process runs as user ` +
-    `${user}. Start the node as user ${owner}, or give it the directory: chown -R ${user}`
+    `The data is not lost: it belongs to user ${owner}, but this process runs as user ` +
+    `${user}. Start the node as user ${owner}, or change the directory's owner: chown -R ${user}`
   );
 }

@@ -136,11 +136,11 @@ test("aimed faults: what could never act is refused", () => {
   const { faults } = bench();
   const wrong: [AimedFault, RegExp][] = [
     [{ ...LINK, peer: "n1" }, /itself/u],
-    [{ ...LINK, jitterMs: 51 }, /vary/u],
+    [{ ...LINK, jitterMs: 51 }, /jitter cannot exceed/u],
     [{ ...LINK, delayMs: 60_001 }, /at most/u],
-    [{ ...GATE, message: "PreVote", index: 1 }, /names no entry/u],
-    [{ ...GATE, message: "PreVote", commit: 1 }, /commits nothing/u],
-    [{ ...GATE, message: "PutReply" }, /not be lost/u],
+    [{ ...GATE, message: "PreVote", index: 1 }, /no log index to match/u],
+    [{ ...GATE, message: "PreVote", commit: 1 }, /no commit index to match/u],
+    [{ ...GATE, message: "PutReply" }, /cannot drop it/u],
     [{ ...GATE, action: "hold", message: "Put" }, /only receives/u],
   ];
   for (const [fault, words] of wrong) assert.match(faults.aim(fault, 10) ?? "", words);

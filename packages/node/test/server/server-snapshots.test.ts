@@ -86,7 +86,11 @@ test("server: a snapshot of another version, or of another store, is refused wit
   const cases = [
     [preamble(MAGIC, FORMAT_LEVEL_1 - 1), "otherFormat", /another version.*Start the node with/u],
     [preamble(MAGIC, FORMAT_LEVEL_3 + 1), "otherFormat", /another version.*Start the node with/u],
-    [preamble(1, FORMAT_LEVEL_1), "damaged", /no snapshot of a key-value store.*new node/u],
+    [
+      preamble(1, FORMAT_LEVEL_1),
+      "damaged",
+      /no snapshot of a key-value store.*replace this node/u,
+    ],
   ] as const;
   for (const [content, code, says] of cases) {
     const [config] = await localConfigs(t, 1);

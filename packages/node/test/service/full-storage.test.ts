@@ -79,7 +79,7 @@ test("RequestRouter: a leader with a full disk refuses writes and answers reads 
   const [refused] = ask(PUT);
   assert.ok(refused?.type === "ErrorReply");
   assert.deepEqual([refused.code, refused.outcome], ["storageFull", "notApplied"]);
-  assert.match(refused.message, /quota of its user is used up/u, "the true cause");
+  assert.match(refused.message, /user's disk quota is exhausted/u, "the true cause");
   const [notKept] = ask({ type: "LeaseKeepAlive", requestId: 3, leaseId: "a1" });
   assert.equal(notKept?.type === "ErrorReply" && notKept.code, "storageFull");
   const [read] = ask({

@@ -54,7 +54,7 @@ test("a data directory below a file, or behind a circle of links, is refused for
   const places: readonly (readonly [string, RegExp])[] = [
     [join(folder, "file", "data"), /A part of the path is a file/u],
     [join(folder, "file"), /A part of the path is a file|EEXIST/u],
-    [join(folder, "circle"), /links lead in a circle/u],
+    [join(folder, "circle"), /symbolic link loop/u],
   ];
   for (const [directory, reason] of places) {
     await assert.rejects(open(directory), refusal("io", reason));
@@ -77,13 +77,20 @@ test("bootstrapDirectory: a folder in which none can be made is refused, not tri
 test("openStorage: a link to a disk that is not mounted is no absent directory", async (t) => {
   const folder = temporaryFolder(t);
   fs.symlinkSync(join(folder, "unmounted", "n1"), join(folder, "n1"));
-  await assert.rejects(open(join(folder, "n1")), refusal("io", /ENOENT/u, /is its disk mounted/u));
+  await assert.rejects(
+    open(join(folder, "n1")),
+    refusal("io", /ENOENT/u, /check that the disk is mounted/u),
+  );
 });
 
 test("openStorage: a node that lost only its database is told from one that never was", async (t) => {
   const directory = bootstrapped(t);
   fs.mkdirSync(join(directory, "snapshots"));
   fs.renameSync(join(directory, "raft.db"), join(temporaryFolder(t), "raft.db"));
-  const reason = refusal("damaged", /holds snapshots of a node, and no raft\.db/u, /Put the/u);
+  const reason = refusal(
+    "damaged",
+    /contains a node's snapshots, but no raft\.db/u,
+    /Put this node's/u,
+  );
   await assert.rejects(open(directory), reason);
 });

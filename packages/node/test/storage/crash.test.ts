@@ -147,7 +147,7 @@ test("SqliteStorage: refuses a write-ahead log with damage before its end, and s
       await assert.rejects(open(image), (error) => {
         assert.ok(error instanceof StorageError);
         assert.equal(error.code, "damaged");
-        assert.match(error.message, /write-ahead log|durable are lost/u);
+        assert.match(error.message, /write-ahead log|lost durable entries/u);
         return true;
       });
     }

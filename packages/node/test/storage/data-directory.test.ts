@@ -129,7 +129,7 @@ test("openStorage: refuses a newer format", async (t) => {
 const ROW_DAMAGE: readonly (readonly [string, RegExp, string, ...unknown[]])[] = [
   [
     "the log is ahead of currentTerm",
-    /the log ends in term 2, currentTerm is 1/u,
+    /the log ends in term 2, but currentTerm is 1/u,
     "UPDATE hard_state SET currentTerm = 1, checksum = ?",
     rowChecksum(1, "n1", 2),
   ],
@@ -193,7 +193,7 @@ test("openStorage: refuses a file that SQLite cannot read", async (t) => {
   const withoutPages = Uint8Array.from(whole).fill(0x55, 4096);
   for (const bytes of [withoutHeader, withoutPages, new Uint8Array(0)]) {
     fs.writeFileSync(path, bytes);
-    await assert.rejects(open(directory), storageError("damaged", /put a new node/u));
+    await assert.rejects(open(directory), storageError("damaged", /replace this node/u));
   }
 });
 

@@ -18,7 +18,7 @@ test("errors: a used-up quota and a stale mount have their names, which Node doe
   assert.equal(errorCode(unnamed(-116)), "ESTALE");
   const { code, message } = fromSystemError("/data/raft.db", "opening it", unnamed(-122));
   assert.equal(code, "full");
-  assert.match(message, /quota of its user is used up \(EDQUOT\)\. .*quota/u);
+  assert.match(message, /user's disk quota is exhausted \(EDQUOT\)\. .*quota/u);
 });
 
 test("errors: what the machine is short of is no fault of the disk", () => {

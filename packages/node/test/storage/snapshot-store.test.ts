@@ -106,7 +106,7 @@ test("openStorage: refuses a snapshot with any byte changed, cut or gone (rule 5
   const isDamaged = (error: unknown): boolean =>
     error instanceof StorageError &&
     error.code === "damaged" &&
-    /5-2\.snap is damaged.*put a new node/u.test(error.message);
+    /5-2\.snap is damaged.*replace this node/u.test(error.message);
   for (const offset of [0, 9, 20, 45, 128, 200_000, whole.length - 1]) {
     flipByte(path, offset);
     await assert.rejects(open(directory), isDamaged, `byte ${offset}`);

@@ -72,7 +72,7 @@ test("quorated: a used-up disk quota is waited out like a full disk, and named",
   await once(strace.stderr, "data");
   const put = client.ask({ type: "Put", key: bytes("k"), value: bytes("v") }, 15_000);
   const told = await daemon.logged(({ shortage }) => typeof shortage === "string");
-  assert.match(String(told["msg"]), /quota of its user is used up/u);
+  assert.match(String(told["msg"]), /user's disk quota is exhausted/u);
   strace.kill("SIGTERM");
   await once(strace, "exit");
   const reply = await put;

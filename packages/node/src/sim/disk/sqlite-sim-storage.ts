@@ -354,7 +354,7 @@ export class SqliteSimStorage implements CrashableStorage {
         coverage.add("writesThatFoundNoRoom");
         this.#isFull = true;
         return;
-      case "roomy":
+      case "spaceAvailable":
         this.#isFull = false;
         return;
       case "failed":

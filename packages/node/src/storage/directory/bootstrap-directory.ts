@@ -16,30 +16,31 @@ import { syncDirectory } from "../log/wal-file.ts";
 
 const UNFINISHED_PREFIX = `${DATABASE_FILE}${UNFINISHED_SUFFIX}`;
 
-/** What file systems put into a new volume. */
+/** Entries that file systems create in a new volume. */
 const IGNORED_NAMES: readonly string[] = ["lost+found"];
 
 const NEW_HARD_STATE: HardState = { currentTerm: 0, votedFor: null, commitIndex: 0 };
 
 export interface BootstrapOptions {
-  /** Absent or empty. Its parent folders are made as needed. */
+  /** Must be empty or not exist. Missing parent directories are created. */
   readonly directory: string;
   readonly clusterId: ClusterId;
   readonly nodeId: NodeId;
   /**
-   * The first members: the same on every node that is bootstrapped for this cluster. Without
-   * voters the server waits until it is added to a cluster that exists: it knows no members, and
-   * hears of them from the leader (Diss. §4.2.1).
+   * The initial members, which must be the same on every node bootstrapped for this cluster. With
+   * no voters, the server waits to be added to an existing cluster, and learns the members from its
+   * leader (Diss. §4.2.1).
    */
   readonly configuration: Configuration;
-  /** Where each member is reached, as `host:port`. */
+  /** Each member's address, as `host:port`. */
   readonly addresses: ReadonlyMap<NodeId, string>;
 }
 
 /**
- * Makes a directory the home of one node of a new cluster, once: term 0, an empty log, the members
- * of `configuration` and a new incarnation. All of it is durable on return. After a crash in the
- * middle the directory counts as empty. Blocks the thread for a few syncs: call it before serving.
+ * Initializes a data directory for one node of a new cluster, with term 0, an empty log, the
+ * members of `configuration` and a new incarnation. Everything is durable on return. After a crash
+ * midway, the directory counts as empty. This blocks the thread for a few syncs, so call it before
+ * serving.
  *
  * @throws StorageError `alreadyBootstrapped`, `notEmpty`, `full` or `io`.
  */
@@ -78,7 +79,10 @@ export function bootstrapDirectory(options: BootstrapOptions): DirectoryIdentity
   }
 }
 
-/** After a failure: what failed is what is told, and the next start removes what is left. */
+/**
+ * Ignores system errors, which would mask the original failure. The next start removes any
+ * leftovers.
+ */
 function removeQuietly(path: string): void {
   try {
     fs.rmSync(path, { force: true });
@@ -88,7 +92,7 @@ function removeQuietly(path: string): void {
 }
 
 /**
- * Removes what a crash during a bootstrap left behind. Nothing of it was ever in use.
+ * Removes the files left by a crash during bootstrap. They were never in use.
  *
  * @throws StorageError `io`.
  */
@@ -104,20 +108,20 @@ export function removeUnfinishedBootstraps(directory: string): void {
 
 function assertOptions(options: BootstrapOptions): void {
   const { clusterId, nodeId, configuration, addresses } = options;
-  assert(isIdentifier(clusterId), `cluster id ${clusterId} is no identifier`);
-  assert(isIdentifier(nodeId), `node id ${nodeId} is no identifier`);
+  assert(isIdentifier(clusterId), `cluster id ${clusterId} is not a valid identifier`);
+  assert(isIdentifier(nodeId), `node id ${nodeId} is not a valid identifier`);
   const { voters, votersOutgoing, learners } = configuration;
-  assert(votersOutgoing.length === 0, "a cluster does not begin in the middle of a change");
+  assert(votersOutgoing.length === 0, "the initial configuration must not be joint");
   const members = [...voters, ...learners];
   if (voters.length === 0) {
-    assert(members.length === 0, "a server that waits to be added knows no members");
+    assert(members.length === 0, "a configuration without voters must have no learners");
     return;
   }
-  assert(members.includes(nodeId), `node ${nodeId} is no member of its own cluster`);
+  assert(members.includes(nodeId), `node ${nodeId} is not in the initial configuration`);
   for (const member of members) assert(addresses.has(member), `member ${member} has no address`);
 }
 
-/** Makes `directory` and its missing parents, each durable in the one above it. */
+/** Creates `directory` and its missing parents, and syncs the parent of each. */
 function makeDirectory(directory: string): void {
   const made = makeFolders(directory, 0o700);
   if (made === null) return;
@@ -137,8 +141,8 @@ function refuseOccupied(directory: string): void {
   throw new StorageError({
     code: "notEmpty",
     subject: directory,
-    verb: `is not empty: it holds ${first}${foreign.length > 1 ? " and more" : ""}`,
-    remedy: "Choose an empty or absent directory for the node's data",
+    verb: `is not empty: it holds ${first}${foreign.length > 1 ? " and other files" : ""}`,
+    remedy: "Choose an empty or new directory for the node's data",
   });
 }
 
@@ -146,14 +150,14 @@ function alreadyBootstrapped(directory: string): StorageError {
   return new StorageError({
     code: "alreadyBootstrapped",
     subject: directory,
-    verb: "is bootstrapped already",
+    verb: "is already bootstrapped",
     remedy:
-      "Start the node without --bootstrap. To begin anew with an empty log, use a new directory " +
+      "Start the node without --bootstrap. To start over with an empty log, use a new directory " +
       "and a new cluster id",
   });
 }
 
-/** A link, unlike a rename, fails where another bootstrap was faster. */
+/** Unlike a rename, a link fails if a concurrent bootstrap finished first. */
 function publish(unfinished: string, directory: string): void {
   try {
     fs.linkSync(unfinished, join(directory, DATABASE_FILE));

@@ -6,14 +6,15 @@ import { errorCode, fromSystemError, StorageError } from "../storage-error.ts";
 
 const { R_OK, W_OK, X_OK } = fs.constants;
 
-/** What a start reads and writes, where it is there. */
+/** The entries that a node reads and writes at startup, if they exist. */
 const USED_NAMES = [DATABASE_FILE, `${DATABASE_FILE}-wal`, SNAPSHOTS_FOLDER];
 
 /**
- * Looks whether a node was bootstrapped in `directory`, and whether this process may use all of it.
- * Before SQLite does: that cannot tell what may not be read from what is not there.
+ * Checks that `directory` was bootstrapped, and that this process can read and write it. This runs
+ * before SQLite opens it, because SQLite does not distinguish an unreadable file from a missing
+ * one.
  *
- * @throws StorageError `notBootstrapped`, or `io` with the system's reason.
+ * @throws StorageError `notBootstrapped`, or `io` with the system's error.
  */
 export function checkDirectory(directory: string): void {
   const names = namesIn(directory);
@@ -25,12 +26,12 @@ export function checkDirectory(directory: string): void {
       if (names.includes(name)) fs.accessSync(join(directory, name), R_OK | W_OK);
     }
   } catch (error) {
-    throw fromSystemError(directory, "looking whether it may be used", error);
+    throw fromSystemError(directory, "checking its permissions", error);
   }
 }
 
 /**
- * Whether `directory` holds a node's database. A bootstrap that crashed has left none.
+ * Whether `directory` contains a node's database. A bootstrap that crashed leaves none.
  *
  * @throws StorageError `io`.
  */
@@ -38,17 +39,17 @@ export function isBootstrapped(directory: string): boolean {
   return namesIn(directory)?.includes(DATABASE_FILE) === true;
 }
 
-/** Null: there is nothing of that name. */
+/** Returns null if the directory does not exist. */
 function namesIn(directory: string): string[] | null {
   try {
     return fs.readdirSync(directory);
   } catch (error) {
     if (errorCode(error) === "ENOENT" && !isLink(directory)) return null;
-    throw fromSystemError(directory, "looking into it", error);
+    throw fromSystemError(directory, "listing its files", error);
   }
 }
 
-/** A link to nothing is not nothing: its disk may not be mounted. */
+/** A dangling link is not a missing directory: its disk may just not be mounted. */
 function isLink(path: string): boolean {
   return fs.lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
 }
@@ -60,11 +61,11 @@ function notBootstrapped(directory: string, what: string): StorageError {
     verb: `${what}: no node was bootstrapped there`,
     remedy:
       "Correct the path, mount its disk, or bootstrap a new cluster with --bootstrap. A node that " +
-      "lost its data must not come back under its old name: it could vote twice in a term",
+      "lost its data must not rejoin under its old name: it could vote twice in a term",
   });
 }
 
-/** What is left of a node without its database is no place for a new one. */
+/** A directory with a node's other files but no database must not be reused for a new node. */
 function withoutDatabase(directory: string, names: readonly string[]): StorageError {
   const rest = names.find(
     (name) => name === SNAPSHOTS_FOLDER || /^raft\.db(?:-wal|\.damaged|-wal\.damaged)$/u.test(name),
@@ -76,9 +77,9 @@ function withoutDatabase(directory: string, names: readonly string[]): StorageEr
   return new StorageError({
     code: "damaged",
     subject: directory,
-    verb: `holds ${rest} of a node, and no ${DATABASE_FILE}`,
+    verb: `contains a node's ${rest}, but no ${DATABASE_FILE}`,
     remedy:
-      `Put the ${DATABASE_FILE} back that belongs to it. If it is lost, put a new node with a new ` +
-      "name in this one's place: its peers hold what was committed",
+      `Put this node's ${DATABASE_FILE} back. If it is lost, replace this node with a new one under ` +
+      "a new name: the other members have the committed data",
   });
 }

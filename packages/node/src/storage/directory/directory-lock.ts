@@ -8,15 +8,15 @@ import { join } from "node:path";
 import { errorCode, fromSystemError, StorageError } from "../storage-error.ts";
 import type { DirectoryIdentity } from "../thread/thread-messages.ts";
 
-/** Kernels cut the path of a unix socket at 104 to 108 bytes. */
+/** Kernels truncate the path of a unix socket at 104 to 108 bytes. */
 const SOCKET_PATH_MAX_BYTES = 100;
 
-/** A holder that runs answers in less; one that was stopped (SIGSTOP) never does. */
-const ANSWER_TIMEOUT_MS = 500;
+/** A running holder replies sooner than this. A paused one (SIGSTOP) never replies. */
+const REPLY_TIMEOUT_MS = 500;
 
-const ANSWER_MAX_CHARACTERS = 1024;
+const REPLY_MAX_CHARACTERS = 1024;
 
-/** Who has a data directory open, as it says itself. */
+/** The process that has a data directory open, as it identifies itself. */
 export interface LockHolder {
   readonly clusterId: string;
   readonly nodeId: string;
@@ -24,8 +24,8 @@ export interface LockHolder {
 }
 
 /**
- * What connecting to a directory's lock tells. `silent`: a process holds it and does not answer,
- * so it was stopped or is stuck, or it is another user's. `free`: nobody listens.
+ * The result of connecting to a directory's lock socket. `silent`: a process holds the lock but
+ * does not reply, because it is paused, stuck or another user's. `free`: no process is listening.
  */
 export type LockState =
   | { readonly kind: "held"; readonly holder: LockHolder }
@@ -33,10 +33,10 @@ export type LockState =
   | { readonly kind: "free" };
 
 /**
- * Says who has a data directory open: a unix socket that answers each connection with one JSON
- * line. What excludes a second process is SQLite's lock on the database file, which the kernel
- * drops when the process dies. Only the holder of that lock makes or removes the socket, so a
- * socket left by a dead process can be replaced without a race.
+ * Identifies the process that has a data directory open: a unix socket that replies to each
+ * connection with one line of JSON. Mutual exclusion comes from SQLite's lock on the database file,
+ * which the kernel releases when the process dies. Only the holder of that lock creates or removes
+ * the socket, so a dead process's socket can be replaced without a race.
  */
 export class DirectoryLock {
   readonly #server: Server;
@@ -48,9 +48,9 @@ export class DirectoryLock {
   }
 
   /**
-   * Listens on the directory's socket. Only with the database's exclusive lock.
+   * Listens on the directory's socket. The caller must hold the database's exclusive lock.
    *
-   * @throws StorageError `io` where the socket cannot be made.
+   * @throws StorageError `io` if the socket cannot be created.
    */
   static async announce(directory: string, identity: DirectoryIdentity): Promise<DirectoryLock> {
     const path = lockSocketPath(directory);
@@ -76,7 +76,10 @@ export class DirectoryLock {
     return new DirectoryLock(server, connections);
   }
 
-  /** Removes the socket. Before the database's lock is given up: afterwards it is another's. */
+  /**
+   * Removes the socket. Call it before unlocking the database, after which the path may be another
+   * process's.
+   */
   async release(): Promise<void> {
     for (const socket of this.#connections) socket.destroy();
     await new Promise<void>((resolve) => this.#server.close(() => resolve()));
@@ -84,8 +87,8 @@ export class DirectoryLock {
 }
 
 /**
- * `lock` in the directory, or where that path is too long for a socket, a name made of its hash
- * in the runtime directory.
+ * The path is `lock` in the directory. If that is too long for a socket, it is a name in the
+ * runtime directory, derived from a hash of the directory's path.
  */
 function lockSocketPath(directory: string): string {
   const real = fs.realpathSync(directory);
@@ -98,12 +101,12 @@ function lockSocketPath(directory: string): string {
   return `/tmp/quorate-${hash}.lock`;
 }
 
-/** Any other error says that somebody may be there, and that this process may not ask. */
+/** Any other error means that there may be a holder that this process is not allowed to contact. */
 function isUnheld(error: Error): boolean {
   return ["ENOENT", "ECONNREFUSED"].includes(errorCode(error) ?? "");
 }
 
-/** Asks the directory's lock who holds it. Takes 500 ms where the holder does not answer. */
+/** Finds out which process has a directory open. Takes 500 ms if the holder does not reply. */
 export function readLock(directory: string): Promise<LockState> {
   return new Promise((resolve) => {
     let text = "";
@@ -113,18 +116,18 @@ export function readLock(directory: string): Promise<LockState> {
       socket.destroy();
       resolve(state);
     };
-    const timer = setTimeout(() => settle({ kind: "silent" }), ANSWER_TIMEOUT_MS);
+    const timer = setTimeout(() => settle({ kind: "silent" }), REPLY_TIMEOUT_MS);
     socket.setEncoding("utf8");
     socket.on("data", (chunk: string) => {
       text += chunk;
-      if (text.length > ANSWER_MAX_CHARACTERS) settle({ kind: "silent" });
+      if (text.length > REPLY_MAX_CHARACTERS) settle({ kind: "silent" });
     });
-    socket.on("end", () => settle(parseAnswer(text)));
+    socket.on("end", () => settle(parseReply(text)));
     socket.on("error", (error) => settle({ kind: isUnheld(error) ? "free" : "silent" }));
   });
 }
 
-/** The error of a directory whose database another process has locked. */
+/** The error for a directory whose database is locked by another process. */
 export async function lockedError(directory: string): Promise<StorageError> {
   const state = await readLock(directory);
   if (state.kind === "held") {
@@ -132,20 +135,20 @@ export async function lockedError(directory: string): Promise<StorageError> {
     return locked(
       directory,
       `is in use by node ${nodeId} of cluster ${clusterId}, process ${pid}`,
-      "Stop that node first, or give this one a directory of its own",
+      "Stop that node first, or give this one its own directory",
     );
   }
   if (state.kind === "silent") {
     return locked(
       directory,
-      "is in use by a node that does not answer; it may be paused (SIGSTOP), or another user's",
-      "Resume or stop that node first, or give this one a directory of its own",
+      "is in use by a node that does not answer; it may be paused (SIGSTOP), or run by another user",
+      "Resume or stop that node first, or give this one its own directory",
     );
   }
   return locked(
     directory,
     "is in use: a program has its database open, or a node is starting or stopping on it",
-    "Close that program (a SQLite tool?) or wait for that node, then try again",
+    "Close that program (such as a SQLite tool) or wait for that node, then try again",
   );
 }
 
@@ -153,10 +156,10 @@ function locked(directory: string, verb: string, remedy: string): StorageError {
   return new StorageError({ code: "locked", subject: directory, verb, remedy });
 }
 
-function parseAnswer(text: string): LockState {
+function parseReply(text: string): LockState {
   try {
-    const answer: unknown = JSON.parse(text);
-    return isHolder(answer) ? { kind: "held", holder: answer } : { kind: "silent" };
+    const reply: unknown = JSON.parse(text);
+    return isHolder(reply) ? { kind: "held", holder: reply } : { kind: "silent" };
   } catch (error) {
     if (error instanceof SyntaxError) return { kind: "silent" };
     throw error;

@@ -4,24 +4,25 @@ import { dirname } from "node:path";
 import { errorCode } from "../storage-error.ts";
 
 /**
- * Makes a folder and its missing parents; returns the first that was missing, whoever made it
- * meanwhile: nodes that share a parent may start at once. Not by `recursive` of Node's own mkdir:
- * that tries for ever where a folder exists in which none can be made (/proc).
+ * Creates a folder and its missing parents. Returns the topmost one that was missing, even if
+ * another process created it meanwhile: nodes that share a parent may start at the same time.
+ * Node's own recursive mkdir is not used, because it loops forever inside a folder such as /proc,
+ * where nothing can be created.
  */
 export function makeFolders(path: string, mode: number): string | null {
   try {
-    return makeUnlessThere(path, mode) ? path : null;
+    return makeIfMissing(path, mode) ? path : null;
   } catch (error) {
     if (errorCode(error) !== "ENOENT") throw error;
   }
   const above = dirname(path);
   const first = makeFolders(above, mode) ?? above;
-  makeUnlessThere(path, mode);
+  makeIfMissing(path, mode);
   return first;
 }
 
-/** False: it was there. */
-function makeUnlessThere(path: string, mode: number): boolean {
+/** Returns false if the folder already existed. */
+function makeIfMissing(path: string, mode: number): boolean {
   try {
     fs.mkdirSync(path, { mode });
     return true;

@@ -10,10 +10,10 @@ interface LogStart {
 }
 
 /**
- * Checks each batch before anything of it is stored. The log has no gap, and its terms never fall
- * (§5.3). Nothing committed is replaced (§5.4). The term never falls, and a vote does not change
- * within a term (§5.2). No entry is of a later term than the node's, and no commit index is beyond
- * the end of the log.
+ * Validates each batch before any of it is stored. The log has no gaps, and its terms never
+ * decrease (§5.3). No committed entry is replaced (§5.4). currentTerm never decreases, and a vote
+ * does not change within a term (§5.2). No entry's term exceeds currentTerm, and commitIndex is
+ * never beyond the end of the log.
  */
 export class BatchOrder {
   #hardState: HardState;
@@ -29,7 +29,7 @@ export class BatchOrder {
     this.#lastIndex = recovered.beforeFirst.index + recovered.entries.length;
   }
 
-  /** @throws InvariantError where `batch` may not follow the ones before it. */
+  /** @throws InvariantError if `batch` cannot follow the previous batches. */
   check(batch: PersistBatch): void {
     const { sequence, hardState } = batch;
     assert(Number.isSafeInteger(sequence) && sequence > this.#sequence, `sequence ${sequence}`);
@@ -50,7 +50,9 @@ export class BatchOrder {
     this.#lastIndex = lastIndex;
   }
 
-  /** Returns what the log is after the batch's switch, before its entries. */
+  /**
+   * Returns the log's bounds after the batch's snapshot switch, before its entries are appended.
+   */
   #checkSwitch(batch: PersistBatch): LogStart {
     const beforeFirstIndex = this.#beforeFirstIndex;
     const lastIncludedIndex = this.#lastIncludedIndex;

@@ -8,8 +8,8 @@ const HEADER_BYTES = 17;
 const TWO_TO_32 = 2 ** 32;
 
 /**
- * CRC-32 over the entry's index and term (u64, big-endian), kind (u8: 0 noop, 1 command,
- * 2 configuration) and data, so that a row whose bytes or place changed on the disk is found.
+ * CRC-32 over the entry's index and term (u64, big-endian), kind (u8: 0 noop, 1 command, 2
+ * configuration) and data. It detects a row whose bytes or index changed on disk.
  */
 export function entryChecksum(entry: LogEntry): number {
   const header = new DataView(new ArrayBuffer(HEADER_BYTES));
@@ -19,7 +19,7 @@ export function entryChecksum(entry: LogEntry): number {
   return crc32(entry.data, crc32(header));
 }
 
-/** CRC-32 over the columns of a small row: of their JSON array, in the order of the table. */
+/** CRC-32 of a small row: the JSON array of its columns, in table order. */
 export function rowChecksum(...columns: readonly (string | number | null)[]): number {
   return crc32(JSON.stringify(columns));
 }

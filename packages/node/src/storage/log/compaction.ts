@@ -1,19 +1,19 @@
 import type { LogIndex } from "@quorate/wire";
 import type { Database, Statement } from "better-sqlite3";
 
-/** A step removes at most this many rows, and stops after this many bytes of them. */
+/** A step deletes at most this many rows, and stops once it has deleted `STEP_BYTES`. */
 const STEP_ROWS = 500;
 const STEP_BYTES = 2 * 1024 * 1024;
 
-/** A step gives at most this many bytes back to the file system. */
+/** A step returns at most this many bytes to the file system. */
 const SHRINK_STEP_BYTES = 1024 * 1024;
-/** So much free room is kept: the log grows again. */
+/** Free space kept in the file, because the log will grow again. */
 const SPARE_BYTES = 4 * 1024 * 1024;
 
-/** After so many bytes a step asks whether its time is up. */
+/** A step checks its deadline after each slice of this size. */
 const SLICE_BYTES = 64 * 1024;
 
-/** However slow the disk is, old rows go this many times as fast as new ones come. */
+/** However slow the disk is, old rows are deleted this many times as fast as new ones are added. */
 const PACE = 2;
 
 interface Rows {
@@ -23,12 +23,12 @@ interface Rows {
 }
 
 /**
- * Removes the rows that a snapshot replaced, and gives their pages back, in steps: a crash in the middle
- * leaves rows that the next start ignores and removes.
+ * Incrementally deletes the rows that a snapshot covers, and frees their pages. A crash midway
+ * leaves rows that the next start ignores and deletes.
  *
- * Writes wait for a step, and SQLite reads each page that it frees or moves. These pages are old: where the
- * system has dropped them from its cache, they come from the disk one by one, and a whole step would take
- * 50 ms and more. So a step ends early when its `isLate` says so.
+ * Writes wait for the current step, and SQLite reads every page that it frees or moves. These pages
+ * are old. If they have left the page cache, they are read from disk one at a time, and a full step
+ * would take 50 ms or more. A step therefore ends early once `isLate` returns true.
  */
 export class Compaction {
   readonly #database: Database;
@@ -57,21 +57,21 @@ export class Compaction {
     this.#commit = database.prepare("COMMIT");
   }
 
-  /** The log begins after `index`; what is before it may go. */
+  /** Records that the log starts after `index`, so that the rows up to it can be deleted. */
   logStartsAfter(index: LogIndex): void {
     if (index === this.#beforeFirstIndex) return;
     this.#beforeFirstIndex = index;
     this.#hasRows = true;
   }
 
-  /** Rows of so many bytes were added to the log. */
+  /** Records that `bytes` of rows were appended to the log. */
   added(bytes: number): void {
     if (this.#hasRows) this.#addedBytes += bytes;
   }
 
   /**
-   * Removes some of the oldest rows, in one transaction, which an error leaves open. False: there are none to
-   * remove.
+   * Deletes some of the oldest rows in one transaction, which an error leaves open. Returns false
+   * if there are none to delete.
    */
   removeRows(isLate: () => boolean): boolean {
     if (!this.#hasRows) return false;
@@ -91,7 +91,10 @@ export class Compaction {
     return true;
   }
 
-  /** Gives some free pages back, in one transaction, which an error leaves open. False: none is worth it. */
+  /**
+   * Returns some free pages to the file system in one transaction, which an error leaves open.
+   * Returns false if too few pages are free.
+   */
   shrink(isLate: () => boolean): boolean {
     const freeBytes = (this.#freePages.get() ?? 0) * this.#pageBytes;
     if (freeBytes < SPARE_BYTES + SHRINK_STEP_BYTES) return false;
@@ -104,7 +107,7 @@ export class Compaction {
     return true;
   }
 
-  /** The next slice, of `maxCount` rows at most. No row behind it is read. */
+  /** The next slice, of at most `maxCount` rows. Reads no row beyond it. */
   #oldestRows(maxCount: number): Rows | null {
     let lastIndex = 0;
     let count = 0;

@@ -37,10 +37,10 @@ interface LogBounds {
 type Values = (string | number | Uint8Array | null)[];
 
 /**
- * The database of a data directory, in the storage thread: it blocks for each disk write.
+ * Writes to the database of a data directory. Runs in the storage thread, and blocks on disk I/O.
  *
- * SQLite runs with `synchronous = NORMAL`, so a commit only writes to the write-ahead log, and
- * the sync that makes it durable is our own: docs/internals/decisions/0002-storage-thread-and-sync.md.
+ * SQLite runs with `synchronous = NORMAL`, so a commit only writes to the write-ahead log. We sync
+ * that file ourselves: see docs/internals/decisions/0002-storage-thread-and-sync.md.
  */
 export class LogDatabase {
   readonly #path: string;
@@ -74,29 +74,29 @@ export class LogDatabase {
 
   /** Counts this start in the boot number, durably, and returns the new identity. Call it once. */
   prepareForWrites(sizeMaxBytes: number | null): DirectoryIdentity {
-    // Also of an older format, brought to this one: no write may begin before that is synced.
+    // Syncs the migration of an older format, if any: no write may begin before it is durable.
     this.#wal.sync();
     if (sizeMaxBytes !== null) this.limitSize(sizeMaxBytes);
     const identity = { ...this.#identity, bootNumber: this.#identity.bootNumber + 1 };
     this.#identity = identity;
     this.#statements.setMeta.run(...metaValues(identity));
     this.#wal.sync();
-    // Only now: a new connection reports another level before its first write than after it.
+    // Checked only now, because a new connection reports a different level before its first write.
     const synchronous = this.#database.pragma("synchronous", { simple: true });
     assert(synchronous === SYNCHRONOUS_NORMAL, `synchronous is ${String(synchronous)} in SQLite`);
     return identity;
   }
 
-  /** Why the last write that found no room found none. */
+  /** Cause of the last out-of-space failure: disk or quota. */
   get shortage(): Shortage | null {
     return this.#shortage;
   }
 
   /**
-   * Makes `writes` durable in one transaction, in their order. Returns false where there is no
-   * room: then nothing was written, and the same may be tried again.
+   * Makes `writes` durable, in order, in one transaction. Returns false if the disk is full:
+   * nothing was written, and the call can be retried.
    *
-   * @throws StorageError after which nothing may be written, synced or promised any more.
+   * @throws StorageError after which nothing may be written, synced or acknowledged.
    */
   commit(writes: readonly StorageWrite[]): boolean {
     const lastIndex = this.#lastIndex;
@@ -106,30 +106,31 @@ export class LogDatabase {
       for (const write of writes) this.#apply(write);
       this.#statements.commit.run();
     } catch (error) {
-      this.#rollBackFull("making a write durable", error);
+      this.#rollBackFull("committing a write", error);
       this.#lastIndex = lastIndex;
       this.#bounds = bounds;
       return false;
     }
-    this.#sync("making a write durable");
+    this.#sync("committing a write");
     this.#compaction.logStartsAfter(this.#bounds.beforeFirst.index);
     return true;
   }
 
-  /** From now on the database file does not grow beyond `sizeMaxBytes`. It is never cut. */
+  /** Stops the database file from growing beyond `sizeMaxBytes`. Never truncates it. */
   limitSize(sizeMaxBytes: number): void {
     this.#database.pragma(`max_page_count = ${Math.floor(sizeMaxBytes / this.#pageBytes)}`);
   }
 
   /**
-   * One small step of giving back what the snapshot replaced: rows first, then pages. Durable, as
-   * a commit is, because no later transaction may begin before the one before it is synced.
-   * It is smaller where `isLate` says that its time is up. Returns whether there is more to do.
+   * Runs one small compaction step: it deletes rows that the snapshot covers or, once they are
+   * gone, frees pages. The step is synced like a commit, because no transaction may begin before
+   * the previous one is durable. It ends early once `isLate` returns true. Returns whether more
+   * work may remain.
    *
    * @throws StorageError as {@link LogDatabase.commit} does.
    */
   compact(mayShrink: boolean, isLate: () => boolean = () => false): boolean {
-    const doing = "removing what a snapshot replaced";
+    const doing = "compacting the log";
     let worked = false;
     try {
       worked =
@@ -142,20 +143,20 @@ export class LogDatabase {
     return worked;
   }
 
-  /** Bytes of the write-ahead log that the database file does not hold yet. */
+  /** Bytes of the write-ahead log that have not been checkpointed. */
   walBytes(): number {
     const [, frames, checkpointed] = this.#walFrames.get() ?? [0, 0, 0];
     return (frames - checkpointed) * this.#pageBytes;
   }
 
-  /** Bytes of the database and of its write-ahead log on the disk. */
+  /** Size on disk of the database and its write-ahead log. */
   sizeBytes(): number {
     return this.#databaseBytes() + this.#wal.sizeBytes();
   }
 
   /**
-   * Copies the write-ahead log into the database file; the next commit starts the log anew.
-   * Returns false where there is no room for it: the log still holds everything.
+   * Copies the write-ahead log into the database file; the next commit restarts the log. Returns
+   * false if the disk is full, in which case the log still has all the data.
    *
    * @throws StorageError as {@link LogDatabase.commit} does.
    */
@@ -169,7 +170,9 @@ export class LogDatabase {
     }
   }
 
-  /** Leaves one file that holds everything, and unlocks it. Not after a failure. */
+  /**
+   * Checkpoints everything into the database file, and unlocks it. Do not call it after a failure.
+   */
   close(): void {
     try {
       this.#database.close();
@@ -179,7 +182,7 @@ export class LogDatabase {
     }
   }
 
-  /** Whatever it fails with, for want of room too: the system may have dropped what it had to write. */
+  /** Any failure is fatal, even a full disk: the kernel may have dropped the dirty pages. */
   #sync(doing: string): void {
     try {
       this.#wal.sync();
@@ -193,23 +196,24 @@ export class LogDatabase {
   }
 
   /**
-   * Returns where a file of `sizeBytes` found no room to grow, as `error` says or SQLite hides in it.
+   * Returns normally if `error` means that a file of `sizeBytes` had no space to grow. If SQLite
+   * hides the cause, a probe write finds it.
    *
-   * @throws StorageError with the reason that the system gives, where that is another.
+   * @throws StorageError with the system's error for any other cause.
    */
   #requireFull(doing: string, error: unknown, sizeBytes: number): void {
-    const isVague = errorCode(error) === "SQLITE_IOERR_WRITE";
+    const hidesCause = errorCode(error) === "SQLITE_IOERR_WRITE";
     const probePath = `${this.#path}${UNFINISHED_SUFFIX}probe`;
-    const cause = (isVague ? findWriteError(probePath, sizeBytes) : null) ?? error;
+    const cause = (hidesCause ? findWriteError(probePath, sizeBytes) : null) ?? error;
     const shortage = shortageOf(errorCode(cause));
     if (shortage?.isOfRoom !== true) throw fromSystemError(this.#path, doing, cause);
     this.#shortage = shortage;
   }
 
   /**
-   * Takes back the transaction that found no room: nothing of it is left.
+   * Rolls back a transaction that ran out of space, and erases its frames.
    *
-   * @throws StorageError where `error` says otherwise, or it cannot be taken back.
+   * @throws StorageError if `error` has another cause, or the rollback fails.
    */
   #rollBackFull(doing: string, error: unknown): void {
     this.#requireFull(doing, error, this.#wal.sizeBytes());
@@ -218,7 +222,7 @@ export class LogDatabase {
       if (this.#database.inTransaction) this.#statements.rollback.run();
       this.#wal.forgetAfter(framesIn(this.#walFrames));
     } catch (failure) {
-      throw fromSystemError(this.#path, "taking back a write that found no room", failure);
+      throw fromSystemError(this.#path, "rolling back a write that ran out of space", failure);
     }
   }
 
@@ -246,7 +250,7 @@ export class LogDatabase {
     }
   }
 
-  /** Rows up to the new start stay for now: what counts is where the log begins. */
+  /** Only moves the start of the log. Compaction deletes the rows before it later. */
   #switchTo({ point, beforeFirst, keepsLog }: SnapshotSwitch): void {
     this.#statements.setSnapshot.run(...snapshotValues(point));
     if (!keepsLog) {
@@ -261,7 +265,10 @@ export class LogDatabase {
     this.#bounds = bounds;
   }
 
-  /** A row has the checksum of its record: it covers the way between the threads as well. */
+  /**
+   * Each row reuses its record's checksum, which therefore also covers the transfer between
+   * threads.
+   */
   #replaceLog(records: Uint8Array): void {
     let isFirst = true;
     visitRecords(records, ({ index, term, kind, data }, checksum) => {

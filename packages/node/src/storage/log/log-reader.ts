@@ -6,16 +6,16 @@ import type { HardState, SnapshotPoint } from "../../raft/index.ts";
 import { entryChecksum } from "./checksum.ts";
 import { damaged } from "../storage-error.ts";
 
-/** Entries travel to the main thread in pieces of about this many bytes. */
-const PIECE_BYTES = 1024 * 1024;
-/** Room that is enough for the log of a small cluster. */
-const FIRST_PIECE_BYTES = 16 * 1024;
+/** Entries are sent to the main thread in chunks of about this size. */
+const CHUNK_BYTES = 1024 * 1024;
+/** Initial buffer size: enough for the log of a small cluster. */
+const FIRST_CHUNK_BYTES = 16 * 1024;
 
 /**
- * Rows are fetched together: one by one costs half as much again. No more, since each may hold a
- * mebibyte.
+ * Rows per query. Fetching them one at a time costs 50 % more. The number is small because each row
+ * can hold 1 MiB.
  */
-const ROWS_AT_ONCE = 32;
+const ROWS_PER_QUERY = 32;
 
 const ENTRY_KINDS: readonly string[] = ["noop", "command", "configuration"] satisfies EntryKind[];
 
@@ -27,79 +27,82 @@ interface LogRow {
   readonly checksum: number;
 }
 
-/** What the rest of the database says about the log. */
-export interface LogSurroundings {
+/** The other tables' data that the log is validated against. */
+export interface LogContext {
   readonly hardState: HardState;
   readonly snapshot: SnapshotPoint;
   readonly beforeFirst: EntryId;
 }
 
-/** The part of the log that can be trusted. */
+/** The intact part of the log. */
 export interface LogReading {
-  /** As it was told, or the snapshot's point where entries before it are damaged. */
+  /** The stored value, or the snapshot's last entry if entries before that are damaged. */
   readonly beforeFirst: EntryId;
   readonly last: EntryId;
-  /** What is wrong, for people; null: the log is whole. */
+  /** A description of the damage, or null if the log is intact. */
   readonly damage: string | null;
   /**
-   * Not before the end that the log had, in the order of Raft §5.4.1; null: entries that the
-   * snapshot replaces were damaged, and nothing else is missing.
+   * At least as up-to-date (Raft §5.4.1) as the log's last entry before the damage. Null if nothing
+   * is lost, or only entries that the snapshot covers.
    */
   readonly lostEnd: EntryId | null;
 }
 
 /**
- * Reads a log whose pages are sound, and stops before the first entry that is not what was written.
- * Entries go to `onEntries` in order, in pieces as `encodeEntries` makes them; those up to the
- * result's `beforeFirst` are to be dropped. `path` is for messages.
+ * Reads a log whose pages have been verified, and stops before the first corrupted entry.
+ * `onEntries` receives the entries in order, in chunks in the format of `encodeEntries`. The caller
+ * must discard those up to the result's `beforeFirst`. `path` is used in error messages.
  */
 export class LogReader {
   readonly #database: Database;
   readonly #path: string;
-  readonly #around: LogSurroundings;
+  readonly #context: LogContext;
   readonly #onEntries: (records: Uint8Array) => void;
   #beforeFirst: EntryId;
   #last: EntryId;
-  readonly #piece: EntryWriter = new EntryWriter(FIRST_PIECE_BYTES);
+  readonly #chunk: EntryWriter = new EntryWriter(FIRST_CHUNK_BYTES);
 
   constructor(
     database: Database,
     path: string,
-    around: LogSurroundings,
+    context: LogContext,
     onEntries: (records: Uint8Array) => void,
   ) {
     this.#database = database;
     this.#path = path;
-    this.#around = around;
+    this.#context = context;
     this.#onEntries = onEntries;
-    this.#beforeFirst = around.beforeFirst;
-    this.#last = around.beforeFirst;
+    this.#beforeFirst = context.beforeFirst;
+    this.#last = context.beforeFirst;
   }
 
-  /** @throws StorageError `damaged` where rows are missing: nobody knows how many. */
+  /** @throws StorageError `damaged` if rows are missing, since their number is then unknown. */
   read(): LogReading {
-    const { lastIncludedIndex: index, lastIncludedTerm: term } = this.#around.snapshot;
+    const { lastIncludedIndex: index, lastIncludedTerm: term } = this.#context.snapshot;
     let damage = this.#scan();
     if (damage === null) {
-      this.#requireSoundLastRow();
+      this.#requireIntactLastRow();
       this.#requireNoMovedEnd();
     }
     let lostEnd = damage === null ? null : this.#findEnd();
     if (damage !== null && this.#last.index < index) {
-      // The snapshot has what is damaged: the log begins after it.
+      // The snapshot covers the damaged entry, so start the log after the snapshot.
       this.#last = this.#beforeFirst = { index, term };
-      const damageBehind = this.#scan();
-      if (damageBehind === null) lostEnd = null;
-      damage = damageBehind ?? damage;
+      const laterDamage = this.#scan();
+      if (laterDamage === null) lostEnd = null;
+      damage = laterDamage ?? damage;
     }
     this.#flush();
     return { beforeFirst: this.#beforeFirst, last: this.#last, damage, lostEnd };
   }
 
-  /** Reads on after the last entry that was read. Returns what stopped it before the log's end. */
+  /**
+   * Continues after the last entry read. Returns the damage that stopped it, or null at the end of
+   * the log.
+   */
   #scan(): string | null {
     const next = this.#database.prepare<[LogIndex], LogRow>(
-      `SELECT idx, term, kind, data, checksum FROM log WHERE idx > ? ORDER BY idx LIMIT ${ROWS_AT_ONCE}`,
+      `SELECT idx, term, kind, data, checksum FROM log WHERE idx > ? ORDER BY idx LIMIT ${ROWS_PER_QUERY}`,
     );
     for (
       let rows = next.all(this.#last.index);
@@ -116,61 +119,64 @@ export class LogReader {
     return null;
   }
 
-  /** Hands the entry on; returns why it cannot be the one that follows, or null: it is. */
+  /** Validates a row and adds it to the chunk. Returns why it cannot be the next entry, or null. */
   #take(row: LogRow): string | null {
     const { idx: index, term, kind, data } = row;
     const expected = this.#last.index + 1;
     if (index !== expected) return `entry ${expected} is missing before entry ${index}`;
-    if (!hasSoundFields(row)) return `entry ${index} does not match its checksum`;
-    // The checksum of its record is that of its row: one look at the bytes is enough.
-    const checksum = this.#piece.add({ index, term, kind, data });
-    const isSoundEntry = checksum === row.checksum;
-    if (isSoundEntry && term >= this.#last.term) {
-      if (this.#piece.sizeBytes >= PIECE_BYTES) this.#flush();
+    if (!hasValidFields(row)) return `entry ${index} does not match its checksum`;
+    // A record has the same checksum as its row, so one pass over the bytes is enough.
+    const checksum = this.#chunk.add({ index, term, kind, data });
+    const matchesChecksum = checksum === row.checksum;
+    if (matchesChecksum && term >= this.#last.term) {
+      if (this.#chunk.sizeBytes >= CHUNK_BYTES) this.#flush();
       return null;
     }
-    this.#piece.removeLast();
-    return isSoundEntry
-      ? `entry ${index} has term ${term}, the one before it ${this.#last.term}`
+    this.#chunk.removeLast();
+    return matchesChecksum
+      ? `entry ${index} has term ${term}, but the previous entry has term ${this.#last.term}`
       : `entry ${index} does not match its checksum`;
   }
 
-  /** Where the log has no entries its last row is an old one, or an entry that lost its place. */
-  #requireSoundLastRow(): void {
+  /** In an empty log, the last row is either a compacted entry or one whose index was corrupted. */
+  #requireIntactLastRow(): void {
     const row = this.#lastRow();
-    if (row === undefined || isSound(row)) return;
+    if (row === undefined || isIntact(row)) return;
     throw damaged(this.#path, `the last row of table log does not match its checksum`);
   }
 
-  /** Rows that the snapshot replaced are left only for moments. None may be the entry behind the log's end. */
+  /**
+   * Rows that the snapshot covers remain only briefly. None of them may be the log's true last
+   * entry with a corrupted index.
+   */
   #requireNoMovedEnd(): void {
     const index = this.#last.index + 1;
     const replaced = this.#database.prepare<[LogIndex, number], LogRow>(
       "SELECT idx, term, kind, data, checksum FROM log WHERE idx <= ? AND term >= ?",
     );
     for (const row of replaced.iterate(this.#beforeFirst.index, this.#last.term)) {
-      if (!isSound({ ...row, idx: index })) continue;
-      throw damaged(this.#path, `entry ${index} has the place of entry ${row.idx}`);
+      if (!isIntact({ ...row, idx: index })) continue;
+      throw damaged(this.#path, `entry ${index} is stored under index ${row.idx}`);
     }
   }
 
   /**
-   * Where the log ends, behind its damage. The last row says so, if it can be trusted; its place does
-   * even if not, as long as there is a row for each entry.
+   * Finds the end of the log, beyond the damage. An intact last row gives the index and term. A
+   * corrupted one still gives the index, provided that every entry has a row.
    */
   #findEnd(): EntryId {
-    const behind = this.#last.index;
+    const lastIntact = this.#last.index;
     const count = this.#database
       .prepare<[LogIndex], number>("SELECT count(*) FROM log WHERE idx > ?")
       .pluck()
-      .get(behind);
+      .get(lastIntact);
     const row = this.#lastRow();
-    if (row === undefined || row.idx - behind !== count) {
-      throw damaged(this.#path, `entries are missing after entry ${behind}`);
+    if (row === undefined || row.idx - lastIntact !== count) {
+      throw damaged(this.#path, `entries are missing after entry ${lastIntact}`);
     }
     this.#requireEnd(row.idx);
-    const { currentTerm } = this.#around.hardState;
-    const isTrusted = isSound(row) && row.term >= this.#last.term && row.term <= currentTerm;
+    const { currentTerm } = this.#context.hardState;
+    const isTrusted = isIntact(row) && row.term >= this.#last.term && row.term <= currentTerm;
     return { index: row.idx, term: isTrusted ? row.term : currentTerm };
   }
 
@@ -183,24 +189,27 @@ export class LogReader {
   }
 
   #requireEnd(index: LogIndex): void {
-    const { hardState, snapshot } = this.#around;
+    const { hardState, snapshot } = this.#context;
     const needed = Math.max(hardState.commitIndex, snapshot.lastIncludedIndex);
     if (index >= needed) return;
-    throw damaged(this.#path, `entries up to ${needed} were committed, the log ends at ${index}`);
+    throw damaged(
+      this.#path,
+      `entries up to ${needed} were committed, but the log ends at ${index}`,
+    );
   }
 
   #flush(): void {
-    if (this.#piece.sizeBytes > 0) this.#onEntries(this.#piece.take());
+    if (this.#chunk.sizeBytes > 0) this.#onEntries(this.#chunk.take());
   }
 }
 
-function isSound(row: LogRow): boolean {
+function isIntact(row: LogRow): boolean {
   const { idx: index, term, kind, data } = row;
-  return hasSoundFields(row) && row.checksum === entryChecksum({ index, term, kind, data });
+  return hasValidFields(row) && row.checksum === entryChecksum({ index, term, kind, data });
 }
 
-/** Whether an entry can have these fields: SQLite reads what a damaged page says. */
-function hasSoundFields({ idx, term, kind, data }: LogRow): boolean {
+/** Whether the fields are valid for an entry. SQLite returns whatever a corrupted page contains. */
+function hasValidFields({ idx, term, kind, data }: LogRow): boolean {
   return (
     Number.isSafeInteger(idx) &&
     Number.isSafeInteger(term) &&

@@ -24,11 +24,11 @@ interface SnapshotOfFormat1 {
 }
 
 /**
- * Brings a database of an older format to {@link FORMAT_FIRST_RELEASE}, in one transaction: after a
- * crash it is of the old format or the new one. Rows are checked as the old version did before
- * they get new checksums.
+ * Migrates an older database to {@link FORMAT_FIRST_RELEASE} in one transaction, so a crash leaves
+ * either the old or the new format. Rows are verified against their old checksums before they get
+ * new ones.
  *
- * @throws StorageError `newerFormat` or `damaged`: nothing was changed.
+ * @throws StorageError `newerFormat` or `damaged`. Nothing was changed.
  */
 export function migrate(database: Database, path: string): void {
   const rows = database.prepare<[], number>("SELECT formatVersion FROM meta").pluck().all();
@@ -45,7 +45,7 @@ export function migrate(database: Database, path: string): void {
     });
   }
   if (format >= FORMAT_FIRST_RELEASE) return;
-  if (format !== 1) throw damaged(path, `there was never a format ${format}`);
+  if (format !== 1) throw damaged(path, `format version ${format} does not exist`);
   database.transaction(() => fromFormat1(database, path))();
 }
 
@@ -66,7 +66,7 @@ function fromFormat1(database: Database, path: string): void {
   ) {
     throw damaged(path, "a row of table snapshot does not match its checksum");
   }
-  // As bootstrap wrote it: the checksum says that these are its bytes.
+  // The cast is safe: the checksum shows that bootstrap wrote these bytes.
   const configuration = configurationOf(JSON.parse(snapshot.configuration) as Configuration);
   database.exec(`DROP TABLE meta; DROP TABLE snapshot; ${FORMAT_2_TABLES}`);
   const identity = {

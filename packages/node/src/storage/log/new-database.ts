@@ -15,13 +15,13 @@ import {
 import { APPLICATION_ID, PAGE_BYTES, SCHEMA } from "./schema.ts";
 import type { DirectoryContents } from "../thread/thread-messages.ts";
 
-/** The small tables of a database. */
+/** The contents of every table except the log. */
 export type NewContents = Omit<DirectoryContents, "warning">;
 
 /**
- * Writes a database file from scratch: a new directory's, or what is left of a damaged one. The
- * file is durable on return, its name is not. `writeLog` hands each piece of the log, as
- * `encodeEntries` makes it, to the function that it is given.
+ * Creates a database file, for a new directory or from the intact part of a damaged one. On return
+ * the file's contents are durable, but its directory entry is not. `writeLog` passes each chunk of
+ * the log to its callback, in the format of `encodeEntries`.
  */
 export function writeNewDatabase(
   path: string,
@@ -33,7 +33,7 @@ export function writeNewDatabase(
     database.pragma(`page_size = ${PAGE_BYTES}`);
     database.pragma("auto_vacuum = INCREMENTAL");
     database.pragma("journal_mode = MEMORY");
-    // Not synced here: until the file has its final name nobody relies on it.
+    // SQLite need not sync: nothing relies on the file until it has its final name.
     database.pragma("synchronous = OFF");
     database.pragma(`application_id = ${APPLICATION_ID}`);
     database.exec(SCHEMA);
@@ -59,8 +59,8 @@ export function writeNewDatabase(
 
 function insertRows(database: Database, contents: NewContents): void {
   const insert = (table: string, values: readonly (string | number | null)[]): void => {
-    const places = values.map(() => "?").join(", ");
-    database.prepare(`INSERT INTO ${table} VALUES (${places})`).run(values);
+    const placeholders = values.map(() => "?").join(", ");
+    database.prepare(`INSERT INTO ${table} VALUES (${placeholders})`).run(values);
   };
   insert("meta", [1, ...metaValues(contents.identity)]);
   insert("hard_state", [1, ...hardStateValues(contents.hardState)]);

@@ -19,13 +19,13 @@ import { SNAPSHOTS_FOLDER, UNFINISHED_SUFFIX } from "./schema.ts";
 import { syncDirectory, WalFile } from "./wal-file.ts";
 import { framesIn, walFramesOf } from "./wal-frames.ts";
 
-/** What follows the name of a file that is kept although it is damaged. */
+/** Suffix of a damaged file that is kept for inspection. */
 const DAMAGED_SUFFIX = ".damaged";
 
-/** Read-ahead and spill buffer of SQLite: the log is written at its end and read once. */
+/** SQLite's cache only buffers reads and spills: the log is appended to, and read once. */
 const CACHE_KIBIBYTES = 4096;
 
-/** Opens the write-ahead log of a database by its path. */
+/** Opens the write-ahead log at `path`. */
 export type OpenWal = (path: string) => WalFile;
 
 interface Repair {
@@ -38,28 +38,31 @@ interface OpenedDatabase {
 }
 
 /**
- * Locks the database, reads it with `onEntries` (as {@link Recovery.contents} does) and prepares
- * it for writes. What was read is durable on return: after a crash it may have been in the
- * system's memory only, and the node is about to act on it. A damaged log is cut, for good,
- * before its damage; then `onAgain` says that what was handed out before is void. On a full disk,
- * unfinished snapshots give up their room.
+ * Locks the database, streams its log to `listener` (see {@link Recovery.contents}), and prepares
+ * it for writes. Everything read is durable on return: after a crash it may have been only in the
+ * page cache, and the node is about to act on it.
  *
- * @throws StorageError `locked`, `newerFormat`, `otherCluster`, `otherNode`, `damaged`, `io`.
+ * A damaged log is permanently truncated before the damage. If the disk is full, unfinished
+ * snapshots are deleted to free space. In both cases the log is read a second time, and `onAgain`
+ * first notifies the listener to discard the entries it has received.
+ *
+ * @throws StorageError `locked`, `newerFormat`, `otherCluster`, `otherNode`, `damaged`, `full` or
+ *   `io`.
  */
 export function openLogDatabase(
   options: StorageThreadOptions,
   listener: RecoveryListener & { onAgain(): void },
   openWal: OpenWal = (walPath) => new WalFile(walPath),
 ): OpenedDatabase {
-  // A repair is told also where the attempt that made it fails afterwards.
+  // Shared by both attempts, so that a repair is reported even if the attempt that made it fails.
   const repair: Repair = { warning: null };
   try {
     return openOnce(options, listener, repair, openWal);
   } catch (error) {
-    if (errorCode(error) !== "full" || isOfSync(error)) throw error;
+    if (errorCode(error) !== "full" || isSyncFailure(error)) throw error;
   }
   listener.onAgain();
-  // The write-ahead log is opened under the lock: no other process is writing those files.
+  // The write-ahead log is opened with the lock held, so no other process is writing those files.
   return openOnce(options, listener, repair, (walPath) => {
     removeUnfinishedSnapshots(join(dirname(walPath), SNAPSHOTS_FOLDER));
     return openWal(walPath);
@@ -73,39 +76,41 @@ function openOnce(
   openWal: OpenWal,
 ): OpenedDatabase {
   const path = options.databasePath;
-  const openings: Opening[] = [];
+  const connections: OpenConnection[] = [];
   try {
-    let found = openChecked(options, openings, listener, openWal);
+    let found = connectAndRecover(options, connections, listener, openWal);
     const { warning } = found.contents;
     if (warning !== null) {
       replaceDamaged(found, path);
       repair.warning = warning;
       listener.onAgain();
-      found = openChecked(options, openings, listener, openWal);
+      found = connectAndRecover(options, connections, listener, openWal);
       assert(found.contents.warning === null, "the repaired database is damaged");
-      openings.shift()?.close();
+      connections.shift()?.close();
     }
     const database = new LogDatabase(path, found.connection, found.wal, found.contents);
     const identity = database.prepareForWrites(options.sizeMaxBytes);
     return { database, contents: { ...found.contents, identity, ...repair } };
   } catch (error) {
-    for (const opening of openings) opening.close();
+    for (const opened of connections) opened.close();
     throw fromSystemError(path, "opening it", error);
   }
 }
 
-/** A sync is never tried again, whatever it failed with: the system may have dropped what it had to write. */
-function isOfSync(error: unknown): boolean {
+/**
+ * A failed sync is never retried, whatever the error: the kernel may have dropped the dirty pages.
+ */
+function isSyncFailure(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   const { syscall } = error as NodeJS.ErrnoException;
-  return syscall === "fsync" || syscall === "fdatasync" || isOfSync(error.cause);
+  return syscall === "fsync" || syscall === "fdatasync" || isSyncFailure(error.cause);
 }
 
 function connect(path: string): Database {
   const database = new SqliteDatabase(path, { fileMustExist: true, timeout: 0 });
   try {
-    // Before the first read: that read, of the next pragma, takes the lock that keeps other processes
-    // out, and recovers the log.
+    // Must precede the first read. The next pragma reads, which takes the lock that excludes other
+    // processes, and recovers the write-ahead log.
     database.pragma("locking_mode = EXCLUSIVE");
     database.pragma(`synchronous = ${SYNCHRONOUS_NORMAL}`);
     database.pragma("wal_autocheckpoint = 0");
@@ -118,13 +123,15 @@ function connect(path: string): Database {
     assert(journalMode === "wal", `journal_mode is ${String(journalMode)} in SQLite`);
     return database;
   } catch (error) {
-    closeUnjudged(database, path, error);
+    closeUnverified(database, path, error);
     throw error;
   }
 }
 
-/** A connection, with its write-ahead log once that is open, for whoever cleans up. */
-class Opening {
+/**
+ * A connection and, once open, its write-ahead log, tracked so that a failed open can close both.
+ */
+class OpenConnection {
   readonly connection: Database;
   wal: WalFile | null = null;
 
@@ -132,14 +139,14 @@ class Opening {
     this.connection = connection;
   }
 
-  /** Copies what SQLite knows of the log into the database file, and deletes the log. */
+  /** Checkpoints the frames that SQLite recovered, and deletes the write-ahead log. */
   close(): void {
     this.wal?.close();
     this.connection.close();
   }
 }
 
-interface Found {
+interface RecoveredDatabase {
   readonly connection: Database;
   readonly wal: WalFile;
   readonly contents: DirectoryContents;
@@ -147,56 +154,59 @@ interface Found {
 }
 
 /**
- * Connects, and reads and checks everything in one transaction, which brings an older format to
- * this one. The opening is added to `openings`.
+ * Connects, then migrates, reads and verifies the database in one transaction. Adds the connection
+ * to `connections`.
  */
-function openChecked(
+function connectAndRecover(
   options: StorageThreadOptions,
-  openings: Opening[],
+  connections: OpenConnection[],
   listener: RecoveryListener,
   openWal: OpenWal,
-): Found {
+): RecoveredDatabase {
   const path = options.databasePath;
-  const opening = new Opening(connect(path));
-  openings.push(opening);
-  const { connection } = opening;
-  const wal = openJudgedWal(connection, path, openWal);
-  opening.wal = wal;
+  const opened = new OpenConnection(connect(path));
+  connections.push(opened);
+  const { connection } = opened;
+  const wal = openVerifiedWal(connection, path, openWal);
+  opened.wal = wal;
   const recovery = new Recovery(connection, path);
   recovery.checkApplication();
-  startLogAnew(connection, wal);
+  resetWal(connection, wal);
   connection.exec("BEGIN");
   migrate(connection, path);
   recovery.checkSchema();
   const identity = recovery.identity(options.expect);
   const { contents, lastIndex } = recovery.contents(identity, listener);
-  // No row of a damaged database is written: what was found goes into a new one.
+  // A damaged database is never modified: its intact contents are copied to a new one.
   connection.exec(contents.warning === null ? "COMMIT" : "ROLLBACK");
   return { connection, wal, contents, lastIndex };
 }
 
 /**
- * Makes what was recovered from the log durable, in the database file, and leaves a log of zeros.
- * What a crash left behind the end of the log is of the same salts as what would be written before
- * it: after a second crash it would look as if that had been there and were lost. A checkpoint by
- * itself draws new salts only where it had something to copy.
+ * Checkpoints the recovered frames durably, and refills the write-ahead log with zeros. Frames that
+ * a crash left beyond the end of the log have the same salts as new frames would. After a second
+ * crash they would look like evidence of a lost commit. A checkpoint alone does not prevent this:
+ * it changes the salts only if it had frames to copy.
  */
-function startLogAnew(connection: Database, wal: WalFile): void {
-  // What was recovered may be in the system's memory only.
+function resetWal(connection: Database, wal: WalFile): void {
+  // The recovered frames may be only in the page cache.
   wal.sync();
   connection.pragma("wal_checkpoint(TRUNCATE)");
-  assert(wal.sizeBytes() === 0, "the write-ahead log was not cut");
-  // Or the zeros might be found among frames of before.
+  assert(wal.sizeBytes() === 0, "the write-ahead log was not truncated");
+  // Otherwise a crash could leave the zeros mixed with old frames.
   wal.sync();
   wal.prefill();
 }
 
 /**
- * Puts a new database with what was found in the place of the damaged one, in one step. That is kept
- * under another name, and no row of it is changed: people may read more of it. The old connection,
- * and with it the lock on the old file, stays open.
+ * Atomically replaces a damaged database with a new one that has its intact contents. The damaged
+ * file is kept under another name with its rows unchanged, so that an operator can salvage more.
+ * The old connection stays open, and keeps its lock on the old file.
  */
-function replaceDamaged({ connection, contents, lastIndex }: Found, path: string): void {
+function replaceDamaged(
+  { connection, contents, lastIndex }: RecoveredDatabase,
+  path: string,
+): void {
   const unfinished = `${path}${UNFINISHED_SUFFIX}repair`;
   fs.rmSync(unfinished, { force: true });
   writeNewDatabase(unfinished, contents, (onEntries) => {
@@ -204,7 +214,7 @@ function replaceDamaged({ connection, contents, lastIndex }: Found, path: string
     const again = new LogReader(connection, path, contents, onEntries).read();
     assert(again.last.index === lastIndex, `the log ends at ${again.last.index} now`);
   });
-  // The new database has none: what this one's holds moves into the file.
+  // The new database must not inherit the write-ahead log, so checkpoint and delete it.
   const journalMode = connection.pragma("journal_mode = DELETE", { simple: true });
   assert(journalMode === "delete", `journal_mode is ${String(journalMode)} in SQLite`);
   const kept = `${path}${DAMAGED_SUFFIX}`;
@@ -214,32 +224,34 @@ function replaceDamaged({ connection, contents, lastIndex }: Found, path: string
   syncDirectory(dirname(path));
 }
 
-/** The name under which a damaged write-ahead log is kept: while it is there, nothing opens. */
+/**
+ * Where a damaged write-ahead log is kept. While this file exists, the database cannot be opened.
+ */
 function keptWalPath(path: string): string {
   return `${path}-wal${DAMAGED_SUFFIX}`;
 }
 
 /**
- * Opens the log, whose recovered part `connection` has read, and finds nothing wrong with it. Comes
- * before anything else that may refuse the start: a connection that closes deletes the log by its
- * name, and with it what proves it damaged. So a damaged one loses its name first.
+ * Opens the write-ahead log that `connection` has recovered, and verifies that it lost no commit.
+ * This must precede any other check that can fail the start: closing a connection deletes the log
+ * by name, and with it the evidence of damage. A damaged log is therefore renamed first.
  */
-function openJudgedWal(connection: Database, path: string, openWal: OpenWal): WalFile {
+function openVerifiedWal(connection: Database, path: string, openWal: OpenWal): WalFile {
   const walPath = `${path}-wal`;
   const kept = keptWalPath(path);
   if (fs.existsSync(kept)) {
-    throw damaged(path, `entries that were durable are lost; ${kept} holds what is left of them`);
+    throw damaged(path, `its write-ahead log lost durable entries, and was moved to ${kept}`);
   }
   let wal: WalFile | null = null;
   let damage: string | null;
   try {
-    // Where there was no log, a read makes one.
+    // A read creates the write-ahead log if there is none.
     connection.pragma("schema_version");
     wal = openWal(walPath);
     damage = wal.findDamage(framesIn(walFramesOf(connection)));
     if (damage === null) return wal;
   } catch (error) {
-    closeUnjudged(connection, path, error);
+    closeUnverified(connection, path, error);
     wal?.close();
     throw error;
   }
@@ -250,19 +262,19 @@ function openJudgedWal(connection: Database, path: string, openWal: OpenWal): Wa
 }
 
 /**
- * Closes a connection after `error`, and leaves the log, which nobody has judged yet, to the next
- * start; that of another process is not touched. The directory stays refused if this process dies
- * meanwhile, or if another start has a log of its own already: better that than to forget what the
- * log says.
+ * Closes a connection after `error`, and preserves the unverified write-ahead log for the next
+ * start. Another process's log is left alone. If this process dies meanwhile, or another start has
+ * already created a log, the directory stays unusable. That is safer than losing the log's
+ * contents.
  */
-function closeUnjudged(connection: Database, path: string, error: unknown): void {
+function closeUnverified(connection: Database, path: string, error: unknown): void {
   const walPath = `${path}-wal`;
   const kept = keptWalPath(path);
   const isKept = !isLocked(error) && fs.existsSync(walPath) && !fs.existsSync(kept);
   if (isKept) fs.renameSync(walPath, kept);
   connection.close();
   if (!isKept) return;
-  // Unlike a rename it replaces nothing.
+  // Unlike a rename, a link never overwrites a file.
   fs.linkSync(kept, walPath);
   fs.unlinkSync(kept);
 }

@@ -39,22 +39,22 @@ interface PeerRow extends PeerIdentity, Checked {
   readonly nodeId: NodeId;
 }
 
-/** Told what a database holds as it is read, before all of it is known to be sound. */
+/** Receives a database's contents as they are read, before all of it has been verified. */
 export interface RecoveryListener {
   /** The snapshot that the log follows. */
   onSnapshot(point: SnapshotPoint): void;
-  /** Some of the log, in order, as `encodeEntries` makes it. */
+  /** The next chunk of the log, in the format of `encodeEntries`. */
   onEntries(records: Uint8Array): void;
 }
 
-/** What a database holds, of which the log was told already. */
+/** A database's contents, except for the entries, which the listener has already received. */
 export interface RecoveredContents {
   readonly contents: DirectoryContents;
-  /** Of the last entry that was told, or that the snapshot stands for. */
+  /** Index of the last entry, or of the snapshot if the log is empty. */
   readonly lastIndex: LogIndex;
 }
 
-/** Reads one database and refuses what cannot be right. `path` is for messages. */
+/** Reads and validates a database. `path` is used in error messages. */
 export class Recovery {
   readonly #database: Database;
   readonly #path: string;
@@ -64,16 +64,16 @@ export class Recovery {
     this.#path = path;
   }
 
-  /** @throws StorageError `damaged` where this is the database of another program. */
+  /** @throws StorageError `damaged` if the database belongs to another program. */
   checkApplication(): void {
     if (this.#database.pragma("application_id", { simple: true }) === APPLICATION_ID) return;
     throw damaged(this.#path, "it is not a Quorate database");
   }
 
   /**
-   * What the tables are is stored like their rows, and without a checksum.
+   * SQLite stores the schema like any other rows, but without a checksum.
    *
-   * @throws StorageError `damaged` where they are not those of this format.
+   * @throws StorageError `damaged` if the schema is not that of this format.
    */
   checkSchema(): void {
     const expected = new SqliteDatabase(":memory:");
@@ -83,11 +83,11 @@ export class Recovery {
     } finally {
       expected.close();
     }
-    throw damaged(this.#path, "its tables are not those that were made");
+    throw damaged(this.#path, "its tables do not match the expected schema");
   }
 
   /**
-   * Whose data this is.
+   * Reads which cluster and node the data belongs to.
    *
    * @throws StorageError `otherCluster`, `otherNode` or `damaged`.
    */
@@ -103,11 +103,11 @@ export class Recovery {
   }
 
   /**
-   * The state and the log; the log by calls of `listener`, up to the first entry that is damaged.
-   * With a `warning` the contents are what is left: they
-   * must be made durable before they are used.
+   * Returns the stored state, and streams the log to `listener` up to the first damaged entry. If
+   * there is a `warning`, the result is the intact part, which must be made durable before it is
+   * used.
    *
-   * @throws StorageError `damaged`: nothing of what was handed out may be used.
+   * @throws StorageError `damaged`. The listener must discard everything it has received.
    */
   contents(identity: DirectoryIdentity, listener: RecoveryListener): RecoveredContents {
     checkPages(this.#database, this.#path);
@@ -117,14 +117,14 @@ export class Recovery {
     const snapshot = this.#snapshot();
     listener.onSnapshot(snapshot);
     const bounds = this.#logBounds(snapshot);
-    const around = { hardState: stored, snapshot, beforeFirst: bounds.beforeFirst };
-    const log = new LogReader(this.#database, this.#path, around, (records) => {
+    const context = { hardState: stored, snapshot, beforeFirst: bounds.beforeFirst };
+    const log = new LogReader(this.#database, this.#path, context, (records) => {
       listener.onEntries(records);
     }).read();
     if (log.last.term > stored.currentTerm) {
       throw damaged(
         this.#path,
-        `the log ends in term ${log.last.term}, currentTerm is ${stored.currentTerm}`,
+        `the log ends in term ${log.last.term}, but currentTerm is ${stored.currentTerm}`,
       );
     }
     const hardState = { ...stored, commitIndex: Math.min(stored.commitIndex, log.last.index) };
@@ -167,7 +167,7 @@ export class Recovery {
     const values = [lastIncludedIndex, lastIncludedTerm, row.configuration, configurationIndex];
     this.#checkChecksum("snapshot", row.checksum, rowChecksum(...values));
     this.#checkNumbers("snapshot", [lastIncludedIndex, lastIncludedTerm, configurationIndex]);
-    // As this program wrote it: the checksum says that these are its bytes.
+    // The cast is safe: the checksum shows that this program wrote these bytes.
     const configuration = configurationOf(JSON.parse(row.configuration) as Configuration);
     return { lastIncludedIndex, lastIncludedTerm, configuration, configurationIndex };
   }
@@ -248,7 +248,7 @@ function schemaOf(database: Database): string {
     .join();
 }
 
-/** The floor that says more. */
+/** The more up-to-date of two vote floors. */
 function higher(stored: EntryId | null, found: EntryId | null): EntryId | null {
   if (stored === null || found === null) return stored ?? found;
   return isAsUpToDate(stored, found) ? stored : found;
@@ -260,7 +260,7 @@ function checkExpected(path: string, expect: ExpectedIdentity, found: DirectoryI
       code: "otherCluster",
       subject: path,
       verb: `belongs to cluster ${found.clusterId}, not to ${expect.clusterId}`,
-      remedy: "Correct the cluster id or the data directory. Clusters never share or swap data",
+      remedy: "Correct the cluster id or the data directory. Data cannot move between clusters",
     });
   }
   if (expect.nodeId !== undefined && expect.nodeId !== found.nodeId) {
@@ -269,7 +269,7 @@ function checkExpected(path: string, expect: ExpectedIdentity, found: DirectoryI
       subject: path,
       verb: `holds the data of node ${found.nodeId}, not of ${expect.nodeId}`,
       remedy:
-        "Correct the name or the data directory. A node that votes with another's data " +
+        "Correct the name or the data directory. A node that votes with another node's data " +
         "could vote twice in a term",
     });
   }

@@ -5,8 +5,8 @@ import { rowChecksum } from "./checksum.ts";
 import type { DirectoryIdentity, PeerIdentity } from "../thread/thread-messages.ts";
 
 /*
- * The columns of each small row in the order of its table, `id` left out: what is stored, and
- * what its checksum, the last of them, is of.
+ * The stored columns of each small row, in table order and without `id`. The last column is the
+ * checksum of the others.
  */
 
 export type Values = (string | number | null)[];

@@ -1,31 +1,32 @@
-/** What a new directory has, and the first release reads; see docs/reference/data-directory.md. */
+/** The format of a new directory, which 0.1 can read; see docs/reference/data-directory.md. */
 export const FORMAT_FIRST_RELEASE = 2;
 
 /**
- * Formats 3 and 4 have the same tables, but their logs may hold commands of store level 2 and 3, which
- * earlier releases would skip. A directory of a higher format is refused.
+ * Formats 3 and 4 have the same tables, but their logs may contain commands of store levels 2 and
+ * 3, which earlier releases would skip. A directory with a higher format is refused.
  */
 export const FORMAT_NEWEST = 4;
 
 export const DATABASE_FILE = "raft.db";
 
-/** What follows the name of a database that is not finished, or has its final name already. */
+/** Marks a temporary file: an unfinished database, or a leftover link to a finished one. */
 export const UNFINISHED_SUFFIX = ".bootstrap-";
 
-/** Folder of the snapshot files, beside the database. */
+/** The folder for snapshot files, next to the database. */
 export const SNAPSHOTS_FOLDER = "snapshots";
 
 /**
- * Of a new database; older ones keep their own. SQLite calls the system four times for each page that it
- * stores, so large values want large pages; a single small put writes a whole one, and wants them small.
+ * Page size of a new database; existing ones keep theirs. It is a compromise: SQLite makes four
+ * system calls per page, which favours large pages for large values, but a single small put writes
+ * a whole page.
  */
 export const PAGE_BYTES: number = 8 * 1024;
 
 /** "Qrte": what `file(1)` and `PRAGMA application_id` show. */
 export const APPLICATION_ID = 0x51727465;
 
-/** Made by format 1 already, and unchanged since. */
-const LASTING_TABLES = `
+/** Tables that have not changed since format 1. */
+const FORMAT_1_TABLES = `
 CREATE TABLE hard_state (
   id          INTEGER PRIMARY KEY CHECK (id = 1),
   currentTerm INTEGER NOT NULL CHECK (currentTerm >= 0),
@@ -49,7 +50,7 @@ CREATE TABLE members (
 ) STRICT;
 `;
 
-/** What format 2 brought, or made anew. */
+/** Tables that format 2 added or recreated. */
 export const FORMAT_2_TABLES = `
 CREATE TABLE meta (
   id            INTEGER PRIMARY KEY CHECK (id = 1),
@@ -90,8 +91,8 @@ CREATE TABLE peers (
 `;
 
 /**
- * Names are the paper's, so that any SQLite tool shows currentTerm, votedFor and the log. Every
- * `checksum` is a CRC-32: of an entry over (index, term, kind, data), of other rows over the
- * other columns.
+ * Names follow the paper, so that any SQLite tool shows currentTerm, votedFor and the log. Every
+ * `checksum` is a CRC-32: over (index, term, kind, data) for an entry, and over the remaining
+ * columns for other rows.
  */
-export const SCHEMA: string = LASTING_TABLES + FORMAT_2_TABLES;
+export const SCHEMA: string = FORMAT_1_TABLES + FORMAT_2_TABLES;

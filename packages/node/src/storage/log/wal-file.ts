@@ -1,34 +1,36 @@
 import * as fs from "node:fs";
 import { dirname } from "node:path";
 
-import { isNoRoom } from "../storage-error.ts";
+import { isOutOfSpace } from "../storage-error.ts";
 
-/** A write-ahead log of this size or less is written in place: no commit moves metadata. */
+/**
+ * Up to this size the write-ahead log is overwritten in place, so commits change no file metadata.
+ */
 const WAL_PREFILL_BYTES: number = 8 * 1024 * 1024;
 
-/** Format of its words, version, page size, number of the checkpoint, two salts, two checksums. */
+/** Magic number, version, page size, checkpoint sequence number, two salts, two checksums. */
 const HEADER_BYTES = 32;
 const PAGE_SIZE_OFFSET = 8;
 const HEADER_SALTS_OFFSET = 16;
 const HEADER_CHECKSUMS_OFFSET = 24;
-/** Page, commit, two salts, two checksums: a word each. */
+/** Page number, commit marker, two salts, two checksums: 32 bits each. */
 const FRAME_HEADER_BYTES = 24;
 const COMMIT_OFFSET = 4;
 const SALTS_OFFSET = 8;
 const CHECKSUMS_OFFSET = 16;
-/** A disk writes so many bytes whole or not at all. */
+/** The unit that a disk writes atomically. */
 const SECTOR_BYTES = 512;
 /**
- * Linux caches a file in units as large as the writes that made it, and goes through a whole unit for each
- * block that is written or synced later.
+ * Linux caches a file in units as large as the writes that created it, and later scans a whole unit
+ * for each block that is written or synced.
  */
 const PREFILL_STEP_BYTES = 256 * 1024;
 
-/** Last bit set: the checksums are of big-endian words (sqlite.org/fileformat2.html §4.1). */
+/** The last bit is set if checksums use big-endian words (sqlite.org/fileformat2.html §4.1). */
 const MAGIC_LITTLE_ENDIAN = 0x377f0682;
 const MAGIC_BIG_ENDIAN = 0x377f0683;
 
-/** Makes the entries of `directory` (names, not contents) survive a power cut. */
+/** Makes the entries of `directory` (names, not file contents) durable. */
 export function syncDirectory(directory: string): void {
   const descriptor = fs.openSync(directory, "r");
   try {
@@ -39,15 +41,15 @@ export function syncDirectory(directory: string): void {
 }
 
 /**
- * The `-wal` file of an open database, by a descriptor of our own that stays open as long as the
- * database: Linux reports a failed write-back once to each descriptor that was open at the time.
- * Only for the thread whose connection holds the database's exclusive lock. SQLite locks the
- * database file and never this one, so closing a descriptor of it drops no lock.
+ * Our own descriptor of an open database's `-wal` file. It stays open as long as the database,
+ * because Linux reports a failed write-back once to each descriptor that was open at the time. Only
+ * the thread that holds the database's exclusive lock may use it. SQLite locks the database file
+ * and never this one, so closing the descriptor releases no lock.
  */
 export class WalFile {
   readonly #prefillBytes: number;
   readonly #descriptor: number;
-  /** Open as long: to sync it must not take a descriptor when none is free. */
+  /** Kept open too, so that the directory can be synced when no file descriptor is free. */
   readonly #folder: number;
 
   constructor(path: string, prefillBytes: number = WAL_PREFILL_BYTES) {
@@ -65,15 +67,15 @@ export class WalFile {
     return fs.fstatSync(this.#descriptor).size;
   }
 
-  /** What was committed before this call would survive a power cut when it returns. */
+  /** Makes everything committed before this call durable. */
   sync(): void {
     fs.fdatasyncSync(this.#descriptor);
   }
 
   /**
-   * Grows the file with zeros to its `prefillBytes` and makes that durable, with its name.
-   * SQLite takes zeros for the end of the log and later overwrites them. Unless it `mustFit`, what
-   * finds room will do: commits are slower where the file grows.
+   * Extends the file with zeros to `prefillBytes`, and syncs it and its directory entry. SQLite
+   * treats zeros as the end of the log, and overwrites them later. Unless `mustFit` is set, running
+   * out of space is tolerated: commits are only slower when they have to grow the file.
    */
   prefill(mustFit: boolean = true): void {
     const zeros = new Uint8Array(PREFILL_STEP_BYTES);
@@ -83,27 +85,27 @@ export class WalFile {
         size += fs.writeSync(this.#descriptor, zeros, 0, bytes, size);
       }
     } catch (error) {
-      if (mustFit || !isNoRoom(error)) throw error;
+      if (mustFit || !isOutOfSpace(error)) throw error;
     }
     fs.fsyncSync(this.#descriptor);
     fs.fsyncSync(this.#folder);
   }
 
   /**
-   * Why the log must have been longer once than what SQLite recovered from it; null when it need
-   * not. SQLite stops silently at the first frame with a bad checksum. A transaction that was cut
-   * short by a crash explains that, but only one: the next is not begun before the one before it
-   * is synced. So frames of this log that follow a lost commit prove that durable data is gone.
-   * Where both explanations fit, it is a crash: a node that is refused has to be replaced.
+   * Returns evidence that the log was once longer than what SQLite recovered, or null if there is
+   * none. SQLite silently stops at the first frame with a bad checksum. A crash can tear one
+   * transaction, but only one, because the next does not begin until the previous one is synced. So
+   * frames of this log that follow a lost commit prove that durable data is gone. If both
+   * explanations fit, we assume a crash, because a node that refuses to start has to be replaced.
    *
-   * @param framesRecovered how many frames SQLite found valid.
+   * @param framesRecovered The number of frames that SQLite found valid.
    */
   findDamage(framesRecovered: number): string | null {
     const header = this.#read(0, HEADER_BYTES);
     if (header === null) return null;
     if (isZero(header)) {
-      // It is on the disk before any frame is written, and after all that was there before is gone.
-      return this.#isEmpty() ? null : "the header of the write-ahead log is gone";
+      // The header reaches the disk before any frame, and only after the old contents are gone.
+      return this.#isEmpty() ? null : "the header of the write-ahead log is missing";
     }
     if (!isValidHeader(header)) return "the header of the write-ahead log has a wrong checksum";
     let commitLost = false;
@@ -111,22 +113,22 @@ export class WalFile {
       const position = positionOf(frame, header);
       const frameHeader = this.#read(position, FRAME_HEADER_BYTES);
       if (frameHeader === null) return null;
-      if (!isOfLog(frameHeader, header)) continue;
+      if (!belongsToLog(frameHeader, header)) continue;
       if (commitLost) {
-        return `frame ${framesRecovered + 1} of the write-ahead log is bad and later ones are not`;
+        return `frame ${framesRecovered + 1} of the write-ahead log is corrupted, and later transactions follow it`;
       }
       commitLost =
         frameHeader.getUint32(COMMIT_OFFSET) !== 0 &&
-        (!isSplit(position) || this.#isSound(position, header));
+        (!isSplit(position) || this.#isComplete(position, header));
     }
   }
 
   /**
-   * Whether the frame at `position`, which two others precede, was written whole. One of them may
-   * be what stopped SQLite: the frame follows from the checksums that the one before it has, or
-   * from those that it should have.
+   * Whether the frame at `position`, which has two predecessors, was written completely. One of
+   * those may be the frame that stopped SQLite, so this accepts a checksum that continues from
+   * either the previous frame's stored checksums or its recomputed ones.
    */
-  #isSound(position: number, header: DataView): boolean {
+  #isComplete(position: number, header: DataView): boolean {
     const frameBytes = frameBytesOf(header);
     const first = this.#read(position - 2 * frameBytes, frameBytes);
     const second = this.#read(position - frameBytes, frameBytes);
@@ -141,15 +143,15 @@ export class WalFile {
   }
 
   /**
-   * Takes back, for good, what a transaction that was rolled back wrote behind the first `frames`:
-   * behind a shorter transaction that a crash cuts short, its frames would prove that the shorter
-   * one was there and is lost. Needs no room.
+   * Durably erases the frames that a rolled-back transaction wrote after the first `frames`.
+   * Otherwise, if a crash later tore a shorter transaction, they would look like proof that it was
+   * durable and then lost. Needs no disk space.
    */
   forgetAfter(frames: number): void {
     const header = this.#read(0, HEADER_BYTES);
     if (header === null || isZero(header)) return;
     if (frames === 0) {
-      // The header may be that of the log before, all of whose frames the database has.
+      // The header may belong to the previous log, all of whose frames have been checkpointed.
       this.#empty();
       return;
     }
@@ -157,7 +159,7 @@ export class WalFile {
     for (let frame = frames; ; frame += 1) {
       const position = positionOf(frame, header);
       const frameHeader = this.#read(position, FRAME_HEADER_BYTES);
-      if (frameHeader === null || !isOfLog(frameHeader, header)) break;
+      if (frameHeader === null || !belongsToLog(frameHeader, header)) break;
       fs.writeSync(this.#descriptor, zeros, 0, zeros.length, position);
     }
     this.sync();
@@ -194,7 +196,7 @@ function frameBytesOf(header: DataView): number {
   return FRAME_HEADER_BYTES + header.getUint32(PAGE_SIZE_OFFSET);
 }
 
-/** Where the frame with the number `frame`, from 0, begins. */
+/** The file offset of frame number `frame`, counting from 0. */
 function positionOf(frame: number, header: DataView): number {
   return HEADER_BYTES + frame * frameBytesOf(header);
 }
@@ -207,11 +209,11 @@ function isZero(view: DataView): boolean {
 }
 
 /**
- * Whether a frame was written to the log that begins with `header`, and not to one before it in the
- * same file. One salt tells: the first counts the logs, the second is drawn anew for each. So the
- * other one was changed on the disk, as both are in one sector.
+ * Whether a frame belongs to the log that starts with `header`, and not to an earlier log in the
+ * same file. One matching salt is enough: the first is a counter, and the second is random for each
+ * log. Both are in the same sector, so if only one matches, the other was corrupted on disk.
  */
-function isOfLog(frameHeader: DataView, header: DataView): boolean {
+function belongsToLog(frameHeader: DataView, header: DataView): boolean {
   return [0, 4].some(
     (salt) =>
       frameHeader.getUint32(SALTS_OFFSET + salt) === header.getUint32(HEADER_SALTS_OFFSET + salt),
@@ -219,8 +221,8 @@ function isOfLog(frameHeader: DataView, header: DataView): boolean {
 }
 
 /**
- * Whether a sector ends between the commit of the frame at `position` and its salts: a crash may
- * leave the commit of a frame of an earlier log before salts of this one.
+ * Whether a sector boundary separates the commit marker of the frame at `position` from its salts.
+ * A crash can then leave an earlier log's commit marker in front of this log's salts.
  */
 function isSplit(position: number): boolean {
   return (position + SALTS_OFFSET) % SECTOR_BYTES === 0;
@@ -231,10 +233,10 @@ function isValidHeader(header: DataView): boolean {
   if (magic !== MAGIC_LITTLE_ENDIAN && magic !== MAGIC_BIG_ENDIAN) return false;
   const isLittleEndian = magic === MAGIC_LITTLE_ENDIAN;
   const words = { view: header, start: 0, end: HEADER_CHECKSUMS_OFFSET, isLittleEndian };
-  return areEqual(continued([0, 0], words), checksumsAt(header, HEADER_CHECKSUMS_OFFSET));
+  return areEqual(withWords([0, 0], words), checksumsAt(header, HEADER_CHECKSUMS_OFFSET));
 }
 
-/** Of all that a log holds up to a place (sqlite.org/fileformat2.html §4.2). */
+/** The cumulative checksums of a log up to some offset (sqlite.org/fileformat2.html §4.2). */
 type Checksums = readonly [first: number, second: number];
 
 function checksumsAt(view: DataView, offset: number): Checksums {
@@ -248,8 +250,8 @@ interface Words {
   readonly isLittleEndian: boolean;
 }
 
-/** The checksums when `words` follow. */
-function continued(checksums: Checksums, { view, start, end, isLittleEndian }: Words): Checksums {
+/** Extends `checksums` over `words`. */
+function withWords(checksums: Checksums, { view, start, end, isLittleEndian }: Words): Checksums {
   let [first, second] = checksums;
   for (let offset = start; offset < end; offset += 8) {
     first = (first + view.getUint32(offset, isLittleEndian) + second) >>> 0;
@@ -258,11 +260,11 @@ function continued(checksums: Checksums, { view, start, end, isLittleEndian }: W
   return [first, second];
 }
 
-/** The checksums when a frame follows: of its page and commit, and of the page itself. */
+/** Extends the checksums over a frame: its page number and commit marker, then the page. */
 function withFrame(before: Checksums, view: DataView, isLittleEndian: boolean): Checksums {
-  const first = continued(before, { view, start: 0, end: SALTS_OFFSET, isLittleEndian });
+  const first = withWords(before, { view, start: 0, end: SALTS_OFFSET, isLittleEndian });
   const page = { view, start: FRAME_HEADER_BYTES, end: view.byteLength, isLittleEndian };
-  return continued(first, page);
+  return withWords(first, page);
 }
 
 function areEqual(one: Checksums, other: Checksums): boolean {

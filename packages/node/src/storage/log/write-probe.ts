@@ -2,17 +2,17 @@ import * as fs from "node:fs";
 
 import { errorCode } from "../storage-error.ts";
 
-/** More than SQLite writes at a time: where a page found no room, this finds none. */
+/** Larger than any single SQLite write, so the probe runs out of space if a page did. */
 const PROBE_BYTES: number = 64 * 1024;
 
-/** What says something of the disk, and not of the trial itself. */
-const TELLING: ReadonlySet<string> = new Set(["EDQUOT", "EFBIG", "ENOSPC", "EROFS"]);
+/** Errors that describe the disk, as opposed to a problem with the probe itself. */
+const DISK_ERRORS: ReadonlySet<string> = new Set(["EDQUOT", "EFBIG", "ENOSPC", "EROFS"]);
 
 /**
- * The system's error when something is written at `offset` of a file beside the database; null: none
- * that tells why SQLite could not. SQLite tells a used-up quota, a limit of file sizes and a disk
- * that became read-only as it tells a broken one (SQLITE_IOERR_WRITE), and keeps the system's error
- * to itself: so the same is tried with the file at `path`, which nobody needs and which is removed.
+ * Finds out why a SQLite write failed, by writing at `offset` of a temporary file at `path`.
+ * Returns the system's error, or null if the probe explains nothing. SQLite reports an exhausted
+ * quota, a file size limit and a read-only disk as SQLITE_IOERR_WRITE, just like a broken disk, and
+ * hides the system's error.
  */
 export function findWriteError(path: string, offset: number): Error | null {
   try {
@@ -25,6 +25,6 @@ export function findWriteError(path: string, offset: number): Error | null {
     }
     return null;
   } catch (error) {
-    return error instanceof Error && TELLING.has(errorCode(error) ?? "") ? error : null;
+    return error instanceof Error && DISK_ERRORS.has(errorCode(error) ?? "") ? error : null;
   }
 }

@@ -4,24 +4,25 @@ import type { FileHandle } from "node:fs/promises";
 import { join } from "node:path";
 
 import type { SnapshotPoint } from "../../raft/index.ts";
-import { HEADER_BYTES, isSoundContent, readHeader, snapshotFileName } from "./snapshot-file.ts";
+import { HEADER_BYTES, verifyContent, readHeader, snapshotFileName } from "./snapshot-file.ts";
 import type { FoundSnapshots, PartFile, StoredSnapshot } from "./snapshot-store.ts";
 import { damaged, errorCode, fromSystemError } from "../storage-error.ts";
 
-/** Where a snapshot ends: its file is named after it. */
-export type SnapshotPlace = Pick<SnapshotPoint, "lastIncludedIndex" | "lastIncludedTerm">;
+/** The last entry that a snapshot covers. The file is named after it. */
+export type SnapshotPosition = Pick<SnapshotPoint, "lastIncludedIndex" | "lastIncludedTerm">;
 
 /**
- * Opens and checks the file of `point`; null: it is the point before the first entry. Changes
- * nothing, so it may be done before the rest of the directory is known to be sound. `onContent` is given
- * the content as it is read, which may be used once the promise is fulfilled; false: nobody wants it.
+ * Opens and verifies the snapshot file for `point`. Returns null if `point` is before the first
+ * entry. It modifies nothing, so it can run before the rest of the directory is verified.
+ * `onContent` receives the content as it is read, and returns false to stop. The content may be
+ * used once the promise resolves.
  *
- * @throws StorageError `damaged` where the file is not what was written, or `io`.
+ * @throws StorageError `damaged` if the file is missing or corrupted, or `io`.
  */
 export async function openSnapshot(
   folder: string,
-  point: SnapshotPlace,
-  onContent: (piece: Uint8Array) => boolean = () => true,
+  point: SnapshotPosition,
+  onContent: (chunk: Uint8Array) => boolean = () => true,
 ): Promise<StoredSnapshot | null> {
   try {
     return await openCurrent(folder, point, onContent);
@@ -31,8 +32,8 @@ export async function openSnapshot(
 }
 
 /**
- * Opens what was being received beyond `current`, the file of `point`, and removes what is left of
- * everything else. With the directory's lock only, of a directory that is sound.
+ * Opens a partly received snapshot that is newer than `current` (the file for `point`), and deletes
+ * all other snapshot files. The directory must be locked and verified.
  *
  * @throws StorageError `io`.
  */
@@ -58,13 +59,16 @@ export async function findSnapshots(
   }
 }
 
-/** Nothing refers to them: they are written or received again. With the directory's lock only. */
+/**
+ * Safe, because nothing refers to them: they will be written or received again. The directory must
+ * be locked.
+ */
 export function removeUnfinishedSnapshots(folder: string): void {
   const names = existsSync(folder) ? readdirSync(folder) : [];
   for (const name of names) if (name.endsWith(".part")) rmSync(join(folder, name), { force: true });
 }
 
-/** None where there is no folder yet. */
+/** Empty if the folder does not exist yet. */
 async function namesIn(folder: string): Promise<string[]> {
   try {
     return await fs.readdir(folder);
@@ -76,28 +80,30 @@ async function namesIn(folder: string): Promise<string[]> {
 
 async function openCurrent(
   folder: string,
-  point: SnapshotPlace,
-  onContent: (piece: Uint8Array) => boolean,
+  point: SnapshotPosition,
+  onContent: (chunk: Uint8Array) => boolean,
 ): Promise<StoredSnapshot | null> {
   const { lastIncludedIndex, lastIncludedTerm } = point;
   if (lastIncludedIndex === 0) return null;
   const path = join(folder, snapshotFileName(lastIncludedIndex, lastIncludedTerm));
   const handle = await openExisting(path);
-  if (handle === null) throw damaged(path, "the snapshot is gone that the log begins with");
+  if (handle === null) {
+    throw damaged(path, "the file is missing, but the log starts after this snapshot");
+  }
   const header = await readHeader(handle);
-  const isSound =
+  const isIntact =
     header !== null &&
     header.name.lastIncludedIndex === lastIncludedIndex &&
     header.name.lastIncludedTerm === lastIncludedTerm &&
-    (await isSoundContent(handle, header, onContent));
-  if (!isSound) {
+    (await verifyContent(handle, header, onContent));
+  if (!isIntact) {
     await handle.close();
-    throw damaged(path, "its content is not what was written");
+    throw damaged(path, "its header or content failed verification");
   }
   return { ...header, handle, readers: 0, isReplaced: false };
 }
 
-/** Null: there is nothing in the file that could be resumed. */
+/** Returns null if the file has nothing to resume. */
 async function openPart(path: string, point: SnapshotPoint): Promise<PartFile | null> {
   const handle = await openExisting(path);
   if (handle === null) return null;

@@ -1,19 +1,20 @@
 import { readdirSync } from "node:fs";
 
 import { openSnapshot } from "./find-snapshots.ts";
-import type { SnapshotPlace } from "./find-snapshots.ts";
-import type { DirectoryListener } from "../open-storage.ts";
+import type { SnapshotPosition } from "./find-snapshots.ts";
+import type { DirectoryListener } from "../directory-listener.ts";
 import type { StoredSnapshot } from "./snapshot-store.ts";
 
 interface Opening {
-  readonly place: SnapshotPlace;
+  readonly position: SnapshotPosition;
   readonly stored: Promise<StoredSnapshot | null>;
   isWanted: boolean;
 }
 
 /**
- * The snapshot of a directory, read before the database tells which one it is: mostly the newest
- * file. After a crash that may be one that nothing refers to; then the right one is read.
+ * Speculatively reads the newest snapshot file before the database has confirmed which one is
+ * current. After a crash the newest file may be unreferenced, in which case the right one is read
+ * instead.
  */
 export class OpeningSnapshot {
   readonly #folder: string;
@@ -31,26 +32,26 @@ export class OpeningSnapshot {
   }
 
   /**
-   * The open file of the snapshot at `place`, which the database tells; null: it is the point before the
-   * first entry.
+   * Returns the open file of the snapshot that the database names, or null if `position` is before
+   * the first entry.
    *
    * @throws StorageError as {@link openSnapshot} does.
    */
-  open(place: SnapshotPlace): Promise<StoredSnapshot | null> {
+  open(position: SnapshotPosition): Promise<StoredSnapshot | null> {
     const opening = this.#opening;
-    const isIt =
-      opening?.place.lastIncludedIndex === place.lastIncludedIndex &&
-      opening.place.lastIncludedTerm === place.lastIncludedTerm;
-    if (opening !== null && isIt) return opening.stored;
+    const isSame =
+      opening?.position.lastIncludedIndex === position.lastIncludedIndex &&
+      opening.position.lastIncludedTerm === position.lastIncludedTerm;
+    if (opening !== null && isSame) return opening.stored;
     if (opening !== null) {
       void this.close();
       this.#listener.onSnapshotAgain();
     }
-    this.#opening = this.#begin(place);
+    this.#opening = this.#begin(position);
     return this.#opening.stored;
   }
 
-  /** Nobody wants it any more. */
+  /** Cancels the read and closes the file. */
   async close(): Promise<void> {
     const opening = this.#opening;
     if (opening === null) return;
@@ -59,32 +60,32 @@ export class OpeningSnapshot {
     await stored?.handle.close();
   }
 
-  #begin(place: SnapshotPlace): Opening {
+  #begin(position: SnapshotPosition): Opening {
     const opening: Opening = {
-      place,
+      position,
       isWanted: true,
-      stored: openSnapshot(this.#folder, place, (piece) => {
-        if (opening.isWanted) this.#listener.onSnapshotRead(piece);
+      stored: openSnapshot(this.#folder, position, (chunk) => {
+        if (opening.isWanted) this.#listener.onSnapshotRead(chunk);
         return opening.isWanted;
       }),
     };
-    // Told to whoever asks for it, unless the database is refused: then that is what is told.
+    // The caller of `open` gets this error, unless the database fails first and reports its own.
     opening.stored.catch(() => undefined);
     return opening;
   }
 }
 
-function newestIn(folder: string): SnapshotPlace | null {
-  const places = namesIn(folder).flatMap((name) => {
+function newestIn(folder: string): SnapshotPosition | null {
+  const positions = namesIn(folder).flatMap((name) => {
     const [, index, term] = /^(\d+)-(\d+)\.snap$/u.exec(name) ?? [];
     return index === undefined
       ? []
       : [{ lastIncludedIndex: Number(index), lastIncludedTerm: Number(term) }];
   });
-  return places.toSorted((a, b) => b.lastIncludedIndex - a.lastIncludedIndex)[0] ?? null;
+  return positions.toSorted((a, b) => b.lastIncludedIndex - a.lastIncludedIndex)[0] ?? null;
 }
 
-/** None where there is no folder, or none that can be read: whoever needs it will say so. */
+/** Empty if the folder is missing or unreadable. The code that needs the folder reports that. */
 function namesIn(folder: string): string[] {
   try {
     return readdirSync(folder);

@@ -4,45 +4,49 @@ import type { SnapshotDisk } from "./snapshot-disk.ts";
 import { HEADER_BYTES } from "./snapshot-file.ts";
 import { errorCode } from "../storage-error.ts";
 
-/** So much of a file goes through the system's cache: a small snapshot disturbs nobody there. */
+/** The first bytes of a file go through the page cache, where a small snapshot does no harm. */
 export const CACHED_BYTES: number = 8 * 1024 * 1024;
 
-/** What one write past the cache takes. The log's syncs wait behind it. */
+/** Size of one direct write. The log's syncs queue behind it. */
 export const BLOCK_BYTES: number = 512 * 1024;
 
-/** Of a block in memory, as open(2) asks for `O_DIRECT`: no disk's sectors and no system's pages are larger. */
+/** Memory alignment of a block for `O_DIRECT` (open(2)). No sector or page is larger. */
 const ALIGNMENT_BYTES = 64 * 1024;
 
-/** An older Node.js ignores the alignment. The system then refuses the block, and the cache takes it. */
+/**
+ * Older versions of Node.js ignore the alignment. The direct write then fails, and we fall back to
+ * the page cache.
+ */
 const allocateAligned: (bytes: number, alignment: number) => Uint8Array =
   Buffer.allocUnsafeSlow.bind(Buffer);
 
 /**
- * Adds the content to a new snapshot file, one call after the other. Nothing is durable before a sync of the file.
+ * Appends content to a new snapshot file. Calls must not overlap, and nothing is durable until the
+ * file is synced.
  *
- * A large one is written past the system's cache, where that is offered. It is seldom read, and would push the
- * log out of the cache; and to find and free so much memory for each snapshot holds up the log's syncs. No page
- * is written both ways, and a block does not change while it is written.
+ * A large snapshot bypasses the page cache where the system supports that. It is rarely read and
+ * would evict the log, and allocating and freeing that much memory for each snapshot delays the
+ * log's syncs. No page is written both ways, and a block is not modified while it is being written.
  */
 export class SnapshotAppender {
   readonly #disk: SnapshotDisk;
   readonly #path: string;
   readonly #handle: FileHandle;
-  /** Where the next write goes. */
+  /** File offset of the next write. */
   #position = HEADER_BYTES;
   #block: Uint8Array | null = null;
   #filledBytes = 0;
-  /** The same file, for writes past the cache; null: the cache takes them. */
+  /** The same file opened for direct writes, or null if writes go through the page cache. */
   #direct: FileHandle | null = null;
 
-  /** `handle` is open on `path`, and stays so. */
+  /** `handle` is open on `path`. The appender never closes it. */
   constructor(disk: SnapshotDisk, path: string, handle: FileHandle) {
     this.#disk = disk;
     this.#path = path;
     this.#handle = handle;
   }
 
-  /** The last bytes may wait in memory until {@link end}. */
+  /** The last bytes may stay buffered until {@link end}. */
   async append(bytes: Uint8Array): Promise<void> {
     const head = bytes.subarray(0, Math.max(0, CACHED_BYTES - this.#position));
     if (head.length > 0) await this.#writeCached(head);
@@ -56,13 +60,13 @@ export class SnapshotAppender {
     }
   }
 
-  /** Writes what waits. */
+  /** Writes the buffered bytes. */
   async end(): Promise<void> {
     await this.close();
     if (this.#block !== null) await this.#writeCached(this.#block.subarray(0, this.#filledBytes));
   }
 
-  /** Closes what was opened here. */
+  /** Closes the handle for direct writes. */
   async close(): Promise<void> {
     const direct = this.#direct;
     this.#direct = null;
@@ -81,7 +85,8 @@ export class SnapshotAppender {
       await this.#disk.write(this.#direct, block, this.#position);
       this.#position += block.length;
     } catch (error) {
-      // The file system asks for another alignment, or a full disk took an odd part of the block.
+      // The file system needs a different alignment, or a full disk caused an unaligned partial
+      // write.
       if (errorCode(error) !== "EINVAL") throw error;
       await this.close();
       await this.#writeCached(block);

@@ -8,26 +8,27 @@ import { shortageOf } from "../shortage.ts";
 import type { Shortage } from "../shortage.ts";
 import { errorCode, fromSystemError } from "../storage-error.ts";
 
-/** How often what found no room, or no descriptor, is tried again. */
+/** Retry interval for an operation that ran out of disk space, file descriptors or memory. */
 const SHORTAGE_RETRY_MS = 500;
 
-/** Freeing a file of this size can hold up the log's syncs. */
+/** Freeing a file larger than this can delay the log's syncs. */
 const LARGE_FILE_BYTES = 4 * 1024 * 1024;
-/** The end of a snapshot brings a garbage collection too: its pause and those of the disk must not add up. */
+/** Finishing a snapshot also triggers garbage collection. This delay keeps the two pauses apart. */
 const FREEING_DELAY_MS = 500;
 
 /**
- * What may fail about the files of a snapshot folder: each failure is reported once, for good,
- * but a shortage is waited out. A sync is never tried again, whatever it fails with.
+ * File operations and error handling for a snapshot folder. An operation waits and retries if a
+ * resource is exhausted. Any other failure is fatal and reported once. A failed sync is never
+ * retried, whatever the error.
  */
 export class SnapshotDisk {
   readonly folder: string;
   readonly #onFailure: (error: Error) => void;
   readonly #stop: AbortController = new AbortController();
   readonly #handles: Set<FileHandle> = new Set();
-  readonly #underWay: Set<Promise<unknown>> = new Set();
+  readonly #inFlight: Set<Promise<unknown>> = new Set();
   #hasFolder = false;
-  /** What is under way and may have to wait, and for what. */
+  /** The retryable operations in flight, and the resource that each is waiting for. */
   readonly #waiting: Set<{ shortage: Shortage | null }> = new Set();
 
   constructor(folder: string, onFailure: (error: Error) => void) {
@@ -35,42 +36,42 @@ export class SnapshotDisk {
     this.#onFailure = onFailure;
   }
 
-  /** Nothing is called any more: the storage was closed, or it failed. */
+  /** True once the storage has closed or failed. No callback runs after that. */
   get isStopped(): boolean {
     return this.#stop.signal.aborted;
   }
 
-  /** What something waits for; null: nothing does. */
+  /** An exhausted resource that some operation is waiting for, or null. */
   get shortage(): Shortage | null {
     for (const { shortage } of this.#waiting) if (shortage !== null) return shortage;
     return null;
   }
 
-  /** Calls nothing any more. What is under way goes on. */
+  /** Suppresses all further callbacks. Operations in flight continue. */
   stop(): void {
     this.#stop.abort();
   }
 
-  /** Stops, and closes every file once nothing is under way. */
+  /** Stops, waits for the operations in flight, and closes every file. */
   async close(): Promise<void> {
     this.stop();
-    await Promise.all(this.#underWay);
+    await Promise.all(this.#inFlight);
     await Promise.all([...this.#handles].map((handle) => this.release(handle)));
   }
 
-  /** `handle` is closed at the latest with everything else. */
+  /** Takes ownership of `handle`, so that {@link close} closes it if it is still open. */
   adopt(handle: FileHandle): void {
     this.#handles.add(handle);
   }
 
-  /** Closes a file that {@link create} or {@link adopt} took in, unless it was closed already. */
+  /** Closes a file from {@link create} or {@link adopt}, unless it is already closed. */
   async release(handle: FileHandle): Promise<void> {
     if (this.#handles.delete(handle)) await handle.close();
   }
 
   /**
-   * As {@link release}, for a file whose name was removed. The file is never truncated, although that would
-   * free its blocks more gently: another process, such as a backup, may still be reading it.
+   * Like {@link release}, for a file that was unlinked. Truncating it would free its blocks more
+   * gradually, but another process, such as a backup, may still be reading it.
    */
   async releaseRemoved(handle: FileHandle): Promise<void> {
     try {
@@ -87,41 +88,43 @@ export class SnapshotDisk {
     return join(this.folder, name);
   }
 
-  /** Does `work`, then calls `onDone`; a failure of `work` is the storage's. */
+  /** Runs `work`, then calls `onDone`. If `work` fails, the storage fails. */
   run<Result>(doing: string, work: () => Promise<Result>, onDone: (result: Result) => void): void {
     const settled = this.#settle(doing, work);
-    this.#underWay.add(settled);
+    this.#inFlight.add(settled);
     void settled.then((outcome) => {
-      this.#underWay.delete(settled);
+      this.#inFlight.delete(settled);
       if (outcome !== null && !this.isStopped) onDone(outcome.result);
     });
   }
 
-  /** A new, empty file, readable as well. */
+  /** Creates an empty file, open for reading and writing. */
   async create(path: string): Promise<FileHandle> {
     if (!this.#hasFolder) {
-      await this.#whenThereIs(() => fs.mkdir(this.folder, { recursive: true, mode: 0o700 }));
+      await this.#retryOnShortage(() => fs.mkdir(this.folder, { recursive: true, mode: 0o700 }));
       await this.#syncFolder(dirname(this.folder));
       this.#hasFolder = true;
     }
-    const handle = await this.#whenThereIs(() => fs.open(path, "wx+", 0o600));
+    const handle = await this.#retryOnShortage(() => fs.open(path, "wx+", 0o600));
     this.adopt(handle);
     return handle;
   }
 
-  /** The file at `path` once more, for writes past the system's cache; null: those are not to be had. */
+  /**
+   * Opens `path` again for writes that bypass the page cache. Returns null if that is not possible.
+   */
   async openDirect(path: string): Promise<FileHandle | null> {
     if (!("O_DIRECT" in constants)) return null;
-    // Whatever the reason is, the file can be written without.
+    // Any error is harmless: the file can be written through the page cache.
     const handle = await fs.open(path, constants.O_WRONLY | constants.O_DIRECT).catch(() => null);
     if (handle !== null) this.adopt(handle);
     return handle;
   }
 
-  /** Writes all of `bytes` at `position`, however long it takes to find room for them. */
+  /** Writes all of `bytes` at `position`, waiting for disk space as long as necessary. */
   async write(handle: FileHandle, bytes: Uint8Array, position: number): Promise<void> {
     let written = 0;
-    await this.#whenThereIs(async () => {
+    await this.#retryOnShortage(async () => {
       while (written < bytes.length) {
         const length = bytes.length - written;
         const result = await handle.write(bytes, written, length, position + written);
@@ -130,9 +133,9 @@ export class SnapshotDisk {
     });
   }
 
-  /** Gives the file its final name, durably. */
+  /** Durably renames a file to its final name. */
   async publish(from: string, to: string): Promise<void> {
-    await this.#whenThereIs(() => fs.rename(from, to));
+    await this.#retryOnShortage(() => fs.rename(from, to));
     await this.#syncFolder(this.folder);
   }
 
@@ -155,9 +158,9 @@ export class SnapshotDisk {
     }
   }
 
-  /** Makes the names in `folder` survive a power cut. */
+  /** Makes the directory entries of `folder` durable. */
   async #syncFolder(folder: string): Promise<void> {
-    const handle = await this.#whenThereIs(() => fs.open(folder, "r"));
+    const handle = await this.#retryOnShortage(() => fs.open(folder, "r"));
     try {
       await handle.sync();
     } finally {
@@ -165,8 +168,8 @@ export class SnapshotDisk {
     }
   }
 
-  /** Does `work`, again and again while the machine is short of what it takes. */
-  async #whenThereIs<Result>(work: () => Promise<Result>): Promise<Result> {
+  /** Runs `work`, and retries for as long as it fails because a resource is exhausted. */
+  async #retryOnShortage<Result>(work: () => Promise<Result>): Promise<Result> {
     const waiting: { shortage: Shortage | null } = { shortage: null };
     this.#waiting.add(waiting);
     try {

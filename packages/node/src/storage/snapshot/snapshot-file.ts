@@ -12,7 +12,7 @@ export const HEADER_BYTES = 128;
 
 const MAGIC = "QrteSnap";
 const VERSION = 1;
-/** The header's checksum is of what follows it. */
+/** The header's checksum covers the bytes from this offset on. */
 const CHECKED_FROM = 16;
 const ID_FROM = 41;
 const ID_HEX_DIGITS = 32;
@@ -20,16 +20,15 @@ const ID_HEX_DIGITS = 32;
 const CHECK_STEP_BYTES = 1024 * 1024;
 const STEPS_AHEAD = 4;
 
-/** What the header of a snapshot file says. */
 export interface SnapshotHeader {
   readonly name: SnapshotName;
-  /** Bytes of the content. */
+  /** Size of the content, without the header. */
   readonly totalBytes: number;
 }
 
 /**
- * Names a content by what it is: the first 128 bits of its SHA-256. So equal bytes of two servers
- * have one name, and whoever received them can check them.
+ * Computes a snapshot's id: the first 128 bits of the SHA-256 of its content. Identical snapshots
+ * on two servers get the same id, and a receiver can verify the content against it.
  */
 export class ContentHash {
   readonly #hash: Hash = createHash("sha256");
@@ -43,7 +42,7 @@ export class ContentHash {
   }
 }
 
-/** Where a snapshot's file is in its folder, once it is whole. */
+/** The file name of a complete snapshot. */
 export function snapshotFileName(lastIncludedIndex: number, lastIncludedTerm: number): string {
   return `${lastIncludedIndex}-${lastIncludedTerm}.snap`;
 }
@@ -67,7 +66,7 @@ export function encodeHeader(header: SnapshotHeader): Uint8Array {
   return bytes;
 }
 
-/** Reads the header; null: there is none that was written whole. */
+/** Reads the header. Returns null if it is missing, incomplete or invalid. */
 export async function readHeader(handle: FileHandle): Promise<SnapshotHeader | null> {
   const bytes = Buffer.alloc(HEADER_BYTES);
   const { bytesRead } = await handle.read(bytes, 0, HEADER_BYTES, 0);
@@ -85,14 +84,14 @@ export async function readHeader(handle: FileHandle): Promise<SnapshotHeader | n
 }
 
 /**
- * Whether the content is what the header names: nothing more, nothing less. Reads the file in
- * steps, off the loop, and hands each on: the caller must forget them where the answer is no.
- * Where `onContent` returns false nothing more is read, and the answer is no.
+ * Whether the content has exactly the size and hash that the header states. Reads the file
+ * asynchronously and passes each chunk to `onContent`; the caller must discard the chunks if the
+ * result is false. If `onContent` returns false, reading stops and the result is false.
  */
-export async function isSoundContent(
+export async function verifyContent(
   handle: FileHandle,
   { name, totalBytes }: SnapshotHeader,
-  onContent: (piece: Uint8Array) => boolean = () => true,
+  onContent: (chunk: Uint8Array) => boolean = () => true,
 ): Promise<boolean> {
   const { size } = await handle.stat();
   if (size !== HEADER_BYTES + totalBytes) return false;
@@ -101,27 +100,27 @@ export async function isSoundContent(
   const readStep = (step: number, into: Uint8Array): Promise<Uint8Array | null> => {
     const from = step * CHECK_STEP_BYTES;
     const reading = readWhole(handle, HEADER_BYTES + from, into.subarray(0, totalBytes - from));
-    // Told to whoever waits for it, unless nobody does any more.
+    // The loop below gets this error, unless it has already returned.
     reading.catch(() => undefined);
     return reading;
   };
-  // Some steps are read while the one before them is taken in: a large snapshot is read at each start.
+  // Read ahead while the previous chunk is processed: a large snapshot is read at every start.
   const steps = Array.from({ length: Math.min(STEPS_AHEAD, stepCount) }, (_, step) => {
     const into = new Uint8Array(Math.min(CHECK_STEP_BYTES, totalBytes));
     return { into, reading: readStep(step, into) };
   });
   for (let next = 0; next < stepCount; next++) {
     const step = steps[next % STEPS_AHEAD];
-    const piece = (await step?.reading) ?? null;
-    if (step === undefined || piece === null) return false;
-    hash.add(piece);
-    if (!onContent(piece)) return false;
+    const chunk = (await step?.reading) ?? null;
+    if (step === undefined || chunk === null) return false;
+    hash.add(chunk);
+    if (!onContent(chunk)) return false;
     if (next + STEPS_AHEAD < stepCount) step.reading = readStep(next + STEPS_AHEAD, step.into);
   }
   return hash.snapshotId() === name.snapshotId;
 }
 
-/** Fills `into`; null: the file ends before that. */
+/** Fills `into`. Returns null if the file ends first. */
 async function readWhole(
   handle: FileHandle,
   position: number,

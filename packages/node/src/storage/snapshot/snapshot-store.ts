@@ -18,52 +18,53 @@ import {
   ContentHash,
   encodeHeader,
   HEADER_BYTES,
-  isSoundContent,
+  verifyContent,
   snapshotFileName,
 } from "./snapshot-file.ts";
 import type { SnapshotHeader } from "./snapshot-file.ts";
 
-/** As much is written between two syncs, which the log's own syncs have to wait behind. */
+/** Bytes written between two syncs. The log's syncs queue behind each of them. */
 const SYNC_BYTES = 2 * 1024 * 1024;
 
-/** A whole, durable file. Open until it was replaced and nobody reads it. */
+/** A complete, durable file. It stays open until it has been replaced and has no readers. */
 export interface StoredSnapshot extends SnapshotHeader {
   readonly handle: FileHandle;
   readers: number;
   isReplaced: boolean;
 }
 
-/** A file that is being received: stays when its receiver gives up, to be resumed. */
+/** A partly received file. It is kept when its receiver aborts, so that the transfer can resume. */
 export interface PartFile extends SnapshotHeader {
   readonly path: string;
-  /** Null: not made yet. */
+  /** Null until the file is created. */
   handle: FileHandle | null;
-  /** Bytes of the content that are in the file. */
+  /** Bytes of content written so far. */
   storedBytes: number;
-  /** Ends with the last thing that was begun with the file. */
+  /** Settles when the last operation started on the file has finished. */
   tail: Promise<void>;
-  /** It is removed: nothing more is stored in it. */
+  /** The file is being deleted, and accepts no more writes. */
   isDropped: boolean;
 }
 
-/** What a start found in the folder. */
+/** The files found in the folder at startup. */
 export interface FoundSnapshots {
   readonly current: StoredSnapshot | null;
   readonly part: PartFile | null;
 }
 
 /**
- * Snapshot files in a folder beside the database: `<index>-<term>.snap` is whole and durable,
- * `….part` is not. Made by the storage, which tells it what it switched to.
+ * Stores snapshots as files in a folder next to the database. `<index>-<term>.snap` is complete and
+ * durable; `….part` is not. The storage creates this store, and notifies it of each snapshot
+ * switch.
  */
 export class FileSnapshotStore implements SnapshotStore {
   readonly #disk: SnapshotDisk;
-  /** Whole files that the stored state has not switched to, by their names. */
+  /** Complete files that the database has not switched to yet, by file name. */
   readonly #finished: Map<string, StoredSnapshot> = new Map();
   #current: StoredSnapshot | null;
   #part: PartFile | null;
 
-  /** By `openStorage` only. */
+  /** Use `openStorage` instead. */
   constructor(disk: SnapshotDisk, found: FoundSnapshots) {
     this.#disk = disk;
     this.#current = found.current;
@@ -111,12 +112,12 @@ export class FileSnapshotStore implements SnapshotStore {
     return new FileSnapshotReader(this.#disk, stored, () => this.#closeUnused(stored));
   }
 
-  /** Whether there is a whole and durable file of `point`. */
+  /** Whether a complete, durable file for `point` is ready to be switched to. */
   holds({ lastIncludedIndex, lastIncludedTerm }: SnapshotPoint): boolean {
     return this.#finished.has(snapshotFileName(lastIncludedIndex, lastIncludedTerm));
   }
 
-  /** The stored state begins with `point` from now on, durably: what is older goes. */
+  /** Called once the database has durably switched to `point`. Deletes the older files. */
   switched({ lastIncludedIndex, lastIncludedTerm }: SnapshotPoint): void {
     const fileName = snapshotFileName(lastIncludedIndex, lastIncludedTerm);
     const next = this.#finished.get(fileName);
@@ -134,12 +135,12 @@ export class FileSnapshotStore implements SnapshotStore {
     this.#drop(part);
   }
 
-  /** Closes the files; nothing is called afterwards. */
+  /** Closes the files. No callback runs afterwards. */
   close(): Promise<void> {
     return this.#disk.close();
   }
 
-  /** Its own for every file: removing or renaming one never meets another. */
+  /** Unique for each file, so that a deletion or rename never affects another one. */
   #partPath(lastIncludedIndex: LogIndex, lastIncludedTerm: Term): string {
     const fileName = snapshotFileName(lastIncludedIndex, lastIncludedTerm);
     return this.#disk.path(`${fileName}.${randomBytes(8).toString("hex")}.part`);
@@ -151,13 +152,13 @@ export class FileSnapshotStore implements SnapshotStore {
     return { name, totalBytes, path, handle: null, storedBytes: 0, tail, isDropped: false };
   }
 
-  /** Makes a file that is written and synced a whole one. */
+  /** Gives a fully written and synced file its final name. */
   async #publish(header: SnapshotHeader, handle: FileHandle, path: string): Promise<void> {
     const { name, totalBytes } = header;
     const fileName = snapshotFileName(name.lastIncludedIndex, name.lastIncludedTerm);
     const current = this.#current?.name;
     if (current !== undefined && name.lastIncludedIndex <= current.lastIncludedIndex) {
-      // What is there is as new: nothing will switch to this one.
+      // The current snapshot is at least as new, so nothing will switch to this one.
       await this.#disk.release(handle);
       await this.#disk.remove(path);
       return;
@@ -169,7 +170,7 @@ export class FileSnapshotStore implements SnapshotStore {
     if (before !== undefined) await this.#disk.release(before.handle);
   }
 
-  /** Removes the name of a file at once, and the file when nobody reads it any more. */
+  /** Unlinks a file immediately, and closes it once it has no readers. */
   #replace(stored: StoredSnapshot): void {
     const { lastIncludedIndex, lastIncludedTerm } = stored.name;
     const fileName = snapshotFileName(lastIncludedIndex, lastIncludedTerm);
@@ -194,7 +195,7 @@ export class FileSnapshotStore implements SnapshotStore {
       if (part.handle !== null) await this.#disk.release(part.handle);
       await this.#disk.remove(part.path);
     };
-    this.#disk.run("removing a part of a snapshot", remove, nothing);
+    this.#disk.run("removing a partly received snapshot", remove, nothing);
   }
 }
 
@@ -224,7 +225,7 @@ class FileSnapshotWriter implements SnapshotWriter {
     this.#point = point;
     this.#onFinished = onFinished;
     this.#handle = disk.create(path);
-    disk.run("making a snapshot file", () => this.#handle, nothing);
+    disk.run("creating a snapshot file", () => this.#handle, nothing);
   }
 
   get name(): SnapshotName {
@@ -271,7 +272,7 @@ class FileSnapshotWriter implements SnapshotWriter {
       await this.#disk.release(await this.#handle);
       await this.#disk.remove(this.#path);
     };
-    this.#disk.run("giving a snapshot up", remove, nothing);
+    this.#disk.run("aborting a snapshot", remove, nothing);
   }
 
   #run(doing: string, work: () => Promise<void>, done: () => void): void {
@@ -322,10 +323,11 @@ class FileSnapshotReceiver implements SnapshotReceiver {
         this.#unsyncedBytes = 0;
         await handle.datasync();
       }
-      // After an abort the bytes count for nothing: whoever resumes has begun before them.
+      // Bytes written after an abort do not count: a resumed receiver starts at the offset before
+      // them.
       if (!this.#isAborted) part.storedBytes += chunk.length;
     };
-    this.#run("storing a piece of a snapshot", append, done);
+    this.#run("writing a received snapshot chunk", append, done);
   }
 
   finish(done: (isSound: boolean) => void): void {
@@ -334,14 +336,14 @@ class FileSnapshotReceiver implements SnapshotReceiver {
       if (part.isDropped) return false;
       const handle = await this.#open();
       await handle.datasync();
-      const isSound = !this.#isTooLong && (await isSoundContent(handle, part));
+      const isSound = !this.#isTooLong && (await verifyContent(handle, part));
       if (!this.#isAborted && !part.isDropped) await this.#onEnd(part, isSound);
       return isSound;
     };
     this.#run("finishing a received snapshot", finish, done);
   }
 
-  /** What is stored stays, for a receiver of the same bytes. */
+  /** Keeps the stored bytes, so that another receiver of the same snapshot can resume. */
   abort(): void {
     this.#isAborted = true;
   }
@@ -355,7 +357,7 @@ class FileSnapshotReceiver implements SnapshotReceiver {
     return handle;
   }
 
-  /** After what an earlier receiver of the same file began. */
+  /** Queues `work` behind the file's earlier operations, including those of a previous receiver. */
   #run<Result>(doing: string, work: () => Promise<Result>, done: (result: Result) => void): void {
     const before = this.#part.tail;
     const begun = before.then(work);
@@ -414,7 +416,7 @@ class FileSnapshotReader implements SnapshotReader {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    // A read that is under way needs the file to its end.
+    // A read in flight needs the file until it completes.
     void this.#reading.then(() => {
       this.#stored.readers -= 1;
       this.#onClosed();
@@ -432,5 +434,5 @@ function isSame(part: PartFile, { name, totalBytes }: SnapshotHeader): boolean {
 }
 
 function nothing(): void {
-  // what was done is all there is to it
+  // no follow-up is needed
 }

@@ -13,65 +13,66 @@ import type {
   StorageWrite,
 } from "./thread-messages.ts";
 
-/** A log of this size is checkpointed as soon as no write waits. */
+/** A write-ahead log of this size is checkpointed as soon as the thread is idle. */
 const CHECKPOINT_IDLE_BYTES = 1024 * 1024;
 /**
- * A log of a size between these is checkpointed at once: the prefilled file must have room for more. Chance
- * decides, because members write the same bytes: all would stop for a checkpoint together, and so would commits.
+ * Under load, the write-ahead log is checkpointed at a random size in this range, which keeps it
+ * within the prefilled file. The size is random because all members write the same bytes: otherwise
+ * they would all pause for a checkpoint together, and commits would stall.
  */
 const CHECKPOINT_MIN_BYTES = 3 * 1024 * 1024;
 const CHECKPOINT_MAX_BYTES = 5 * 1024 * 1024;
-/** Measuring the files takes as long as a small write: it is done after so many bytes. */
+/** Measuring the files costs as much as a small write, so it is done only after this many bytes. */
 const UNMEASURED_MAX_BYTES = 256 * 1024;
-/** What a write takes of the log beside its entries: up to four pages. */
+/** A write's share of the write-ahead log in addition to its entries: up to four pages. */
 const WRITE_OVERHEAD_BYTES = 32 * 1024;
 /**
- * No write for this long means that none waits. A shorter silence may be a pause of the leader, and what is begun
- * in it would make the writes behind it wait longer.
+ * The thread counts as idle after this long without a write. A shorter gap may just be a pause on
+ * the leader, and background work started in it would delay the writes that follow.
  */
 const IDLE_MS = 100;
-/** Pause between two steps of a compaction while idle: a write that comes waits for one step. */
+/** Pause between compaction steps while idle. A new write waits for at most one step. */
 const COMPACTION_PAUSE_MS = 2;
-/** A step of a compaction ends after this time, if it has kept up with the writes. */
+/** Time limit of a compaction step, provided that compaction is keeping up with the writes. */
 const COMPACTION_STEP_MS = 4;
-/** How often a write that found no room is tried again. */
+/** Retry interval for a write that ran out of disk space. */
 const FULL_RETRY_MS = 500;
 
-/** What the loop lives in: a thread of its own, or simulated time. */
+/** The loop's environment: a worker thread or the simulator. */
 export interface StorageLoopHost {
   report(report: StorageReport): void;
-  /** The next request that came in meanwhile; null: none did. */
+  /** Returns the next queued request, or null if there is none. */
   takeWaiting(): StorageRequest | null;
   after(delayMs: number, fn: () => void): Timer;
-  /** Milliseconds since some fixed moment, with fractions. */
+  /** Monotonic time in fractional milliseconds. */
   nowMs(): number;
   readonly random: Random;
 }
 
 /**
- * Owns the database of one node: makes what is asked of it durable, tidies up while nobody waits,
- * and keeps what finds no room. Its calls block for a disk as long as it takes.
+ * Owns one node's database. It makes writes durable, compacts and checkpoints in between, and
+ * retries writes that ran out of disk space. Its methods block on disk I/O.
  */
 export class StorageLoop {
   readonly #host: StorageLoopHost;
   readonly #options: StorageThreadOptions;
   readonly #openWal: OpenWal | undefined;
-  /** Null before it was opened, and after the thread refused, failed or closed. */
+  /** Null before the database is opened, and after a failure or close. */
   #database: LogDatabase | null = null;
   #idleTimer: Timer | null = null;
-  /** Writes that found no room, oldest first. */
-  #kept: StorageWrite[] = [];
-  /** About what was written since the files were measured. */
+  /** Writes that are not durable yet, oldest first. They stay here while the disk is full. */
+  #pending: StorageWrite[] = [];
+  /** Estimated bytes written since the files were last measured. */
   #unmeasuredBytes = 0;
   #reportedBytes = 0;
-  /** Size of the write-ahead log at which the next checkpoint does not wait. */
+  /** Size of the write-ahead log that forces the next checkpoint, even under load. */
   #checkpointBytes: number;
-  /** Whether a request came since the idle timer was set. */
-  #wasAsked = false;
+  /** Whether a request has arrived since the idle timer was set. */
+  #hadRequest = false;
   #isFull = false;
   #retryTimer: Timer | null = null;
 
-  /** `openWal` opens the write-ahead log of a database by its path. */
+  /** `openWal` replaces the default way of opening the write-ahead log. */
   constructor(host: StorageLoopHost, options: StorageThreadOptions, openWal?: OpenWal) {
     this.#host = host;
     this.#options = options;
@@ -79,7 +80,10 @@ export class StorageLoop {
     this.#checkpointBytes = drawCheckpointBytes(host.random);
   }
 
-  /** Reports what the database holds, or why it is refused: then no request may come. */
+  /**
+   * Reports the database's contents, or why it cannot be opened. In that case no request may
+   * follow.
+   */
   open(): void {
     const host = this.#host;
     try {
@@ -98,23 +102,23 @@ export class StorageLoop {
     this.#awaitIdle(IDLE_MS);
   }
 
-  /** A request that was waited for; others may wait behind it. */
+  /** Handles `first` together with any requests queued behind it. */
   onRequest(first: StorageRequest): void {
     const database = this.#database;
     if (database === null) return;
-    this.#wasAsked = true;
+    this.#hadRequest = true;
     try {
       const { writes, isClosing } = this.#takeWaiting(first, database);
-      this.#kept.push(...writes);
-      const hasRoom = this.#commitKept(database);
+      this.#pending.push(...writes);
+      const isCommitted = this.#commitPending(database);
       if (isClosing) this.#close(database);
-      else if (hasRoom && !this.#isFull) this.#tidyUp(database, false);
+      else if (isCommitted && !this.#isFull) this.#maintain(database, false);
     } catch (error) {
       this.#fail(error);
     }
   }
 
-  /** All requests that wait by now: what came in during one sync shares the next. */
+  /** Takes all queued requests. Group commit: writes that arrive during one sync share the next. */
   #takeWaiting(
     first: StorageRequest,
     database: LogDatabase,
@@ -130,16 +134,18 @@ export class StorageLoop {
     return { writes, isClosing: false };
   }
 
-  /** Makes what waits durable; false: there is no room for it, and it waits on. */
-  #commitKept(database: LogDatabase): boolean {
-    const last = this.#kept.at(-1);
+  /**
+   * Commits the pending writes. Returns false if the disk is full, in which case they stay pending.
+   */
+  #commitPending(database: LogDatabase): boolean {
+    const last = this.#pending.at(-1);
     if (last === undefined) return true;
-    if (!database.commit(this.#kept)) {
-      this.#waitForRoom(database);
+    if (!database.commit(this.#pending)) {
+      this.#waitForSpace(database);
       return false;
     }
-    for (const write of this.#kept) this.#unmeasuredBytes += bytesOf(write);
-    this.#kept = [];
+    for (const write of this.#pending) this.#unmeasuredBytes += bytesOf(write);
+    this.#pending = [];
     if (this.#unmeasuredBytes >= UNMEASURED_MAX_BYTES) this.#reportSize(database);
     this.#host.report({ kind: "durable", ticket: last.ticket });
     return true;
@@ -151,14 +157,14 @@ export class StorageLoop {
     this.#reportedBytes = sizeBytes;
   }
 
-  #waitForRoom({ shortage }: LogDatabase): void {
+  #waitForSpace({ shortage }: LogDatabase): void {
     if (!this.#isFull) this.#host.report({ kind: "full", shortage });
     this.#isFull = true;
     this.#retryTimer ??= this.#host.after(FULL_RETRY_MS, () => this.#retry());
   }
 
-  #foundRoom(): void {
-    if (this.#isFull) this.#host.report({ kind: "roomy" });
+  #clearFull(): void {
+    if (this.#isFull) this.#host.report({ kind: "spaceAvailable" });
     this.#isFull = false;
   }
 
@@ -167,14 +173,16 @@ export class StorageLoop {
     const database = this.#database;
     if (database === null) return;
     try {
-      if (this.#commitKept(database)) this.#tidyUp(database, true);
+      if (this.#commitPending(database)) this.#maintain(database, true);
     } catch (error) {
       this.#fail(error);
     }
   }
 
-  /** What nobody waits for, a step at a time: one between two batches, more while idle. */
-  #tidyUp(database: LogDatabase, isIdle: boolean): void {
+  /**
+   * Runs background compaction and checkpoints: one step between two batches, and more while idle.
+   */
+  #maintain(database: LogDatabase, isIdle: boolean): void {
     const endMs = this.#host.nowMs() + COMPACTION_STEP_MS;
     const compacted = database.compact(isIdle, () => this.#host.nowMs() >= endMs);
     const isMeasured = isIdle || compacted || this.#unmeasuredBytes >= UNMEASURED_MAX_BYTES;
@@ -182,37 +190,39 @@ export class StorageLoop {
     const walBytes = isMeasured ? database.walBytes() : 0;
     const isDue = walBytes >= (isIdle ? CHECKPOINT_IDLE_BYTES : this.#checkpointBytes);
     if (isDue && !database.checkpoint()) {
-      this.#waitForRoom(database);
+      this.#waitForSpace(database);
       return;
     }
     if (isDue) this.#checkpointBytes = drawCheckpointBytes(this.#host.random);
-    this.#foundRoom();
+    this.#clearFull();
     if (compacted || isIdle) this.#reportSize(database);
     if (!isIdle || compacted) this.#awaitIdle(isIdle ? COMPACTION_PAUSE_MS : IDLE_MS);
   }
 
-  /** One timer serves many requests: it is set again where any came meanwhile. */
+  /**
+   * One timer serves many requests: when it fires, it restarts if any request arrived meanwhile.
+   */
   #awaitIdle(delayMs: number): void {
     if (this.#idleTimer !== null) return;
-    this.#wasAsked = false;
+    this.#hadRequest = false;
     this.#idleTimer = this.#host.after(delayMs, () => {
       this.#idleTimer = null;
-      // What waits for room has a timer of its own.
+      // While the disk is full, the retry timer does this work.
       if (this.#isFull) return;
-      if (this.#wasAsked) this.#awaitIdle(IDLE_MS);
-      else this.#tidyUpIdle();
+      if (this.#hadRequest) this.#awaitIdle(IDLE_MS);
+      else this.#maintainWhileIdle();
     });
   }
 
-  #tidyUpIdle(): void {
+  #maintainWhileIdle(): void {
     try {
-      if (this.#database !== null) this.#tidyUp(this.#database, true);
+      if (this.#database !== null) this.#maintain(this.#database, true);
     } catch (error) {
       this.#fail(error);
     }
   }
 
-  /** What found no room is not stored: nobody was told that it was. */
+  /** Drops writes that are still waiting for disk space. They were never acknowledged. */
   #close(database: LogDatabase): void {
     this.#database = null;
     this.#idleTimer?.cancel();
@@ -222,7 +232,7 @@ export class StorageLoop {
     this.#host.report({ kind: "closed" });
   }
 
-  /** The database stays open: closing it would write to a disk that has just failed. */
+  /** Leaves the database open, because closing it would write to a disk that has just failed. */
   #fail(error: unknown): void {
     this.#database = null;
     this.#host.report({ kind: "failed", error: toErrorRecord(this.#toStorageError(error)) });

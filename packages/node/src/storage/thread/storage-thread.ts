@@ -1,6 +1,6 @@
 /*
- * Entry point of the thread that owns the database of one node. It may block for a disk as long
- * as it takes: the thread of the event loop only posts writes and hears when they are durable.
+ * Entry point of the thread that owns a node's database. It may block on the disk indefinitely: the
+ * main thread only posts writes, and is notified when they are durable.
  */
 import { randomInt } from "node:crypto";
 import { parentPort, workerData } from "node:worker_threads";
@@ -21,7 +21,7 @@ const loop = new StorageLoop(
   {
     report: (report: StorageReport) => {
       const transfer = report.kind === "entries" ? [report.records.buffer as ArrayBuffer] : [];
-      // The most frequent one as a bare number: an object takes longer to pass.
+      // The most frequent report is sent as a bare number, which is faster to post than an object.
       port.postMessage(report.kind === "durable" ? report.ticket : report, transfer);
       if (report.kind === "closed") port.close();
     },

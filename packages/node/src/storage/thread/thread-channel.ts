@@ -1,7 +1,7 @@
 /*
- * The way from the event loop to the storage thread. Most batches have only entries: they go through
- * shared memory, because a message costs more than writing a small batch does. All other requests are
- * messages. The thread takes both in the order in which they were sent.
+ * The channel from the main thread to the storage thread. Most batches contain only entries, and go
+ * through shared memory, because posting a message costs more than writing a small batch. All other
+ * requests are messages. The storage thread receives both kinds in the order they were sent.
  */
 import type { MessagePort, Worker } from "node:worker_threads";
 import { receiveMessageOnPort } from "node:worker_threads";
@@ -12,26 +12,26 @@ import { assert } from "../../raft/index.ts";
 import type { PersistBatch } from "../../raft/index.ts";
 import type { StorageRequest } from "./thread-messages.ts";
 
-/** Only as much of it takes memory as the largest batch had. A larger batch is a message. */
+/** Only as much is resident as the largest batch has used. A larger batch is sent as a message. */
 const RECORDS_MAX_BYTES = 16 * 1024 * 1024;
 
-/** The shared words. Requests are numbered from 1, modulo 2^32. */
+/** Indexes of the shared words. Requests are numbered from 1, modulo 2^32. */
 const SENT = 0;
-/** The number of the request that the shared memory holds, and the size of its records. */
+/** The number of the request in shared memory, and the size of its records. */
 const SHARED_NUMBER = 1;
 const SHARED_BYTES = 2;
-/** 1: the thread looks for requests before it returns to its event loop, and needs no message. */
-const IS_LOOKING = 3;
+/** 1 while the thread will check for requests before it yields, and so needs no wake-up message. */
+const IS_RECEIVING = 3;
 const WORDS = 4;
 const TICKET_AT = 4 * WORDS;
 const RECORDS_AT = TICKET_AT + 8;
 
-/** The memory of one channel, for both of its ends. */
+/** Allocates the memory that both ends of a channel share. */
 export function channelMemory(): SharedArrayBuffer {
   return new SharedArrayBuffer(RECORDS_AT + RECORDS_MAX_BYTES);
 }
 
-/** The event loop's end. */
+/** The main thread's end. */
 export class RequestSender {
   readonly #port: Pick<Worker, "postMessage">;
   readonly #words: Int32Array;
@@ -53,13 +53,13 @@ export class RequestSender {
     this.#count();
   }
 
-  /** `isAlone`: every earlier batch is durable, so the thread has no use for the shared memory. */
+  /** `isAlone` means that all earlier batches are durable, so the shared memory is free. */
   sendBatch(batch: PersistBatch, ticket: number, isAlone: boolean): void {
     const { entries, hardState, snapshot = null, clearsVoteFloor = false } = batch;
     const isPlain = hardState === null && snapshot === null && !clearsVoteFloor;
     const sizeBytes = isAlone ? encodeEntriesInto(entries, this.#records, this.#view) : null;
     if (sizeBytes === null || !isPlain) {
-      // A message that refers to shared memory does not copy it.
+      // Posting a view of shared memory does not copy it.
       const bytes =
         sizeBytes === null ? encodeEntries(entries) : this.#records.subarray(0, sizeBytes);
       const records = entries.length > 0 ? bytes : null;
@@ -73,7 +73,7 @@ export class RequestSender {
     Atomics.store(this.#words, SHARED_BYTES, sizeBytes);
     Atomics.store(this.#words, SHARED_NUMBER, this.#sent + 1);
     this.#count();
-    if (Atomics.load(this.#words, IS_LOOKING) === 0) this.#port.postMessage(null);
+    if (Atomics.load(this.#words, IS_RECEIVING) === 0) this.#port.postMessage(null);
   }
 
   #count(): void {
@@ -83,10 +83,14 @@ export class RequestSender {
   }
 }
 
-/** The thread sleeps on the shared memory for so long after a request: the next one mostly follows. */
+/**
+ * How long the thread waits on the shared memory after a request, since another usually follows.
+ */
 const LINGER_MS = 5;
-/** After so many requests it returns to its event loop in any case, for timers and the collector. */
-const REQUESTS_AT_ONCE = 64;
+/**
+ * After this many requests the thread yields to its event loop, for timers and garbage collection.
+ */
+const REQUESTS_PER_TURN = 64;
 
 /** The storage thread's end. */
 export class RequestReceiver {
@@ -94,10 +98,10 @@ export class RequestReceiver {
   readonly #memory: SharedArrayBuffer;
   readonly #words: Int32Array;
   readonly #ticket: Float64Array;
-  /** A message that the port has handed over already. */
+  /** A message that the port has delivered, but that has not been taken yet. */
   #held: StorageRequest | null = null;
   #taken = 0;
-  /** Of the last request that the shared memory had: its number comes again after 2^32 others. */
+  /** Ticket of the last request in shared memory. Its number alone repeats after 2^32 requests. */
   #sharedTicket = 0;
 
   constructor(port: MessagePort, memory: SharedArrayBuffer) {
@@ -110,15 +114,15 @@ export class RequestReceiver {
   /** Calls `onRequest` for each request that is not taken by {@link take}. */
   listen(onRequest: (request: StorageRequest) => void): void {
     const serve = (): void => {
-      Atomics.store(this.#words, IS_LOOKING, 1);
-      for (let left = REQUESTS_AT_ONCE; left > 0; left -= 1) {
+      Atomics.store(this.#words, IS_RECEIVING, 1);
+      for (let left = REQUESTS_PER_TURN; left > 0; left -= 1) {
         Atomics.wait(this.#words, SENT, this.#taken, this.#held === null ? LINGER_MS : Infinity);
         const request = this.take();
         if (request !== null) onRequest(request);
         else if (this.#held === null) break;
       }
-      // In this order: a sender that still found the thread looking has counted its request by now.
-      Atomics.store(this.#words, IS_LOOKING, 0);
+      // The order matters: a sender that still saw the flag set has already counted its request.
+      Atomics.store(this.#words, IS_RECEIVING, 0);
       if (Atomics.load(this.#words, SENT) !== this.#taken) setImmediate(serve);
     };
     this.#port.on("message", (message: StorageRequest | null) => {
@@ -127,7 +131,10 @@ export class RequestReceiver {
     });
   }
 
-  /** The next request; null: none waits. Records in shared memory hold until they are reported durable. */
+  /**
+   * Returns the next request, or null if there is none. Records in shared memory stay valid until
+   * they are reported durable.
+   */
   take(): StorageRequest | null {
     if (Atomics.load(this.#words, SENT) === this.#taken) return null;
     this.#taken = (this.#taken + 1) | 0;
@@ -150,13 +157,13 @@ export class RequestReceiver {
     };
   }
 
-  /** A message is posted before it is counted. Those that are null only wake the thread. */
+  /** A message is posted before it is counted. Null messages only wake the thread. */
   #takeMessage(): StorageRequest {
     let request = this.#held;
     this.#held = null;
     while (request === null) {
       const next = receiveMessageOnPort(this.#port);
-      assert(next !== undefined, "a request was counted and not sent");
+      assert(next !== undefined, "a request was counted but not sent");
       request = next.message as StorageRequest | null;
     }
     return request;

@@ -4,30 +4,35 @@ import type { HardState, SnapshotPoint, SnapshotSwitch } from "../../raft/index.
 import type { Shortage } from "../shortage.ts";
 import type { StorageErrorRecord } from "../storage-error.ts";
 
-/** Whose data a directory holds. Written once, at its bootstrap. */
+/** The cluster and node that a directory belongs to, as assigned at bootstrap. */
 export interface DirectoryIdentity {
-  /** 2, or more after {@link SqliteStorage.requireStoreLevel}. */
+  /** 2, or higher after {@link SqliteStorage.requireStoreLevel}. */
   readonly formatVersion: number;
   readonly clusterId: ClusterId;
   readonly nodeId: NodeId;
-  /** Tells this directory from any other that was ever made for this node (Diss. §3.8). */
+  /** Distinguishes this directory from any other ever created for this node (Diss. §3.8). */
   readonly incarnation: Incarnation;
-  /** ISO 8601, by the wall clock of the bootstrap: for people only. */
+  /** Wall-clock time of the bootstrap, in ISO 8601. Informational only. */
   readonly createdAt: string;
-  /** How often the directory was opened, this time included; durable before anybody hears of it. */
+  /**
+   * How many times the directory has been opened, including this time. Durable before it is
+   * reported.
+   */
   readonly bootNumber: number;
 }
 
-/** Who a peer said it was, when it was last let in. */
+/** The identity that a peer presented when it was last admitted. */
 export interface PeerIdentity {
   readonly incarnation: Incarnation;
-  /** Only grows within an incarnation: a smaller one is of a copy or a backup (Diss. §3.8). */
+  /**
+   * Only increases within an incarnation. A lower one indicates a copy or a backup (Diss. §3.8).
+   */
   readonly bootNumber: number;
-  /** Minted by each start of the peer's process. */
+  /** A random id that is new with each start of the peer's process. */
   readonly bootId: string;
 }
 
-/** Whose data a caller wants to find. Absent: any. */
+/** The cluster and node that a directory must belong to. An omitted field matches anything. */
 export interface ExpectedIdentity {
   readonly clusterId?: ClusterId;
   readonly nodeId?: NodeId;
@@ -36,19 +41,19 @@ export interface ExpectedIdentity {
 export interface StorageThreadOptions {
   readonly databasePath: string;
   readonly expect: ExpectedIdentity;
-  /** Largest database file; null: as large as the disk. */
+  /** Maximum size of the database file, or null for no limit. */
   readonly sizeMaxBytes: number | null;
 }
 
-/** To the storage thread. `ticket` counts 1, 2, 3, … over all kinds of writes. */
+/** A request to the storage thread. `ticket` counts 1, 2, 3, … across all kinds of writes. */
 export type StorageRequest =
   | {
       readonly kind: "persist";
       readonly ticket: number;
       readonly hardState: HardState | null;
-      /** The entries as `encodeEntries` makes them; null: none. */
+      /** The entries in the format of `encodeEntries`, or null if there are none. */
       readonly records: Uint8Array | null;
-      /** The log starts elsewhere, before `records` are stored; null: no snapshot was taken. */
+      /** A snapshot to switch to before `records` are stored, or null. */
       readonly snapshot: SnapshotSwitch | null;
       readonly clearsVoteFloor: boolean;
     }
@@ -70,7 +75,7 @@ export type StorageRequest =
 
 export type StorageWrite = Extract<StorageRequest, { readonly ticket: number }>;
 
-/** All that the directory holds but the entries, which come before it in pieces. */
+/** A directory's contents, except for the entries, which are sent earlier in chunks. */
 export interface DirectoryContents {
   readonly identity: DirectoryIdentity;
   readonly addresses: readonly (readonly [NodeId, string])[];
@@ -79,27 +84,27 @@ export interface DirectoryContents {
   readonly snapshot: SnapshotPoint;
   readonly beforeFirst: EntryId;
   readonly voteFloor: EntryId | null;
-  /** Damage that this start found and cut off, for people; null: none. */
+  /** Describes the damage that was found and truncated at startup, or null if there was none. */
   readonly warning: string | null;
 }
 
-/** From the storage thread. */
+/** A report from the storage thread. */
 export type StorageReport =
-  /** The log follows this snapshot: its file can be checked while the log is read. */
+  /** The log follows this snapshot, whose file can be verified while the log is read. */
   | { readonly kind: "snapshotFound"; readonly point: SnapshotPoint }
   | { readonly kind: "entries"; readonly records: Uint8Array }
-  /** The entries so far are void: the log follows once more, repaired. */
+  /** Discard the entries received so far: the log will be sent again. */
   | { readonly kind: "entriesAgain" }
   | { readonly kind: "opened"; readonly contents: DirectoryContents; readonly sizeBytes: number }
   | { readonly kind: "refused"; readonly error: StorageErrorRecord }
-  /** Every write with a ticket up to this one would survive a power cut. */
+  /** Every write up to and including this ticket is durable. */
   | { readonly kind: "durable"; readonly ticket: number }
-  /** The files have another size. */
+  /** The size of the files has changed. */
   | { readonly kind: "size"; readonly sizeBytes: number }
-  /** No room: what waits is kept, and tried again until there is some. */
+  /** Out of disk space. Pending writes are kept and retried. */
   | { readonly kind: "full"; readonly shortage: Shortage | null }
-  /** Room again, and nothing waits. */
-  | { readonly kind: "roomy" }
-  /** The last word of a thread whose write or sync failed. */
+  /** Disk space is available again, and no write is pending. */
+  | { readonly kind: "spaceAvailable" }
+  /** A write or sync failed. This is the thread's last report. */
   | { readonly kind: "failed"; readonly error: StorageErrorRecord }
   | { readonly kind: "closed" };
