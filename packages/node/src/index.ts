@@ -1,7 +1,7 @@
 /**
- * The door for those who embed a server in their own process: `startServer` runs what the daemon
- * `quorated` runs. With a state machine of their own they put `RaftDriver` together with
- * `openStorage` and `TcpTransport`, as server/server.ts does for the key-value store.
+ * The API for embedding a server in your own process. `startServer` runs the same server as the
+ * daemon `quorated`. To build one around another state machine, combine `RaftDriver` with
+ * `openStorage` and `TcpTransport`, as server/node-assembly.ts does for the key-value store.
  */
 export type { ConfigFault } from "./config/config-error.ts";
 export { ConfigError, formatConfigError } from "./config/config-error.ts";

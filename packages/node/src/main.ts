@@ -16,10 +16,10 @@ import { OwnNameError } from "./server/listen-by-name.ts";
 import { type QuorateServer, startServer } from "./server/server.ts";
 import { StorageError } from "./storage/index.ts";
 
-const asked = readArguments(process.argv.slice(2));
-if (asked?.kind === "help") process.stdout.write(helpText());
-if (asked?.kind === "version") process.stdout.write(`${SOFTWARE_VERSION}\n`);
-if (asked?.kind === "run") await run(asked.config);
+const commandLine = readArguments(process.argv.slice(2));
+if (commandLine?.kind === "help") process.stdout.write(helpText());
+if (commandLine?.kind === "version") process.stdout.write(`${SOFTWARE_VERSION}\n`);
+if (commandLine?.kind === "run") await run(commandLine.config);
 
 function readArguments(args: readonly string[]): CommandLine | null {
   try {
@@ -33,24 +33,26 @@ function readArguments(args: readonly string[]): CommandLine | null {
 }
 
 async function run(config: NodeConfig): Promise<void> {
-  // The heap is small, since values lie outside of it, and V8 would collect all of it after every few
-  // megabytes of entries: a fifth of a busy node's time. A process that embeds a node keeps its own flags.
+  // Values are stored off-heap, so the heap is small, and V8 would run a full collection after
+  // every few megabytes of entries: a fifth of a busy node's time. A process that embeds a node
+  // keeps its own flags.
   setFlagsFromString("--heap-growing-percent=300");
   setFlagsFromString("--external-memory-accounted-in-global-limit");
   takeOverCollections();
-  const lines = openLines(config);
-  if (lines === null) return;
-  const log = createLogger(config, lines);
+  const destination = openLog(config);
+  if (destination === null) return;
+  const log = createLogger(config, destination);
   let server: QuorateServer | null = null;
   endOnUnhandled(log, () => (server === null ? null : saveLastTrace(server)));
-  const signals = new SignalHandler(log, () => lines.reopen());
+  const signals = new SignalHandler(log, () => destination.reopen());
   log.info({ config }, "starting");
   try {
     server = await startServer(config, {
       log,
       onFailure: (error) => endOnDiskFailure(log, error),
     });
-    // The daemon is compiled whole, and V8 would drop what has not run for some collections: an election.
+    // The daemon is compiled eagerly, and V8 would discard bytecode that rarely runs, such as an
+    // election's.
     setFlagsFromString("--no-flush-bytecode");
     signals.serves(server);
     const { listenAddress: address, bootId } = server;
@@ -66,12 +68,12 @@ async function run(config: NodeConfig): Promise<void> {
   }
 }
 
-function openLines(config: NodeConfig): LogFile | StandardOutput | null {
+function openLog(config: NodeConfig): LogFile | StandardOutput | null {
   try {
     return openDestination(config);
   } catch (error) {
     const why = error instanceof Error ? error.message : "unknown";
-    process.stderr.write(`error: the log cannot be opened: ${visibleLines(why)}\n`);
+    process.stderr.write(`error: cannot open the log file: ${visibleLines(why)}\n`);
     process.exitCode = EXIT.io;
     return null;
   }

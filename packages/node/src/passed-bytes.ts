@@ -1,10 +1,10 @@
 import { isUint8Array } from "node:util/types";
 
 /**
- * What a program hands over for the log. Other views have other lengths than their bytes: they would
- * be stored as something else, on every member.
+ * Validates bytes that a program passes in for the log. Other typed arrays count elements, not
+ * bytes, so every member would store the wrong data.
  *
- * @throws TypeError that names it.
+ * @throws TypeError that names the argument.
  */
 export function checkPassedBytes(name: string, value: unknown): void {
   if (isUint8Array(value)) return;

@@ -8,7 +8,7 @@ import type { NodeConfig } from "./node-config.ts";
 import { show } from "./parsed.ts";
 import { LOG_LEVELS } from "./settings.ts";
 
-type Check = readonly [isRight: (value: unknown) => boolean, expected: string];
+type Check = readonly [isValid: (value: unknown) => boolean, expected: string];
 
 const NAME: Check = [(value) => typeof value === "string" && isIdentifier(value), "a name like n1"];
 const ADDRESS: Check = [
@@ -16,7 +16,7 @@ const ADDRESS: Check = [
   "host:port",
 ];
 const FLAG: Check = [(value) => typeof value === "boolean", "true or false"];
-/** Also a fraction, and Infinity: for as much as there is. */
+/** Fractions are allowed, and Infinity means no limit. */
 const SIZE: Check = [(value) => typeof value === "number" && value > 0, "a number above 0"];
 const PATH: Check = [(value) => typeof value === "string" && value !== "", "a path"];
 const COUNT: Check = [
@@ -30,12 +30,15 @@ function isLimits(value: unknown): boolean {
   return Object.keys(STORE_LIMITS).every((name) => COUNT[0](limits[name]) || limits[name] === 0);
 }
 
-/** What programs that the compiler did not check have always been able to leave out. */
-function orAbsent([isRight, expected]: Check): Check {
-  return [(value) => value === undefined || isRight(value), expected];
+/** For fields that untyped callers have always been able to omit. */
+function orAbsent([isValid, expected]: Check): Check {
+  return [(value) => value === undefined || isValid(value), expected];
 }
 
-/** Complete: the compiler misses none. Ranges are for `parseNodeConfig`: programs may go further. */
+/**
+ * One check per field, enforced by the compiler. Only `parseNodeConfig` checks ranges: programs may
+ * exceed them.
+ */
 const CHECKS: Readonly<Record<keyof NodeConfig, Check>> = {
   nodeId: NAME,
   dataDirectory: PATH,
@@ -63,25 +66,25 @@ const CHECKS: Readonly<Record<keyof NodeConfig, Check>> = {
 };
 
 /**
- * Checks a configuration that a program put together by itself, before a folder is touched.
+ * Validates a configuration that a program built itself, before any directory is touched.
  *
- * @throws ConfigError with every field that is missing or of another kind.
+ * @throws ConfigError that lists every field that is missing or has the wrong type.
  */
 export function checkNodeConfig(config: NodeConfig): void {
   if (typeof config !== "object" || config === null) {
     throw new ConfigError([
       {
         key: "config",
-        problem: `${show(config)} is no object`,
-        remedy: "what parseNodeConfig returns",
+        problem: `${show(config)} is not an object`,
+        remedy: "pass the result of parseNodeConfig",
       },
     ]);
   }
   const faults: ConfigFault[] = [];
-  for (const [key, [isRight, expected]] of Object.entries(CHECKS)) {
+  for (const [key, [isValid, expected]] of Object.entries(CHECKS)) {
     const value = config[key as keyof NodeConfig];
-    if (isRight(value)) continue;
-    faults.push({ key, problem: `${show(value)} is not what it must be`, remedy: expected });
+    if (isValid(value)) continue;
+    faults.push({ key, problem: `${show(value)} is not a valid value`, remedy: expected });
   }
   if (faults.length > 0) throw new ConfigError(faults);
 }

@@ -6,7 +6,7 @@ import { MISSING, parseNodeConfig } from "./node-config.ts";
 import { readConfigFile } from "./read-config-file.ts";
 import { SETTINGS } from "./settings.ts";
 
-/** What the daemon was asked to do. */
+/** The daemon's parsed command line. */
 export type CommandLine =
   | { readonly kind: "help" | "version" }
   | { readonly kind: "run"; readonly config: NodeConfig };
@@ -26,13 +26,13 @@ const OPTIONS = {
 /**
  * Reads the daemon's arguments and the configuration file that they name.
  *
- * @throws ConfigError with every fault of both.
+ * @throws ConfigError that lists every error in both.
  */
 export function readCommandLine(args: readonly string[]): CommandLine {
   const { values, positionals } = parseArgs({
     args: [...args],
     options: OPTIONS,
-    // What is unknown or has no value becomes a fault of its own: all are told at once.
+    // Unknown flags and missing values are reported later, together with all other errors.
     strict: false,
     allowPositionals: true,
   });
@@ -42,14 +42,14 @@ export function readCommandLine(args: readonly string[]): CommandLine {
   const faults: ConfigFault[] = positionals.map((argument) => ({
     key: argument,
     problem: "is not a flag",
-    remedy: "flags begin with --; see quorated --help",
+    remedy: "flags start with --; see quorated --help",
   }));
   const { settings, fault } =
     path === undefined ? { settings: {}, fault: null } : readConfigFile(path);
   if (fault === null) {
     return { kind: "run", config: parseWith(faults, () => parseNodeConfig(flags, settings)) };
   }
-  // What is missing may stand in the file.
+  // Settings that seem to be missing may be in the unreadable file.
   const others = faultsOf(flags).filter(({ problem }) => problem !== MISSING);
   throw new ConfigError([...faults, fault, ...others]);
 }

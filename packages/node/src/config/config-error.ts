@@ -1,15 +1,15 @@
 import { visibleText } from "@quorate/wire/text";
 
-/** One thing that is wrong with a node's configuration. */
+/** One error in a node's configuration. */
 export interface ConfigFault {
-  /** The setting (`data-dir`), or the file or argument, that is at fault. */
+  /** The setting (`data-dir`), file or argument that is wrong. */
   readonly key: string;
   readonly problem: string;
   /** What to write instead. */
   readonly remedy: string;
 }
 
-/** Every fault of a configuration, so that they are repaired in one go. */
+/** Lists every error in a configuration, so that all can be fixed at once. */
 export class ConfigError extends Error {
   override readonly name = "ConfigError";
   readonly code = "config";
@@ -21,10 +21,10 @@ export class ConfigError extends Error {
   }
 }
 
-/** The faults for a person at a terminal: what is wrong and what to write, a pair of lines each. */
+/** Formats the errors for a terminal, two lines each: the problem and the remedy. */
 export function formatConfigError(error: ConfigError): string {
   const count = error.faults.length;
-  const head = `error: ${count} ${count === 1 ? "fault" : "faults"} in the configuration`;
+  const head = `error: ${count} ${count === 1 ? "problem" : "problems"} in the configuration`;
   const lines = error.faults.map(
     ({ key, problem, remedy }) =>
       `  ${visibleText(key)}: ${visibleText(problem)}\n    try: ${visibleText(remedy)}`,

@@ -4,26 +4,26 @@ import { parseAddress } from "@quorate/wire/net";
 import type { Parsed } from "./parsed.ts";
 import { show } from "./parsed.ts";
 
-/** One server of the cluster and where it is reached. */
+/** A member of the cluster and its address. */
 export interface Member {
   readonly id: NodeId;
   /** `host:port`. */
   readonly address: string;
 }
 
-const REMEDY = "every member once, as in n1=127.0.0.1:7001,n2=127.0.0.1:7002";
+const REMEDY = "list each member once, as in n1=127.0.0.1:7001,n2=127.0.0.1:7002";
 
-/** Reads `n1=host:port,n2=host:port`, or from a file also an object of ids to addresses. */
+/** Parses `n1=host:port,n2=host:port`, or an object that maps ids to addresses. */
 export function parseMembers(raw: unknown): Parsed<readonly Member[]> {
   const pairs = memberPairs(raw);
   if (pairs === null || pairs.length === 0) return fault(`${show(raw)} is not a list of members`);
   const members: Member[] = [];
   for (const [id, address] of pairs) {
-    if (!isIdentifier(id)) return fault(`${show(id)} is not the name of a node`);
+    if (!isIdentifier(id)) return fault(`${show(id)} is not a valid node name`);
     if (typeof address !== "string" || parseAddress(address) === null) {
       return fault(`the address of ${id}, ${show(address)}, is not host:port`);
     }
-    if (members.some((member) => member.id === id)) return fault(`${id} is named twice`);
+    if (members.some((member) => member.id === id)) return fault(`${id} is listed twice`);
     const twin = members.find((member) => member.address === address);
     if (twin !== undefined) return fault(`${twin.id} and ${id} have the same address ${address}`);
     members.push({ id, address });
@@ -33,7 +33,7 @@ export function parseMembers(raw: unknown): Parsed<readonly Member[]> {
 
 function memberPairs(raw: unknown): [string, unknown][] | null {
   if (typeof raw === "string") {
-    // One a line too, and with a comma or a line end left over: people keep such lists in files.
+    // Lists kept in files may have one member per line, and a trailing comma or newline.
     const parts = raw.split(/[,\r\n]/u).filter((part) => part.trim() !== "");
     return parts.map((part) => {
       const at = part.indexOf("=");

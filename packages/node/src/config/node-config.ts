@@ -11,67 +11,71 @@ import { show } from "./parsed.ts";
 import type { LogLevel, SettingKey, SettingValues } from "./settings.ts";
 import { isSettingKey, SETTINGS } from "./settings.ts";
 
-/** Everything that shapes one daemon. Durations in milliseconds. */
+/** The complete configuration of one node. Durations are in milliseconds. */
 export interface NodeConfig {
   readonly nodeId: NodeId;
-  /** Absolute. */
+  /** An absolute path. */
   readonly dataDirectory: string;
-  /** `host:port`; port 0 takes any free one. */
+  /** `host:port`. Port 0 picks a free port. */
   readonly listenAddress: string;
-  /** Where others reach this node: `host:port`. */
+  /** The `host:port` at which peers and clients reach this node. */
   readonly advertiseAddress: string;
   readonly clusterId: ClusterId;
-  /** Every member, this node among them, sorted by id. */
+  /** All members, including this node, sorted by id. */
   readonly initialCluster: readonly Member[];
-  /** Make the data directory: only where there is none yet (Raft §5.2 needs one identity once). */
+  /**
+   * Create the data directory. Fails if it exists: a node gets its identity only once (Raft §5.2).
+   */
   readonly bootstrap: boolean;
-  /** Make the data directory of a server that knows no members, and waits to be added. */
+  /** Create the data directory with no members. The node then waits to be added to a cluster. */
   readonly join: boolean;
-  /** Divides both intervals below. */
+  /** Both intervals below must be multiples of this. */
   readonly tickIntervalMs: number;
   readonly heartbeatIntervalMs: number;
-  /** Shortest election timeout; at least 3 heartbeats. Each is drawn from [this, 2 x this). */
+  /**
+   * Minimum election timeout, at least 3 heartbeats. Each timeout is random in [this, 2 x this).
+   */
   readonly electionTimeoutMs: number;
   /**
-   * The leader answers reads for a while after a quorum was heard, without asking again
-   * (Diss. §6.4.1). All members must have it alike. Linearizable only where no member's clock runs
-   * more than a tenth faster than another's, and where no machine is suspended.
+   * The leader serves reads without contacting a quorum for a while after it last heard from one
+   * (Diss. §6.4.1). All members must use the same value. Reads stay linearizable only if no
+   * member's clock runs more than 10% faster than another's, and no machine is suspended.
    */
   readonly leaseReads: boolean;
-  /** Bytes of applied entries after which a snapshot takes their place (Raft §7). */
+  /** Bytes of applied entries that trigger a snapshot (Raft §7). */
   readonly snapshotLogBytes: number;
   readonly snapshotSendBytesPerSecond: number;
-  /** Entries that stay in the log below a snapshot. */
+  /** Entries that the log retains below a snapshot. */
   readonly trailingEntries: number;
-  /** Absent: {@link STORE_LIMITS}. */
+  /** Default: {@link STORE_LIMITS}. */
   readonly storeLimits?: StoreLimits;
-  /** Clients may cut its lines to other nodes: for trials, never where data matter. */
+  /** Lets clients inject faults. For experiments only: never use it with data that matters. */
   readonly allowFaults: boolean;
   readonly logLevel: LogLevel;
-  /** Null: standard output. */
+  /** Null means standard output. */
   readonly logFile: string | null;
-  /** At this length the log file moves to `<logFile>.1`. Null or absent: it grows. */
+  /** At this size the log file is rotated to `<logFile>.1`. Null or absent: it is never rotated. */
   readonly logMaxBytes?: number | null;
 }
 
-/** Raw settings by key, as a command line or a JSON file gives them. */
+/** Unvalidated settings by key, from a command line or a JSON file. */
 export type RawSettings = Readonly<Record<string, unknown>>;
 
-/** The problem of a setting that must be given. */
+/** The problem that is reported for a missing required setting. */
 export const MISSING = "is missing";
 
 const REQUIRED = ["name", "data-dir", "cluster-id", "initial-cluster"] as const;
 
 /**
- * Checks the settings of the command line and of the configuration file; a flag wins over the file.
+ * Validates the settings from the command line and the configuration file. Flags override the file.
  *
- * @throws ConfigError with every fault there is, not only the first.
+ * @throws ConfigError that lists all errors, not only the first.
  */
 export function parseNodeConfig(flags: RawSettings, file: RawSettings = {}): NodeConfig {
   for (const settings of [flags, file]) {
     if (typeof settings === "object" && settings !== null) continue;
-    const problem = `${show(settings)} is no object`;
-    throw new ConfigError([{ key: "settings", problem, remedy: 'as in {name: "n1"}' }]);
+    const problem = `${show(settings)} is not an object`;
+    throw new ConfigError([{ key: "settings", problem, remedy: 'an object such as {name: "n1"}' }]);
   }
   const faults: ConfigFault[] = unknownKeys(flags, file);
   const values = parseValues({ ...file, ...flags }, faults);
@@ -79,7 +83,7 @@ export function parseNodeConfig(flags: RawSettings, file: RawSettings = {}): Nod
     const given = Object.hasOwn(flags, key) || Object.hasOwn(file, key);
     if (!given) faults.push({ key, problem: MISSING, remedy: missingRemedy(key) });
   }
-  faults.push(...timingFaults(values), ...memberFaults(values), ...beginningFaults(values));
+  faults.push(...timingFaults(values), ...memberFaults(values), ...startModeFaults(values));
   if (faults.length > 0) throw new ConfigError(faults);
   return assemble(values);
 }
@@ -89,7 +93,7 @@ function unknownKeys(flags: RawSettings, file: RawSettings): ConfigFault[] {
     .filter((key) => !isSettingKey(key))
     .map((key) => ({
       key,
-      problem: "is not a setting",
+      problem: "is not a known setting",
       remedy: `one of ${Object.keys(SETTINGS).join(", ")}`,
     }));
 }
@@ -135,7 +139,7 @@ const ELECTION_TIMEOUT_DEFAULT_MS = 300;
 
 const SNAPSHOT_SEND_DEFAULT_BYTES = 64 * 1024 * 1024;
 
-/** broadcastTime << electionTimeout (Raft §5.6), and whole numbers of ticks. */
+/** Requires broadcastTime << electionTimeout (Raft §5.6), and whole numbers of ticks. */
 function timingFaults(values: Values): ConfigFault[] {
   const tick = values["tick-ms"] ?? TICK_DEFAULT_MS;
   const heartbeat = values["heartbeat-ms"] ?? HEARTBEAT_DEFAULT_MS;
@@ -148,8 +152,8 @@ function timingFaults(values: Values): ConfigFault[] {
     if (value % tick !== 0) {
       faults.push({
         key,
-        problem: `${value} ms is not a whole number of ticks of ${tick} ms`,
-        remedy: `${Math.max(1, Math.round(value / tick)) * tick}, or another tick-ms`,
+        problem: `${value} ms is not a multiple of tick-ms (${tick} ms)`,
+        remedy: `${Math.max(1, Math.round(value / tick)) * tick}, or change tick-ms`,
       });
     }
   }
@@ -163,8 +167,8 @@ function timingFaults(values: Values): ConfigFault[] {
   return faults;
 }
 
-/** A first member and a later one begin differently: with all the members, and with none. */
-function beginningFaults(values: Values): ConfigFault[] {
+/** A founder starts with all members in its configuration, and a joining node with none. */
+function startModeFaults(values: Values): ConfigFault[] {
   if (values.bootstrap !== true || values.join !== true) return [];
   return [
     {
@@ -182,8 +186,8 @@ function memberFaults(values: Values): ConfigFault[] {
   return [
     {
       key: "initial-cluster",
-      problem: `does not name this node, ${show(name)}`,
-      remedy: `add ${name}=host:port, or name one of ${members.map(({ id }) => id).join(", ")}`,
+      problem: `does not include this node, ${show(name)}`,
+      remedy: `add ${name}=host:port, or set name to one of ${members.map(({ id }) => id).join(", ")}`,
     },
   ];
 }

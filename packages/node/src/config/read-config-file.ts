@@ -5,16 +5,16 @@ import { decodeFile } from "@quorate/wire/text";
 import type { ConfigFault } from "./config-error.ts";
 import type { RawSettings } from "./node-config.ts";
 
-/** Text in quotes, or a comma that nothing follows but the end of a list or an object. */
-const TEXT_OR_LAST_COMMA = /"(?:[^"\\]|\\.)*"|,(?=\s*[\]}])/gsu;
+/** Matches a JSON string, or a trailing comma in an array or object. */
+const STRING_OR_TRAILING_COMMA = /"(?:[^"\\]|\\.)*"|,(?=\s*[\]}])/gsu;
 
-/** What a file says. Where it cannot be read: nothing, and why. */
+/** The settings in a file. If it cannot be read, they are empty and `fault` gives the reason. */
 interface ReadSettings {
   readonly settings: RawSettings;
   readonly fault: ConfigFault | null;
 }
 
-/** Reads a configuration file as an editor saved it. */
+/** Reads a configuration file. Accepts byte-order marks and trailing commas. */
 export function readConfigFile(path: unknown): ReadSettings {
   if (typeof path !== "string") return refuse("has no value", "--config FILE");
   let content: unknown;
@@ -29,20 +29,20 @@ export function readConfigFile(path: unknown): ReadSettings {
   if (typeof content === "object" && content !== null && !Array.isArray(content)) {
     return { settings: content as RawSettings, fault: null };
   }
-  return refuse(`${path} does not hold an object`, 'one JSON object, as in {"name": "n1"}');
+  return refuse(`${path} does not contain a JSON object`, 'one JSON object, as in {"name": "n1"}');
 }
 
 function refuse(problem: string, remedy: string): ReadSettings {
   return { settings: {}, fault: { key: "config", problem, remedy } };
 }
 
-/** JSON that people edited: the comma behind a line that was the last one is none too many. */
+/** Parses hand-edited JSON, which may have trailing commas. */
 function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch (error) {
     try {
-      return JSON.parse(text.replace(TEXT_OR_LAST_COMMA, (found) => (found === "," ? "" : found)));
+      return JSON.parse(text.replace(STRING_OR_TRAILING_COMMA, (found) => (found === "," ? "" : found)));
     } catch {
       throw error;
     }

@@ -6,11 +6,11 @@ import type { Member } from "./initial-cluster.ts";
 import type { Parsed } from "./parsed.ts";
 import { show } from "./parsed.ts";
 
-/** Levels of the log, from the quietest. */
+/** Log levels, from least to most verbose. */
 export const LOG_LEVELS = ["silent", "fatal", "error", "warn", "info", "debug", "trace"] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
-/** The value of a setting by its name, after it was checked. */
+/** The validated value of each setting. */
 export interface SettingValues {
   readonly name: string;
   readonly "data-dir": string;
@@ -40,13 +40,13 @@ export type SettingKey = keyof SettingValues;
 
 /** One setting: a flag of the daemon and a key of its configuration file. */
 export interface Setting<T> {
-  /** What stands for the value in the help, or null: a switch without one. */
+  /** The value's placeholder in the help. Null for a switch, which takes no value. */
   readonly placeholder: string | null;
   readonly description: string;
   readonly parse: (raw: unknown) => Parsed<T>;
 }
 
-/** Without the blanks around it, and the CR of a script that was saved on Windows. */
+/** Strips surrounding whitespace, including the CR from a script that was saved on Windows. */
 const trimmed = (raw: unknown): string => (typeof raw === "string" ? raw.trim() : "");
 
 const identifier =
@@ -56,7 +56,7 @@ const identifier =
       ? { kind: "value", value: trimmed(raw) }
       : {
           kind: "fault",
-          problem: `${show(raw)} is not 1 to 64 of A-Z a-z 0-9 . _ -, a letter or digit first`,
+          problem: `${show(raw)} is not 1 to 64 characters (A-Z a-z 0-9 . _ -), starting with a letter or digit`,
           remedy: `a name such as ${example}`,
         };
 
@@ -75,7 +75,7 @@ const path = (raw: unknown): Parsed<string> =>
     : {
         kind: "fault",
         problem: `${show(raw)} is not a path`,
-        remedy: "the path of a file or folder",
+        remedy: "the path of a file or directory",
       };
 
 const wholeNumber =
@@ -102,32 +102,32 @@ const logLevel = (raw: unknown): Parsed<LogLevel> => {
   return value === undefined
     ? {
         kind: "fault",
-        problem: `${show(raw)} is not a level of the log`,
+        problem: `${show(raw)} is not a log level`,
         remedy: LOG_LEVELS.join(", "),
       }
     : { kind: "value", value };
 };
 
-/** Every setting, in the order of the help. The file and the command line share it. */
+/** All settings, in the order of the help. Both the file and the command line use this table. */
 export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> } = {
   name: {
     placeholder: "n1",
-    description: "name of this node, unique in its cluster for ever",
+    description: "name of this node; unique in its cluster, and never reused",
     parse: identifier("n1"),
   },
   "data-dir": {
     placeholder: "DIR",
-    description: "folder for all that must survive; locked while the node runs",
+    description: "directory for the Raft log and snapshots; locked while in use",
     parse: path,
   },
   listen: {
     placeholder: "HOST:PORT",
-    description: "where to listen (default: its initial-cluster address)",
+    description: "address to listen on (default: from initial-cluster)",
     parse: address,
   },
   advertise: {
     placeholder: "HOST:PORT",
-    description: "where others reach it (default: its initial-cluster address)",
+    description: "address for peers and clients (default: from initial-cluster)",
     parse: address,
   },
   "cluster-id": {
@@ -137,77 +137,77 @@ export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> }
   },
   "initial-cluster": {
     placeholder: "n1=HOST:PORT,…",
-    description: "every member and its address, this node among them",
+    description: "names and addresses of all members, including this node",
     parse: parseMembers,
   },
   bootstrap: {
     placeholder: null,
-    description: "create the data folder of a member of a new cluster",
+    description: "first start only: create the data directory for a new cluster",
     parse: toggle,
   },
   join: {
     placeholder: null,
-    description: "create the data folder of a node that waits to be added",
+    description: "first start only: create the data directory, wait to be added",
     parse: toggle,
   },
   "tick-ms": {
     placeholder: "MS",
-    description: "unit of time: the next two are multiples of it (default 10)",
+    description: "tick length; the next two must be multiples of it (default 10)",
     parse: wholeNumber("milliseconds", 1, 1000),
   },
   "heartbeat-ms": {
     placeholder: "MS",
-    description: "how often a leader sends a heartbeat (default 50)",
+    description: "interval between the leader's heartbeats (default 50)",
     parse: wholeNumber("milliseconds", 1, 60_000),
   },
   "election-timeout-ms": {
     placeholder: "MS",
-    description: "silence that starts an election: >= 3 heartbeats (default 300)",
+    description: "minimum election timeout, at least 3 heartbeats (default 300)",
     parse: wholeNumber("milliseconds", 3, 600_000),
   },
   "lease-reads": {
     placeholder: null,
-    description: "leaders read without asking a majority; set it on all or none",
+    description: "serve reads from a leader lease; set on all members or none",
     parse: toggle,
   },
   "snapshot-log-bytes": {
     placeholder: "BYTES",
-    description: "log that has to grow before the next snapshot (default 32 MiB)",
+    description: "take a snapshot after this much log growth (default 32 MiB)",
     parse: wholeNumber("bytes", 4096, 2 ** 40),
   },
   "snapshot-send-rate": {
     placeholder: "BYTES",
-    description: "most that is sent of snapshots each second (default 64 MiB)",
+    description: "maximum snapshot bytes sent per second (default 64 MiB)",
     parse: wholeNumber("bytes", 65_536, 2 ** 40),
   },
   "trailing-entries": {
     placeholder: "N",
-    description: "log entries kept for slow followers (default 10000)",
+    description: "entries kept after a snapshot for slow followers (default 10000)",
     parse: wholeNumber("entries", 1, 100_000_000),
   },
   "store-max-bytes": {
     placeholder: "BYTES",
-    description: "keys and values with which a leader refuses puts (default 2 GiB)",
+    description: "store size at which the leader rejects puts (default 2 GiB)",
     parse: wholeNumber("bytes", 65_536, 2 ** 40),
   },
   "history-revisions": {
     placeholder: "N",
-    description: "newest revisions that can be read at least (default 10000)",
+    description: "keep at least this many revisions of history (default 10000)",
     parse: wholeNumber("revisions", 1, 100_000_000),
   },
   "history-ms": {
     placeholder: "MS",
-    description: "time for which revisions can be read at least (default 600000)",
+    description: "keep history for at least this long (default 600000)",
     parse: wholeNumber("milliseconds", 0, 2 ** 40),
   },
   "history-bytes": {
     placeholder: "BYTES",
-    description: "with more of older values the oldest go sooner (default 64 MiB)",
+    description: "compact history early once it exceeds this size (default 64 MiB)",
     parse: wholeNumber("bytes", 4096, 2 ** 40),
   },
   "allow-faults": {
     placeholder: null,
-    description: "clients may cut it off, stall its disk or crash it, for trials",
+    description: "for tests: let clients partition, stall or crash this node",
     parse: toggle,
   },
   "log-level": {
@@ -222,12 +222,11 @@ export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> }
   },
   "log-max-bytes": {
     placeholder: "BYTES",
-    description: "move a longer log file to FILE.1 (default: never)",
+    description: "rotate the log file to FILE.1 at this size (default: never)",
     parse: wholeNumber("bytes", 4096, 2 ** 40),
   },
 };
 
-/** Whether `key` names a setting. */
 export function isSettingKey(key: string): key is SettingKey {
   return Object.hasOwn(SETTINGS, key);
 }

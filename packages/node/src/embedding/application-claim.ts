@@ -18,7 +18,7 @@ const initialStates = new WeakMap<Application, Uint8Array | null>();
 export function claimApplication(application: Application): () => void {
   validate(application);
   if (inUse.has(application)) {
-    throw new TypeError("this application object belongs to a running node: give each its own");
+    throw new TypeError("this application object is in use by a running node: give each node its own");
   }
   const initialState = initialStates.get(application);
   if (initialState === null) {
@@ -44,7 +44,7 @@ function validate(application: Application): void {
   }
 }
 
-/** A `save` that fails is no reason to refuse the first start: no snapshot is due yet. */
+/** A failing `save` does not prevent the first start, because no snapshot is due yet. */
 function trySave(application: Application): Uint8Array | null {
   try {
     return new HostedApplication(application).save();

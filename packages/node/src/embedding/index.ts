@@ -1,4 +1,4 @@
-/** What `quorate/node` exports: nodes in one's own process. */
+/** The exports of `quorate/node`, for running nodes inside your own process. */
 export type { ApplicationErrorCode } from "../kv/application-error.ts";
 export { ApplicationError } from "../kv/application-error.ts";
 export type { Application } from "../kv/application.ts";

@@ -10,30 +10,33 @@ import { StorageError } from "../storage/index.ts";
 const PROBE_TIMEOUT_MS = 1000;
 
 /**
- * An empty directory cannot tell a first start from a lost disk, but the other members can. A history
- * gets its origin only after every founder has started, so a cluster that has one awaits no founder.
+ * An empty directory may mean a first start or a lost disk, and only the other members know which.
+ * A cluster gets its origin only after every founder has started, so once it has one, no founder
+ * can be starting for the first time.
  *
- * @throws StorageError `notBootstrapped` when a reachable member shows that the cluster exists already.
+ * @throws StorageError `notBootstrapped` if a reachable member shows that the cluster already
+ *   exists.
  */
 export async function refuseSecondFounding(config: NodeConfig): Promise<void> {
   const [witness] = await foundedMembers(config);
   if (witness === undefined) return;
-  throw lostData(config, `holds no data, but ${witness} shows that the cluster exists already`);
+  throw lostData(config, `holds no data, but ${witness} reports that the cluster already exists`);
 }
 
 /**
- * The error of a node that `peer` refuses because its directory was wiped or restored. Null: the refusal
- * has another cause. Wiped members must not keep running: a majority of them would form a second cluster.
+ * Returns the error for a node that `peer` refuses because its directory was wiped or restored, or
+ * null if the refusal has another cause. Wiped members must not keep running: a majority of them
+ * would form a second cluster.
  */
 export async function explainRefusal(
   config: NodeConfig,
   { peer, refusal, hasOrigin }: PeerRefusal,
 ): Promise<StorageError | null> {
-  // Both sides of two histories refuse each other. The side that never had all founders is the newer.
+  // Nodes of two histories refuse each other. The side without an origin is the newer one.
   const isOutsider =
     refusal.code === "otherHistory" && !hasOrigin && (await foundedMembers(config)).includes(peer);
   if (refusal.code !== "wrongIncarnation" && !isOutsider) return null;
-  return lostData(config, `does not hold the data that ${peer} knows this member by`);
+  return lostData(config, `is not the data directory that ${peer} has on record for this member`);
 }
 
 /** The other members that are reachable and whose history has an origin. */
@@ -63,6 +66,6 @@ function lostData({ dataDirectory, nodeId }: NodeConfig, verb: string): StorageE
     verb,
     remedy:
       `If ${nodeId} is new, start it with join: true. If its data is lost, start a node with a new ` +
-      `id and join: true, and put it in its place: quorate member replace ${nodeId} NEW-ID HOST:PORT`,
+      `id and join: true, then run: quorate member replace ${nodeId} NEW-ID HOST:PORT`,
   });
 }

@@ -1,12 +1,12 @@
 import type { Application } from "../kv/application.ts";
 
 export interface NodeOptions {
-  /** Name of this node. A cluster never accepts a name a second time. */
+  /** Name of this node. Names cannot be reused within a cluster. */
   readonly id: string;
   /**
-   * Names and addresses (`host:port`) of the members, this node among them. Founders list all founders,
-   * and a node that joins lists itself and at least one member. After the first start, membership
-   * comes from the node's data and this list only supplies addresses.
+   * Names and addresses (`host:port`) of the members, including this node. Founders list all
+   * founders, and a node that joins lists itself and at least one member. After the first start,
+   * membership comes from the node's data and this list only supplies addresses.
    */
   readonly members: Readonly<Record<string, string>>;
   /** Directory for the node's log and snapshots. The first start creates it. */
@@ -20,7 +20,7 @@ export interface NodeOptions {
   readonly bootstrap?: boolean;
   /** Whether an empty directory makes this node wait to be added to an existing cluster. Default: false. */
   readonly join?: boolean;
-  /** A state machine of your own, which all members run beside the key-value store. */
+  /** Your own state machine, which all members run alongside the key-value store. */
   readonly application?: Application;
   /** Any other setting of the daemon, as in docs/reference/configuration.md: `{ "election-timeout-ms": 600 }`. */
   readonly settings?: Readonly<Record<string, unknown>>;

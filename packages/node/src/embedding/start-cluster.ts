@@ -10,20 +10,20 @@ import type { RunningNode } from "./start-node.ts";
 import { startNode } from "./start-node.ts";
 
 export interface ClusterOptions {
-  /** Nodes. Default: 3. */
+  /** Number of nodes. Default: 3. */
   readonly size?: number;
-  /** Makes the application of each node. */
+  /** Creates the application for each node. */
   readonly application?: () => Application;
   /** Called when a node has stopped serving by itself, as for `startNode`. */
   readonly onFailure?: (error: Error) => void;
-  /** Settings of all nodes, as in docs/reference/configuration.md. */
+  /** Settings for all nodes, as in docs/reference/configuration.md. */
   readonly settings?: Readonly<Record<string, unknown>>;
 }
 
 /** A cluster for a test. */
 export interface TestCluster extends AsyncDisposable {
   readonly nodes: readonly RunningNode[];
-  /** Addresses of the nodes: for clients of your own. */
+  /** Addresses of the nodes, for creating your own clients. */
   readonly endpoints: readonly string[];
   readonly client: QuorateClient;
   /** Stops the nodes, and deletes their data. */
@@ -31,8 +31,8 @@ export interface TestCluster extends AsyncDisposable {
 }
 
 /**
- * Starts a whole cluster in this process, for tests: on free ports of this machine, with data in a
- * temporary folder that goes with it. On return it has a leader.
+ * Starts a whole cluster in this process, for tests. It uses free local ports, and a temporary
+ * directory that is deleted when it stops. On return it has a leader.
  *
  *     await using cluster = await startCluster();
  *     await cluster.client.put("greeting", "hello");
@@ -65,7 +65,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
   const [first] = nodes;
   if (failure !== undefined || first === undefined) {
     await stop();
-    throw failure?.reason ?? new RangeError("a cluster has at least one node");
+    throw failure?.reason ?? new RangeError("a cluster needs at least one node");
   }
   try {
     // Only a leader replies to this, and only once all of the store's features are enabled.
@@ -78,7 +78,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
   return { nodes, endpoints, client: first.client, stop, [Symbol.asyncDispose]: stop };
 }
 
-/** Ports that nobody listened on a moment ago. */
+/** Ports that were free a moment ago. */
 async function freePorts(count: number): Promise<number[]> {
   const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
   await Promise.all(servers.map((server) => once(server, "listening")));

@@ -19,13 +19,13 @@ const LEADER_WAIT_MS = 10_000;
 /** A node in this process. */
 export interface RunningNode extends AsyncDisposable {
   readonly id: string;
-  /** Where it is reached, as `host:port`. */
+  /** The node's advertised address, as `host:port`. */
   readonly address: string;
   /** A client of the whole cluster. `stop` closes it. */
   readonly client: QuorateClient;
-  /** Why the node has stopped serving by itself, as passed to `onFailure`. Null: it has not. */
+  /** The error that made the node stop serving, as passed to `onFailure`, or null. */
   readonly failure?: Error | null;
-  /** What the node reports about itself. */
+  /** The node's current status. */
   status(): NodeStatus;
   /**
    * Resolves once this node has applied every change that any member acknowledged before the call. Its
@@ -33,16 +33,18 @@ export interface RunningNode extends AsyncDisposable {
    * when the node has stopped or failed.
    */
   caughtUp(): Promise<void>;
-  /** Hands over leadership, then releases the port and the directory. Also call it after a failure. */
+  /**
+   * Transfers leadership, then releases the port and the directory. Also call it after a failure.
+   */
   stop(): Promise<void>;
 }
 
 /**
  * Starts a node in this process, on its existing data or for the first time. On return it accepts
- * connections; the cluster has a leader as soon as a majority of the members runs.
+ * connections. The cluster elects a leader once a majority of the members is running.
  *
- * @throws ConfigError, StorageError, ListenError or ApplicationError, each with what to do.
- * @throws TypeError when `application` is not valid.
+ * @throws ConfigError, StorageError, ListenError or ApplicationError, each with a remedy.
+ * @throws TypeError if `application` is not valid.
  */
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const { id, application } = options;
@@ -103,12 +105,12 @@ async function launch(
     onFailure: (error) => {
       // The log is off by default, and an abort leaves no other trace.
       try {
-        writeSync(2, `quorate: node ${config.nodeId} aborts the process: ${error.message}\n`);
+        writeSync(2, `quorate: node ${config.nodeId} is aborting the process: ${error.message}\n`);
       } finally {
         endOnDiskFailure(log, error);
       }
     },
-    // In its own turn, so that an exception of the host's does not unwind through the node.
+    // Deferred, so that an exception in the host's handler does not unwind through the node.
     onHalted: (error) => setImmediate(onFailure, error),
     onRefused: (refused) => {
       void explainRefusal(config, refused).then((error) => error !== null && server.halt(error));
@@ -118,7 +120,7 @@ async function launch(
 }
 
 function reportUnhandled(error: Error): void {
-  // A host that crashed for lost data would crash again at every restart, and gain nothing.
+  // A host that crashed because of lost data would only crash again at every restart.
   if (error instanceof StorageError) process.emitWarning(error);
   else throw error;
 }

@@ -20,7 +20,7 @@ import type { PeerStart } from "../transport/peer-admission.ts";
 import type { PeerLinkLimits } from "../transport/peer-link.ts";
 import type { FailureBoundary } from "./failure-boundary.ts";
 
-/** A peer has refused a connection of this node. */
+/** A peer's refusal of a connection from this node. */
 export interface PeerRefusal {
   readonly peer: NodeId;
   readonly refusal: HelloRefused;
@@ -28,31 +28,31 @@ export interface PeerRefusal {
   readonly hasOrigin: boolean;
 }
 
-/** What a node keeps on disk. */
+/** A node's durable state. */
 export interface NodeDirectory extends Storage {
-  /** Counts the starts of the directory. */
+  /** `bootNumber` counts the starts on this directory. */
   readonly identity: { readonly bootNumber: number };
   readonly snapshots: SnapshotStore;
-  /** Where members are reached, as far as this node was told when it was started. */
+  /** The member addresses that this node was started with. */
   readonly addresses: ReadonlyMap<NodeId, string>;
-  /** Null: it was never remembered. */
+  /** Null if the peer was never recorded. */
   peerIdentity(id: NodeId): PeerStart | null;
   /** Durable when `done` is called. */
   rememberPeer(id: NodeId, start: PeerStart, done: () => void): void;
   /** From now on, releases without this level of the store refuse to open the directory. */
   requireStoreLevel(level: number): void;
   state(): "ok" | "full";
-  /** What something waits for that the machine has none of now; null: for nothing. */
+  /** The exhausted resource that storage is waiting for, or null. */
   shortage(): Shortage | null;
 }
 
-/** Sockets of a node's port, and when they are given up. */
+/** Connection limits and timeouts of a node's port. */
 export interface PortLimits {
-  /** Sockets at once, of peers, clients and strangers. */
+  /** Maximum number of open sockets, including those that have not sent a hello. */
   readonly connectionsMax: number;
-  /** A socket without a hello is closed after this. */
+  /** A socket that has not sent a hello by then is closed. */
   readonly helloTimeoutMs: number;
-  /** A client that was not heard, or has not read its answers, for `silenceMs` is let go. */
+  /** A client that sends nothing, or reads no replies, for `silenceMs` is disconnected. */
   readonly keepAlive: { readonly intervalMs: number; readonly silenceMs: number };
 }
 
@@ -68,7 +68,7 @@ export interface NodeAssemblyOptions {
   readonly identity: NodeIdentity;
   readonly directory: NodeDirectory;
   readonly store: KvStateMachine;
-  /** The store has the state of the directory's snapshot already. Default: it is empty. */
+  /** The store has already been restored from the directory's snapshot. Default: it is empty. */
   readonly isRestored?: boolean;
   readonly raft: RaftConfig;
   readonly tickIntervalMs: number;
@@ -76,30 +76,33 @@ export interface NodeAssemblyOptions {
   readonly snapshotSendBytesPerSecond: number;
   /** Default: the driver's. */
   readonly snapshotPieceMaxBytes?: number;
-  /** How long clients' sessions last in which nothing happens. Default: ten minutes. */
+  /** How long an idle client session lasts. Default: ten minutes. */
   readonly sessionTtlMs?: number;
   /** Default: {@link STORE_LIMITS}. */
   readonly storeLimits?: StoreLimits;
   readonly port: PortLimits;
   readonly links: PeerLinkLimits;
-  /** Lines to peers can be made to fail, so that failures can be tried out. */
+  /** Lets clients inject faults. */
   readonly allowFaults: boolean;
-  /** Absent: the node has no process of its own, and takes no aimed faults. */
+  /** Absent if the node has no process of its own. It then accepts no aimed faults. */
   readonly endings?: Endings;
-  /** Absent: an exception ends the process. Present: `clock` is the boundary's. */
+  /**
+   * Without a boundary, an exception terminates the process. With one, `clock` must be the
+   * boundary's.
+   */
   readonly boundary?: FailureBoundary | undefined;
   readonly onRefused?: ((refused: PeerRefusal) => void) | undefined;
-  /** Of the core that `createCore` makes. Absent: it keeps none. */
+  /** The trace of the core that `createCore` returns. Absent if the node keeps none. */
   readonly trace?: NodeTrace;
   readonly clock: Clock;
   readonly random: Random;
   readonly stack: NetworkStack;
   readonly log: Log;
-  /** Wall clock in ms since 1970, for people: it decides nothing. */
+  /** Wall clock in ms since 1970. Used only for display, never for decisions. */
   readonly wallMs: () => number;
   readonly residentBytes: () => number;
-  /** Told what the driver does after the node's own parts. */
+  /** Additional observers of the driver, notified after the node's own. */
   readonly observers?: readonly DriverObserver<KvResult>[];
-  /** Default: the core as it is. */
+  /** Default: the unmodified core. */
   readonly createCore?: CreateCore;
 }

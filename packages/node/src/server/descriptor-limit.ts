@@ -1,14 +1,14 @@
 import { readFileSync } from "node:fs";
 
 /**
- * File descriptors that connections leave to the node itself: its database, snapshots, log and the
- * lines to its peers, and sockets that are told that there are too many.
+ * File descriptors reserved for the node itself: its database, snapshots, log file, connections to
+ * peers, and sockets that are being refused because of the limit.
  */
 const OWN_DESCRIPTORS = 128;
-/** As many connections are let in whatever the limit is. */
+/** This many connections are accepted even under a very low limit. */
 const CONNECTIONS_MIN = 16;
 
-/** How many files this process may have open at once (`ulimit -n`); null: the system does not tell. */
+/** The process's limit on open files (`ulimit -n`), or null if it cannot be read. */
 function readDescriptorLimit(): number | null {
   try {
     const limits = readFileSync("/proc/self/limits", "utf8");
@@ -19,7 +19,7 @@ function readDescriptorLimit(): number | null {
   }
 }
 
-/** `connectionsMax`, or as many as leave the node the descriptors that it needs. */
+/** Lowers `connectionsMax` if necessary, to leave the node the descriptors that it needs. */
 export function connectionsWithin(
   connectionsMax: number,
   limit: number | null = readDescriptorLimit(),

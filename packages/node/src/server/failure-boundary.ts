@@ -22,7 +22,7 @@ export class FailureBoundary {
     };
   }
 
-  /** Null: `fn` threw. */
+  /** Returns null if `fn` throws. */
   run<Result>(fn: () => Result): Result | null {
     try {
       return fn();
@@ -32,7 +32,7 @@ export class FailureBoundary {
     }
   }
 
-  /** The same ports, with their callbacks inside the boundary. */
+  /** Wraps the ports so that their callbacks run inside the boundary. */
   around({ storage, transport }: DriverPorts): DriverPorts {
     return {
       storage: {
@@ -59,7 +59,7 @@ export class FailureBoundary {
     };
   }
 
-  /** Cancels all timers: none of a stopped node may keep the process alive. */
+  /** Cancels all timers, so that a stopped node does not keep the process alive. */
   close(): void {
     this.#isClosed = true;
     for (const timer of this.#timers) timer.cancel();

@@ -3,7 +3,9 @@ import type { Clock } from "../ports/clock.ts";
 import type { TransferOutcome } from "../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 
-/** A leader that stops asks so often: a busy target may need more than an election timeout. */
+/**
+ * Transfer attempts of a stopping leader. A busy target may need more than one election timeout.
+ */
 export const HAND_OVER_TRIES = 5;
 
 const POLL_MS = 10;
@@ -16,16 +18,15 @@ export interface HandOverOptions {
 }
 
 /**
- * Asks a peer to lead in the place of this server, which is about to stop and takes no requests for
- * transfers any more (Diss. §3.10). Ends when another node leads, when there is nobody to ask, an
- * election timeout after a try that cost this server its leadership without a successor, or after
- * {@link HAND_OVER_TRIES} tries of an election timeout each: stopping a server must not take for
- * ever.
+ * Transfers leadership to a peer before this server stops (Diss. §3.10). The server must already be
+ * rejecting transfer requests. Returns when another node leads, when there is no eligible target,
+ * one election timeout after an attempt that left the cluster without a leader, or after
+ * {@link HAND_OVER_TRIES} attempts of one election timeout each, so shutdown time is bounded.
  */
 export async function handOver(options: HandOverOptions): Promise<void> {
   const { driver, clock, log } = options;
   for (let tries = 0; tries < HAND_OVER_TRIES; tries++) {
-    // An operator's may be under way; it is given up after one election timeout.
+    // An operator's transfer may be in progress. It times out after one election timeout.
     while (driver.view().transferTarget !== null) await pause(clock);
     const { role, configuration } = driver.view();
     if (role !== "leader" || configuration.voters.length < 2) return;
@@ -37,7 +38,7 @@ export async function handOver(options: HandOverOptions): Promise<void> {
       await pause(clock);
     }
     if (attempt.outcome.kind === "moved") return;
-    log.warn({ reason: attempt.outcome.reason }, "kept leadership");
+    log.warn({ reason: attempt.outcome.reason }, "could not transfer leadership");
     if (!attempt.isBegun) return;
   }
 }

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import type { QuorateServer } from "./server.ts";
 
 /**
- * Saves the trace of a node that a bug is about to end, for `quorate record --from`. A data directory has
- * two such files, however often it happens: of the first time, which may be the cause, and of the latest.
- * Returns its path; null: it could not be written.
+ * Saves the node's trace before it exits because of a bug, for `quorate record --from`. At most two
+ * files are kept per data directory: the first crash, which may be the cause, and the latest.
+ * Returns the path, or null if the file could not be written.
  */
 export function saveLastTrace(server: Pick<QuorateServer, "trace">): string | null {
   try {
@@ -14,7 +14,7 @@ export function saveLastTrace(server: Pick<QuorateServer, "trace">): string | nu
     const stem = join(tmpdir(), `quorate-trace-${incarnation}`);
     const path = existsSync(`${stem}.jsonl`) ? `${stem}-latest.jsonl` : `${stem}.jsonl`;
     rmSync(path, { force: true });
-    // Never through a link that another user has put there.
+    // "wx" never follows a symlink that another user has planted.
     writeFileSync(path, lines, { flag: "wx", mode: 0o600 });
     return path;
   } catch {

@@ -4,7 +4,7 @@ import type { Address, Listener, NetworkStack, StackTimer } from "@quorate/wire/
 import { formatAddress, ListenError, parseAddress, resolveHost } from "@quorate/wire/net";
 import type { Log } from "../reports/log.ts";
 
-/** How long a start waits for its own host name. */
+/** How long a starting node waits for its own host name to resolve to this machine. */
 const WAIT_MS = 30_000;
 const RETRY_MS = 1000;
 
@@ -16,7 +16,10 @@ const WARNINGS_MAX = 16;
 /** These names are loopback on purpose, and never change. */
 const LOCALHOST = /(?:^|\.)localhost\.?$/iu;
 
-/** The node's own host name does not lead to this machine. Unlike a wrong IP address, that may pass by itself. */
+/**
+ * The node's host name does not resolve to this machine. Unlike a wrong IP address, this may be
+ * temporary.
+ */
 export class OwnNameError extends ListenError {
   constructor(why: string, address: Address) {
     super(Object.assign(new Error(why), { code: "EADDRNOTAVAIL" }), address);
@@ -27,7 +30,7 @@ export interface ListenByNameOptions {
   readonly address: Address;
   /** Where the other members reach this node, as `host:port`. */
   readonly advertiseAddress: string;
-  /** Of the other members, as `host:port`. */
+  /** Addresses of the other members, as `host:port`. */
   readonly peerAddresses: () => readonly string[];
   readonly listen: (ip: string, port: number) => Promise<Listener>;
   readonly stack: NetworkStack;
@@ -50,7 +53,7 @@ export class ListenByName {
     this.#options = options;
   }
 
-  /** @throws ListenError; an {@link OwnNameError} if the name never led to this machine. */
+  /** @throws ListenError; an {@link OwnNameError} if the name never resolved to this machine. */
   async open(): Promise<void> {
     const { address, listen, stack } = this.#options;
     if (isIP(address.host) !== 0) {
@@ -85,7 +88,7 @@ export class ListenByName {
         if (!isUnavailable(error)) throw error;
       }
     }
-    return `the name resolves to ${ips.join(", ")}, which is no address of this machine`;
+    return `the name resolves to ${ips.join(", ")}, which is not an address of this machine`;
   }
 
   #followAfter(delayMs: number, listener: Listener): void {
@@ -93,7 +96,7 @@ export class ListenByName {
     this.#timer = this.#options.stack.after(delayMs, () => void this.#follow(listener));
   }
 
-  /** The name may have several addresses of this machine, and gain others while the node runs. */
+  /** The name may resolve to several local addresses, and gain more while the node runs. */
   async #follow(listener: Listener): Promise<void> {
     const { address, advertiseAddress, stack } = this.#options;
     const ips = await resolveHost(address.host, stack);
@@ -116,7 +119,7 @@ export class ListenByName {
         'correct the hosts file, or set "listen"',
     );
     const ip = await this.#addressTowardsPeers();
-    if (ip !== null) await this.#add(listener, ip, "it leads to the other members");
+    if (ip !== null) await this.#add(listener, ip, "the other members are reached through it");
   }
 
   async #add(listener: Listener, ip: string, why: string): Promise<void> {

@@ -14,14 +14,14 @@ import { addressIn } from "../membership/member-watch.ts";
 import { knownMembersOf } from "../membership/node-hello.ts";
 import { askWithOrigin } from "../membership/origin-check.ts";
 
-/** The parts of the node that are used. `driver` is not read before the first step. */
+/** The parts of the node that the roster uses. `driver` is not read before the first step. */
 interface NodeParts {
   readonly driver: RaftDriver<KvResult>;
   readonly transport: TcpTransport;
   readonly telemetry: Telemetry;
 }
 
-/** What a node knows of the members (where they are, whether they keep up), and how it changes them. */
+/** Tracks the members' addresses and replication lag, and carries out membership changes. */
 export class MemberRoster {
   readonly membership: Membership;
   readonly lag: LagWatch;
@@ -59,12 +59,12 @@ export class MemberRoster {
     this.#addresses.onStep(before, after);
   }
 
-  /** The address in the configuration, or else the one that this node was started with. */
+  /** The member's address in the configuration, or else its startup address. */
   addressOf(id: NodeId): string | null {
     return addressIn(this.#node.driver.view().configuration, id) ?? this.toldOf(id);
   }
 
-  /** The address that this node was started with. */
+  /** The address that this node was given for the member at startup. */
   toldOf(id: NodeId): string | null {
     return this.#options.directory.addresses.get(id) ?? null;
   }
@@ -82,7 +82,7 @@ export class MemberRoster {
       ask: (id, address) =>
         askWithOrigin(
           {
-            ask: (...place) => this.#probe.ask(...place),
+            ask: (...target) => this.#probe.ask(...target),
             own: () => ({
               ...identity,
               ...knownMembersOf(this.#node.driver.view()),
@@ -100,11 +100,11 @@ export class MemberRoster {
       addressOf: (id) => this.addressOf(id),
       soon: (fn) => this.#options.clock.soon(fn),
       onReplaced: (id, withId, failure) => {
-        const place = `${withId} in the place of ${id}`;
+        const pair = `${id} with ${withId}`;
         this.#node.telemetry.emit({
           kind: "membersChanged",
           severity: failure === null ? "good" : "warning",
-          text: failure === null ? `put ${place}` : `gave up putting ${place}: ${failure}`,
+          text: failure === null ? `replaced ${pair}` : `gave up replacing ${pair}: ${failure}`,
           details: { id, withId },
         });
       },

@@ -31,7 +31,7 @@ import type { RequestRouter } from "../service/request-router.ts";
 import { ShortageWatch } from "../reports/shortage-watch.ts";
 import { Telemetry } from "../reports/telemetry.ts";
 
-/** Newest entries of the log that a status describes. */
+/** Number of most recent log entries that a status describes. */
 const LOG_TAIL_ENTRIES = 256;
 
 /**
@@ -112,16 +112,15 @@ export class NodeAssembly {
     this.#introductions = this.#createIntroductions();
   }
 
-  /** Null: it does not listen yet. */
+  /** Null until the node is listening. */
   get listener(): Listener | null {
     return this.#listener;
   }
 
   /**
-   * Takes connections from now on. Before it, the state is restored: a store that is half there
-   * answers nobody.
+   * Starts accepting connections. Restore the store first: a partly restored store must not serve.
    *
-   * @throws ListenError when the address is taken.
+   * @throws ListenError if the address is in use.
    */
   async listen(host: string, port: number): Promise<Listener> {
     this.#listener = await listen({
@@ -129,14 +128,14 @@ export class NodeAssembly {
       port,
       stack: this.#options.stack,
       ...this.#options.port,
-      accept: (hello) => this.#greet(hello),
+      accept: (hello) => this.#handshake(hello),
       onConnection: (connection) => this.#onConnection(connection),
       onRejected: (error) => this.#rejected(error),
     });
     return this.#listener;
   }
 
-  /** Calls its peers and takes part in the cluster. */
+  /** Connects to the peers and starts the driver. */
   begin(): void {
     const { identity, directory } = this.#options;
     const { hardState } = directory.recovered;
@@ -145,7 +144,7 @@ export class NodeAssembly {
     this.telemetry.emit({
       kind: "started",
       severity: "info",
-      text: `started in term ${hardState.currentTerm} with a log up to ${lastIndex}`,
+      text: `started in term ${hardState.currentTerm} with last log index ${lastIndex}`,
       details: { bootId: identity.bootId, lastLogIndex: lastIndex, pid: identity.pid },
     });
     const { configuration } = this.driver.view();
@@ -154,7 +153,6 @@ export class NodeAssembly {
     this.driver.start();
   }
 
-  /** Everything that this node reports about itself. */
   status(): NodeStatus {
     return assembleStatus({
       identity: this.#options.identity,
@@ -191,12 +189,13 @@ export class NodeAssembly {
     void this.#listener?.close();
   }
 
-  /** Ends everything in order, but for the directory: that is its owner's. */
+  /** Stops everything gracefully, except the directory, which the owner closes. */
   async stop(): Promise<void> {
     this.#aimed?.stop();
     this.#serving.housekeeper.stop();
     this.#serving.watches.beginStop();
-    // What finds no room was promised to nobody, and may never find any.
+    // On a full disk, do not wait for pending writes: they were never acknowledged, and may never
+    // fit.
     await this.driver.stop(() => this.#options.directory.state() === "full");
     this.telemetry.stop();
     this.#faults.stop();
@@ -210,7 +209,7 @@ export class NodeAssembly {
   #createTransport(): TcpTransport {
     const { links, clock, random, stack } = this.#options;
     return new TcpTransport({
-      // The driver's core tells who they are before the transport is started.
+      // `begin` sets the peers from the core's configuration before the transport starts.
       peers: [],
       helloTo: (peer, bulk) => this.#introductions.hello(peer, bulk),
       judge: (answer) => this.#introductions.judge(answer),
@@ -223,7 +222,7 @@ export class NodeAssembly {
         if (byPeer) this.#options.onRefused?.({ peer, refusal, hasOrigin });
       },
       onUnreachable: (peer, { address, kind, message }) => {
-        // A closed port is usual while a peer starts or restarts.
+        // A closed port is normal while a peer starts or restarts.
         const level = kind === "unresolved" || kind === "timeout" ? "warn" : "info";
         this.#options.log[level](
           { peer, address, code: kind },
@@ -272,7 +271,7 @@ export class NodeAssembly {
         this.#roster,
         this.#watchMembers(),
         this.#createOriginKeeper(),
-        // The driver comes before the parts that use it.
+        // These parts are created after the driver, so they are looked up on each call.
         {
           onStep: (before, after) => this.#serving.housekeeper.onStep(before, after),
           onApplied: (entry, result) => {
@@ -281,7 +280,7 @@ export class NodeAssembly {
             if (result?.kind === "upgraded") this.#enforceLevel();
             else if (result?.kind === "epochBegun") this.#updateClients();
           },
-          // The log that it replaces has lived long: only a full collection frees it.
+          // The compacted entries are in the old generation, so only a full collection frees them.
           onSnapshotTaken: (_name, { bytes }) => noteDropped(dueBytes(0, bytes)),
           onSnapshotInstalled: () => {
             this.#storeWatch.replaced();
@@ -314,8 +313,8 @@ export class NodeAssembly {
     });
   }
 
-  async #greet(hello: Hello): Promise<Hello | HelloRefused> {
-    // A line that is cut carries no answer.
+  async #handshake(hello: Hello): Promise<Hello | HelloRefused> {
+    // An injected partition also drops the reply to a hello.
     if (hello.role === "peer" && this.transport.isCutOff(hello.from)) await never();
     return await this.#introductions.answer(hello);
   }
@@ -325,7 +324,7 @@ export class NodeAssembly {
     return this.#serving.accept(connection);
   }
 
-  /** Keeps releases without the store's level away from the directory and from the log. */
+  /** Keeps releases that lack the store's level from opening the directory or receiving the log. */
   #enforceLevel(): void {
     this.#options.directory.requireStoreLevel(this.store.level);
     this.#introductions.recheckPeers();
@@ -337,7 +336,7 @@ export class NodeAssembly {
 
   #rejected(error: ConnectionError): void {
     const { address, kind, message } = error;
-    this.#options.log.debug({ address, kind }, `turned a connection away: ${message}`);
+    this.#options.log.debug({ address, kind }, `rejected a connection: ${message}`);
   }
 
   #applicationHash(): string | null {

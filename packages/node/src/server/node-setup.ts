@@ -8,7 +8,7 @@ import { RAFT_DEFAULTS } from "../raft/index.ts";
 import type { SqliteStorage } from "../storage/index.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
 
-/** What a process says of itself for as long as it runs: a new `bootId` with each call. */
+/** The identity of this process for its lifetime. Each call generates a new `bootId`. */
 export function identityOf(config: NodeConfig, storage: SqliteStorage): NodeIdentity {
   const { clusterId, nodeId, advertiseAddress, dataDirectory } = config;
   return {
@@ -25,7 +25,7 @@ export function identityOf(config: NodeConfig, storage: SqliteStorage): NodeIden
   };
 }
 
-/** The core's numbers: times become ticks, and the rest are its defaults. */
+/** The core's configuration: durations are converted to ticks, and the rest are defaults. */
 export function raftConfigOf(config: NodeConfig): RaftConfig {
   const { nodeId, tickIntervalMs, heartbeatIntervalMs, electionTimeoutMs } = config;
   const { leaseReads, trailingEntries } = config;
@@ -39,7 +39,7 @@ export function raftConfigOf(config: NodeConfig): RaftConfig {
   };
 }
 
-/** Last entry that the disk held when it was opened. */
+/** Index of the last entry on disk when the directory was opened. */
 export function lastIndexOf({ recovered }: Pick<Storage, "recovered">): LogIndex {
   return recovered.entries.at(-1)?.index ?? recovered.snapshot.lastIncludedIndex;
 }

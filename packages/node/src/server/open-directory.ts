@@ -5,10 +5,10 @@ import { bootstrapDirectory, openStorage } from "../storage/index.ts";
 import type { DirectoryListener, SqliteStorage } from "../storage/index.ts";
 
 /**
- * Opens the data directory of `config`, after it has made it where `config.bootstrap` asks for
- * that or `config.join`. Addresses that have changed since are durable in it on return.
+ * Opens the data directory, creating it first if `config.bootstrap` or `config.join` is set.
+ * Addresses that have changed since the last start are durable on return.
  *
- * @throws StorageError when the directory is not what the configuration says, or cannot be used.
+ * @throws StorageError if the directory does not match the configuration, or cannot be used.
  */
 export async function openDirectory(
   config: NodeConfig,
@@ -19,7 +19,7 @@ export async function openDirectory(
   const addresses = new Map<NodeId, string>(initialCluster.map(({ id, address }) => [id, address]));
   addresses.set(nodeId, config.advertiseAddress);
   if (config.bootstrap || config.join) {
-    // A server that waits to be added knows no members: the leader tells it (Diss. §4.2.1).
+    // A joining server starts with no members and learns them from the leader (Diss. §4.2.1).
     const voters = config.join ? [] : initialCluster.map(({ id }) => id);
     const configuration = configurationOf({ voters });
     bootstrapDirectory({ directory, clusterId, nodeId, configuration, addresses });

@@ -7,19 +7,19 @@ import type { QuorateServer } from "./server.ts";
 export const EXIT = {
   stopped: 0,
   configuration: 2,
-  /** The directory or the port belongs to someone else. */
+  /** The directory or the port is in use, or the directory belongs to another node. */
   conflict: 9,
-  /** A bug: a broken invariant, or an exception that nobody expected. */
+  /** A broken invariant, or an unexpected exception. */
   bug: 70,
   /** The data directory cannot be read or written. */
   io: 74,
-  /** The node's own host name does not lead to this machine yet: a restart may help. */
+  /** The node's host name does not resolve to this machine yet. A restart may help. */
   temporary: 75,
 } as const;
 
 /**
- * Ends the process on everything that nobody handles, with one line of the reason: after a bug
- * nothing may be promised any more. Call it first. `saveTrace` returns the file that the line names.
+ * Logs any unhandled error and exits: after a bug, the node must not acknowledge anything more.
+ * Call it first. `saveTrace` returns the path of the trace file, which is included in the log line.
  */
 export function endOnUnhandled(log: Logger, saveTrace: () => string | null = () => null): void {
   const end = (error: unknown): void => {
@@ -31,9 +31,9 @@ export function endOnUnhandled(log: Logger, saveTrace: () => string | null = () 
 }
 
 /**
- * Ends the process after a failed write or sync: never retried, because the system may have
- * dropped what it could not write. By SIGABRT: on an orderly exit SQLite would copy what was
- * never synced from its write-ahead log into the database.
+ * Aborts the process after a failed write or sync. A retry is unsafe, because the kernel may have
+ * dropped the dirty pages. Uses SIGABRT because on a normal exit SQLite would checkpoint unsynced
+ * data from its write-ahead log into the database.
  */
 export function endOnDiskFailure(log: Logger, error: Error): void {
   const facts = error instanceof StorageError ? { code: error.code, subject: error.subject } : {};
@@ -41,12 +41,15 @@ export function endOnDiskFailure(log: Logger, error: Error): void {
   process.abort();
 }
 
-/** Signals that ask for an end: of an operator, a container, a keyboard, a power supply, a limit. */
+/**
+ * Signals that request a shutdown: from an operator, a container, the keyboard, a UPS or a CPU
+ * limit.
+ */
 const STOPPING = ["SIGTERM", "SIGINT", "SIGQUIT", "SIGPWR", "SIGXCPU"] as const;
 
 /**
- * Signals that mean no harm, as tools send them that move logs; but they would end the process, or
- * (SIGUSR1, in Node) open its debugger to everybody on this machine.
+ * Signals that log rotation tools send. By default they would terminate the process, or (SIGUSR1)
+ * open Node's debugger to every user of this machine.
  */
 const SURVIVED = ["SIGHUP", "SIGUSR1", "SIGUSR2"] as const;
 
@@ -54,9 +57,9 @@ const FIRST_PROCESS = 1;
 const STANDARD_STREAMS = [0, 1, 2] as const;
 
 /**
- * What signals do. Node gives every signal its default action back, also where `nohup` had one
- * ignored, and the first process of a container has no default actions: so each is answered, from the
- * start on.
+ * Handles signals. Node resets every signal to its default action, even one that `nohup` ignored,
+ * and PID 1 of a container has no default actions. So every signal is handled explicitly, from
+ * startup on.
  */
 export class SignalHandler {
   readonly #log: Logger;
@@ -64,10 +67,13 @@ export class SignalHandler {
   readonly #terminals: readonly number[] = STANDARD_STREAMS.filter((stream) => isatty(stream));
   #server: Pick<QuorateServer, "stop"> | null = null;
   #isStopping = false;
-  /** The signal that came to the first process of a container before there was something to stop. */
+  /** A signal that PID 1 of a container received before the server had started. */
   #awaited: NodeJS.Signals | null = null;
 
-  /** Listens from now on. `reopenLog`: its file may have been moved; says whether there is a new one. */
+  /**
+   * Installs the handlers. `reopenLog` reopens a log file that was moved, and returns whether it
+   * did.
+   */
   constructor(log: Logger, reopenLog: () => boolean) {
     this.#log = log;
     this.#reopenLog = reopenLog;
@@ -75,20 +81,23 @@ export class SignalHandler {
     for (const signal of SURVIVED) process.on(signal, () => this.#survive(signal));
   }
 
-  /** From now on there is something to stop in order. */
+  /** The server has started: from now on, signals stop it gracefully. */
   serves(server: Pick<QuorateServer, "stop">): void {
     this.#server = server;
     if (this.#awaited !== null) this.#stop(this.#awaited);
   }
 
-  /** In order and with exit code 0; a second signal ends the process at once, safe as any crash. */
+  /**
+   * Stops gracefully with exit code 0. A second signal kills the process, which is as safe as any
+   * crash.
+   */
   #stop(signal: NodeJS.Signals): void {
     const server = this.#server;
     if (server === null) {
       this.#stopStarting(signal);
       return;
     }
-    this.#log.info({ signal }, `${this.#isStopping ? "ends at once" : "stops"}: ${signal}`);
+    this.#log.info({ signal }, `${this.#isStopping ? "exiting immediately" : "stopping"}: ${signal}`);
     if (this.#isStopping) endBy("SIGKILL");
     if (this.#isStopping) return;
     this.#isStopping = true;
@@ -98,22 +107,22 @@ export class SignalHandler {
         process.exit(EXIT.stopped);
       },
       (error: unknown) => {
-        this.#log.fatal({ err: error, exitCode: EXIT.bug }, "could not stop in order");
+        this.#log.fatal({ err: error, exitCode: EXIT.bug }, "could not stop gracefully");
         process.exit(EXIT.bug);
       },
     );
   }
 
-  /** The default action, which the first process of a container has not: that stops when it has started. */
+  /** Takes the default action. PID 1 of a container has none, so it stops once it has started. */
   #stopStarting(signal: NodeJS.Signals): void {
     const mustWait = process.pid === FIRST_PROCESS && this.#awaited === null;
     this.#awaited = signal;
-    this.#log.info({ signal }, `${mustWait ? "stops once it has started" : "ends"}: ${signal}`);
+    this.#log.info({ signal }, `${mustWait ? "stopping after startup" : "exiting"}: ${signal}`);
     if (!mustWait) endBy(signal);
   }
 
   #survive(signal: (typeof SURVIVED)[number]): void {
-    // A terminal that has closed is none any more.
+    // A closed terminal is no longer a TTY.
     if (signal === "SIGHUP" && this.#terminals.some((stream) => !isatty(stream))) {
       this.#stop(signal);
       return;
@@ -121,15 +130,17 @@ export class SignalHandler {
     const isNew = this.#reopenLog();
     this.#log.info(
       { signal },
-      `goes on after ${signal}${isNew ? ", its log file opened anew" : ""}`,
+      `received ${signal}: ${isNew ? "reopened the log file" : "still running"}`,
     );
   }
 }
 
-/** Without any cleaning up: SQLite's would change a directory that nobody has judged yet. */
+/**
+ * Exits without cleanup: SQLite's cleanup would modify a directory that has not been validated yet.
+ */
 function endBy(signal: NodeJS.Signals): void {
   if (signal !== "SIGKILL") process.removeAllListeners(signal);
   process.kill(process.pid, signal);
-  // The first process of a container is not ended by its own signals.
+  // PID 1 of a container is not terminated by its own signals.
   if (process.pid === FIRST_PROCESS) process.abort();
 }

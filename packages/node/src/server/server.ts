@@ -31,37 +31,37 @@ import { StartingState } from "./starting-state.ts";
 import { systemClock } from "./system-clock.ts";
 import { systemRandom } from "./system-random.ts";
 
-/** What a server may be given instead of the machine's own. */
+/** Optional hooks, and replacements for the system's clock and random source. */
 export interface ServerDependencies {
-  /** A state machine that all members run beside the key-value store. Default: none. */
+  /** A state machine that all members run alongside the key-value store. Default: none. */
   readonly application?: Application;
-  /** Is asked about every request and stream of a client. Default: all are allowed. */
+  /** Authorizes every client request and stream. Default: all are allowed. */
   readonly policy?: Policy;
   /** Default: no log. */
   readonly log?: Logger;
   readonly clock?: Clock;
   readonly random?: Random;
   /**
-   * Called once when the disk failed: nothing more is acknowledged. End the process with
-   * `process.abort()`. Default: that.
+   * Called once if the disk fails. Nothing more is acknowledged, and the handler must terminate the
+   * process with `process.abort()`, as the default does.
    */
   readonly onFailure?: (error: Error) => void;
   /**
-   * Called once when the server has stopped serving because of an exception, or by
-   * {@link QuorateServer.halt}. Default: exceptions are uncaught, and must end the process.
+   * Called once when the server has stopped serving because of an exception or
+   * {@link QuorateServer.halt}. Default: exceptions are uncaught, and must terminate the process.
    */
   readonly onHalted?: (error: Error) => void;
-  /** Called when a peer refuses a connection of this server. */
+  /** Called when a peer refuses a connection from this server. */
   readonly onRefused?: (refused: PeerRefusal) => void;
 }
 
 /**
- * Starts one server: opens its data directory, listens, calls its peers and takes part in the
- * cluster. On return it answers; it may not know a leader yet.
+ * Starts one server: opens its data directory, listens, connects to its peers and takes part in the
+ * cluster. On return it accepts requests, but may not know a leader yet.
  *
- * @throws ConfigError when a field of `config` is missing, or of another kind.
- * @throws StorageError when the data directory is not usable, or another cluster's or node's.
- * @throws ListenError when the address is taken.
+ * @throws ConfigError if a field of `config` is missing or has the wrong type.
+ * @throws StorageError if the data directory is unusable, or belongs to another cluster or node.
+ * @throws ListenError if the address is in use.
  */
 export async function startServer(
   config: NodeConfig,
@@ -77,7 +77,7 @@ export async function startServer(
   try {
     const storage = await openDirectory(config, onFailure, {
       onLogRead: (bytes) => progress.reached("log", bytes),
-      onSnapshotRead: (piece) => progress.reached("snapshot", state.write(piece)),
+      onSnapshotRead: (chunk) => progress.reached("snapshot", state.write(chunk)),
       onSnapshotAgain: () => state.restart(),
     });
     isOpen = true;
@@ -102,7 +102,7 @@ async function serve(
 ): Promise<QuorateServer> {
   const { warning } = storage;
   if (warning !== null) {
-    const text = `${config.dataDirectory} was damaged: ${warning}; the others make it good. Check the disk`;
+    const text = `${config.dataDirectory} was damaged: ${warning}; the node will repair it from its peers. Check the disk`;
     (dependencies.log ?? silentLogger()).warn({ code: "damaged" }, text);
   }
   try {
@@ -116,7 +116,7 @@ async function serve(
   }
 }
 
-/** One running server. Made by {@link startServer}. */
+/** A running server, created by {@link startServer}. */
 export class QuorateServer {
   readonly #config: NodeConfig;
   readonly #storage: SqliteStorage;
@@ -132,7 +132,7 @@ export class QuorateServer {
   #port: ListenByName | null = null;
   #stopped: Promise<void> | null = null;
 
-  /** By {@link startServer} only. */
+  /** Only {@link startServer} calls this. */
   constructor(
     config: NodeConfig,
     storage: SqliteStorage,
@@ -182,19 +182,19 @@ export class QuorateServer {
     });
   }
 
-  /** New with each start. */
+  /** A random id that is new with each start. */
   get bootId(): string {
     return this.#bootId;
   }
 
-  /** Where it listens, as `host:port`. */
+  /** The listening address, as `host:port`. */
   get listenAddress(): string {
     const { listener } = this.#node;
     assert(listener !== null, "the server is not open");
     return formatAddress(listener);
   }
 
-  /** Why the server has halted; null: it has not. */
+  /** The error that halted the server, or null. */
   get failure(): Error | null {
     return this.#failure;
   }
@@ -204,10 +204,10 @@ export class QuorateServer {
     return this.#node.store.stateHash();
   }
 
-  /** By {@link startServer} only: listens, then takes part. */
+  /** Listens, then starts the node. Only {@link startServer} calls this. */
   async open(): Promise<void> {
     const address = parseAddress(this.#config.listenAddress);
-    assert(address !== null, `${this.#config.listenAddress} went through the checks`);
+    assert(address !== null, `${this.#config.listenAddress} passed validation but is not an address`);
     const { nodeId, advertiseAddress, initialCluster } = this.#config;
     this.#port = new ListenByName({
       address,
@@ -224,41 +224,47 @@ export class QuorateServer {
     this.#node.begin();
   }
 
-  /** The newest of what its core was told and did, as lines of a recording, and whose data it runs on. */
+  /**
+   * The core's most recent inputs and outputs as lines of a recording, and the data directory's
+   * incarnation.
+   */
   trace(): { readonly incarnation: string; readonly lines: Uint8Array } {
     return { incarnation: this.#storage.identity.incarnation, lines: this.#trace.whole() };
   }
 
-  /** Everything that this server reports about itself. */
+  /** The server's current status. */
   status(): NodeStatus {
     return this.#node.status();
   }
 
   /**
-   * Resolves once this server's own state has every change that was acknowledged before the call, by any
-   * member: what is read of it then is linearizable (Diss. §6.4).
+   * Resolves once this server has applied every change that any member acknowledged before the
+   * call. Reads of its local state are then linearizable (Diss. §6.4).
    *
-   * @throws Error when there is no leader after `leaderWaitMs`, or when the server stops.
+   * @throws Error if there is no leader after `leaderWaitMs`, or if the server stops.
    */
   async caughtUp(leaderWaitMs = 0): Promise<void> {
     const deadlineMs = this.#clock.nowMs() + leaderWaitMs;
     for (;;) {
       const outcome = await new Promise<ReadOutcome>((done) => this.#node.driver.readIndex(done));
-      // Also after `ready`: a later entry of the same turn may have failed halfway.
+      // Checked even after `ready`: a later entry in the same turn may have failed halfway.
       if (this.#failure !== null) throw this.#failure;
       if (outcome.kind === "ready") return;
       if (outcome.code === "stopping" || this.#clock.nowMs() >= deadlineMs) {
-        throw new Error(`the state cannot be confirmed: ${outcome.code}`);
+        throw new Error(`cannot confirm that this node has caught up: ${outcome.code}`);
       }
       await delay(this.#config.heartbeatIntervalMs);
     }
   }
 
-  /** Stops serving at once, without a handover. {@link QuorateServer.stop} waits for the rest. */
+  /**
+   * Stops serving immediately, without transferring leadership. {@link QuorateServer.stop} waits
+   * for the cleanup.
+   */
   halt(error: Error): void {
     if (this.#failure !== null) return;
     this.#failure = error;
-    this.#log.fatal({ err: error }, `stops serving: ${error.message}`);
+    this.#log.fatal({ err: error }, `stopped serving: ${error.message}`);
     this.#node.halt();
     this.#halted.resolve();
     void this.stop();
@@ -266,9 +272,9 @@ export class QuorateServer {
   }
 
   /**
-   * Stops in order: refuses writes, transfers and changes of members, hands leadership to a peer
-   * where it leads (within a few election timeouts, or not), answers what waits, makes what is
-   * pending durable, and releases port and directory. A crash instead of it loses nothing that was
+   * Stops gracefully. Rejects new writes, transfers and membership changes, tries for a few
+   * election timeouts to transfer leadership, replies to pending requests, makes pending writes
+   * durable, and releases the port and the directory. Even a crash loses nothing that was
    * acknowledged.
    */
   stop(): Promise<void> {
@@ -282,7 +288,7 @@ export class QuorateServer {
     telemetry.emit({
       kind: "stopping",
       severity: "info",
-      text: "began to stop",
+      text: "began shutting down",
       details: { term: currentTerm, role },
     });
     router.beginStop();

@@ -5,12 +5,12 @@ import type { Clock } from "../ports/clock.ts";
 import type { StateRestorer } from "../ports/state-machine.ts";
 import { unusableSnapshot } from "./unusable-snapshot.ts";
 
-/** A start that takes longer says how far it is, this often. */
-const TOLD_EVERY_MS = 1000;
+/** Interval between progress messages during a slow start. */
+const LOG_INTERVAL_MS = 1000;
 
 /**
- * Takes the snapshot of a directory into the store while the directory is read: the log comes from
- * another thread, and a million keys take longer than it does.
+ * Restores the store from the snapshot while another thread reads the log. Loading a million keys
+ * takes longer than reading the log, so the two overlap.
  */
 export class StartingState {
   readonly #store: KvStateMachine;
@@ -18,38 +18,38 @@ export class StartingState {
   readonly #log: Logger;
   #restorer: StateRestorer | null = null;
   #bytes = 0;
-  #toldMs: number;
+  #loggedMs: number;
 
   constructor(store: KvStateMachine, clock: Clock, log: Logger) {
     this.#store = store;
     this.#clock = clock;
     this.#log = log;
-    this.#toldMs = clock.nowMs();
+    this.#loggedMs = clock.nowMs();
   }
 
-  /** Takes in the next piece. Returns how many bytes that makes. */
-  write(piece: Uint8Array): number {
+  /** Loads the next chunk. Returns the total bytes loaded so far. */
+  write(chunk: Uint8Array): number {
     this.#restorer ??= this.#store.restore();
-    this.#restorer.write(piece);
-    this.#bytes += piece.length;
+    this.#restorer.write(chunk);
+    this.#bytes += chunk.length;
     const nowMs = this.#clock.nowMs();
-    if (nowMs - this.#toldMs >= TOLD_EVERY_MS) {
-      this.#toldMs = nowMs;
-      this.#log.info({ bytes: this.#bytes }, "takes in its snapshot");
+    if (nowMs - this.#loggedMs >= LOG_INTERVAL_MS) {
+      this.#loggedMs = nowMs;
+      this.#log.info({ bytes: this.#bytes }, "loading the snapshot");
     }
     return this.#bytes;
   }
 
-  /** The pieces so far were of another snapshot. */
+  /** Discards the chunks so far, which belonged to another snapshot. */
   restart(): void {
     this.#restorer = null;
     this.#bytes = 0;
   }
 
   /**
-   * The directory is sound: its snapshot, if any, is the state from now on.
+   * Call once the directory has been validated. Its snapshot, if any, becomes the store's state.
    *
-   * @throws StorageError where it is none of this store's; `directory` is for the message.
+   * @throws StorageError if the store cannot use the snapshot. The message names `directory`.
    */
   finish(directory: string): void {
     try {

@@ -1,57 +1,57 @@
 import type { Clock, Timer } from "../ports/clock.ts";
 
 /**
- * After so many ms without a reading, the clock checks whether the machine was suspended. The system stops
- * every process before it stops the monotonic clock, and wakes them only after its devices, which takes far
- * longer than this: so the first reading after a suspension always checks.
+ * After this long without a reading, the clock checks whether the machine was suspended. The kernel
+ * freezes processes before it stops the monotonic clock, and thaws them only after its devices,
+ * which takes far longer than this. So the first reading after a suspension always checks.
  */
 const PAUSE_MS = 1;
-/** A clock that is read without a pause checks this often all the same. */
-const LOOK_INTERVAL_MS = 10;
-/** What /proc/uptime counts in, in ms: what is found may be wrong by as much, either way. */
+/** Interval between checks when the clock is read continuously. */
+const CHECK_INTERVAL_MS = 10;
+/** Resolution of /proc/uptime. A measurement may be off by this much in either direction. */
 const UPTIME_STEP_MS = 10;
-/** At the start, the least disturbed of so many readings counts. */
-const FIRST_LOOKS = 5;
+/** Samples taken at startup. The fastest one is used. */
+const INITIAL_SAMPLES = 5;
 
-/** Milliseconds since the machine was started, suspended or not; null: it cannot be read. */
+/** Milliseconds since boot, including time suspended, or null if it cannot be read. */
 export type ReadUptime = () => number | null;
 
 /**
- * A clock on which the time counts that the machine was suspended. The monotonic clock of Linux
- * stands still meanwhile: a lease, or what a leader said before, would be taken for fresh after it.
- * No wall clock is asked.
+ * A monotonic clock that includes the time that the machine was suspended. Linux's monotonic clock
+ * stops during a suspension, so a lease or an old heartbeat would look fresh afterwards. The wall
+ * clock is not used.
  */
 export class SuspendAwareClock implements Clock {
   readonly #awake: Clock;
   readonly #readUptime: ReadUptime;
-  /** The uptime less the time awake, when this was made. */
+  /** Uptime minus time awake, at construction. */
   readonly #aheadMs: number;
   #suspendedMs = 0;
-  #lookedMs: number;
+  #checkedMs: number;
   #readMs: number;
 
-  /** `awake` stands still while the machine is suspended; its timers and turns are used as they are. */
+  /** `awake` stops while the machine is suspended. Its timers and `soon` are used unchanged. */
   constructor(awake: Clock, readUptime: ReadUptime) {
     this.#awake = awake;
     this.#readUptime = readUptime;
     this.#aheadMs = this.#measure();
-    this.#lookedMs = awake.nowMs();
-    this.#readMs = this.#lookedMs;
+    this.#checkedMs = awake.nowMs();
+    this.#readMs = this.#checkedMs;
   }
 
   nowMs(): number {
     const awakeMs = this.#awake.nowMs();
     const isDue =
-      awakeMs - this.#readMs >= PAUSE_MS || awakeMs - this.#lookedMs >= LOOK_INTERVAL_MS;
+      awakeMs - this.#readMs >= PAUSE_MS || awakeMs - this.#checkedMs >= CHECK_INTERVAL_MS;
     this.#readMs = awakeMs;
     if (!isDue) return awakeMs + this.#suspendedMs;
-    this.#lookedMs = awakeMs;
+    this.#checkedMs = awakeMs;
     const uptimeMs = this.#readUptime();
-    // After the uptime: a process that is stopped between the two was not suspended.
+    // Read after the uptime, so that a process paused between the two does not count as suspended.
     const nowMs = this.#awake.nowMs();
     const suspendedMs = uptimeMs === null ? 0 : uptimeMs - nowMs - this.#aheadMs;
     if (suspendedMs > this.#suspendedMs + 2 * UPTIME_STEP_MS) {
-      // Rather too long than too short: nothing may be taken for fresher than it is.
+      // Round up: nothing may appear fresher than it is.
       this.#suspendedMs = suspendedMs + UPTIME_STEP_MS;
     }
     return nowMs + this.#suspendedMs;
@@ -67,7 +67,7 @@ export class SuspendAwareClock implements Clock {
 
   #measure(): number {
     let best = { tookMs: Number.POSITIVE_INFINITY, aheadMs: 0 };
-    for (let look = 0; look < FIRST_LOOKS; look += 1) {
+    for (let sample = 0; sample < INITIAL_SAMPLES; sample += 1) {
       const beforeMs = this.#awake.nowMs();
       const uptimeMs = this.#readUptime();
       const afterMs = this.#awake.nowMs();

@@ -8,7 +8,8 @@ const awakeClock: Clock = {
   nowMs: () => performance.now(),
 
   after(delayMs: number, fn: () => void): Timer {
-    // Node.js drops the fraction: whoever waits for a moment would be woken before it, and once more.
+    // Node.js truncates the delay, so a caller waiting for a deadline would wake early and wait
+    // again.
     const timeout = setTimeout(fn, Math.max(0, Math.ceil(delayMs)));
     return { cancel: () => clearTimeout(timeout) };
   },
@@ -20,12 +21,12 @@ const awakeClock: Clock = {
   },
 };
 
-/** Seconds since boot with two decimals, then those that the processors were idle. */
+/** Holds the seconds since boot with two decimals, followed by the idle time. */
 const UPTIME_FILE = "/proc/uptime";
 
 /**
- * Reads CLOCK_BOOTTIME in 2 to 3 µs by a descriptor that stays open, which also works when no other
- * is free. Null: the system shows it to nobody, and suspensions go unnoticed.
+ * Reads CLOCK_BOOTTIME in 2 to 3 µs. The descriptor stays open, so this works even when none are
+ * free. If the file is unreadable, the reader returns null and suspensions go unnoticed.
  */
 function openUptime(): ReadUptime {
   let descriptor: number;
@@ -48,8 +49,9 @@ function openUptime(): ReadUptime {
 }
 
 /**
- * The machine's monotonic clock, which goes on while it is suspended, and the process's event loop.
- * Node's own does so by itself on macOS (mach_continuous_time) and Windows, but not on Linux.
+ * The process's event loop, and a monotonic clock that keeps running while the machine is
+ * suspended. Node's own clock does that on macOS (mach_continuous_time) and Windows, but not on
+ * Linux.
  */
 export const systemClock: Clock =
   process.platform === "linux" ? new SuspendAwareClock(awakeClock, openUptime()) : awakeClock;

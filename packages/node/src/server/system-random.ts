@@ -1,7 +1,7 @@
 import { randomInt } from "node:crypto";
 import type { Random } from "../ports/random.ts";
 
-/** The machine's dice. */
+/** The system's cryptographic random source. */
 export const systemRandom: Random = {
   below: (exclusiveMax) => randomInt(0, Math.min(exclusiveMax, RANDOM_INT_MAX)),
 };

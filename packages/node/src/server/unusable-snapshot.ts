@@ -2,7 +2,7 @@ import { join } from "node:path";
 import type { KvSnapshotError } from "../kv/snapshot/snapshot-error.ts";
 import { damaged, SNAPSHOTS_FOLDER, StorageError } from "../storage/index.ts";
 
-/** A snapshot that is whole on the disk, and that the state machine does not take. */
+/** The error for a snapshot that is intact on disk, but that the state machine rejects. */
 export function unusableSnapshot(directory: string, cause: KvSnapshotError): StorageError {
   if (cause.code === "application") {
     return new StorageError(
@@ -22,10 +22,10 @@ export function unusableSnapshot(directory: string, cause: KvSnapshotError): Sto
     {
       code: "otherFormat",
       subject: directory,
-      verb: `holds a snapshot that another version wrote: ${cause.message}`,
+      verb: `holds a snapshot written by another version: ${cause.message}`,
       remedy:
-        "Nothing was changed. Start the node with that version, or put a new node with a new name " +
-        "in this one's place",
+        "Nothing was changed. Start the node with that version, or replace it with a new node " +
+        "that has a new name",
     },
     { cause },
   );

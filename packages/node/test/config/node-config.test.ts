@@ -86,8 +86,8 @@ test("NodeConfig: reports every fault at once, each with a remedy", () => {
   ]);
   for (const fault of error.faults) assert.notEqual(fault.remedy, "", fault.key);
   const text = formatConfigError(error);
-  assert.match(text, /^error: 9 faults in the configuration\n/u);
-  assert.match(text, /n1 is named twice/u);
+  assert.match(text, /^error: 9 problems in the configuration\n/u);
+  assert.match(text, /n1 is listed twice/u);
 });
 
 test("NodeConfig: an election timeout below three heartbeats is refused (Raft §5.6)", () => {
@@ -103,7 +103,7 @@ test("NodeConfig: an election timeout below three heartbeats is refused (Raft §
 
 test("NodeConfig: intervals are whole numbers of ticks", () => {
   const error = faultsOf(() => parseNodeConfig({ ...VALID, "tick-ms": "20" }, {}));
-  assert.match(error.faults[0]?.problem ?? "", /50 ms is not a whole number of ticks of 20 ms/u);
+  assert.match(error.faults[0]?.problem ?? "", /50 ms is not a multiple of tick-ms \(20 ms\)/u);
 });
 
 test("NodeConfig: the initial cluster names this node", () => {
@@ -193,7 +193,7 @@ test("NodeConfig: a file is read as editors save it", (t) => {
   for (const [content, why] of [
     [Buffer.from('{"name": "n\xfc"}', "latin1"), /is not UTF-8/u],
     ['{"name": "n1",,}', /cannot be read: .*JSON/u],
-    ['{"problem": "x"}', /not a setting/u],
+    ['{"problem": "x"}', /not a known setting/u],
   ] as const) {
     writeFileSync(path, content);
     assert.match(faultsOf(() => readCommandLine(["--config", path])).message, why);
@@ -243,6 +243,6 @@ test("NodeConfig: a program's own is checked in every field before a folder is t
   );
   await assert.rejects(startServer({ ...config, dataDirectory: "" }), ConfigError);
   for (const settings of [null, "n1", 5n]) {
-    assert.match(faultsOf(() => parseNodeConfig(settings as never)).message, /is no object/u);
+    assert.match(faultsOf(() => parseNodeConfig(settings as never)).message, /is not an object/u);
   }
 });

@@ -40,7 +40,7 @@ test("startNode: an application object that is used again applies no command twi
   const counter = new Counter();
   const first = await members.start("a", { counter });
   await send(first, 3);
-  await assert.rejects(members.start("a", { counter }), /belongs to a running node/u);
+  await assert.rejects(members.start("a", { counter }), /is in use by a running node/u);
   await first.stop();
   await assertCounts([await members.start("a", { counter })], 3);
 });

@@ -81,7 +81,7 @@ test("own name: a start waits while it does not resolve, or resolves to another 
   const opened = scene.port.open();
   await scene.logged(/cannot listen at own.test:0 yet: the name does not resolve/u);
   scene.record = [FOREIGN];
-  await scene.logged(/resolves to 203.0.113.254, which is no address of this machine/u);
+  await scene.logged(/resolves to 203.0.113.254, which is not an address of this machine/u);
   scene.record = [FOREIGN, "127.0.0.1"];
   await scene.until(() => scene.listener !== null);
   await opened;
@@ -108,7 +108,7 @@ test(
     await scene.run(20_000);
     assert.equal(scene.lines.length, 1, "members on this machine open no other interface");
     scene.peerAddresses = [`${OWN ?? ""}:7002`];
-    await scene.logged(/also listening at .*: it leads to the other members/u);
+    await scene.logged(/also listening at .*: the other members are reached through it/u);
     await scene.requireReachable(OWN ?? "");
     await scene.requireReachable("127.0.0.1");
   },

@@ -30,7 +30,7 @@ test("signals: whatever ends it is named in its log", async (t) => {
     await daemon.ready();
     assert.equal(await daemon.end(signal), 0, signal);
     assert.ok(
-      daemon.log.some(({ msg }) => msg === `stops: ${signal}`),
+      daemon.log.some(({ msg }) => msg === `stopping: ${signal}`),
       signal,
     );
   }
