@@ -9,7 +9,7 @@ const BYTE_ORDER_MARKS = [
 const MARK_MAX_BYTES = 3;
 const LINE_END = /\r\n?|\n/u;
 
-/** Bytes that are no text in the encoding that they seem to have. */
+/** The bytes are not valid text in the detected encoding. */
 export class EncodingError extends QuorateError {
   override readonly name = "EncodingError";
   override readonly code = "notText";
@@ -21,8 +21,8 @@ function encodingOf(bytes: Uint8Array): string {
 }
 
 /**
- * The text of a file that a person saved: UTF-8, or what its byte-order mark says, which is left
- * out. Null: it is neither, and nobody can tell what its bytes mean.
+ * Decodes a text file as UTF-8, or according to its byte-order mark, which is stripped. Returns
+ * null if the bytes are not valid in that encoding.
  */
 export function decodeFile(bytes: Uint8Array): string | null {
   try {
@@ -34,10 +34,11 @@ export function decodeFile(bytes: Uint8Array): string | null {
 }
 
 /**
- * The lines of such a file as it is read, without their ends: LF, CR LF or CR. JSON may hold every
- * other sign that separates lines.
+ * Streams the lines of such a file, without their terminators: LF, CR LF or CR. Other Unicode line
+ * separators are kept, because JSON strings may contain them.
  *
- * @param lineMax characters that a line has at most. What has no line ends would fill the memory.
+ * @param lineMax Maximum characters per line. Without it, input with no newlines could exhaust
+ *   memory.
  * @throws EncodingError that names the line.
  */
 export async function* decodeLines(
@@ -50,10 +51,10 @@ export async function* decodeLines(
   for await (const chunk of chunks) {
     let text = decoder.decode(typeof chunk === "string" ? Buffer.from(chunk) : chunk);
     if (text === "") continue;
-    // The second half of an end that was cut in two.
+    // The second half of a CR LF that was split across chunks.
     if (endsInReturn && text.startsWith("\n")) text = text.slice(1);
     endsInReturn = text.endsWith("\r");
-    // Joined only where a line ends: one of many chunks would be copied for each of them.
+    // Split only when a line ends, or a line that spans many chunks would be copied once per chunk.
     if (!/[\r\n]/u.test(text)) {
       rest += text;
       if (rest.length > lineMax) throw decoder.tooLong(lineMax);
@@ -67,9 +68,9 @@ export async function* decodeLines(
   if (rest !== "") yield rest;
 }
 
-/** Decodes a file piece by piece, and counts its lines. */
+/** Decodes a file chunk by chunk, and counts its lines. */
 class ChunkDecoder {
-  /** The first bytes, until there are enough of them to tell the encoding. */
+  /** The first bytes, buffered until there are enough to detect the encoding. */
   #begun: Uint8Array | null = new Uint8Array(0);
   #decoder: TextDecoder = new TextDecoder();
   #line = 1;

@@ -1,4 +1,4 @@
-/** How text that people type and save is read, and how text of others is shown. Pure. */
+/** Pure functions that parse text from users and files, and escape untrusted text for display. */
 export { bytesOfText, isLossyText, LOST_CHARACTER, textOfBytes } from "./byte-text.ts";
 export { decodeFile, decodeLines, EncodingError } from "./decode-file.ts";
 export type { ByteNotation } from "./format-bytes.ts";

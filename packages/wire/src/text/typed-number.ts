@@ -1,13 +1,13 @@
 const WHOLE_NUMBER = /^\+?\d+(?:_\d+)*$/u;
 
-/** `text` as one types it on an English keyboard: no full-width signs, no blanks or CR around it. */
+/** Normalizes full-width characters (NFKC), and trims surrounding whitespace, including CR. */
 export function plainSpelling(text: string): string {
   return text.normalize("NFKC").trim();
 }
 
 /**
- * A whole number from 0 to 2^53 - 1 as people type it: `1000`, `+1000`, `1_000`, `１０００`. Null: it is
- * none, or more. What may mean two numbers, as `1,000` and `1.000` do, is none.
+ * Parses a whole number from 0 to 2^53 - 1 as people type it: `1000`, `+1000`, `1_000`, `１０００`.
+ * Returns null for anything else, including the ambiguous `1,000` and `1.000`.
  */
 export function parseWholeNumber(text: string): number | null {
   const plain = plainSpelling(text);

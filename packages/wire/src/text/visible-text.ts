@@ -1,22 +1,22 @@
-/** Controls of a terminal, and signs that turn or hide the text around them. */
+/** Terminal control characters, and characters that are invisible or change the text direction. */
 const HIDDEN = /[\p{Cc}\p{Surrogate}\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u2069\ufeff]/gu;
 
 const SHORT: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r", "\t": "\\t" };
 
 /**
- * Text of others on one line of a terminal, a log or a message: what would move the cursor, colour,
- * ring or turn the text around stands there as `\x1b`, `\n`, `\u202e`. So does a byte that is no
- * text, in text of `textOfBytes`: `\xfc`.
+ * Escapes untrusted text for one line of a terminal, log or message. Control and bidirectional
+ * characters become `\x1b`, `\n` or `\u202e`. A non-UTF-8 byte from `textOfBytes` becomes `\xfc`.
  */
 export function visibleText(text: string): string {
-  return text.replace(HIDDEN, (sign) => SHORT[sign] ?? escapeOf(sign.charCodeAt(0)));
+  return text.replace(HIDDEN, (character) => SHORT[character] ?? escapeOf(character.charCodeAt(0)));
 }
 
-/** The same of text that may have several lines, and tabs. */
+/** Like {@link visibleText}, but keeps newlines and tabs. */
 export function visibleLines(text: string): string {
-  return text.replace(HIDDEN, (sign, at: number) => {
-    const isLayout = sign === "\n" || sign === "\t" || (sign === "\r" && text[at + 1] === "\n");
-    return isLayout ? sign : (SHORT[sign] ?? escapeOf(sign.charCodeAt(0)));
+  return text.replace(HIDDEN, (character, at: number) => {
+    const isLayout =
+      character === "\n" || character === "\t" || (character === "\r" && text[at + 1] === "\n");
+    return isLayout ? character : (SHORT[character] ?? escapeOf(character.charCodeAt(0)));
   });
 }
 

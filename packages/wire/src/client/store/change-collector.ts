@@ -3,23 +3,23 @@ import type { WatchEvent } from "../../protocol/store.ts";
 import { storedRecord } from "./stored-record.ts";
 import type { KeyEvent, WatchChange } from "./watch-options.ts";
 
-/** What an event takes in memory beside its bytes, roughly. */
+/** Approximate memory overhead of an event, in addition to its keys and values. */
 const EVENT_BYTES = 400;
 
-/** Makes one value of all events of a revision, which may come in several messages. */
+/** Groups the events of each revision into one change. They may arrive in several messages. */
 export class ChangeCollector {
-  /** The first revision that was not handed over as a whole; 0: none was told yet. */
+  /** The first revision that has not been delivered completely, or 0 if it is not known yet. */
   nextRevision: number;
-  readonly #hand: (change: WatchChange, bytes: number) => void;
+  readonly #deliver: (change: WatchChange, bytes: number) => void;
   #events: KeyEvent[] = [];
   #bytes = 0;
 
-  constructor(startRevision: number, hand: (change: WatchChange, bytes: number) => void) {
+  constructor(startRevision: number, deliver: (change: WatchChange, bytes: number) => void) {
     this.nextRevision = startRevision;
-    this.#hand = hand;
+    this.#deliver = deliver;
   }
 
-  /** Of the events that still wait for others of their revision. */
+  /** Size of the buffered events of an incomplete revision. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -31,7 +31,7 @@ export class ChangeCollector {
     this.nextRevision = Math.max(this.nextRevision, revision + 1);
   }
 
-  /** What is left of a revision will be told again from its beginning. */
+  /** Discards an incomplete revision. The next stream sends it again from its start. */
   drop(): void {
     this.#events = [];
     this.#bytes = 0;
@@ -54,6 +54,6 @@ export class ChangeCollector {
     const bytes = this.#bytes;
     this.drop();
     this.nextRevision += 1;
-    this.#hand(change, bytes);
+    this.#deliver(change, bytes);
   }
 }

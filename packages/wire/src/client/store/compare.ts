@@ -5,17 +5,17 @@ import { wholeNumber } from "../options-argument.ts";
 import { type Keys, keysArgument } from "./keys.ts";
 import { leaseArgument, type LeaseReference } from "./lease-argument.ts";
 
-/** What a key is compared by, and with what. */
+/** The properties of a key that can be compared, and the type of each operand. */
 export interface CompareOperands {
-  /** How often it was put since it was created; 0: there is no such key. */
+  /** Number of puts since the key was created, or 0 if it does not exist. */
   readonly version: number;
-  /** The revision that created it; 0: there is no such key. */
+  /** The revision that created the key, or 0 if it does not exist. */
   readonly create: number;
-  /** The revision that changed it last; 0: there is no such key. */
+  /** The revision that last modified the key, or 0 if it does not exist. */
   readonly mod: number;
-  /** Never holds for a key that does not exist. */
+  /** Always false for a key that does not exist. */
   readonly value: ByteSource;
-  /** Null: it has none. */
+  /** Null means no lease. */
   readonly lease: LeaseReference | null;
 }
 
@@ -29,10 +29,10 @@ const RESULTS: Readonly<Record<CompareOperator, CompareResult>> = {
 };
 
 /**
- * A condition of a transaction: `compare("config", "version", "=", 0)` holds where there is no such key.
- * Of several keys it has to hold for each.
+ * Builds a condition for a transaction. For example, `compare("config", "version", "=", 0)` is true
+ * if the key does not exist. For a range, the condition must hold for every key in it.
  *
- * @throws RequestError `invalid`, or `tooLarge`.
+ * @throws RequestError `invalid` or `tooLarge`.
  */
 export function compare<Target extends keyof CompareOperands>(
   keys: Keys,

@@ -13,13 +13,13 @@ import type { StoredRecord } from "./stored-record.ts";
 /** Leaves space for a slash and a lease id. */
 const NAME_MAX_BYTES: number = KEY_MAX_BYTES - 17;
 const PAGE_KEYS = 500;
-/** What a lease id can begin with. */
+/** Matches the longest prefix that could start a lease id. */
 const ID_START = /^[0-9a-f]{0,16}/u;
 
 /** The contenders at one revision. */
 export interface Queue {
   readonly revision: number;
-  /** The oldest first, without their values. */
+  /** Oldest first, without values. */
   readonly contenders: readonly StoredRecord[];
 }
 
@@ -30,11 +30,11 @@ export class Contenders {
   constructor(name: ByteSource) {
     this.#prefix = Buffer.concat([keyArgument(name), Buffer.from("/")]);
     if (this.#prefix.length - 1 <= NAME_MAX_BYTES) return;
-    const message = `the name of a lock or an election has at most ${NAME_MAX_BYTES} bytes, not ${this.#prefix.length - 1}`;
+    const message = `the lock or election name has ${this.#prefix.length - 1} bytes; the limit is ${NAME_MAX_BYTES} bytes`;
     throw new RequestError("tooLarge", "notApplied", { message });
   }
 
-  /** Holds every key that goes on with a hexadecimal digit. */
+  /** Covers every key whose suffix starts with a hexadecimal digit. */
   get range(): { readonly from: Uint8Array; readonly to: Uint8Array } {
     return { from: this.keyOf("0"), to: this.keyOf("g") };
   }

@@ -13,23 +13,37 @@ import type { StoredRecord } from "./stored-record.ts";
 import { takeTurn, type Turn, type TurnParts } from "./turn.ts";
 import type { Writes } from "./writes.ts";
 
-/** An election that this client has won. As with a lock, the `token` tells a former leader from its successor. */
+/**
+ * An election that this client has won. As with a lock, use `token` to fence off a former leader.
+ */
 export interface Leadership extends AsyncDisposable {
-  /** The key that stands for the leader. */
+  /** The leader's key. */
   readonly key: Uint8Array;
-  /** Grows with each leader: whatever it writes to can refuse what an earlier one still sends. */
+  /**
+   * A fencing token that increases with each leader, so that other systems can reject late writes
+   * from an earlier one.
+   */
   readonly token: number;
-  /** Aborts when the leadership is lost, or may be: stop then. Its reason is a RequestError `leaseNotFound`. */
+  /**
+   * Aborts when leadership is lost, or may have been. Stop acting as the leader then. The reason is
+   * a RequestError `leaseNotFound`.
+   */
   readonly signal: AbortSignal;
-  /** Changes the value that others see. `conditionFailed` where it does not lead any more. */
+  /**
+   * Updates the value that observers see. Rejects with `conditionFailed` if this client no longer
+   * leads.
+   */
   proclaim(value: ByteSource, options?: RequestOptions): Promise<void>;
-  /** Gives it to the next candidate. */
+  /** Gives up leadership, which passes to the next candidate. */
   resign(options?: RequestOptions): Promise<void>;
-  /** As `resign`, but never fails: without an answer the next one leads after its time. */
+  /**
+   * Like `resign`, but never rejects. If the request fails, leadership passes on when the lease
+   * expires.
+   */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** Fulfilled when this client leads. */
+/** Resolves when this client is the leader. */
 export async function campaign(
   parts: TurnParts,
   name: ByteSource,
@@ -38,6 +52,7 @@ export async function campaign(
 ): Promise<Leadership> {
   const passed = new PassedOptions(options, LOCK_OPTIONS);
   const turn = await takeTurn(parts, {
+    kind: "leadership",
     name: keyArgument(name),
     value: valueArgument(value),
     ttlMs: ttlOf(passed),
@@ -72,7 +87,7 @@ class HeldLeadership implements Leadership {
       options,
     );
     if (succeeded) return;
-    const message = "somebody else leads, or nobody";
+    const message = "this client is no longer the leader of the election";
     throw new RequestError("conditionFailed", "notApplied", { message });
   }
 
@@ -85,17 +100,17 @@ class HeldLeadership implements Leadership {
   }
 }
 
-/** The key of the leader, with the value that it proclaimed last; null: nobody leads. */
+/** The leader's key with its latest proclaimed value, or null if there is no leader. */
 export async function leaderOf(
   { reads }: Pick<TurnParts, "reads">,
   name: ByteSource,
   options: RequestOptions,
 ): Promise<StoredRecord | null> {
-  const { leader } = await lookAt(reads, new Contenders(name), options);
+  const { leader } = await readLeader(reads, new Contenders(name), options);
   return leader;
 }
 
-async function lookAt(
+async function readLeader(
   reads: TurnParts["reads"],
   queue: Contenders,
   options: RequestOptions,
@@ -104,7 +119,7 @@ async function lookAt(
     const { contenders, revision } = await queue.read(reads, options);
     const [first] = contenders;
     if (first === undefined) return { leader: null, revision };
-    // No candidate can get ahead of it, so it leads for as long as its key stands.
+    // No candidate can get ahead of the first, so it leads for as long as its key exists.
     const now = await reads.list(first.key, options);
     const [leader] = now.kvs;
     if (leader?.createRevision === first.createRevision && queue.has(leader)) {
@@ -113,7 +128,10 @@ async function lookAt(
   }
 }
 
-/** Who leads now, and then each new value and each new leader; silent while nobody does. */
+/**
+ * Yields the current leader, then each new value and each new leader. Yields nothing while there is
+ * no leader.
+ */
 export class ElectionObserver extends LoopStream<StoredRecord> {
   readonly #parts: TurnParts;
   readonly #queue: Contenders;
@@ -129,12 +147,12 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
     const queue = this.#queue;
     const { history } = calls.context.nodes;
     const limits = { timeoutMs: Infinity, signal };
-    let told = 0;
+    let yieldedRevision = 0;
     for (;;) {
-      const { leader, revision } = await lookAt(reads, queue, limits);
-      // Its successor may have put its value before it.
-      if (leader !== null && leader.modRevision !== told) {
-        told = leader.modRevision;
+      const { leader, revision } = await readLeader(reads, queue, limits);
+      // Not `>`: a successor may have put its value before the previous leader's last one.
+      if (leader !== null && leader.modRevision !== yieldedRevision) {
+        yieldedRevision = leader.modRevision;
         yield leader;
       }
       if (history.endedBy !== null) {
@@ -146,16 +164,16 @@ export class ElectionObserver extends LoopStream<StoredRecord> {
       });
       try {
         for await (const { events } of watch) {
-          // Without a leader a candidate has come, or the leader's key has ceased to be one.
+          // Either a first candidate has appeared, or the leader's key is no longer a contender.
           if (events.some(({ kv }) => queue.has(kv) === (leader === null))) break;
           if (leader === null) continue;
           for (const { kv } of events) {
-            told = kv.modRevision;
+            yieldedRevision = kv.modRevision;
             yield kv;
           }
         }
       } catch (error) {
-        // Then it reads again who leads.
+        // After a compaction, read the leader again.
         if (!isCompacted(error)) throw error;
       }
     }

@@ -5,7 +5,7 @@ import type { ClientCalls } from "../client-calls.ts";
 import { type ClientLease, leaseLost } from "./lease.ts";
 
 const CHECK_INTERVAL_MS = 1000;
-/** Bounds the load of a client with very many leases: they take turns. */
+/** Bounds the load from a client with very many leases, which are checked in rotation. */
 const CHECKS_MAX = 32;
 
 /**
@@ -31,7 +31,7 @@ export class HeldLeases {
     if (this.#timer === null) this.#checkLater();
   }
 
-  /** If this client holds the lease, its signal aborts. */
+  /** Aborts the lease's signal, if this client holds the lease. */
   end(id: LeaseId, why: string): void {
     this.#leases.get(id)?.end(leaseLost(`lease ${id} ${why}`));
   }
@@ -53,7 +53,7 @@ export class HeldLeases {
       due.push(lease);
     }
     for (const lease of due) {
-      // Reading the signal also ends a lease that ran out while the machine was suspended.
+      // Reading the signal also ends a lease that expired while the machine was suspended.
       if (lease.signal.aborted) continue;
       this.#leases.delete(lease.id);
       this.#leases.set(lease.id, lease);
@@ -65,7 +65,7 @@ export class HeldLeases {
 
   async #check({ id, signal }: ClientLease): Promise<void> {
     const request = callRequest("LeaseTimeToLive", {
-      verb: "check of a lease",
+      verb: "lease check",
       say: () => ({ leaseId: id, keys: false }),
       read: ({ ttlMs }) => ({ isOver: ttlMs === null }),
     });
@@ -75,7 +75,7 @@ export class HeldLeases {
         { timeoutMs: this.#calls.timeoutMs, signal },
         request,
       );
-      if (isOver) this.end(id, "was revoked, or has expired");
+      if (isOver) this.end(id, "was revoked or has expired");
     } catch {
       // Without a leader, the lease's own timer decides.
     } finally {

@@ -3,9 +3,9 @@ import { type ByteSource, keyArgument, prefixArgument } from "../byte-argument.t
 import { invalidArgument } from "../invalid-argument.ts";
 
 /**
- * Which keys, in the order of their bytes: one key; all that begin with a `prefix`; or those `from` one
- * key, which belongs to them, up `to` another one, which does not. Without `from` they begin with the
- * first key of the store, without `to` they end with its last. All keys: {@link ALL_KEYS}.
+ * A selection of keys, in byte order: one key, all keys with a `prefix`, or the range `from`
+ * (inclusive) `to` (exclusive). Without `from` the range starts at the store's first key, and
+ * without `to` it extends to the last. {@link ALL_KEYS} selects every key.
  */
 export type Keys =
   | ByteSource
@@ -16,15 +16,15 @@ export type Keys =
 /** Every key of the store. */
 export const ALL_KEYS: { readonly prefix: string } = Object.freeze({ prefix: "" });
 
-/** No key is smaller. As the end of a range: all that follow. */
+/** The smallest possible key. As the end of a range, it means "no upper bound". */
 const FIRST_KEY: Uint8Array = new Uint8Array([0]);
 const NO_END: Uint8Array = new Uint8Array(0);
-/** etcd's way to name a range without keys is an end that does not lie behind the beginning. */
-const NOTHING: KeyRange = { key: new Uint8Array([1]), rangeEnd: new Uint8Array([1]) };
+/** In etcd's convention, a range is empty if its end is not greater than its start. */
+const EMPTY_RANGE: KeyRange = { key: new Uint8Array([1]), rangeEnd: new Uint8Array([1]) };
 
 const EXPECTED = "a key, { prefix }, or { from, to }";
 
-/** @throws RequestError `invalid`, or `tooLarge`. */
+/** @throws RequestError `invalid` or `tooLarge`. */
 export function keysArgument(keys: unknown): KeyRange {
   if (!isSelection(keys)) return { key: keyArgument(keys), rangeEnd: NO_END };
   const { prefix, from, to } = keys;
@@ -33,16 +33,16 @@ export function keysArgument(keys: unknown): KeyRange {
     if (hasBounds) throw invalidArgument("keys", keys, `${EXPECTED}, not both`);
     return prefixRange(prefixArgument("prefix", prefix));
   }
-  // Nothing at all is more likely a mistake than a wish for every key.
+  // An empty object is more likely a mistake than a request for every key.
   if (!hasBounds) throw invalidArgument("keys", keys, EXPECTED);
   const first = prefixArgument("from", from ?? "");
   const key = first.byteLength === 0 ? FIRST_KEY : first;
   if ((to ?? null) === null) return { key, rangeEnd: FIRST_KEY };
   const rangeEnd = keyArgument(to);
-  return Buffer.compare(key, rangeEnd) < 0 ? { key, rangeEnd } : NOTHING;
+  return Buffer.compare(key, rangeEnd) < 0 ? { key, rangeEnd } : EMPTY_RANGE;
 }
 
-/** The keys that begin with these bytes. */
+/** The range of keys that start with `prefix`. */
 function prefixRange(prefix: Uint8Array): KeyRange {
   if (prefix.byteLength === 0) return { key: FIRST_KEY, rangeEnd: FIRST_KEY };
   let end = prefix.byteLength;
@@ -58,7 +58,7 @@ function isSelection(keys: unknown): keys is Readonly<Record<"prefix" | "from" |
   return "prefix" in keys || "from" in keys || "to" in keys || isPlain(keys);
 }
 
-/** A program that passes `{}` is told what is expected of an object. */
+/** Lets `{}` get the error message for selections, not the one for keys. */
 function isPlain(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === Object.prototype || prototype === null;

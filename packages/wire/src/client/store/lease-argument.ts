@@ -2,7 +2,7 @@ import { isLeaseId } from "../../protocol/codec/records.ts";
 import type { LeaseId } from "../../protocol/store.ts";
 import { invalidArgument } from "../invalid-argument.ts";
 
-/** A lease: its id, or whatever has one. */
+/** A lease id, or an object that has one. */
 export type LeaseReference = LeaseId | { readonly id: LeaseId };
 
 /** @throws RequestError `invalid`. */

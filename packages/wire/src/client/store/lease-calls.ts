@@ -8,29 +8,15 @@ import { PassedOptions } from "../options-argument.ts";
 import { RequestError } from "../request-error.ts";
 import { HeldLeases } from "./held-leases.ts";
 import { ClientLease, clockGapOf } from "./lease.ts";
+import type { TimeToLive, TimeToLiveOptions } from "./lease.ts";
 import { leaseArgument, type LeaseReference } from "./lease-argument.ts";
 
 export interface GrantLeaseOptions extends RequestOptions {
-  /** Whether the client keeps it alive by itself. Default: true. */
+  /** Whether the client keeps the lease alive automatically. Default: true. */
   readonly keepAlive?: boolean;
 }
 
-export interface TimeToLiveOptions extends RequestOptions {
-  /** Whether the keys of the lease are wanted. Default: no. */
-  readonly keys?: boolean;
-}
-
-/** What the cluster says of a lease. */
-export interface TimeToLive {
-  /** The time that it has left, in ms; null: there is no such lease. */
-  readonly ttlMs: number | null;
-  /** The time that it was granted for, in ms. */
-  readonly grantedTtlMs: number;
-  /** Its keys, where they were asked for. */
-  readonly keys: readonly Uint8Array[];
-}
-
-/** How a client deals with leases. */
+/** The client's lease requests. */
 export class LeaseCalls {
   readonly #calls: ClientCalls;
   readonly #held: HeldLeases;
@@ -46,12 +32,13 @@ export class LeaseCalls {
     const keepAlive = passed.flag("keepAlive", true);
     const { random, stack } = this.#calls.context.platform;
     const leaseId = newLeaseId(random);
-    // It is granted once: from the first time that it is asked for its time may be running.
+    // The grant may be retried but takes effect once, so the TTL may be running from the first
+    // attempt.
     let sinceMs = Infinity;
     const clockGapMs = clockGapOf(this.#calls.context.platform);
     const granted = await this.#calls.write(0, this.#calls.limitsOf(passed), (session) =>
       callRequest("LeaseGrant", {
-        verb: "grant of a lease",
+        verb: "lease grant",
         say: () => {
           sinceMs = Math.min(sinceMs, stack.nowMs());
           return { leaseId, ttlMs: wantedMs, session: session() };
@@ -76,11 +63,11 @@ export class LeaseCalls {
   async revoke(lease: LeaseReference, options: RequestOptions): Promise<void> {
     const leaseId = leaseArgument("lease", lease);
     const limits = this.#calls.limitsOf(new PassedOptions(options, REQUEST_OPTIONS));
-    this.#held.end(leaseId, "was given back");
+    this.#held.end(leaseId, "was revoked by this client");
     try {
       await this.#calls.write(0, limits, (session) =>
         callRequest("LeaseRevoke", {
-          verb: "end of a lease",
+          verb: "lease revocation",
           say: () => ({ leaseId, session: session() }),
           read: (reply) => {
             this.#calls.saw(reply.revision);
@@ -121,7 +108,7 @@ export class LeaseCalls {
         0,
         limits,
         callRequest("LeaseTimeToLive", {
-          verb: "look at a lease",
+          verb: "lease lookup",
           say: () => ({ leaseId, keys: wantsKeys, ...page }),
           read: (found) => ({ ...found, keys: found.keys.map((key) => new Uint8Array(key)) }),
         }),
@@ -139,7 +126,7 @@ export class LeaseCalls {
       0,
       limits,
       callRequest("Leases", {
-        verb: "list of leases",
+        verb: "lease listing",
         say: () => ({ acceptsJoined: true as const }),
         read: ({ leases }) => leases,
       }),
@@ -147,7 +134,7 @@ export class LeaseCalls {
   }
 }
 
-/** A time to live in whole ms. @throws RequestError `invalid`. */
+/** Rounds a TTL up to whole ms. @throws RequestError `invalid`. */
 function ttlArgument(ttlMs: unknown): number {
   if (typeof ttlMs === "number" && ttlMs > 0 && ttlMs <= Number.MAX_SAFE_INTEGER) {
     return Math.ceil(ttlMs);
@@ -155,7 +142,7 @@ function ttlArgument(ttlMs: unknown): number {
   throw invalidArgument("ttlMs", ttlMs, "a number of ms above 0");
 }
 
-/** etcd's clients take an id for a number of 63 bits above 0. */
+/** etcd's clients expect a positive 63-bit id. */
 function newLeaseId(random: () => number): LeaseId {
   const high = Math.floor(random() * 2 ** 31);
   const low = 1 + Math.floor(random() * (2 ** 32 - 1));

@@ -6,43 +6,57 @@ import type { RequestOptions } from "../client-options.ts";
 import type { ClientPlatform } from "../client-platform.ts";
 import { afterLong } from "../long-timer.ts";
 import { RequestError } from "../request-error.ts";
-import type { LeaseCalls, TimeToLive, TimeToLiveOptions } from "./lease-calls.ts";
 
-/** The part of its time after which a lease is kept alive again. */
-const KEEP_PART = 1 / 3;
+/** The fraction of the TTL after which a keep-alive is sent. */
+const KEEP_ALIVE_FRACTION = 1 / 3;
 /** Some systems report their uptime in whole seconds. A larger gap between the two clocks is a suspension. */
 const SUSPENSION_MIN_MS = 1500;
 
+export interface TimeToLiveOptions extends RequestOptions {
+  /** Whether to return the keys attached to the lease. Default: false. */
+  readonly keys?: boolean;
+}
+
+/** The cluster's view of a lease. */
+export interface TimeToLive {
+  /** Remaining time in ms, or null if the lease does not exist. */
+  readonly ttlMs: number | null;
+  /** The TTL that the lease was granted with, in ms. */
+  readonly grantedTtlMs: number;
+  /** The attached keys, if requested. */
+  readonly keys: readonly Uint8Array[];
+}
+
 /**
- * A lease of this client: keys that were put with it are deleted when it ends. It is kept alive in the
- * background until it is revoked or the client is closed.
+ * A lease held by this client. Keys attached to it are deleted when it ends. It is kept alive in
+ * the background until it is revoked or the client is closed.
  */
 export interface Lease extends AsyncDisposable {
   readonly id: LeaseId;
-  /** It ends when nobody has kept it alive for this long, in ms, by the cluster's clock. */
+  /** The lease expires after this many ms without a keep-alive, by the cluster's clock. */
   readonly ttlMs: number;
   /**
-   * Aborts when the lease is over, and as soon as this client cannot know any more that it is not: when
-   * `ttlMs` have passed since it sent the last keep-alive that was answered. Its reason is a RequestError
-   * `leaseNotFound`, whose `cause` is `historyChanged` after a rebuild or a restore. Read
-   * `lease.signal.aborted` before what needs the lease: it is right even after this process was stopped.
+   * Aborts when the lease has ended or may have: at the latest `ttlMs` after the last acknowledged
+   * keep-alive was sent. The reason is a RequestError `leaseNotFound`, whose `cause` is
+   * `historyChanged` after a rebuild or a restore. Check `lease.signal.aborted` before any work
+   * that needs the lease: it is accurate even after this process was paused.
    */
   readonly signal: AbortSignal;
   /**
-   * Ends it and deletes its keys, as one change. Fulfilled, too, where it is over already. After a
-   * failure it is no longer kept alive, and the call may be repeated.
+   * Ends the lease and deletes its keys atomically. Also resolves if the lease has already ended.
+   * If the call fails, the lease is no longer kept alive, and the call can be retried.
    */
   revoke(options?: RequestOptions): Promise<void>;
-  /** The time that it has left, as the cluster counts it. */
+  /** The remaining time, according to the cluster. */
   timeToLive(options?: TimeToLiveOptions): Promise<TimeToLive>;
-  /** As `revoke`, but never fails: without an answer the lease ends by its time. */
+  /** Like `revoke`, but never rejects. If the request fails, the lease expires after its TTL. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** A request that gave a lease its whole time. */
+/** A request that reset a lease to its full TTL. */
 interface Renewal {
   readonly ttlMs: number;
-  /** When the request was sent, on this client's clock: the time began no earlier. */
+  /** When the request was sent, on this client's clock. The TTL started no earlier. */
   readonly sinceMs: number;
   /** {@link clockGapOf} at that moment. */
   readonly clockGapMs: number;
@@ -54,11 +68,17 @@ export interface GrantedLease extends Renewal {
   readonly keepAlive: boolean;
 }
 
+/** The requests that a lease makes through its client. */
+interface LeaseRequests {
+  revoke(id: LeaseId, options: RequestOptions): Promise<void>;
+  timeToLive(id: LeaseId, options: TimeToLiveOptions): Promise<TimeToLive>;
+}
+
 export class ClientLease implements Lease, ClientPart {
   readonly id: LeaseId;
   readonly ttlMs: number;
   readonly #calls: ClientCalls;
-  readonly #leases: LeaseCalls;
+  readonly #leases: LeaseRequests;
   readonly #controller: AbortController = new AbortController();
   #endsAtMs = 0;
   /** Uptime minus the stack's clock when {@link #endsAtMs} was set. It grows while the machine is suspended. */
@@ -68,7 +88,7 @@ export class ClientLease implements Lease, ClientPart {
   #isKeeping = false;
   #revoked: Promise<void> | null = null;
 
-  constructor(calls: ClientCalls, leases: LeaseCalls, lease: GrantedLease) {
+  constructor(calls: ClientCalls, leases: LeaseRequests, lease: GrantedLease) {
     this.#calls = calls;
     this.#leases = leases;
     this.id = lease.id;
@@ -80,7 +100,7 @@ export class ClientLease implements Lease, ClientPart {
 
   get signal(): AbortSignal {
     const { signal } = this.#controller;
-    // A process that was stopped may come here before its timers do.
+    // A process that was paused may get here before its timers fire.
     if (!signal.aborted) this.#expireIfDue();
     return signal;
   }
@@ -90,8 +110,8 @@ export class ClientLease implements Lease, ClientPart {
       this.#revoked = null;
       throw error;
     });
-    // From now on it may end at any moment.
-    this.end(leaseLost(`lease ${this.id} was given back`));
+    // The cluster may end the lease at any moment from now on.
+    this.end(leaseLost(`lease ${this.id} was revoked by this client`));
     return this.#revoked;
   }
 
@@ -111,7 +131,7 @@ export class ClientLease implements Lease, ClientPart {
   }
 
   historyChanged(cause: RequestError): void {
-    this.end(leaseLost(`lease ${this.id} is over: ${cause.message}`, cause));
+    this.end(leaseLost(`lease ${this.id} has ended: ${cause.message}`, cause));
   }
 
   #nowMs(): number {
@@ -137,17 +157,19 @@ export class ClientLease implements Lease, ClientPart {
   }
 
   #expire(): void {
-    this.end(leaseLost(`lease ${this.id} was not kept alive for ${this.ttlMs} ms`));
+    this.end(
+      leaseLost(`lease ${this.id} may have expired: it was not kept alive for ${this.ttlMs} ms`),
+    );
   }
 
-  /** Counts from the request, as the lease's time does: a busy program reads the reply late. */
+  /** Counts from the request, as the TTL does, because a busy program reads the reply late. */
   #keepAfter(sentAtMs: number): void {
-    const delayMs = sentAtMs + this.ttlMs * KEEP_PART - this.#nowMs();
+    const delayMs = sentAtMs + this.ttlMs * KEEP_ALIVE_FRACTION - this.#nowMs();
     if (delayMs <= 0) void this.#keep();
     else this.#next = this.#after(delayMs, () => void this.#keep());
   }
 
-  /** One call at a time, which goes on for as long as the lease may be alive. */
+  /** Sends one keep-alive at a time, and retries for as long as the lease may be alive. */
   async #keep(): Promise<void> {
     const { platform } = this.#calls.context;
     let sent = { sinceMs: this.#nowMs(), clockGapMs: this.#clockGapMs };
@@ -166,17 +188,17 @@ export class ClientLease implements Lease, ClientPart {
         { timeoutMs: leftMs, signal: this.#controller.signal },
         { ...request, attemptOfMs: Math.min(this.#calls.timeoutMs, leftMs) },
       );
-      if (ttlMs === 0) this.end(leaseLost(`lease ${this.id} is over`));
+      if (ttlMs === 0) this.end(leaseLost(`lease ${this.id} was revoked or has expired`));
       else if (!this.#controller.signal.aborted) this.#renew({ ...sent, ttlMs });
     } catch {
-      // The timer of its end reports the loss, unless a later call is answered before.
+      // The expiry timer reports the loss, unless a later keep-alive succeeds first.
       sent = { ...sent, sinceMs: this.#nowMs() };
     }
     this.#isKeeping = false;
     if (!this.#controller.signal.aborted) this.#keepAfter(sent.sinceMs);
   }
 
-  /** It alone does not keep the program running; the client's connections do. */
+  /** This timer does not keep the process alive. The client's connections do. */
   #after(delayMs: number, fn: () => void): StackTimer {
     const timer = afterLong(this.#calls.context.platform.stack, Math.max(0, delayMs), fn);
     timer.unref();

@@ -7,22 +7,26 @@ import { readPart } from "./range-part.ts";
 import type { Reading } from "./range-options.ts";
 import { type StoredRecord, storedRecord } from "./stored-record.ts";
 
-/** Some records, all as they were at one revision. */
+/** Records that were all read at the same revision. */
 export interface ListResult {
-  /** The store's revision when they were read. A watch from the next one on misses nothing. */
+  /**
+   * The store's revision at the time of the read. A watch from the next revision misses nothing.
+   */
   readonly revision: number;
   readonly kvs: readonly StoredRecord[];
-  /** How many keys there are, whatever the limit and the filters leave of them. */
+  /** Number of keys in the range, ignoring the limit and the filters. */
   readonly count: number;
-  /** Whether the limit left out records. */
+  /** Whether the limit cut off any records. */
   readonly more: boolean;
-  /** How old the answer may be at most, in ms; 0 for a linearizable read. */
+  /** Upper bound on the result's staleness in ms; 0 for a linearizable read. */
   readonly ageMs: number;
 }
 
 type Compare = (a: KeyRecord, b: KeyRecord) => number;
 
-/** Reads the whole selection into memory, with etcd's results whatever the size of its parts. */
+/**
+ * Reads the whole selection into memory. The result matches etcd's, however many parts it takes.
+ */
 export async function list(
   calls: ClientCalls,
   selection: RangeSelection,
@@ -41,14 +45,14 @@ export async function list(
   return parts.result();
 }
 
-/** Puts the parts that nodes answer together. */
+/** Merges the parts of a range that arrive in separate replies. */
 class ListParts {
-  /** What to ask for next. */
+  /** The selection for the next request. */
   wanted: RangeSelection;
   readonly #selection: RangeSelection;
-  /** One more than were asked for, to see whether there are more; Infinity: all. */
+  /** The limit plus one, to detect whether there are more records. Infinity without a limit. */
   readonly #max: number;
-  /** Without an order, etcd looks at the first keys only, and sorts those. */
+  /** Without a sort order, etcd applies the limit first and sorts only the remaining keys. */
   readonly #sortsAfterCut: boolean;
   readonly #compare: Compare;
   #kvs: StoredRecord[] = [];
@@ -67,26 +71,26 @@ class ListParts {
       limit: limit === 0 ? 0 : this.#max,
       sortOrder: isUnordered && !this.#sortsAfterCut ? "ascend" : sortOrder,
       sortTarget: this.#sortsAfterCut ? "key" : sortTarget,
-      // They are needed to be sorted by.
+      // Sorting by value needs the values.
       keysOnly: keysOnly && sortTarget !== "value",
     };
   }
 
-  /** That all parts are read at; null before the first. */
+  /** The revision at which all parts are read, or null before the first part. */
   get revision(): number | null {
     return this.#first === null ? null : this.wanted.revision;
   }
 
-  /** What to ask for next; null: nothing. */
+  /** Returns the selection for the next request, or null when the list is complete. */
   add(part: RangeReply): RangeSelection | null {
     const { sortTarget, revision } = this.wanted;
-    // Downwards, nodes begin with the last part.
+    // In descending order, nodes send the last part first.
     const isInKeyOrder = sortTarget === "key";
     this.#count += part.count;
     for (const record of part.kvs) this.#kvs.push(storedRecord(record));
     if (this.#first === null) this.#first = part;
     else if (!isInKeyOrder && (part.rest === null || this.#kvs.length >= 2 * this.#max)) {
-      // Not after each part: the time would grow with the square of the range.
+      // Sorting after every part would take quadratic time.
       this.#kvs = this.#kvs.sort(this.#compare).slice(0, this.#max);
     }
     if (part.rest === null) return null;
@@ -96,7 +100,7 @@ class ListParts {
       ...part.rest,
       revision: revision === 0 ? part.revision : revision,
       limit: missing === Infinity ? 0 : missing,
-      // Enough are there. The rest is only counted.
+      // Once the limit is reached, the rest is only counted.
       countOnly: this.#selection.countOnly || missing === 0,
     };
     return this.wanted;
@@ -124,7 +128,7 @@ function hasFilter(selection: RangeSelection): boolean {
   );
 }
 
-/** Equal ones stay in the order of their keys. */
+/** Ties are broken by key. */
 function compareBy(target: SortTarget, isDescending: boolean): Compare {
   const byTarget = COMPARE[target];
   const sign = isDescending ? -1 : 1;

@@ -7,41 +7,45 @@ import { takeTurn, type Turn, type TurnParts } from "./turn.ts";
 
 export interface LockOptions {
   /**
-   * How long the lock stays taken when its holder dies, in ms, 2,000 at least. Default 10,000. A holder that
-   * lives keeps it by itself for as long as it wants.
+   * How long the lock stays held after its holder dies, in ms. At least 2,000; default 10,000. A
+   * live holder renews it automatically for as long as it likes.
    */
   readonly ttlMs?: number;
-  /** How long to wait for it, in ms. Default Infinity. */
+  /** How long to wait for the lock, in ms. Default: Infinity. */
   readonly timeoutMs?: number;
-  /** Gives the wait up. It says nothing to a lock that is held. */
+  /** Cancels the wait. It has no effect once the lock is held. */
   readonly signal?: AbortSignal;
 }
 
 /**
- * A lock that this client holds. No lock can keep a process from going on that was stopped while it held
- * it, and does not know yet that another one has it now: see `token`.
+ * A lock held by this client. A paused process may resume without knowing that it has lost the
+ * lock, and no lock can prevent that. Use `token` to fence it off.
  */
 export interface Lock extends AsyncDisposable {
-  /** The key that stands for the holder. */
+  /** The holder's key. */
   readonly key: Uint8Array;
   /**
-   * Grows with each holder. Give it to whatever the lock protects with every write, and refuse there what
-   * comes with a smaller token than was seen before: so the writes of an earlier holder do no harm.
+   * A fencing token that increases with each holder. Send it with every write to the protected
+   * resource, and have the resource reject tokens smaller than the largest it has seen. Late writes
+   * from an earlier holder then do no harm.
    */
   readonly token: number;
-  /** Aborts when the lock is lost for any cause, or may be: stop then. Its reason is a RequestError `leaseNotFound`. */
+  /**
+   * Aborts when the lock is lost for any reason, or may have been. Stop working then. The reason is
+   * a RequestError `leaseNotFound`.
+   */
   readonly signal: AbortSignal;
-  /** Gives it to the next in line. */
+  /** Releases the lock to the next waiter. */
   release(options?: RequestOptions): Promise<void>;
-  /** As `release`, but never fails: without an answer the lock is free after its time. */
+  /** Like `release`, but never rejects. If the request fails, the lock is freed after its TTL. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
 const TTL_MS = 10_000;
 export const LOCK_OPTIONS: readonly string[] = [...LIMIT_OPTIONS, "ttlMs"];
-const NOTHING: Uint8Array = new Uint8Array(0);
+const EMPTY_VALUE: Uint8Array = new Uint8Array(0);
 
-/** Fulfilled when this client holds the lock. */
+/** Resolves when this client holds the lock. */
 export async function lock(
   parts: TurnParts,
   name: ByteSource,
@@ -49,8 +53,9 @@ export async function lock(
 ): Promise<Lock> {
   const passed = new PassedOptions(options, LOCK_OPTIONS);
   const turn = await takeTurn(parts, {
+    kind: "lock",
     name: keyArgument(name),
-    value: NOTHING,
+    value: EMPTY_VALUE,
     ttlMs: ttlOf(passed),
     limits: passed.limits(Infinity),
   });

@@ -1,6 +1,6 @@
 /*
- * The steps of a transaction. They are exported as `op`: `op.put("a", "1")`. Each checks and copies what it
- * is given, and throws a RequestError `invalid` or `tooLarge`.
+ * The steps of a transaction, exported as `op`: `op.put("a", "1")`. Each validates and copies its
+ * arguments, and may throw a RequestError `invalid` or `tooLarge`.
  */
 import type { KeyRange } from "../../protocol/store.ts";
 import { type ByteSource, keyArgument, valueArgument } from "../byte-argument.ts";
@@ -18,42 +18,42 @@ import {
   type TransactionOutcome,
 } from "./transaction.ts";
 
-/** What a put keeps of the key, and adds to it. */
+/** Options of a put that also apply inside a transaction. */
 export interface PutChoices {
   /** The key is deleted when this lease ends. Default: it stays until it is deleted. */
   readonly lease?: LeaseReference | null;
-  /** The key keeps the lease that it has. */
+  /** Keep the key's current lease. */
   readonly ignoreLease?: boolean;
-  /** The key keeps the value that it has: pass an empty one. */
+  /** Keep the key's current value. Pass an empty value. */
   readonly ignoreValue?: boolean;
-  /** Whether the answer has what the key held before. */
+  /** Return the key's previous record. */
   readonly prevKv?: boolean;
 }
 
 export interface DeleteChoices {
-  /** Whether the answer has what was deleted. */
+  /** Return the deleted records. */
   readonly prevKv?: boolean;
 }
 
 export interface PutAnswer {
   readonly kind: "put";
-  /** What the key held before, where that was asked for; null: nothing. */
+  /** The previous record, if it was requested and the key existed. Otherwise null. */
   readonly prevKv: StoredRecord | null;
 }
 
 export interface ListAnswer {
   readonly kind: "range";
   readonly kvs: readonly StoredRecord[];
-  /** How many keys there are, whatever the limit and the filters leave of them. */
+  /** Number of keys in the range, ignoring the limit and the filters. */
   readonly count: number;
-  /** Whether the limit left out records. */
+  /** Whether the limit cut off any records. */
   readonly more: boolean;
 }
 
 export interface DeleteAnswer {
   readonly kind: "deleteRange";
   readonly deleted: number;
-  /** What was deleted, where that was asked for, in the order of the keys. */
+  /** The deleted records in key order, if requested. */
   readonly prevKvs: readonly StoredRecord[];
 }
 
@@ -64,7 +64,7 @@ export function put(key: ByteSource, value: ByteSource, options: PutChoices = {}
   return putStep(keyArgument(key), valueArgument(value), new PassedOptions(options, PUT_CHOICES));
 }
 
-/** As {@link put}, of what is checked already. */
+/** Like {@link put}, for arguments that are already validated. */
 export function putStep(
   key: Uint8Array,
   value: Uint8Array,
@@ -81,14 +81,10 @@ export function putStep(
     prevKv: passed.flag("prevKv", false),
   } as const;
   if (operation.ignoreValue && value.byteLength > 0) {
-    throw invalidArgument(
-      "value",
-      value,
-      "an empty one, as ignoreValue keeps the one that there is",
-    );
+    throw invalidArgument("value", value, "an empty value, because ignoreValue is set");
   }
   if (operation.ignoreLease && lease !== null) {
-    throw invalidArgument("lease", lease, "none, as ignoreLease keeps the one that there is");
+    throw invalidArgument("lease", lease, "no lease, because ignoreLease is set");
   }
   return new Step(operation, (answer) =>
     answer.kind === "put"
@@ -97,7 +93,7 @@ export function putStep(
   );
 }
 
-/** Reads keys, with what the steps before it changed. */
+/** Reads keys. It sees the changes made by earlier steps. */
 export function list(keys: Keys, options: SelectOptions = {}): Step<ListAnswer> {
   const passed = new PassedOptions(options, SELECT_OPTIONS);
   const selection = selectionArgument(keysArgument(keys), passed);
@@ -106,12 +102,12 @@ export function list(keys: Keys, options: SelectOptions = {}): Step<ListAnswer> 
   );
 }
 
-/** Removes keys. */
+/** Deletes keys. */
 export function deleteRange(keys: Keys, options: DeleteChoices = {}): Step<DeleteAnswer> {
   return deleteStep(keysArgument(keys), new PassedOptions(options, ["prevKv"]));
 }
 
-/** As {@link deleteRange}, of what is checked already. */
+/** Like {@link deleteRange}, for arguments that are already validated. */
 export function deleteStep(range: KeyRange, passed: PassedOptions): Step<DeleteAnswer> {
   const prevKv = passed.flag("prevKv", false);
   return new Step({ kind: "deleteRange", ...range, prevKv }, (answer) =>
@@ -119,7 +115,9 @@ export function deleteStep(range: KeyRange, passed: PassedOptions): Step<DeleteA
   );
 }
 
-/** A transaction within the transaction. Its conditions, too, see the store as it was before both. */
+/**
+ * A nested transaction. Its conditions also see the store as it was before the outer transaction.
+ */
 export function txn<const Success extends Steps, const Failure extends Steps>(
   branches: Branches<Success, Failure>,
 ): Step<{ readonly kind: "txn" } & TransactionOutcome<Success, Failure>> {

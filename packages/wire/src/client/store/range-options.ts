@@ -6,48 +6,53 @@ import type { KnownNodes } from "../known-nodes.ts";
 import { endpointArgument } from "../endpoint-argument.ts";
 import type { PassedOptions } from "../options-argument.ts";
 
-/** Which records of some keys are read. The revisions are inclusive, and leave the count as it is. */
+/**
+ * Filters the records of a range. The revision bounds are inclusive, and do not affect the count.
+ */
 export interface RecordFilter {
   readonly minModRevision?: number;
   readonly maxModRevision?: number;
   readonly minCreateRevision?: number;
   readonly maxCreateRevision?: number;
-  /** Most records. Default 0: all. */
+  /** Maximum number of records. Default 0: no limit. */
   readonly limit?: number;
-  /** Leaves out the values: they are empty. */
+  /** Return empty values. */
   readonly keysOnly?: boolean;
 }
 
-/** Which records are read, and in which order. */
+/** Selects records and their order. */
 export interface SelectOptions extends RecordFilter {
   /**
-   * As the store was at this revision. Default 0: as it is. `compacted` where that is forgotten,
-   * `futureRevision` where it is yet to come.
+   * Read at this revision. Default 0: the current one. Fails with `compacted` if the revision has
+   * been compacted, and with `futureRevision` if it does not exist yet.
    */
   readonly revision?: number;
-  /** Default `none`: by the key, or by `sortBy` the first `limit` of the keys alone, as etcd does. */
+  /**
+   * Default `none`: key order. With `none` and `sortBy`, only the first `limit` keys are sorted, as
+   * in etcd.
+   */
   readonly order?: SortOrder;
   /** Default `key`. */
   readonly sortBy?: SortTarget;
-  /** Tells the number of keys and no record. */
+  /** Return only the number of keys, and no records. */
   readonly countOnly?: boolean;
 }
 
-/** How fresh a read is, and who is asked. */
+/** The consistency of a read, and the node that serves it. */
 interface ReadOptions extends RequestOptions {
   /** Default `linearizable`. */
   readonly consistency?: ReadConsistency;
-  /** A stale answer that may not be older than this; makes the read a stale one. */
+  /** Makes the read stale, and limits its staleness to this many ms. */
   readonly maxStalenessMs?: number;
-  /** Asks this node (`host:port`) and no other. */
+  /** Read only from this node (`host:port`). */
   readonly endpoint?: string;
 }
 
 export interface ListOptions extends SelectOptions, ReadOptions {}
 
-/** For reading however many records one after the other. `timeoutMs` is for each part of them. */
+/** Options for streaming any number of records. `timeoutMs` applies to each request. */
 export interface RangeOptions extends RecordFilter, ReadOptions {
-  /** As the store was at this revision. Default 0: as it is when the first record is asked for. */
+  /** Read at this revision. Default 0: the current one when the first record is requested. */
   readonly revision?: number;
 }
 
@@ -62,7 +67,7 @@ export const RANGE_OPTIONS: readonly string[] = [
 ];
 const ORDER_OPTIONS = ["order", "sortBy", "countOnly"];
 export const LIST_OPTIONS: readonly string[] = [...RANGE_OPTIONS, ...ORDER_OPTIONS];
-/** Of a read within a transaction. */
+/** The options of a read inside a transaction. */
 export const SELECT_OPTIONS: readonly string[] = LIST_OPTIONS.filter(
   (name) => !READ_OPTIONS.includes(name),
 );
@@ -84,7 +89,7 @@ export function selectionArgument(range: KeyRange, passed: PassedOptions): Range
   };
 }
 
-/** How a selection is to be read. */
+/** The consistency of a read, and the node that it is pinned to. */
 export interface Reading {
   readonly consistency: ReadConsistency;
   readonly maxStalenessMs: number | null;

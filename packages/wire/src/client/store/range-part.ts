@@ -6,9 +6,9 @@ import type { RequestLimits } from "../options-argument.ts";
 import type { Reading } from "./range-options.ts";
 
 /**
- * Reads as much of a range as a node answers at a time. `first`: the revision of the part that was read
- * before this one; null: none was. Every node has the same to say of a revision, so that only the first
- * part is asked of the leader.
+ * Reads as much of a range as fits in one reply. `first` is the revision of the first part, or null
+ * if this is the first. All nodes hold the same data at a given revision, so only the first part
+ * needs the leader.
  */
 export function readPart(
   calls: ClientCalls,

@@ -9,25 +9,30 @@ import type { Reading } from "./range-options.ts";
 import { type StoredRecord, storedRecord } from "./stored-record.ts";
 
 /**
- * Records one after the other, in the order of their keys and all as they were at one revision, however
- * many there are: two parts of them are in memory at a time.
+ * Streams any number of records in key order, all read at the same revision. At most two replies
+ * are held in memory at a time.
  */
 export interface RecordStream extends AsyncIterableIterator<StoredRecord>, AsyncDisposable {
-  /** The revision that all are read at; 0 before the first. A watch from the next one misses nothing. */
+  /**
+   * The revision of the read, or 0 before the first record. A watch from the next revision misses
+   * nothing.
+   */
   readonly revision: number;
   next(): Promise<IteratorResult<StoredRecord, undefined>>;
-  /** The rest is not read. What a loop calls that is left early, and `await using`. */
+  /** Stops reading. Leaving a `for await` loop early calls this, as does `await using`. */
   return(): Promise<IteratorResult<StoredRecord, undefined>>;
 }
 
 export interface RangeReaderOptions {
   readonly selection: RangeSelection;
   readonly reading: Reading;
-  /** Of each part. */
+  /** Applied to each request. */
   readonly limits: RequestLimits;
 }
 
-/** A {@link RecordStream} that asks for the next part while the program works on the one before. */
+/**
+ * A {@link RecordStream} that prefetches the next part while the program consumes the current one.
+ */
 export class RangeReader extends LoopStream<StoredRecord> implements RecordStream {
   revision = 0;
   readonly #calls: ClientCalls;
@@ -69,7 +74,7 @@ export class RangeReader extends LoopStream<StoredRecord> implements RecordStrea
       first: this.revision === 0 ? null : this.revision,
       limits: { ...limits, signal },
     });
-    // Whether it failed is asked only when the program has taken the part before.
+    // A failure surfaces only after the program has consumed the previous part.
     part.catch(() => undefined);
     return part;
   }

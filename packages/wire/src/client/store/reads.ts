@@ -17,12 +17,12 @@ import {
 import { RangeReader, type RecordStream } from "./range-reader.ts";
 import { storedValue, type StoredValue } from "./stored-record.ts";
 
-/** What a read of one key found. */
+/** The result of reading one key. */
 export interface ValueResult extends GetResult {
   readonly found: StoredValue | null;
 }
 
-/** How a client reads keys. */
+/** The client's read requests. */
 export class Reads {
   readonly #calls: ClientCalls;
 
@@ -37,7 +37,7 @@ export class Reads {
       passed,
       this.#calls.context.nodes,
     );
-    // Written out, unlike rarer requests: `callRequest` copies a message field by field.
+    // Built by hand on this hot path, because `callRequest` copies a message field by field.
     return this.#calls.call(keyBytes.byteLength, this.#calls.limitsOf(passed), {
       verb: "get",
       build: (requestId) => ({

@@ -1,9 +1,9 @@
 import type { Operation, OperationAnswer } from "../../protocol/store.ts";
 
-/** One step of a transaction, made by one of the functions of `op`. */
+/** One step of a transaction, created by a function of `op`. */
 export class Step<Answer> {
   readonly operation: Operation;
-  /** What the program is told of the node's answer; null: it is none to this step. */
+  /** Converts the node's response for the program. Returns null if it does not match this step. */
   readonly read: (answer: OperationAnswer) => Answer | null;
 
   constructor(operation: Operation, read: (answer: OperationAnswer) => Answer | null) {

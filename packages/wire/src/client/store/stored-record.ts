@@ -2,25 +2,25 @@ import type { KeyValue } from "../../protocol/client-messages.ts";
 import type { KeyRecord, LeaseId } from "../../protocol/store.ts";
 import { invalidArgument } from "../invalid-argument.ts";
 
-/** What a key holds, with ways to read it. */
+/** A key's value and revisions, with methods to decode the value. */
 export interface StoredValue extends KeyValue {
   /** The value as UTF-8. */
   text(): string;
   /**
-   * What the value says as JSON. A byte-order mark before it is passed over.
+   * Parses the value as JSON, ignoring a leading byte-order mark.
    *
-   * @throws SyntaxError where it is no JSON.
+   * @throws SyntaxError if the value is not valid JSON.
    */
   json(): unknown;
 }
 
-/** A key and what it holds, or held. */
+/** A key with its current or a previous value. */
 export interface StoredRecord extends StoredValue, KeyRecord {
   /** The key as UTF-8. */
   keyText(): string;
 }
 
-/** A record of which all bytes are its own: what came with it is free. */
+/** Copies its bytes, so that the receive buffer can be freed. */
 class OwnRecord implements StoredRecord {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -56,27 +56,27 @@ const [TEXT_READER, JSON_READER] = (["text", "json"] as const).map((name): Prope
   value: OwnRecord.prototype[name],
 })) as [PropertyDescriptor, PropertyDescriptor];
 
-/** The record, as an application is given it. */
+/** Wraps a record for the application. */
 export function storedRecord(record: KeyRecord): StoredRecord {
   return new OwnRecord(record);
 }
 
 /**
- * The value of a Get. Its readers do not show: programs of the first release compare and copy it as
- * the plain object that it was.
+ * The value of a Get. Its methods are not enumerable, because programs written for 0.1 compare and
+ * copy it as a plain object.
  */
 export function storedValue(found: KeyValue): StoredValue {
   const { createRevision, modRevision, version } = found;
   const own = { value: new Uint8Array(found.value), createRevision, modRevision, version };
-  // One by one they take half the time that they take together.
+  // Two `defineProperty` calls take half the time of one `defineProperties`.
   Object.defineProperty(own, "text", TEXT_READER);
   return Object.defineProperty(own, "json", JSON_READER) as unknown as StoredValue;
 }
 
 /**
- * The text of `value` as JSON, to be put: `client.put("config", json({ port: 8080 }))`.
+ * Serializes `value` as JSON for a put: `client.put("config", json({ port: 8080 }))`.
  *
- * @throws RequestError `invalid` where JSON has no words for it.
+ * @throws RequestError `invalid` if `value` cannot be serialized.
  */
 export function json(value: unknown): string {
   let text: string | undefined;
@@ -85,7 +85,7 @@ export function json(value: unknown): string {
   } catch {
     // A bigint, or an object that contains itself.
   }
-  if (text === undefined) throw invalidArgument("value", value, "something that JSON can say");
+  if (text === undefined) throw invalidArgument("value", value, "a JSON-serializable value");
   return text;
 }
 

@@ -12,27 +12,30 @@ import { invalidArgument } from "../invalid-argument.ts";
 import { RequestError } from "../request-error.ts";
 import { Step, type Steps } from "./step.ts";
 
-/** What a transaction does, as one change: nobody sees a part of it. */
+/** The conditions and steps of a transaction, which is applied atomically. */
 export interface Branches<Success extends Steps = Steps, Failure extends Steps = Steps> {
-  /** Conditions, made by `compare`. All of them see the store as it was before. Default: none. */
+  /**
+   * Conditions, built with `compare`. All see the store as it was before the transaction. Default:
+   * none.
+   */
   readonly compare?: readonly Compare[];
-  /** Done where all conditions hold. */
+  /** Executed if all conditions hold. */
   readonly success?: Success;
-  /** Done where one of them does not. */
+  /** Executed if any condition does not hold. */
   readonly failure?: Failure;
 }
 
-/** The answers to some steps, in their order. */
+/** The responses to a list of steps, in the same order. */
 export type AnswersTo<Given extends Steps> = {
   readonly [At in keyof Given]: Given[At] extends Step<infer Answer> ? Answer : never;
 };
 
-/** Whether the conditions held, and what the steps that were done answer. */
+/** Whether the conditions held, and the responses to the steps that were executed. */
 export type TransactionOutcome<Success extends Steps = Steps, Failure extends Steps = Steps> =
   | { readonly succeeded: true; readonly responses: AnswersTo<Success> }
   | { readonly succeeded: false; readonly responses: AnswersTo<Failure> };
 
-/** A transaction that is committed and on the disks of a majority. */
+/** The result of a transaction that is committed and durable on a majority. */
 export type TransactionResult<
   Success extends Steps = Steps,
   Failure extends Steps = Steps,
@@ -45,7 +48,7 @@ export function transactionArgument(branches: Branches): Transaction {
   }
   const { compare = [], success = [], failure = [] } = branches;
   if (!Array.isArray(compare) || !compare.every(isCompare)) {
-    throw invalidArgument("transaction.compare", compare, "an array of what compare() gives");
+    throw invalidArgument("transaction.compare", compare, "an array of conditions from compare()");
   }
   return {
     compare: [...compare],
@@ -58,28 +61,28 @@ function operationsOf(name: string, steps: Steps): Transaction["success"] {
   if (Array.isArray(steps) && steps.every((step) => step instanceof Step)) {
     return steps.map(({ operation }) => operation);
   }
-  throw invalidArgument(`transaction.${name}`, steps, "an array of what the functions of op give");
+  throw invalidArgument(`transaction.${name}`, steps, "an array of steps such as op.put()");
 }
 
 function isCompare(value: unknown): value is Compare {
   return typeof value === "object" && value !== null && "operand" in value && "result" in value;
 }
 
-/** Room for what is in a frame beside the steps. */
+/** Allowance for the rest of the frame. */
 const ENVELOPE_VALUES = 32;
 const ENVELOPE_BYTES = 1024;
-/** Of a value that is no bytes, with what stands before it. */
+/** Upper bound for a value other than bytes, including its header. */
 const PLAIN_BYTES = 10;
 
 /**
- * Bytes of the transaction in a message, roughly and no less.
+ * An upper bound on the transaction's encoded size.
  *
- * @throws RequestError `tooLarge` or `tooManyOperations` where it fits no message: the node would take
- *   that for a broken connection. The store's own limits are lower.
+ * @throws RequestError `tooLarge` or `tooManyOperations` if it does not fit in a message, which the
+ *   node would treat as a broken connection. The store's own limits are lower.
  */
 export function transactionBytes(transaction: Transaction): number {
   if (isNestedDeeper(transaction, NESTED_MAX)) {
-    const message = "the transaction is nested deeper than a message can carry";
+    const message = "the transaction is nested too deeply to fit in a message";
     throw new RequestError("tooManyOperations", "notApplied", { message });
   }
   let values = ENVELOPE_VALUES;
@@ -92,11 +95,11 @@ export function transactionBytes(transaction: Transaction): number {
     }
   }
   if (values > BODY_VALUES_MAX) {
-    const message = "the transaction has more operations than a message can carry";
+    const message = "the transaction has too many operations to fit in a message";
     throw new RequestError("tooManyOperations", "notApplied", { message });
   }
   if (bytes > FRAME_BODY_MAX_BYTES) {
-    const message = `a message has at most ${FRAME_BODY_MAX_BYTES} bytes, the transaction ${bytes}`;
+    const message = `the transaction needs about ${bytes} bytes; the limit for a message is ${FRAME_BODY_MAX_BYTES}`;
     throw new RequestError("tooLarge", "notApplied", { message });
   }
   return bytes;
@@ -108,7 +111,9 @@ function isNestedDeeper({ success, failure }: Transaction, depth: number): boole
   return success.some(isTooDeep) || failure.some(isTooDeep);
 }
 
-/** What a program is told of the node's answer; null: it is none to this transaction. */
+/**
+ * Converts the node's response for the program. Returns null if it does not match this transaction.
+ */
 export function outcomeOf<Success extends Steps, Failure extends Steps>(
   { success, failure }: Branches<Success, Failure>,
   { succeeded, responses }: TransactionAnswer,

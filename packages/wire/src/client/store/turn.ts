@@ -11,7 +11,7 @@ import type { Reads } from "./reads.ts";
 import type { Watches } from "./watches.ts";
 import type { Writes } from "./writes.ts";
 
-/** What a turn is made of. */
+/** The parts of the client that locks and elections use. */
 export interface TurnParts {
   readonly calls: ClientCalls;
   readonly reads: Reads;
@@ -21,25 +21,32 @@ export interface TurnParts {
 }
 
 export interface TurnOptions {
+  /** For error messages. */
+  readonly kind: "lock" | "leadership";
   readonly name: Uint8Array;
   readonly value: Uint8Array;
   readonly ttlMs: number;
-  /** Of the wait. */
+  /** Applied to the wait. */
   readonly limits: RequestLimits;
 }
 
-/** A key that is the oldest below its name, for as long as its lease lives. */
+/** The oldest contender's key. It keeps its turn for as long as its lease lives. */
 export interface Turn {
   readonly key: Uint8Array;
-  /** The create revision of the key: higher than that of everybody who had a turn before. */
+  /** The key's create revision, which is higher than that of every earlier holder. */
   readonly token: number;
   readonly lease: Lease;
 }
 
-/** A lock that is released sooner is spared the watch on its own key. The watch misses nothing by the delay. */
+/**
+ * A lock that is released sooner needs no watch on its own key. The delayed watch misses nothing.
+ */
 const GUARD_DELAY_MS = 50;
 
-/** Fulfilled when it is this client's turn. Whoever gives up leaves nothing behind that others wait for. */
+/**
+ * Resolves when it is this client's turn. A client that gives up revokes its lease, so it blocks no
+ * others.
+ */
 export async function takeTurn(parts: TurnParts, options: TurnOptions): Promise<Turn> {
   const { limits, ttlMs } = options;
   const { calls, leases } = parts;
@@ -48,7 +55,7 @@ export async function takeTurn(parts: TurnParts, options: TurnOptions): Promise<
   const lease = await leases.grant(ttlMs, signal === null ? { timeoutMs } : { timeoutMs, signal });
   const waiting = new JoinedSignal(signal, lease.signal);
   const timer = atDeadline(calls.context.platform.stack, limits.timeoutMs, () => {
-    const message = `it was somebody else's turn for ${limits.timeoutMs} ms`;
+    const message = `${describe(options)} was not acquired within ${limits.timeoutMs} ms`;
     waiting.abort(new RequestError("timeout", "notApplied", { message }));
   });
   try {
@@ -56,7 +63,7 @@ export async function takeTurn(parts: TurnParts, options: TurnOptions): Promise<
   } catch (error) {
     const { reason } = waiting.signal as { readonly reason: unknown };
     waiting.release();
-    // Others need not wait until it ends by its time.
+    // Revoke the lease, so that others need not wait for it to expire.
     void lease[Symbol.asyncDispose]();
     throw reason instanceof RequestError ? reason : error;
   } finally {
@@ -67,24 +74,24 @@ export async function takeTurn(parts: TurnParts, options: TurnOptions): Promise<
 
 async function waitForTurn(
   parts: TurnParts,
-  { name, value }: TurnOptions,
+  options: TurnOptions,
   lease: ClientLease,
   signal: AbortSignal,
 ): Promise<Turn> {
-  const queue = new Contenders(name);
+  const queue = new Contenders(options.name);
   const key = queue.keyOf(lease.id);
   const limits = { timeoutMs: Infinity, signal };
-  const { revision: token } = await parts.writes.put(key, value, { ...limits, lease });
+  const { revision: token } = await parts.writes.put(key, options.value, { ...limits, lease });
   const turn = { key, token, lease };
   parts.calls.context.platform.stack.after(GUARD_DELAY_MS, () => void guard(parts, turn)).unref();
   for (;;) {
-    // One reading tells both whether this key is still there and who is before it.
+    // One read shows both whether this key still exists and which contender is ahead of it.
     const { contenders, revision } = await queue.read(parts.reads, limits);
-    const place = contenders.findIndex(
+    const position = contenders.findIndex(
       (one) => one.createRevision === token && key.equals(one.key),
     );
-    if (place === -1 || lease.signal.aborted) throw goneError();
-    const older = contenders[place - 1];
+    if (position === -1 || lease.signal.aborted) throw goneError(options);
+    const older = contenders[position - 1];
     if (older === undefined) return turn;
     await untilWithdrawn(parts.watches, older, { startRevision: revision + 1, signal });
   }
@@ -106,15 +113,20 @@ async function guard(
       ({ revision } = now);
     }
   } catch {
-    // The lease has ended, or the client is overloaded: the lease's own checks remain.
+    // The lease has ended, or the client is overloaded. The lease's own checks continue.
     return;
   }
   if (signal.aborted) return;
-  lease.end(leaseLost(`the key ${Buffer.from(key).toString()} was deleted, or lost its lease`));
+  lease.end(
+    leaseLost(`the key ${Buffer.from(key).toString()} was deleted or detached from its lease`),
+  );
   await lease[Symbol.asyncDispose]();
 }
 
-/** True: the key was deleted, or put without its lease. False: its changes are compacted; read it again. */
+/**
+ * True if the key was deleted, or put without its lease. False if its history was compacted: read
+ * it again.
+ */
 async function untilWithdrawn(
   watches: Watches,
   { key, lease }: { readonly key: Uint8Array; readonly lease: string | null },
@@ -130,6 +142,13 @@ async function untilWithdrawn(
   return false;
 }
 
-function goneError(): RequestError {
-  return leaseLost("its lease ended, or somebody deleted its key, while it waited for its turn");
+function describe({ kind, name }: TurnOptions): string {
+  const quoted = `"${Buffer.from(name).toString()}"`;
+  return kind === "lock" ? `the lock ${quoted}` : `leadership of ${quoted}`;
+}
+
+function goneError(options: TurnOptions): RequestError {
+  return leaseLost(
+    `this client's lease ended, or its key was deleted, while it waited for ${describe(options)}`,
+  );
 }

@@ -1,59 +1,65 @@
 import type { StoredRecord } from "./stored-record.ts";
 
 export interface WatchOptions {
-  /** The first revision that is told. Default 0: what happens once the watch is open. */
+  /** The first revision to deliver. Default 0: only changes made after the watch opens. */
   readonly startRevision?: number;
-  /** Whether events have what the key held before. Default: no. */
+  /** Include each key's previous record in its events. Default: false. */
   readonly prevKv?: boolean;
-  /** Without puts. */
+  /** Omit put events. */
   readonly noPut?: boolean;
-  /** Without deletes. */
+  /** Omit delete events. */
   readonly noDelete?: boolean;
   /**
-   * How long it may be without a node that serves it, in ms, before it ends with an error. Default
-   * Infinity: it goes on once there is one.
+   * How long the watch may be without a node, in ms, before it ends with an error. Default
+   * Infinity: it resumes whenever a node is available.
    */
   readonly timeoutMs?: number;
-  /** Ends it when it is aborted: a RequestError `canceled`. */
+  /** Aborting it ends the watch with a RequestError `canceled`. */
   readonly signal?: AbortSignal;
 }
 
-/** A change of one key. */
+/** A change to one key. */
 export interface KeyEvent {
   readonly type: "put" | "delete";
-  /** Of a deleted key only `key` and `modRevision` are told: the rest is 0 and empty. */
+  /** For a delete, only `key` and `modRevision` are set. The other fields are 0 or empty. */
   readonly kv: StoredRecord;
-  /** What the key held before, where it was asked for and is still known; null: nothing. */
+  /**
+   * The previous record, if it was requested, existed and has not been compacted. Otherwise null.
+   */
   readonly prevKv: StoredRecord | null;
 }
 
-/** Everything that one change of the store did to the keys that are watched. */
+/** All events of one revision for the watched keys. */
 export interface WatchChange {
   readonly revision: number;
-  /** In the order in which they were done. */
+  /** In the order in which they were applied. */
   readonly events: readonly KeyEvent[];
 }
 
 /**
- * Changes of some keys, one value for each revision: in order, without a gap, and each once. Where its
- * node is lost, it goes on at another by itself.
+ * A stream of changes to a set of keys, one value per revision: in order, without gaps or
+ * duplicates. If its node fails, the watch automatically resumes on another.
  *
- * It ends with an error: `compacted` where the next change is forgotten, with the `compactRevision` from
- * which another watch can go on; `historyChanged` after a rebuild or a restore; `canceled` and `closed`.
+ * It can end with these errors: `compacted` if the next change has been compacted (a new watch can
+ * start at the error's `compactRevision`), `historyChanged` after a rebuild or a restore,
+ * `canceled` and `closed`.
  *
- * Whoever reads slowly loses nothing, and slows nobody down: the client keeps 1 MiB of changes for a
- * watch and 64 MiB for all, then closes the watch at the node, and opens it again where it stood once
- * they are read.
+ * A slow reader loses nothing and slows down no one else. The client buffers 1 MiB of changes per
+ * watch and 64 MiB in total. Beyond that it closes the stream, and reopens it at the same revision
+ * once the reader has caught up.
  */
 export interface Watch extends AsyncIterableIterator<WatchChange>, AsyncDisposable {
   /**
-   * Fulfilled once a node tells the changes, with the first revision that it tells: nothing is missed
-   * from then on. Rejected where the watch ends before.
+   * Resolves with the watch's first revision once a node has opened it. No change is missed from
+   * then on. Rejects if the watch ends first.
    */
   readonly opened: Promise<number>;
-  /** All changes up to this revision were handed over; 0 before it is open. */
+  /** All changes up to this revision have been delivered. 0 until the watch is open. */
   readonly revision: number;
   next(): Promise<IteratorResult<WatchChange, undefined>>;
-  /** Ends it without an error. What a loop calls that is left early, and `await using`. */
+  /**
+   * Ends the watch without an error. Leaving a `for await` loop early calls this, as does `await
+   * using`.
+   */
   return(): Promise<IteratorResult<WatchChange, undefined>>;
 }

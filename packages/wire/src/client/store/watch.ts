@@ -12,19 +12,19 @@ import { ChangeCollector } from "./change-collector.ts";
 import type { Watch, WatchChange } from "./watch-options.ts";
 import type { ServedWatch, WatchedNodes } from "./watched-nodes.ts";
 
-/** What a program has not read of one watch, and of all watches of a client. */
+/** Limits on unread changes, per watch and per client. */
 const UNREAD_MAX_BYTES: number = 1024 * 1024;
 const ALL_UNREAD_MAX_BYTES: number = 64 * 1024 * 1024;
 
-/** For so long a watch prefers any other node to the one that it lost. */
+/** For this long, a watch avoids the node that it has just lost. */
 const AVOID_MS = 1000;
 
 /** Refusals that every node would repeat. */
 const FINAL_CODES: ReadonlySet<RequestErrorCode> = new Set(["compacted", "invalid", "tooLarge"]);
 
-/** What all watches of a client share. */
+/** State shared by all watches of a client. */
 export interface SharedWatching {
-  /** Of all changes that wait to be read. */
+  /** Total size of the unread changes. */
   unreadBytes: number;
   readonly nodes: WatchedNodes;
 }
@@ -38,7 +38,7 @@ export interface ClientWatchOptions extends KeyRange {
   readonly signal: AbortSignal | null;
 }
 
-/** A {@link Watch} that looks for another node whenever it loses its own. */
+/** A {@link Watch} that fails over to another node whenever it loses its own. */
 export class ClientWatch implements Watch, ClientPart, ServedWatch {
   readonly opened: Promise<number>;
   readonly #opening: PromiseWithResolvers<number> = Promise.withResolvers<number>();
@@ -49,18 +49,18 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
   readonly #collector: ChangeCollector;
   readonly #log: AttemptLog = new AttemptLog();
   readonly #onAbort = (): void => this.end(canceledError());
-  /** The stream at a node; null: there is none. */
+  /** The open stream, or null. */
   #stream: LinkRequest | null = null;
-  /** Of the node that has the stream, or had it last. */
+  /** The node that serves the stream, or served it last. */
   #endpoint = "";
-  /** Takes back the search for a node, or the pause before it. */
-  #stopLooking: (() => void) | null = null;
-  /** Of the time that it may be without a node. */
+  /** Cancels the search for a node, or the backoff before it. */
+  #stopSearching: (() => void) | null = null;
+  /** Fires when the watch has been without a node for too long. */
   #deadline: StackTimer | null = null;
   #failedAt: string | null = null;
   #retryCount = 0;
   #readRevision = 0;
-  /** It was closed within a revision, which will be told from its beginning. */
+  /** The stream was closed in the middle of a revision, which will be sent again from its start. */
   #isTorn = false;
   #countedBytes = 0;
   #isOver = false;
@@ -74,7 +74,7 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
       this.#queue.push(change, bytes),
     );
     this.opened = this.#opening.promise;
-    // Not everybody asks.
+    // Not every program awaits it.
     this.opened.catch(() => undefined);
     calls.add(this);
     calls.context.members.start();
@@ -82,7 +82,7 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     const unreported = calls.takeUnreported();
     if (unreported !== null) this.end(unreported);
     else if (options.signal?.aborted === true) this.#onAbort();
-    else this.#look();
+    else this.#findNode();
   }
 
   get revision(): number {
@@ -93,7 +93,9 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
   async next(): Promise<IteratorResult<WatchChange, undefined>> {
     const next = this.#queue.next();
     this.#count();
-    if (this.#stream === null && this.#stopLooking === null && this.#hasCaughtUp()) this.#look();
+    if (this.#stream === null && this.#stopSearching === null && this.#hasCaughtUp()) {
+      this.#findNode();
+    }
     const result = await next;
     if (result.done !== true) this.#readRevision = result.value.revision;
     return result;
@@ -112,7 +114,7 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     return this;
   }
 
-  /** Ends it before its time. What the program has not read is gone. */
+  /** Ends the watch with an error, and discards unread changes. */
   end(error: RequestError): void {
     this.#finish(error);
   }
@@ -133,12 +135,12 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     this.#close(error);
   }
 
-  /** What the program has not read can still be read. */
+  /** Ends the watch. Unread changes remain readable. */
   #close(error: RequestError | null): void {
     this.#isOver = true;
     this.#calls.remove(this);
     this.#options.signal?.removeEventListener("abort", this.#onAbort);
-    this.#stopLooking?.();
+    this.#stopSearching?.();
     this.#served();
     this.#leave();
     this.#queue.end(error);
@@ -146,12 +148,12 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     this.#opening.reject(error ?? canceledError());
   }
 
-  /** Looks for a node that serves it. */
-  #look(): void {
+  /** Finds a node to serve the watch. */
+  #findNode(): void {
     const { nodes, search, platform } = this.#calls.context;
-    this.#stopLooking = null;
+    this.#stopSearching = null;
     this.#deadline ??= atDeadline(platform.stack, this.#options.timeoutMs, () => this.#timeOut());
-    // After a loss it takes a node that has a leader: others may be cut off as well, or removed.
+    // After a failure, choose a node that has a leader: others may also be partitioned, or removed.
     const connected = this.#failedAt === null ? nodes.anyConnected() : null;
     if (connected !== null) {
       this.#open(connected);
@@ -160,13 +162,13 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     const find = (avoid: string | null): (() => void) =>
       search.wait({ need: "led", avoid, onFound: (endpoint) => this.#open(endpoint) });
     let stopSearch = find(this.#failedAt);
-    // The node that it lost may have restarted, and be the only one that this client can reach.
+    // The lost node may have restarted, and be the only one that this client can reach.
     const widening = platform.stack.after(AVOID_MS, () => {
       const stopNarrowSearch = stopSearch;
       stopSearch = find(null);
       stopNarrowSearch();
     });
-    this.#stopLooking = () => {
+    this.#stopSearching = () => {
       widening.cancel();
       stopSearch();
     };
@@ -177,8 +179,8 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     const startRevision = this.#collector.nextRevision;
     const minRevision = this.#calls.revision;
     const wanted = { key, rangeEnd, startRevision, prevKv, noPut, noDelete, minRevision };
-    this.#stopLooking?.();
-    this.#stopLooking = null;
+    this.#stopSearching?.();
+    this.#stopSearching = null;
     this.#endpoint = endpoint;
     this.#shared.nodes.add(endpoint, this);
     this.#stream = this.#calls.context.nodes
@@ -199,7 +201,7 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
         this.#retryCount = 0;
         this.#failedAt = null;
         if (reply.events.length > 0) this.#shared.nodes.noteEvents(this.#endpoint);
-        if (!this.#hasRoom()) {
+        if (!this.#hasCapacity()) {
           this.#isTorn = this.#collector.bytes > 0;
           this.#leave();
           break;
@@ -212,7 +214,7 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
         this.#refused(new AnswerError(reply));
         break;
       default: {
-        const message = `it sent a ${reply.type} on a watch`;
+        const message = `it sent an unexpected ${reply.type} on a watch`;
         this.#leave();
         this.#lost(new ConnectionError("protocol", this.#endpoint, { message }));
       }
@@ -231,7 +233,7 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
       return;
     }
     const { code, message } = error;
-    // Nobody tells it more; what came before is still true.
+    // No node can continue the watch, but the changes received so far are still valid.
     this.#ended();
     this.#close(new RequestError(code, "notApplied", { message, cause: error }));
   }
@@ -243,8 +245,8 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     this.#log.add(this.#endpoint, nodes.nodeIdAt(this.#endpoint), error);
     this.#retryCount += 1;
     const pauseMs = retryPauseMs(this.#retryCount, platform.random());
-    const pause = platform.stack.after(pauseMs, () => this.#look());
-    this.#stopLooking = () => pause.cancel();
+    const pause = platform.stack.after(pauseMs, () => this.#findNode());
+    this.#stopSearching = () => pause.cancel();
   }
 
   /** Closes the stream at its node, if there is one. */
@@ -253,7 +255,7 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     this.#ended();
   }
 
-  /** There is no stream any more. A revision that was not told whole will be told from its beginning. */
+  /** The stream has ended. An incomplete revision will be sent again from its start. */
   #ended(): void {
     this.#stream = null;
     this.#shared.nodes.remove(this.#endpoint, this);
@@ -261,7 +263,7 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     this.#count();
   }
 
-  /** A node serves it, or it needs none. */
+  /** Cancels the deadline: a node serves the watch, or it no longer needs one. */
   #served(): void {
     this.#deadline?.cancel();
     this.#deadline = null;
@@ -270,18 +272,18 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
   #timeOut(): void {
     const attempts = this.#log.list();
     const why = attempts.map((attempt) => describeAttempt(attempt)).join("; ");
-    const message = `watch had no node for ${this.#options.timeoutMs} ms: ${why}`;
+    const message = `no node could serve the watch for ${this.#options.timeoutMs} ms: ${why}`;
     this.#close(new RequestError("unreachable", "notApplied", { message, attempts }));
   }
 
-  /** Whoever waits for a change gets it, however large it is. */
-  #hasRoom(): boolean {
+  /** Backpressure. A reader that is waiting always gets the next change, however large. */
+  #hasCapacity(): boolean {
     if (this.#queue.isAwaited) return true;
     const isOwnFull = this.#countedBytes >= UNREAD_MAX_BYTES;
     return !isOwnFull && this.#shared.unreadBytes < ALL_UNREAD_MAX_BYTES;
   }
 
-  /** Whether the program has read so much that the node may go on. */
+  /** Whether the program has read enough for the stream to be reopened. */
   #hasCaughtUp(): boolean {
     if (this.#isOver) return false;
     if (this.#queue.isEmpty) return true;
@@ -298,5 +300,5 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
 }
 
 function canceledError(): RequestError {
-  return new RequestError("canceled", "notApplied", { message: "the watch was given up" });
+  return new RequestError("canceled", "notApplied", { message: "the watch was canceled" });
 }

@@ -9,7 +9,7 @@ const MISSES_MAX = 2;
 /** Any key will do. This one is unlikely to hold a value. */
 const PROBE_KEY: Uint8Array = Uint8Array.of(0);
 
-/** What is served by a node. */
+/** A watch that a node is serving. */
 export interface ServedWatch {
   /** The node no longer applies the cluster's changes. */
   leave(endpoint: string, why: AnswerError | ConnectionError): void;
@@ -19,16 +19,17 @@ interface WatchedNode {
   readonly watches: Set<ServedWatch>;
   /** Null: no probe is in flight. */
   probe: LinkRequest | null;
-  /** Intervals in a row that ended without a sign that the node keeps up. */
+  /** Consecutive intervals without a sign that the node is keeping up. */
   misses: number;
   hasProgress: boolean;
   refusal: AnswerError | null;
 }
 
 /**
- * Moves watches away from a node that has stopped applying changes: there they would be silent, as if nothing
- * happened. The probe is a linearizable read, which a node answers only once it has applied all that was
- * committed. So it fails at a node that is cut off, removed, or stuck behind its disk or its link.
+ * Moves watches away from a node that has stopped applying changes, where they would just go
+ * silent. The probe is a linearizable read, which a node serves only once it has applied everything
+ * committed. So it fails on a node that is partitioned, removed, or held back by its disk or
+ * network.
  */
 export class WatchedNodes {
   readonly #context: CallContext;
@@ -94,7 +95,7 @@ export class WatchedNodes {
           node.refusal = reply.type === "ErrorReply" ? new AnswerError(reply) : null;
           node.hasProgress ||= node.refusal === null;
         },
-        // The watches are notified themselves.
+        // The watches get their own failure notifications.
         onFailure: () => {
           node.probe = null;
         },

@@ -9,7 +9,7 @@ import { WatchedNodes } from "./watched-nodes.ts";
 
 const WATCH_OPTIONS = [...LIMIT_OPTIONS, "startRevision", "prevKv", "noPut", "noDelete"];
 
-/** How a client watches keys. */
+/** Opens the client's watches. */
 export class Watches {
   readonly #calls: ClientCalls;
   readonly #shared: SharedWatching;
@@ -19,7 +19,7 @@ export class Watches {
     this.#shared = { unreadBytes: 0, nodes: new WatchedNodes(calls.context) };
   }
 
-  /** @throws RequestError `invalid`, or `closed`. */
+  /** @throws RequestError `invalid` or `closed`. */
   watch(keys: Keys, options: WatchOptions): Watch {
     const range = keysArgument(keys);
     const passed = new PassedOptions(options, WATCH_OPTIONS);

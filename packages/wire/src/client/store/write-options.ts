@@ -6,33 +6,39 @@ import type { StoredRecord } from "./stored-record.ts";
 export interface PutOptions extends WriteOptions, PutChoices {}
 
 export interface DeleteOptions extends WriteOptions {
-  /** Whether the answer has what the key held. */
+  /** Return the deleted record. */
   readonly prevKv?: boolean;
 }
 
 export interface DeleteRangeOptions extends RequestOptions {
-  /** Whether the answer has what was deleted. */
+  /** Return the deleted records. */
   readonly prevKv?: boolean;
 }
 
-/** Keys that were removed as one change. Where there were none, the revision has not moved. */
+/** The result of deleting keys atomically. If there were none, the revision is unchanged. */
 export interface DeleteRangeResult extends WritePosition {
   readonly deleted: number;
-  /** What was deleted, where that was asked for, in the order of the keys. */
+  /** The deleted records in key order, if requested. */
   readonly prevKvs: readonly StoredRecord[];
 }
 
 export interface ConditionalPutOptions extends RequestOptions, Pick<PutChoices, "lease"> {}
 
-/** What became of a put that had a condition. */
+/** The result of a conditional put. */
 export interface ConditionalPutResult extends WritePosition {
-  /** Whether the value was put. */
+  /** Whether the value was written. */
   readonly succeeded: boolean;
-  /** What the key holds instead, where it was not; null: nothing. */
+  /**
+   * The key's current record if the condition failed. Null if it succeeded, or the key does not
+   * exist.
+   */
   readonly found: StoredRecord | null;
 }
 
-/** What a program knows of a key: what it read there, or its modRevision. Null or 0: there was no such key. */
+/**
+ * The expected state of a key: a record read earlier, or its modRevision. Null or 0 means that the
+ * key did not exist.
+ */
 export type UnchangedSince = number | { readonly modRevision: number } | null;
 
 export interface CompactResult {

@@ -30,7 +30,7 @@ const PUT_OPTIONS = [...REQUEST_OPTIONS, ...PUT_CHOICES];
 const DELETE_OPTIONS = [...REQUEST_OPTIONS, "prevKv"];
 const CONDITIONAL_OPTIONS = [...LIMIT_OPTIONS, "lease"];
 
-/** How a client changes keys: each change takes effect once, however often it has to be sent. */
+/** The client's write requests. Each write takes effect once, however often it is retried. */
 export class Writes {
   readonly #calls: ClientCalls;
 
@@ -48,7 +48,7 @@ export class Writes {
       const step = putStep(keyBytes, valueBytes, passed);
       return this.#putWith(keyBytes, step, ifRevision, limits);
     }
-    // Written out, unlike rarer requests: `callRequest` copies a message field by field.
+    // Built by hand on this hot path, because `callRequest` copies a message field by field.
     return this.#calls.write(keyBytes.byteLength + valueBytes.byteLength, limits, (session) => ({
       verb: "put",
       build: (requestId) => ({
@@ -102,7 +102,7 @@ export class Writes {
     return { ...positionOf(changed), deleted, prevKvs };
   }
 
-  /** Puts `value` where the key has not changed since it was read. */
+  /** Puts `value` if the key has not changed since it was read. */
   async putIf(
     unchangedSince: UnchangedSince,
     key: ByteSource,
@@ -144,7 +144,7 @@ export class Writes {
     );
   }
 
-  /** In no session: an application's answers are its own, and are not kept for copies. */
+  /** Uses no session: an application's results are not cached for retries. */
   apply(command: ByteSource, options: RequestOptions): Promise<Uint8Array> {
     const bytes = valueArgument(command);
     const limits = this.#calls.limitsOf(new PassedOptions(options, REQUEST_OPTIONS));
@@ -171,7 +171,7 @@ export class Writes {
       const [{ prevKv }] = changed.responses;
       return { ...positionOf(changed), created: prevKv === null, prevKv };
     }
-    // Before the put it tells whether there was such a key.
+    // The count before the put shows whether the key existed.
     const steps = [list(key, { countOnly: true }), step] as const;
     const changed = await this.#change("put", condition, steps, limits);
     return { ...positionOf(changed), created: changed.responses[0].count === 0 };
@@ -188,7 +188,7 @@ export class Writes {
     return { ...positionOf(changed), deleted: deleted > 0, prevKv: prevKvs[0] ?? null };
   }
 
-  /** Does all `steps`, or fails with `conditionFailed`. */
+  /** Executes all `steps`, or fails with `conditionFailed`. */
   async #change<const Given extends Steps>(
     verb: string,
     conditions: readonly Compare[],
@@ -197,7 +197,7 @@ export class Writes {
   ): Promise<WritePosition & { readonly responses: AnswersTo<Given> }> {
     const result = await this.#run(verb, { compare: conditions, success: steps }, limits);
     if (result.succeeded) return result;
-    const message = "the key has changed, or there is none";
+    const message = "the key is not at the expected revision";
     throw new RequestError("conditionFailed", "notApplied", { message });
   }
 
@@ -207,7 +207,7 @@ export class Writes {
     limits: RequestLimits,
   ): Promise<TransactionResult<Success, Failure>> {
     const transaction = transactionArgument(branches);
-    // What the program changes in its arrays later changes nothing.
+    // Copied, so that later changes to the caller's arrays have no effect.
     const { success = [], failure = [] } = branches;
     const own = { success: [...success], failure: [...failure] } as unknown as typeof branches;
     return await this.#calls.write(transactionBytes(transaction), limits, (session) =>
