@@ -33,7 +33,8 @@ const VARIABLES: Readonly<Record<string, string>> = {
   TERM: "`dumb` turns colours off; if the name contains `256`, the dashboard uses 256 colours",
   XDG_RUNTIME_DIR:
     "where `quorated` puts the lock of a data directory whose path is too long for a Unix socket",
-  XDG_STATE_HOME: "local clusters are stored in its subdirectory `quorate` (default `~/.local/state`)",
+  XDG_STATE_HOME:
+    "local clusters are stored in its subdirectory `quorate` (default `~/.local/state`)",
 };
 const PROGRAMS = /^packages\/(?:cli|node)\/src\/(?!sim\/)/u;
 const VARIABLE = /\benv(?:ironment)?\["(?<read>[A-Z_]+)"\](?! = )|"(?<own>QUORATE_[A-Z]+)"/gu;

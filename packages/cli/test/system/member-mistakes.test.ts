@@ -26,7 +26,7 @@ test("members: with one of three down no change costs the quorum, and a forced o
   await context.test("an address where nobody listens is refused, with what to do", async () => {
     const update = ["member", "update", other, nowhere] as const;
     const { stderr } = await quorate.fail(1, ...update);
-    assert.match(stderr, /where nobody listens; start n\d there first, or use --force/u);
+    assert.match(stderr, /refuses connections; start n\d there first, or use --force/u);
     assert.equal((await quorate.fail(1, ...update, "--dry-run")).stderr, stderr);
     const json = await quorate.fail(1, ...update, "-o", "json");
     const { what, try: remedies } = JSON.parse(json.stderr) as Failure;
@@ -40,14 +40,14 @@ test("members: with one of three down no change costs the quorum, and a forced o
   await context.test("a voter that is needed is not removed, by none of the commands", async () => {
     for (const command of [["member", "remove"], ["remove-node"]]) {
       const { stderr } = await quorate.fail(1, ...command, other);
-      assert.match(stderr, /1 of 2 voters answer \(not n\d\), 2 are a majority/u);
+      assert.match(stderr, /1 of 2 voters respond \(not n\d\), the quorum is 2/u);
     }
     assert.equal(await quorate.succeed("put", "k", "1"), "OK\n");
   });
 
   await context.test("a wrong address that was forced outlasts a restart of both", async () => {
     const forced = await quorate.succeed("member", "update", other, nowhere, "--force");
-    assert.match(forced, /until it answers/u);
+    assert.match(forced, /until it responds/u);
     await quorate.succeed("restart", leader, other);
     assert.equal(await quorate.succeed("put", "k", "2", "--timeout", "20s"), "OK\n");
     const json = await quorate.succeed("member", "update", other, right, "-o", "json");

@@ -42,7 +42,9 @@ function parseJson(text: string): unknown {
     return JSON.parse(text);
   } catch (error) {
     try {
-      return JSON.parse(text.replace(STRING_OR_TRAILING_COMMA, (found) => (found === "," ? "" : found)));
+      return JSON.parse(
+        text.replace(STRING_OR_TRAILING_COMMA, (found) => (found === "," ? "" : found)),
+      );
     } catch {
       throw error;
     }

@@ -18,7 +18,9 @@ const initialStates = new WeakMap<Application, Uint8Array | null>();
 export function claimApplication(application: Application): () => void {
   validate(application);
   if (inUse.has(application)) {
-    throw new TypeError("this application object is in use by a running node: give each node its own");
+    throw new TypeError(
+      "this application object is in use by a running node: give each node its own",
+    );
   }
   const initialState = initialStates.get(application);
   if (initialState === null) {

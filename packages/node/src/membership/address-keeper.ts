@@ -11,7 +11,7 @@ const RECHECK_INTERVAL_MS = 10_000;
 /** A probe that fails at once, as on a failed name lookup, is repeated for this long. */
 const FAILING_MIN_MS = 1000;
 
-/** Where a running member says that it is reached. */
+/** The address that a running member advertises. */
 export interface Advertisement {
   readonly bootId: string;
   readonly advertiseAddress: string | null;
@@ -19,11 +19,11 @@ export interface Advertisement {
 
 export interface AddressKeeperOptions {
   readonly nowMs: () => number;
-  /** Of this node, or of a peer that has been admitted. Null: it is not connected. */
+  /** For this node or an admitted peer. Null if the peer is not connected. */
   readonly advertisementOf: (id: NodeId) => Advertisement | null;
   /** The address that this node was given for a member when it started, or null. */
   readonly toldOf: (id: NodeId) => string | null;
-  /** Where this node is connected to a peer, or null. */
+  /** The address at which this node is connected to a peer, or null. */
   readonly connectedAt: (id: NodeId) => string | null;
   readonly probe: (id: NodeId, address: string) => Promise<ProbeAnswer>;
   /** Validates and proposes a change, exactly as for an operator. */
@@ -33,7 +33,10 @@ export interface AddressKeeperOptions {
 /** A member whose advertised address is not the one in the configuration. */
 interface Mismatch {
   readonly bootId: string;
-  /** Since when it answers only at the advertised address. Null: that is not so, or not known. */
+  /**
+   * Since when the member has responded only at its advertised address. Null if that has not been
+   * observed.
+   */
   failingSinceMs: number | null;
   nextCheckMs: number;
   /** The update only has to wait for another change, so the probes need not be repeated. */
@@ -42,7 +45,7 @@ interface Mismatch {
 
 /**
  * On a leader, writes the new address of a member that has moved into the configuration, where new
- * members, clients and the command find it (docs/internals/decisions/0019-addresses-follow-members.md).
+ * members, clients and the CLI find it (docs/internals/decisions/0019-addresses-follow-members.md).
  */
 export class AddressKeeper {
   readonly #options: AddressKeeperOptions;

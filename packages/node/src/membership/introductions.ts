@@ -16,34 +16,42 @@ import { RefusalEvents } from "../reports/refusal-events.ts";
 
 export interface IntroductionsOptions {
   readonly identity: NodeIdentity;
-  /** Starts of the data directory, this one included. */
+  /** Number of starts on this data directory, including this one. */
   readonly bootNumber: number;
   readonly store: Pick<KvStateMachine, "level" | "epochs">;
   readonly view: () => RaftView;
   readonly live: () => LiveView;
   readonly clock: Clock;
-  /** Null: the peer was never let in. */
+  /** Null if the peer was never admitted. */
   readonly peerStart: (id: NodeId) => PeerStart | null;
   /** Durable when `done` is called. */
   readonly rememberPeer: (id: NodeId, start: PeerStart, done: () => void) => void;
   readonly emit: (event: EventDraft) => void;
-  /** What a peer that is connected said when it called, or null. */
+  /** The hello of a peer's current inbound connection, or null. */
   readonly callOf: (id: NodeId) => Hello | null;
-  /** Every peer is to hear the hello once more. */
+  /** Repeats the handshake with every peer. */
   readonly greetAgain: () => void;
-  /** Connections end, both ways, with those for whom `judge` has a reason. */
+  /**
+   * Closes the connections in both directions with every peer for which `judge` returns a refusal.
+   */
   readonly recheck: (judge: (hello: Hello) => HelloRefused | null) => void;
 }
 
-/** What a node says of itself to others, whom of them it believes, and what it tells people of it. */
+/**
+ * The node's side of handshakes: builds its hello, admits or refuses others, and reports refusals
+ * as events.
+ */
 export class Introductions {
   readonly #options: IntroductionsOptions;
   readonly #admission: Admission;
   readonly #acquaintances: Acquaintances;
   readonly #events: RefusalEvents;
-  /** A peer said so: the leader that removed this node may be gone before it told it. */
-  #isToldRetired = false;
-  /** The log was empty when it was looked at last, and of no history. */
+  /**
+   * A peer reported the removal. The leader that removed this node may have failed before notifying
+   * it.
+   */
+  #isReportedRetired = false;
+  /** At the last check, the log was empty and the node had joined no history. */
   #mayJoin = true;
 
   constructor(options: IntroductionsOptions) {
@@ -64,7 +72,7 @@ export class Introductions {
     });
   }
 
-  /** What it says first, to the peer `to` or to whoever called (null). */
+  /** The hello for the peer `to`, or for an inbound connection (null). */
   hello(to: NodeId | null, bulk: boolean): Hello {
     const { identity, bootNumber, view } = this.#options;
     const acquaintances = this.#newcomers()?.all ?? this.#expected(to);
@@ -72,7 +80,7 @@ export class Introductions {
     return helloOf({ identity, bootNumber, view: view(), joined, acquaintances }, to, bulk);
   }
 
-  /** What a call that began with `hello` is answered. */
+  /** The reply to the `hello` of an inbound connection. */
   async answer(hello: Hello): Promise<Hello | HelloRefused> {
     const refusal = await this.#admission.check(hello);
     if (refusal === null) {
@@ -81,8 +89,8 @@ export class Introductions {
     }
     if (hello.role === "peer") this.#events.refusesCallOf(hello.from, refusal);
     if (refusal.code === "otherHistory") {
-      // Nor is anything sent to it where it was met before that was known. The member whose name it
-      // bears has other data, and stays connected.
+      // Also close connections that were made to it before its history was known. The real member
+      // of that name has another incarnation, and stays connected.
       const isIt = ({ from, incarnation }: Hello): boolean =>
         from === hello.from && incarnation === hello.incarnation;
       this.#options.recheck((known) => (isIt(known) ? refusal : null));
@@ -103,12 +111,14 @@ export class Introductions {
     }
   }
 
-  /** Why nothing may be sent to the node that answered a call with `hello`, or null. */
+  /**
+   * Validates the `hello` that an outbound connection got in reply. Returns the refusal, or null.
+   */
   judge(hello: Hello): HelloRefused | null {
     return this.#admission.checkAnswer(hello);
   }
 
-  /** `byPeer`: `peer` does not want this node; else this node does not want `peer`. */
+  /** `byPeer` is true if `peer` refused this node, and false if this node refused `peer`. */
   refused(peer: NodeId, refusal: HelloRefused, byPeer: boolean): void {
     if (!byPeer) {
       this.#events.refusesAnswerOf(peer, refusal);
@@ -116,13 +126,13 @@ export class Introductions {
     }
     this.#events.refusedBy(peer, refusal);
     if (refusal.code !== "retired" || this.isRetired) return;
-    this.#isToldRetired = true;
+    this.#isReportedRetired = true;
     this.#options.emit(retiredEvent(this.#options.view().configurationIndex));
   }
 
   /**
-   * `message` is about to be taken in. The first entries make an empty log one of the sender's history;
-   * that is written before them.
+   * Call before the core receives a message. With its first entries, a node with an empty log joins
+   * the sender's history, and that is persisted before the entries.
    */
   received(from: NodeId, { type }: RaftMessage): void {
     if (!this.#mayJoin || (type !== "AppendEntries" && type !== "InstallSnapshot")) return;
@@ -140,19 +150,21 @@ export class Introductions {
 
   /** Whether the node was removed from its cluster, as far as it knows. */
   get isRetired(): boolean {
-    return this.#isToldRetired || isRetired(this.#options.live(), this.#options.identity.nodeId);
+    return (
+      this.#isReportedRetired || isRetired(this.#options.live(), this.#options.identity.nodeId)
+    );
   }
 
   /**
-   * The data directory that `peer` ought to have. If it has a new one, of a new cluster, it must not
-   * remember this node as its member: it would refuse the one that comes in this node's place.
+   * The data directory that `peer` should have. If it has a new one, in a new cluster, it must not
+   * record this node as a member: it would then refuse this node's replacement.
    */
   #expected(peer: NodeId | null): readonly Founder[] | null {
     const start = peer === null ? null : this.#options.peerStart(peer);
     return peer === null || start === null ? null : [{ id: peer, incarnation: start.incarnation }];
   }
 
-  /** Null: this cluster has begun, and its history tells who belongs to it. */
+  /** Null once the cluster is established, and its history determines who belongs to it. */
   #newcomers(): Acquaintances | null {
     const { bootNumber, view } = this.#options;
     return bootNumber === 1 && view().origin === null ? this.#acquaintances : null;

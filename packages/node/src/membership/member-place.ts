@@ -4,11 +4,11 @@ import { isSameServer } from "../transport/same-server.ts";
 import type { NewPlace } from "./member-plan.ts";
 import type { ProbeAnswer } from "./member-probe.ts";
 
-/** Whether a member may get an address, by who answers there. */
+/** Whether a member may be given an address, based on what responds there. */
 export type PlaceVerdict =
-  /** `steps`: what is left to do there, for people. */
+  /** `steps` are additional notes for the operator. */
   | { readonly kind: "fine"; readonly steps: readonly string[] }
-  /** `invalid`: by no means. `quorumAtRisk`: by force. */
+  /** `force` overrides `quorumAtRisk`, but not `invalid`. */
   | {
       readonly kind: "refused";
       readonly code: Extract<RequestErrorCode, "invalid" | "quorumAtRisk">;
@@ -17,20 +17,20 @@ export type PlaceVerdict =
 
 export interface PlaceFacts {
   readonly answer: ProbeAnswer;
-  /** How the member came when it was let in last; null: it never was. */
+  /** The member's identity when it was last admitted, or null if it never was. */
   readonly known: PeerStart | null;
   readonly force: boolean;
   /**
-   * Whether the members can tell the data of another history from their own by now. Until then a
-   * server has to show that it has none before it is added.
+   * Whether the members can already distinguish another history's data from their own. Until then,
+   * a server must show that it has no data before it is added.
    */
   readonly hasOrigin: boolean;
 }
 
 /**
- * Judges an address before the members agree on it. A newcomer may be started later, and so may a
- * machine that is being moved, by force; but nobody gets the address of somebody else: messages that
- * are meant for one server would go to another.
+ * Validates an address before it is proposed. A new member may be started later, and with `force`
+ * so may a member that is moving. But an address where another server responds is always refused:
+ * it would receive messages meant for this member.
  */
 export function judgePlace(place: NewPlace, facts: PlaceFacts): PlaceVerdict {
   const { answer, known, force, hasOrigin } = facts;
@@ -39,36 +39,36 @@ export function judgePlace(place: NewPlace, facts: PlaceFacts): PlaceVerdict {
     return isSameServer(answer.hello, known)
       ? { kind: "fine", steps: takenBy === null ? [] : [correctionOf(takenBy)] }
       : refuse(
-          `${address} answers as ${id}, but not with the data of ${id}: they were lost, copied, or ` +
+          `${address} responds as ${id}, but does not have ${id}'s data: it was lost, copied, or ` +
             `restored from an older copy; replace it: quorate member replace ${id}`,
         );
   }
   if (answer.kind === "unfit") return refuse(`${address} ${answer.reason}`);
   if (answer.kind === "somebodyElse") {
-    return refuse(`${address} ${answer.reason}; name the address where ${id} listens`);
+    return refuse(`${address} ${answer.reason}; use the address that ${id} listens on`);
   }
   if (takenBy !== null) {
     return refuse(
-      `${address} is the address of ${takenBy}; start ${id} there first, if it takes that over`,
+      `${address} is the address of ${takenBy}; to reassign it, start ${id} there first`,
     );
   }
   if (isNewcomer && (hasOrigin || force)) {
     return { kind: "fine", steps: [`wait for ${id} to be started: ${address} ${answer.reason}`] };
   }
   if (force) {
-    const step = `reach ${id} where it was until it answers: ${address} ${answer.reason}`;
+    const step = `keep using ${id}'s old address until it responds at the new one: ${address} ${answer.reason}`;
     return { kind: "fine", steps: [step] };
   }
   const remedy = isNewcomer
-    ? `while a member is silent or of an older release, nobody can keep data of another cluster ` +
-      `out: start ${id} there first, with --join, or use --force`
-    : `start ${id} there first, or use --force if it comes there later`;
+    ? `while a member is down or runs an older release, the cluster cannot detect another ` +
+      `cluster's data: start ${id} there first, with --join, or use --force`
+    : `start ${id} there first, or use --force if it will move there later`;
   const message = `${address} ${answer.reason}; ${remedy}`;
   return { kind: "refused", code: "quorumAtRisk", message };
 }
 
 function correctionOf(id: NodeId): string {
-  return `that was the address of ${id}: correct it, too (quorate member update ${id} HOST:PORT)`;
+  return `this was the address of ${id}: update that member too (quorate member update ${id} HOST:PORT)`;
 }
 
 function refuse(message: string): PlaceVerdict {

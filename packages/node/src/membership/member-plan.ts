@@ -2,21 +2,21 @@ import type { Configuration, MemberAddress, MembersChange, NodeId } from "@quora
 import { parseAddress } from "@quorate/wire/net";
 import type { ConfigurationTarget, RaftView } from "../raft/index.ts";
 
-/** What an operator's wish comes to, as the members stand now. */
+/** How a requested change is carried out, given the current configuration. */
 export interface MemberPlan {
   /** What the leader proposes first. */
   readonly target: ConfigurationTarget;
   /** The voters once the whole change is done. */
-  readonly votersAtLast: readonly NodeId[];
-  /** For people. */
+  readonly finalVoters: readonly NodeId[];
+  /** The plan in words, for the operator. */
   readonly steps: readonly string[];
   /** The member that is removed once `withId` has caught up. */
   readonly replaces: Replacement | null;
-  /** An address that was not in force before: it is asked who answers there. */
+  /** A new address, which is probed before the change is proposed. */
   readonly place: NewPlace | null;
 }
 
-/** One member takes the place of another. */
+/** The replacement of member `id` by `withId`. */
 export interface Replacement {
   readonly id: NodeId;
   readonly withId: NodeId;
@@ -24,20 +24,21 @@ export interface Replacement {
   readonly force: boolean;
 }
 
-/** Where a member is to be reached from now on. */
+/** A member's new address. */
 export interface NewPlace {
   readonly id: NodeId;
   readonly address: string;
-  /** Whether it is added now: then it may be started later. */
+  /** Whether the member is being added. If so, it may be started later. */
   readonly isNewcomer: boolean;
-  /** Whose address that is as far as the members know; null: nobody's. */
+  /** The member that currently has this address, or null. */
   readonly takenBy: NodeId | null;
 }
 
-/** Members' addresses. */
 export type Addresses = ReadonlyMap<NodeId, string>;
 
-/** Plans `change`, or says why it cannot be meant. `known`: every member's address. */
+/**
+ * Plans `change`, or returns the reason why it is invalid. `known` holds every member's address.
+ */
 export function planChange(
   view: RaftView,
   change: MembersChange,
@@ -79,10 +80,10 @@ function planAdd(
     staging: asLearner ? staging : [...staging, id],
     addresses: withAddress(known, id, address),
   };
-  const added = `add ${id} at ${address} as a learner: it has no vote`;
+  const added = `add ${id} at ${address} as a learner, which does not vote`;
   return {
     target,
-    votersAtLast: asLearner ? voters : [...voters, id],
+    finalVoters: asLearner ? voters : [...voters, id],
     steps: asLearner ? [added] : [added, promotionOf(id)],
     replaces: null,
     place: { id, address, isNewcomer: true, takenBy: null },
@@ -95,15 +96,15 @@ function planPromote(
   known: Addresses,
 ): MemberPlan | string {
   const { voters, learners, staging } = configuration;
-  if (voters.includes(id)) return `${id} votes already`;
-  if (!learners.includes(id)) return `${id} is no member: add it first`;
+  if (voters.includes(id)) return `${id} is already a voter`;
+  if (!learners.includes(id)) return `${id} is not a member: add it first`;
   const target = { voters, learners, staging: union(staging, id), addresses: listOf(known) };
-  const votersAtLast = [...voters, id];
-  return { target, votersAtLast, steps: [promotionOf(id)], replaces: null, place: null };
+  const finalVoters = [...voters, id];
+  return { target, finalVoters, steps: [promotionOf(id)], replaces: null, place: null };
 }
 
 function promotionOf(id: NodeId): string {
-  return `make ${id} a voter as soon as it has caught up: whoever leads does so by itself`;
+  return `promote ${id} to voter automatically once it has caught up`;
 }
 
 function planRemove(
@@ -112,7 +113,7 @@ function planRemove(
   known: Addresses,
 ): MemberPlan | string {
   const { voters, learners, staging } = configuration;
-  if (![...voters, ...learners].includes(id)) return `${id} is no member`;
+  if (![...voters, ...learners].includes(id)) return `${id} is not a member`;
   if (voters.length === 1 && voters.includes(id)) return `${id} is the only voter`;
   const target = {
     voters: without(voters, id),
@@ -120,9 +121,9 @@ function planRemove(
     staging: without(staging, id),
     addresses: listOf(known).filter((member) => member.id !== id),
   };
-  const how = voters.includes(id) ? "by joint consensus" : "in one step: it has no vote";
-  const steps = [`remove ${id} for ever, ${how}`];
-  return { target, votersAtLast: target.voters, steps, replaces: null, place: null };
+  const how = voters.includes(id) ? "by joint consensus" : "in one step, because it is not a voter";
+  const steps = [`remove ${id} permanently, ${how}`];
+  return { target, finalVoters: target.voters, steps, replaces: null, place: null };
 }
 
 function planAddress(
@@ -131,17 +132,17 @@ function planAddress(
   known: Addresses,
 ): MemberPlan | string {
   const { voters, learners, staging } = configuration;
-  if (![...voters, ...learners].includes(id)) return `${id} is no member`;
+  if (![...voters, ...learners].includes(id)) return `${id} is not a member`;
   const target = { voters, learners, staging, addresses: withAddress(known, id, address) };
-  const before = known.get(id) ?? "an address that is not known";
+  const before = known.get(id) ?? "unknown";
   const step =
     before === address
-      ? `reach ${id} at ${address}, as before`
-      : `reach ${id} at ${address}, no more at ${before}`;
+      ? `keep ${id}'s address, ${address}`
+      : `change ${id}'s address to ${address} (was ${before})`;
   const takenBy = [...known].find((member) => member[0] !== id && member[1] === address)?.[0];
   return {
     target,
-    votersAtLast: voters,
+    finalVoters: voters,
     steps: [step],
     replaces: null,
     place: { id, address, isNewcomer: false, takenBy: takenBy ?? null },
@@ -149,8 +150,8 @@ function planAddress(
 }
 
 /**
- * @param facts `hasCaughtUp`: the new member had all that was committed a moment ago. Under writes it
- * need not have what has been committed since, and may never be seen to.
+ * @param facts `hasCaughtUp`: the new member recently had every committed entry. Under continuous
+ *   writes it may never be observed to have the very latest.
  */
 export function planReplace(
   view: RaftView,
@@ -159,27 +160,28 @@ export function planReplace(
 ): MemberPlan | string {
   const { known, hasCaughtUp } = facts;
   const { voters, learners, staging } = view.configuration;
-  if (id === withId) return `${id} cannot take its own place: an id is used once`;
-  if (![...voters, ...learners].includes(id)) return `${id} is no member`;
-  const votersAtLast = voters.includes(id) ? union(without(voters, id), withId) : voters;
+  if (id === withId) return `${id} cannot replace itself: names cannot be reused`;
+  if (![...voters, ...learners].includes(id)) return `${id} is not a member`;
+  const finalVoters = voters.includes(id) ? union(without(voters, id), withId) : voters;
   const isCaughtUp =
     hasCaughtUp ||
     view.peers.some(
       (peer) => peer.id === withId && peer.recentlyActive && peer.matchIndex >= view.commitIndex,
     );
   if (voters.includes(withId) || (learners.includes(withId) && isCaughtUp)) {
-    const isKept = (one: NodeId): boolean => one !== id && !votersAtLast.includes(one);
+    const isKept = (one: NodeId): boolean => one !== id && !finalVoters.includes(one);
     const target = {
-      voters: votersAtLast,
+      voters: finalVoters,
       learners: learners.filter(isKept),
       staging: staging.filter(isKept),
       addresses: listOf(known).filter((member) => member.id !== id),
     };
-    const steps = [`put ${withId} in the place of ${id}, in one step`];
-    return { target, votersAtLast, steps, replaces: null, place: null };
+    const steps = [`replace ${id} with ${withId} in one step`];
+    return { target, finalVoters, steps, replaces: null, place: null };
   }
   const isNewcomer = !learners.includes(withId);
-  // A host that lost its disk keeps its address. The probe makes sure that `id` no longer answers there.
+  // A host that lost its disk keeps its address. The probe verifies that `id` no longer responds
+  // there.
   const others = new Map([...known].filter(([member]) => member !== id));
   const fault = isNewcomer ? faultOfNew(view.configuration, withId, address, others) : null;
   if (fault !== null) return fault;
@@ -190,31 +192,34 @@ export function planReplace(
     addresses: isNewcomer ? withAddress(known, withId, address) : listOf(known),
   };
   const steps = [
-    `add ${withId} at ${known.get(withId) ?? address} as a learner: it has no vote`,
-    `put ${withId} in the place of ${id}, in one step, as soon as it has caught up ` +
-      "(should another node become the leader before that, ask again)",
+    `add ${withId} at ${known.get(withId) ?? address} as a learner, which does not vote`,
+    `replace ${id} with ${withId} in one step, once ${withId} has caught up ` +
+      "(if the leader changes before then, repeat the request)",
   ];
   const place = isNewcomer ? { id: withId, address, isNewcomer, takenBy: null } : null;
-  return { target, votersAtLast, steps, replaces: { id, withId, address, force }, place };
+  return { target, finalVoters, steps, replaces: { id, withId, address, force }, place };
 }
 
-/** Of an address that leads nowhere, or to another place from each machine. */
+/** Rejects an address that is malformed, or that peers cannot connect to. */
 function faultOfAddress(text: string): string | null {
   const address = parseAddress(text);
   if (address === null) return `"${text}" is not host:port`;
-  if (address.port === 0) return `${text} has no port: 0 is any free one`;
-  if (!EVERYWHERE.has(address.host)) return null;
-  return `${text} is where a node listens, not where others reach it: name its machine`;
+  if (address.port === 0) return `${text} needs a fixed port: 0 means any free port`;
+  if (!WILDCARD_HOSTS.has(address.host)) return null;
+  return `${text} is a wildcard address, which peers cannot connect to: use the machine's address`;
 }
 
-/** The leader may well reach itself there, and nobody else can. */
+/**
+ * Rejects a loopback address if other members are on other machines: only its own machine can reach
+ * it.
+ */
 function faultOfLoopback(id: NodeId, text: string, known: Addresses): string | null {
   if (!isLoopback(text)) return null;
   const other = [...known].find((member) => member[0] !== id && !isLoopback(member[1]));
   if (other === undefined) return null;
   return (
-    `${text} leads each machine to itself, and ${other[0]} is at ${other[1]}: name the machine, ` +
-    "or use --force where each of them forwards that port"
+    `${text} is a loopback address, but ${other[0]} is at ${other[1]}: use the machine's address, ` +
+    "or --force if every machine forwards that port"
   );
 }
 
@@ -223,7 +228,7 @@ function isLoopback(address: string): boolean {
   return host === "localhost" || host === "::1" || host.startsWith("127.");
 }
 
-const EVERYWHERE: ReadonlySet<string> = new Set(["0.0.0.0", "::", "0"]);
+const WILDCARD_HOSTS: ReadonlySet<string> = new Set(["0.0.0.0", "::", "0"]);
 
 function faultOfNew(
   { voters, learners, retired }: Configuration,
@@ -231,8 +236,8 @@ function faultOfNew(
   address: string,
   known: Addresses,
 ): string | null {
-  if ([...voters, ...learners].includes(id)) return `${id} is a member already`;
-  if (retired.includes(id)) return `${id} was a member before, and an id is used once`;
+  if ([...voters, ...learners].includes(id)) return `${id} is already a member`;
+  if (retired.includes(id)) return `${id} was a member before, and names cannot be reused`;
   const other = [...known].find((member) => member[1] === address);
   if (other === undefined) return null;
   const replace = `quorate member replace ${other[0]} ${id} ${address}`;

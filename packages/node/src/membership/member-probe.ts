@@ -4,49 +4,53 @@ import type { ConnectionErrorKind, NetworkStack } from "@quorate/wire/net";
 import { ConnectionError, dial } from "@quorate/wire/net";
 
 /**
- * What was found at an address. Only `somebodyElse` is proof that the node that was meant cannot be
- * reached there; `noAnswer` may be different in a moment.
+ * The result of probing an address. Only `somebodyElse` proves that the expected node is not there.
+ * `noAnswer` may be temporary.
  */
 export type ProbeAnswer =
   | { readonly kind: "answered"; readonly hello: Hello }
   | {
       readonly kind: "somebodyElse";
-      /** Null: what listens there is no node of Quorate, or of another version. */
+      /** Null if the listener is not a Quorate node, or speaks another protocol version. */
       readonly hello: Hello | null;
-      /** For people, as the end of a sentence that names the address: "… is n3, not n2". */
+      /** Completes a sentence that starts with the address: "… is n3, not n2". */
       readonly reason: string;
     }
-  /** The right one answers, and cannot be a member. `reason` says what to do, too. */
+  /** The expected node responded, but cannot become a member. `reason` includes the remedy. */
   | { readonly kind: "unfit"; readonly reason: string }
   | {
       readonly kind: "noAnswer";
-      /** `refused`: nobody listens there. `busy`: it was not asked, too many others are. */
+      /**
+       * `refused`: nothing is listening. `busy`: not probed, because too many probes are in flight.
+       */
       readonly code: ConnectionErrorKind | "busy";
-      /** For people, as the end of a sentence that names the address. */
+      /** Completes a sentence that starts with the address. */
       readonly reason: string;
     };
 
 export interface MemberProbeOptions {
   readonly clusterId: ClusterId;
-  /** The node that asks. */
+  /** The probing node. */
   readonly nodeId: NodeId;
   readonly bootId: string;
   readonly stack: NetworkStack;
-  /** Whether the line to a node is cut, so that a failure can be tried out. Default: none is. */
+  /** Whether an injected fault cuts the link to a node. Default: never. */
   readonly isCutOff?: (id: NodeId) => boolean;
-  /** For one answer, in ms: name, connection and hello. Default: two seconds. */
+  /**
+   * Timeout of one probe in ms, covering name lookup, connection and hello. Default: two seconds.
+   */
   readonly timeoutMs?: number;
 }
 
 const TIMEOUT_MS = 2000;
 
-/** Addresses that are asked at once. */
+/** Maximum number of probes in flight. */
 const PROBES_MAX = 16;
 
 /**
- * Asks who listens at an address before the members agree on it. It calls as a client, which every
- * node lets in and tells its name, so that the answer is the same from a member, from a server that
- * waits to be added, and from one of another cluster.
+ * Finds out what listens at an address before the address is proposed. It connects as a client,
+ * which every node accepts and identifies itself to. So it works the same for a member, a server
+ * that is waiting to be added, and a server of another cluster.
  */
 export class MemberProbe {
   readonly #options: MemberProbeOptions;
@@ -56,19 +60,19 @@ export class MemberProbe {
     this.#options = options;
   }
 
-  /** Who answers at `address` (`host:port`), where `id` is expected. Never rejected. */
+  /** Probes `address` (`host:port`), where `id` is expected. Never rejects. */
   async ask(id: NodeId, address: string): Promise<ProbeAnswer> {
     if (this.#options.isCutOff?.(id) === true) {
-      const reason = `cannot be asked: the line to ${id} is cut (quorate heal)`;
+      const reason = `cannot be probed: an injected fault cuts the link to ${id} (quorate heal)`;
       return { kind: "noAnswer", code: "timeout", reason };
     }
     if (this.#running >= PROBES_MAX) {
-      const reason = `was not asked: ${PROBES_MAX} other addresses are being asked`;
+      const reason = `was not probed: ${PROBES_MAX} other probes are in flight`;
       return { kind: "noAnswer", code: "busy", reason };
     }
     this.#running += 1;
     try {
-      return this.#judge(id, await this.#greet(address));
+      return this.#classify(id, await this.#handshake(address));
     } catch (error) {
       if (!(error instanceof ConnectionError)) throw error;
       return withoutHello(error);
@@ -77,7 +81,7 @@ export class MemberProbe {
     }
   }
 
-  async #greet(address: string): Promise<Hello> {
+  async #handshake(address: string): Promise<Hello> {
     const { nodeId, bootId, stack, timeoutMs = TIMEOUT_MS } = this.#options;
     const connection = await dial({
       address,
@@ -90,7 +94,7 @@ export class MemberProbe {
     return connection.remoteHello;
   }
 
-  #judge(id: NodeId, hello: Hello): ProbeAnswer {
+  #classify(id: NodeId, hello: Hello): ProbeAnswer {
     const { clusterId } = this.#options;
     const { from } = hello;
     if (hello.clusterId !== clusterId) {
@@ -103,27 +107,28 @@ export class MemberProbe {
 }
 
 function withoutHello({ kind, refusal, accepted, message }: ConnectionError): ProbeAnswer {
-  // What it says is no hello of this protocol. A node that is full says so, and may be the right one.
+  // The reply is not a hello of this protocol. A node at its connection limit refuses, but may be
+  // the right one.
   const isForeign = kind === "protocol" || refusal?.code === "protocolVersion";
   if (isForeign) {
     return {
       kind: "somebodyElse",
       hello: null,
-      reason: `is no node that is understood: ${message}`,
+      reason: `is not a compatible Quorate node: ${message}`,
     };
   }
   const reasons: Partial<Record<ConnectionErrorKind, string>> = {
-    refused: "is an address where nobody listens",
-    unresolved: "is an address that cannot be resolved",
+    refused: "refuses connections",
+    unresolved: "cannot be resolved",
     timeout: accepted
-      ? "takes connections, but says nothing: its process hangs, or is no node"
-      : "does not answer: the machine is off, or cannot be reached from here",
+      ? "accepts connections but does not respond: the process is hung, or is not a Quorate node"
+      : "does not respond: the machine is down or unreachable",
   };
-  const reason = reasons[kind] ?? `does not answer: ${message}`;
+  const reason = reasons[kind] ?? `does not respond: ${message}`;
   return { kind: "noAnswer", code: kind, reason };
 }
 
-/** It names neither cluster nor node: then whoever is there says who it is, and refuses nothing. */
+/** Names no cluster or node, so any node accepts it and identifies itself. */
 function helloOfClient(nodeId: NodeId, bootId: string): Hello {
   return {
     type: "Hello",
@@ -143,5 +148,5 @@ function helloOfClient(nodeId: NodeId, bootId: string): Hello {
 }
 
 function ignore(): void {
-  // The hello was all that was wanted.
+  // Only the hello is needed.
 }

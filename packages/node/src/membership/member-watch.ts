@@ -6,7 +6,7 @@ import type { ReadFreshness } from "../service/read-freshness.ts";
 
 export interface MemberWatchOptions {
   readonly nodeId: NodeId;
-  /** Where this node was told that a member is reached, when it was started; null: nowhere. */
+  /** The address that this node was given for a member at startup, or null. */
   readonly toldOf: (id: NodeId) => string | null;
   readonly setPeers: (peers: readonly PeerAddress[], retired: readonly NodeId[]) => void;
   readonly freshness: ReadFreshness;
@@ -14,15 +14,15 @@ export interface MemberWatchOptions {
   readonly lastApplied: () => LogIndex;
   /** Entries or a snapshot have changed the store. */
   readonly onApplied: () => void;
-  /** A snapshot has taken the place of the whole state. */
+  /** A snapshot has replaced the whole state. */
   readonly onRestored: () => void;
-  /** A message is about to be taken in. */
+  /** Called before the core receives a message. */
   readonly onReceived: (from: NodeId, message: RaftMessage) => void;
-  /** The core is in this state now. */
+  /** Called after each step of the core. */
   readonly onStep: (view: RaftView) => void;
 }
 
-/** Follows what the driver does for those parts of the server that depend on it. */
+/** Relays the driver's events to the parts of the server that depend on them. */
 export class MemberWatch implements DriverObserver {
   readonly #options: MemberWatchOptions;
 
@@ -58,7 +58,7 @@ export class MemberWatch implements DriverObserver {
   }
 }
 
-/** Every member but `nodeId` whose address is known. */
+/** Every member except `nodeId` whose address is known. */
 export function peersOf(
   configuration: Configuration,
   nodeId: NodeId,
@@ -74,12 +74,12 @@ export function peersOf(
     });
 }
 
-/** Where `configuration` says that `id` is reached; null: it does not say. */
+/** The address of `id` in `configuration`, or null. */
 export function addressIn({ addresses }: Configuration, id: NodeId): string | null {
   return addresses.find((member) => member.id === id)?.address ?? null;
 }
 
-/** Everybody in a configuration: voters of both sides of a change, and learners. */
+/** All members of a configuration: the old and new voters of a joint change, and the learners. */
 export function membersOf(configuration: Configuration): Set<NodeId> {
   const { voters, votersOutgoing, learners } = configuration;
   return new Set([...voters, ...votersOutgoing, ...learners]);

@@ -15,7 +15,7 @@ import { planChange, planReplace } from "./member-plan.ts";
 import type { ProbeAnswer } from "./member-probe.ts";
 import { describeQuorum } from "./quorum-arithmetic.ts";
 
-/** How a request for a change of members ended. */
+/** The outcome of a membership change request. */
 export type MembersOutcome =
   | { readonly kind: "done"; readonly configurationIndex: LogIndex; readonly steps: string[] }
   | {
@@ -23,7 +23,7 @@ export type MembersOutcome =
       readonly code: RequestErrorCode;
       readonly outcome: "notApplied" | "unknown";
       readonly leaderId: NodeId | null;
-      /** Null: the usual words for `code`. */
+      /** Null means the default message for `code`. */
       readonly message: string | null;
     };
 
@@ -35,25 +35,28 @@ export interface MembershipOptions {
     options: { readonly expectedIndex: LogIndex | null; readonly force: boolean },
     done: (outcome: ChangeOutcome) => void,
   ) => void;
-  /** Where a member is reached whose address the configuration does not hold, or null. */
+  /** The fallback for a member that has no address in the configuration, or null. */
   readonly addressOf: (id: NodeId) => string | null;
-  /** Asks who answers at an address where `id` is to be reached. */
+  /** Probes an address at which `id` is expected. */
   readonly ask: (id: NodeId, address: string) => Promise<ProbeAnswer>;
-  /** How a member came when it was let in last, or this node was started; null: it never was. */
+  /**
+   * A member's identity when it was last admitted (for this node, at startup), or null if it never
+   * was.
+   */
   readonly startOf: (id: NodeId) => PeerStart | null;
   /** Whether a follower is not keeping up with the log. */
   readonly isLagging: (id: NodeId) => boolean;
   /** Calls `fn` in a later turn of the loop. */
   readonly soon: (fn: () => void) => void;
-  /** A replacement that was begun here came to this end. */
+  /** Called when a replacement that this node began has succeeded (`failure` is null) or failed. */
   readonly onReplaced: (id: NodeId, withId: NodeId, failure: string | null) => void;
 }
 
 /**
- * Turns what an operator asks for into configurations, one step at a time (Raft §6, Diss. ch. 4).
- * A replacement has two: the new member catches up as a learner, and takes the place of the old one
- * in one joint change, so that there never is a voter more to wait for. This leader remembers the
- * second; asked again, another leader goes on from where the members stand.
+ * Turns an operator's requests into configurations, one step at a time (Raft §6, Diss. ch. 4). A
+ * replacement has two steps: the new member catches up as a learner, then replaces the old one in a
+ * single joint change, so the quorum never grows. Only this leader remembers the second step. If
+ * the request is repeated, another leader continues from the current configuration.
  */
 export class Membership {
   readonly #options: MembershipOptions;
@@ -79,7 +82,7 @@ export class Membership {
     void this.#options.ask(id, address).then((answer) => this.#answered(request, id, answer, done));
   }
 
-  /** The core is in this state now. Goes on with a replacement that was begun here. */
+  /** Call after each step of the core. Continues a replacement that this node began. */
   observe(view: RaftView): void {
     if (this.#pending === null || this.#isTrying) return;
     const { withId } = this.#pending;
@@ -88,12 +91,13 @@ export class Membership {
       return;
     }
     if (isReplaced(view.configuration, this.#pending)) {
-      // Somebody asked again. It can still be lost while its entry is not committed.
+      // A repeated request completed it. It can still be lost until its entry is committed.
       if (view.configurationIndex <= view.commitIndex) this.#end(null);
       return;
     }
     const peer = view.peers.find(({ id }) => id === withId);
-    // One that was taken out meanwhile never catches up: then the second step finds out why.
+    // A learner that was removed meanwhile never catches up, so let the second step report the
+    // failure.
     const isMember = membersOf(view.configuration).includes(withId);
     const isBehind = peer?.recentlyActive !== true || peer.matchIndex < view.commitIndex;
     if (isMember && isBehind) return;
@@ -101,7 +105,7 @@ export class Membership {
     this.#options.soon(() => this.#replace());
   }
 
-  /** The members may have changed since the address was asked, and this node may lead no more. */
+  /** Plans again: the membership or the leader may have changed during the probe. */
   #answered(
     request: ChangeMembersRequest,
     id: NodeId,
@@ -124,11 +128,11 @@ export class Membership {
     if (replaces === null) return;
     const { id, withId } = this.#pending ?? replaces;
     const isOther = id !== replaces.id || withId !== replaces.withId;
-    if (isOther) this.#end(`${replaces.id} is to be replaced by ${replaces.withId} instead`);
+    if (isOther) this.#end(`${replaces.id} is being replaced with ${replaces.withId} instead`);
     this.#pending = replaces;
   }
 
-  /** The replacement that was begun here has come to its end. Null: it is done. */
+  /** Ends the pending replacement. `failure` is null on success. */
   #end(failure: string | null): void {
     const pending = this.#pending;
     this.#pending = null;
@@ -148,10 +152,10 @@ export class Membership {
       return;
     }
     const plan = planReplace(view, pending, { known: this.#known(), hasCaughtUp: true });
-    // A first step once more: the new member was taken out meanwhile.
+    // A plan that starts over at the first step means that the new member was removed meanwhile.
     if (typeof plan === "string" || plan.replaces !== null) {
       this.#isTrying = false;
-      this.#end(typeof plan === "string" ? plan : `${pending.withId} is no member any more`);
+      this.#end(typeof plan === "string" ? plan : `${pending.withId} is no longer a member`);
       return;
     }
     const { force } = pending;
@@ -180,31 +184,31 @@ export class Membership {
     return typeof plan === "string" ? refused("invalid", plan) : plan;
   }
 
-  /** What is refused here is what a dry run refuses; the core looks once more, and closer. */
+  /** A dry run gets only these checks. The core validates a real change again, more strictly. */
   #carryOut(
     { dryRun, force, expectedConfigurationIndex: expectedIndex }: ChangeMembersRequest,
-    { target, votersAtLast, steps, replaces }: MemberPlan,
+    { target, finalVoters, steps, replaces }: MemberPlan,
     done: (outcome: MembersOutcome) => void,
   ): void {
     const view = this.#options.view();
     const { nodeId, isLagging } = this.#options;
-    const arithmetic = describeQuorum(view, nodeId, votersAtLast, isLagging);
-    const told = [...steps, ...arithmetic.lines];
+    const arithmetic = describeQuorum(view, nodeId, finalVoters, isLagging);
+    const lines = [...steps, ...arithmetic.lines];
     if (!force && arithmetic.lossesAfter < 0) {
-      done(refused("quorumAtRisk", `it would cost the quorum: ${arithmetic.after}`));
+      done(refused("quorumAtRisk", `the cluster would lose its quorum: ${arithmetic.after}`));
       return;
     }
     if (dryRun) {
-      done({ kind: "done", configurationIndex: view.configurationIndex, steps: told });
+      done({ kind: "done", configurationIndex: view.configurationIndex, steps: lines });
       return;
     }
     this.#options.changeMembers(target, { expectedIndex, force }, (outcome) => {
       if (outcome.kind === "applied") this.#begin(replaces);
-      done(outcomeOf(outcome, told));
+      done(outcomeOf(outcome, lines));
     });
   }
 
-  /** Every member's address, from the configuration or from what was known before it had any. */
+  /** Every member's address: from the configuration, or else the one given at startup. */
   #known(): Addresses {
     const { voters, learners, addresses } = this.#options.view().configuration;
     const known = new Map<NodeId, string>();
@@ -218,10 +222,10 @@ export class Membership {
 }
 
 function leadershipWentTo(leaderId: NodeId | null): string {
-  return `leadership went to ${leaderId ?? "nobody yet"}`;
+  return leaderId === null ? "this node lost leadership" : `leadership moved to ${leaderId}`;
 }
 
-/** Meanwhile the new member has been added by somebody else. */
+/** Another request added the new member during the probe. */
 const NOTHING_NEW: PlaceVerdict = { kind: "fine", steps: [] };
 
 function isPlan(plan: MemberPlan | MembersOutcome): plan is MemberPlan {
@@ -243,12 +247,15 @@ function refuseNow(view: RaftView, expectedIndex: LogIndex | null): MembersOutco
   }
   const { configuration, configurationIndex } = view;
   if (expectedIndex !== null && expectedIndex !== configurationIndex) {
-    const found = `the members are those of entry ${configurationIndex}`;
-    return refused("conflict", `${found}, not of ${expectedIndex}`);
+    const found = `the current configuration is entry ${configurationIndex}`;
+    return refused("conflict", `${found}, not ${expectedIndex}`);
   }
   return configuration.votersOutgoing.length === 0
     ? null
-    : refused("changeInProgress", `the change of entry ${configurationIndex} is under way`);
+    : refused(
+        "changeInProgress",
+        `the membership change at entry ${configurationIndex} is in progress`,
+      );
 }
 
 function outcomeOf(outcome: ChangeOutcome, steps: string[]): MembersOutcome {

@@ -20,21 +20,21 @@ const CAPABILITIES: readonly string[] = [
   FRAGMENTS_CAPABILITY,
 ];
 
-/** Who speaks, and what it knows at this moment. */
+/** The sender of a hello, and its current state. */
 export interface Speaker {
   readonly identity: NodeIdentity;
-  /** Starts of its data directory, this one included. */
+  /** Number of starts on its data directory, including this one. */
   readonly bootNumber: number;
   readonly view: RaftView;
-  /** Of the history that it joined with an empty log, or null. */
+  /** The origin of the history that it joined with an empty log, or null. */
   readonly joined: OriginId | null;
-  /** Whom it names by their data directories, or null. */
+  /** The nodes that it lists with their incarnations, or null. */
   readonly acquaintances: readonly Founder[] | null;
 }
 
 /**
- * What a node says first, to the peer `to` or to whoever called (null). `bulk`: the connection is to
- * carry snapshots.
+ * Builds the hello for the peer `to`, or for an inbound connection (null). `bulk` marks a
+ * connection that carries snapshots.
  */
 export function helloOf(speaker: Speaker, to: NodeId | null, bulk: boolean): Hello {
   const { identity, bootNumber, view, acquaintances } = speaker;
@@ -61,7 +61,7 @@ export function helloOf(speaker: Speaker, to: NodeId | null, bulk: boolean): Hel
   };
 }
 
-/** What a node knows of its cluster, for telling who may call it. */
+/** What a node knows about its cluster, for deciding which peers to admit. */
 export function knownMembersOf(view: RaftView): KnownMembers {
   const { configuration, configurationIndex, origin, commitIndex, lastLogIndex } = view;
   const isWhole = view.voteFloor === null;

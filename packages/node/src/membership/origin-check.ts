@@ -8,14 +8,14 @@ import type { ProbeAnswer } from "./member-probe.ts";
 const STATUS_TIMEOUT_MS = 2000;
 
 export interface OriginCheckOptions {
-  /** Asks who answers at an address where `id` is to be reached. */
+  /** Probes an address at which `id` is expected. */
   readonly ask: (id: NodeId, address: string) => Promise<ProbeAnswer>;
   readonly own: () => Omit<OwnHistory, "joined">;
 }
 
 /**
- * As `ask`, and looks at the data of who answers before the members take it in: they must be of this
- * history, or there must be none.
+ * Like `ask`, but also checks the responding node's data: it must belong to this history, or be
+ * empty.
  */
 export async function askWithOrigin(
   { ask, own }: OriginCheckOptions,
@@ -28,7 +28,7 @@ export async function askWithOrigin(
   return reason === null ? answer : { kind: "unfit", reason };
 }
 
-/** The first release does not say in its hello whether it has entries, but in its status. */
+/** Early 0.1 nodes report an empty log only in their status, not in their hello. */
 async function withEmptiness(hello: Hello, address: string): Promise<Hello> {
   if (hello.capabilities.includes(ORIGIN_CAPABILITY)) return hello;
   const client = new QuorateClient({ endpoints: [address], timeoutMs: STATUS_TIMEOUT_MS });

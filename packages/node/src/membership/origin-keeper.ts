@@ -9,18 +9,18 @@ export interface OriginKeeperOptions {
   readonly nodeId: NodeId;
   readonly incarnation: Incarnation;
   readonly random: Random;
-  /** What a member said of itself on the connection that there is to it now, or null. */
+  /** A member's hello on the current outbound connection to it, or null. */
   readonly answerOf: (id: NodeId) => Pick<Hello, "incarnation" | "capabilities" | "origin"> | null;
-  /** Proposes an origin; nothing happens where that is not possible now. */
+  /** Proposes an origin. Does nothing if that is not possible now. */
   readonly mint: (origin: Origin) => void;
-  /** From now on this node knows the origin of its history. */
+  /** Called when this node learns the origin of its history. */
   readonly onKnown: () => void;
 }
 
 /**
- * Gives a history its origin as soon as every member can read it. A member of the first release
- * would lose it from its snapshots and from the changes of members that it leads, so until the last
- * one is upgraded, and heard, the history has none.
+ * Gives a history its origin as soon as every member supports origins. An early 0.1 member would
+ * drop the origin from its snapshots and from membership changes that it leads, so the history has
+ * none until every member is upgraded and connected.
  */
 export class OriginKeeper implements DriverObserver {
   readonly #options: OriginKeeperOptions;
@@ -36,7 +36,7 @@ export class OriginKeeper implements DriverObserver {
     if (origin !== null) this.#options.mint(origin);
   }
 
-  /** Null: there is a member that cannot read it, as far as is known. */
+  /** Null unless every member is known to support origins. */
   #originFor({ configuration }: RaftView): Origin | null {
     const { nodeId, incarnation, answerOf } = this.#options;
     const founders: Founder[] = [];
@@ -49,7 +49,7 @@ export class OriginKeeper implements DriverObserver {
       founders.push({ id, incarnation: directory });
       known ??= answer?.origin ?? null;
     }
-    // One that remembers an origin was away while all others went back to the first release.
+    // A member that remembers an origin was down while all others were downgraded to early 0.1.
     return { id: known ?? drawId(this.#options.random), founders };
   }
 }

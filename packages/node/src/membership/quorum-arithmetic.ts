@@ -2,20 +2,20 @@ import type { NodeId } from "@quorate/wire";
 import type { RaftView } from "../raft/index.ts";
 import { majorityOf } from "../raft/index.ts";
 
-/** What a change of voters means for the losses that the cluster survives. */
+/** How a change of voters affects the number of failures that the cluster tolerates. */
 export interface QuorumArithmetic {
-  /** For people: the votes before, during and after the change. */
+  /** The votes before, during and after the change, for the operator. */
   readonly lines: readonly string[];
-  /** The last of them alone, without its heading. */
+  /** The last line, without its label. */
   readonly after: string;
-  /** Voters that may still be lost after the change; negative: too few answer. */
+  /** Voter failures tolerated after the change. Negative if too few voters are responding. */
   readonly lossesAfter: number;
 }
 
 /**
- * Counts the votes that a change to `voters` leaves, for a leader with this `view`. Whoever has
- * not answered the leader for an election timeout counts as lost, and so does a voter that is lagging.
- * A newcomer does not: it has no vote before it has caught up.
+ * Counts the votes that remain after a change to `voters`, from a leader's `view`. A voter counts
+ * as failed if it is lagging, or has not replied for an election timeout. A new member does not,
+ * because it votes only once it has caught up.
  */
 export function describeQuorum(
   view: RaftView,
@@ -32,14 +32,14 @@ export function describeQuorum(
   const after = votesOf(voters, new Set([...live, ...newcomers]), lagging);
   const changes = !sameVoters(view.configuration.voters, voters);
   if (!changes) {
-    // Lag is no reason to refuse such a change: a corrected address may be its cure.
+    // Lag is no reason to refuse such a change: correcting an address may fix it.
     const lossesAfter = before.losses + lagging.length;
     return { lines: [`votes: ${before.text}`], after: before.text, lossesAfter };
   }
   return {
     lines: [
       `votes before: ${before.text}`,
-      `votes during: a majority of the old and a majority of the new voters; ${safe(
+      `votes during: needs majorities of both the old and the new voters; ${safe(
         Math.min(before.losses, after.losses),
       )}`,
       `votes after: ${after.text}`,
@@ -58,16 +58,16 @@ function votesOf(
   const majority = majorityOf(voters.length);
   const behind = voters.filter((id) => lagging.includes(id));
   const losses = voters.length - silent.length - behind.length - majority;
-  const answer = `${voters.length - silent.length} of ${voters.length} voters answer`;
+  const answer = `${voters.length - silent.length} of ${voters.length} voters respond`;
   const missing = silent.length === 0 ? "" : ` (not ${silent.join(", ")})`;
   const lag = behind.length === 0 ? "" : `, ${behind.join(" and ")} cannot keep up`;
-  const text = `${answer}${missing}${lag}, ${majority} are a majority; ${safe(losses)}`;
+  const text = `${answer}${missing}${lag}, the quorum is ${majority}; ${safe(losses)}`;
   return { text, losses };
 }
 
 function safe(losses: number): string {
   if (losses < 0) return `${-losses} too few: nothing can be committed`;
-  return losses === 0 ? "no further loss is safe" : `${losses} more may be lost`;
+  return losses === 0 ? "no further failure is tolerated" : `${losses} more may fail`;
 }
 
 function sameVoters(a: readonly NodeId[], b: readonly NodeId[]): boolean {

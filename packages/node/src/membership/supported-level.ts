@@ -4,8 +4,8 @@ import type { StoreLevel } from "../kv/features.ts";
 import { allMembers } from "../raft/index.ts";
 
 /**
- * The highest level of the store that every member supports. A member without a connection counts as
- * level 1: it may come back with any release.
+ * The highest store level that every member supports. A disconnected member counts as level 1,
+ * because it may come back running any release.
  */
 export function supportedLevel(
   configuration: Configuration,

@@ -97,7 +97,10 @@ export class SignalHandler {
       this.#stopStarting(signal);
       return;
     }
-    this.#log.info({ signal }, `${this.#isStopping ? "exiting immediately" : "stopping"}: ${signal}`);
+    this.#log.info(
+      { signal },
+      `${this.#isStopping ? "exiting immediately" : "stopping"}: ${signal}`,
+    );
     if (this.#isStopping) endBy("SIGKILL");
     if (this.#isStopping) return;
     this.#isStopping = true;

@@ -207,7 +207,10 @@ export class QuorateServer {
   /** Listens, then starts the node. Only {@link startServer} calls this. */
   async open(): Promise<void> {
     const address = parseAddress(this.#config.listenAddress);
-    assert(address !== null, `${this.#config.listenAddress} passed validation but is not an address`);
+    assert(
+      address !== null,
+      `${this.#config.listenAddress} passed validation but is not an address`,
+    );
     const { nodeId, advertiseAddress, initialCluster } = this.#config;
     this.#port = new ListenByName({
       address,

@@ -148,9 +148,9 @@ test("members: a dry run tells the steps and the votes, and changes nothing", as
   assert.deepEqual(
     [reply.steps[0], reply.steps[1], reply.steps.at(-1)],
     [
-      `remove ${id} for ever, by joint consensus`,
-      "votes before: 3 of 3 voters answer, 2 are a majority; 1 more may be lost",
-      "votes after: 2 of 2 voters answer, 2 are a majority; no further loss is safe",
+      `remove ${id} permanently, by joint consensus`,
+      "votes before: 3 of 3 voters respond, the quorum is 2; 1 more may fail",
+      "votes after: 2 of 2 voters respond, the quorum is 2; no further failure is tolerated",
     ],
   );
   assert.equal(cluster.leader.status().configurationIndex, before);
@@ -164,12 +164,12 @@ test("members: what cannot be meant is refused with its reason", async (t) => {
     return reply.message;
   };
   const address = "127.0.0.1:1";
-  assert.equal(await messageOf({ kind: "remove", id: "n8" }), "n8 is no member");
-  assert.equal(await messageOf({ kind: "promote", id: "n1" }), "n1 votes already");
+  assert.equal(await messageOf({ kind: "remove", id: "n8" }), "n8 is not a member");
+  assert.equal(await messageOf({ kind: "promote", id: "n1" }), "n1 is already a voter");
   const again = { kind: "add", id: "n1", address, asLearner: true } as const;
-  assert.equal(await messageOf(again), "n1 is a member already");
+  assert.equal(await messageOf(again), "n1 is already a member");
   const everywhere = { kind: "updateAddress", id: "n2", address: "0.0.0.0:7001" } as const;
-  assert.match(await messageOf(everywhere), /name its machine$/u);
+  assert.match(await messageOf(everywhere), /use the machine's address$/u);
   const taken = { kind: "add", id: "n8", address: cluster.leader.listenAddress } as const;
   assert.match(await messageOf({ ...taken, asLearner: true }), /is the address of n/u);
 });
@@ -191,7 +191,7 @@ test("members: a removed node is told, retires, answers nothing, and its id neve
   client.close();
   const back = await change(t, stayers, { kind: "add", id, address, asLearner: false });
   assert.ok(back.type === "ErrorReply");
-  assert.match(back.message, /was a member before, and an id is used once/u);
+  assert.match(back.message, /was a member before, and names cannot be reused/u);
 });
 
 test("members: a node that was removed while it was down hears of it from whoever it calls", async (t) => {
@@ -279,7 +279,7 @@ test("members: a node that moves to another address is found there", async (t) =
   const wanted = { kind: "updateAddress", id: before.nodeId, address } as const;
   const early = await change(t, rest, wanted);
   assert.ok(early.type === "ErrorReply");
-  assert.match(early.message, /where nobody listens; start n\d there first, or use --force/u);
+  assert.match(early.message, /refuses connections; start n\d there first, or use --force/u);
   const reply = await change(t, rest, wanted, { force: true });
   assert.equal(reply.type, "ChangeMembersReply");
   const config = { ...before, listenAddress: address, advertiseAddress: address, bootstrap: false };
@@ -344,7 +344,7 @@ test("members: no member gets the address of another, by no means", async (t) =>
     for (const options of [{}, { force: true }, { dryRun: true }]) {
       const reply = await change(t, cluster.servers, wish, options);
       assert.ok(reply.type === "ErrorReply" && reply.code === "invalid", JSON.stringify(reply));
-      assert.match(reply.message, new RegExp(`is ${other}, not n\\d; name the address`, "u"));
+      assert.match(reply.message, new RegExp(`is ${other}, not n\\d; use the address`, "u"));
     }
   }
 });

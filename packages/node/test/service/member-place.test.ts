@@ -47,12 +47,15 @@ test("judgePlace: nobody gets the address of somebody else, not even by force", 
     assert.equal(judge({ takenBy: "n3" }, NOBODY, force), "invalid");
   }
   // Two machines have changed places: each proves it.
-  assert.match(judge({ takenBy: "n3" }, {}), /^fine: that was the address of n3: correct it, too/u);
+  assert.match(
+    judge({ takenBy: "n3" }, {}),
+    /^fine: this was the address of n3: update that member too/u,
+  );
 });
 
 test("judgePlace: a newcomer may get a silent address, a member only by force", () => {
   assert.equal(judge({}, NOBODY), "quorumAtRisk");
-  assert.match(judge({}, NOBODY, true), /^fine: reach n2 where it was until it answers/u);
+  assert.match(judge({}, NOBODY, true), /^fine: keep using n2's old address until it responds/u);
   assert.match(judge({ isNewcomer: true }, NOBODY), /^fine: wait for n2 to be started/u);
 });
 

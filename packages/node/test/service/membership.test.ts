@@ -144,7 +144,7 @@ test("replace: is given up with the reason when its new member was taken out bef
   state.view = leading(MEMBERS, 12, [peer("n2", 12), peer("n3", 5)]);
   turns[0]?.();
   assert.equal(asked.length, 1);
-  assert.deepEqual(replaced, ["n4 is no member any more"]);
+  assert.deepEqual(replaced, ["n4 is no longer a member"]);
 });
 
 test("replace: is given up when its new member was taken out before it had caught up", async () => {
@@ -153,7 +153,7 @@ test("replace: is given up when its new member was taken out before it had caugh
   asked[0]?.done(APPLIED);
   see(leading({ ...MEMBERS, retired: ["n4"] }, 12, [peer("n2", 12), peer("n3", 5)]));
   turns[0]?.();
-  assert.deepEqual(replaced, ["n4 was a member before, and an id is used once"]);
+  assert.deepEqual(replaced, ["n4 was a member before, and names cannot be reused"]);
 });
 
 // Rules: S22
@@ -175,7 +175,7 @@ test("replace: another one that is asked for ends it, the same one does not", as
     await ask({ ...REPLACE, withId });
     asked.at(-1)?.done(APPLIED);
   }
-  assert.deepEqual(replaced, ["n3 is to be replaced by n5 instead"]);
+  assert.deepEqual(replaced, ["n3 is being replaced with n5 instead"]);
 });
 
 test("replace: is over when this node leads no more before the second step", async () => {
@@ -187,7 +187,7 @@ test("replace: is over when this node leads no more before the second step", asy
   state.view = { ...view, role: "follower", leaderId: "n2", peers: [] };
   turns[0]?.();
   assert.equal(asked.length, 1);
-  assert.deepEqual(replaced, ["leadership went to n2"]);
+  assert.deepEqual(replaced, ["leadership moved to n2"]);
 });
 
 test("replace: a leader that is replaced while its new member catches up says so", async () => {
@@ -197,7 +197,7 @@ test("replace: a leader that is replaced while its new member catches up says so
   const view = leading(WITH_LEARNER, 11, [peer("n2", 11), peer("n3", 5), peer("n4", 3)]);
   see(view);
   see({ ...view, role: "follower", leaderId: null, peers: [] });
-  assert.deepEqual([turns.length, replaced], [0, ["leadership went to nobody yet"]]);
+  assert.deepEqual([turns.length, replaced], [0, ["this node lost leadership"]]);
 });
 
 const SILENT = { silentTicks: 99, recentlyActive: false } as const;
@@ -235,9 +235,9 @@ test("a newcomer costs no quorum: it votes once it has caught up (Diss. §4.2.1)
   assert.ok(outcome?.kind === "done");
   assert.deepEqual(outcome.steps.slice(2), [
     "wait for n4 to be started: n4.example:7001 is free",
-    "votes before: 2 of 3 voters answer (not n3), 2 are a majority; no further loss is safe",
-    "votes during: a majority of the old and a majority of the new voters; no further loss is safe",
-    "votes after: 3 of 4 voters answer (not n3), 3 are a majority; no further loss is safe",
+    "votes before: 2 of 3 voters respond (not n3), the quorum is 2; no further failure is tolerated",
+    "votes during: needs majorities of both the old and the new voters; no further failure is tolerated",
+    "votes after: 3 of 4 voters respond (not n3), the quorum is 3; no further failure is tolerated",
   ]);
   await ask(add);
   assert.deepEqual(asked[0]?.target.staging, ["n4"]);
@@ -263,7 +263,7 @@ test("an address of the machine itself is none for members of several machines",
     await ask({ kind: "updateAddress", id: "n1", address });
     const told = outcomes.at(-1);
     assert.ok(told?.kind === "refused" && told.code === "invalid");
-    assert.match(told.message ?? "", /leads each machine to itself, and n2 is at n2\.example/u);
+    assert.match(told.message ?? "", /is a loopback address, but n2 is at n2\.example/u);
   }
   await ask({ kind: "updateAddress", id: "n1", address: "127.0.0.1:7001" }, { force: true });
   assert.equal(asked.length, 1);

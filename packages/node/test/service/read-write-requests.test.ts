@@ -404,7 +404,7 @@ test("describeQuorum: counts who answers, before and after", () => {
   assert.equal(lossesAfter, 0);
   assert.match(
     lines[0] ?? "",
-    /2 of 3 voters answer \(not n3\), 2 are a majority; no further loss/u,
+    /2 of 3 voters respond \(not n3\), the quorum is 2; no further failure/u,
   );
   assert.equal(describeQuorum(view, "n1", ["n1", "n3"]).lossesAfter, -1);
 });
