@@ -383,7 +383,6 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   #changeAll(changes: readonly (KeyChange & CommandEnvelope)[], entry: LogEntry): KvResult {
     const state = this.#state;
-    state.versions.prefetch(changes);
     const results: KvResult[] = [];
     for (const change of changes) results.push(this.#change(change, entry));
     return { kind: "changes", revision: state.revision, results };

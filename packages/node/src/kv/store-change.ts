@@ -1,5 +1,4 @@
 import type { EntryId, LogEntry, Transaction } from "@quorate/wire";
-import { checksumOfEnd } from "@quorate/wire";
 import { hasFeature } from "./features.ts";
 import type { KeyChange, StoreChange } from "./commands/kv-command.ts";
 import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.ts";
@@ -24,7 +23,7 @@ export function changeStore(
 ): Changed {
   const at = { index: entry.index, term: entry.term };
   const isKeyChange = command.kind === "put" || command.kind === "delete";
-  const outcome = isKeyChange ? changeKey(state, command, at, entry) : doChange(state, command, at);
+  const outcome = isKeyChange ? changeKey(state, command, at) : doChange(state, command, at);
   if ("told" in outcome) return outcome;
   if ("kind" in outcome) return { kept: outcome, told: outcome };
   const { revision } = state;
@@ -51,7 +50,7 @@ export function repeatAnswer(
   return { kind: "refusal", revision, refusal: { code: "invalid", outcome: "unknown", message } };
 }
 
-function changeKey(state: KvState, command: KeyChange, at: EntryId, entry: LogEntry): ChangeResult {
+function changeKey(state: KvState, command: KeyChange, at: EntryId): ChangeResult {
   const { versions } = state;
   const { key, ifRevision = null } = command;
   const found = ifRevision === null && command.kind === "put" ? NONE : versions.find(key);
@@ -64,8 +63,7 @@ function changeKey(state: KvState, command: KeyChange, at: EntryId, entry: LogEn
   if (command.kind === "put") {
     state.revision += 1;
     const { revision } = state;
-    const valueCrc = checksumOfEnd(entry, command.value);
-    const created = state.put(key, command.value, { revision, sub: 0, lease: null, valueCrc });
+    const created = state.put(key, command.value, { revision, sub: 0, lease: null });
     return { kind: "put", revision, created, at };
   }
   const deleted = found !== NONE;

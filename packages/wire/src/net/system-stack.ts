@@ -79,15 +79,6 @@ function connectPlain({ host, port }: Address): Socket {
   return socket;
 }
 
-/**
- * A socket that was accepted takes no buffer of ours. After each read it schedules a tick in which it asks for the
- * next one, unless that was done: `read(0)` does it, for a fraction of the cost.
- */
-function readOnAtOnce(socket: Socket): Socket {
-  // Unlike `on`, this does not make the socket flow.
-  return socket.prependListener("data", () => void socket.read(0));
-}
-
 class Timeout implements StackTimer {
   readonly #timeout: NodeJS.Timeout;
 
@@ -128,7 +119,7 @@ class SystemServer implements StreamServer {
     this.#events = events;
     const onStream = (stream: Socket): void => events.onStream(stream);
     if (tls === undefined) {
-      this.#server = createTcpServer((socket) => onStream(readOnAtOnce(socket)));
+      this.#server = createTcpServer(onStream);
     } else {
       const server = tlsModule().createServer(tls, onStream);
       server.on("tlsClientError", (error, socket) => events.onHandshakeFailed(error, socket));

@@ -1,3 +1,4 @@
+import { unclearedBytes } from "@quorate/wire";
 import { checkPassedBytes } from "../../passed-bytes.ts";
 import {
   FLAG_CONDITION,
@@ -9,7 +10,6 @@ import {
   writeHeader,
   writeSession,
 } from "./command-parts.ts";
-import { EntryMemory } from "../memory/entry-memory.ts";
 import { integerIn, setSafeInteger, wordIn } from "./integers.ts";
 import type { ChangeList, CommandEnvelope, DecodedCommand, KeyChange } from "./kv-command.ts";
 import { isKeySize, isValueSize } from "./kv-command.ts";
@@ -32,11 +32,9 @@ interface ChangeBytes {
   readonly end: number;
 }
 
-const memory = new EntryMemory();
-
 /** @throws TypeError when key or value are no Uint8Array. */
 export function encodeChange(change: Change): Uint8Array {
-  const data = memory.take(sizeOf(change));
+  const data = unclearedBytes(sizeOf(change));
   write(data, new DataView(data.buffer, data.byteOffset, data.length), 0, change);
   return data;
 }
@@ -48,7 +46,7 @@ export function encodeChanges({
 }: ChangeList & CommandEnvelope): Uint8Array {
   let sizeBytes = HEADER_BYTES;
   for (const change of changes) sizeBytes += LENGTH_BYTES + sizeOf(change);
-  const data = memory.take(sizeBytes);
+  const data = unclearedBytes(sizeBytes);
   const view = new DataView(data.buffer, data.byteOffset, sizeBytes);
   writeHeader(view, 0, { version: 4, kind: 1, flags: 0, clusterTimeMs });
   let at = HEADER_BYTES;

@@ -2,7 +2,6 @@ import { copyShared, isLasting } from "@quorate/wire";
 import { assert } from "../../raft/index.ts";
 import { allocateSlab, noteDropped } from "./dropped-memory.ts";
 import { isKeySize, isValueSize } from "../commands/kv-command.ts";
-import { WarmBlocks } from "./warm-blocks.ts";
 
 /** Size of a slab, and the place of a slab's number in a location. */
 export const SLAB_BYTES: number = 1024 * 1024;
@@ -19,8 +18,6 @@ const SPARES_SHARE = 1 / 8;
 /** One step of compaction looks at no more values, and copies about no more bytes, than this. */
 const STEP_VALUES = 16;
 const STEP_BYTES = 32 * 1024;
-
-const newSlabs = new WarmBlocks(() => allocateSlab(SLAB_BYTES));
 
 /** Pairs in a larger buffer, one behind the other as they lie in a slab. */
 export interface PairRun {
@@ -284,7 +281,7 @@ export class ValueSlabs {
   }
 
   #emptyBuffer(): ArrayBufferLike {
-    return this.#spares.pop() ?? newSlabs.take();
+    return this.#spares.pop() ?? allocateSlab(SLAB_BYTES);
   }
 
   #open(buffer: ArrayBufferLike, isShared: boolean): Slab {

@@ -27,8 +27,6 @@ export class KeyIndex {
 
   /** For each table slots and hashes; null: none wait. */
   #waiting: Int32Array | null = null;
-  /** The compiler would leave out a read that goes nowhere. */
-  readonly #seen = new Int32Array(1);
   readonly #waitingCounts = new Uint8Array(SHARDS);
 
   /** @param hasKey tells whether the record in a slot of the index has this key. */
@@ -55,19 +53,6 @@ export class KeyIndex {
       if (slot < 0) return -1;
       if (table[at * 2 + 1] === (hash | 0) && this.#hasKey(slot, key)) return slot;
     }
-  }
-
-  /**
-   * Brings the places of these hashes into the processor's cache. In so short a loop it waits for many of
-   * them at once; {@link find} would wait for each alone.
-   */
-  prefetch(hashes: readonly number[]): void {
-    let seen = 0;
-    for (const hash of hashes) {
-      const { table, mask } = this.#shardOf(hash);
-      seen ^= table[((hash >>> 8) & mask) * 2] ?? 0;
-    }
-    this.#seen[0] = seen;
   }
 
   /** Adds the slot of a key that is not there. */

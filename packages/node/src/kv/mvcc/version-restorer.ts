@@ -1,3 +1,4 @@
+import { crc32 } from "node:zlib";
 import type { ChangeLog } from "./change-log.ts";
 import { pushInOrder } from "./change-order.ts";
 import { getInteger } from "../commands/integers.ts";
@@ -6,7 +7,6 @@ import { digestOf, keyHash } from "./key-hash.ts";
 import type { KeyIndex } from "./key-index.ts";
 import type { KeyOrder } from "./key-order.ts";
 import type { KeyTable } from "./key-table.ts";
-import { crcOf } from "../snapshot/short-crc.ts";
 import { VERSION_ROW_BYTES } from "../snapshot/snapshot-format.ts";
 import type { StateHash } from "../state-hash.ts";
 import type { PairRun, ValueSlabs } from "../memory/value-slabs.ts";
@@ -113,7 +113,7 @@ export class VersionRestorer {
     const keySlot = keys.take();
     const fields = {
       ...numbers,
-      valueCrc: crcOf(value, 0, value.length),
+      valueCrc: crc32(value),
       keyDigest: digestOf(key),
       keySlot,
       leaseHigh: 0,

@@ -1,4 +1,5 @@
 import { getRandomValues } from "node:crypto";
+import { crc32 } from "node:zlib";
 import type { KeyRecord, LeaseId } from "@quorate/wire";
 import { ChangeLog } from "./change-log.ts";
 import type { HashSeed } from "./key-hash.ts";
@@ -8,7 +9,6 @@ import type { KeyVisitor } from "./key-order.ts";
 import { KeyOrder } from "./key-order.ts";
 import { KeyTable } from "./key-table.ts";
 import { leaseIdOf, leaseWords } from "../lease-id.ts";
-import { crcOf } from "../snapshot/short-crc.ts";
 import type { StateHash } from "../state-hash.ts";
 import { ValueSlabs } from "../memory/value-slabs.ts";
 import { VersionMember } from "./version-member.ts";
@@ -28,8 +28,6 @@ export interface Moment {
 /** One change: the `sub`-th of its revision. */
 export interface Change extends Moment {
   readonly lease: LeaseId | null;
-  /** The CRC-32 of its value, where that is known without reading the value. */
-  readonly valueCrc?: number | null;
 }
 
 interface Pair {
@@ -148,13 +146,6 @@ export class VersionStore {
   noteSnapshot(): void {
     this.#values.forgetLenders();
     this.#grownBytes = 0;
-  }
-
-  /** These keys are about to be looked for: see {@link KeyIndex.prefetch}. */
-  prefetch(changes: readonly Pick<Pair, "key">[]): void {
-    const hashes: number[] = [];
-    for (const { key } of changes) hashes.push(keyHash(this.#seed, key) | 0);
-    this.#index.prefetch(hashes);
   }
 
   /** The newest version of `key`, or {@link NONE} where the key does not exist. */
@@ -287,7 +278,7 @@ export class VersionStore {
   }
 
   /** Sets `key` to a copy of `value`; returns whether the key is new. */
-  put(key: Uint8Array, value: Uint8Array, { revision, sub, lease, valueCrc }: Change): boolean {
+  put(key: Uint8Array, value: Uint8Array, { revision, sub, lease }: Change): boolean {
     const versions = this.#versions;
     const hash = keyHash(this.#seed, key);
     const slot = this.#index.find(key, hash);
@@ -299,7 +290,7 @@ export class VersionStore {
       createRevision: isNew ? revision : versions.createRevisionOf(newest),
       modRevision: revision,
       version: isNew ? 1 : versions.countOf(newest) + 1,
-      valueCrc: valueCrc ?? crcOf(value, 0, value.length),
+      valueCrc: crc32(value),
       keyDigest: newest === NONE ? digestOf(key) : versions.keyDigestOf(newest),
       keySlot,
       leaseHigh,

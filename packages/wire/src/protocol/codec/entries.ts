@@ -16,7 +16,6 @@ import { LASTING_MIN_BYTES, toLasting } from "../lasting-memory.ts";
 import { ENTRY_DATA_MAX_BYTES } from "../limits.ts";
 import type { EntryKind, LogEntry } from "../log-entry.ts";
 import { ByteParts } from "./byte-parts.ts";
-import { shiftedCrc } from "./crc-shift.ts";
 
 const HEADER_BYTES = 25;
 const CHECKSUM_AT = 4;
@@ -44,8 +43,6 @@ function checksumOf(bytes: Uint8Array, before = 0): number {
 const knownChecksums = new WeakMap<LogEntry, number>();
 /** Below this, a checksum costs less than keeping it. */
 const KNOWN_FROM_BYTES = 4096;
-/** Below this, a checksum costs less than deriving it from another. */
-const DERIVED_FROM_BYTES = 16 * 1024;
 /** Below this, a copy costs less than one more part of a write. */
 const APART_FROM_BYTES = 8192;
 
@@ -54,24 +51,9 @@ function noteChecksum(entry: LogEntry, checksum: number): number {
   return checksum;
 }
 
-/**
- * The CRC-32 of `end` without reading it, where it is a view of the last bytes of the entry's data, and most
- * of them. Null: it is not, or it is small, or the entry's checksum is not known.
- */
-export function checksumOfEnd(entry: LogEntry, end: Uint8Array): number | null {
-  if (end.length < DERIVED_FROM_BYTES) return null;
-  const { data } = entry;
-  const beforeBytes = data.length - end.length;
-  const isEnd = end.buffer === data.buffer && end.byteOffset === data.byteOffset + beforeBytes;
-  const whole = knownChecksums.get(entry);
-  if (!isEnd || beforeBytes < 0 || beforeBytes > end.length || whole === undefined) return null;
-  const header = new Uint8Array(HEADER_BYTES);
-  writeHeader(new DataView(header.buffer), 0, entry);
-  const before = checksumOf(
-    data.subarray(0, beforeBytes),
-    checksumOf(header.subarray(CHECKED_FROM)),
-  );
-  return (whole ^ shiftedCrc(before, end.length)) >>> 0;
+/** The CRC-32 of `end`; never null. Exported only for compatibility with 0.1: use `crc32` from `node:zlib`. */
+export function checksumOfEnd(_entry: LogEntry, end: Uint8Array): number | null {
+  return checksumOf(end);
 }
 
 /** Size of one entry's record, in bytes. */
