@@ -4,7 +4,7 @@ import { test, type TestContext } from "node:test";
 
 import type { ClientRequest } from "@quorate/wire";
 import { type ClientPlatform, type Lease, QuorateClient, RequestError } from "@quorate/wire/client";
-import { systemStack } from "@quorate/wire/net";
+import { steppedStack } from "../time.ts";
 import { cluster, type Reaction, refusal, type ScriptedCluster } from "./scripted-node.ts";
 
 const TTL_MS = 60_000;
@@ -34,8 +34,9 @@ async function granting(
     node.react = (request) => react(request) ?? group.answer(node, request);
   }
   let stoppedMs = 0;
+  const stack = steppedStack();
   const platform: ClientPlatform = {
-    stack: { ...systemStack, nowMs: () => systemStack.nowMs() + stoppedMs },
+    stack: { ...stack, nowMs: () => stack.nowMs() + stoppedMs },
     random: () => 0.5,
     newBootId: () => "b1",
   };

@@ -1,23 +1,23 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { setTimeout as pause } from "node:timers/promises";
 
 import { QuorateClient } from "@quorate/wire/client";
-import { systemPlatform } from "../../src/client/client-platform.ts";
+import { elapse, steppedPlatform, until } from "../time.ts";
 import { cluster } from "./scripted-node.ts";
 
 /** A client of a cluster of one, for which the five seconds between its questions pass at once. */
 async function hurried(t: TestContext) {
   const group = await cluster(t, 4);
   group.members = [group.node(0)];
+  const platform = steppedPlatform();
   const stack = {
-    ...systemPlatform.stack,
-    after: (ms: number, fn: () => void) => systemPlatform.stack.after(ms === 5000 ? 5 : ms, fn),
+    ...platform.stack,
+    after: (ms: number, fn: () => void) => platform.stack.after(ms === 5000 ? 5 : ms, fn),
   };
   const options = { endpoints: [group.node(0).address], timeoutMs: 9000, sessions: false };
-  const client = new QuorateClient(options, { ...systemPlatform, stack });
+  const client = new QuorateClient(options, { ...platform, stack });
   t.after(() => client.close());
-  return { group, client };
+  return { group, client, stack };
 }
 
 for (const former of ["ends", "runs on"]) {
@@ -28,10 +28,7 @@ for (const former of ["ends", "runs on"]) {
     for (const offset of [1, 2, 3]) {
       const [old, next] = [group.node(offset - 1), group.node(offset)];
       group.members = [old, next];
-      for (let tries = 0; !client.endpoints.includes(next.address); tries += 1) {
-        assert.ok(tries < 2000, `the client has not learnt of ${next.id}`);
-        await pause(5);
-      }
+      await until(`the address of ${next.id}`, () => client.endpoints.includes(next.address));
       group.members = [next];
       group.leader = next;
       const status = { ...group.statusOf(old), retired: true };
@@ -46,9 +43,9 @@ for (const former of ["ends", "runs on"]) {
 }
 
 test("a client that only asks nodes by name asks nothing by itself", async (t) => {
-  const { group, client } = await hurried(t);
+  const { group, client, stack } = await hurried(t);
   await client.status(group.node(0).address);
-  await pause(50);
+  await elapse(stack, 50);
   assert.equal(group.node(0).count("Status"), 1);
 });
 
@@ -84,10 +81,7 @@ test("a client follows members that move, one after the other", async (t) => {
   await client.put("a", "1");
   for (const [offset, node] of [group.node(1), group.node(0)].entries()) {
     await node.move();
-    for (let tries = 0; !client.endpoints.includes(node.address); tries += 1) {
-      assert.ok(tries < 2000, `the client has not learnt the address of ${node.id}`);
-      await pause(5);
-    }
+    await until(`the address of ${node.id}`, () => client.endpoints.includes(node.address));
     group.leader = node;
     assert.equal((await client.put("a", "2")).revision, 2 + offset);
   }

@@ -3,10 +3,11 @@ import { test, type TestContext } from "node:test";
 
 import type { KeyRecord, RangeReply, RangeRequest } from "@quorate/wire";
 import { ALL_KEYS, type ListOptions, QuorateClient, RequestError } from "@quorate/wire/client";
+import { steppedPlatform } from "../time.ts";
 import { cluster, refusal, type ScriptedCluster } from "./scripted-node.ts";
 
 function clientOf(t: TestContext, { endpoints }: ScriptedCluster): QuorateClient {
-  const client = new QuorateClient({ endpoints, timeoutMs: 20_000 });
+  const client = new QuorateClient({ endpoints, timeoutMs: 20_000 }, steppedPlatform());
   t.after(() => client.close());
   return client;
 }

@@ -5,6 +5,7 @@ import type { ClientReply } from "@quorate/wire";
 import { QuorateClient, RequestError } from "@quorate/wire/client";
 import { ConnectionError } from "@quorate/wire/net";
 import { helloFrom, host, rawServer } from "../net/peers.ts";
+import { steppedPlatform, steppedStack } from "../time.ts";
 import { cluster, refusal } from "./scripted-node.ts";
 
 function clientOf(
@@ -12,7 +13,7 @@ function clientOf(
   { endpoints }: { endpoints: readonly string[] },
   timeoutMs = 4000,
 ): QuorateClient {
-  const client = new QuorateClient({ endpoints, timeoutMs, sessions: false });
+  const client = new QuorateClient({ endpoints, timeoutMs, sessions: false }, steppedPlatform());
   t.after(() => client.close());
   return client;
 }
@@ -96,7 +97,7 @@ test("get: a node that is slow, and reports its status, keeps it", async (t) => 
         held = () => typeof answer === "object" && connection.send(answer);
         return "silence";
       }
-      if (request.type === "Status" && held !== null) setTimeout(held, 500);
+      if (request.type === "Status" && held !== null) steppedStack().after(500, held);
       return answer;
     };
   }
@@ -231,11 +232,14 @@ test("QuorateClient: its name is what nodes see, cut to what a hello holds", asy
       return helloFrom("n1");
     },
   });
-  const client = new QuorateClient({
-    endpoints: [server.address],
-    timeoutMs: 100,
-    clientName: "x".repeat(100),
-  });
+  const client = new QuorateClient(
+    {
+      endpoints: [server.address],
+      timeoutMs: 100,
+      clientName: "x".repeat(100),
+    },
+    steppedPlatform(),
+  );
   t.after(() => client.close());
   await assert.rejects(client.status(server.address), { code: "timeout" });
   assert.deepEqual(names, ["x".repeat(64)]);

@@ -10,6 +10,7 @@ import type {
 import { STORE_CAPABILITY } from "@quorate/wire";
 import { type Connection, listen, type Listener } from "@quorate/wire/net";
 import { helloFrom } from "../net/peers.ts";
+import { GENEROUS_MS } from "../time.ts";
 
 /** What a scripted node does with a request: answers, says nothing, or drops the connection. */
 export type Reaction = ClientReply | "silence" | "drop";
@@ -41,7 +42,7 @@ export class ScriptedNode {
       host: "127.0.0.1",
       port: this.#port,
       connectionsMax: 64,
-      helloTimeoutMs: 2000,
+      helloTimeoutMs: GENEROUS_MS,
       accept: () =>
         helloFrom(this.id, {
           role: "peer",

@@ -4,11 +4,12 @@ import { test, type TestContext } from "node:test";
 import type { ClientReply, ClientRequest, SessionOperation, SessionReply } from "@quorate/wire";
 import { QuorateClient, RequestError } from "@quorate/wire/client";
 import { systemPlatform } from "../../src/client/client-platform.ts";
+import { steppedPlatform, steppedStack } from "../time.ts";
 import { cluster, refusal, type ScriptedCluster, type ScriptedNode } from "./scripted-node.ts";
 
 /** It has so much time that no request is sent again for want of an answer, however slow this machine is. */
 function clientOf(t: TestContext, { endpoints }: ScriptedCluster): QuorateClient {
-  const client = new QuorateClient({ endpoints, timeoutMs: 60_000 });
+  const client = new QuorateClient({ endpoints, timeoutMs: 60_000 }, steppedPlatform());
   t.after(() => client.close());
   return client;
 }
@@ -94,7 +95,7 @@ test("session: a write stays with a leader that is slow, and says that it leads"
       held = () => typeof answer === "object" && connection.send(answer);
       return "silence";
     }
-    if (request.type === "Status" && held !== null) setTimeout(held, 50);
+    if (request.type === "Status" && held !== null) steppedStack().after(50, held);
     return answer;
   };
   await client.put("k", "v");
@@ -103,13 +104,16 @@ test("session: a write stays with a leader that is slow, and says that it leads"
 
 test("session: a write leaves a leader that said once that it leads, and was replaced after", async (t) => {
   const group = await cluster(t);
-  const client = new QuorateClient({ endpoints: group.endpoints, timeoutMs: Infinity });
+  const client = new QuorateClient(
+    { endpoints: group.endpoints, timeoutMs: Infinity },
+    steppedPlatform(),
+  );
   t.after(() => client.close());
   const cutOff = group.node(0);
   cutOff.react = (request) => {
     if (request.type === "Put") return "silence";
     if (request.type === "Status" && cutOff.count("Put") > 0) {
-      setTimeout(() => Object.assign(group, { leader: group.node(1), term: 4 }), 30);
+      steppedStack().after(30, () => Object.assign(group, { leader: group.node(1), term: 4 }));
     }
     return group.answer(cutOff, request);
   };

@@ -9,6 +9,7 @@ import {
   type SubscribeOptions,
 } from "@quorate/wire/client";
 import { ConnectionError } from "@quorate/wire/net";
+import { steppedPlatform } from "../time.ts";
 import { cluster, refusal, type ScriptedCluster } from "./scripted-node.ts";
 
 function event(sequence: number): NodeEvent {
@@ -32,7 +33,10 @@ interface Followed {
 }
 
 function follow(t: TestContext, group: ScriptedCluster, options: SubscribeOptions = {}): Followed {
-  const client = new QuorateClient({ endpoints: group.endpoints, timeoutMs: 2000 });
+  const client = new QuorateClient(
+    { endpoints: group.endpoints, timeoutMs: 2000 },
+    steppedPlatform(),
+  );
   t.after(() => client.close());
   const told: unknown[] = [];
   const waiting: { count: number; resolve: () => void }[] = [];

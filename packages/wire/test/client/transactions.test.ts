@@ -3,6 +3,7 @@ import { test, type TestContext } from "node:test";
 
 import type { KeyRecord, OperationAnswer, Transaction, TxnRequest } from "@quorate/wire";
 import { compare, json, op, QuorateClient } from "@quorate/wire/client";
+import { steppedPlatform } from "../time.ts";
 import { cluster, refusal, type ScriptedCluster } from "./scripted-node.ts";
 
 const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
@@ -28,7 +29,10 @@ async function answering(
     if (request.type !== "Txn") return group.answer(leader, request);
     return { type: "TxnReply", requestId, index: 9, term: 3, revision: 6, answer };
   };
-  const client = new QuorateClient({ endpoints: group.endpoints, timeoutMs: 20_000 });
+  const client = new QuorateClient(
+    { endpoints: group.endpoints, timeoutMs: 20_000 },
+    steppedPlatform(),
+  );
   t.after(() => client.close());
   const last = (): TxnRequest => {
     const request = leader.requests.findLast(({ type }) => type === "Txn");
@@ -177,7 +181,7 @@ test("put with a condition: a result tells what is there instead, an option fail
 
 test("get: its value can be read as text and JSON, and is the plain object that it was", async (t) => {
   const group = await cluster(t);
-  const client = new QuorateClient({ endpoints: group.endpoints });
+  const client = new QuorateClient({ endpoints: group.endpoints }, steppedPlatform());
   t.after(() => client.close());
   const { found } = await client.get('"\u{1F600}"');
   assert.equal(found?.text(), '"\u{1F600}"');
@@ -194,7 +198,10 @@ test("a node of an earlier release is not sent what it does not know", async (t)
   await node.stop();
   node.capabilities = [];
   await node.start();
-  const client = new QuorateClient({ endpoints: group.endpoints, timeoutMs: 300 });
+  const client = new QuorateClient(
+    { endpoints: group.endpoints, timeoutMs: 300 },
+    steppedPlatform(),
+  );
   t.after(() => client.close());
 
   await assert.rejects(client.txn({}), { code: "notUpgraded", outcome: "notApplied" });
@@ -217,7 +224,10 @@ test("a node of an earlier release is not sent what it does not know", async (t)
 
 test("refusals of the store are final, and told as they are", async (t) => {
   const group = await cluster(t);
-  const client = new QuorateClient({ endpoints: group.endpoints, timeoutMs: 60_000 });
+  const client = new QuorateClient(
+    { endpoints: group.endpoints, timeoutMs: 60_000 },
+    steppedPlatform(),
+  );
   t.after(() => client.close());
   const leader = group.node(0);
   const codes = ["futureRevision", "keyNotFound", "leaseNotFound", "duplicateKey"] as const;

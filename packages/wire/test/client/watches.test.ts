@@ -4,6 +4,7 @@ import { test, type TestContext } from "node:test";
 import type { WatchEvent, WatchEvents, WatchRequest } from "@quorate/wire";
 import { QuorateClient, RequestError, type Watch, type WatchOptions } from "@quorate/wire/client";
 import type { Connection } from "@quorate/wire/net";
+import { steppedPlatform } from "../time.ts";
 import { cluster, refusal, type ScriptedCluster } from "./scripted-node.ts";
 
 const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
@@ -28,6 +29,7 @@ interface Stream {
 async function watched(
   t: TestContext,
   options: WatchOptions = {},
+  platform = steppedPlatform(),
 ): Promise<{
   group: ScriptedCluster;
   client: QuorateClient;
@@ -56,7 +58,7 @@ async function watched(
       return { type: "WatchCreated", requestId, revision: 10, startRevision };
     };
   }
-  const client = new QuorateClient({ endpoints: group.endpoints, timeoutMs: 5000 });
+  const client = new QuorateClient({ endpoints: group.endpoints, timeoutMs: 5000 }, platform);
   t.after(() => client.close());
   return {
     group,
@@ -222,7 +224,7 @@ test("watch: its signal, its time without a node, and the end of the client end 
 });
 
 test("watch: leaves a node that was cut off from the cluster, and takes none that is as well", async (t) => {
-  const { stream, group } = await watched(t);
+  const { stream, group } = await watched(t, {}, steppedPlatform(10));
   const first = await stream();
   const wellConnected = group.nodes.find(
     ({ connections }) => !connections.includes(first.connection),

@@ -11,14 +11,19 @@ import type { ClientReply } from "@quorate/wire";
 import { ConnectionError } from "@quorate/wire/net";
 import { systemPlatform } from "../../src/client/client-platform.ts";
 import { rawServer } from "../net/peers.ts";
+import { steppedPlatform } from "../time.ts";
 import { cluster, refusal, type ScriptedCluster } from "./scripted-node.ts";
 
 function clientOf(
   t: TestContext,
   { endpoints }: { endpoints: readonly string[] },
   options: Partial<QuorateClientOptions> = {},
+  platform = steppedPlatform(),
 ): QuorateClient {
-  const client = new QuorateClient({ endpoints, timeoutMs: 4000, sessions: false, ...options });
+  const client = new QuorateClient(
+    { endpoints, timeoutMs: 4000, sessions: false, ...options },
+    platform,
+  );
   t.after(() => client.close());
   return client;
 }
@@ -120,10 +125,10 @@ test("put: a node that refuses connections is passed over", async (t) => {
 test("put: a node that hangs before the hello is passed over at once", async (t) => {
   const group = await cluster(t);
   const { address: mute } = await rawServer(t, (socket) => socket.resume());
-  const client = clientOf(t, { endpoints: [mute, ...group.endpoints] });
-  const begun = performance.now();
+  const platform = steppedPlatform();
+  const client = clientOf(t, { endpoints: [mute, ...group.endpoints] }, {}, platform);
   await client.put("k", "v");
-  assert.ok(performance.now() - begun < 500);
+  assert.ok(platform.stack.nowMs() < 500);
 });
 
 test("put: waits through an election, and is applied once", async (t) => {
@@ -139,10 +144,8 @@ test("put: waits through an election, and is applied once", async (t) => {
   await group.node(2).next("Status");
   group.leader = group.node(2);
   group.term += 1;
-  const electedAt = performance.now();
   await pending;
 
-  t.diagnostic(`answered ${Math.round(performance.now() - electedAt)} ms after the election`);
   assert.deepEqual(putCounts(group), [1, 0, 1]);
 });
 
@@ -180,7 +183,10 @@ test("put: a node that does not lead is asked to answer when it does, and not as
     held.resolve(() => connection.send(group.answer(node, request) as ClientReply));
     return "silence";
   };
-  const client = new QuorateClient({ endpoints: group.endpoints, sessions: false });
+  const client = new QuorateClient(
+    { endpoints: group.endpoints, sessions: false },
+    steppedPlatform(),
+  );
   t.after(() => client.close());
 
   const put = client.put("k", "v");

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import type { PutRequest, WireMessage } from "@quorate/wire";
 import { encodeFrame } from "@quorate/wire";
 import { ConnectionError, systemStack } from "@quorate/wire/net";
+import { elapse, ManualTime, steppedStack, until } from "../time.ts";
 import { connectTo, helloFrom, host, rawServer, rawSocket } from "./peers.ts";
 
 function put(requestId: number, valueBytes = 1): PutRequest {
@@ -103,17 +104,18 @@ test("Connection: close lets what was sent before arrive, and tells both sides o
 });
 
 test("Connection: close ends a connection that is not being read, without a wait", async (t) => {
+  // Time stands still, so no timer can end the connection.
+  const { stack } = new ManualTime();
   const server = await host(t);
-  const { connection, recorder } = await connectTo(t, server.address);
+  const { connection, recorder } = await connectTo(t, server.address, { stack });
   connection.pauseReading();
   server.first().connection.send(put(1, 100_000));
   server.first().connection.flush();
-  const begun = performance.now();
 
   connection.close();
 
+  await until("the other side's end to be read", () => recorder.closeCount > 0);
   assert.equal(await recorder.closed, null);
-  assert.ok(performance.now() - begun < 900, "the other side's end was read");
   assert.equal(recorder.messages.length, 0, "nothing is handed over after close");
 });
 
@@ -283,13 +285,16 @@ test("Connection: rubbish after the hello closes it as a fault of the other side
 
 // Rules: S17
 test("Keep-alive: measures the round trip and answers pings", async (t) => {
+  const time = new ManualTime();
   const server = await host(t);
   const { connection } = await connectTo(t, server.address, {
     keepAlive: { intervalMs: 10, silenceMs: 2000 },
+    stack: time.stack,
   });
   assert.equal(connection.roundTripMs, null);
-  while (connection.roundTripMs === null) await new Promise((resolve) => setTimeout(resolve, 5));
-  assert.ok(connection.roundTripMs >= 0 && connection.roundTripMs < 1000);
+  time.pass(7);
+  await until("a Pong", () => connection.roundTripMs !== null);
+  assert.equal(connection.roundTripMs, 7);
 });
 
 test("Keep-alive: notices a side that is connected and says nothing", async (t) => {
@@ -304,21 +309,25 @@ test("Keep-alive: notices a side that is connected and says nothing", async (t) 
 });
 
 test("Keep-alive: a side that does not read for a while shows that it is there", async (t) => {
-  const server = await host(t);
+  const stack = steppedStack(10);
+  const server = await host(t, { stack });
   const { connection, recorder } = await connectTo(t, server.address, {
     keepAlive: { intervalMs: 50, silenceMs: 1000 },
+    stack,
   });
   const { connection: busy } = server.first();
   busy.pauseReading();
   // Its Pings are not read, and nothing else is sent to it.
-  await Promise.race([recorder.closed, new Promise((resolve) => setTimeout(resolve, 1800))]);
+  await Promise.race([recorder.closed, elapse(stack, 1800)]);
   assert.equal(connection.isOpen, true);
 });
 
 test("Keep-alive: a side that says that it reads nothing for now is not given up with what waits for it", async (t) => {
-  const server = await host(t);
+  const stack = steppedStack(10);
+  const server = await host(t, { stack });
   const { connection, recorder } = await connectTo(t, server.address, {
     keepAlive: { intervalMs: 50, silenceMs: 1000 },
+    stack,
     queueMaxBytes: Infinity,
   });
   const { connection: busy } = server.first();
@@ -326,20 +335,22 @@ test("Keep-alive: a side that says that it reads nothing for now is not given up
   // More than the system takes.
   for (let id = 1; id <= 32; id += 1) connection.send(put(id, 1024 * 1024));
   assert.ok(connection.queuedBytes > 0);
-  await Promise.race([recorder.closed, new Promise((resolve) => setTimeout(resolve, 1800))]);
+  await Promise.race([recorder.closed, elapse(stack, 1800)]);
   assert.equal(connection.isOpen, true);
 });
 
 test("Keep-alive: a stall of this process is not the other side's silence", async (t) => {
+  const time = new ManualTime();
   const server = await host(t);
   const { connection, recorder } = await connectTo(t, server.address, {
     keepAlive: { intervalMs: 20, silenceMs: 100 },
+    stack: time.stack,
   });
   // No ping under way: nothing will wait in the socket when the stall is over.
-  while (connection.roundTripMs === null) await new Promise(setImmediate);
-  const until = performance.now() + 400;
-  while (performance.now() < until);
-  await new Promise((resolve) => setTimeout(resolve, 60));
+  await until("the first Pong", () => connection.roundTripMs === 0);
+  time.stall(400);
+  time.pass(10);
+  await until("the next Pong", () => connection.roundTripMs !== 0 || !connection.isOpen);
   assert.equal(recorder.closeCount, 0);
   assert.equal(connection.isOpen, true);
 });
@@ -355,16 +366,12 @@ test("Keep-alive: a Ping that a cut lost is asked again when the line is well, o
   ]) {
     connection.lose(lost);
     // Longer than the interval: each side's next Ping is lost, or its Pong is.
-    await new Promise((resolve) => setTimeout(resolve, 40));
+    await elapse(steppedStack(), 40);
     const before = ends.map((end) => end.roundTripMs);
     connection.lose({ sending: false, receiving: false });
     const measured = (end: typeof connection, at: number): boolean =>
       end.roundTripMs !== before[at];
-    const untilMs = performance.now() + 5000;
-    while (!ends.every(measured)) {
-      assert.ok(performance.now() < untilMs, "an end has not heard of the other");
-      await new Promise((resolve) => setTimeout(resolve, 5));
-    }
+    await until("each end to hear from the other", () => ends.every(measured));
   }
 });
 
@@ -394,7 +401,7 @@ test("Connection: onDrain tells that a grown queue has gone", async (t) => {
   const drained = once(socket, "data");
   socket.resume();
   await drained;
-  while (connection.queuedBytes > 0) await new Promise(setImmediate);
+  await until("the queue to drain", () => connection.queuedBytes === 0);
   await new Promise(setImmediate);
 
   assert.equal(recorder.drainCount, 1);

@@ -8,6 +8,7 @@ import { test } from "node:test";
 import type { HelloRefused } from "@quorate/wire";
 import { encodeFrame, HELLO_BODY_MAX_BYTES, PROTOCOL_VERSION } from "@quorate/wire";
 import { ConnectionError, dial, type DialOptions, listen, ListenError } from "@quorate/wire/net";
+import { GENEROUS_MS, steppedStack } from "../time.ts";
 import {
   connectTo,
   helloFrom,
@@ -23,7 +24,7 @@ async function failureOf(address: string, options: Partial<DialOptions> = {}) {
   const { connected } = dial({
     address,
     hello: helloFrom("tester"),
-    connectTimeoutMs: 1000,
+    connectTimeoutMs: GENEROUS_MS,
     handlers,
     ...options,
   });
@@ -51,8 +52,7 @@ test("dial: an address that cannot be read is unresolved", async () => {
 
 test("dial: a side that takes the connection and says nothing: timeout", async (t) => {
   const { address } = await rawServer(t, (socket) => socket.resume());
-  // Long enough for a busy machine to connect.
-  const error = await failureOf(address, { connectTimeoutMs: 500 });
+  const error = await failureOf(address, { connectTimeoutMs: 500, stack: steppedStack(5) });
   assert.equal(error.kind, "timeout");
   assert.match(error.message, /connected, but no hello within 500 ms/u);
 });
@@ -90,7 +90,7 @@ test("dial: another node, cluster or version than asked for: protocol", async (t
 test("dial: cancel gives up an attempt, and does nothing afterwards", async (t) => {
   const { address } = await rawServer(t, (socket) => socket.resume());
   const hello = helloFrom("tester");
-  const dialing = dial({ address, hello, connectTimeoutMs: 5000, handlers: new Recorder() });
+  const dialing = dial({ address, hello, connectTimeoutMs: GENEROUS_MS, handlers: new Recorder() });
   dialing.cancel();
   await assert.rejects(dialing.connected, { name: "ConnectionError", kind: "closed" });
   dialing.cancel();
@@ -158,7 +158,7 @@ function closeOf(socket: Socket): Promise<void> {
 }
 
 test("listen: survives random bytes from many sockets", async (t) => {
-  const server = await host(t, { connectionsMax: 300, helloTimeoutMs: 200 });
+  const server = await host(t, { connectionsMax: 300, helloTimeoutMs: 200, stack: steppedStack() });
   const closed: Promise<unknown>[] = [];
   for (let i = 0; i < 200; i += 1) {
     const socket = await rawSocket(t, server.listener.port);
@@ -172,7 +172,8 @@ test("listen: survives random bytes from many sockets", async (t) => {
 });
 
 test("listen: 1,000 sockets that send nothing cost little and are closed in time", async (t) => {
-  const server = await host(t, { connectionsMax: 1100, helloTimeoutMs: 1500 });
+  const stack = steppedStack(2);
+  const server = await host(t, { connectionsMax: 1100, helloTimeoutMs: 1500, stack });
   globalThis.gc?.();
   const before = process.memoryUsage().rss;
   const closed: Promise<unknown>[] = [];
@@ -216,6 +217,7 @@ test("dial: knows that the connection was taken, also when it has been given up"
     address,
     hello: helloFrom("tester"),
     connectTimeoutMs: 50,
+    stack: steppedStack(),
     handlers: new Recorder(),
   });
   assert.equal(dialing.isAccepted(), false, "not yet");

@@ -1,46 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { systemStack, type NetworkStack, type StackTimer } from "@quorate/wire/net";
 import { KeepAlive } from "../../src/net/keep-alive.ts";
-
-/** Time that moves only when a test lets it. */
-class ManualTime {
-  #nowMs = 0;
-  #timers: { readonly dueMs: number; readonly fn: () => void }[] = [];
-  readonly stack: NetworkStack = {
-    ...systemStack,
-    nowMs: () => this.#nowMs,
-    after: (delayMs, fn) => this.#add(delayMs, fn),
-    soon: (fn) => this.#add(0, fn),
-  };
-
-  pass(durationMs: number): void {
-    const untilMs = this.#nowMs + durationMs;
-    for (;;) {
-      const next = this.#timers.toSorted((a, b) => a.dueMs - b.dueMs)[0];
-      if (next === undefined || next.dueMs > untilMs) break;
-      this.#timers = this.#timers.filter((timer) => timer !== next);
-      this.#nowMs = Math.max(this.#nowMs, next.dueMs);
-      next.fn();
-    }
-    this.#nowMs = untilMs;
-  }
-
-  /** The process stands still: what falls due meanwhile is late. */
-  stall(durationMs: number): void {
-    this.#nowMs += durationMs;
-  }
-
-  #add(delayMs: number, fn: () => void): StackTimer {
-    const timer = { dueMs: this.#nowMs + delayMs, fn };
-    this.#timers.push(timer);
-    const cancel = (): void => {
-      this.#timers = this.#timers.filter((one) => one !== timer);
-    };
-    return { cancel, unref: () => undefined };
-  }
-}
+import { ManualTime } from "../time.ts";
 
 class Scene {
   readonly time = new ManualTime();
@@ -48,7 +10,7 @@ class Scene {
   overdueCount = 0;
   readonly keepAlive: KeepAlive = new KeepAlive(
     { intervalMs: 100, silenceMs: 1000 },
-    this.time.stack,
+    { ...this.time.stack, soon: (fn) => this.time.stack.after(0, fn) },
     {
       ping: () => 1,
       isBlocked: () => this.isBlocked,

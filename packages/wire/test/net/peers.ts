@@ -12,6 +12,7 @@ import {
   type Listener,
   type ListenOptions,
 } from "@quorate/wire/net";
+import { GENEROUS_MS } from "../time.ts";
 
 export function helloFrom(from: string, changes: Partial<Hello> = {}): Hello {
   return {
@@ -93,7 +94,7 @@ export async function host(t: TestContext, options: Partial<ListenOptions> = {})
     host: "127.0.0.1",
     port: 0,
     connectionsMax: 16,
-    helloTimeoutMs: 2000,
+    helloTimeoutMs: GENEROUS_MS,
     accept: () => helloFrom("n1"),
     onConnection: (connection) => {
       const entry = { connection, recorder: new Recorder() };
@@ -134,7 +135,7 @@ export async function connectTo(
   const connection = await dial({
     address,
     hello: helloFrom("tester"),
-    connectTimeoutMs: 60_000,
+    connectTimeoutMs: GENEROUS_MS,
     handlers: recorder,
     ...options,
   }).connected;

@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 
 import { ConnectionError, dial } from "@quorate/wire/net";
+import { GENEROUS_MS, steppedStack } from "../time.ts";
 import { connectTo, helloFrom, host, Recorder } from "./peers.ts";
 
 const CIPHERS = { ciphers: "PSK", minVersion: "TLSv1.2", maxVersion: "TLSv1.2" } as const;
@@ -27,13 +28,17 @@ test("TLS: carries hellos and messages", async (t) => {
 });
 
 test("TLS: a wrong key and a plain dialer are errors on both sides, and nothing more", async (t) => {
-  const server = await host(t, { tls: sharedKey(randomBytes(32)).server, helloTimeoutMs: 300 });
+  const server = await host(t, {
+    tls: sharedKey(randomBytes(32)).server,
+    helloTimeoutMs: 300,
+    stack: steppedStack(),
+  });
   const wrongKey = sharedKey(randomBytes(32)).client;
   for (const tls of [{ tls: wrongKey }, {}]) {
     const { connected } = dial({
       address: server.address,
       hello: helloFrom("tester"),
-      connectTimeoutMs: 1000,
+      connectTimeoutMs: GENEROUS_MS,
       handlers: new Recorder(),
       ...tls,
     });
