@@ -1,4 +1,7 @@
-import { eventually as askUntil, InVain } from "../../packages/node/test/harness/eventually.ts";
+import {
+  eventually as askUntil,
+  WaitTimeout,
+} from "../../packages/node/test/harness/eventually.ts";
 
 /** The machine is slow, or stands still for others: a node that is well has answered by then. */
 export const PATIENCE_MS = 90_000;
@@ -15,6 +18,6 @@ export async function eventually<T>(
   try {
     return await askUntil(what, ask, PATIENCE_MS, POLL_MS);
   } catch (error) {
-    throw error instanceof InVain ? new ChaosProblem(error.message) : error;
+    throw error instanceof WaitTimeout ? new ChaosProblem(error.message) : error;
   }
 }

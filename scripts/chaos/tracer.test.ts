@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { test } from "node:test";
-import { setTimeout as pause } from "node:timers/promises";
+import { until } from "../../packages/node/test/harness/eventually.ts";
 import { Tracer } from "./tracer.ts";
 
 test("chaos: a tracer that does not attach in time is ended, and the failure is told", async (t) => {
@@ -14,16 +14,13 @@ test("chaos: a tracer that does not attach in time is ended, and the failure is 
     rmSync(folder, { recursive: true, force: true });
   });
   const pidFile = join(folder, "pid");
-  const neverAttaches = `#!/bin/sh\necho $$ > ${pidFile}\nexec sleep 30\n`;
+  const neverAttaches = `#!/bin/sh\necho $$ > ${pidFile}\nexec sleep 300\n`;
   writeFileSync(join(folder, "strace"), neverAttaches, { mode: 0o755 });
   process.env["PATH"] = `${folder}${delimiter}${path}`;
   const attached = Tracer.attach(process.pid, "fdatasync:delay_enter=1", join(folder, "log"), 1000);
   await assert.rejects(attached, /strace could not attach/u);
   const pid = Number(readFileSync(pidFile, "utf8"));
-  for (const deadline = performance.now() + 5000; isAlive(pid);) {
-    assert.ok(performance.now() < deadline, `process ${pid} runs on`);
-    await pause(10);
-  }
+  await until("the tracer to end", () => !isAlive(pid));
 });
 
 function isAlive(pid: number): boolean {

@@ -4,8 +4,8 @@ import { readdirSync } from "node:fs";
 import { dirname } from "node:path";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { setTimeout } from "node:timers/promises";
 import { makeSimulationFolder, removeOwnSimulationFolders, simulate } from "@quorate/node/testing";
+import { until } from "../../packages/node/test/harness/eventually.ts";
 import { parseArguments, UsageError } from "./arguments.ts";
 import { run, start } from "./run-command.ts";
 
@@ -40,7 +40,7 @@ test("simulate: Ctrl-C leaves no folder of a run that it ended", async () => {
   const child = start("--storage", "sqlite", "--seeds", "100000", "--workers", "1");
   const folders = (): string[] =>
     readdirSync(parent).filter((name) => name.startsWith(`quorate-simulation-${child.pid ?? 0}-`));
-  while (folders().length === 0 && child.exitCode === null) await setTimeout(20);
+  await until("the folder of a run", () => folders().length > 0 || child.exitCode !== null, 20);
   child.kill("SIGINT");
   const [code] = (await once(child, "exit")) as [number | null];
   assert.equal(code, 130);

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 
 import { temporaryFolder } from "../../node/test/harness/temporary-folder.ts";
 import { ChildCommand } from "../src/process/child-command.ts";
 import { observeProcess } from "../src/local-cluster/process-identity.ts";
+import { until } from "../../node/test/harness/eventually.ts";
 
 const CLINGING = `sh -c 'trap "" TERM; echo $$ > "$PID_FILE"; exec sleep 60'`;
 const OBEDIENT = `sh -c 'echo $$ > "$PID_FILE"; exec sleep 60'`;
@@ -30,7 +30,7 @@ for (const isApart of [true, false]) {
         environment: { ...process.env, PID_FILE: file },
         mark: `PID_FILE=${file}`,
       });
-      while (readFileSync(file, "utf8") === "") await sleep(10);
+      await until("the child to start", () => readFileSync(file, "utf8") !== "", 10);
       await command.terminate(graceMs);
       bystander.signal("SIGALRM");
       assert.equal(observeProcess(Number(readFileSync(file, "utf8"))), null);

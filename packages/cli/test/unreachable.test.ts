@@ -8,6 +8,7 @@ import { reportCluster } from "../src/cluster/cluster-report.ts";
 import type { Target } from "../src/shell/context.ts";
 import { explainFailure } from "../src/cluster/request-failure.ts";
 import { DEFAULT_RULE, noNodeAnswers } from "../src/cluster/unreachable.ts";
+import { steppedPlatform } from "../../wire/test/time.ts";
 
 const targetAt = (port: number, rule: string): Target => ({
   endpoints: [`127.0.0.1:${port}`],
@@ -26,7 +27,10 @@ test("no node answers: a user who has not named a cluster is told how to start o
 test("a request without a cluster: says once what is wrong, and how to start one", async () => {
   const [port = 0] = await freePorts(1);
   const target = targetAt(port, DEFAULT_RULE);
-  const client = new QuorateClient({ endpoints: [...target.endpoints], timeoutMs: 2000 });
+  const client = new QuorateClient(
+    { endpoints: [...target.endpoints], timeoutMs: 2000 },
+    steppedPlatform(10),
+  );
   const error: unknown = await client.get("key").catch((reason: unknown) => reason);
   await client.close();
   assert.ok(error instanceof RequestError);

@@ -6,14 +6,13 @@ import { globSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { until } from "../../../packages/node/test/harness/eventually.ts";
 import { processesOf } from "./processes-of.ts";
 
 const CHAOS = fileURLToPath(new URL("../../chaos.ts", import.meta.url));
 const HARNESS = fileURLToPath(new URL("harness.test.ts", import.meta.url));
 const skip = process.platform === "linux" ? false : "looks into /proc";
-const POLL_MS = 50;
 /** A hundred operations. */
 const HISTORY_BYTES = 20_000;
 
@@ -52,8 +51,8 @@ for (const { title, end } of ENDS) {
       });
       child.stderr?.resume();
       const ended = once(child, "exit");
-      while (processesOf(folder).length < 3) await pause(POLL_MS);
-      while (!hasHistory(folder)) await pause(POLL_MS);
+      await until("three nodes", () => processesOf(folder).length >= 3);
+      await until("a history", () => hasHistory(folder));
       end(child);
       const [code] = (await ended) as [number | null];
       assert.equal(code, 130);
@@ -79,12 +78,9 @@ test(
       rmSync(folder, { recursive: true, force: true });
     });
     const ended = once(child, "exit");
-    while (processesOf(folder).length < 3) await pause(POLL_MS);
+    await until("three nodes", () => processesOf(folder).length >= 3);
     child.kill("SIGINT");
     await ended;
-    for (const deadline = performance.now() + 5000; processesOf(folder).length > 0;) {
-      assert.ok(performance.now() < deadline, `these run on: ${processesOf(folder).join(" ")}`);
-      await pause(POLL_MS);
-    }
+    await until("the nodes to end", () => processesOf(folder).length === 0);
   },
 );

@@ -27,17 +27,13 @@ test("Load: never more requests at a time than clients, and each of them once", 
   assert.deepEqual([most, latencies.count, failed], [3, 20, 0]);
 });
 
-test("Load: with a rate, a request that waits for its turn is late from the moment it was due", async () => {
+test("Load: with a rate, a request that waits for its turn is late from the moment it was due", async (t) => {
+  let nowMs = 0;
+  t.mock.method(performance, "now", () => nowMs);
   const load = new Load({ clients: 1, total: 5, ratePerSecond: 1_000_000, signal });
-  const moments: number[] = [];
-  const { latencies } = await load.run(async () => {
-    moments.push(performance.now());
-    await new Promise((resolve) => setTimeout(resolve, 2));
-    moments.push(performance.now());
-  });
+  const { latencies } = await load.run(() => Promise.resolve((nowMs += 2)));
   // The last one was due with the first, and ended behind all others.
-  const wholeMs = (moments.at(-1) ?? Number.NaN) - (moments[0] ?? Number.NaN);
-  assert.ok(latencies.at(1) >= wholeMs - 0.1);
+  assert.ok(latencies.at(1) >= 5 * 2 - 0.1);
 });
 
 test("Load: counts what fails, and keeps the first reason", async () => {

@@ -3,6 +3,7 @@ process.env["TZ"] = "UTC";
 process.env["CI"] = "true";
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { describe, it, type TestContext } from "node:test";
 import {
   type DashOptions,
@@ -110,7 +111,7 @@ async function start(test: TestContext, setting: Setting = {}): Promise<Started>
   });
   test.after(async () => {
     terminal.press("\u0003");
-    await Promise.race([ended, new Promise((resolve) => setTimeout(resolve, 500).unref())]);
+    await Promise.race([ended, once(AbortSignal.timeout(500), "abort")]);
   });
   return { terminal, nodes, processes, ended };
 }
@@ -337,6 +338,7 @@ describe("dash: without a terminal", () => {
   });
 
   it("--once shows what happened before, in its order", async (t) => {
+    // oxlint-disable-next-line no-restricted-properties -- The dashboard hides old events.
     const startedMs = Date.now() - 60_000;
     const { terminal, ended } = await start(t, {
       isTTY: false,

@@ -2,6 +2,7 @@ import type { TestContext } from "node:test";
 import type { ClientReply, NodeEvent, NodeId, NodeStatus, StreamMessage } from "@quorate/wire";
 import { PROTOCOL_VERSION } from "@quorate/wire";
 import { type Connection, listen, type Listener } from "@quorate/wire/net";
+import { GENEROUS_MS } from "../../../node/test/harness/eventually.ts";
 import { eventOf, statusOf } from "./synthetic.ts";
 
 type WithoutId<Message> = Message extends StreamMessage ? Omit<Message, "requestId"> : never;
@@ -61,7 +62,7 @@ export class ScriptedNode {
       host: "127.0.0.1",
       port: this.#port,
       connectionsMax: 16,
-      helloTimeoutMs: 1_000,
+      helloTimeoutMs: GENEROUS_MS,
       accept: () => ({
         type: "Hello",
         protocolVersion: PROTOCOL_VERSION,

@@ -17,6 +17,7 @@ import {
 } from "../../src/local-cluster/process-identity.ts";
 import { readRunFile, writeRunFile } from "../../src/local-cluster/run-file.ts";
 import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
+import { until } from "../../../node/test/harness/eventually.ts";
 
 /** A process that is ended when the test ends, with or without its help. */
 async function startProcess(
@@ -51,9 +52,9 @@ test("process identity: a stopped process is paused, and runs after SIGCONT", as
   const child = await startProcess(context);
   const itself = noted(child.pid);
   signalProcess(itself, "SIGSTOP");
-  while (stateOfProcess(itself) !== "paused") await new Promise(setImmediate);
+  await until("the process to be paused", () => stateOfProcess(itself) === "paused", 1);
   signalProcess(itself, "SIGCONT");
-  while (stateOfProcess(itself) !== "running") await new Promise(setImmediate);
+  await until("the process to be running", () => stateOfProcess(itself) === "running", 1);
 });
 
 test("process identity: a recycled pid is never signalled", async (context) => {

@@ -24,6 +24,6 @@ test("processes: what ended a node is told as it was, and is no command to type"
   const cluster = LocalCluster.open(stateRoot, "demo") ?? assert.fail("it was not found");
   const hints = new Hints("npx quorate", () => true);
   hints.aboutCluster("demo");
-  const { rows } = processTable([cluster], { paint: (_tone, text) => text, hints }, Date.now());
+  const { rows } = processTable([cluster], { paint: (_tone, text) => text, hints }, 0);
   assert.equal(rows[0]?.[2], "down (SIGTERM by quorate down)");
 });

@@ -6,8 +6,7 @@ import { LocalQuorate } from "./local-quorate.ts";
 
 /** As long as a report takes on a busy machine. */
 function takeTime(): void {
-  const beganMs = performance.now();
-  while (performance.now() - beganMs < 50);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
 }
 
 test("ClusterWatch: hears every node, though a look takes longer than their next states", async (t) => {

@@ -140,7 +140,7 @@ test("dash: on one cluster of three", async (context) => {
       await terminal.shows(new RegExp(`✓ killed n3 \\(pid ${pid}, SIGKILL\\)`, "u"));
       await terminal.shows(/n3 +✗ down/u);
       terminal.press("r");
-      await terminal.shows(/✓ started n3/u, 20_000);
+      await terminal.shows(/✓ started n3/u);
       await terminal.shows(/✓ HEALTHY {2}3\/3 up/u);
       assert.notEqual(quorate.runFile("n3").pid, pid);
       terminal.press("p", "y");

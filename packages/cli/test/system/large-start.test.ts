@@ -5,13 +5,13 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
-import { setTimeout as pause } from "node:timers/promises";
 
 import { addKeys } from "@quorate/node/testing";
 
 import { eventually } from "../../../node/test/harness/eventually.ts";
 import { stateOfProcess } from "../../src/local-cluster/process-identity.ts";
 import { startProgressOf } from "../../src/local-cluster/start-progress.ts";
+import { pause } from "../../../node/test/harness/real-time.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";

@@ -4,6 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 
+import { until } from "../../../node/test/harness/eventually.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 import { ManualShell } from "./manual-shell.ts";
 import { blocksOf, PAGES, shellExamplesOf } from "./manual.ts";
@@ -69,7 +70,13 @@ async function runUntilCtrlC(
   const running = shell.start(command);
   const watched = /quorate watch (\S+)/u.exec(command)?.[1];
   if (watched === undefined) await running.printed;
-  else while (!running.hasPrinted()) await quorate.succeed("put", watched, "changed");
+  else {
+    await until("the watch to print", async () => {
+      if (running.hasPrinted()) return true;
+      await quorate.succeed("put", watched, "changed");
+      return false;
+    });
+  }
   const ended = await running.stop("SIGINT");
   assert.notEqual(ended.stdout, "", `${command}\n${ended.stderr}`);
   return ended.code === 130 ? { ...ended, code: 0 } : ended;

@@ -93,6 +93,7 @@ export class ManualShell {
     const { pid: group, stdout, stderr } = child;
     if (group === undefined) throw new Error("sh did not start");
     this.#groups.add(group);
+    // oxlint-disable-next-line no-restricted-globals -- The command's deadline.
     const deadline = setTimeout(() => signalGroup(group, "SIGKILL"), COMMAND_TIMEOUT_MS).unref();
     const ended = Promise.all([once(child, "close"), text(stdout), text(stderr)]).then(
       ([[code], out, errors]) => {

@@ -9,6 +9,7 @@ import { test } from "node:test";
 import type { Keys } from "@quorate/wire/client";
 import { ALL_KEYS, op, QuorateClient } from "@quorate/wire/client";
 
+import { GENEROUS_MS } from "../../../node/test/harness/eventually.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
 /** All that there are, in the long form. */
@@ -118,7 +119,10 @@ test("real data: this system's packages are imported, ranged, watched and compar
   assert.ok(packages.size > 50);
   const quorate = await LocalQuorate.prepare(context, 1);
   await quorate.up("-n", "1");
-  const client = new QuorateClient({ endpoints: [`127.0.0.1:${quorate.basePort}`] });
+  const client = new QuorateClient({
+    endpoints: [`127.0.0.1:${quorate.basePort}`],
+    timeoutMs: GENEROUS_MS,
+  });
   context.after(() => client.close());
   const file = join(quorate.stateHome, "packages.ndjson");
   writeImport(file, packages);

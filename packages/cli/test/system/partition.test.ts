@@ -23,12 +23,12 @@ test("partition, heal: on one cluster of three", async (context) => {
         "--wait",
         "leader",
         "--timeout",
-        "10s",
+        "30s",
         "-o",
         "json",
       );
       assert.match(next, /"cuts": \[\s*\{/u);
-      await quorate.succeed("put", "a", "1", "--timeout", "10s");
+      await quorate.succeed("put", "a", "1", "--timeout", "30s");
       const after = await quorate.status();
       assert.equal(after.health, "degraded");
       assert.ok(after.leader !== leader && Number(after.term) > Number(term));
@@ -46,7 +46,7 @@ test("partition, heal: on one cluster of three", async (context) => {
     "partition: with a dead node no side has a majority: put exits 5 or 6, and it heals by itself",
     async () => {
       await quorate.succeed("kill", "n3", "--wait");
-      await quorate.succeed("partition", "n1", "--for", "5s");
+      await quorate.succeed("partition", "n1");
       const report = JSON.parse((await quorate.run(["status", "-o", "json"])).stdout) as {
         readonly health: string;
       };
@@ -54,6 +54,7 @@ test("partition, heal: on one cluster of three", async (context) => {
       const put = await quorate.run(["put", "a", "1", "--timeout", "1s"]);
       assert.ok(put.code === 5 || put.code === 6, `${put.code}\n${put.stderr}`);
       assert.match(put.stderr, /quorate heal/u);
+      await quorate.succeed("partition", "n1", "--for", "1s");
       await quorate.succeed("put", "a", "2", "--timeout", "20s");
       assert.equal((await quorate.succeed("get", "a")).trim(), "2");
     },

@@ -2,7 +2,8 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
+import { eventually, GENEROUS_MS } from "../../../node/test/harness/eventually.ts";
+import { realTimeMs } from "../../../node/test/harness/real-time.ts";
 
 /** Whether this machine has a terminal emulator for tests. */
 export const HAS_TMUX: boolean = spawnSync("tmux", ["-V"]).status === 0;
@@ -91,19 +92,15 @@ export class Tmux {
     this.#run("resize-window", "-x", String(columns), "-y", String(rows));
   }
 
-  /** Resolves with the milliseconds until the screen shows `pattern`; rejects after `withinMs`. */
-  async shows(pattern: RegExp, withinMs = 30_000): Promise<number> {
-    const startedAt = performance.now();
-    for (;;) {
-      const text = this.text();
-      const tookMs = performance.now() - startedAt;
-      if (pattern.test(text)) return tookMs;
-      if (tookMs > withinMs) {
-        throw new Error(`the terminal did not show ${pattern} within ${withinMs} ms:\n${text}`);
-      }
-      // Another process draws: its screen can only be looked at.
-      await pause(LOOK_EVERY_MS);
+  /** Resolves with the milliseconds until the screen shows `pattern`. */
+  async shows(pattern: RegExp, withinMs = GENEROUS_MS): Promise<number> {
+    const startedMs = realTimeMs();
+    try {
+      await eventually(String(pattern), () => pattern.exec(this.text()), withinMs, LOOK_EVERY_MS);
+    } catch (cause) {
+      throw new Error(`the terminal did not show ${pattern}:\n${this.text()}`, { cause });
     }
+    return realTimeMs() - startedMs;
   }
 
   #run(...args: readonly string[]): string {

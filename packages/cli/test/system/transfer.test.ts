@@ -12,6 +12,8 @@ import { test } from "node:test";
 
 import { ALL_KEYS, QuorateClient } from "@quorate/wire/client";
 
+import { realTimeMs } from "../../../node/test/harness/real-time.ts";
+import { GENEROUS_MS } from "../../../node/test/harness/eventually.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
@@ -116,7 +118,7 @@ test(`export and import: ${KEYS} keys, interrupted on both ways`, async (context
   const quorate = await LocalQuorate.prepare(context, 4);
   await quorate.up();
   const endpoints = [0, 1, 2].map((node) => `127.0.0.1:${quorate.basePort + node}`);
-  const client = new QuorateClient({ endpoints });
+  const client = new QuorateClient({ endpoints, timeoutMs: GENEROUS_MS });
   context.after(() => client.close());
   const inFolder = (name: string): string => join(quorate.stateHome, name);
   const [source, whole, copy] = [inFolder("source"), inFolder("whole"), inFolder("copy")];
@@ -127,7 +129,7 @@ test(`export and import: ${KEYS} keys, interrupted on both ways`, async (context
   /** Runs a command in a process of its own; returns how much memory it has had, in MiB. */
   const measured = async (...words: readonly string[]): Promise<number> => {
     const usageFile = inFolder("usage");
-    const began = performance.now();
+    const began = realTimeMs();
     const child = quorate.spawn(words, {
       NODE_OPTIONS: `--import=${PROBE}`,
       QUORATE_USAGE_FILE: usageFile,
@@ -135,7 +137,7 @@ test(`export and import: ${KEYS} keys, interrupted on both ways`, async (context
     const [code, errors] = await endOf(child);
     assert.equal(code, 0, errors);
     const { peakMebibytes, cpuSeconds } = JSON.parse(readFileSync(usageFile, "utf8")) as Usage;
-    const seconds = ((performance.now() - began) / 1000).toFixed(1);
+    const seconds = ((realTimeMs() - began) / 1000).toFixed(1);
     const figures = `${seconds} s, ${cpuSeconds.toFixed(1)} s of processor time, ${peakMebibytes} MiB`;
     context.diagnostic(`${words[0]} of ${KEYS} keys: ${figures}`);
     return peakMebibytes;

@@ -5,6 +5,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 
+import { until } from "../../../node/test/harness/eventually.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
 interface UpResult {
@@ -169,7 +170,7 @@ test("up: Ctrl-C while it waits rolls back what it started", async (context) => 
   assert.ok(child.stdout !== null);
   // The first line is printed before the first process is started.
   await once(child.stdout, "data");
-  while (quorate.livingProcesses().length === 0) await new Promise(setImmediate);
+  await until("the first node to start", () => quorate.livingProcesses().length > 0, 1);
   child.kill("SIGINT");
   const [code] = (await once(child, "exit")) as [number | null];
   assert.equal(code, 130);

@@ -5,6 +5,7 @@ import { test } from "node:test";
 
 import { checkFile } from "../../src/verify/history-check.ts";
 import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
+import { GENEROUS_MS } from "../../../node/test/harness/eventually.ts";
 
 /** Overlapping swaps that go round in seven values: far too many orders to try them all. */
 function hardHistory(): string {
@@ -26,20 +27,22 @@ function hardHistory(): string {
   return operations.map((operation) => JSON.stringify(operation)).join("\n");
 }
 
-test("check of a file: a signal ends a check that would go on for a minute", async (context) => {
-  const path = join(temporaryFolder(context), "hard.ndjson");
-  writeFileSync(path, hardHistory());
-  const controller = new AbortController();
-  const reason = new Error("interrupted");
-  const check = checkFile(path, {
-    budgetMs: 60_000,
-    signal: controller.signal,
-    onProgress: ({ kind }) => {
-      if (kind === "read") controller.abort(reason);
-    },
-  });
-  const beganMs = performance.now();
-  await assert.rejects(check, reason);
-  assert.ok(performance.now() - beganMs < 30_000);
-  await assert.rejects(checkFile(path, { signal: controller.signal }), reason);
-});
+test(
+  "check of a file: a signal ends a check that would go on for an hour",
+  { timeout: GENEROUS_MS },
+  async (context) => {
+    const path = join(temporaryFolder(context), "hard.ndjson");
+    writeFileSync(path, hardHistory());
+    const controller = new AbortController();
+    const reason = new Error("interrupted");
+    const check = checkFile(path, {
+      budgetMs: 3_600_000,
+      signal: controller.signal,
+      onProgress: ({ kind }) => {
+        if (kind === "read") controller.abort(reason);
+      },
+    });
+    await assert.rejects(check, reason);
+    await assert.rejects(checkFile(path, { signal: controller.signal }), reason);
+  },
+);

@@ -8,9 +8,10 @@ import { Availability } from "../../src/verify/availability.ts";
 import { Dice } from "../../src/verify/dice.ts";
 import type { FaultKind } from "../../src/verify/faults/fault-kind.ts";
 import { Nemesis } from "../../src/verify/nemesis.ts";
+import { realTimeMs } from "../../../node/test/harness/real-time.ts";
 
 test("nemesis: a write that was served before the fault had shown counts as the next one", async (context) => {
-  const availability = new Availability(performance.now());
+  const availability = new Availability(realTimeMs());
   const controller = new AbortController();
   const watch = new ClusterWatch({ endpoints: [], rule: "a test", cluster: null }, 1);
   const client = new QuorateClient({ endpoints: ["127.0.0.1:1"] });
@@ -21,7 +22,7 @@ test("nemesis: a write that was served before the fault had shown counts as the 
     holdMs: { min: 1, max: 1 },
     isPossible: () => true,
     inject: () => {
-      const callMs = performance.now();
+      const callMs = realTimeMs();
       availability.acknowledged(callMs, callMs + 5);
       controller.abort();
       return Promise.resolve({ kind: "happened", shape: "any", nodes: [], text: "", proof: "" });

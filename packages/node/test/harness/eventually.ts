@@ -1,25 +1,34 @@
-import { setTimeout as pause } from "node:timers/promises";
+import { pause, realTimeMs } from "./real-time.ts";
 
-/** Nobody has answered in time. */
-export class InVain extends Error {}
+/** A timeout that no test reaches, however busy the machine is. */
+export const GENEROUS_MS = 60_000;
 
-/** Asks again until there is an answer: for state that nothing announces. */
+/** The condition did not hold before the deadline. */
+export class WaitTimeout extends Error {}
+
+/** Polls until there is a result: for state that no event announces. */
 export async function eventually<T>(
   what: string,
   ask: () => Promise<T | null | undefined> | T | null | undefined,
-  timeoutMs = 20_000,
+  timeoutMs = GENEROUS_MS,
   everyMs = 10,
 ): Promise<T> {
-  const deadline = performance.now() + timeoutMs;
-  while (performance.now() < deadline) {
+  const deadlineMs = realTimeMs() + timeoutMs;
+  for (;;) {
+    // The last poll begins after the deadline, in case this process was stalled until then.
+    const isLast = realTimeMs() >= deadlineMs;
     const answer = await ask();
     if (answer !== null && answer !== undefined) return answer;
+    if (isLast) throw new WaitTimeout(`timed out after ${timeoutMs / 1000} s waiting for ${what}`);
     await pause(everyMs);
   }
-  throw new InVain(`waited ${timeoutMs / 1000} s in vain for ${what}`);
 }
 
-/** Asks again until the answer is yes. */
-export async function until(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
-  await eventually(what, async () => ((await holds()) ? true : null), 30_000, 50);
+/** Polls until the condition holds. */
+export async function until(
+  what: string,
+  holds: () => Promise<boolean> | boolean,
+  everyMs = 50,
+): Promise<void> {
+  await eventually(what, async () => ((await holds()) ? true : null), GENEROUS_MS, everyMs);
 }

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { ALL_KEYS, json, op, QuorateClient, type Watch } from "@quorate/wire/client";
+import { GENEROUS_MS } from "../harness/eventually.ts";
 import { leaderOf, localConfigs, startOne, startServers } from "./local-servers.ts";
 import { bytes, RawClient } from "./raw-client.ts";
 
@@ -54,7 +55,10 @@ test("client: a watch tells each change once while every node is restarted under
 
 test("client: a range in many parts is of one revision, and sorted as etcd does", async (t) => {
   const servers = await startServers(t, 1);
-  const client = new QuorateClient({ endpoints: servers.map((one) => one.status().address) });
+  const client = new QuorateClient({
+    endpoints: servers.map((one) => one.status().address),
+    timeoutMs: GENEROUS_MS,
+  });
   t.after(() => client.close());
   const keys = Array.from({ length: 10_000 }, (_, at) => `k${String(at).padStart(5, "0")}`);
   for (let from = 0; from < keys.length; from += 100) {

@@ -12,7 +12,7 @@ import { parseNodeConfig } from "../../src/config/node-config.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { freePorts } from "../harness/free-ports.ts";
 import { eventually } from "../harness/eventually.ts";
-import { hasOrigin, leaderOf, startOne } from "./local-servers.ts";
+import { untilFirstEpoch, leaderOf, startOne } from "./local-servers.ts";
 import { bytes, RawClient } from "./raw-client.ts";
 
 /** Servers of one folder, all of which call their cluster "same". */
@@ -70,7 +70,7 @@ class Place {
     const server = await this.start(await this.config(name, "bootstrap"));
     const client = this.clientOf(server);
     await client.put("colour", colour);
-    await hasOrigin([server]);
+    await untilFirstEpoch([server]);
     return { server, client };
   }
 
@@ -239,7 +239,7 @@ test("a cluster whose members are wiped and bootstrapped anew one after the othe
   const ports = await freePorts(3);
   const places = new Map(names.map((name, at) => [name, `127.0.0.1:${ports[at]}`]));
   const before = await Promise.all(names.map((name) => place.member("before", name, places)));
-  await hasOrigin(before);
+  await untilFirstEpoch(before);
   const after: QuorateServer[] = [];
   for (const [at, old] of before.entries()) {
     await old.stop();
@@ -250,7 +250,7 @@ test("a cluster whose members are wiped and bootstrapped anew one after the othe
     await Promise.all(left.map((server) => refusalOf(server, names[at] ?? "")));
   }
   await leaderOf(after);
-  await hasOrigin(after);
+  await untilFirstEpoch(after);
 });
 
 /** Of an answer that did not come in time: nothing. Any other error is one of the test. */

@@ -6,7 +6,7 @@ import type { NodeConfig } from "../../src/config/node-config.ts";
 import { parseNodeConfig } from "../../src/config/node-config.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { startServer } from "../../src/server/server.ts";
-import { eventually } from "../harness/eventually.ts";
+import { eventually, GENEROUS_MS } from "../harness/eventually.ts";
 import { freePorts } from "../harness/free-ports.ts";
 import { temporaryFolder } from "../harness/temporary-folder.ts";
 import { clientHello } from "./raw-client.ts";
@@ -38,7 +38,7 @@ export async function startServers(t: TestContext, count: number): Promise<Quora
   const configs = await localConfigs(t, count);
   const servers = await Promise.all(configs.map((config) => startOne(t, config)));
   await leaderOf(servers);
-  await hasOrigin(servers);
+  await untilFirstEpoch(servers);
   return servers;
 }
 
@@ -46,14 +46,14 @@ export async function startServers(t: TestContext, count: number): Promise<Quora
  * Waits until a new cluster has applied all that it writes by itself: its origin, the upgrade of the store and
  * the first epoch.
  */
-export async function hasOrigin(servers: readonly QuorateServer[]): Promise<void> {
+export async function untilFirstEpoch(servers: readonly QuorateServer[]): Promise<void> {
   for (const server of servers) {
     await eventually("the first epoch of the history", async () => {
       const hello = clientHello({ capabilities: [HISTORY_CAPABILITY] });
       const { connected } = dial({
         address: server.listenAddress,
         hello,
-        connectTimeoutMs: 20_000,
+        connectTimeoutMs: GENEROUS_MS,
         handlers: { onMessage() {}, onBatchEnd() {}, onClose() {} },
       });
       const connection = await connected;

@@ -10,7 +10,7 @@ import { parseNodeConfig } from "../../src/config/node-config.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { freePorts } from "../harness/free-ports.ts";
 import { eventually, until } from "../harness/eventually.ts";
-import { hasOrigin, leaderOf, localConfigs, startOne } from "./local-servers.ts";
+import { untilFirstEpoch, leaderOf, localConfigs, startOne } from "./local-servers.ts";
 import { bytes, RawClient } from "./raw-client.ts";
 
 interface Cluster {
@@ -22,7 +22,7 @@ interface Cluster {
 async function startCluster(t: TestContext): Promise<Cluster> {
   const configs = await localConfigs(t, 3);
   const servers = await Promise.all(configs.map((config) => startOne(t, config)));
-  await hasOrigin(servers);
+  await untilFirstEpoch(servers);
   return { configs, servers, leader: await leaderOf(servers) };
 }
 
@@ -64,7 +64,7 @@ async function change(
   wanted: MembersChange,
   options: { readonly dryRun?: boolean; readonly force?: boolean } = {},
 ): Promise<ChangeMembersReply | ErrorReply> {
-  for (;;) {
+  return await eventually("the change to be decided", async () => {
     const leader = await leaderOf(servers);
     const client = await RawClient.connect(leader.listenAddress);
     t.after(() => client.close());
@@ -81,7 +81,8 @@ async function change(
     await eventually("the members to settle", () =>
       isSettled(leader.status()) ? true : undefined,
     );
-  }
+    return null;
+  });
 }
 
 function isSettled({ members, configurationIndex, commitIndex }: NodeStatus): boolean {

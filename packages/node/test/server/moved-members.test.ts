@@ -8,12 +8,12 @@ import type { NodeConfig } from "../../src/config/node-config.ts";
 import type { QuorateServer } from "../../src/server/server.ts";
 import { until } from "../harness/eventually.ts";
 import { freePorts } from "../harness/free-ports.ts";
-import { hasOrigin, localConfigs, startOne } from "./local-servers.ts";
+import { untilFirstEpoch, localConfigs, startOne } from "./local-servers.ts";
 
 async function startThree(t: TestContext): Promise<[NodeConfig[], QuorateServer[]]> {
   const configs = await localConfigs(t, 3);
   const servers = await Promise.all(configs.map((config) => startOne(t, config)));
-  await hasOrigin(servers);
+  await untilFirstEpoch(servers);
   return [configs.map((config) => ({ ...config, bootstrap: false })), servers];
 }
 

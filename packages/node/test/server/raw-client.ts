@@ -5,6 +5,7 @@ import type { ClientReply, ClientRequest, Hello, WireMessage } from "@quorate/wi
 import { PROTOCOL_VERSION } from "@quorate/wire";
 import type { Connection, ConnectionError } from "@quorate/wire/net";
 import { dial } from "@quorate/wire/net";
+import { GENEROUS_MS } from "../harness/eventually.ts";
 
 /** A hello as a client sends it. */
 export function clientHello(changes: Partial<Hello> = {}): Hello {
@@ -40,9 +41,6 @@ export type Unnumbered<T> = T extends { readonly requestId: number }
   ? Omit<T, "requestId" | LaterField> & Partial<Pick<T, LaterField & keyof T>>
   : never;
 
-/** Longer than the busiest machine takes: nothing is judged by it. */
-const PATIENCE_MS = 20_000;
-
 /** One connection that speaks the protocol without the client library's retries and redirects. */
 export class RawClient {
   readonly replies: ClientReply[] = [];
@@ -57,7 +55,7 @@ export class RawClient {
     const dialing = dial({
       address,
       hello,
-      connectTimeoutMs: 2000,
+      connectTimeoutMs: GENEROUS_MS,
       handlers: {
         onMessage: (message) => {
           client.replies.push(asReply(message));
@@ -87,7 +85,7 @@ export class RawClient {
   }
 
   /** Sends a request and waits for its answer. */
-  async ask(request: Unnumbered<ClientRequest>, timeoutMs = PATIENCE_MS): Promise<ClientReply> {
+  async ask(request: Unnumbered<ClientRequest>, timeoutMs = GENEROUS_MS): Promise<ClientReply> {
     const requestId = this.send(request);
     const find = (): ClientReply | undefined =>
       this.replies.find((reply) => reply.requestId === requestId);
@@ -95,7 +93,7 @@ export class RawClient {
   }
 
   /** Waits until `find` finds something. */
-  async until<T>(find: () => T | undefined, timeoutMs = PATIENCE_MS): Promise<T> {
+  async until<T>(find: () => T | undefined, timeoutMs = GENEROUS_MS): Promise<T> {
     const deadline = AbortSignal.timeout(timeoutMs);
     for (;;) {
       const found = find();

@@ -14,14 +14,14 @@ import type { QuorateServer } from "../../src/server/server.ts";
 import { startServer } from "../../src/server/server.ts";
 import { StorageError } from "../../src/storage/index.ts";
 import { writeSnapshot } from "../../src/sim/disk/snapshot-suite.ts";
-import { eventually } from "../harness/eventually.ts";
+import { eventually, GENEROUS_MS } from "../harness/eventually.ts";
 import { leaderOf, localConfigs, startOne } from "./local-servers.ts";
 
 const VALUE = Buffer.alloc(8 * 1024, "v");
 
 /** Puts `count` values of 8 KiB; the store grows by them. */
 async function write(server: QuorateServer, prefix: string, count: number): Promise<void> {
-  const client = new QuorateClient({ endpoints: [server.listenAddress] });
+  const client = new QuorateClient({ endpoints: [server.listenAddress], timeoutMs: GENEROUS_MS });
   const keys = Array.from({ length: count }, (_, number) => `${prefix}-${number}`);
   // One after the other: together they would share an entry of the log.
   for (const key of keys) await client.put(key, VALUE);

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeFrame, SHARED_ENTRIES_CAPABILITY } from "@quorate/wire";
 import { doing, put } from "../limits/operations.ts";
+import { until } from "../harness/eventually.ts";
 import { startServers } from "./local-servers.ts";
 import { bytes, clientHello, numbered, RawClient } from "./raw-client.ts";
 
@@ -18,6 +19,10 @@ async function indexesOf(client: RawClient): Promise<number[]> {
   });
 }
 
+function untilEntriesAreShared(client: RawClient): Promise<void> {
+  return until("puts to share an entry", async () => new Set(await indexesOf(client)).size === 1);
+}
+
 test("writes share an entry of the log only where their client expects it", async (t) => {
   const [server] = await startServers(t, 1);
   assert.ok(server !== undefined);
@@ -25,7 +30,7 @@ test("writes share an entry of the log only where their client expects it", asyn
   const sharing = await RawClient.connect(server.listenAddress, hello);
   const released = await RawClient.connect(server.listenAddress);
   // Not before every member knows such entries.
-  while (new Set(await indexesOf(sharing)).size > 1);
+  await untilEntriesAreShared(sharing);
   for (let round = 0; round < 10; round++) {
     const indexes = await indexesOf(released);
     assert.equal(new Set(indexes).size, 3, `a released client was told ${indexes.join(", ")}`);
@@ -39,7 +44,7 @@ test("a transaction does not overtake the batched puts that its connection sent 
   const hello = clientHello({ capabilities: [SHARED_ENTRIES_CAPABILITY] });
   const client = await RawClient.connect(server.listenAddress, hello);
   t.after(() => client.close());
-  while (new Set(await indexesOf(client)).size > 1);
+  await untilEntriesAreShared(client);
   const key = bytes("k");
   const requests = [
     numbered({ type: "Put", key, value: bytes("first") }, 1_000_001),

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SuspendAwareClock } from "../../src/server/suspend-aware-clock.ts";
 import { systemClock } from "../../src/server/system-clock.ts";
+import { realTimeMs } from "../harness/real-time.ts";
 import { Machine } from "./sim-machine.ts";
 
 // Rules: 48
@@ -43,14 +44,14 @@ test("SuspendAwareClock: goes on as the monotonic clock does where no uptime can
 
 test("systemClock: runs with the machine's own, and never back", () => {
   const firstMs = systemClock.nowMs();
-  const beganMs = performance.now();
+  const beganMs = realTimeMs();
   let lastMs = firstMs;
-  while (performance.now() - beganMs < 50) {
+  while (realTimeMs() - beganMs < 50) {
     const nowMs = systemClock.nowMs();
     assert.ok(nowMs >= lastMs);
     lastMs = nowMs;
   }
-  const passedMs = performance.now() - beganMs;
+  const passedMs = realTimeMs() - beganMs;
   assert.ok(systemClock.nowMs() - firstMs >= passedMs);
 });
 

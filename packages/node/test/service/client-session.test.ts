@@ -19,6 +19,7 @@ import { systemClock } from "../../src/server/system-clock.ts";
 import { Telemetry } from "../../src/reports/telemetry.ts";
 import { viewOf } from "../testing/checkers/view-of.ts";
 import { bytes, clientHello, RawClient } from "../server/raw-client.ts";
+import { GENEROUS_MS } from "../harness/eventually.ts";
 import { UNASKED_LAB } from "./unasked-lab.ts";
 
 type Done = (outcome: ProposalOutcome<KvResult>) => void;
@@ -87,7 +88,7 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
     host: "127.0.0.1",
     port: 0,
     connectionsMax: 4,
-    helloTimeoutMs: 2000,
+    helloTimeoutMs: GENEROUS_MS,
     accept: () => clientHello({ from: "n1", role: "peer" }),
     onConnection: (connection) =>
       new ClientSession({

@@ -7,10 +7,11 @@ import { listen, systemStack } from "@quorate/wire/net";
 import { MemberProbe } from "../../src/membership/member-probe.ts";
 import { freePorts } from "../harness/free-ports.ts";
 import { clientHello } from "../server/raw-client.ts";
+import { GENEROUS_MS } from "../harness/eventually.ts";
 
 const N2: Hello = clientHello({ role: "peer", clusterId: "test", from: "n2", incarnation: "i-n2" });
 
-function newProbe(timeoutMs = 5000): MemberProbe {
+function newProbe(timeoutMs = GENEROUS_MS): MemberProbe {
   const identity = { clusterId: "test", nodeId: "n1", bootId: "boot" };
   return new MemberProbe({ ...identity, stack: systemStack, timeoutMs });
 }
@@ -21,7 +22,7 @@ async function answering(t: TestContext, answer: Hello | HelloRefused | null): P
     host: "127.0.0.1",
     port: 0,
     connectionsMax: 100,
-    helloTimeoutMs: 10_000,
+    helloTimeoutMs: GENEROUS_MS,
     accept: () => answer ?? new Promise(() => undefined),
     onConnection: () => ({
       onMessage: () => undefined,

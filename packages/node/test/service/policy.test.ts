@@ -5,7 +5,7 @@ import { startServer } from "../../src/server/server.ts";
 import type { Policy } from "../../src/service/request-context.ts";
 import type { Request } from "../limits/limits-node.ts";
 import { SAMPLES } from "../limits/request-samples.ts";
-import { hasOrigin, localConfigs } from "../server/local-servers.ts";
+import { untilFirstEpoch, localConfigs } from "../server/local-servers.ts";
 import { clientHello, RawClient } from "../server/raw-client.ts";
 
 test("policy: one that denies everything refuses every request and stream, without effect", async (t) => {
@@ -17,7 +17,7 @@ test("policy: one that denies everything refuses every request and stream, witho
   assert.ok(config !== undefined);
   const server = await startServer({ ...config, allowFaults: true }, { policy });
   t.after(() => server.stop());
-  await hasOrigin([server]);
+  await untilFirstEpoch([server]);
   const before = server.status();
   const client = await RawClient.connect(server.listenAddress, clientHello({ from: "eve" }));
   t.after(() => client.close());

@@ -6,7 +6,7 @@ import { systemClock } from "../../src/server/system-clock.ts";
 export const UNASKED_LAB = new LabRequests({
   driver: () => assert.fail("the log was read"),
   clock: systemClock,
-  wallMs: Date.now,
+  wallMs: () => 0,
   trace: null,
   faults: null,
 });

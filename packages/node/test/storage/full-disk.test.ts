@@ -5,7 +5,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
 
 import { encodeEntries } from "@quorate/wire";
 
@@ -14,6 +13,8 @@ import { openLogDatabase } from "../../src/storage/log/open-database.ts";
 import { DATABASE_FILE } from "../../src/storage/log/schema.ts";
 import { writeSnapshot } from "../../src/sim/disk/snapshot-suite.ts";
 import { assertEntries, entriesOf, persist } from "../../src/sim/disk/storage-suite.ts";
+import { until } from "../harness/eventually.ts";
+import { pause } from "../harness/real-time.ts";
 import { bootstrapOptions, open } from "./data-place.ts";
 
 const DISK_MIB = 32;
@@ -61,12 +62,13 @@ test("SqliteStorage: waits on a full disk, and goes on when there is room (rule 
   const stored = persist(storage, { sequence: 2, hardState: null, entries: large }).then(() => {
     isStored = true;
   });
-  while (storage.state() === "ok") await delay(5);
-  await delay(600);
+  await until("a full disk", () => storage.state() !== "ok", 5);
+  // Long enough for a retry, which must fail too.
+  await pause(600);
   assert.equal(isStored, false);
   fs.rmSync(ballast);
   await stored;
-  while (storage.state() === "full") await delay(5);
+  await until("free space", () => storage.state() !== "full", 5);
   await storage.close();
   const reopened = await open(directory);
   assertEntries(reopened.recovered.entries, [...entriesOf(1, 1, 2), ...large]);
@@ -118,8 +120,9 @@ test("FileSnapshotStore: waits on a full disk, and goes on when there is room", 
   const written = writeSnapshot(storage.snapshots, 5, 1, pieces).then(() => {
     isWritten = true;
   });
-  while (storage.state() === "ok") await delay(5);
-  await delay(600);
+  await until("a full disk", () => storage.state() !== "ok", 5);
+  // Long enough for a retry, which must fail too.
+  await pause(600);
   assert.equal(isWritten, false);
   fs.rmSync(ballast);
   await written;

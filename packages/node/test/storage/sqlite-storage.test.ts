@@ -3,7 +3,6 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
 
 import SqliteDatabase from "better-sqlite3";
 import fc from "fast-check";
@@ -26,6 +25,8 @@ import {
   pointAt,
   storageContract,
 } from "../../src/sim/disk/storage-suite.ts";
+import { until } from "../harness/eventually.ts";
+import { pause } from "../harness/real-time.ts";
 import {
   bootstrapOptions,
   bootstrapped,
@@ -90,7 +91,7 @@ test("SqliteStorage: finds entries again after a checkpoint while idle", async (
   const entries = entriesOf(1, 1, 4).map((entry) => ({ ...entry, data }));
   await persist(storage, { sequence: 1, hardState: TERM_1, entries });
   const databasePath = join(directory, "raft.db");
-  while (fs.statSync(databasePath).size < 4 * data.byteLength) await delay(5);
+  await until("a checkpoint", () => fs.statSync(databasePath).size >= 4 * data.byteLength);
   await persist(storage, { sequence: 2, hardState: null, entries: entriesOf(5, 1, 1) });
   await storage.close();
   const reopened = await open(directory);
@@ -159,13 +160,14 @@ test("SqliteStorage: keeps a batch that finds no room, and stores it when there 
       calls.push(3),
     ),
   ]);
-  while (storage.state() === "ok") await delay(5);
-  await delay(700);
+  await until("a full disk", () => storage.state() !== "ok", 5);
+  // Long enough for a retry, which must fail too.
+  await pause(700);
   assert.deepEqual(calls, [], "nothing is durable, also after a try of its own");
   storage.limitSize(64 * 1024 * 1024);
   await stored;
   assert.deepEqual(calls, [2, 3]);
-  while (storage.state() === "full") await delay(5);
+  await until("free space", () => storage.state() !== "full", 5);
   await persist(storage, { sequence: 4, hardState: null, entries: entriesOf(5, 1, 1) });
   await storage.close();
   const reopened = await open(directory);
@@ -178,7 +180,7 @@ test("SqliteStorage: gives up what finds no room when it is closed", async (t) =
   const storage = await open(directory, { sizeMaxBytes: 256 * 1024 });
   const large: LogEntry = { index: 1, term: 1, kind: "command", data: new Uint8Array(1024 * 1024) };
   storage.persist({ sequence: 1, hardState: TERM_1, entries: [large] }, () => assert.fail("done"));
-  while (storage.state() === "ok") await delay(5);
+  await until("a full disk", () => storage.state() !== "ok", 5);
   await storage.close();
   const reopened = await open(directory);
   assert.deepEqual(reopened.recovered.entries, []);
@@ -322,7 +324,7 @@ test("SqliteStorage: removes what a snapshot replaced, and gives its room back",
   await persist(storage, { sequence: 31, hardState: null, entries: [], snapshot });
   const atOnce = storage.sizeBytes();
   assert.ok(atOnce >= fullBytes, "the switch itself waits for none of it");
-  while (storage.sizeBytes() > fullBytes / 2) await delay(5);
+  await until("the database to shrink", () => storage.sizeBytes() <= fullBytes / 2);
   await persist(storage, { sequence: 32, hardState: null, entries: entriesOf(3001, 1, 1) });
   await storage.close();
   const database = new SqliteDatabase(join(directory, "raft.db"), { readonly: true });

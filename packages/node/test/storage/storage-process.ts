@@ -11,6 +11,7 @@ import * as fs from "node:fs";
 import { openStorage, StorageError } from "../../src/storage/index.ts";
 import type { SqliteStorage } from "../../src/storage/index.ts";
 import { entriesOf } from "../../src/sim/disk/storage-suite.ts";
+import { pause } from "../harness/real-time.ts";
 
 const [directory = "", task = "hold", place = "0"] = process.argv.slice(2);
 let failures = 0;
@@ -25,7 +26,7 @@ function onFailure(error: Error): void {
   const code = error instanceof StorageError ? error.code : error.name;
   report(`failed ${code} ${failures} ${error.message}`);
   // Long enough for a late report, or a second failure, to show.
-  setTimeout(() => process.kill(process.pid, "SIGKILL"), 100);
+  void pause(100).then(() => process.kill(process.pid, "SIGKILL"));
 }
 
 /** Batches of 1 to 3 entries, with a hard state in some, until the process ends. */

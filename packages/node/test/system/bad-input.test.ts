@@ -10,6 +10,7 @@ import { SeededRandom } from "@quorate/wire/random";
 import type { Daemon } from "../harness/daemon.ts";
 import { Daemons } from "../harness/daemons.ts";
 import { bytes, numbered, clientHello, RawClient } from "../server/raw-client.ts";
+import { realTimeMs } from "../harness/real-time.ts";
 
 const MEBIBYTE = 1024 * 1024;
 
@@ -58,7 +59,7 @@ async function closed(socket: Socket): Promise<void> {
 
 /** Proof that the node still serves: a write and a read, and how long they took. */
 async function assertServes({ address }: Daemon, key: string): Promise<number> {
-  const beganMs = performance.now();
+  const beganMs = realTimeMs();
   const client = await RawClient.connect(address);
   const put = await client.ask({ type: "Put", key: bytes(key), value: bytes(key) });
   assert.equal(put.type, "PutReply");
@@ -66,7 +67,7 @@ async function assertServes({ address }: Daemon, key: string): Promise<number> {
   assert.ok(get.type === "GetReply");
   assert.deepEqual(get.found?.value, bytes(key));
   client.close();
-  return performance.now() - beganMs;
+  return realTimeMs() - beganMs;
 }
 
 function seededBytes(seed: number, count: number): Uint8Array {
@@ -140,7 +141,7 @@ test(
     }
     const socket = await openSocket(target.port);
     socket.pause();
-    const beganMs = performance.now();
+    const beganMs = realTimeMs();
     socket.write(Buffer.concat(frames));
     // A socket that is not read learns of its end only by writing.
     const probe = setInterval(() => socket.write(Buffer.alloc(1)), 250);
@@ -149,7 +150,7 @@ test(
     const servedMs = await assertServes(target, "beside one that never reads");
     await gone;
     clearInterval(probe);
-    const goneMs = performance.now() - beganMs;
+    const goneMs = realTimeMs() - beganMs;
     assert.ok(goneMs > 1000, "it was cut before it had a chance to read");
     t.diagnostic(
       `asked for ${asked} MiB, let go after ${Math.round(goneMs)} ms; ` +
@@ -167,10 +168,10 @@ test(
     const target = await startTarget(t);
     const before = memoryOf(target.pid, "VmRSS");
     const sockets = await Promise.all(Array.from({ length: 1000 }, () => openSocket(target.port)));
-    const beganMs = performance.now();
+    const beganMs = realTimeMs();
     const servedMs = await assertServes(target, "beside a thousand");
     await Promise.all(sockets.map((socket) => closed(socket)));
-    const closedMs = performance.now() - beganMs;
+    const closedMs = realTimeMs() - beganMs;
     t.diagnostic(
       `all closed after ${Math.round(closedMs)} ms; put and get took ${Math.round(servedMs)} ms`,
     );

@@ -4,8 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { QuorateClient } from "@quorate/wire/client";
-import { eventually } from "../harness/eventually.ts";
+import { eventually, GENEROUS_MS } from "../harness/eventually.ts";
 import { Daemons } from "../harness/daemons.ts";
+import { realTimeMs } from "../harness/real-time.ts";
 import { Load } from "./load.ts";
 import { scaled } from "./scale.ts";
 
@@ -28,21 +29,25 @@ test(`big store: ${KEYS} keys of 256 bytes: snapshot, a new member from it, and 
       QUORATE_STALL_FILE: stallFile(id),
     }),
   });
-  const client = new QuorateClient({ endpoints: cluster.endpoints, clientName: "load" });
+  const client = new QuorateClient({
+    endpoints: cluster.endpoints,
+    clientName: "load",
+    timeoutMs: GENEROUS_MS,
+  });
   t.after(() => client.close());
   const keyOf = (number: number): string => `key-${number}`;
-  const filling = performance.now();
+  const filling = realTimeMs();
   const load = new Load(client, { writers: 256, count: KEYS, keyOf, value: VALUE });
   await load.done();
   assert.equal(load.failed, 0);
-  const fillMs = performance.now() - filling;
+  const fillMs = realTimeMs() - filling;
   const leader = await cluster.leader();
   const full = await eventually("a snapshot", async () => {
     const status = await cluster.status(leader);
     return status.snapshotIndex > 0 ? status : null;
   });
 
-  const beganMs = performance.now();
+  const beganMs = realTimeMs();
   const newcomer = await cluster.launchJoining();
   const { id, address } = newcomer;
   await client.changeMembers({ kind: "add", id, address, asLearner: false });
@@ -56,20 +61,20 @@ test(`big store: ${KEYS} keys of 256 bytes: snapshot, a new member from it, and 
     },
     INSTALL_TIMEOUT_MS,
   );
-  const installMs = performance.now() - beganMs;
+  const installMs = realTimeMs() - beganMs;
   assert.ok(member.snapshotIndex > 0, "the new member was not sent a snapshot");
   await eventually("the new member's state", async () =>
     (await cluster.status(newcomer)).keyCount === KEYS ? true : null,
   );
 
   await newcomer.end("SIGTERM");
-  const restarting = performance.now();
+  const restarting = realTimeMs();
   newcomer.launch();
   await eventually("the restarted member to serve", async () => {
     const status = await cluster.status(newcomer).catch(() => null);
     return status?.keyCount === KEYS ? true : null;
   });
-  const restartMs = performance.now() - restarting;
+  const restartMs = realTimeMs() - restarting;
   const stalls = cluster.ids.map((one) => {
     const file = stallFile(one);
     return `${one} ${existsSync(file) ? readFileSync(file, "utf8") : "0"} ms`;

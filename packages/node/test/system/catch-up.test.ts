@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { QuorateClient } from "@quorate/wire/client";
 import { eventually } from "../harness/eventually.ts";
 import { Daemons } from "../harness/daemons.ts";
+import { realTimeMs } from "../harness/real-time.ts";
 import { Load } from "./load.ts";
 import { percentile, scaled } from "./scale.ts";
 
@@ -32,7 +33,7 @@ for (const way of ["log", "snapshot"] as const) {
     const target = (await cluster.status(leader)).lastLogIndex;
     const memoryBefore = (await cluster.status(leader)).residentBytes;
     const during = new Load(client, { ...light, count: Infinity });
-    const beganMs = performance.now();
+    const beganMs = realTimeMs();
     stopped.launch();
     const ways = new Set<string>();
     await eventually(
@@ -46,7 +47,7 @@ for (const way of ["log", "snapshot"] as const) {
       },
       CATCH_UP_TIMEOUT_MS,
     );
-    const tookMs = performance.now() - beganMs;
+    const tookMs = realTimeMs() - beganMs;
     await during.stop();
     await cluster.converged();
     const own = await cluster.status(stopped);

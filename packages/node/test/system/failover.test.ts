@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuorateClient } from "@quorate/wire/client";
 import { leaderIn } from "../harness/daemon-cluster.ts";
-import { eventually } from "../harness/eventually.ts";
+import { eventually, GENEROUS_MS } from "../harness/eventually.ts";
 import { Daemons } from "../harness/daemons.ts";
+import { realTimeMs } from "../harness/real-time.ts";
 import { scaled } from "./scale.ts";
 import { Writer } from "./writer.ts";
 
@@ -26,7 +27,11 @@ async function allCaughtUp(cluster: Daemons): Promise<void> {
 // Rules: 61
 test(`failover: ${KILLS} leaders die by SIGKILL under a writer, and no acknowledged write is lost`, async (t) => {
   const cluster = await Daemons.start(t, { size: 3 });
-  const client = new QuorateClient({ endpoints: cluster.endpoints, clientName: "writer" });
+  const client = new QuorateClient({
+    endpoints: cluster.endpoints,
+    clientName: "writer",
+    timeoutMs: GENEROUS_MS,
+  });
   t.after(() => client.close());
   const writer = new Writer(client);
   t.after(() => writer.stop());
@@ -39,7 +44,7 @@ test(`failover: ${KILLS} leaders die by SIGKILL under a writer, and no acknowled
       writer.acknowledged.length >= before + 50 ? true : null,
     );
     const leader = await cluster.leader();
-    const killedAtMs = performance.now();
+    const killedAtMs = realTimeMs();
     await leader.end();
     const atKill = writer.acknowledged.length;
     await eventually("writes after the kill", () =>

@@ -1,5 +1,5 @@
-import { setTimeout as pause } from "node:timers/promises";
 import type { QuorateClient } from "@quorate/wire/client";
+import { pause, realTimeMs } from "../harness/real-time.ts";
 
 /** Writers that each write one key after the other, and how long each write took. */
 export class Load {
@@ -15,10 +15,10 @@ export class Load {
       while (!this.#stopped && this.#written < count) {
         const number = this.#written;
         this.#written += 1;
-        const began = performance.now();
+        const began = realTimeMs();
         try {
           await client.put(keyOf(number), value, { timeoutMs: 30_000 });
-          this.latenciesMs.push(performance.now() - began);
+          this.latenciesMs.push(realTimeMs() - began);
         } catch {
           this.failed += 1;
         }

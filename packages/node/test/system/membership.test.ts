@@ -6,8 +6,9 @@ import type { MembersChange, NodeStatus } from "@quorate/wire";
 import { QuorateClient, RequestError } from "@quorate/wire/client";
 import { isSettled, leaderIn } from "../harness/daemon-cluster.ts";
 import type { Daemon } from "../harness/daemon.ts";
-import { eventually } from "../harness/eventually.ts";
+import { eventually, GENEROUS_MS } from "../harness/eventually.ts";
 import { Daemons } from "../harness/daemons.ts";
+import { realTimeMs } from "../harness/real-time.ts";
 import { scaled } from "./scale.ts";
 import { Writer } from "./writer.ts";
 
@@ -85,7 +86,7 @@ test("membership: 3 nodes grow to 5 and shrink to 3, the leader among the remove
     return eventually("more writes", () => (writer.acknowledged.length >= until ? true : null));
   };
   await written(WRITES_BETWEEN);
-  const startedMs = performance.now();
+  const startedMs = realTimeMs();
   for (const id of ["n4", "n5"]) {
     assert.equal((await grow(cluster, client)).id, id);
     await written(WRITES_BETWEEN);
@@ -226,7 +227,7 @@ test("membership: a node wiped with rm -rf is refused, and its successor takes i
   const successor = await grow(cluster, client);
   const statuses = await cluster.converged();
   assert.equal(statuses.length, 3);
-  const reader = new QuorateClient({ endpoints: [successor.address] });
+  const reader = new QuorateClient({ endpoints: [successor.address], timeoutMs: GENEROUS_MS });
   t.after(() => reader.close());
   assert.notEqual((await reader.get("kept", { consistency: "stale" })).found, null);
 });

@@ -9,6 +9,7 @@ import { freePorts } from "../harness/free-ports.ts";
 import { QUORATED } from "../harness/quorated.ts";
 import { temporaryFolder } from "../harness/temporary-folder.ts";
 import { bytes, RawClient } from "../server/raw-client.ts";
+import { realTimeMs } from "../harness/real-time.ts";
 
 /** What a daemon that cannot start tells, and with which code it exits. */
 function refusal(...args: string[]): { status: number | null; stdout: string; stderr: string } {
@@ -31,9 +32,9 @@ test("quorated: SIGTERM hands leadership over, exits 0, and nothing acknowledged
   const put = await client.ask({ type: "Put", key: bytes("hello"), value: bytes("world") });
   assert.equal(put.type, "PutReply");
 
-  const signalledMs = performance.now();
+  const signalledMs = realTimeMs();
   assert.equal(await leader.end("SIGTERM"), 0);
-  const exitMs = performance.now() - signalledMs;
+  const exitMs = realTimeMs() - signalledMs;
   const next = await cluster.leader();
   assert.notEqual(next, leader);
   const handed = leader.log.find(({ event }) => event === "transferEnded");
@@ -57,7 +58,7 @@ test("quorated: a follower that finds the leader's process gone campaigns at onc
   await cluster.converged();
   const leader = await cluster.leader();
   const { currentTerm } = await cluster.status(leader);
-  const killedMs = performance.now();
+  const killedMs = realTimeMs();
   await leader.end();
   const survivors = cluster.nodes.filter((node) => node !== leader);
   const won = await eventually("a survivor to win", () =>
@@ -65,7 +66,7 @@ test("quorated: a follower that finds the leader's process gone campaigns at onc
       .flatMap((daemon) => daemon.log)
       .find(({ event, term }) => event === "electionWon" && Number(term) > currentTerm),
   );
-  t.diagnostic(`${String(won["msg"])}: ${Math.round(performance.now() - killedMs)} ms after kill`);
+  t.diagnostic(`${String(won["msg"])}: ${Math.round(realTimeMs() - killedMs)} ms after kill`);
   const found = survivors.flatMap((daemon) =>
     daemon.log.filter(({ event, peer }) => event === "peerRefused" && peer === leader.id),
   );

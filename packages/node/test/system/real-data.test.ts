@@ -7,6 +7,7 @@ import { fileURLToPath } from "node:url";
 import { QuorateClient, RequestError } from "@quorate/wire/client";
 import type { Daemon } from "../harness/daemon.ts";
 import { Daemons } from "../harness/daemons.ts";
+import { GENEROUS_MS } from "../harness/eventually.ts";
 import { scaled } from "./scale.ts";
 
 const REPOSITORY = fileURLToPath(new URL("../../../..", import.meta.url));
@@ -40,7 +41,11 @@ test("real data: every file's path and hash, imported through a leader's kill, i
   const pairs = repositoryFiles();
   assert.ok(pairs.length === PAIRS_MAX, `only ${pairs.length} files to import`);
   const cluster = await Daemons.start(t, { size: 3 });
-  const client = new QuorateClient({ endpoints: cluster.endpoints, clientName: "import" });
+  const client = new QuorateClient({
+    endpoints: cluster.endpoints,
+    clientName: "import",
+    timeoutMs: GENEROUS_MS,
+  });
   t.after(() => client.close());
 
   const acknowledged: Pair[] = [];
@@ -71,7 +76,11 @@ test("real data: every file's path and hash, imported through a leader's kill, i
   await cluster.converged();
 
   for (const node of cluster.nodes) {
-    const reader = new QuorateClient({ endpoints: [node.address], clientName: "check" });
+    const reader = new QuorateClient({
+      endpoints: [node.address],
+      clientName: "check",
+      timeoutMs: GENEROUS_MS,
+    });
     t.after(() => reader.close());
     for (const { path, hash } of acknowledged) {
       const { found } = await reader.get(path, { consistency: "stale" });

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setTimeout } from "node:timers/promises";
 import type { PutReply } from "@quorate/wire";
 import type { Watch } from "@quorate/wire/client";
 import { op, QuorateClient, RequestError } from "@quorate/wire/client";
@@ -9,6 +8,7 @@ import { Daemons } from "../harness/daemons.ts";
 import { eventually, until } from "../harness/eventually.ts";
 import { QUORATED } from "../harness/quorated.ts";
 import { releasedLibrary, releasedPrograms, testWith } from "../released/released-programs.ts";
+import { pause } from "../harness/real-time.ts";
 import { DirectSender } from "./twice-sender.ts";
 
 const RELEASED = releasedPrograms();
@@ -279,7 +279,7 @@ class Writer {
     while (!this.#isStopped) {
       await this.#client.put(`written ${this.count}`, VALUE);
       this.count += 1;
-      await setTimeout(WRITE_EVERY_MS);
+      await pause(WRITE_EVERY_MS);
     }
   }
 }

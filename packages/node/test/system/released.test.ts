@@ -10,7 +10,7 @@ import { releasedPrograms } from "../released/released-programs.ts";
 import { freePorts } from "../harness/free-ports.ts";
 import type { LogLine } from "../harness/daemon.ts";
 import { Daemon } from "../harness/daemon.ts";
-import { eventually } from "../harness/eventually.ts";
+import { eventually, GENEROUS_MS } from "../harness/eventually.ts";
 import { QUORATED } from "../harness/quorated.ts";
 import { Daemons } from "../harness/daemons.ts";
 
@@ -91,7 +91,11 @@ const saysApart = ({ msg }: LogLine): boolean =>
 
 test("members may come and go in the middle of an upgrade", { skip }, async (t) => {
   const cluster = await Daemons.start(t, { size: 3, program: FIRST });
-  const client = new QuorateClient({ endpoints: cluster.endpoints, clientName: "upgrade" });
+  const client = new QuorateClient({
+    endpoints: cluster.endpoints,
+    clientName: "upgrade",
+    timeoutMs: GENEROUS_MS,
+  });
   t.after(() => client.close());
   await client.put("before", "1");
   const upgrade = async (node: Daemon): Promise<void> => {

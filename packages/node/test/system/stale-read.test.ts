@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { QuorateClient } from "@quorate/wire/client";
 import { bytes, RawClient } from "../server/raw-client.ts";
-import { eventually } from "../harness/eventually.ts";
 import { Daemons } from "../harness/daemons.ts";
+import { pause } from "../harness/real-time.ts";
 import { scaled } from "./scale.ts";
 
 const TRIES = scaled(4, 20);
-/** Longer than any election, which is all that counts; the long form pauses as long as is told. */
-const PAUSE_MS = scaled(1000, 5000);
+/** The pause always outlasts an election. The long form extends it by this much. */
+const PAUSE_MS = scaled(0, 5000);
 const READS = 8;
 const GET = { type: "Get", key: bytes("k"), consistency: "linearizable" } as const;
 
@@ -29,7 +29,6 @@ for (const [how, flags] of [
       // Not the client library: that gives a silent connection up, and would hear no answer.
       const paused = await RawClient.connect(leader.address);
       await paused.ask(GET);
-      const began = performance.now();
       leader.pause();
       const others = cluster.nodes.filter((node) => node !== leader);
       const rest = new QuorateClient({
@@ -39,8 +38,9 @@ for (const [how, flags] of [
       await rest.put("k", `new ${number}`);
       await rest.close();
       // Sent while it sleeps: they are the first thing that it finds when it wakes.
-      const reads = Array.from({ length: READS }, () => paused.ask(GET, PAUSE_MS + 15_000));
-      await eventually("the pause", () => (performance.now() - began >= PAUSE_MS ? true : null));
+      const reads = Array.from({ length: READS }, () => paused.ask(GET));
+      paused.connection.flush();
+      await pause(PAUSE_MS);
       leader.resume();
       for (const reply of await Promise.all(reads)) {
         if (reply.type !== "GetReply") {

@@ -5,6 +5,7 @@ import type { Operation, RangeEntry, Verdict, WatchEvent } from "@quorate/wire/h
 import { checkHistory } from "@quorate/wire/history";
 import { Daemons } from "../harness/daemons.ts";
 import { eventually } from "../harness/eventually.ts";
+import { realTimeMs } from "../harness/real-time.ts";
 import { scaled } from "./scale.ts";
 
 const CLIENTS = ["c1", "c2", "c3", "c4"];
@@ -14,7 +15,7 @@ const KEY_COUNT = 5;
 /** Written last, behind all others: it ends the watch. */
 const LAST_KEY = "k8";
 
-const nowUs = (): number => Math.round(performance.now() * 1000);
+const nowUs = (): number => Math.round(realTimeMs() * 1000);
 
 /** A client that records what it asks and is told. Its session leaves no outcome unknown. */
 class RecordingClient {

@@ -27,6 +27,7 @@ export class DirectSender {
     this.#lastRequestId += 1;
     const requestId = this.#lastRequestId;
     const { promise, resolve } = Promise.withResolvers<ClientReply | null>();
+    // oxlint-disable-next-line no-restricted-globals -- The request's deadline.
     const timer = setTimeout(() => resolve(null), this.#timeoutMs);
     this.#waiting.set(requestId, resolve);
     connection.send({ ...request, requestId } as ClientRequest);

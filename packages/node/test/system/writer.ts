@@ -1,6 +1,6 @@
-import { setTimeout as pause } from "node:timers/promises";
 import type { QuorateClient } from "@quorate/wire/client";
 import { RequestError } from "@quorate/wire/client";
+import { pause, realTimeMs } from "../harness/real-time.ts";
 import { scaled } from "./scale.ts";
 
 /** Enough to notice what is lost, without taking a core from the tests beside it. */
@@ -52,7 +52,7 @@ export class Writer {
       const key = `key-${number}`;
       try {
         await this.#client.put(key, `value of ${key}`);
-        this.acknowledged.push({ key, atMs: performance.now() });
+        this.acknowledged.push({ key, atMs: realTimeMs() });
       } catch (error) {
         // A write whose leader died may have been committed: neither acknowledged nor lost.
         if (!(error instanceof RequestError)) throw error;

@@ -6,13 +6,16 @@ import { configurationOf } from "@quorate/wire";
 import type { Listener } from "@quorate/wire/net";
 import { listen } from "@quorate/wire/net";
 import type { TransportHandlers } from "../../src/ports/transport.ts";
-import { systemClock } from "../../src/server/system-clock.ts";
 import { systemRandom } from "../../src/server/system-random.ts";
 import type { PeerLinkLimits } from "../../src/transport/peer-link.ts";
 import { PEER_LINK_DEFAULTS, TcpTransport } from "../../src/transport/tcp-transport.ts";
 import { freePorts } from "../harness/free-ports.ts";
 import { eventually } from "../harness/eventually.ts";
 import { clientHello, RawClient } from "../server/raw-client.ts";
+import { steppedStack } from "../../../wire/test/time.ts";
+
+/** The limits below are short: in real time, a busy machine would exceed them. */
+const stack = steppedStack();
 
 /** `bootId` ends in the number of the start. */
 function helloOf(from: NodeId, to: NodeId | null, bootId = "boot-1"): Hello {
@@ -54,7 +57,8 @@ class End implements TransportHandlers {
         refusedPauseMs: 50,
         ...limits,
       },
-      clock: systemClock,
+      clock: stack,
+      stack,
       random: systemRandom,
       onRefused: (peer, { code }) => this.told.push(`${peer} refuses: ${code}`),
       onElsewhere: (peer, address, expected) => {
@@ -69,6 +73,7 @@ class End implements TransportHandlers {
       port,
       connectionsMax: 10,
       helloTimeoutMs: 2000,
+      stack,
       accept: async (hello) => {
         if (this.transport.isCutOff(hello.from)) await new Promise(() => undefined);
         return refuse
@@ -162,10 +167,10 @@ test("TcpTransport: what is sent in a turn arrives as one batch", async (t) => {
 
 test("TcpTransport: a peer whose process is gone is down, then refused, at once", async (t) => {
   const { n1, n2 } = await connectedPair(t);
-  const beganMs = performance.now();
+  const beganMs = stack.nowMs();
   await n2.close();
   await n1.until("n2 gone");
-  assert.ok(performance.now() - beganMs < 1000);
+  assert.ok(stack.nowMs() - beganMs < 1000);
   assert.deepEqual(
     n1.told.filter((line) => line.startsWith("n2 ")),
     ["n2 connected", "n2 down", "n2 gone"],
@@ -485,10 +490,10 @@ test("TcpTransport: a line that is cut no more is dialed at once, not when its t
 test("TcpTransport: a slow line delivers later and in order, a lossy one a part", async (t) => {
   const { n1, n2 } = await connectedPair(t);
   n1.transport.setFaults([fault("n2", "to", { dropRate: 0, delayMs: 60 })]);
-  const beganMs = performance.now();
+  const beganMs = stack.nowMs();
   for (const term of [1, 2, 3]) n1.transport.send("n2", preVote(term));
   await n2.until("n1 PreVote 3");
-  assert.ok(performance.now() - beganMs >= 55);
+  assert.ok(stack.nowMs() - beganMs >= 55);
   assert.deepEqual(
     n2.received.map(({ term }) => term),
     [1, 2, 3],

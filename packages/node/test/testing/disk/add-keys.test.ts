@@ -2,20 +2,20 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { addKeys } from "../../../src/sim/disk/add-keys.ts";
 import { eventually } from "../../harness/eventually.ts";
-import { hasOrigin, leaderOf, localConfigs, startOne } from "../../server/local-servers.ts";
+import { untilFirstEpoch, leaderOf, localConfigs, startOne } from "../../server/local-servers.ts";
 
 test("addKeys: a cluster that has elected leaders before starts with them, and all are alike", async (t) => {
   const configs = await localConfigs(t, 3);
   const first = await Promise.all(configs.map((config) => startOne(t, config)));
   await leaderOf(first);
-  await hasOrigin(first);
+  await untilFirstEpoch(first);
   // One after the other: the last ones elect a leader of their own, whose log is longer.
   for (const server of first) await server.stop();
   for (const { dataDirectory } of configs) await addKeys(dataDirectory, 300);
   const again = configs.map((config) => startOne(t, { ...config, bootstrap: false }));
   const servers = await Promise.all(again);
   await leaderOf(servers);
-  await hasOrigin(servers);
+  await untilFirstEpoch(servers);
   assert.deepEqual(
     servers.map((server) => server.status().keyCount),
     [300, 300, 300],
