@@ -1,11 +1,11 @@
 /**
- * A state machine of your own, replicated beside the key-value store. Every member applies the same
- * commands in the same order (Raft §2), so `apply` must be deterministic: no clock, no random numbers,
- * no files, nothing but the command and the state.
+ * A custom state machine, replicated alongside the key-value store. Every member applies the same
+ * commands in the same order (Raft §2), so `apply` must be deterministic. It may depend only on the
+ * command and the state, and not on clocks, random numbers or files.
  *
- * All methods are synchronous. One that throws stops the member, so reply to bad input instead of
- * throwing. Bytes are copied in both directions: you may keep or change an argument, and reuse a buffer
- * that you returned.
+ * All methods are synchronous. An exception stops the member, so reply to bad input instead of
+ * throwing. Bytes are copied in both directions: you may keep or modify an argument, and reuse a
+ * buffer that you returned.
  */
 export interface Application {
   /** Applies a committed command and returns the reply for its sender. */
@@ -15,8 +15,9 @@ export interface Application {
   /** Replaces the whole state with one that {@link Application.save} returned on any member. */
   load(state: Uint8Array): void;
   /**
-   * Returns a value that is equal on two members exactly when their states are. With this method the
-   * members compare their states. It is called about once a second under writes, and for every status.
+   * Returns a value that is equal on two members exactly when their states are. If this method
+   * exists, the members use it to compare their states. It is called about once a second during
+   * writes, and for every status request.
    */
   hash?(): Uint8Array | string;
 }

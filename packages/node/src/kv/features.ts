@@ -1,12 +1,12 @@
 /**
- * The store's level decides which commands it accepts. A log entry raises it once every member supports
- * the new one, and it never falls.
+ * The store's level determines which commands it accepts. A log entry raises it once every member
+ * supports the new level. It never decreases.
  */
 export type StoreLevel = 1 | 2 | 3;
 
 const NEWEST_LEVEL: StoreLevel = 3;
 
-/** The level that brings each feature. Level 1 has single keys and sessions. */
+/** The level that introduces each feature. Level 1 has single-key operations and sessions. */
 const FEATURES = {
   /** etcd's data model: ranges, transactions, watches, leases and old revisions. */
   mvcc: 2,
@@ -14,7 +14,7 @@ const FEATURES = {
   batchedWrites: 2,
   epochs: 3,
   randomSessionIds: 3,
-  /** Before it, a transaction's limits are checked against an estimate. */
+  /** Below this level, a transaction's limits are checked against an estimate. */
   exactTransactionLimits: 3,
 } as const;
 

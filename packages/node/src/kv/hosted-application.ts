@@ -22,7 +22,10 @@ export class HostedApplication {
     return this.#application.hash !== undefined;
   }
 
-  /** Null: the reply is not bytes. The command has run to its end, so only its sender is affected. */
+  /**
+   * Returns null if the reply is not bytes. The command ran to completion, so only its sender is
+   * affected.
+   */
   apply(command: Uint8Array): Uint8Array | null {
     // The command is a view of the log entry, which is still to be stored and sent to followers.
     const reply = this.#call("apply", () => this.#application.apply(ownBuffer(command)));
@@ -31,7 +34,8 @@ export class HostedApplication {
 
   save(): Uint8Array {
     const state = this.#call("save", () => this.#application.save());
-    // A snapshot is written over many turns, while further commands are applied.
+    // Copy it: a snapshot is written over many event loop iterations, while further commands are
+    // applied.
     if (types.isUint8Array(state)) return new Uint8Array(state);
     throw this.#fail("save", `returned ${describe(state)} instead of a Uint8Array`);
   }
@@ -40,7 +44,7 @@ export class HostedApplication {
     this.#call("load", () => this.#application.load(ownBuffer(state)));
   }
 
-  /** 16 hexadecimal digits. Null: the application has no `hash` method. */
+  /** 16 hexadecimal digits, or null if the application has no `hash` method. */
   hash(): string | null {
     if (!this.hasHash) return null;
     const value = this.#call("hash", () => this.#application.hash?.());

@@ -36,14 +36,20 @@ import { refuseRevision } from "./mvcc/revision-check.ts";
 import type { Moment } from "./session-table.ts";
 import { OUTSTANDING_MAX } from "./session-table.ts";
 import { KvSnapshotError } from "./snapshot/snapshot-error.ts";
-import { changeStore, repeatAnswer } from "./store-change.ts";
+import { changeStore, replyToDuplicate } from "./store-change.ts";
 import { NONE } from "./mvcc/version-table.ts";
 
-/** Changes with the way that the hash of a state is made: only equal ones can be compared. */
+/** Version of the state hash algorithm. Only hashes of the same version can be compared. */
 const HASH_VERSION = 1;
-/** Set in the hash version of a check that covers the application. Members without its hash skip those. */
+/**
+ * Set in the hash version if a check covers the application. Members without its hash skip such
+ * checks.
+ */
 const WITH_APPLICATION = 0x80;
-/** So many old changes are forgotten with each entry, and with each change that it makes: a snapshot may wait. */
+/**
+ * Compacted changes freed per applied entry, and per change that the entry makes. Freeing must
+ * outpace the writes, because a snapshot may be waiting for it.
+ */
 const SWEPT_PER_ENTRY = 16;
 const SWEPT_PER_CHANGE = 3;
 
@@ -53,26 +59,28 @@ export interface LeaseView extends Lease {
 }
 
 /**
- * The replicated key-value store, in memory, with the meaning of etcd v3 (docs/reference/store.md). One revision
- * counts every command that changed a key, and what keys held before can be read until it is compacted.
+ * The replicated in-memory key-value store, with the semantics of etcd v3
+ * (docs/reference/store.md). Every command that changes a key increments the revision, and old
+ * versions stay readable until they are compacted.
  *
- * Deterministic (rule: same entries, same state, same results on every node): it reads nothing but
- * the entries, and an entry that is no command changes nothing and says so in its result.
+ * It is deterministic: the same entries give the same state and results on every node. It reads
+ * nothing but the entries. An entry that is not a valid command changes nothing, and its result
+ * reports that.
  *
- * A change may be in a session (Diss. §6.3): then it takes effect once, however often it is in the
- * log, and each copy has the response of the first. Sessions and leases end by the clock that leaders
- * write into the log, never by this server's.
+ * A change in a session (Diss. §6.3) takes effect once, however often it appears in the log, and
+ * every duplicate gets the original response. Sessions and leases expire by the timestamps that
+ * leaders write into the log, never by this server's clock.
  */
 export class KvStateMachine implements StateMachine<KvResult> {
   #state = new KvState();
   #isSnapshotOpen = false;
-  /** The state at the last command that asked for a comparison; null: none since the start. */
+  /** The state hash at the last `maintain` command, or null if there was none since startup. */
   #lastCheck: StateCheck | null = null;
   /** See {@link holdChanges}. */
   #heldFrom = Infinity;
   readonly #application: HostedApplication | null;
 
-  /** @param application a state machine that is replicated beside the store. */
+  /** @param application A custom state machine to replicate alongside the store. */
   constructor(application: Application | null = null) {
     this.#application = application === null ? null : new HostedApplication(application);
   }
@@ -82,12 +90,15 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#application !== null;
   }
 
-  /** Whether checks cover the application's state. */
+  /** Whether the members' state comparison includes the application. */
   get comparesApplication(): boolean {
     return this.#application?.hasHash === true;
   }
 
-  /** A hash of the application's state. Null: there is no application, or it offers none. */
+  /**
+   * A hash of the application's state, or null if there is no application or it has no `hash`
+   * method.
+   */
   applicationHash(): string | null {
     return this.#application?.hash() ?? null;
   }
@@ -99,7 +110,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const { revision } = state;
     const { end } = state.versions.changes;
     const result = this.#applyCommand(entry);
-    // The first release remembers nothing but the newest values.
+    // At level 1, as in 0.1, the store keeps only the newest values.
     if (!hasFeature(state, "mvcc") && state.revision > revision) {
       state.versions.compact(state.revision);
     }
@@ -109,7 +120,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   snapshot(): StateSnapshot {
-    assert(!this.#isSnapshotOpen, "a snapshot was begun while another is open");
+    assert(!this.#isSnapshotOpen, "a snapshot was started while another is open");
     this.#isSnapshotOpen = true;
     this.#state.versions.noteSnapshot();
     return new KvSnapshot(this.#state, this.#application?.save() ?? null, () => {
@@ -129,7 +140,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.isSweepBehind && this.changes.start < this.#heldFrom;
   }
 
-  /** Its `finish` throws a `KvSnapshotError`. */
+  /** The restorer's `finish` throws a `KvSnapshotError` if the snapshot cannot be loaded. */
   restore(): StateRestorer {
     return new KvRestorer((state, application) => {
       if (application !== null) this.#loadApplication(application);
@@ -140,15 +151,15 @@ export class KvStateMachine implements StateMachine<KvResult> {
     });
   }
 
-  /** A copy of what `key` holds, or null. */
+  /** A copy of the current value of `key` with its metadata, or null if the key does not exist. */
   get(key: Uint8Array): KeyValue | null {
     const found = this.read(key);
     return found === null ? null : { ...found, value: new Uint8Array(found.value) };
   }
 
   /**
-   * What `key` holds now, or null, for whoever only reads it: the value stays as it is, whatever
-   * becomes of the key, and nobody may change it. Above 64 KiB it is not copied.
+   * Like {@link get}, but a value above 64 KiB is not copied. The caller must not modify the value.
+   * Later writes to the key do not affect it.
    */
   read(key: Uint8Array): KeyValue | null {
     const { versions } = this.#state;
@@ -158,7 +169,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return { value: versions.valueOf(found), createRevision, modRevision, version };
   }
 
-  /** The first part of a range, as large as one turn of the loop may read. */
+  /** Reads the first part of a range: as much as one event loop iteration allows. */
   readRange(selection: RangeSelection): SelectedPart | StoreRefusal {
     const { revision } = selection;
     const refusal = refuseRevision(this.#state, revision);
@@ -167,7 +178,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return selectPart(this.#state.versions, selection, moment);
   }
 
-  /** A lease, or null. `isKeysWanted`: with copies of its keys, in their order. */
+  /**
+   * Returns a lease, or null. With `isKeysWanted`, it includes sorted copies of the lease's keys.
+   */
   leaseOf(id: LeaseId, isKeysWanted = false): LeaseView | null {
     const lease = this.#state.leases.find(id);
     if (lease === null) return null;
@@ -175,7 +188,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return { id, ttlMs: lease.ttlMs, endsAtMs: lease.endsAtMs, keys };
   }
 
-  /** The keys of a lease after the key `after`, in their order: views that hold until the next entry. */
+  /**
+   * A lease's keys that are greater than `after`, sorted. They are views, valid until the next
+   * entry is applied.
+   */
   leaseKeys(id: LeaseId, after: Uint8Array = new Uint8Array(0)): Uint8Array[] {
     const { leases, versions } = this.#state;
     return Array.from(leases.keysOf(id), (slot) => versions.keyOf(versions.newestOf(slot)))
@@ -183,7 +199,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
       .sort((a, b) => Buffer.compare(a, b));
   }
 
-  /** All leases: the one that ends first comes first. */
+  /** All leases, ordered by expiry time. */
   leases(): readonly Lease[] {
     return this.#state.leases.byEnd();
   }
@@ -192,32 +208,32 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.leases.count;
   }
 
-  /** No lease ends before this cluster time, in ms; Infinity: there is none. */
+  /** No lease expires before this cluster time, in ms. Infinity if there are no leases. */
   get noLeaseEndsBeforeMs(): number {
     return this.#state.leases.noneEndsBeforeMs;
   }
 
-  /** The changes that can still be told, by their places: see {@link ChangeLog}. */
+  /** The changes that are still available to watchers, by position: see {@link ChangeLog}. */
   get changes(): Pick<ChangeLog, "start" | "end" | "placeOf" | "revisionAt"> {
     return this.#state.versions.changes;
   }
 
-  /** The key of the change at `place`: a view that holds until the next entry is applied. */
-  changedKeyAt(place: number): Uint8Array {
+  /** The key of the change at `position`. It is a view, valid until the next entry is applied. */
+  changedKeyAt(position: number): Uint8Array {
     const { versions } = this.#state;
-    return versions.keyOf(versions.changes.versionAt(place));
+    return versions.keyOf(versions.changes.versionAt(position));
   }
 
-  /** `digestOf` that key. */
-  changedDigestAt(place: number): number {
+  /** The `digestOf` the key of the change at `position`. */
+  changedDigestAt(position: number): number {
     const { versions } = this.#state;
-    return versions.keyDigestOf(versions.changes.versionAt(place));
+    return versions.keyDigestOf(versions.changes.versionAt(position));
   }
 
-  /** The change at `place` as watchers are told it. */
-  eventAt(place: number, isPreviousWanted: boolean): WatchEvent {
+  /** The change at `position`, as a watch event. */
+  eventAt(position: number, isPreviousWanted: boolean): WatchEvent {
     const { versions } = this.#state;
-    const version = versions.changes.versionAt(place);
+    const version = versions.changes.versionAt(position);
     const kv = versions.recordOf(version);
     const before = isPreviousWanted ? versions.beforeRevisionOf(version) : NONE;
     const prevKv = before === NONE ? null : versions.recordOf(before);
@@ -225,40 +241,44 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * The changes from this place on can be told, though they are compacted, until another place is named or
-   * another state restored. Infinity: none is held.
+   * Keeps the changes from position `from` onwards available to watchers, even if they are
+   * compacted. This lasts until the next call, or until a snapshot is restored. Infinity releases
+   * them.
    */
   holdChanges(from: number): void {
     this.#heldFrom = from;
   }
 
-  /** Forgets a little of what nobody can read any more; returns whether there may be more. */
+  /** Frees a small batch of compacted history. Returns whether there may be more. */
   sweep(): boolean {
     return this.#state.versions.sweep(SWEPT_PER_ENTRY * 16, this.#heldFrom);
   }
 
-  /** Whether values that nobody can read any more still count as history: a snapshot or a watch holds them. */
+  /**
+   * Whether compacted values still count as history, because they have not been freed yet: a
+   * snapshot or a watch can pin them.
+   */
   get isSweepBehind(): boolean {
     const { changes, compactRevision } = this.#state.versions;
     return changes.start < changes.end && changes.revisionAt(changes.start) < compactRevision;
   }
 
-  /** What the state can do: see {@link StoreLevel}. */
+  /** Determines which features the store has: see {@link StoreLevel}. */
   get level(): StoreLevel {
     return this.#state.level;
   }
 
-  /** The newest epochs, the oldest first. The array is replaced whenever they change. */
+  /** The most recent epochs, oldest first. The array is replaced whenever they change. */
   get epochs(): readonly Epoch[] {
     return this.#state.epochs;
   }
 
-  /** Changes so far: 0 in an empty store, up by one with each command that changed a key. */
+  /** 0 in a new store. Incremented by each command that changes a key. */
   get revision(): number {
     return this.#state.revision;
   }
 
-  /** The oldest revision that can be read; -1: nothing was ever forgotten. */
+  /** The oldest readable revision, or -1 if the store was never compacted. */
   get compactRevision(): number {
     return this.#state.versions.compactRevision;
   }
@@ -267,12 +287,12 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.versions.keyCount;
   }
 
-  /** Bytes of all keys and values. */
+  /** Total size of the current keys and values. */
   get payloadBytes(): number {
     return this.#state.versions.payloadBytes;
   }
 
-  /** Bytes of what keys held before. */
+  /** Total size of the old versions that have not been freed. */
   get historyBytes(): number {
     return this.#state.versions.historyBytes;
   }
@@ -283,12 +303,15 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return payloadBytes + historyBytes - pinnedBytes;
   }
 
-  /** Bytes of history, including what is forgotten: it only grows, until another state is restored. */
+  /**
+   * Cumulative size of all old versions, including freed ones. It only grows, until a snapshot is
+   * restored.
+   */
   get supersededBytes(): number {
     return this.#state.versions.supersededBytes;
   }
 
-  /** Memory that keys' numbers and values take outside the JavaScript heap, in bytes. */
+  /** Bytes allocated outside the JavaScript heap for keys, values and their metadata. */
   get reservedBytes(): number {
     return this.#state.versions.reservedBytes;
   }
@@ -297,19 +320,22 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.sessions.count;
   }
 
-  /** Greatest cluster time of any command that was applied, in ms; sessions and leases end by it. */
+  /** The highest cluster time of any applied command, in ms. Sessions and leases expire by it. */
   get clusterTimeMs(): number {
     return this.#state.clusterTimeMs;
   }
 
-  /** The state at an earlier index, for the leader to have it compared; null: there is none yet. */
+  /**
+   * The state hash at an earlier index, which a leader proposes for comparison. Null if there is
+   * none yet.
+   */
   get lastCheck(): StateCheck | null {
     return this.#lastCheck;
   }
 
   /**
-   * 16 hexadecimal digits that are equal on two nodes that applied the same entries, and almost
-   * certainly differ where keys, values, revisions, leases, sessions or the cluster time do.
+   * 16 hexadecimal digits. They are equal on two nodes that applied the same entries, and almost
+   * certainly differ if any keys, values, revisions, leases, sessions or the cluster time differ.
    */
   stateHash(): string {
     return this.#state.digest();
@@ -354,7 +380,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
       case "maintain":
         return this.#maintain(entry, command);
       case "application": {
-        const answer = this.#startedApplication().apply(command.command);
+        const answer = this.#requireApplication().apply(command.command);
         return answer === null
           ? { kind: "applicationAnswer", revision, answer: new Uint8Array(0), isMalformed: true }
           : { kind: "applicationAnswer", revision, answer };
@@ -364,7 +390,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
         return { kind: "upgraded", revision };
       case "beginEpoch":
         if (!hasFeature(state, "epochs")) {
-          return { kind: "invalid", revision, reason: "an epoch below level 3" };
+          return { kind: "invalid", revision, reason: "epochs require store level 3" };
         }
         state.beginEpoch(command.id);
         return { kind: "epochBegun", revision };
@@ -372,11 +398,12 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   #openSession(
-    { ttlMs, sessionId: drawnId }: Extract<SessionCommand, { kind: "openSession" }>,
+    { ttlMs, sessionId: proposedId }: Extract<SessionCommand, { kind: "openSession" }>,
     moment: Moment,
   ): KvResult {
     const { sessions, revision } = this.#state;
-    const sessionId = drawnId === undefined || sessions.has(drawnId) ? moment.index : drawnId;
+    const sessionId =
+      proposedId === undefined || sessions.has(proposedId) ? moment.index : proposedId;
     sessions.open(sessionId, ttlMs, moment);
     return { kind: "sessionOpened", revision, sessionId, ttlMs };
   }
@@ -391,7 +418,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   #change(command: (KeyChange | StoreChange) & CommandEnvelope, entry: LogEntry): KvResult {
     const { session } = command;
     return session === null
-      ? changeStore(this.#state, command, entry).told
+      ? changeStore(this.#state, command, entry).reply
       : this.#changeOnce(command, session, entry);
   }
 
@@ -410,19 +437,21 @@ export class KvStateMachine implements StateMachine<KvResult> {
     }
     const known = session.responses.get(serial);
     if (known !== undefined) {
-      const reason = `serial ${serial} of session ${sessionId} was another command`;
-      const isSame = isAnswerTo(known, command);
-      return isSame ? repeatAnswer(state, known, command) : { kind: "invalid", revision, reason };
+      const reason = `serial ${serial} of session ${sessionId} was already used for a different command`;
+      const isSame = isResultOf(known, command);
+      return isSame
+        ? replyToDuplicate(state, known, command)
+        : { kind: "invalid", revision, reason };
     }
     const outstanding = session.responses.size;
     if (outstanding >= OUTSTANDING_MAX) return { kind: "sessionFull", revision, outstanding };
-    const { kept, told } = changeStore(state, command, entry);
+    const { kept, reply } = changeStore(state, command, entry);
     sessions.keep(sessionId, serial, kept);
-    return told;
+    return reply;
   }
 
-  /** A member that passed over its commands would have another state than the others, for ever. */
-  #startedApplication(): HostedApplication {
+  /** A member that skipped the application's commands would permanently diverge from the others. */
+  #requireApplication(): HostedApplication {
     if (this.#application !== null) return this.#application;
     throw new ApplicationError(
       "missing",
@@ -432,12 +461,12 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   #loadApplication(state: Uint8Array): void {
     if (this.#application === null) {
-      throw new KvSnapshotError("application", "it has the state of an application");
+      throw new KvSnapshotError("application", "it contains the state of an application");
     }
     this.#application.load(state);
   }
 
-  /** A lease whose time is over does not live again, though it has not been ended yet. */
+  /** An expired lease cannot be renewed, even if it has not been removed yet. */
   #keepLeases(ids: readonly LeaseId[]): ReadonlyMap<LeaseId, number> {
     const { leases, clusterTimeMs } = this.#state;
     const ttls = new Map<LeaseId, number>();
@@ -481,8 +510,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 }
 
-/** The answer that each command has; one that was refused may be any. */
-const ANSWERS: Readonly<Record<(KeyChange | StoreChange)["kind"], ChangeResult["kind"]>> = {
+/** The kind of result that each command produces, unless it is refused. */
+const RESULT_KINDS: Readonly<Record<(KeyChange | StoreChange)["kind"], ChangeResult["kind"]>> = {
   put: "put",
   delete: "deleted",
   txn: "txn",
@@ -491,8 +520,10 @@ const ANSWERS: Readonly<Record<(KeyChange | StoreChange)["kind"], ChangeResult["
   leaseRevoke: "leaseRevoked",
 };
 
-/** A client that gives two commands one serial is not told of one what the other did. */
-function isAnswerTo(known: ChangeResult, command: KeyChange | StoreChange): boolean {
+/**
+ * Guards against a client that reuses a serial: it must not get another kind of command's result.
+ */
+function isResultOf(known: ChangeResult, command: KeyChange | StoreChange): boolean {
   if (known.kind === "conditionFailed") return command.kind === "put" || command.kind === "delete";
-  return known.kind === "refused" || known.kind === ANSWERS[command.kind];
+  return known.kind === "refused" || known.kind === RESULT_KINDS[command.kind];
 }

@@ -18,13 +18,16 @@ export class KvState {
   readonly sessions: SessionTable = new SessionTable(this.hash);
   readonly leases: LeaseTable = new LeaseTable(this.hash);
   level: StoreLevel = 1;
-  /** Changes of the store so far. */
+  /** The number of commands that have changed a key. */
   revision = 0;
-  /** Greatest cluster time of any command so far: the clock that sessions and leases end by. */
+  /** The highest cluster time of any applied command. Sessions and leases expire by it. */
   clusterTimeMs = 0;
-  /** Index of the last command that was applied. */
+  /** Index of the last applied command. */
   appliedIndex = 0;
-  /** The newest epochs, the oldest first. Replaced, never modified, so a snapshot may keep the array. */
+  /**
+   * The most recent epochs, oldest first. Replaced, never modified, so a snapshot may keep the
+   * array.
+   */
   epochs: readonly Epoch[] = [];
 
   digest(): string {
@@ -47,7 +50,7 @@ export class KvState {
     this.epochs = [...this.epochs.slice(1 - EPOCHS_MAX), { number, id, revision: this.revision }];
   }
 
-  /** Sets a key; the lease, if any, is there. Returns whether the key is new. */
+  /** Sets a key. The lease, if any, must exist. Returns whether the key is new. */
   put(key: Uint8Array, value: Uint8Array, change: Change): boolean {
     if (this.leases.count > 0) this.#detach(this.versions.find(key));
     const created = this.versions.put(key, value, change);
@@ -58,13 +61,16 @@ export class KvState {
     return created;
   }
 
-  /** Deletes a key that exists, whose newest version is `version`. */
+  /** Deletes an existing key, given its newest version. */
   delete(version: number, moment: Moment): void {
     this.#detach(version);
     this.versions.delete(version, moment);
   }
 
-  /** All versions and leases of a snapshot are there; returns false where they do not fit together. */
+  /**
+   * Call once all versions and leases of a snapshot are loaded. Returns false if they are
+   * inconsistent.
+   */
   finishRestore(restorer: VersionRestorer): boolean {
     const { versions, leases } = this;
     const totals = restorer.finish(this.revision);
@@ -81,7 +87,7 @@ export class KvState {
     return true;
   }
 
-  /** Ends a lease and deletes its keys, in their order, as one revision where there are any. */
+  /** Removes a lease and deletes its keys, if any, in key order and in one revision. */
   endLease(id: LeaseId): void {
     const { versions, leases } = this;
     const found = [...leases.keysOf(id)].map((slot) => versions.newestOf(slot));

@@ -1,6 +1,6 @@
 import type { LeaseId } from "@quorate/wire";
 
-/** A lease's id as two numbers of 32 bits; both 0: none. */
+/** A lease id as two 32-bit words. Both are 0 for no lease. */
 export interface LeaseWords {
   readonly leaseHigh: number;
   readonly leaseLow: number;
@@ -22,7 +22,7 @@ export function leaseIdOf({ leaseHigh, leaseLow }: LeaseWords): LeaseId | null {
   return `${leaseHigh.toString(16)}${leaseLow.toString(16).padStart(8, "0")}`;
 }
 
-/** As a signed number of 64 bits, which is what etcd compares leases by; none is 0. */
+/** The id as a signed 64-bit integer, which is how etcd compares leases. No lease is 0. */
 export function leaseNumber(lease: LeaseId | null): bigint {
   return lease === null ? 0n : BigInt.asIntN(64, BigInt(`0x${lease}`));
 }

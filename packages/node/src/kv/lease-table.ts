@@ -3,41 +3,41 @@ import { leaseWords } from "./lease-id.ts";
 import type { StateHash } from "./state-hash.ts";
 
 const LEASE_MEMBER = 3;
-/** Most leases at a time. */
+/** Maximum number of leases. */
 export const LEASES_MAX = 100_000;
-/** Most keys of a lease: they are deleted as one change. */
+/** Maximum number of keys per lease. They are all deleted in one revision. */
 export const LEASE_KEYS_MAX = 20_000;
-/** A lease that is asked for with less lasts this long, as with etcd. */
+/** A shorter requested TTL is raised to this, as in etcd. */
 export const LEASE_TTL_MIN_MS = 2000;
-/** 9,000,000,000 seconds, as with etcd. */
+/** 9,000,000,000 seconds, as in etcd. */
 export const LEASE_TTL_MAX_MS: number = 9e12;
 
-/** A lease, as it is in the state. */
+/** A lease in the replicated state. */
 export interface Lease {
   readonly id: LeaseId;
   readonly ttlMs: number;
-  /** Cluster time from which on it is over. */
+  /** The cluster time at which the lease expires. */
   readonly endsAtMs: number;
 }
 
 interface LiveLease extends Lease {
   endsAtMs: number;
-  /** Slots of the keys that go with it. */
+  /** Slots of the attached keys. */
   readonly keys: Set<number>;
 }
 
 /**
- * Leases and the keys that are deleted with them. Time is what leaders wrote into the log, so that it
- * goes on where the last leader was, whoever leads and whatever a machine's clock says.
+ * Leases and their attached keys. Expiry uses the timestamps that leaders write into the log, so it
+ * does not depend on leader changes or on any machine's clock.
  */
 export class LeaseTable {
   readonly #leases = new Map<LeaseId, LiveLease>();
   readonly #hash: StateHash;
   readonly #member = new Float64Array(5);
-  /** No lease ends before this; when it has passed, all are looked at. */
+  /** No lease expires before this time. Once it has passed, all leases are scanned. */
   #noneEndsBeforeMs = Infinity;
 
-  /** @param hash follows every change of the leases. */
+  /** @param hash Updated with every change to the leases. */
   constructor(hash: StateHash) {
     this.#hash = hash;
   }
@@ -46,33 +46,33 @@ export class LeaseTable {
     return this.#leases.size;
   }
 
-  /** Cluster time before which no lease ends; Infinity where there is none. */
+  /** No lease expires before this cluster time. Infinity if there are no leases. */
   get noneEndsBeforeMs(): number {
     return this.#noneEndsBeforeMs;
   }
 
-  /** The lease, whether its time is over or not; null: there is none. */
+  /** Returns the lease even if it has expired, or null if it does not exist. */
   find(id: LeaseId): Lease | null {
     return this.#leases.get(id) ?? null;
   }
 
-  /** Whether there is such a lease, and its time is not over. */
+  /** Whether the lease exists and has not expired. */
   isAlive(id: LeaseId, clusterTimeMs: number): boolean {
     const lease = this.#leases.get(id);
     return lease !== undefined && lease.endsAtMs > clusterTimeMs;
   }
 
-  /** Slots of the keys that are deleted with a lease. */
+  /** Slots of the keys attached to a lease. */
   keysOf(id: LeaseId): ReadonlySet<number> {
     return this.#leases.get(id)?.keys ?? new Set();
   }
 
-  /** All leases: the one that ends first comes first. */
+  /** All leases, ordered by expiry time. */
   byEnd(): Lease[] {
     return [...this.#leases.values()].toSorted(endsBefore);
   }
 
-  /** All leases as they are now, in no order. */
+  /** Copies of all leases, in no particular order. */
   copy(): Lease[] {
     return Array.from(this.#leases.values(), ({ id, ttlMs, endsAtMs }) => ({
       id,
@@ -87,7 +87,7 @@ export class LeaseTable {
     this.#noneEndsBeforeMs = Math.min(this.#noneEndsBeforeMs, lease.endsAtMs);
   }
 
-  /** Gives a lease that is there another end. */
+  /** Sets the expiry time of an existing lease. */
   extend(id: LeaseId, endsAtMs: number): void {
     const lease = this.#leases.get(id);
     if (lease === undefined) return;
@@ -103,7 +103,7 @@ export class LeaseTable {
     this.#hash.remove(this.#memberOf(lease));
   }
 
-  /** The leases whose time is over, in the order of their ends. */
+  /** The expired leases, ordered by expiry time. */
   dueAt(clusterTimeMs: number): Lease[] {
     if (clusterTimeMs < this.#noneEndsBeforeMs) return [];
     const due: Lease[] = [];
@@ -112,12 +112,12 @@ export class LeaseTable {
       if (lease.endsAtMs <= clusterTimeMs) due.push(lease);
       else first = Math.min(first, lease.endsAtMs);
     }
-    // Those that are due are removed by whoever asks.
+    // The caller removes the expired leases.
     this.#noneEndsBeforeMs = first;
     return due.toSorted(endsBefore);
   }
 
-  /** The key in `slot` goes with the lease from now on, which is there. */
+  /** Attaches the key in `slot` to an existing lease. */
   attach(id: LeaseId, slot: number): void {
     this.#leases.get(id)?.keys.add(slot);
   }
@@ -126,7 +126,7 @@ export class LeaseTable {
     this.#leases.get(id)?.keys.delete(slot);
   }
 
-  /** A lease's part in the hash of the state. It holds until the next is asked for. */
+  /** A lease's member of the state hash. The array is reused by the next call. */
   #memberOf({ id, ttlMs, endsAtMs }: Lease): Float64Array {
     const { leaseHigh, leaseLow } = leaseWords(id);
     this.#member.set([LEASE_MEMBER, leaseHigh, leaseLow, ttlMs, endsAtMs]);
@@ -134,7 +134,7 @@ export class LeaseTable {
   }
 }
 
-/** Two that end together: in the order of their ids, on every node. */
+/** Ties are broken by id, so that the order is the same on every node. */
 function endsBefore(a: Lease, b: Lease): number {
   if (a.endsAtMs !== b.endsAtMs) return a.endsAtMs - b.endsAtMs;
   if (a.id.length !== b.id.length) return a.id.length - b.id.length;

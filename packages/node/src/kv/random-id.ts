@@ -1,6 +1,6 @@
 import type { Random } from "../ports/random.ts";
 
-/** Above every log index, which is the id of a session that was opened below level 3. */
+/** Higher than any log index, because a session opened below level 3 has a log index as its id. */
 const RANDOM_ID_MIN = 2 ** 52;
 const HALF_RANGE = 2 ** 26;
 

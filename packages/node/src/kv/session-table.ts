@@ -3,12 +3,15 @@ import { SequenceMap } from "@quorate/wire";
 import type { ChangeResult } from "./commands/kv-result.ts";
 import type { HashSums, StateHash } from "./state-hash.ts";
 
-/** Most sessions at a time: a new one ends the one that was idle for longest. */
+/** Maximum number of sessions. Opening another evicts the least recently active one. */
 const SESSIONS_MAX = 10_000;
-/** Most responses that one session keeps for repeats. */
+/** Maximum number of responses that a session keeps for retries. */
 export const OUTSTANDING_MAX = 64;
 
-/** Refusals that sessions keep. Their places are in snapshots: new ones come last. */
+/**
+ * The refusals that a session can store. Snapshots contain their indexes, so only append to this
+ * list.
+ */
 const REFUSALS: readonly RequestErrorCode[] = [
   "invalid",
   "tooLarge",
@@ -27,12 +30,12 @@ const REFUSALS: readonly RequestErrorCode[] = [
 const SESSION_MEMBER = 1;
 const RESPONSE_MEMBER = 2;
 
-/** One client's session, as it is in the state. */
+/** A client's session in the replicated state. */
 export interface Session {
-  /** Random from level 3 on; before that, the index of the entry that opened it. */
+  /** Random from level 3 on. Below that, the index of the entry that opened the session. */
   readonly id: number;
   readonly ttlMs: number;
-  /** Index of the last entry that named it. */
+  /** Index of the last entry that used the session. */
   readonly lastActiveIndex: number;
   /** Cluster time of that command. */
   readonly lastActiveMs: number;
@@ -45,37 +48,43 @@ interface LiveSession extends Session {
   lastActiveMs: number;
   ackedBelow: number;
   readonly responses: SequenceMap<ChangeResult>;
-  /** Its part in the hash; null: it changed since that was made. */
+  /**
+   * The session's contribution to the state hash, or null if it has changed since that was
+   * computed.
+   */
   sums: HashSums | null;
 }
 
-/** The moment of a command: what a session's activity is measured by. */
+/** A command's log index and cluster time, by which session activity is measured. */
 export interface Moment {
   readonly index: number;
   readonly clusterTimeMs: number;
 }
 
 /**
- * The clients' sessions (Diss. §6.3): they remember the response to each change until the client
- * has it, so that a change that is in the log twice takes effect once. Everything here follows
- * from the entries alone: time is what leaders wrote into the log.
+ * Client sessions (Diss. §6.3). A session keeps the response to each change until the client
+ * acknowledges it, so a change that appears twice in the log takes effect once. The table depends
+ * only on the entries: its time is the timestamps that leaders write into the log.
  */
 export class SessionTable {
-  /** In the order of activity: the one that was idle for longest comes first. */
+  /** Least recently active first. */
   #sessions = new Map<number, LiveSession>();
   readonly #hash: StateHash;
-  /** Those that are not in the hash: each put changes a session, and few ask for the hash. */
+  /**
+   * Sessions not included in the hash. They are hashed lazily: every put changes one, but the hash
+   * is rarely read.
+   */
   readonly #unhashed = new Set<LiveSession>();
   readonly #sessionMember = new Float64Array(6);
   readonly #responseMember = new Float64Array(8);
-  /** The one that was active last: most commands are its next ones. */
+  /** The most recently active session, which usually sends the next command too. */
   #latest: LiveSession | null = null;
-  /** No session ends before this; when it has passed, all are looked at. */
+  /** No session expires before this time. Once it has passed, all sessions are scanned. */
   #noneEndsBeforeMs = 0;
-  /** Called before a session changes or goes; null while nobody needs it. */
+  /** If set, called before a session is changed or removed. */
   beforeChange: ((session: Session) => void) | null = null;
 
-  /** @param hash has the sessions after {@link updateHash}. */
+  /** @param hash Includes the sessions after each {@link updateHash}. */
   constructor(hash: StateHash) {
     this.#hash = hash;
   }
@@ -84,7 +93,7 @@ export class SessionTable {
     return this.#sessions.size;
   }
 
-  /** Brings the sessions that have changed into the hash. */
+  /** Adds the changed sessions to the hash. */
   updateHash(): void {
     for (const session of this.#unhashed) {
       session.sums = this.#hash.sumsOf(this.#membersOf(session));
@@ -94,14 +103,14 @@ export class SessionTable {
   }
 
   /**
-   * Sessions by activity. The iterator may be kept while sessions change: those that are active
-   * meanwhile come (again) after all that were not.
+   * Iterates from the least to the most recently active session. The iterator stays valid while
+   * sessions change: one that becomes active moves to the end, and may be visited again.
    */
   byActivity(): IterableIterator<Session> {
     return this.#sessions.values();
   }
 
-  /** Ends the sessions that were idle for longer than their time to live. */
+  /** Removes the sessions that have been idle for longer than their TTL. */
   expire(clusterTimeMs: number): void {
     if (clusterTimeMs <= this.#noneEndsBeforeMs) return;
     let first = Infinity;
@@ -131,7 +140,7 @@ export class SessionTable {
     this.#noneEndsBeforeMs = Math.min(this.#noneEndsBeforeMs, clusterTimeMs + ttlMs);
   }
 
-  /** Notes that a session was active, and drops the responses that its client has. */
+  /** Marks a session as active, and drops the responses that its client has acknowledged. */
   touch(id: number, ackedBelow: number, moment: Moment): Session | null {
     const session = this.#find(id);
     if (session === undefined) return null;
@@ -149,12 +158,12 @@ export class SessionTable {
     return session;
   }
 
-  /** Keeps the response to a change of a session that was touched for it. */
+  /** Stores the response to a change. Call {@link touch} first. */
   keep(id: number, serial: number, response: ChangeResult): void {
     this.#find(id)?.responses.set(serial, response);
   }
 
-  /** Ends a session; returns whether there was one. */
+  /** Removes a session. Returns whether it existed. */
   close(id: number): boolean {
     const session = this.#sessions.get(id);
     if (session === undefined) return false;
@@ -162,14 +171,14 @@ export class SessionTable {
     return true;
   }
 
-  /** Adds a session of a snapshot; false: it is there already, and nothing was done. */
+  /** Adds a session from a snapshot. Returns false, and does nothing, if its id already exists. */
   restore(session: Session): boolean {
     if (this.#sessions.has(session.id)) return false;
     this.#add({ ...session, responses: new SequenceMap(session.responses.entries()), sums: null });
     return true;
   }
 
-  /** All sessions of the snapshot are there: puts them into the order of their activity. */
+  /** Call once all sessions of the snapshot are loaded. Sorts them by activity. */
   finishRestore(): void {
     const sessions = [...this.#sessions.values()];
     sessions.sort((a, b) => a.lastActiveIndex - b.lastActiveIndex);
@@ -185,7 +194,7 @@ export class SessionTable {
     const { responses, ackedBelow: before } = session;
     if (ackedBelow <= before) return;
     session.ackedBelow = ackedBelow;
-    // Mostly it is one more than before.
+    // The common case: `ackedBelow` has advanced by one.
     if (ackedBelow - before <= responses.size) {
       for (let serial = before; serial < ackedBelow; serial++) responses.delete(serial);
     } else {
@@ -200,8 +209,8 @@ export class SessionTable {
   }
 
   /**
-   * One entry may have named several sessions. A snapshot does not say in which order, so the one with the
-   * smallest id goes: on every node the same.
+   * One entry can use several sessions, and a snapshot does not record their order. Ties therefore
+   * go to the smallest id, so that every node evicts the same session.
    */
   #removeIdlest(): void {
     let idlest: LiveSession | null = null;
@@ -225,7 +234,10 @@ export class SessionTable {
     session.sums = null;
   }
 
-  /** A session in the hash: itself, and each of its responses. One holds until the next is taken. */
+  /**
+   * A session's members of the state hash: the session itself, then each response. The arrays are
+   * reused.
+   */
   *#membersOf(session: Session): Generator<Float64Array> {
     const member = this.#sessionMember;
     member[0] = SESSION_MEMBER;
@@ -255,16 +267,19 @@ export class SessionTable {
   }
 }
 
-/** A response as numbers, for the hash and for snapshots. */
+/** A response encoded as numbers, for the hash and for snapshots. */
 export interface ResponseFields {
   /**
    * 1 put, 2 deleted, 3 conditionFailed, 4 txn, 5 compacted, 6 leaseGranted, 7 leaseRevoked, 8 refused.
    */
   readonly kind: number;
   readonly revision: number;
-  /** Whether it changed something (1, 0), the key's revision, the lease's time, or the refusal. */
+  /**
+   * Depends on `kind`: whether something changed (1 or 0), the key's revision, the lease's TTL, or
+   * the refusal.
+   */
   readonly detail: number;
-  /** The entry that did it. */
+  /** The entry that produced the response. */
   readonly index: LogIndex;
   readonly term: Term;
 }
@@ -291,7 +306,7 @@ export function responseFields(response: ChangeResult): ResponseFields {
   }
 }
 
-/** The response that has these fields; null: none has. */
+/** Decodes a response. Returns null if the fields are invalid. */
 export function responseOf(fields: ResponseFields): ChangeResult | null {
   const { kind, revision, detail, index, term } = fields;
   const at = { index, term };

@@ -2,39 +2,39 @@ const LOW_SEED = 0x9e3779b9;
 const HIGH_SEED = 0x85ebca6b;
 const TWO_32: number = 2 ** 32;
 
-/** The part of some members in a hash. */
+/** The contribution of some members to a hash. */
 export interface HashSums {
   readonly low: number;
   readonly high: number;
 }
 
 /**
- * A hash of a set that follows each change in constant time and does not depend on the order of
- * changes: two sums, modulo 2^32, of a hash of each member. It finds damage and divergence; it is
- * no defence against someone who forges members.
+ * An incremental hash of a set: two sums, modulo 2^32, of a hash of each member. An update takes
+ * constant time, and the order of updates does not matter. It detects corruption and divergence,
+ * but not deliberate forgery.
  */
 export class StateHash {
   #low = 0;
   #high = 0;
-  /** What {@link StateHash.#fold} made last. */
+  /** The result of the last {@link StateHash.#fold}. */
   #lowOfMember = 0;
   #highOfMember = 0;
 
-  /** Adds the member that these numbers describe: safe integers from 0 on. */
+  /** Adds a member, which is an array of non-negative safe integers. */
   add(member: Float64Array): void {
     this.#fold(LOW_SEED, HIGH_SEED, member);
     this.#low = (this.#low + this.#lowOfMember) >>> 0;
     this.#high = (this.#high + this.#highOfMember) >>> 0;
   }
 
-  /** Takes out a member that was added. */
+  /** Removes a member that was added earlier. */
   remove(member: Float64Array): void {
     this.#fold(LOW_SEED, HIGH_SEED, member);
     this.#low = (this.#low - this.#lowOfMember) >>> 0;
     this.#high = (this.#high - this.#highOfMember) >>> 0;
   }
 
-  /** The part of these members, which are then to be added by {@link include}. */
+  /** Computes the contribution of `members`, to be added with {@link include}. */
   sumsOf(members: Iterable<Float64Array>): HashSums {
     let low = 0;
     let high = 0;
@@ -56,13 +56,13 @@ export class StateHash {
     this.#high = (this.#high - high) >>> 0;
   }
 
-  /** 16 hexadecimal digits, of the members and of what else is known of the state. */
+  /** Hashes the members and the `rest` of the state to 16 hexadecimal digits. */
   digest(rest: readonly number[]): string {
     this.#fold(this.#low, this.#high, Float64Array.from(rest));
     return hex(this.#highOfMember) + hex(this.#lowOfMember);
   }
 
-  /** Each put changes one or two members: both hashes are made in one go, and nothing is allocated. */
+  /** On the hot path of every put, so it computes both hashes in one pass and allocates nothing. */
   #fold(lowSeed: number, highSeed: number, member: Float64Array): void {
     let low = lowSeed;
     let high = highSeed;
@@ -80,13 +80,13 @@ export class StateHash {
   }
 }
 
-/** The first half of a round of MurmurHash3 (32 bits). */
+/** The first half of a 32-bit MurmurHash3 round. */
 function scramble(word: number): number {
   const k = Math.imul(word, 0xcc9e2d51);
   return Math.imul((k << 15) | (k >>> 17), 0x1b873593);
 }
 
-/** The second half, and the finish. */
+/** The second half of the round, followed by the finalizer. */
 function mix(hash: number, scrambled: number): number {
   let h = hash ^ scrambled;
   h = (Math.imul((h << 13) | (h >>> 19), 5) + 0xe6546b64) | 0;

@@ -9,13 +9,13 @@ import { refuseTransaction } from "./transaction-check.ts";
 import { TransactionRun } from "./transaction-run.ts";
 import { NONE } from "./mvcc/version-table.ts";
 
-/** What a change did: for its session to keep, and for the client that waits. */
+/** The result of a change: what its session stores, and the reply to the waiting client. */
 export interface Changed {
   readonly kept: ChangeResult;
-  readonly told: KvResult;
+  readonly reply: KvResult;
 }
 
-/** Does what a client asked for. */
+/** Applies a client's change. */
 export function changeStore(
   state: KvState,
   command: KeyChange | StoreChange,
@@ -24,17 +24,17 @@ export function changeStore(
   const at = { index: entry.index, term: entry.term };
   const isKeyChange = command.kind === "put" || command.kind === "delete";
   const outcome = isKeyChange ? changeKey(state, command, at) : doChange(state, command, at);
-  if ("told" in outcome) return outcome;
-  if ("kind" in outcome) return { kept: outcome, told: outcome };
+  if ("reply" in outcome) return outcome;
+  if ("kind" in outcome) return { kept: outcome, reply: outcome };
   const { revision } = state;
   return {
     kept: { kind: "refused", revision, code: outcome.code, at },
-    told: { kind: "refusal", revision, refusal: outcome },
+    reply: { kind: "refusal", revision, refusal: outcome },
   };
 }
 
-/** What a copy of a command is told that `known` answered before. */
-export function repeatAnswer(
+/** The reply to a duplicate of a command whose stored result is `known`. */
+export function replyToDuplicate(
   state: KvState,
   known: ChangeResult,
   command: KeyChange | StoreChange,
@@ -43,10 +43,10 @@ export function repeatAnswer(
   if (known.kind === "refused") return { kind: "refusal", revision, refusal: { code: known.code } };
   if (known.kind !== "txn" || command.kind !== "txn") return known;
   const before = known.hasChanged ? revision - 1 : revision;
-  const isForgotten = before < state.versions.compactRevision;
-  const answer = isForgotten ? null : new TransactionRun(state, before).repeat(command.transaction);
+  const isCompacted = before < state.versions.compactRevision;
+  const answer = isCompacted ? null : new TransactionRun(state, before).repeat(command.transaction);
   if (answer !== null) return { kind: "txnAnswer", revision, at: known.at, answer };
-  const message = `the transaction took effect at revision ${revision}; its answer is forgotten or too large`;
+  const message = `the request took effect at revision ${revision}, but its reply cannot be rebuilt: the history is compacted, or the reply is too large`;
   return { kind: "refusal", revision, refusal: { code: "invalid", outcome: "unknown", message } };
 }
 
@@ -90,7 +90,10 @@ function doChange(
       if (command.ttlMs > LEASE_TTL_MAX_MS) return { code: "leaseTtlTooLarge" };
       if (state.leases.find(id) !== null) return { code: "leaseExists" };
       if (state.leases.count >= LEASES_MAX) {
-        return { code: "overloaded", message: `there are ${LEASES_MAX} leases already` };
+        return {
+          code: "overloaded",
+          message: `the store already has the maximum of ${LEASES_MAX} leases`,
+        };
       }
       const ttlMs = Math.max(command.ttlMs, LEASE_TTL_MIN_MS);
       state.leases.add({ id, ttlMs, endsAtMs: state.clusterTimeMs + ttlMs });
@@ -112,16 +115,16 @@ function transact(state: KvState, transaction: Transaction, at: EntryId): Change
   if (hasChanged) state.revision += 1;
   const { revision } = state;
   const kept = { kind: "txn", revision, hasChanged, at } as const;
-  if (answer !== null) return { kept, told: { kind: "txnAnswer", revision, at, answer } };
-  return { kept, told: { kind: "refusal", revision, refusal: answerTooLarge(kept) } };
+  if (answer !== null) return { kept, reply: { kind: "txnAnswer", revision, at, answer } };
+  return { kept, reply: { kind: "refusal", revision, refusal: replyTooLarge(kept) } };
 }
 
-function answerTooLarge({ revision, hasChanged }: ChangeResult & { kind: "txn" }): StoreRefusal {
-  const reason = "its answer does not fit into a message: split it";
+function replyTooLarge({ revision, hasChanged }: ChangeResult & { kind: "txn" }): StoreRefusal {
+  const reason = "its reply is too large to send: ask for fewer records";
   if (!hasChanged) {
-    return { code: "tooLarge", message: `the transaction changed nothing; ${reason}` };
+    return { code: "tooLarge", message: `the request changed nothing, and ${reason}` };
   }
-  const message = `the transaction took effect at revision ${revision}, but ${reason}`;
+  const message = `the request took effect at revision ${revision}, but ${reason}`;
   return { code: "tooLarge", outcome: "unknown", message };
 }
 

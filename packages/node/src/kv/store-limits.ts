@@ -1,12 +1,12 @@
-/** How much a store holds, and how much of it is what its keys held before. */
+/** Limits on the size of the store and of its history. */
 export interface StoreLimits {
-  /** With more bytes of keys and values, older ones included, a leader refuses puts. */
+  /** A leader rejects puts once keys and values, including old versions, exceed this size. */
   readonly maxBytes: number;
-  /** So many of the newest revisions are kept, whatever their age. */
+  /** Number of recent revisions to keep, whatever their age. */
   readonly historyRevisions: number;
-  /** Whatever happened in this time is kept. */
+  /** Revisions younger than this are kept. */
   readonly historyMs: number;
-  /** With more bytes of older values the oldest go, whatever the other two say. */
+  /** History above this size is compacted early, overriding the two settings above. */
   readonly historyBytes: number;
 }
 

@@ -7,11 +7,14 @@ import { endOf, isInRange, isOneKey } from "./mvcc/key-range.ts";
 import type { StoreRefusal } from "./commands/kv-result.ts";
 import { isKeySize, isValueSize } from "./commands/kv-command.ts";
 
-/** Most compares and operations of a transaction, counted along each way into nested ones. */
+/**
+ * Maximum number of compares or operations in a transaction, summed along each path of nested
+ * transactions.
+ */
 const OPERATIONS_MAX = 128;
 const SEED: HashSeed = [0x54786e20, 0x6b657973];
 
-/** What is wrong with a transaction, whatever the store holds; null: nothing. */
+/** Validates a transaction independently of the store's contents. Returns null if it is valid. */
 export function refuseTransaction(transaction: Transaction): StoreRefusal | null {
   return (
     refuseForm(transaction, OPERATIONS_MAX) ??
@@ -54,19 +57,19 @@ function refuseKey({ key }: Pick<KeyRange, "key">): StoreRefusal | null {
   return { code: "tooLarge", message };
 }
 
-/** What the operations of a branch may change. */
+/** The keys that a branch may change. */
 interface Changes {
   readonly puts: ReadonlySet<string>;
   readonly deletes: readonly KeyRange[];
 }
 
-/** A key is put once, and not deleted by the same branch. */
+/** A branch may put a key only once, and may not also delete it. */
 function refuseOverlaps(operations: readonly Operation[]): StoreRefusal | null {
   if (putsInOrder(operations) || putsDifferentKeys(operations)) return null;
   return changesOf(operations) === null ? { code: "duplicateKey" } : null;
 }
 
-/** Whether the operations only put keys, each behind the one before: that is told soonest. */
+/** Fastest check: whether the operations are only puts, in strictly ascending key order. */
 function putsInOrder(operations: readonly Operation[]): boolean {
   let last: Uint8Array | null = null;
   for (const operation of operations) {
@@ -78,8 +81,8 @@ function putsInOrder(operations: readonly Operation[]): boolean {
 }
 
 /**
- * Whether the operations only put keys, all of different hashes, as most do: that is told in a fraction
- * of the time. Keys that somebody chose to have one hash are compared as they are.
+ * Fast check for the common case: whether the only writes are puts whose keys have distinct hashes.
+ * Keys with colliding hashes, even deliberate ones, fall through to the exact comparison.
  */
 function putsDifferentKeys(operations: readonly Operation[]): boolean {
   const hashes = new Set<number>();
@@ -93,12 +96,18 @@ function putsDifferentKeys(operations: readonly Operation[]): boolean {
   return hashes.size === puts;
 }
 
-/** A range without an end does not count: etcd takes such transactions, and does them in order. */
+/**
+ * An unbounded range does not count, because etcd accepts such transactions and runs their
+ * operations in order.
+ */
 function isDeletedBy(range: KeyRange, key: Uint8Array): boolean {
   return (isOneKey(range) || endOf(range) !== null) && isInRange(range, key);
 }
 
-/** Null: a key is changed twice. The branches of a nested transaction exclude each other. */
+/**
+ * Returns null if a key is changed twice. The two branches of a nested transaction are mutually
+ * exclusive.
+ */
 function changesOf(operations: readonly Operation[]): Changes | null {
   const deletes: KeyRange[] = operations.filter(({ kind }) => kind === "deleteRange") as KeyRange[];
   const puts = new Set<string>();

@@ -29,14 +29,14 @@ export class TransactionDraft implements RangeSource {
   readonly #store: VersionStore;
   readonly #base: Moment;
   readonly #puts: DraftPut[] = [];
-  /** In the order of the operations. A number is the record that is deleted. */
+  /** In operation order. A number is a record to delete. */
   readonly #writes: (DraftPut | number)[] = [];
   /** Records that the draft has replaced or deleted. */
   readonly #hidden = new Set<number>();
   /** The drafted puts by key. Built on the first read, because most transactions only write. */
   readonly #index: number[] = [];
 
-  /** @param revision the store's revision before the transaction. */
+  /** @param revision The store's revision before the transaction. */
   constructor(state: KvState, revision: number) {
     this.#state = state;
     this.#store = state.versions;
@@ -64,7 +64,10 @@ export class TransactionDraft implements RangeSource {
     return this.#hidden.has(version) ? NONE : version;
   }
 
-  /** Visits a range in key order. `revision` 0: with the draft's writes; otherwise as stored then. */
+  /**
+   * Visits a range in key order: as stored at `revision`, or including the draft's writes if that
+   * is 0.
+   */
   visit(range: KeyRange, revision: number, visitor: VersionVisitor): void {
     const isCurrent = revision === 0;
     const scan = (record: number): boolean => {
@@ -93,7 +96,7 @@ export class TransactionDraft implements RangeSource {
     if (wantsMore) drafted.slice(next).every(scan);
   }
 
-  /** How many keys the draft adds to a lease, less those that it takes from it. */
+  /** The net number of keys that the draft attaches to a lease. */
   keysAddedTo(lease: LeaseId): number {
     this.#updateIndex();
     const hasLease = (record: number): boolean => this.#leaseOf(record) === lease;
@@ -138,7 +141,7 @@ export class TransactionDraft implements RangeSource {
     return { createRevision, modRevision, version: version + 1 };
   }
 
-  /** The record for a reply: later changes of the store do not touch it. */
+  /** The record for a reply. Later changes to the store do not affect it. */
   recordOf(record: number, isValueWanted: boolean): KeyRecord {
     if (record > NONE) return this.#store.recordOf(record, isValueWanted);
     const key = new Uint8Array(this.keyOf(record));

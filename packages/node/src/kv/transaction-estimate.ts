@@ -1,8 +1,8 @@
 /*
- * How store level 2 decides that a transaction is too large. The estimate is wrong in both directions:
- * it misses previous values of puts, sorted and keys-only reads, and it charges every read with all that
- * the transaction writes. It must never change, because members of level 2 and logs that they wrote
- * depend on exactly these verdicts.
+ * How store level 2 decides that a transaction is too large. The estimate errs in both directions:
+ * it misses the previous values of puts, and sorted and keys-only reads, and it charges every read
+ * for everything the transaction writes. It must never change, because level 2 members and the logs
+ * they wrote depend on exactly these decisions.
  */
 import type { Operation } from "@quorate/wire";
 import { visitRange } from "./mvcc/key-range.ts";
@@ -10,7 +10,7 @@ import type { StoreRefusal } from "./commands/kv-result.ts";
 import { noCost, refuseCost } from "./transaction-limits.ts";
 import type { VersionStore } from "./mvcc/version-store.ts";
 
-/** @param start the store's revision, and the keys that the conditions have scanned. */
+/** @param start The store's revision, and the number of keys that the conditions have scanned. */
 export function refuseByEstimate(
   store: VersionStore,
   steps: readonly Exclude<Operation, { kind: "txn" }>[],

@@ -26,7 +26,10 @@ import { NONE } from "./mvcc/version-table.ts";
 
 type Step = Exclude<Operation, { kind: "txn" }>;
 
-/** The branch that a transaction takes. What is nested in it is decided at the same moment. */
+/**
+ * The branch that a transaction takes. The branches of nested transactions are chosen at the same
+ * time.
+ */
 interface Plan {
   readonly succeeded: boolean;
   readonly steps: readonly (Step | Plan)[];
@@ -35,18 +38,18 @@ interface Plan {
 /** A transaction that was applied. */
 export interface TransactionOutcome {
   readonly hasChanged: boolean;
-  /** Null: it would not fit into a frame. Only store level 2 applies such a transaction. */
+  /** Null if it would not fit into a frame. Only store level 2 applies such a transaction. */
   readonly answer: TransactionAnswer | null;
 }
 
 const LEASE_IS_FULL: StoreRefusal = {
   code: "tooLarge",
-  message: `a lease has at most ${LEASE_KEYS_MAX} keys`,
+  message: `a lease can have at most ${LEASE_KEYS_MAX} keys`,
 };
 
 /**
- * One run of a transaction whose form was validated. Every condition, nested ones too, sees the store as
- * it was before; reads see what the transaction wrote before them.
+ * One execution of a validated transaction. All conditions, including nested ones, see the store as
+ * it was before the transaction. Reads see the transaction's earlier writes.
  */
 export class TransactionRun {
   readonly #state: KvState;
@@ -54,10 +57,12 @@ export class TransactionRun {
   readonly #revision: number;
   readonly #draft: TransactionDraft;
   readonly #cost = noCost();
-  /** From level 3 on the limits apply to the real cost; before that, to an estimate. */
+  /**
+   * From level 3 on, the limits apply to the actual cost. Below that, they apply to an estimate.
+   */
   readonly #hasExactLimits: boolean;
 
-  /** @param revision the store's revision before the transaction. */
+  /** @param revision The store's revision before the transaction. */
   constructor(state: KvState, revision: number) {
     this.#state = state;
     this.#store = state.versions;
@@ -66,11 +71,11 @@ export class TransactionRun {
     this.#hasExactLimits = hasFeature(state, "exactTransactionLimits");
   }
 
-  /** Applies all of the transaction, or refuses it and changes nothing. */
+  /** Applies the whole transaction, or refuses it and changes nothing. */
   apply(transaction: Transaction): TransactionOutcome | StoreRefusal {
     const plan = this.#plan(transaction);
     const steps = stepsOf(plan);
-    // Puts come first, because etcd reports their faults first.
+    // Puts are checked first, because etcd reports their errors first.
     const early =
       this.#refusePuts(steps) ?? this.#refuseReads(steps) ?? this.#refuseEstimate(steps);
     if (early !== null) return early;
@@ -83,7 +88,10 @@ export class TransactionRun {
     return { hasChanged: this.#draft.hasWrites, answer: this.#isOverLimit ? null : answer };
   }
 
-  /** Rebuilds the answer of a transaction that was applied before; null: that is no longer possible. */
+  /**
+   * Rebuilds the reply to a transaction that was already applied. Returns null if that is no longer
+   * possible.
+   */
   repeat(transaction: Transaction): TransactionAnswer | null {
     const plan = this.#plan(transaction);
     if (this.#refuseReads(stepsOf(plan)) !== null) return null;
@@ -91,7 +99,7 @@ export class TransactionRun {
     return this.#isOverLimit ? null : answer;
   }
 
-  /** Once true, no further record is built: the answer would only take memory. */
+  /** Once this is true, no more records are built, since they would only waste memory. */
   get #isOverLimit(): boolean {
     return this.#hasExactLimits ? refuseCost(this.#cost) !== null : exceedsFrame(this.#cost);
   }
@@ -109,11 +117,11 @@ export class TransactionRun {
     visitRange(this.#store, compare, { revision: this.#revision, sub: Infinity }, (version) => {
       isEmpty = false;
       this.#cost.keys += 1;
-      holds = isAs(compare, this.#store, version);
+      holds = satisfies(compare, this.#store, version);
       return holds && this.#cost.keys <= TRANSACTION_KEYS_MAX;
     });
     if (!isEmpty) return holds;
-    return compare.target !== "value" && isAs(compare, this.#store, NONE);
+    return compare.target !== "value" && satisfies(compare, this.#store, NONE);
   }
 
   #refusePuts(steps: readonly Step[]): StoreRefusal | null {
@@ -223,7 +231,7 @@ export class TransactionRun {
   }
 }
 
-/** The steps that are taken, nested ones in their places. */
+/** Flattens a plan into its steps, in execution order. */
 function stepsOf({ steps }: Plan): Step[] {
   const taken: Step[] = [];
   for (const step of steps) {
@@ -234,7 +242,7 @@ function stepsOf({ steps }: Plan): Step[] {
 }
 
 /** `version` is {@link NONE} for a key that does not exist. */
-function isAs(compare: Compare, store: VersionStore, version: number): boolean {
+function satisfies(compare: Compare, store: VersionStore, version: number): boolean {
   const fields = version === NONE ? null : store.fieldsOf(version);
   const { target, result, operand } = compare;
   switch (target) {

@@ -17,29 +17,32 @@ import { isKeySize, isValueSize } from "./kv-command.ts";
 const CONDITION_BYTES = 8;
 const LENGTH_BYTES = 4;
 
-/** Their places are the kinds of versions 1 and 2. */
+/** A kind's number in versions 1 and 2 is its index here plus one. */
 const KINDS = ["put", "delete"] as const;
 
 const NO_ENVELOPE = { clusterTimeMs: 0, session: null, ifRevision: null } as const;
 
-/** Changes are a part of an entry: it may have more than one. */
+/** One put or delete. An entry can contain several. */
 type Change = KeyChange & CommandEnvelope;
 
-/** Where one change lies in an entry: a view of it would take as long as to read it. */
+/**
+ * The bounds of one change in an entry. Creating a subarray would take as long as decoding the
+ * change.
+ */
 interface ChangeBytes {
   readonly data: Uint8Array;
   readonly from: number;
   readonly end: number;
 }
 
-/** @throws TypeError when key or value are no Uint8Array. */
+/** @throws TypeError if the key or value is not a Uint8Array. */
 export function encodeChange(change: Change): Uint8Array {
   const data = unclearedBytes(sizeOf(change));
   write(data, new DataView(data.buffer, data.byteOffset, data.length), 0, change);
   return data;
 }
 
-/** @throws TypeError as {@link encodeChange}. */
+/** @throws TypeError as {@link encodeChange} does. */
 export function encodeChanges({
   changes,
   clusterTimeMs,
@@ -66,7 +69,7 @@ function sizeOf(change: Change): number {
   return prefixBytesOf(flagsOf(change)) + 2 + key.length + valueBytes;
 }
 
-/** Returns where the change ends. */
+/** Returns the offset after the change. */
 function write(data: Uint8Array, view: DataView, at: number, change: Change): number {
   const { key, session, ifRevision = null, clusterTimeMs } = change;
   const flags = flagsOf(change);
@@ -91,14 +94,14 @@ function prefixBytesOf(flags: number): number {
   return HEADER_BYTES + conditionBytes + ((flags & FLAG_SESSION) === 0 ? 0 : SESSION_BYTES);
 }
 
-/** A put or delete of version 1. */
+/** Decodes a put or delete of version 1. */
 export function decodeBareChange(kindNumber: number, data: Uint8Array): DecodedCommand {
   const kind = KINDS[kindNumber - 1];
   if (kind === undefined) return invalid(`command kind ${kindNumber} is unknown`);
   return decodeKey(kind, { data, from: 0, end: data.length }, 2, NO_ENVELOPE);
 }
 
-/** A put or delete of version 2, which lies from `from` to before `end`. */
+/** Decodes a put or delete of version 2 from the bytes in [`from`, `end`). */
 export function decodeChange(
   kind: KeyChange["kind"],
   data: Uint8Array,
@@ -106,18 +109,18 @@ export function decodeChange(
   end: number = data.length,
 ): DecodedCommand {
   const flags = data[from + 2] ?? 0;
-  if (flags > (FLAG_CONDITION | FLAG_SESSION)) return invalid(`flags ${flags}`);
+  if (flags > (FLAG_CONDITION | FLAG_SESSION)) return invalid(`flags ${flags} are invalid`);
   const prefixBytes = prefixBytesOf(flags);
-  if (end - from < prefixBytes) return invalid(`${end - from} bytes are no command`);
+  if (end - from < prefixBytes) return invalid(`${end - from} bytes are too few for a command`);
   const clusterTimeMs = integerIn(data, from + 3);
-  if (!Number.isSafeInteger(clusterTimeMs)) return invalid("a cluster time that is too large");
+  if (!Number.isSafeInteger(clusterTimeMs)) return invalid("the cluster time is too large");
   const ifRevision = (flags & FLAG_CONDITION) === 0 ? null : integerIn(data, from + HEADER_BYTES);
   if (ifRevision !== null && !Number.isSafeInteger(ifRevision)) {
-    return invalid("a revision that is too large");
+    return invalid("the revision is too large");
   }
   const hasSession = (flags & FLAG_SESSION) !== 0;
   const session = hasSession ? readSession(data, from + prefixBytes - SESSION_BYTES) : null;
-  if (session === "bad") return invalid("a session's numbers");
+  if (session === "bad") return invalid("the session fields are invalid");
   return decodeKey(kind, { data, from, end }, from + prefixBytes, {
     clusterTimeMs,
     session,
@@ -125,11 +128,11 @@ export function decodeChange(
   });
 }
 
-/** Several changes of version 2; where one of them is none, nothing is done. */
+/** Decodes a list of version 2 changes. If any is invalid, the whole list is. */
 export function decodeChanges(data: Uint8Array): DecodedCommand {
   const clusterTimeMs = data.length < HEADER_BYTES ? Number.NaN : integerIn(data, 3);
   if (data[1] !== 1 || data[2] !== 0 || !Number.isSafeInteger(clusterTimeMs)) {
-    return invalid("no list of changes");
+    return invalid("the header of the change list is invalid");
   }
   const changes: Change[] = [];
   for (let at = HEADER_BYTES; at < data.length;) {
@@ -139,7 +142,7 @@ export function decodeChanges(data: Uint8Array): DecodedCommand {
       at <= data.length && data[from] === 2 ? KINDS[(data[from + 1] ?? 0) - 1] : undefined;
     const change = kind === undefined ? null : decodeChange(kind, data, from, at);
     if (change?.kind !== "put" && change?.kind !== "delete") {
-      return invalid(`the ${changes.length + 1}. of several changes is none`);
+      return invalid(`change ${changes.length + 1} in the list is invalid`);
     }
     changes.push(change);
   }
@@ -153,18 +156,20 @@ function decodeKey(
   { clusterTimeMs, session, ifRevision }: CommandEnvelope & { readonly ifRevision: number | null },
 ): DecodedCommand {
   const keyAt = at + 2;
-  if (keyAt > end) return invalid(`${end - from} bytes are no command`);
+  if (keyAt > end) return invalid(`${end - from} bytes are too few for a command`);
   const keyBytes = ((data[at] ?? 0) << 8) | (data[at + 1] ?? 0);
   const valueBytes = end - keyAt - keyBytes;
-  if (!isKeySize(keyBytes)) return invalid(`a key of ${keyBytes} bytes`);
-  if (valueBytes < 0) return invalid(`a key of ${keyBytes} bytes in ${end - from} bytes`);
+  if (!isKeySize(keyBytes)) return invalid(`key length ${keyBytes} is out of range`);
+  if (valueBytes < 0) {
+    return invalid(`key length ${keyBytes} overruns a command of ${end - from} bytes`);
+  }
   const key = data.subarray(keyAt, keyAt + keyBytes);
   if (kind === "delete") {
     return valueBytes === 0
       ? { kind, key, clusterTimeMs, session, ifRevision }
-      : invalid(`${valueBytes} bytes after the key of a delete`);
+      : invalid(`${valueBytes} extra bytes follow the key of a delete`);
   }
   return isValueSize(valueBytes)
     ? { kind, key, value: data.subarray(keyAt + keyBytes, end), clusterTimeMs, session, ifRevision }
-    : invalid(`a value of ${valueBytes} bytes`);
+    : invalid(`value length ${valueBytes} is out of range`);
 }

@@ -42,8 +42,8 @@ import { decodeStoreCommand, encodeStoreCommand, STORE_KINDS } from "./store-com
  *   version 4  u8 4 | u8 1 | u8 0 | u64 cluster time in ms
  *              | for each change: u32 length | a put or delete of version 2
  *
- * They are a promise: every log on a disk holds them. A new kind of command needs a new number,
- * and may be proposed only once every member knows it.
+ * These layouts must never change, because existing logs contain them. A new kind of command
+ * needs a new number, and may be proposed only once every member supports it.
  */
 const KINDS = ["put", "delete", "openSession", "keepSession", "closeSession"] as const;
 type Kind = (typeof KINDS)[number];
@@ -52,10 +52,11 @@ const COMMAND_MIN_BYTES = 4;
 const NO_ENVELOPE: CommandEnvelope = { clusterTimeMs: 0, session: null };
 
 /**
- * Encodes a command of which every part was checked (`isKeySize`, `isValueSize`, `isSessionTtl`,
- * `isSessionOperation`). Only a put or delete is in a session.
+ * Encodes a command whose fields have all been validated (`isKeySize`, `isValueSize`,
+ * `isSessionTtl`, `isSessionOperation`). The envelope's session is ignored for session commands and
+ * change lists.
  *
- * @throws TypeError when key or value are no Uint8Array.
+ * @throws TypeError if the key or value is not a Uint8Array.
  */
 export function encodeCommand(
   command: KvCommand,
@@ -106,13 +107,13 @@ function encodeVersion3(
   return data;
 }
 
-/** Reads a command; never throws. Key and value are views of `data`. */
+/** Decodes a command, and never throws. The key and value are views of `data`. */
 export function decodeCommand(data: Uint8Array): DecodedCommand {
-  // Not as a list: that calls an iterator for each command.
+  // No array destructuring, which would call an iterator for every command.
   const version = data[0];
   const kindNumber = data[1];
   if (version === undefined || kindNumber === undefined || data.length < COMMAND_MIN_BYTES) {
-    return invalid(`${data.length} bytes are no command`);
+    return invalid(`${data.length} bytes are too few for a command`);
   }
   switch (version) {
     case 1:
@@ -141,39 +142,41 @@ function decodeSessionCommand(
   data: Uint8Array,
 ): DecodedCommand {
   const flags = data[2] ?? 0;
-  if (flags !== 0) return invalid(`flags ${flags}`);
-  const hasDrawnId = kind === "openSession" && data.length === HEADER_BYTES + 16;
-  if (!hasDrawnId && data.length !== HEADER_BYTES + 8) {
-    return invalid(`${data.length} bytes of ${kind}`);
+  if (flags !== 0) return invalid(`flags ${flags} are invalid`);
+  const hasRandomId = kind === "openSession" && data.length === HEADER_BYTES + 16;
+  if (!hasRandomId && data.length !== HEADER_BYTES + 8) {
+    return invalid(`${kind} cannot have ${data.length} bytes`);
   }
   const clusterTimeMs = integerIn(data, 3);
-  if (!Number.isSafeInteger(clusterTimeMs)) return invalid("a cluster time that is too large");
+  if (!Number.isSafeInteger(clusterTimeMs)) return invalid("the cluster time is too large");
   const number = integerIn(data, HEADER_BYTES);
   const envelope = { clusterTimeMs, session: null };
   if (kind === "openSession") {
-    if (!isSessionTtl(number)) return invalid(`a session of ${number} ms`);
-    if (!hasDrawnId) return { kind, ttlMs: number, ...envelope };
+    if (!isSessionTtl(number)) return invalid(`session TTL ${number} ms is out of range`);
+    if (!hasRandomId) return { kind, ttlMs: number, ...envelope };
     const sessionId = integerIn(data, HEADER_BYTES + 8);
     return isRandomId(sessionId)
       ? { kind, ttlMs: number, sessionId, ...envelope }
-      : invalid("a session's id is out of range");
+      : invalid("the session id is out of range");
   }
   return Number.isSafeInteger(number)
     ? { kind, sessionId: number, ...envelope }
-    : invalid("a session's id is too large");
+    : invalid("the session id is too large");
 }
 
 function decodeVersion3(kindNumber: number, data: Uint8Array): DecodedCommand {
   const kind = STORE_KINDS[kindNumber - 1];
   if (kind === undefined) return invalid(`command kind ${kindNumber} of version 3 is unknown`);
   const flags = data[2] ?? 0;
-  if (flags !== 0 && flags !== FLAG_SESSION) return invalid(`flags ${flags}`);
+  if (flags !== 0 && flags !== FLAG_SESSION) return invalid(`flags ${flags} are invalid`);
   const prefixBytes = HEADER_BYTES + (flags === 0 ? 0 : SESSION_BYTES);
-  if (data.length < prefixBytes) return invalid(`${data.length} bytes are no command`);
+  if (data.length < prefixBytes) return invalid(`${data.length} bytes are too few for a command`);
   const clusterTimeMs = integerIn(data, 3);
-  if (!Number.isSafeInteger(clusterTimeMs)) return invalid("a cluster time that is too large");
+  if (!Number.isSafeInteger(clusterTimeMs)) return invalid("the cluster time is too large");
   const session = flags === 0 ? null : readSession(data, HEADER_BYTES);
-  if (session === "bad") return invalid("a session's numbers");
+  if (session === "bad") return invalid("the session fields are invalid");
   const command = decodeStoreCommand(kind, data.subarray(prefixBytes));
-  return command === null ? invalid(`no ${kind}`) : { ...command, clusterTimeMs, session };
+  return command === null
+    ? invalid(`the body of ${kind} is malformed`)
+    : { ...command, clusterTimeMs, session };
 }

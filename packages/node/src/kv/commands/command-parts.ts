@@ -3,7 +3,7 @@ import { integerIn, setSafeInteger } from "./integers.ts";
 import type { DecodedCommand } from "./kv-command.ts";
 import { isSessionOperation } from "./kv-command.ts";
 
-/* What the layouts of command-codec.ts have in common. */
+/* Parts shared by the layouts in command-codec.ts. */
 
 /** Version, kind, flags, and cluster time. */
 export const HEADER_BYTES = 11;
@@ -11,7 +11,7 @@ export const SESSION_BYTES = 24;
 export const FLAG_CONDITION = 1;
 export const FLAG_SESSION = 2;
 
-/** What a command begins with. */
+/** The fields at the start of a command. */
 export interface Header {
   readonly version: number;
   readonly kind: number;

@@ -1,23 +1,26 @@
 const TWO_32 = 2 ** 32;
 
-/** Writes a safe integer from 0 on as 8 big-endian bytes. */
+/** Writes a non-negative safe integer as 8 big-endian bytes. */
 export function setSafeInteger(view: DataView, at: number, value: number): void {
   view.setUint32(at, Math.floor(value / TWO_32));
   view.setUint32(at + 4, value >>> 0);
 }
 
-/** The same without a view, which takes longer to make than a number to read. */
+/**
+ * Like {@link getInteger}, but without a DataView, which takes longer to create than the read
+ * takes.
+ */
 export function integerIn(bytes: Uint8Array, at: number): number {
   return wordIn(bytes, at) * TWO_32 + wordIn(bytes, at + 4);
 }
 
-/** 4 big-endian bytes. */
+/** Reads 4 big-endian bytes. */
 export function wordIn(bytes: Uint8Array, at: number): number {
   const high = ((bytes[at] ?? 0) << 24) | ((bytes[at + 1] ?? 0) << 16);
   return (high | ((bytes[at + 2] ?? 0) << 8) | (bytes[at + 3] ?? 0)) >>> 0;
 }
 
-/** Reads 8 big-endian bytes; the result is not a safe integer where they hold more than 2^53 - 1. */
+/** Reads 8 big-endian bytes. Above 2^53 - 1, the result is not a safe integer. */
 export function getInteger(view: DataView, at: number): number {
   return view.getUint32(at) * TWO_32 + view.getUint32(at + 4);
 }

@@ -1,13 +1,16 @@
 import type { LeaseId, LogIndex, SessionOperation, Transaction } from "@quorate/wire";
 import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
 
-/** A change of one key. */
+/** A put or delete of one key. */
 export type KeyChange =
   | {
       readonly kind: "put";
       readonly key: Uint8Array;
       readonly value: Uint8Array;
-      /** Only where the key's modRevision is this; 0: only where there is none. Null: always. */
+      /**
+       * Apply only if the key's modRevision equals this. 0 means that the key must not exist, and
+       * null means no condition.
+       */
       readonly ifRevision?: number | null;
     }
   | {
@@ -17,65 +20,65 @@ export type KeyChange =
       readonly ifRevision?: number | null;
     };
 
-/** Changes that one entry makes, one after the other: each in its own session, with its own revision. */
+/** Several changes in one entry, applied in order. Each has its own session and revision. */
 export interface ChangeList {
   readonly kind: "changes";
   readonly changes: readonly (KeyChange & CommandEnvelope)[];
 }
 
-/** A command about a client's session (Diss. §6.3). */
+/** A command that manages a client's session (Diss. §6.3). */
 export type SessionCommand =
   /**
-   * Opens a session. From level 3 on the leader draws `sessionId`, so that no other history has used
-   * it. Without one, the id is the index of the entry.
+   * Opens a session. From level 3 on, the leader picks a random `sessionId`, so that no other
+   * history has used it. Without one, the id is the index of the entry.
    */
   | { readonly kind: "openSession"; readonly ttlMs: number; readonly sessionId?: number }
-  /** Puts off its end, as every change in it does. */
+  /** Renews the session, as any change in the session also does. */
   | { readonly kind: "keepSession"; readonly sessionId: number }
   | { readonly kind: "closeSession"; readonly sessionId: number };
 
-/** A change that a client asks for, and that its session does once. */
+/** A client's change, which its session applies exactly once. */
 export type StoreChange =
   | { readonly kind: "txn"; readonly transaction: Transaction }
-  /** Forgets what keys held before `revision`. */
+  /** Discards the history before `revision`. */
   | { readonly kind: "compact"; readonly revision: number }
   | { readonly kind: "leaseGrant"; readonly leaseId: LeaseId; readonly ttlMs: number }
   | { readonly kind: "leaseRevoke"; readonly leaseId: LeaseId };
 
-/** A command of the {@link Application} that the members run beside the store. */
+/** A command for the {@link Application} that the members run alongside the store. */
 export interface ApplicationCommand {
   readonly kind: "application";
   readonly command: Uint8Array;
 }
 
-/** A state that a node had: equal on all that are at the same index. */
+/** A node's state hash at a log index. It must be equal on all nodes. */
 export interface StateCheck {
   readonly index: LogIndex;
-  /** Which version of the software computed the hash: others may compute another. */
+  /** Version of the hash algorithm. Hashes of different versions cannot be compared. */
   readonly hashVersion: number;
   /** 16 hexadecimal digits. */
   readonly stateHash: string;
 }
 
-/** What leaders put into the log by themselves. */
+/** Commands that a leader generates itself. */
 export type HousekeepingCommand =
-  /** Gives leases their whole time again. */
+  /** Renews leases for their full TTL. */
   | { readonly kind: "leaseKeepAlive"; readonly leaseIds: readonly LeaseId[] }
   /**
-   * Ends the leases whose time is over by the command's cluster time, forgets what is older than
-   * `compactRevision` (0: nothing), and compares the states of all members at an earlier index.
+   * Removes the leases that have expired by the command's cluster time, compacts the history before
+   * `compactRevision` (0 for no compaction), and compares all members' states at an earlier index.
    */
   | {
       readonly kind: "maintain";
       readonly compactRevision: number;
       readonly check: StateCheck | null;
     }
-  /** Every member supports this `StoreLevel`: its commands may be proposed from now on. */
+  /** Records that every member supports this `StoreLevel`, so its commands may now be proposed. */
   | { readonly kind: "upgrade"; readonly level: number }
-  /** Level 3: the leader's random mark in the history (see `Epoch`). */
+  /** Level 3: the leader's random marker in the history (see `Epoch`). */
   | { readonly kind: "beginEpoch"; readonly id: number };
 
-/** A change of the store, as an entry of the log carries it. */
+/** A store command, as carried by a log entry. */
 export type KvCommand =
   | KeyChange
   | ChangeList
@@ -84,25 +87,30 @@ export type KvCommand =
   | HousekeepingCommand
   | ApplicationCommand;
 
-/** What goes with a command. */
+/** A command's metadata. */
 export interface CommandEnvelope {
   /**
-   * The leader's cluster time when it proposed the command, in whole ms (Diss. §6.3): sessions
-   * expire by the greatest that was applied. 0: none is told.
+   * The leader's cluster time when it proposed the command, in whole ms (Diss. §6.3), or 0 for no
+   * timestamp. Sessions expire by the highest timestamp applied.
    */
   readonly clusterTimeMs: number;
-  /** Names a change in its session: it takes effect once however often it is in the log. */
+  /**
+   * Identifies a change within its session, so that it takes effect once however often it appears
+   * in the log.
+   */
   readonly session: SessionOperation | null;
 }
 
-/** A command with its envelope, or why the bytes are none: the same words on every node. */
+/**
+ * A command with its envelope, or the reason why the bytes are invalid. Decoding is deterministic.
+ */
 export type DecodedCommand =
   | (KvCommand & CommandEnvelope)
   | { readonly kind: "invalid"; readonly reason: string };
 
-/** Idle for longer than this a session ends, where its client asks for nothing else. */
+/** A session expires after being idle this long, unless its client asks for another TTL. */
 export const SESSION_TTL_DEFAULT_MS: number = 10 * 60 * 1000;
-/** Less than this nobody may ask for. */
+/** The shortest TTL that a client may ask for. */
 export const SESSION_TTL_MIN_MS = 1000;
 const SESSION_TTL_MAX_MS: number = 24 * 60 * 60 * 1000;
 
@@ -116,12 +124,14 @@ export function isValueSize(sizeBytes: number): boolean {
   return sizeBytes <= VALUE_MAX_BYTES;
 }
 
-/** Whether a session may live this long without a word: 1 second to 24 hours. */
+/** Whether `ttlMs` is a valid session TTL: 1 second to 24 hours. */
 export function isSessionTtl(ttlMs: number): boolean {
   return Number.isInteger(ttlMs) && ttlMs >= SESSION_TTL_MIN_MS && ttlMs <= SESSION_TTL_MAX_MS;
 }
 
-/** Whether a change may name itself so: serials count from 1, and its own is not acknowledged. */
+/**
+ * Whether the session fields are valid: serials start at 1, and a change cannot acknowledge itself.
+ */
 export function isSessionOperation({ sessionId, serial, ackedBelow }: SessionOperation): boolean {
   return sessionId >= 1 && serial >= 1 && ackedBelow <= serial;
 }

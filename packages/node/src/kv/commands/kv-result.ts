@@ -1,36 +1,38 @@
 import type { EntryId, LeaseId, Outcome, RequestErrorCode, TransactionAnswer } from "@quorate/wire";
 import type { StateCheck } from "./kv-command.ts";
 
-/** Why the store does not do what it is asked for. */
+/** Why the store rejected a request. */
 export interface StoreRefusal {
   readonly code: RequestErrorCode;
   /** Default: `notApplied`. */
   readonly outcome?: Outcome;
-  /** Default: the words for `code`. */
+  /** Default: the standard message for `code`. */
   readonly message?: string;
   /** The oldest revision that can be read. */
   readonly compactRevision?: number;
 }
 
 /**
- * What a change of a key did, or why it did nothing: what a session keeps for a repeat.
- * `revision` is the store's after it.
+ * The result of a change, as its session stores it for retries. `revision` is the store's revision
+ * after the change.
  */
 export type ChangeResult = {
-  /** The entry that did it: for a repeat, that of the first copy. */
+  /** The entry that applied the change. For a duplicate, this is the original entry. */
   readonly at: EntryId;
 } & (
   | { readonly kind: "put"; readonly revision: number; readonly created: boolean }
   | { readonly kind: "deleted"; readonly revision: number; readonly deleted: boolean }
   | {
-      /** The key was not at the revision that the command asked for. Nothing changed. */
+      /** The key's modRevision did not match the command's condition. Nothing changed. */
       readonly kind: "conditionFailed";
       readonly revision: number;
-      /** The key's modRevision; 0: there is no such key. */
+      /** The key's modRevision, or 0 if the key does not exist. */
       readonly currentRevision: number;
     }
   | {
-      /** A transaction was done. Its answer is read from the store's history where it is repeated. */
+      /**
+       * A transaction was applied. For a duplicate, its reply is rebuilt from the store's history.
+       */
       readonly kind: "txn";
       readonly revision: number;
       readonly hasChanged: boolean;
@@ -39,15 +41,15 @@ export type ChangeResult = {
   | { readonly kind: "leaseGranted"; readonly revision: number; readonly ttlMs: number }
   | { readonly kind: "leaseRevoked"; readonly revision: number }
   | {
-      /** The store did nothing. */
+      /** The store rejected the change. Nothing changed. */
       readonly kind: "refused";
       readonly revision: number;
       readonly code: RequestErrorCode;
     }
 );
 
-/** What only the one who asked is told, beside what a session keeps. */
-export type ToldResult =
+/** Results that are sent to the client, but not stored in its session. */
+export type ReplyResult =
   | {
       readonly kind: "txnAnswer";
       readonly revision: number;
@@ -63,44 +65,47 @@ export type ToldResult =
     }
   | { readonly kind: "refusal"; readonly revision: number; readonly refusal: StoreRefusal };
 
-/** What a command of a leader's housekeeping did. */
+/** The result of a leader's housekeeping command. */
 export type HousekeepingResult =
   | {
       readonly kind: "leasesKept";
       readonly revision: number;
-      /** The time to live of those that are alive. */
+      /** The TTL of each lease that was renewed. */
       readonly ttls: ReadonlyMap<LeaseId, number>;
     }
   | {
       readonly kind: "maintained";
       readonly revision: number;
-      /** This node's state at the index of the leader's check, where it was another one. */
+      /** This node's state hash at the index of the leader's check, if the two differ. */
       readonly difference: StateCheck | null;
-      /** Set if the two states were compared and equal. Without it and a difference, nothing is known. */
+      /**
+       * Set if the two hashes were compared and are equal. If neither this nor `difference` is set,
+       * no comparison was made.
+       */
       readonly isConfirmed?: true;
     }
   | { readonly kind: "upgraded" | "epochBegun"; readonly revision: number };
 
-/** What a command about a session did, or why a command in a session did nothing. */
+/** The result of a session command, or the reason why a session rejected a change. */
 export type SessionResult =
   | {
       readonly kind: "sessionOpened" | "sessionKept";
       readonly revision: number;
       readonly sessionId: number;
-      /** Idle for longer than this, in cluster time, it ends. */
+      /** The session expires after being idle this long, in cluster time. */
       readonly ttlMs: number;
     }
   | {
       readonly kind: "sessionClosed";
       readonly revision: number;
       readonly sessionId: number;
-      /** False: it was over already, or never was. */
+      /** False if the session had already ended, or never existed. */
       readonly existed: boolean;
     }
   | {
       /**
-       * The session is over or never was. This command did nothing; whether an earlier copy of it
-       * did, while the session was alive, is not known any more.
+       * The session has ended or never existed, and this command did nothing. Whether an earlier
+       * copy of it took effect is no longer known.
        */
       readonly kind: "sessionExpired";
       readonly revision: number;
@@ -108,8 +113,8 @@ export type SessionResult =
     }
   | {
       /**
-       * The client has said that it has the answer to this serial: the response is gone, and the
-       * command is not done a second time.
+       * The client has already acknowledged this serial. Its response is gone, and the command is
+       * not applied again.
        */
       readonly kind: "serialDropped";
       readonly revision: number;
@@ -117,22 +122,22 @@ export type SessionResult =
       readonly ackedBelow: number;
     }
   | {
-      /** So many responses of the session wait to be acknowledged. Nothing was done. */
+      /** The session has too many unacknowledged responses. Nothing changed. */
       readonly kind: "sessionFull";
       readonly revision: number;
       readonly outstanding: number;
     };
 
-/** What applying a command did. `revision` is the store's after it. */
+/** The result of applying a command. `revision` is the store's revision afterwards. */
 export type KvResult =
   | ChangeResult
   | {
-      /** What each of several changes did, in their order. */
+      /** The result of each change in a list, in order. */
       readonly kind: "changes";
       readonly revision: number;
       readonly results: readonly KvResult[];
     }
   | SessionResult
-  | ToldResult
+  | ReplyResult
   | HousekeepingResult
   | { readonly kind: "invalid"; readonly revision: number; readonly reason: string };

@@ -10,8 +10,8 @@ import type {
 import { leaseIdOf, leaseWords } from "../lease-id.ts";
 
 /*
- * What stands behind the envelope of a command of version 3; integers are big-endian, u64 holds at
- * most 2^53 - 1, a lease's id is 8 bytes:
+ * The body of a version 3 command, after its envelope. Integers are big-endian, a u64 holds at
+ * most 2^53 - 1, and a lease id is 8 bytes:
  *
  *   txn              MessagePack of its steps (docs/reference/protocol.md)
  *   compact          u64 revision
@@ -63,7 +63,10 @@ export function encodeStoreCommand(command: StoreCommand): Uint8Array {
   }
 }
 
-/** The command in `body`, or null where it is none of this kind. Bytes in it are views of `body`. */
+/**
+ * Decodes `body`, or returns null if it is malformed for this kind. Byte fields are views of
+ * `body`.
+ */
 export function decodeStoreCommand(
   kind: StoreCommand["kind"],
   body: Uint8Array,

@@ -9,22 +9,22 @@ interface Chunk {
 }
 
 /**
- * The changes that are not forgotten, in their order: each is a revision and the slot of the version
- * that it made. Places count on for ever, and a change keeps its place.
+ * The changes that have not been freed, in order. Each is a revision and the slot of the version
+ * that it created. Positions only increase, and a change keeps its position.
  */
 export class ChangeLog {
   readonly #chunks: Chunk[] = [];
-  /** Place of the first change in the first chunk. */
+  /** Position of the first change in the first chunk. */
   #chunksStart = 0;
   #start = 0;
   #end = 0;
 
-  /** The place of the oldest change. */
+  /** Position of the oldest change. */
   get start(): number {
     return this.#start;
   }
 
-  /** The place of the next change. */
+  /** Position of the next change. */
   get end(): number {
     return this.#end;
   }
@@ -45,9 +45,9 @@ export class ChangeLog {
     this.#end += 1;
   }
 
-  /** Forgets the oldest change. */
+  /** Removes the oldest change. */
   shift(): void {
-    assert(this.#start < this.#end, "there is no change to forget");
+    assert(this.#start < this.#end, "there is no change to remove");
     this.#start += 1;
     if (this.#start - this.#chunksStart < CHUNK_CHANGES) return;
     this.#chunks.shift();
@@ -62,7 +62,7 @@ export class ChangeLog {
     return this.#chunkOf(at).versions[this.#offset(at)] ?? 0;
   }
 
-  /** The place of the first change of `revision` or a later one. */
+  /** Position of the first change at or after `revision`. */
   placeOf(revision: number): number {
     let low = this.#start;
     let high = this.#end;
@@ -76,7 +76,7 @@ export class ChangeLog {
 
   #chunkOf(at: number): Chunk {
     const chunk = this.#chunks[Math.floor((at - this.#chunksStart) / CHUNK_CHANGES)];
-    assert(chunk !== undefined, "no change has this place");
+    assert(chunk !== undefined, "no change has this position");
     return chunk;
   }
 

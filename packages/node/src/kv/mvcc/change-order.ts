@@ -4,9 +4,9 @@ import type { VersionTable } from "./version-table.ts";
 const NO_VERSION = 0xffff_ffff;
 
 /**
- * Tells an empty log the changes of the slots in `changed`, which are all versions that the revisions from
- * `first` to `last` made, in the order of these changes. Each is counted into its place, as a million would
- * take long to sort. Returns false where they cannot be all that there were.
+ * Fills an empty change log from `changed`, the slots of all versions that revisions `first` to
+ * `last` created. It uses a counting sort, because a comparison sort of a million changes would be
+ * slow. Returns false if the versions cannot be a complete set.
  */
 export function pushInOrder(
   changes: ChangeLog,
@@ -14,39 +14,44 @@ export function pushInOrder(
   changed: Uint32Array,
   [first, last]: readonly [first: number, last: number],
 ): boolean {
-  const places = placesOf(versions, changed, [first, last]);
-  if (places === null) return false;
+  const positions = positionsOf(versions, changed, [first, last]);
+  if (positions === null) return false;
   const inOrder = new Uint32Array(changed.length).fill(NO_VERSION);
   for (const slot of changed) {
     const offset = versions.modRevisionOf(slot) - first;
-    const place = (places[offset] ?? 0) + versions.subOf(slot);
-    const isOfRevision = place < (places[offset + 1] ?? 0);
-    if (!isOfRevision || inOrder[place] !== NO_VERSION) return false;
-    inOrder[place] = slot;
+    const position = (positions[offset] ?? 0) + versions.subOf(slot);
+    const isOfRevision = position < (positions[offset + 1] ?? 0);
+    if (!isOfRevision || inOrder[position] !== NO_VERSION) return false;
+    inOrder[position] = slot;
   }
   for (let offset = 0; offset <= last - first; offset++) {
-    const end = places[offset + 1] ?? 0;
-    for (let place = places[offset] ?? 0; place < end; place++) {
-      changes.push(first + offset, inOrder[place] ?? 0);
+    const end = positions[offset + 1] ?? 0;
+    for (let position = positions[offset] ?? 0; position < end; position++) {
+      changes.push(first + offset, inOrder[position] ?? 0);
     }
   }
   return true;
 }
 
-/** Where the changes of each revision begin, and behind them how many there are. Null: not all are there. */
-function placesOf(
+/**
+ * The start position of each revision's changes, followed by their total. Null if the changes do
+ * not fit the range of revisions.
+ */
+function positionsOf(
   versions: VersionTable,
   changed: Uint32Array,
   [first, last]: readonly [first: number, last: number],
 ): Uint32Array | null {
-  // Each revision has changed something; what the first of them did may be forgotten.
+  // Every revision changed something, although the first one's changes may have been freed.
   if (last - first > changed.length) return null;
-  const places = new Uint32Array(last - first + 2);
+  const positions = new Uint32Array(last - first + 2);
   for (const slot of changed) {
     const revision = versions.modRevisionOf(slot);
     if (revision < first || revision > last) return null;
-    places[revision - first + 1] = (places[revision - first + 1] ?? 0) + 1;
+    positions[revision - first + 1] = (positions[revision - first + 1] ?? 0) + 1;
   }
-  for (let at = 1; at < places.length; at++) places[at] = (places[at] ?? 0) + (places[at - 1] ?? 0);
-  return places;
+  for (let at = 1; at < positions.length; at++) {
+    positions[at] = (positions[at] ?? 0) + (positions[at - 1] ?? 0);
+  }
+  return positions;
 }

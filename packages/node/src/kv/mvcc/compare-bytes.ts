@@ -1,4 +1,6 @@
-/** The order of `Buffer.compare`, which costs more to call than most keys to compare. */
+/**
+ * Same order as `Buffer.compare`, whose call overhead exceeds the cost of comparing a typical key.
+ */
 export function compareBytes(one: Uint8Array, other: Uint8Array): number {
   const shared = Math.min(one.length, other.length);
   for (let at = 0; at < shared; at++) {

@@ -1,11 +1,11 @@
-/** Without the seed nobody can find keys that collide. */
+/** Colliding keys cannot be constructed without knowing the seed. */
 export type HashSeed = readonly [number, number];
 
 const DIGEST_SEED: HashSeed = [0x51756f72, 0x6174654b];
 
 /**
- * HalfSipHash-1-3 of the bytes, 32 bits: clients choose keys, and with a checksum for a hash they
- * could choose a million with the same one. The key may lie in a larger buffer.
+ * 32-bit HalfSipHash-1-3 of the bytes. Clients choose the keys, and with a plain checksum they
+ * could choose a million that collide. The key may be part of a larger buffer.
  */
 export function keyHash(
   seed: HashSeed,
@@ -21,7 +21,8 @@ export function keyHash(
   let v3 = 0x74656462 ^ k1;
   const words = length >>> 2;
   const last = endOf(bytes, start, length);
-  // Words of the key, the last one with its length; then three rounds of none.
+  // One round per word of the key, the last of which includes the length, then three finalization
+  // rounds.
   for (let round = 0; round < words + 4; round++) {
     const word = round < words ? wordAt(bytes, start + 4 * round) : round === words ? last : 0;
     v3 ^= word;
@@ -41,7 +42,9 @@ export function keyHash(
   return (v1 ^ v3) >>> 0;
 }
 
-/** A key's part in the hash of the state: the same on every node, unlike its place in the index. */
+/**
+ * A key's digest for the state hash. Unlike its hash in the index, it is the same on every node.
+ */
 export function digestOf(key: Uint8Array): number {
   return keyHash(DIGEST_SEED, key);
 }
@@ -51,7 +54,7 @@ function wordAt(bytes: Uint8Array, at: number): number {
   return low | ((bytes[at + 2] ?? 0) << 16) | ((bytes[at + 3] ?? 0) << 24);
 }
 
-/** The bytes behind the last whole word, and the length. */
+/** The final word: the bytes after the last whole word, and the length. */
 function endOf(bytes: Uint8Array, start: number, length: number): number {
   const at = start + (length & ~3);
   let word = (length & 0xff) << 24;

@@ -1,35 +1,38 @@
 import { assert } from "../../raft/index.ts";
 
 const SHARDS = 256;
-/** An empty store has little to set up: every restart and every installed snapshot makes one. */
-const SHARD_PLACES_MIN = 4;
-/** So many keys wait for their table together: to reach its memory takes longer than to add them. */
-const WAITING_MAX = 64;
-/** Fuller than this a shard doubles. */
+/** Keeps an empty store cheap to create, which every restart and snapshot installation does. */
+const SHARD_BUCKETS_MIN = 4;
+/**
+ * Keys are inserted into a shard in batches of this size, because the cache misses cost more than
+ * the insertions.
+ */
+const BATCH_MAX = 64;
+/** A shard doubles above this load factor. */
 const LOAD_MAX = 0.7;
 
 interface Shard {
-  /** For each place the slot's number plus one, 0 for none, and the hash. */
+  /** Two words per bucket: the slot number plus one (0 if empty), and the hash. */
   table: Int32Array;
-  /** Places less one: the places are a power of two. */
+  /** The number of buckets, a power of two, minus one. */
   mask: number;
   count: number;
 }
 
 /**
- * Slots by key, outside the JavaScript heap: a million keys are no objects to the garbage
- * collector. The keys are shared out over 256 tables (open addressing, linear probing), which grow
- * one at a time: no growth pauses for long.
+ * A hash index from key to slot. It lives outside the JavaScript heap, so its keys add no work for
+ * the garbage collector. The keys are sharded over 256 tables (open addressing, linear probing)
+ * that grow one at a time, which keeps rehashing pauses short.
  */
 export class KeyIndex {
   readonly #hasKey: (slot: number, key: Uint8Array) => boolean;
-  readonly #shards: Shard[] = Array.from({ length: SHARDS }, () => newShard(SHARD_PLACES_MIN));
+  readonly #shards: Shard[] = Array.from({ length: SHARDS }, () => newShard(SHARD_BUCKETS_MIN));
 
-  /** For each table slots and hashes; null: none wait. */
-  #waiting: Int32Array | null = null;
-  readonly #waitingCounts = new Uint8Array(SHARDS);
+  /** Each shard's batch of slots and hashes, or null if there are no batches. */
+  #batches: Int32Array | null = null;
+  readonly #batchCounts = new Uint8Array(SHARDS);
 
-  /** @param hasKey tells whether the record in a slot of the index has this key. */
+  /** @param hasKey Returns whether the record in a slot has the given key. */
   constructor(hasKey: (slot: number, key: Uint8Array) => boolean) {
     this.#hasKey = hasKey;
   }
@@ -38,11 +41,11 @@ export class KeyIndex {
     return this.#shards.reduce((sum, { table }) => sum + table.byteLength, 0);
   }
 
-  /** Makes room for so many keys at once, where there are none yet: growing costs as much as adding. */
+  /** Presizes an empty index for `keys` keys, because growing costs as much as inserting. */
   reserve(keys: number): void {
-    let places = SHARD_PLACES_MIN;
-    while (places * LOAD_MAX < keys / SHARDS) places *= 2;
-    for (const shard of this.#shards) Object.assign(shard, newShard(places));
+    let buckets = SHARD_BUCKETS_MIN;
+    while (buckets * LOAD_MAX < keys / SHARDS) buckets *= 2;
+    for (const shard of this.#shards) Object.assign(shard, newShard(buckets));
   }
 
   /** The slot of `key`, or -1. */
@@ -55,61 +58,63 @@ export class KeyIndex {
     }
   }
 
-  /** Adds the slot of a key that is not there. */
+  /** Adds the slot of a key that is not in the index. */
   add(slot: number, hash: number): void {
     const shard = this.#shardOf(hash);
-    makeRoom(shard, 1);
-    place(shard, slot + 1, hash);
+    ensureCapacity(shard, 1);
+    insert(shard, slot + 1, hash);
   }
 
-  /** The same for one of many that nobody looks for before {@link settle}. */
+  /**
+   * Like {@link add}, for bulk loading. The key may not be found until {@link settle} is called.
+   */
   addSoon(slot: number, hash: number): void {
-    const waiting = (this.#waiting ??= new Int32Array(SHARDS * WAITING_MAX * 2));
+    const batches = (this.#batches ??= new Int32Array(SHARDS * BATCH_MAX * 2));
     const shard = hash & (SHARDS - 1);
-    const count = this.#waitingCounts[shard] ?? 0;
-    const at = (shard * WAITING_MAX + count) * 2;
-    waiting[at] = slot;
-    waiting[at + 1] = hash;
-    this.#waitingCounts[shard] = count + 1;
-    if (count + 1 === WAITING_MAX) this.#settleShard(shard, waiting);
+    const count = this.#batchCounts[shard] ?? 0;
+    const at = (shard * BATCH_MAX + count) * 2;
+    batches[at] = slot;
+    batches[at + 1] = hash;
+    this.#batchCounts[shard] = count + 1;
+    if (count + 1 === BATCH_MAX) this.#settleShard(shard, batches);
   }
 
-  /** What was added is found from now on. */
+  /** Inserts all batched keys. */
   settle(): void {
-    const waiting = this.#waiting;
-    if (waiting === null) return;
-    for (let shard = 0; shard < SHARDS; shard++) this.#settleShard(shard, waiting);
-    this.#waiting = null;
+    const batches = this.#batches;
+    if (batches === null) return;
+    for (let shard = 0; shard < SHARDS; shard++) this.#settleShard(shard, batches);
+    this.#batches = null;
   }
 
-  #settleShard(shard: number, waiting: Int32Array): void {
-    const first = shard * WAITING_MAX * 2;
-    const end = first + (this.#waitingCounts[shard] ?? 0) * 2;
+  #settleShard(shard: number, batches: Int32Array): void {
+    const first = shard * BATCH_MAX * 2;
+    const end = first + (this.#batchCounts[shard] ?? 0) * 2;
     const into = this.#shardOf(shard);
-    makeRoom(into, (end - first) / 2);
+    ensureCapacity(into, (end - first) / 2);
     const { table, mask } = into;
     for (let from = first; from < end; from += 2) {
-      const hash = waiting[from + 1] ?? 0;
+      const hash = batches[from + 1] ?? 0;
       let at = (hash >>> 8) & mask;
       while (table[at * 2] !== 0) at = (at + 1) & mask;
-      table[at * 2] = (waiting[from] ?? 0) + 1;
+      table[at * 2] = (batches[from] ?? 0) + 1;
       table[at * 2 + 1] = hash;
     }
     into.count += (end - first) / 2;
-    this.#waitingCounts[shard] = 0;
+    this.#batchCounts[shard] = 0;
   }
 
-  /** Removes a slot that is there. */
+  /** Removes a slot that is in the index. */
   remove(slot: number, hash: number): void {
     const shard = this.#shardOf(hash);
     const { table, mask } = shard;
     let hole = (hash >>> 8) & mask;
     while (table[hole * 2] !== slot + 1) {
-      assert(table[hole * 2] !== 0, "a key that is to be removed has no place");
+      assert(table[hole * 2] !== 0, "the key to remove is not in the index");
       hole = (hole + 1) & mask;
     }
     shard.count -= 1;
-    // What was pushed past the hole moves back into it: searches stop at the first empty place.
+    // Shift displaced entries back into the hole, because a lookup stops at the first empty bucket.
     for (let at = (hole + 1) & mask; table[at * 2] !== 0; at = (at + 1) & mask) {
       const home = ((table[at * 2 + 1] ?? 0) >>> 8) & mask;
       if (((at - home) & mask) < ((at - hole) & mask)) continue;
@@ -121,16 +126,16 @@ export class KeyIndex {
 
   #shardOf(hash: number): Shard {
     const shard = this.#shards[hash & (SHARDS - 1)];
-    assert(shard !== undefined, "a hash is a whole number");
+    assert(shard !== undefined, "the hash is not an integer");
     return shard;
   }
 }
 
-function newShard(places: number): Shard {
-  return { table: new Int32Array(places * 2), mask: places - 1, count: 0 };
+function newShard(buckets: number): Shard {
+  return { table: new Int32Array(buckets * 2), mask: buckets - 1, count: 0 };
 }
 
-function makeRoom(shard: Shard, keys: number): void {
+function ensureCapacity(shard: Shard, keys: number): void {
   while (shard.count + keys > (shard.mask + 1) * LOAD_MAX) grow(shard);
 }
 
@@ -138,12 +143,12 @@ function grow(shard: Shard): void {
   const grown = newShard((shard.mask + 1) * 2);
   for (let at = 0; at < shard.table.length; at += 2) {
     const entry = shard.table[at] ?? 0;
-    if (entry !== 0) place(grown, entry, shard.table[at + 1] ?? 0);
+    if (entry !== 0) insert(grown, entry, shard.table[at + 1] ?? 0);
   }
   Object.assign(shard, grown);
 }
 
-function place(shard: Shard, entry: number, hash: number): void {
+function insert(shard: Shard, entry: number, hash: number): void {
   const { table, mask } = shard;
   let at = (hash >>> 8) & mask;
   while (table[at * 2] !== 0) at = (at + 1) & mask;

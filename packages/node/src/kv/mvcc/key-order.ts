@@ -1,31 +1,33 @@
 import { assert } from "../../raft/index.ts";
 import { compareBytes } from "./compare-bytes.ts";
 
-/** A leaf is cut in two when it has more. */
+/** A leaf is split when it reaches this size. */
 const LEAF_MAX = 512;
 
 interface Leaf {
-  /** No key in the leaf comes before this one, and none of the leaf before it after. */
+  /** Lower bound of this leaf's keys, and upper bound of the previous leaf's. */
   readonly from: Uint8Array;
   readonly slots: Uint32Array;
   count: number;
 }
 
-/** The keys that the slots stand for. */
+/** Access to the key in each slot. */
 export interface SlotKeys {
-  /** Below 0, 0 or above 0: how the key in `slot` stands to `key`. */
+  /**
+   * Compares the key in `slot` with `key`, and returns a negative number, 0 or a positive number.
+   */
   compare(slot: number, key: Uint8Array): number;
   /** A view of the key in `slot`. */
   keyOf(slot: number): Uint8Array;
 }
 
-/** Looks at one key after the other until it returns false. */
+/** Called for each key until it returns false. */
 export type KeyVisitor = (slot: number) => boolean;
 
 /**
- * Slots of keys in the order of the keys' bytes, outside the JavaScript heap: leaves of some hundred
- * slots, in an array. Two levels are enough: with a hundred million keys that array has the length
- * of a usual one.
+ * Key slots sorted by key, outside the JavaScript heap: an array of leaves with a few hundred slots
+ * each. Two levels are enough, because that array has an ordinary length even with 100 million
+ * keys.
  */
 export class KeyOrder {
   readonly #keys: SlotKeys;
@@ -39,22 +41,22 @@ export class KeyOrder {
     return this.#leaves.length * LEAF_MAX * 4;
   }
 
-  /** Adds the slot of a key that is not there. */
+  /** Adds the slot of a new key. */
   add(slot: number, key: Uint8Array): void {
-    if (this.#isBehindAll(key)) {
+    if (this.#isAfterAll(key)) {
       this.append(slot);
       return;
     }
     const at = this.#leafOf(key);
     const leaf = this.#leafAt(at);
-    const place = this.#placeIn(leaf, key);
-    leaf.slots.copyWithin(place + 1, place, leaf.count);
-    leaf.slots[place] = slot;
+    const position = this.#positionIn(leaf, key);
+    leaf.slots.copyWithin(position + 1, position, leaf.count);
+    leaf.slots[position] = slot;
     leaf.count += 1;
     if (leaf.count === LEAF_MAX) this.#split(at, false);
   }
 
-  /** Adds the slot of a key that comes after all others. */
+  /** Adds the slot of a key that is greater than all others. */
   append(slot: number): void {
     const at = this.#leaves.length - 1;
     const leaf = this.#leafAt(at);
@@ -63,53 +65,58 @@ export class KeyOrder {
     if (leaf.count === LEAF_MAX) this.#split(at, true);
   }
 
-  /** Removes the slot of a key that is there. */
+  /** Removes the slot of an existing key. */
   remove(slot: number, key: Uint8Array): void {
     const at = this.#leafOf(key);
     const leaf = this.#leafAt(at);
-    const place = this.#placeIn(leaf, key);
-    assert(leaf.slots[place] === slot, "a key is not where its order says");
-    leaf.slots.copyWithin(place, place + 1, leaf.count);
+    const position = this.#positionIn(leaf, key);
+    assert(leaf.slots[position] === slot, "a key is not at its sorted position");
+    leaf.slots.copyWithin(position, position + 1, leaf.count);
     leaf.count -= 1;
-    // The first leaf stays: it is where the smallest keys belong.
+    // The first leaf is never removed, because the smallest keys belong there.
     if (leaf.count === 0 && at > 0) this.#leaves.splice(at, 1);
   }
 
-  /** Visits the keys from `key` on, upwards. They may not change meanwhile. */
+  /**
+   * Visits the keys from `key` onwards in ascending order. The visitor must not add or remove keys.
+   */
   visitFrom(key: Uint8Array, visit: KeyVisitor): void {
     let at = this.#leafOf(key);
-    let place = this.#placeIn(this.#leafAt(at), key);
+    let position = this.#positionIn(this.#leafAt(at), key);
     for (; at < this.#leaves.length; at++) {
       const { slots, count } = this.#leafAt(at);
-      for (; place < count; place++) if (!visit(slots[place] ?? 0)) return;
-      place = 0;
+      for (; position < count; position++) if (!visit(slots[position] ?? 0)) return;
+      position = 0;
     }
   }
 
-  /** Visits the keys below `key` (null: all), downwards. They may not change meanwhile. */
+  /**
+   * Visits the keys below `key` (all if null) in descending order. The visitor must not add or
+   * remove keys.
+   */
   visitBelow(key: Uint8Array | null, visit: KeyVisitor): void {
     let at = key === null ? this.#leaves.length - 1 : this.#leafOf(key);
     const last = this.#leafAt(at);
-    let place = key === null ? last.count : this.#placeIn(last, key);
+    let position = key === null ? last.count : this.#positionIn(last, key);
     for (;;) {
       const { slots } = this.#leafAt(at);
-      while (place > 0) {
-        place -= 1;
-        if (!visit(slots[place] ?? 0)) return;
+      while (position > 0) {
+        position -= 1;
+        if (!visit(slots[position] ?? 0)) return;
       }
       if (at === 0) return;
       at -= 1;
-      place = this.#leafAt(at).count;
+      position = this.#leafAt(at).count;
     }
   }
 
-  /** Keys often come in their order: each is put behind the others without a search. */
-  #isBehindAll(key: Uint8Array): boolean {
+  /** Keys often arrive in ascending order, and can then be appended without a search. */
+  #isAfterAll(key: Uint8Array): boolean {
     const { slots, count } = this.#leafAt(this.#leaves.length - 1);
     return count > 0 && this.#keys.compare(slots[count - 1] ?? 0, key) < 0;
   }
 
-  /** The leaf where `key` is, or would be. */
+  /** Index of the leaf where `key` belongs. */
   #leafOf(key: Uint8Array): number {
     let low = 0;
     let high = this.#leaves.length;
@@ -121,8 +128,8 @@ export class KeyOrder {
     return low;
   }
 
-  /** The place of the first key in the leaf that is not below `key`. */
-  #placeIn({ slots, count }: Leaf, key: Uint8Array): number {
+  /** Position of the first key in the leaf that is not less than `key`. */
+  #positionIn({ slots, count }: Leaf, key: Uint8Array): number {
     let low = 0;
     let high = count;
     while (low < high) {
@@ -133,7 +140,7 @@ export class KeyOrder {
     return low;
   }
 
-  /** Keys that come in order leave full leaves behind them. */
+  /** When keys arrive in order, the old leaf is left almost full. */
   #split(at: number, isInOrder: boolean): void {
     const leaf = this.#leafAt(at);
     const kept = isInOrder ? LEAF_MAX - 1 : LEAF_MAX / 2;

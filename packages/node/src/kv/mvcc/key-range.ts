@@ -3,7 +3,7 @@ import { KEY_MAX_BYTES } from "@quorate/wire";
 import type { Moment, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
-/** Looks at a version; false: no more are wanted. */
+/** Called for each version until it returns false. */
 export type VersionVisitor = (version: number) => boolean;
 
 /** Whether the range is a single key. */
@@ -11,14 +11,14 @@ export function isOneKey({ rangeEnd }: KeyRange): boolean {
   return rangeEnd.length === 0;
 }
 
-/** The first key behind the range, or null where it has no end. Not for a single key. */
+/** The exclusive end of the range, or null if it is unbounded. Not valid for a single key. */
 export function endOf({ rangeEnd }: KeyRange): Uint8Array | null {
   return rangeEnd.length === 1 && rangeEnd[0] === 0 ? null : rangeEnd;
 }
 
 /**
- * The same range in memory of its own, to be kept. One byte more than the longest key decides as much as
- * a longer end does, so the rest is dropped.
+ * Copies a range so that it can be retained. The end is truncated to one byte more than the longest
+ * key, which does not change the result of any comparison.
  */
 export function copyRange({ key, rangeEnd }: KeyRange): KeyRange {
   return {
@@ -27,14 +27,14 @@ export function copyRange({ key, rangeEnd }: KeyRange): KeyRange {
   };
 }
 
-/** The key that follows `key` with nothing between them. */
+/** The smallest key that is greater than `key`. */
 export function keyAfter(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1);
   next.set(key);
   return next;
 }
 
-/** Visits what the keys of a range were at `moment`, in the order of the keys. */
+/** Visits the version that each key in a range had at `moment`, in key order. */
 export function visitRange(
   store: VersionStore,
   range: KeyRange,
@@ -54,7 +54,6 @@ export function visitRange(
   });
 }
 
-/** Whether `key` is in the range. */
 export function isInRange(range: KeyRange, key: Uint8Array): boolean {
   if (isOneKey(range)) return Buffer.compare(key, range.key) === 0;
   const end = endOf(range);

@@ -4,8 +4,8 @@ const CHUNK_BITS = 14;
 const CHUNK_SLOTS = 1 << CHUNK_BITS;
 
 /**
- * The newest version of each key. A key has one slot as long as anything of it is known, so that the
- * indexes over the keys need not change when a key does. Freed slots are used again.
+ * Maps each key's slot to its newest version. A key keeps its slot as long as it has any version,
+ * so the key indexes need no update when the key is overwritten. Freed slots are reused.
  */
 export class KeyTable {
   readonly #chunks: Uint32Array[] = [];
@@ -16,7 +16,7 @@ export class KeyTable {
     return this.#chunks.length * CHUNK_SLOTS * 4;
   }
 
-  /** Takes a slot; its newest version is not set yet. */
+  /** Allocates a slot. Its newest version is not set yet. */
   take(): number {
     const freed = this.#free.pop();
     if (freed !== undefined) return freed;

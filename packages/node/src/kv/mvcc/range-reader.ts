@@ -3,40 +3,43 @@ import { endOf, isOneKey, keyAfter, type VersionVisitor } from "./key-range.ts";
 import type { Moment, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
-/** What is looked at in one turn of the loop. */
+/** Limits on what is scanned in one event loop iteration. */
 const PART_KEYS_MAX = 4096;
 const PART_BYTES_MAX: number = 256 * 1024;
 
 export type RecordRevisions = Pick<KeyRecord, "createRevision" | "modRevision" | "version">;
 
-/** What filtering and sorting need to know of records: the store, or a transaction's draft. */
+/**
+ * The record accessors needed for filtering and sorting. The store and a transaction's draft
+ * provide them.
+ */
 export interface RangeSource {
   keyOf(version: number): Uint8Array;
   viewOf(version: number): Uint8Array;
   fieldsOf(version: number): RecordRevisions;
 }
 
-/** Records of a range, as a whole. */
+/** The records selected from a whole range. */
 export interface Selected {
   readonly found: readonly number[];
-  /** Keys in the range, whatever the limit and the filters leave of them. */
+  /** Number of keys in the range, before the limit and filters are applied. */
   readonly count: number;
-  /** Whether the limit cut records. */
+  /** Whether the limit left out records. */
   readonly more: boolean;
 }
 
-/** Records of the first part of a range. */
+/** The records selected from the first part of a range. */
 export interface SelectedPart {
   readonly kvs: readonly KeyRecord[];
   readonly count: number;
-  /** What was not looked at, or null. */
+  /** The part of the range that was not scanned, or null. */
   readonly rest: KeyRange | null;
 }
 
 /**
- * Everything that `selection` asks for, as etcd answers it. Without an order, but with another target
- * than the key, only the first `limit` + 1 keys are sorted, unless there are filters: clients of etcd
- * know it so.
+ * Selects records from a whole range, with etcd's semantics. That includes a quirk that etcd's
+ * clients expect: with a sort target other than the key, but no sort order and no filters, only the
+ * first `limit` + 1 keys are sorted.
  */
 export function selectAll(
   store: RangeSource,
@@ -61,8 +64,9 @@ export function selectAll(
 }
 
 /**
- * As much as one turn of the loop may take. In the order of the keys, upwards or downwards, it ends at
- * the limit; sorted by anything else, it has the first ones of its part.
+ * Selects as much as one event loop iteration allows. In ascending or descending key order, the
+ * scan stops at the limit. With any other sort target, it returns the first `limit` records of the
+ * scanned part.
  */
 export function selectPart(
   store: VersionStore,
@@ -85,14 +89,14 @@ export function selectPart(
   return { kvs, count, rest };
 }
 
-/** What was found in a part, and whether there is room for more. */
+/** Collects the records of one part, and tracks whether the part is full. */
 class Part {
   readonly found: number[] = [];
   count = 0;
   readonly #store: VersionStore;
   readonly #selection: RangeSelection;
   readonly #limit: number;
-  #looked = 0;
+  #scanned = 0;
   #bytes = 0;
 
   constructor(store: VersionStore, selection: RangeSelection, limit: number) {
@@ -103,12 +107,12 @@ class Part {
 
   get isFull(): boolean {
     const isAtLimit = this.#limit > 0 && this.found.length >= this.#limit;
-    return isAtLimit || this.#looked >= PART_KEYS_MAX || this.#bytes >= PART_BYTES_MAX;
+    return isAtLimit || this.#scanned >= PART_KEYS_MAX || this.#bytes >= PART_BYTES_MAX;
   }
 
-  /** Takes in what a key was; {@link NONE}: it did not exist. */
-  look(version: number): void {
-    this.#looked += 1;
+  /** Adds a scanned key's version, which is {@link NONE} if the key did not exist. */
+  add(version: number): void {
+    this.#scanned += 1;
     if (version === NONE) return;
     this.count += 1;
     const { countOnly, keysOnly, sortTarget } = this.#selection;
@@ -126,7 +130,7 @@ function visitUp(
   part: Part,
 ): KeyRange | null {
   if (isOneKey(range)) {
-    part.look(store.findAt(range.key, moment));
+    part.add(store.findAt(range.key, moment));
     return null;
   }
   const end = endOf(range);
@@ -137,7 +141,7 @@ function visitUp(
       rest = { key: store.keyOf(store.newestOf(slot)).slice(), rangeEnd: range.rangeEnd };
       return false;
     }
-    part.look(store.versionAt(slot, moment));
+    part.add(store.versionAt(slot, moment));
     return true;
   });
   return rest;
@@ -157,7 +161,7 @@ function visitDown(
       rest = { key: range.key, rangeEnd: keyAfter(store.keyOf(store.newestOf(slot))) };
       return false;
     }
-    part.look(store.versionAt(slot, moment));
+    part.add(store.versionAt(slot, moment));
     return true;
   });
   return rest;
@@ -177,7 +181,7 @@ function isSelected(store: RangeSource, selection: RangeSelection, version: numb
   );
 }
 
-/** The bounds count themselves; 0: none. */
+/** Both bounds are inclusive, and 0 means unbounded. */
 function isWithin(revision: number, min: number, max: number): boolean {
   return (min === 0 || revision >= min) && (max === 0 || revision <= max);
 }

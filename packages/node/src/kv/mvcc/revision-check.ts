@@ -1,7 +1,7 @@
 import type { StoreRefusal } from "../commands/kv-result.ts";
 import type { KvState } from "../kv-state.ts";
 
-/** Why the store cannot be read as it was at `revision` (0: now); null: it can. */
+/** Why the store cannot be read at `revision` (0 for the current one), or null if it can. */
 export function refuseRevision(
   { revision: newest, versions }: KvState,
   revision: number,

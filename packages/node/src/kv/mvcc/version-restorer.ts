@@ -15,7 +15,7 @@ import { VersionMember } from "./version-member.ts";
 import type { VersionFields, VersionTable } from "./version-table.ts";
 import { NONE } from "./version-table.ts";
 
-/** What a store of versions is made of; all of it is empty before a snapshot comes. */
+/** The components of a version store. All must be empty before a snapshot is restored. */
 export interface VersionParts {
   readonly versions: VersionTable;
   readonly values: ValueSlabs;
@@ -27,41 +27,41 @@ export interface VersionParts {
   readonly hash: StateHash;
 }
 
-/** Versions of a snapshot in a larger buffer: their rows, and their pairs. */
+/** A run of snapshot versions within a larger buffer: their rows, and their key-value pairs. */
 export interface VersionRun extends PairRun {
   readonly rowsAt: number;
 }
 
-/** What the versions of a snapshot sum up to. */
+/** Totals over a snapshot's versions. */
 export interface VersionTotals {
   readonly keyCount: number;
   readonly payloadBytes: number;
   readonly historyBytes: number;
 }
 
-/** What the first release knows of a key. */
+/** The metadata that 0.1 stores for a key. */
 type VersionNumbers = Pick<VersionFields, "createRevision" | "modRevision" | "version">;
 
-/** Fills an empty store with the versions of a snapshot, a run of them at a time. */
+/** Fills an empty store with a snapshot's versions, one run at a time. */
 export class VersionRestorer {
   readonly #parts: VersionParts;
   readonly #compactRevision: number;
   readonly #member = new VersionMember();
-  /** Where the pairs of a run were put. */
+  /** Where the current run's pairs were stored. */
   #locations = new Float64Array(0);
   #versionCount = 0;
-  /** The last version so far, which is the newest of its key until another follows. */
+  /** The last version added, which is its key's newest unless another follows. */
   #last = NONE;
   #lastKeyBytes = 0;
   #lastPairBytes = 0;
-  /** Versions whose changes can be told, and how many they are. */
+  /** The versions that belong in the change log. */
   #changed: Uint32Array;
   #changedCount = 0;
   #keyCount = 0;
   #payloadBytes = 0;
   #historyBytes = 0;
 
-  /** Versions of about so many keys are to come. */
+  /** `keys` is the approximate number of keys to expect. */
   constructor(parts: VersionParts, compactRevision: number, keys: number) {
     this.#parts = parts;
     this.#compactRevision = compactRevision;
@@ -70,8 +70,8 @@ export class VersionRestorer {
   }
 
   /**
-   * Adds versions: those of a key come one after the other, the oldest first, and keys in their order.
-   * Returns whether they do, and are what a store may have.
+   * Adds a run of versions, which must be sorted by key and then oldest first. Returns false if
+   * they are out of order or invalid.
    */
   add(run: VersionRun): boolean {
     const { versions, keys, index, seed } = this.#parts;
@@ -92,7 +92,7 @@ export class VersionRestorer {
       else this.#historyBytes += this.#lastPairBytes;
       const keySlot = order < 0 ? keys.take() : versions.keySlotOf(this.#last);
       const version = versions.addRow(view, rowAt, keySlot, order < 0 ? NONE : this.#last);
-      this.#place(version, keySlot, locations[at] ?? 0);
+      this.#register(version, keySlot, locations[at] ?? 0);
       if (order < 0) {
         this.#parts.order.append(keySlot);
         index.addSoon(keySlot, keyHash(seed, bytes, keyAt, keyBytes));
@@ -104,7 +104,9 @@ export class VersionRestorer {
     return true;
   }
 
-  /** Adds the only version of a key, in any order; false: the key is there. */
+  /**
+   * Adds a key's only version. Keys may come in any order. Returns false if the key already exists.
+   */
   addOnly(key: Uint8Array, value: Uint8Array, numbers: VersionNumbers): boolean {
     const { index, values, order, keys, seed, versions } = this.#parts;
     const hash = keyHash(seed, key);
@@ -121,7 +123,7 @@ export class VersionRestorer {
       sub: 0,
     };
     const location = values.store(this.#versionCount, key, value);
-    this.#place(versions.add(fields, NONE), keySlot, location);
+    this.#register(versions.add(fields, NONE), keySlot, location);
     index.add(keySlot, hash);
     order.add(keySlot, key);
     this.#lastKeyBytes = key.length;
@@ -130,8 +132,8 @@ export class VersionRestorer {
   }
 
   /**
-   * All versions are there: brings the changes up to `revision` into their order. Returns null where they
-   * cannot be all that there were.
+   * Call once all versions are added. Rebuilds the change log up to `revision`, and returns null if
+   * the versions cannot be a complete set.
    */
   finish(revision: number): VersionTotals | null {
     const { versions, changes, index } = this.#parts;
@@ -162,7 +164,7 @@ export class VersionRestorer {
       : revision > lastRevision;
   }
 
-  #place(version: number, keySlot: number, location: number): void {
+  #register(version: number, keySlot: number, location: number): void {
     const { versions, keys } = this.#parts;
     versions.setLocation(version, location);
     keys.setNewest(keySlot, version);
@@ -182,7 +184,9 @@ export class VersionRestorer {
     this.#changedCount = count + 1;
   }
 
-  /** No other version of the last key follows: the hash of the state has the newest of each. */
+  /**
+   * Called after a key's last version. The state hash includes only the newest version of each key.
+   */
   #endKey(): void {
     const { versions, hash } = this.#parts;
     const last = this.#last;
@@ -197,7 +201,7 @@ export class VersionRestorer {
   }
 }
 
-/** Whether the revisions and the version of a row are below 2^53. */
+/** Whether a row's revisions and version are below 2^53. */
 function hasSafeNumbers(view: DataView, at: number): boolean {
   const high = view.getUint32(at) | view.getUint32(at + 8) | view.getUint32(at + 16);
   return high >>> 21 === 0;

@@ -19,13 +19,16 @@ import { NONE, VersionTable } from "./version-table.ts";
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
-/** A moment in the store: behind the first `sub` changes of `revision`. Infinity: behind all of them. */
+/**
+ * A point in the store's history: after the first `sub` changes of `revision`, or all of them if
+ * Infinity.
+ */
 export interface Moment {
   readonly revision: number;
   readonly sub: number;
 }
 
-/** One change: the `sub`-th of its revision. */
+/** Change number `sub` of its revision, counting from 0. */
 export interface Change extends Moment {
   readonly lease: LeaseId | null;
 }
@@ -35,14 +38,14 @@ interface Pair {
   readonly value: Uint8Array;
 }
 
-/** A log of shorter keys and values takes much more memory, and time at a start, than its bytes say. */
+/** Smaller pairs cost much more memory and startup time in the log than their size suggests. */
 const LONG_PAIR_BYTES = 1024;
 
 /**
- * Every version of every key since the last compaction, and the newest before it. All of it lies
- * outside the JavaScript heap and grows in parts: a million keys are some thousand objects to the
- * garbage collector. A version never changes, so that a snapshot or a reader of an older revision needs
- * no copy: it only must not be forgotten meanwhile.
+ * Every version of every key since the last compaction, plus the newest version before it. The data
+ * lives outside the JavaScript heap and grows in chunks, so a million keys are a few thousand
+ * objects to the garbage collector. Versions are immutable. A snapshot or a reader of an old
+ * revision therefore needs no copy, as long as the versions are not freed meanwhile.
  */
 export class VersionStore {
   readonly #versions = new VersionTable();
@@ -59,67 +62,67 @@ export class VersionStore {
     keyOf: (slot) => this.#values.keyAt(this.#locationOfKey(slot)),
   });
   readonly #changes = new ChangeLog();
-  /** It decides where the index has a key and nothing else: states are equal without it. */
+  /** Affects only the layout of the index, so it is not part of the replicated state. */
   readonly #seed: HashSeed = newSeed();
   readonly #hash: StateHash;
   readonly #member = new VersionMember();
   #keyCount = 0;
   #payloadBytes = 0;
   #historyBytes = 0;
-  #forgottenBytes = 0;
+  #freedBytes = 0;
   #grownBytes = 0;
   #compactRevision = -1;
-  /** Cache of {@link pinnedBytes} for the present compactRevision. */
+  /** Cache of {@link pinnedBytes} for the current compactRevision. */
   #pinnedBytes: number | null = null;
-  /** Somebody reads older versions: none is forgotten until they are done. */
+  /** Number of active readers of old versions. Nothing is freed while there are any. */
   #readers = 0;
 
-  /** @param hash follows every change of the newest versions. */
+  /** @param hash Updated whenever a key's newest version changes. */
   constructor(hash: StateHash) {
     this.#hash = hash;
   }
 
-  /** Keys that exist. */
+  /** Number of existing keys. */
   get keyCount(): number {
     return this.#keyCount;
   }
 
-  /** Bytes of the keys that exist, and of their values. */
+  /** Total size of the existing keys and their values. */
   get payloadBytes(): number {
     return this.#payloadBytes;
   }
 
-  /** Bytes of what keys held before, as far as it is not forgotten. */
+  /** Total size of the old versions that have not been freed. */
   get historyBytes(): number {
     return this.#historyBytes;
   }
 
   /**
-   * The part of the history that only the changes of {@link compactRevision} keep: the values that they
-   * replaced and the keys that they deleted. No read can reach it, but the sweep stops before those
-   * changes, because a watch may still begin with them. The next compaction frees it.
+   * The history that only the changes of {@link compactRevision} retain: the values they replaced
+   * and the keys they deleted. No read can reach it, but the sweep stops before those changes,
+   * because a watch may still start with them. The next compaction frees it.
    */
   get pinnedBytes(): number {
     this.#pinnedBytes ??= this.#countPinnedBytes();
     return this.#pinnedBytes;
   }
 
-  /** Bytes of history that it has had, the forgotten ones too. */
+  /** Cumulative size of all old versions, including freed ones. */
   get supersededBytes(): number {
-    return this.#historyBytes + this.#forgottenBytes;
+    return this.#historyBytes + this.#freedBytes;
   }
 
-  /** The oldest revision that can be read; -1: nothing was ever forgotten. */
+  /** The oldest readable revision, or -1 if the store was never compacted. */
   get compactRevision(): number {
     return this.#compactRevision;
   }
 
-  /** The changes of the revisions from {@link compactRevision} on. */
+  /** The changes from {@link compactRevision} onwards. */
   get changes(): Pick<ChangeLog, "start" | "end" | "placeOf" | "revisionAt" | "versionAt"> {
     return this.#changes;
   }
 
-  /** Memory outside the JavaScript heap. */
+  /** Bytes allocated outside the JavaScript heap. */
   get reservedBytes(): number {
     const parts = [
       this.#versions,
@@ -132,23 +135,23 @@ export class VersionStore {
     return parts.reduce((sum, { reservedBytes }) => sum + reservedBytes, 0);
   }
 
-  /** What large values share with entries of the log since {@link noteSnapshot}, in bytes. */
+  /** Bytes of large values that share memory with log entries, since {@link noteSnapshot}. */
   get borrowedBytes(): number {
     return this.#values.borrowedBytes;
   }
 
-  /** How many more bytes of long pairs it holds than at {@link noteSnapshot}, or when it was restored. */
+  /** Growth in bytes of large pairs since {@link noteSnapshot} or the last restore. */
   get grownBytes(): number {
     return Math.max(0, this.#grownBytes);
   }
 
-  /** A snapshot of all that it holds is about to take the place of the log. */
+  /** Call when a snapshot of the whole store is about to replace the log. */
   noteSnapshot(): void {
     this.#values.forgetLenders();
     this.#grownBytes = 0;
   }
 
-  /** The newest version of `key`, or {@link NONE} where the key does not exist. */
+  /** The newest version of `key`, or {@link NONE} if the key does not exist. */
   find(key: Uint8Array): number {
     const slot = this.#index.find(key, keyHash(this.#seed, key));
     if (slot === NONE) return NONE;
@@ -162,7 +165,7 @@ export class VersionStore {
     return slot === NONE ? NONE : this.versionAt(slot, moment);
   }
 
-  /** The version that the key in `slot` had at `moment`, or {@link NONE} where it did not exist. */
+  /** The version that the key in `slot` had at `moment`, or {@link NONE} if it did not exist. */
   versionAt(slot: number, { revision, sub }: Moment): number {
     const versions = this.#versions;
     for (let at = this.#keys.newestOf(slot); at !== NONE; at = versions.previousOf(at)) {
@@ -174,14 +177,14 @@ export class VersionStore {
     return NONE;
   }
 
-  /** The newest version of the key in `slot`: it may be its deletion. */
+  /** The newest version of the key in `slot`, which may be a deletion. */
   newestOf(slot: number): number {
     return this.#keys.newestOf(slot);
   }
 
   /**
-   * What the key was before the revision of `version`; {@link NONE} where that created the key, or
-   * where it is forgotten.
+   * The key's version before the revision of `version`. {@link NONE} if that revision created the
+   * key, or if the earlier version is compacted.
    */
   beforeRevisionOf(version: number): number {
     const { version: count, modRevision: revision, keySlot } = this.#versions.fieldsOf(version);
@@ -189,7 +192,10 @@ export class VersionStore {
     return this.versionAt(keySlot, { revision, sub: 0 });
   }
 
-  /** The version before `version` for whoever copies all that is there, or {@link NONE}. */
+  /**
+   * The previous version, even if it is a deletion or compacted, or {@link NONE}. For copying the
+   * whole store.
+   */
   olderOf(version: number): number {
     return this.#versions.previousOf(version);
   }
@@ -199,12 +205,12 @@ export class VersionStore {
     return this.#values.compareKey(this.#locationOfKey(slot), key) < 0;
   }
 
-  /** Visits the slots of keys from `key` on, deleted ones that are not forgotten among them. */
+  /** Visits the key slots from `key` onwards, including deleted keys that have not been freed. */
   visitFrom(key: Uint8Array, visit: KeyVisitor): void {
     this.#order.visitFrom(key, visit);
   }
 
-  /** Visits them below `key` (null: all), downwards. */
+  /** Like {@link visitFrom}, for the keys below `key` (all if null), in descending order. */
   visitBelow(key: Uint8Array | null, visit: KeyVisitor): void {
     this.#order.visitBelow(key, visit);
   }
@@ -213,12 +219,12 @@ export class VersionStore {
     return this.#versions.fieldsOf(version);
   }
 
-  /** Whether the key goes with a lease. */
+  /** Whether the version is attached to a lease. */
   hasLease(version: number): boolean {
     return this.#versions.hasLease(version);
   }
 
-  /** A view: it holds until the next change of the store. */
+  /** A view of the key, valid until the store next changes. */
   keyOf(version: number): Uint8Array {
     return this.#values.keyAt(this.#versions.locationOf(version));
   }
@@ -236,7 +242,7 @@ export class VersionStore {
     return this.#versions.isDeletion(version);
   }
 
-  /** The key with the value behind it: one view, for whoever copies both. */
+  /** The key followed by the value, as one view, so that both can be copied at once. */
   pairOf(version: number): Uint8Array {
     return this.#values.pairAt(this.#versions.locationOf(version));
   }
@@ -245,7 +251,7 @@ export class VersionStore {
     return this.#values.keyBytesAt(this.#versions.locationOf(version));
   }
 
-  /** The value: a view, as that of the key. */
+  /** A view of the value, valid until the store next changes. */
   viewOf(version: number): Uint8Array {
     return this.#values.viewAt(this.#versions.locationOf(version));
   }
@@ -256,14 +262,14 @@ export class VersionStore {
   }
 
   /**
-   * The value of `version`: it stays as it is, whatever becomes of the key, and nobody may change it. A
-   * large one is not copied.
+   * The value of `version`. Later writes do not affect it. A large value is not copied, so the
+   * caller must not modify it.
    */
   valueOf(version: number): Uint8Array {
     return this.#values.lastingAt(this.#versions.locationOf(version));
   }
 
-  /** What `version` is, to be kept: see {@link valueOf}. */
+  /** The record of `version`, which is safe to retain: see {@link valueOf}. */
   recordOf(version: number, isValueWanted = true): KeyRecord {
     const fields = this.#versions.fieldsOf(version);
     const { createRevision, modRevision, version: count } = fields;
@@ -304,7 +310,7 @@ export class VersionStore {
     return isNew;
   }
 
-  /** Deletes a key that exists, whose newest version is `version`. */
+  /** Deletes an existing key, given its newest version. */
   delete(version: number, { revision, sub }: Moment): void {
     const key = this.keyOf(version);
     this.#add({ key, value: NO_BYTES }, version, {
@@ -320,7 +326,10 @@ export class VersionStore {
     });
   }
 
-  /** Takes the versions of a snapshot into the store, which is empty: about so many keys are to come. */
+  /**
+   * Starts loading a snapshot into this empty store. `keys` is the approximate number of keys to
+   * expect.
+   */
   beginRestore(compactRevision: number, keys: number): VersionRestorer {
     this.#compactRevision = compactRevision;
     const parts = {
@@ -336,7 +345,7 @@ export class VersionStore {
     return new VersionRestorer(parts, compactRevision, keys);
   }
 
-  /** All versions of the snapshot are there. */
+  /** Call once all versions of the snapshot are loaded. */
   endRestore({ keyCount, payloadBytes, historyBytes }: VersionTotals): void {
     this.#keyCount = keyCount;
     this.#payloadBytes = payloadBytes;
@@ -344,13 +353,13 @@ export class VersionStore {
     this.#pinnedBytes = null;
   }
 
-  /** What keys held before `revision` cannot be read any more. {@link sweep} forgets it. */
+  /** Makes the history before `revision` unreadable. {@link sweep} frees it later. */
   compact(revision: number): void {
     this.#compactRevision = revision;
     this.#pinnedBytes = null;
   }
 
-  /** From now on nothing is forgotten, until {@link endReading}. */
+  /** Stops versions from being freed until {@link endReading}. */
   beginReading(): void {
     this.#readers += 1;
   }
@@ -360,8 +369,8 @@ export class VersionStore {
   }
 
   /**
-   * Forgets what only so many of the oldest changes keep, and nothing from the place `heldFrom` on.
-   * Returns whether there may be more.
+   * Frees the versions superseded by up to `changesMax` of the oldest compacted changes, stopping
+   * at position `heldFrom`. Returns whether there may be more.
    */
   sweep(changesMax: number, heldFrom: number = Infinity): boolean {
     if (this.#readers > 0) return false;
@@ -369,7 +378,7 @@ export class VersionStore {
       const { start, end } = this.#changes;
       if (start === end || start >= heldFrom) return false;
       if (this.#changes.revisionAt(start) >= this.#compactRevision) return false;
-      this.#forgetBefore(this.#changes.versionAt(start));
+      this.#freeBefore(this.#changes.versionAt(start));
       this.#changes.shift();
     }
     return true;
@@ -379,8 +388,8 @@ export class VersionStore {
     const changes = this.#changes;
     const pinned = new Set<number>();
     const end = changes.placeOf(this.#compactRevision + 1);
-    for (let place = changes.placeOf(this.#compactRevision); place < end; place++) {
-      const version = changes.versionAt(place);
+    for (let position = changes.placeOf(this.#compactRevision); position < end; position++) {
+      const version = changes.versionAt(position);
       pinned.add(this.#versions.previousOf(version));
       if (this.#versions.isDeletion(version)) pinned.add(version);
     }
@@ -388,8 +397,8 @@ export class VersionStore {
     return [...pinned].reduce((sum, version) => sum + this.bytesOf(version), 0);
   }
 
-  /** Nobody may read what was before `version` any more, nor a deletion that is the end of its key. */
-  #forgetBefore(version: number): void {
+  /** Frees the version before `version`, and the whole key if `version` is its final deletion. */
+  #freeBefore(version: number): void {
     const previous = this.#versions.previousOf(version);
     if (previous !== NONE) {
       this.#drop(previous);
@@ -409,25 +418,25 @@ export class VersionStore {
     const location = this.#versions.locationOf(version);
     const bytes = this.#values.pairBytesAt(location);
     this.#historyBytes -= bytes;
-    this.#forgottenBytes += bytes;
+    this.#freedBytes += bytes;
     if (bytes >= LONG_PAIR_BYTES) this.#grownBytes -= bytes;
     this.#values.free(location);
     this.#versions.free(version);
     this.#values.compactStep();
   }
 
-  /** Makes a version the newest of its key, which follows `newest`, or {@link NONE} where the key is new. */
+  /** Adds a key's newest version after `newest`, which is {@link NONE} for a new key. */
   #add({ key, value }: Pair, newest: number, fields: VersionFields): void {
     if (newest !== NONE) this.#supersede(newest);
     const version = this.#versions.add(fields, newest);
     this.#versions.setLocation(version, this.#values.store(version, key, value));
     const bytes = key.length + value.length;
     if (bytes >= LONG_PAIR_BYTES) this.#grownBytes += bytes;
-    this.#isNewest(version, key.length, value.length);
+    this.#setNewest(version, key.length, value.length);
     this.#changes.push(fields.modRevision, version);
   }
 
-  #isNewest(version: number, keyBytes: number, valueBytes: number): void {
+  #setNewest(version: number, keyBytes: number, valueBytes: number): void {
     this.#keys.setNewest(this.#versions.keySlotOf(version), version);
     if (this.#versions.isDeletion(version)) {
       this.#historyBytes += keyBytes;
@@ -438,7 +447,7 @@ export class VersionStore {
     }
   }
 
-  /** A version is not the newest any more. */
+  /** Moves a version that is being replaced from the payload to the history. */
   #supersede(version: number): void {
     if (this.#versions.isDeletion(version)) return;
     const location = this.#versions.locationOf(version);

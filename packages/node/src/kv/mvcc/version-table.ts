@@ -5,23 +5,23 @@ import { getInteger } from "../commands/integers.ts";
 const CHUNK_BITS = 12;
 const CHUNK_SLOTS = 1 << CHUNK_BITS;
 /**
- * f64 createRevision, modRevision, version, location; u32 CRC of the value, digest of the key, slot of
- * the key, slot of the version before plus one, lease (high, low), order within the revision.
+ * f64 createRevision, modRevision, version, location; u32 value CRC, key digest, key slot, previous
+ * version's slot plus one, lease (high, low), order within the revision.
  */
 const SLOT_BYTES = 60;
 /** No such slot. */
 export const NONE = -1;
 
-/** The numbers of one version of a key. */
+/** The metadata of one version of a key. */
 export interface VersionFields {
   readonly createRevision: number;
   readonly modRevision: number;
-  /** Changes since the key was created, the creation included; 0: this version is its deletion. */
+  /** Number of puts since the key was created, including the first. 0 marks a deletion. */
   readonly version: number;
   readonly valueCrc: number;
   readonly keyDigest: number;
   readonly keySlot: number;
-  /** Both 0: no lease. */
+  /** Both words are 0 for no lease. */
   readonly leaseHigh: number;
   readonly leaseLow: number;
   /** 0 for the first change of its revision, 1 for the second, … */
@@ -29,25 +29,28 @@ export interface VersionFields {
 }
 
 /**
- * The numbers of all versions, outside the JavaScript heap: a version is a slot, a slot is a number
- * from 0 on, and a freed slot is used again. It grows by chunks: nothing is ever copied to grow. A
- * version never changes; only where its pair lies does, and whether the one before it is still known.
+ * The metadata of all versions, outside the JavaScript heap. Each version has a slot, numbered from
+ * 0, and freed slots are reused. The table grows in chunks, so growing never copies. A version is
+ * immutable, except for the location of its pair and the link to its predecessor.
  */
 export class VersionTable {
   readonly #chunks: DataView[] = [];
   #slotCount = 0;
-  /** Free slots are a list through their first field. */
+  /** Free slots form a linked list through their first field. */
   #firstFree = NONE;
 
   get reservedBytes(): number {
     return this.#chunks.length * CHUNK_SLOTS * SLOT_BYTES;
   }
 
-  /** Takes a slot for a version that follows the one in `previous`, or none. Its location is not set. */
+  /**
+   * Allocates a slot for a version that follows `previous` (or {@link NONE}). Its location is not
+   * set.
+   */
   add(fields: VersionFields, previous: number): number {
     const slot = this.#take();
     const view = this.#chunk(slot);
-    const at = place(slot);
+    const at = offsetOf(slot);
     view.setFloat64(at, fields.createRevision);
     view.setFloat64(at + 8, fields.modRevision);
     view.setFloat64(at + 16, fields.version);
@@ -61,11 +64,11 @@ export class VersionTable {
     return slot;
   }
 
-  /** The same with the numbers that a row of a snapshot has: they take no object on their way. */
+  /** Like {@link add}, but reads the fields from a snapshot row without allocating an object. */
   addRow(row: DataView, from: number, keySlot: number, previous: number): number {
     const slot = this.#take();
     const view = this.#chunk(slot);
-    const at = place(slot);
+    const at = offsetOf(slot);
     view.setFloat64(at, getInteger(row, from));
     view.setFloat64(at + 8, getInteger(row, from + 8));
     view.setFloat64(at + 16, getInteger(row, from + 16));
@@ -81,14 +84,14 @@ export class VersionTable {
 
   free(slot: number): void {
     const chunk = this.#chunk(slot);
-    chunk.setFloat64(place(slot), this.#firstFree);
-    chunk.setFloat64(place(slot) + 24, NONE);
+    chunk.setFloat64(offsetOf(slot), this.#firstFree);
+    chunk.setFloat64(offsetOf(slot) + 24, NONE);
     this.#firstFree = slot;
   }
 
   fieldsOf(slot: number): VersionFields {
     const view = this.#chunk(slot);
-    const at = place(slot);
+    const at = offsetOf(slot);
     return {
       createRevision: view.getFloat64(at),
       modRevision: view.getFloat64(at + 8),
@@ -103,26 +106,26 @@ export class VersionTable {
   }
 
   createRevisionOf(slot: number): number {
-    return this.#chunk(slot).getFloat64(place(slot));
+    return this.#chunk(slot).getFloat64(offsetOf(slot));
   }
 
   modRevisionOf(slot: number): number {
-    return this.#chunk(slot).getFloat64(place(slot) + 8);
+    return this.#chunk(slot).getFloat64(offsetOf(slot) + 8);
   }
 
-  /** Changes since the key was created: see {@link VersionFields.version}. */
+  /** See {@link VersionFields.version}. */
   countOf(slot: number): number {
-    return this.#chunk(slot).getFloat64(place(slot) + 16);
+    return this.#chunk(slot).getFloat64(offsetOf(slot) + 16);
   }
 
   keyDigestOf(slot: number): number {
-    return this.#chunk(slot).getUint32(place(slot) + 36);
+    return this.#chunk(slot).getUint32(offsetOf(slot) + 36);
   }
 
-  /** Writes the numbers of a version that the hash of the state has, from `member[at]` on. */
+  /** Writes the fields that the state hash covers into `member`. */
   describe(slot: number, member: Float64Array): void {
     const view = this.#chunk(slot);
-    const at = place(slot);
+    const at = offsetOf(slot);
     member[1] = view.getUint32(at + 36);
     member[3] = view.getUint32(at + 32);
     member[4] = view.getFloat64(at);
@@ -134,38 +137,38 @@ export class VersionTable {
 
   /** Whether the version is the deletion of its key. */
   isDeletion(slot: number): boolean {
-    return this.#chunk(slot).getFloat64(place(slot) + 16) === 0;
+    return this.#chunk(slot).getFloat64(offsetOf(slot) + 16) === 0;
   }
 
   keySlotOf(slot: number): number {
-    return this.#chunk(slot).getUint32(place(slot) + 40);
+    return this.#chunk(slot).getUint32(offsetOf(slot) + 40);
   }
 
   hasLease(slot: number): boolean {
     const view = this.#chunk(slot);
-    return view.getUint32(place(slot) + 48) !== 0 || view.getUint32(place(slot) + 52) !== 0;
+    return view.getUint32(offsetOf(slot) + 48) !== 0 || view.getUint32(offsetOf(slot) + 52) !== 0;
   }
 
   subOf(slot: number): number {
-    return this.#chunk(slot).getUint32(place(slot) + 56);
+    return this.#chunk(slot).getUint32(offsetOf(slot) + 56);
   }
 
-  /** The version before, or {@link NONE} where there is none or it is forgotten. */
+  /** The previous version, or {@link NONE} if there is none or it was freed. */
   previousOf(slot: number): number {
-    return this.#chunk(slot).getUint32(place(slot) + 44) - 1;
+    return this.#chunk(slot).getUint32(offsetOf(slot) + 44) - 1;
   }
 
   forgetPrevious(slot: number): void {
-    this.#chunk(slot).setUint32(place(slot) + 44, 0);
+    this.#chunk(slot).setUint32(offsetOf(slot) + 44, 0);
   }
 
-  /** Where key and value lie; -1: the slot is free. */
+  /** Where the key and value are stored, or -1 if the slot is free. */
   locationOf(slot: number): number {
-    return this.#chunk(slot).getFloat64(place(slot) + 24);
+    return this.#chunk(slot).getFloat64(offsetOf(slot) + 24);
   }
 
   setLocation(slot: number, location: number): void {
-    this.#chunk(slot).setFloat64(place(slot) + 24, location);
+    this.#chunk(slot).setFloat64(offsetOf(slot) + 24, location);
   }
 
   #take(): number {
@@ -174,13 +177,13 @@ export class VersionTable {
       slot = this.#slotCount;
       this.#slotCount += 1;
       if (slot % CHUNK_SLOTS === 0) {
-        // Of the shared kind, as values are: growing does not make the garbage collector run.
+        // Shared memory, like the values, so that growing does not trigger garbage collection.
         this.#chunks.push(new DataView(allocateSlab(CHUNK_SLOTS * SLOT_BYTES)));
       }
     } else {
-      this.#firstFree = this.#chunk(slot).getFloat64(place(slot));
+      this.#firstFree = this.#chunk(slot).getFloat64(offsetOf(slot));
     }
-    this.#chunk(slot).setFloat64(place(slot) + 24, NONE);
+    this.#chunk(slot).setFloat64(offsetOf(slot) + 24, NONE);
     return slot;
   }
 
@@ -191,6 +194,6 @@ export class VersionTable {
   }
 }
 
-function place(slot: number): number {
+function offsetOf(slot: number): number {
   return (slot % CHUNK_SLOTS) * SLOT_BYTES;
 }
