@@ -4,7 +4,7 @@ import type { Clock, Timer } from "../ports/clock.ts";
 import type { Storage } from "../ports/storage.ts";
 import type { EventDraft } from "../reports/event-text.ts";
 import { Gates } from "./gates.ts";
-import { TroubledDisk } from "./troubled-disk.ts";
+import { FaultyDisk } from "./faulty-disk.ts";
 
 /** The ways in which an injected fault can terminate the node's process. */
 export interface Endings {
@@ -31,7 +31,7 @@ const CHECK_INTERVAL_MS = 1000;
 /** The faults injected into a node. Each expires after its own TTL. */
 export class AimedFaults {
   readonly gates: Gates;
-  readonly disk: TroubledDisk;
+  readonly disk: FaultyDisk;
   readonly #options: AimedFaultsOptions;
   readonly #aimed = new Map<string, { readonly fault: AimedFault; readonly endMs: number }>();
   #timer: Timer | null = null;
@@ -40,7 +40,7 @@ export class AimedFaults {
   constructor(options: AimedFaultsOptions) {
     const { storage, clock, endings } = options;
     this.#options = options;
-    this.disk = new TroubledDisk(storage, clock, (error) => endings.failDisk(error));
+    this.disk = new FaultyDisk(storage, clock, (error) => endings.failDisk(error));
     this.gates = new Gates((gate) => {
       this.#emit(gate, "bad", `${describeFault(gate)}: now`);
       endings.crash();

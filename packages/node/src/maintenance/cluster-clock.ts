@@ -98,7 +98,7 @@ export class ClusterClock {
 }
 
 /** The timestamp of the newest unapplied command in a node's log, or null if there is none. */
-export function timeOfWaiting(
+export function newestUnappliedTimeMs(
   driver: Pick<RaftDriver<unknown>, "view" | "lastApplied" | "entryAt">,
 ): number | null {
   for (let index = driver.view().lastLogIndex; index > driver.lastApplied; index--) {

@@ -20,7 +20,7 @@ import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Shortage } from "../storage/index.ts";
-import { ClusterClock, timeOfWaiting } from "../maintenance/cluster-clock.ts";
+import { ClusterClock, newestUnappliedTimeMs } from "../maintenance/cluster-clock.ts";
 import type { FaultsOutcome } from "../faults/fault-switch.ts";
 import type { Gates } from "../faults/gates.ts";
 import type { LabRequests } from "./lab-requests.ts";
@@ -128,7 +128,7 @@ export class RequestRouter {
     this.clusterClock = new ClusterClock(
       () => clock.nowMs(),
       () => store.clusterTimeMs,
-      () => timeOfWaiting(options.driver),
+      () => newestUnappliedTimeMs(options.driver),
     );
     this.proposer = new Proposer(options.driver, this.clusterClock);
     this.#window = new WriteWindow(clock);

@@ -308,7 +308,7 @@ test("LogDatabase: nothing is left of a write that found no room at the beginnin
   assert.equal(place.outcome(), `term ${term + 2}`);
 });
 
-test("WalFile.forgetAfter: clears a commit whose page found no room", (t) => {
+test("WalFile.eraseAfter: clears a commit whose page found no room", (t) => {
   const place = new Place(t);
   crashAfterVotes(place);
   const frames = walFrames(place.walPath);
@@ -324,12 +324,12 @@ test("WalFile.forgetAfter: clears a commit whose page found no room", (t) => {
   fs.closeSync(descriptor);
   assert.equal(walFrames(place.walPath).length, frames.length + 3);
   const wal = new WalFile(place.walPath);
-  wal.forgetAfter(frames.length);
+  wal.eraseAfter(frames.length);
   wal.close();
   assert.deepEqual(walFrames(place.walPath), frames);
 });
 
-test("WalFile.forgetAfter: a log that cannot be filled up again will do, one that cannot be synced will not", (t) => {
+test("WalFile.eraseAfter: a log that cannot be filled up again will do, one that cannot be synced will not", (t) => {
   const place = new Place(t);
   crashAfterVotes(place);
   const noRoom = Object.assign(new Error("ENOSPC: no space left on device"), { code: "ENOSPC" });
@@ -344,7 +344,7 @@ test("WalFile.forgetAfter: a log that cannot be filled up again will do, one tha
     syncBuiltinESMExports();
     wal.close();
   });
-  wal.forgetAfter(0);
+  wal.eraseAfter(0);
   assert.equal(wal.sizeBytes(), 0);
 
   writing.mock.restore();
@@ -353,7 +353,7 @@ test("WalFile.forgetAfter: a log that cannot be filled up again will do, one tha
   // The first makes the cut durable, the second what the file was filled with.
   sync.mock.mockImplementationOnce(fail, 1);
   syncBuiltinESMExports();
-  assert.throws(() => wal.forgetAfter(0), noRoom);
+  assert.throws(() => wal.eraseAfter(0), noRoom);
 });
 
 // Rules: 58

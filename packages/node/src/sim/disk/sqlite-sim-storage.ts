@@ -50,9 +50,9 @@ class FailingWal extends WalFile {
     this.#fails = fails;
   }
 
-  override forgetAfter(frames: number): void {
+  override eraseAfter(frames: number): void {
     this.#isTakingBack = true;
-    super.forgetAfter(frames);
+    super.eraseAfter(frames);
     this.#isTakingBack = false;
   }
 

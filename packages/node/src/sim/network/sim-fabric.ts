@@ -6,7 +6,7 @@ import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { StoreLimits } from "../../kv/store-limits.ts";
 import { STORE_LIMITS } from "../../kv/store-limits.ts";
-import { ClusterClock, timeOfWaiting } from "../../maintenance/cluster-clock.ts";
+import { ClusterClock, newestUnappliedTimeMs } from "../../maintenance/cluster-clock.ts";
 import { Housekeeper } from "../../maintenance/housekeeper.ts";
 import { WatchHub } from "../../service/watch/watch-hub.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -96,7 +96,7 @@ export function messageFabric(ingredients: NodeIngredients, network: SimNetwork)
   const clusterClock = new ClusterClock(
     () => clock.nowMs(),
     () => machine.clusterTimeMs,
-    () => timeOfWaiting(driver),
+    () => newestUnappliedTimeMs(driver),
   );
   const watches = new WatchHub(machine, clock);
   const driver: RaftDriver<KvResult> = new RaftDriver<KvResult>({

@@ -220,7 +220,7 @@ export class LogDatabase {
     try {
       // SQLite may have rolled back already.
       if (this.#database.inTransaction) this.#statements.rollback.run();
-      this.#wal.forgetAfter(framesIn(this.#walFrames));
+      this.#wal.eraseAfter(framesIn(this.#walFrames));
     } catch (failure) {
       throw fromSystemError(this.#path, "rolling back a write that ran out of space", failure);
     }

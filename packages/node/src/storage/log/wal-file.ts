@@ -147,7 +147,7 @@ export class WalFile {
    * Otherwise, if a crash later tore a shorter transaction, they would look like proof that it was
    * durable and then lost. Needs no disk space.
    */
-  forgetAfter(frames: number): void {
+  eraseAfter(frames: number): void {
     const header = this.#read(0, HEADER_BYTES);
     if (header === null || isZero(header)) return;
     if (frames === 0) {

@@ -14,7 +14,7 @@ const FULL: Shortage = {
  * Wraps a storage so that writes are delayed, wait for disk space, or fail. It never acknowledges a
  * write that is not durable.
  */
-export class TroubledDisk implements Storage {
+export class FaultyDisk implements Storage {
   readonly #storage: Storage;
   readonly #clock: Clock;
   readonly #fail: (error: Error) => void;
