@@ -30,10 +30,10 @@ test("aimed faults, why and doctor: on one cluster of five", async (t) => {
           "50ms±10",
           "--one-way",
         ),
-        /^n1 has a weak line to n2 \(10 % lost, 50±10 ms late\)\.\nThat ends/u,
+        /^n1 has a degraded link to n2 \(10 % loss, 50±10 ms delay\)\.\nThat ends/u,
       );
       await quorate.succeed("disk", "n3", "--slow", "60ms");
-      await says(/n1 has a weak line.*n3 has a slow disk.*heal/u, "status", "-o", "table");
+      await says(/n1 has a degraded link.*n3 has a slow disk.*heal/u, "status", "-o", "table");
       await says(/has a slow disk \(\+60 ms\), on purpose/u, "logs", "n3");
       assert.match((await quorate.fail(8, "doctor")).stdout, /! broadcastTime .* is over a tenth/u);
       await says(/the disk of n3 took .*\n.*heal/u, "why", "slow");

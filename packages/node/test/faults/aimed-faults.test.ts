@@ -73,9 +73,9 @@ test("aimed faults: each ends at its own time, is told twice, and leaves no time
   pass(2400);
   assert.deepEqual([faults.all, timers.size], [[], 0]);
   assert.deepEqual(told, [
-    "has a weak line to n2 (50±10 ms late), on purpose",
+    "has a degraded link to n2 (50±10 ms delay), on purpose",
     "drops outgoing AppendEntries, on purpose",
-    "no longer has a weak line to n2 (50±10 ms late)",
+    "no longer has a degraded link to n2 (50±10 ms delay)",
     "no longer drops outgoing AppendEntries",
   ]);
 });

@@ -30,7 +30,7 @@ const BODY_LIMITS = [
     refusal: {
       requestId: 0,
       code: "tooLarge",
-      message: /8388609 bytes where 8388608 are allowed/u,
+      message: /8388609 bytes; the limit is 8388608/u,
     },
   },
   {

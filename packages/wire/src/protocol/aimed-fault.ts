@@ -1,7 +1,9 @@
 import type { LogIndex, NodeId, Term } from "./ids.ts";
 import type { LinkFault } from "./requests/set-faults.ts";
 
-/** Of clients. They can be held back or end the node, but not be lost: TCP loses none. */
+/**
+ * Client messages that a gate can hold or crash on. They cannot be dropped, because TCP loses none.
+ */
 export const GATED_CLIENT_MESSAGES = ["Put", "PutReply", "ChangeMembers"] as const;
 
 export const GATED_PEER_MESSAGES = [
@@ -20,41 +22,51 @@ export const GATED_PEER_MESSAGES = [
 
 export type GatedMessage = (typeof GATED_CLIENT_MESSAGES | typeof GATED_PEER_MESSAGES)[number];
 
-/** One end of a line that loses or delays messages. They keep their order. */
+/** One end of a link that drops or delays messages, without reordering them. */
 export interface WeakLink extends LinkFault {
   readonly kind: "link";
-  /** Each delay differs by up to this much, either way, in ms. */
+  /** Each delay varies by up to this many ms in either direction. */
   readonly jitterMs: number;
 }
 
-/** What happens to each write of the log. `full`: it waits for room. `failing`: the node ends. */
+/**
+ * A fault on every write to the log. `full`: the write waits for disk space. `failing`: the node
+ * aborts.
+ */
 export interface DiskFault {
   readonly kind: "disk";
   readonly trouble: "slow" | "full" | "failing";
-  /** What a slow disk adds, in ms. */
+  /** Latency that a slow disk adds, in ms. */
   readonly delayMs: number;
 }
 
-/** Stops chosen messages as they leave a node (`to`) or reach it (`from`). Null matches all. */
+/**
+ * Intercepts matching messages as they leave a node (`to`) or reach it (`from`). A null field
+ * matches all.
+ */
 export interface Gate {
   readonly kind: "gate";
-  /** `hold`: they pass when the gate ends. `crash`: the process ends by SIGKILL instead. */
+  /**
+   * `hold` releases the messages when the gate is removed. `crash` kills the process with SIGKILL.
+   */
   readonly action: "hold" | "drop" | "crash";
   readonly direction: "to" | "from";
   readonly message: GatedMessage;
   readonly peer: NodeId | null;
   /** Only messages that carry or acknowledge this entry, or a later one. */
   readonly index: LogIndex | null;
-  /** Only an AppendEntries which says that this entry is committed. */
+  /** Only an AppendEntries that reports this entry as committed. */
   readonly commit: LogIndex | null;
   /** Only messages of this term, or a later one. */
   readonly term: Term | null;
 }
 
-/** A fault that one node has on purpose, for a time of its own. */
+/** A fault injected into one node, with its own expiry time. */
 export type AimedFault = WeakLink | DiskFault | Gate;
 
-/** What the node does, without its name: `drops AppendEntries to n2 from entry 7 on`. */
+/**
+ * Describes the fault as a sentence without a subject: `drops AppendEntries to n2 from entry 7 on`.
+ */
 export function describeFault(fault: AimedFault): string {
   switch (fault.kind) {
     case "link":
@@ -67,11 +79,11 @@ export function describeFault(fault: AimedFault): string {
 }
 
 function describeLink({ peer, direction, dropRate, delayMs, jitterMs }: WeakLink): string {
-  const harms = [
-    ...(dropRate > 0 ? [`${Number((100 * dropRate).toFixed(3))} % lost`] : []),
-    ...(delayMs > 0 ? [`${delayMs}${jitterMs > 0 ? `±${jitterMs}` : ""} ms late`] : []),
+  const effects = [
+    ...(dropRate > 0 ? [`${Number((100 * dropRate).toFixed(3))} % loss`] : []),
+    ...(delayMs > 0 ? [`${delayMs}${jitterMs > 0 ? `±${jitterMs}` : ""} ms delay`] : []),
   ];
-  return `has a weak line ${direction} ${peer} (${harms.join(", ")})`;
+  return `has a degraded link ${direction} ${peer} (${effects.join(", ")})`;
 }
 
 function describeGate({ action, direction, message, peer, index, commit, term }: Gate): string {

@@ -1,9 +1,9 @@
-/** Below this, clearing memory or copying it byte by byte costs less than a call of Node.js. */
+/** Below this size, zeroing or copying byte by byte is cheaper than a native call. */
 const SMALL_BYTES = 96;
 
 /**
- * Memory of its own that is not cleared: the caller writes every byte of it. Not a Buffer, whose `slice`
- * would share it where all others copy.
+ * Allocates uninitialized, unpooled memory. The caller must write every byte. It is not a Buffer,
+ * because `Buffer.slice` shares memory where callers expect a copy.
  */
 export function unclearedBytes(sizeBytes: number): Uint8Array<ArrayBuffer> {
   if (sizeBytes < SMALL_BYTES) return new Uint8Array(sizeBytes);
@@ -11,8 +11,8 @@ export function unclearedBytes(sizeBytes: number): Uint8Array<ArrayBuffer> {
 }
 
 /**
- * As `target.set(source, at)`, where one of them is shared memory: `set` copies that byte by byte, which takes
- * ten times as long. No other thread may write to either meanwhile.
+ * Like `target.set(source, at)`, for when either is shared memory, which `set` copies byte by byte
+ * and ten times slower. No other thread may write to either during the copy.
  */
 export function copyShared(source: Uint8Array, target: Uint8Array, at: number): void {
   const isSlow = source.length >= SMALL_BYTES && at + source.length <= target.length;

@@ -1,4 +1,4 @@
-/* The names of what clients and nodes say to each other. */
+/* The types of the messages between clients and nodes. */
 export type { ApplyReply, ApplyRequest } from "./requests/apply.ts";
 export type { CancelRequest } from "./requests/cancel.ts";
 export type {

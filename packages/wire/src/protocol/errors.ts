@@ -1,35 +1,33 @@
 /**
- * Base of every operating error of Quorate's packages: something outside the code went wrong and
- * a caller may handle it. Bugs are not this class, and refusals that the protocol expects are
- * values. Facts are fields: nobody parses `message`.
+ * Base class of all operational errors in Quorate's packages: something outside the code failed,
+ * and a caller may handle it. Bugs do not use this class, and rejections that the protocol expects
+ * are return values. Details are in fields: never parse `message`.
  */
 export abstract class QuorateError extends Error {
-  /** What went wrong, from a list that each subclass closes. */
+  /** Identifies the error. Each subclass has a fixed set of codes. */
   abstract readonly code: string;
 }
 
-/**
- * `bodyTooLarge`: the prefix announces more than the limit. `bodyEmpty`: it announces nothing.
- */
+/** `bodyTooLarge`: the length prefix exceeds the limit. `bodyEmpty`: it is zero. */
 export type FrameErrorCode = "bodyTooLarge" | "bodyEmpty";
 
 /**
- * A byte stream that is not made of frames, or of frames that nobody may send. The position of
- * the next frame is lost: the connection cannot be used any longer.
+ * A byte stream has invalid framing. The next frame cannot be located, so the connection is
+ * unusable.
  */
 export class FrameError extends QuorateError {
   override readonly name = "FrameError";
   override readonly code: FrameErrorCode;
   /** The body length that the prefix announced, in bytes. */
   readonly bodyBytes: number;
-  /** The largest body that was allowed at that moment, in bytes. */
+  /** The limit on the body length at the time, in bytes. */
   readonly bodyMaxBytes: number;
 
   constructor(code: FrameErrorCode, bodyBytes: number, bodyMaxBytes: number) {
     super(
       code === "bodyEmpty"
         ? "frame announces an empty body"
-        : `frame announces a body of ${bodyBytes} bytes where ${bodyMaxBytes} are allowed`,
+        : `frame announces a body of ${bodyBytes} bytes; the limit is ${bodyMaxBytes}`,
     );
     this.code = code;
     this.bodyBytes = bodyBytes;
@@ -40,13 +38,13 @@ export class FrameError extends QuorateError {
 /**
  * - `truncated`: the bytes end inside a value.
  * - `trailingBytes`: bytes follow the value.
- * - `badFormat`: not a MessagePack array, a map key that is no string, or a reserved byte.
+ * - `badFormat`: not a MessagePack array, a map key that is not a string, or a reserved byte.
  * - `extension`: a MessagePack extension type; the protocol has none.
  * - `tooDeep`: nested deeper than `NESTING_MAX_DEPTH`.
  * - `tooManyValues`: more than `BODY_VALUES_MAX` values.
  * - `unknownType`: a message type that this version does not know.
  * - `badField`: a field is missing or outside its type or range; `field` names it.
- * - `badChecksum`: a log entry's bytes are not those that were written.
+ * - `badChecksum`: a log entry does not match its checksum.
  */
 export type DecodeErrorCode =
   | "truncated"
@@ -59,13 +57,13 @@ export type DecodeErrorCode =
   | "badField"
   | "badChecksum";
 
-/** Bytes that are not what they should encode. Nothing of them may be used. */
+/** Bytes cannot be decoded. No part of them may be used. */
 export class DecodeError extends QuorateError {
   override readonly name = "DecodeError";
   override readonly code: DecodeErrorCode;
-  /** The field at fault, as `Message.field`; null where the fault is in no single field. */
+  /** The invalid field, as `Message.field`, or null if the error is not in a single field. */
   readonly field: string | null;
-  /** The id of the client's request in these bytes, where that much of them can be read. */
+  /** The id of the client request in these bytes, if it could be read. */
   requestId: number | null = null;
 
   constructor(
@@ -82,7 +80,7 @@ export class DecodeError extends QuorateError {
 /** `tooLarge`: the bytes would exceed a limit. `badField`: a value has no encoding. */
 export type EncodeErrorCode = "tooLarge" | "badField";
 
-/** A message that cannot be sent. Nothing was written anywhere. */
+/** A message cannot be encoded. Nothing was sent or written. */
 export class EncodeError extends QuorateError {
   override readonly name = "EncodeError";
   override readonly code: EncodeErrorCode;

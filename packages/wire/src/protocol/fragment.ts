@@ -1,15 +1,18 @@
-/** Among the capabilities of a node or client that reassembles {@link Fragment}s. */
+/** Capability of a node or client that reassembles {@link Fragment}s. */
 export const FRAGMENTS_CAPABILITY = "fragments";
 
 /**
- * The next bytes of a large frame, length prefix included. Other frames may come between two
- * fragments, so a heartbeat or a Ping never waits for the whole of a large message.
+ * A chunk of a large frame, including its length prefix. Other frames may be sent between
+ * fragments, so a heartbeat or a Ping never waits behind a whole large message.
  */
 export interface Fragment {
   readonly type: "Fragment";
-  /** It begins a frame. An earlier frame that is still incomplete was abandoned by its sender. */
+  /** Starts a new frame. If an earlier frame is still incomplete, the sender has abandoned it. */
   readonly isFirst: boolean;
-  /** The newest round trip that the sender measured, in whole ms: it shows how slow the link is under this load. */
+  /**
+   * The sender's latest round-trip time in whole ms, which shows how slow the link is under this
+   * load.
+   */
   readonly roundTripMs: number;
   readonly data: Uint8Array;
 }

@@ -6,81 +6,84 @@ import type { Founder } from "./log-entry.ts";
 export const PROTOCOL_VERSION = 1;
 
 /**
- * Among the capabilities of a node that reads the origin in a configuration, and says in its hello
- * which one its log has.
+ * Capability of a node that understands the origin in a configuration, and reports its own in its
+ * hello.
  */
 export const ORIGIN_CAPABILITY = "origin";
 
 /**
- * Among the capabilities of a node that knows ranges, transactions, watches, leases and compaction:
- * their requests, and the commands that they put into the log.
+ * Capability of a node that supports ranges, transactions, watches, leases and compaction: both the
+ * requests and their log commands.
  */
 export const STORE_CAPABILITY = "etcd-store";
 
-/** Among the capabilities of a node that knows AimFault, ReadLog, ReadTrace and Measure. */
+/** Capability of a node that supports AimFault, ReadLog, ReadTrace and Measure. */
 export const LAB_CAPABILITY = "lab";
 
 /**
- * Among the capabilities of a client that expects writes that came together to share an entry of the log:
- * to all others the index of each write is its own.
+ * Capability of a client that allows its writes to be batched into a shared log entry. For all
+ * other clients, each write gets its own index.
  */
 export const SHARED_ENTRIES_CAPABILITY = "shared-entries";
 
 /**
- * Among the capabilities of a node that knows level 3 of the store (epochs and random session ids), and
- * of a client that wants to be sent epochs.
+ * Capability of a node that supports store level 3 (epochs and random session ids), and of a client
+ * that wants to receive epochs.
  */
 export const HISTORY_CAPABILITY = "history";
 
 /** Who opens a connection: a server of the same cluster, or a client or dashboard. */
 export type ConnectionRole = "peer" | "client";
 
-/** The first frame each way. */
+/** The first frame in each direction. */
 export interface Hello {
   readonly type: "Hello";
   readonly protocolVersion: number;
-  /** Null: a client that takes whichever cluster answers. */
+  /** Null from a client that accepts any cluster. */
   readonly clusterId: ClusterId | null;
-  /** The sender: a node's id, or a client's free name of 1 to 64 characters. */
+  /** The sender: a node's id, or any client name of 1 to 64 characters. */
   readonly from: string;
-  /** The node that the sender means to talk to, or null: whoever answers. */
+  /** The intended node, or null for any. */
   readonly to: NodeId | null;
   readonly role: ConnectionRole;
-  /** Of the sender's data directory; null from a client. */
+  /** The incarnation of the sender's data directory. Null from a client. */
   readonly incarnation: Incarnation | null;
-  /** New with each start of the sender's process: the same alphabet as {@link NodeId}. */
+  /** New with each start of the sender's process. Same alphabet as {@link NodeId}. */
   readonly bootId: string;
-  /** Where a node wants to be reached (`host:port`), so that peers learn new addresses; null
-   *  from a client. */
+  /**
+   * The node's advertised `host:port`, from which peers learn new addresses. Null from a client.
+   */
   readonly advertiseAddress: string | null;
   readonly softwareVersion: string;
-  /** Names of what the sender can do beyond this version; at most 16 of 1 to 64 characters. */
+  /** Optional features that the sender supports: at most 16 names of 1 to 64 characters. */
   readonly capabilities: readonly string[];
   /**
-   * Starts of the sender's data directory so far, this one included: a smaller one than before is
-   * that of a restored or copied directory. Null from a client.
+   * Number of starts on the sender's data directory, including this one. A decrease reveals a
+   * restored or copied directory. Null from a client.
    */
   readonly bootNumber: number | null;
   /**
-   * Index of the newest configuration in the sender's log, committed or not: a node that is behind
-   * lets in a member that it does not know yet. Null from a client.
+   * Index of the latest configuration in the sender's log, committed or not. It lets a node that is
+   * behind admit a member that it does not know yet. Null from a client.
    */
   readonly configurationIndex: LogIndex | null;
   /**
-   * Of the history that a node's log is of, once that is committed. Absent: it knows of none, or the
-   * sender is a client.
+   * The origin of the node's history, once it is committed. Absent if the node knows of none, and
+   * from a client.
    */
   readonly origin?: OriginId;
-  /** A node's log has no entries, and no snapshot stands for any. Absent: it has, or cannot tell. */
+  /**
+   * The node has no log entries and no snapshot. Absent if it has some, or does not report this.
+   */
   readonly isEmpty?: boolean;
   /**
-   * Whom a node knows by their data directories, itself too, while its cluster begins; sorted by id.
-   * Absent: it does not begin, or the sender is a client.
+   * While a cluster is forming: the nodes whose incarnations the sender knows, including itself,
+   * sorted by id. Absent at other times, and from a client.
    */
   readonly acquaintances?: readonly Founder[];
   /**
-   * The newest epochs that a node has applied, the oldest first. Only sent to a client with
-   * {@link HISTORY_CAPABILITY}. Absent: none.
+   * The latest epochs that the node has applied, oldest first. Sent only to a client with
+   * {@link HISTORY_CAPABILITY}. Absent means none.
    */
   readonly epochs?: readonly Epoch[];
 }
@@ -104,6 +107,6 @@ export interface HelloRefused {
   readonly code: HelloRefusalCode;
   /** What is wrong. */
   readonly message: string;
-  /** What repairs it: a command or a setting. */
+  /** A command or setting that fixes it. */
   readonly remedy: string;
 }

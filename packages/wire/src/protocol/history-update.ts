@@ -1,6 +1,6 @@
 import type { OriginId } from "./ids.ts";
 
-/** Nodes keep this many epochs, the newest ones. They fit into a hello. */
+/** Nodes keep this many of the latest epochs, which fit in a hello. */
 export const EPOCHS_MAX = 128;
 
 /**
@@ -8,7 +8,7 @@ export const EPOCHS_MAX = 128;
  * cluster that is restored from a backup reuses terms, indexes and revisions, but never an epoch id.
  */
 export interface Epoch {
-  /** Counts the epochs of a history, from 1. */
+  /** The epoch's position in its history, starting at 1. */
   readonly number: number;
   readonly id: number;
   /** The store's revision when the epoch began. */
@@ -22,6 +22,6 @@ export interface Epoch {
 export interface HistoryUpdate {
   readonly type: "HistoryUpdate";
   readonly origin: OriginId | null;
-  /** Consecutive, the oldest first. */
+  /** Consecutive, oldest first. */
   readonly epochs: readonly Epoch[];
 }

@@ -1,69 +1,70 @@
 import type { Incarnation, LogIndex, NodeId, OriginId, Term } from "./ids.ts";
 
 /**
- * What an entry does when it is applied: `noop` nothing (a leader's first entry of its term,
- * Diss. §6.4), `command` a change of the state machine, `configuration` a change of members.
+ * `noop` is a leader's first entry in its term (Diss. §6.4), `command` changes the state machine,
+ * and `configuration` changes the membership.
  */
 export type EntryKind = "noop" | "command" | "configuration";
 
-/** Position and term of an entry: together they name it for ever (Raft §5.3, Log Matching). */
+/** An entry's index and term, which together identify it (Raft §5.3, Log Matching). */
 export interface EntryId {
   readonly index: LogIndex;
   readonly term: Term;
 }
 
-/** One entry of the replicated log. Nobody changes `data` after the entry was made. */
+/** An entry of the replicated log. `data` is never modified after the entry is created. */
 export interface LogEntry extends EntryId {
   readonly kind: EntryKind;
   readonly data: Uint8Array;
 }
 
-/** Where a member is reached. */
+/** A member and its address. */
 export interface MemberAddress {
   readonly id: NodeId;
   /** `host:port`. */
   readonly address: string;
 }
 
-/** A member, and the data directory that it had. */
+/** A member and the incarnation of its data directory. */
 export interface Founder {
   readonly id: NodeId;
   readonly incarnation: Incarnation;
 }
 
 /**
- * Tells one history from another. A leader mints it through the log once every member can read it:
- * a server whose log has entries belongs to the history whose origin it shows.
+ * Distinguishes one history from another. A leader creates it through the log once every member
+ * supports origins. A server with log entries belongs to the history whose origin it reports.
  */
 export interface Origin {
   readonly id: OriginId;
   /**
-   * The members when it was minted, as far as they still are members, sorted by id. They alone may
-   * have entries and not know it: a server that was added later had none when it came.
+   * The members when the origin was created that are still members, sorted by id. Only they can
+   * have entries without knowing the origin: a server that was added later started with an empty
+   * log.
    */
   readonly founders: readonly Founder[];
 }
 
 /**
- * Who votes and who only listens. While a change is under way (joint consensus, Raft §6)
- * `votersOutgoing` holds C_old and `voters` C_new; otherwise `votersOutgoing` is empty.
- * Each list is sorted and free of duplicates; no learner is a voter.
+ * The voters and learners. During a change (joint consensus, Raft §6), `votersOutgoing` holds C_old
+ * and `voters` holds C_new. Otherwise `votersOutgoing` is empty. Each list is sorted and free of
+ * duplicates, and no learner is a voter.
  */
 export interface Configuration {
   readonly voters: readonly NodeId[];
   readonly votersOutgoing: readonly NodeId[];
   readonly learners: readonly NodeId[];
-  /** Learners that whoever leads makes voters as soon as they have caught up (Diss. §4.2.1). */
+  /** Learners that the leader promotes to voters once they have caught up (Diss. §4.2.1). */
   readonly staging: readonly NodeId[];
-  /** Where members are reached, sorted by id; a member whose address is not known has none. */
+  /** The members' addresses, sorted by id. Members with an unknown address are omitted. */
   readonly addresses: readonly MemberAddress[];
-  /** Every id that was ever a member and is not any more: none of them may come back. */
+  /** The ids of all former members. They can never be added again. */
   readonly retired: readonly NodeId[];
-  /** Absent: the history has none yet. From then on every configuration has it. */
+  /** Absent until the history has an origin. Every later configuration includes it. */
   readonly origin?: Origin;
 }
 
-/** A configuration from the parts that are not empty. */
+/** Builds a configuration. Omitted lists are empty. */
 export function configurationOf(
   parts: Partial<Configuration> & Pick<Configuration, "voters">,
 ): Configuration {

@@ -31,9 +31,9 @@ export type NodeEventKind = (typeof NODE_EVENT_KINDS)[number];
 
 export type EventSeverity = "info" | "good" | "warning" | "bad";
 
-/** One thing that happened on a node, told once. */
+/** An event on a node, reported once. */
 export interface NodeEvent {
-  /** Counts up by one within a process (`bootId`). */
+  /** Increases by one with each event of a process (`bootId`). */
   readonly sequence: number;
   readonly kind: NodeEventKind;
   readonly severity: EventSeverity;
@@ -44,6 +44,6 @@ export interface NodeEvent {
   readonly monotonicMs: number;
   /** A sentence without its subject: "voted for n3 in term 8". */
   readonly text: string;
-  /** The facts in the sentence, at most 32, by name: a letter, then letters and digits. */
+  /** The event's data: at most 32 fields, named by a letter followed by letters and digits. */
   readonly details: Readonly<Record<string, string | number | boolean | null>>;
 }

@@ -4,24 +4,26 @@ import type { LinkFault } from "./requests/set-faults.ts";
 
 export type Role = "follower" | "preCandidate" | "candidate" | "leader";
 
-/** `staging`: a learner that becomes a voter once it has caught up. `leaving`: not a member of
- *  the configuration that is being changed to. */
+/**
+ * `staging`: a learner that becomes a voter once it has caught up. `leaving`: not a member of the
+ * new configuration during a change.
+ */
 export type MemberRole = "voter" | "learner" | "staging" | "leaving";
 
 export interface MemberStatus {
   readonly id: NodeId;
   readonly address: string;
-  /** Whether it votes now: in either half of a joint configuration. */
+  /** Whether it currently votes, in either half of a joint configuration. */
   readonly voter: boolean;
   readonly role: MemberRole;
-  /** During a change: it is among the new voters, and not among the old. Absent: it is not so. */
+  /** Present during a change if the member is a new voter, but not an old one. */
   readonly incoming?: true;
 }
 
-/** What a leader knows of one peer, or (all but `connected` null) what any other node knows. */
+/** A node's view of one peer. The replication fields are null unless the node is the leader. */
 export interface PeerStatus {
   readonly id: NodeId;
-  /** Whether this node's own connection to the peer is up. */
+  /** Whether this node's outbound connection to the peer is up. */
   readonly connected: boolean;
   readonly matchIndex: LogIndex | null;
   readonly nextIndex: LogIndex | null;
@@ -31,27 +33,32 @@ export interface PeerStatus {
   /** Milliseconds since the peer was last heard from, on any connection. */
   readonly lastContactMs: number | null;
   readonly roundTripMs: number | null;
-  /** Of the snapshot that is sent to it: what it has, and the whole. Null: none is sent. */
+  /**
+   * Bytes received and total size of the snapshot being sent to the peer. Null if there is none.
+   */
   readonly snapshotOffset: number | null;
   readonly snapshotBytes: number | null;
-  /** Rounds of catching up that a staging learner has had (Diss. §4.2.1). */
+  /** Catch-up rounds of a staging learner so far (Diss. §4.2.1). */
   readonly catchUpRounds: number | null;
-  /** Why the peer refuses this node, and what helps; null: it does not, as far as is known. */
+  /** Why the peer refuses this node, with a remedy. Null if no refusal is known. */
   readonly refusal: string | null;
-  /** This node leads, and the peer is not keeping up with its log. Absent: false. */
+  /** This node is the leader, and the peer is not keeping up with its log. Absent means false. */
   readonly lagging?: boolean;
 }
 
-/** `stalled`: a write takes longer than an election may. `full`: it waits for space. */
+/**
+ * `stalled`: a write is taking longer than an election timeout. `full`: a write is waiting for disk
+ * space.
+ */
 export type StorageState = "ok" | "stalled" | "full";
 
-/** A run of neighbouring log entries of one term. */
+/** A run of consecutive log entries with the same term. */
 export interface TermRun {
   readonly term: Term;
   readonly count: number;
 }
 
-/** Everything that a node reports about itself. Durations in ms, sizes in bytes. */
+/** A node's status. Durations are in ms, sizes in bytes. */
 export interface NodeStatus {
   readonly clusterId: ClusterId;
   readonly nodeId: NodeId;
@@ -75,13 +82,13 @@ export interface NodeStatus {
   readonly lastLogTerm: Term;
   /** Highest index known to be on this node's disk. */
   readonly durableIndex: LogIndex;
-  /** The newest entries as runs of terms, oldest first, ending at `lastLogIndex`. */
+  /** The latest entries as runs of terms, oldest first, ending at `lastLogIndex`. */
   readonly logTail: readonly TermRun[];
   readonly revision: number;
   readonly keyCount: number;
   readonly members: readonly MemberStatus[];
   readonly peers: readonly PeerStatus[];
-  /** Part of the election timeout that is left: 0 to 1; null on a leader. */
+  /** Remaining fraction of the election timeout, from 0 to 1. Null on a leader. */
   readonly electionTimerLeft: number | null;
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
@@ -92,44 +99,54 @@ export interface NodeStatus {
   readonly requestsFailed: number;
   readonly residentBytes: number;
   readonly storageBytes: number;
-  /** Of the last 1,000 persists: median and 99th percentile until durable; null before the first. */
+  /** Median and 99th percentile latency of the last 1,000 persists. Null before the first. */
   readonly persistP50Ms: number | null;
   readonly persistP99Ms: number | null;
-  /** Of the last 1,000 writes at this leader: from proposal to applied. */
+  /** Latency from proposal to apply, over this leader's last 1,000 writes. */
   readonly commitP50Ms: number | null;
   readonly commitP99Ms: number | null;
-  /** Names the configuration in force: the index of its entry; 0: the one of the bootstrap. */
+  /** Log index of the current configuration, or 0 for the bootstrap configuration. */
   readonly configurationIndex: LogIndex;
-  /** Last index of the newest snapshot, and its size; 0: there is none. */
+  /** Last index and size of the latest snapshot, or 0 if there is none. */
   readonly snapshotIndex: LogIndex;
   readonly snapshotBytes: number;
   readonly storageState: StorageState;
   /**
-   * What its disk waits for, in words: space, a quota, a file descriptor. Null or absent: nothing.
+   * Describes the resource that storage is waiting for: disk space, a quota or a file descriptor.
+   * Null or absent if there is none.
    */
   readonly storageShortage?: string | null;
-  /** Whether it is a member no more, for ever: it may be stopped. */
+  /** Whether the node has been permanently removed from the cluster, and can be stopped. */
   readonly retired: boolean;
-  /** Sessions that are open in the store. */
+  /** Number of open client sessions. */
   readonly sessions: number;
-  /** Of the store at `lastApplied`: equal on all nodes that have applied as much; "": not told. */
+  /**
+   * Hash of the store at `lastApplied`, equal on all nodes at the same index. Empty if not
+   * reported.
+   */
   readonly stateHash: string;
-  /** Of the application at `lastApplied`. Null or absent: there is none, or it has no `hash` method. */
+  /**
+   * Hash of the application at `lastApplied`. Null or absent without an application or a `hash`
+   * method.
+   */
   readonly applicationHash?: string | null;
-  /** Whose state this node's is not, at the same entry of the log; null or absent: none is known. */
+  /**
+   * A node whose state differs from this node's at the same log index. Null or absent if none is
+   * known.
+   */
   readonly differsFrom?: NodeId | null;
-  /** Bytes of keys and values, older ones that can still be read included. */
+  /** Size of all keys and values, including history that has not been compacted. */
   readonly storeBytes?: number;
-  /** With more a leader refuses puts. */
+  /** The size above which a leader rejects puts. */
   readonly storeMaxBytes?: number;
   /** The oldest revision that can be read. */
   readonly compactRevision?: number;
   readonly leases?: number;
   readonly watches?: number;
-  /** Whether the node obeys {@link SetFaultsRequest}. */
+  /** Whether the node accepts {@link SetFaultsRequest}. */
   readonly faultsAllowed: boolean;
-  /** Faults that were set on its lines. */
+  /** Faults injected into the node's links. */
   readonly faults: readonly LinkFault[];
-  /** Those of `AimFault`. Its weak lines are among `faults` too. */
+  /** Faults injected by `AimFault`. Its link faults also appear in `faults`. */
   readonly aimedFaults?: readonly AimedFault[];
 }

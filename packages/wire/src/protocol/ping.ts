@@ -1,4 +1,6 @@
-/** Keeps a connection alive and shows when the other side is gone; answered by a Pong at once. */
+/**
+ * Keeps a connection alive and detects a dead peer. The receiver replies with a Pong immediately.
+ */
 export interface Ping {
   readonly type: "Ping";
   readonly nonce: number;
@@ -7,6 +9,9 @@ export interface Ping {
 export interface Pong {
   readonly type: "Pong";
   readonly nonce: number;
-  /** How long the sender was busy since the previous Ping, in ms: a delay that is not the network's. Absent: 0. */
+  /**
+   * How long the sender was busy since the previous Ping, in ms. This delay is not due to the
+   * network. Absent means 0.
+   */
   readonly busyMs?: number;
 }

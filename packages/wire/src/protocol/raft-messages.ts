@@ -8,7 +8,10 @@ export interface RequestVote {
   readonly candidateId: NodeId;
   readonly lastLogIndex: LogIndex;
   readonly lastLogTerm: Term;
-  /** The leader itself asked for this election: voters do not wait for its silence (Diss. §4.2.3). */
+  /**
+   * The leader requested this election, so voters grant it even if they just heard from the leader
+   * (Diss. §4.2.3).
+   */
   readonly leadershipTransfer: boolean;
 }
 
@@ -33,7 +36,7 @@ export interface PreVoteReply {
   readonly type: "PreVoteReply";
   /** The voter's `currentTerm`. */
   readonly term: Term;
-  /** `term` of the {@link PreVote} that this answers. */
+  /** The `term` of the {@link PreVote} that this replies to. */
   readonly preVoteTerm: Term;
   readonly voteGranted: boolean;
 }
@@ -47,25 +50,27 @@ export interface AppendEntries {
   readonly prevLogTerm: Term;
   readonly entries: readonly LogEntry[];
   readonly leaderCommit: LogIndex;
-  /** Number of the leader's newest confirmation round; echoed at once, so that a majority of
-   *  echoes proves that it still led after the round began (Diss. §6.4). */
+  /**
+   * The leader's latest confirmation round. Followers echo it immediately, and a majority of echoes
+   * proves that it was still the leader after the round began (Diss. §6.4).
+   */
   readonly round: number;
 }
 
 export interface AppendEntriesReply {
   readonly type: "AppendEntriesReply";
   readonly term: Term;
-  /** Whether the log holds an entry `prevLogTerm` at `prevLogIndex` (Raft §5.3). */
+  /** Whether the log has an entry with term `prevLogTerm` at `prevLogIndex` (Raft §5.3). */
   readonly success: boolean;
-  /** `prevLogIndex` of the request that this answers. */
+  /** The `prevLogIndex` of the request that this replies to. */
   readonly prevLogIndex: LogIndex;
-  /** On success: the log up to here is the leader's and is durable. 0 on failure. */
+  /** On success, the log matches the leader's and is durable up to this index. 0 on failure. */
   readonly matchIndex: LogIndex;
-  /** On failure: the term of the conflicting entry, or null where the log is too short. */
+  /** On failure, the term of the conflicting entry, or null if the log is too short. */
   readonly conflictTerm: Term | null;
   /**
-   * On failure: the first index of that term, or the last index + 1 where the log is too short.
-   * 0 where the request was of an earlier term: this tells of the term, and nothing of the log.
+   * On failure, the first index of that term, or the last index + 1 if the log is too short. 0 if
+   * the request had a stale term: the reply then carries no information about the log.
    */
   readonly conflictIndex: LogIndex;
   readonly round: number;
@@ -90,13 +95,16 @@ export interface ReadIndexReply {
   readonly type: "ReadIndexReply";
   readonly term: Term;
   readonly requestId: RequestId;
-  /** What the reader must have applied before it answers, or null: not the leader, ask again. */
+  /**
+   * The index that the follower must apply before serving the read. Null if the sender is not the
+   * leader: retry.
+   */
   readonly readIndex: LogIndex | null;
 }
 
 /**
- * Raft Figure 13, InstallSnapshot RPC: one piece of a snapshot, whose first piece has offset 0. It
- * also is a heartbeat.
+ * Raft Figure 13, InstallSnapshot RPC: one chunk of a snapshot, starting at offset 0. It also
+ * serves as a heartbeat.
  */
 export interface InstallSnapshot {
   readonly type: "InstallSnapshot";
@@ -106,30 +114,39 @@ export interface InstallSnapshot {
   readonly lastIncludedTerm: Term;
   /** The members at `lastIncludedIndex`. */
   readonly configuration: Configuration;
-  /** Index of the entry that brought `configuration`; 0: it is the one of the bootstrap. */
+  /** Log index of `configuration`, or 0 for the bootstrap configuration. */
   readonly configurationIndex: LogIndex;
-  /** Tells the sender's file from another of the same index: only the same bytes can be resumed. */
+  /**
+   * Distinguishes the sender's file from others with the same index: a transfer can resume only on
+   * identical bytes.
+   */
   readonly snapshotId: string;
   readonly totalBytes: number;
   readonly offset: number;
   readonly data: Uint8Array;
-  /** This is the last piece. */
+  /** True for the last chunk. */
   readonly done: boolean;
 }
 
 export interface InstallSnapshotReply {
   readonly type: "InstallSnapshotReply";
   readonly term: Term;
-  /** Of the piece that this answers; 0 where that was of an earlier term: it tells nothing more. */
+  /**
+   * Copied from the chunk that this replies to. 0 if that had a stale term: only `term` is then
+   * meaningful.
+   */
   readonly lastIncludedIndex: LogIndex;
   readonly snapshotId: string;
-  /** Where the next piece starts: what came before is stored. */
+  /** Offset of the next chunk. All earlier bytes are stored. */
   readonly nextOffset: number;
-  /** The log up to `lastIncludedIndex` is there and durable: by this snapshot, or anyway. */
+  /**
+   * The follower durably has everything up to `lastIncludedIndex`, from this snapshot or from its
+   * log.
+   */
   readonly installed: boolean;
 }
 
-/** What servers say to each other. */
+/** The messages between servers. */
 export type RaftMessage =
   | RequestVote
   | RequestVoteReply

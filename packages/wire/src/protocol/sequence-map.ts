@@ -1,16 +1,16 @@
-const PLACES_MIN = 4;
+const SLOTS_MIN = 4;
 
 /**
- * A map by whole numbers that mostly come one after the other and soon go again: ids of requests, indexes
- * of entries. A `Map` in such use makes a new table again and again, and each old table refers to its
- * values and to the next table. Once one of them is in the old generation, every value survives the young
- * collections: that took a third of a busy client's time.
+ * A map for integer keys that are mostly sequential and short-lived, such as request ids and log
+ * indexes. Used this way, a `Map` keeps reallocating its table, and each old table refers to its
+ * values and to the next table. Once one table is in the old generation, every value survives minor
+ * collections, which cost a busy client a third of its time.
  */
 export class SequenceMap<Value extends object> {
-  /** A ring: a key's place is its lowest bits. */
+  /** A ring buffer, indexed by the key's low bits. */
   #keys: number[] = [];
   #values: (Value | undefined)[] = [];
-  /** Those that stayed until a later key needed their place. */
+  /** Entries that were still present when a later key needed their slot. */
   readonly #displaced = new Map<number, Value>();
   #ringCount = 0;
 
@@ -29,7 +29,7 @@ export class SequenceMap<Value extends object> {
     return this.#displaced.size === 0 ? undefined : this.#displaced.get(key);
   }
 
-  /** `key` is a safe integer from 0 on. */
+  /** `key` must be a non-negative safe integer. */
   set(key: number, value: Value): void {
     this.delete(key);
     if (2 * this.#ringCount >= this.#keys.length) this.#grow();
@@ -41,7 +41,7 @@ export class SequenceMap<Value extends object> {
     this.#values[at] = value;
   }
 
-  /** Returns whether it was there. */
+  /** Returns whether the key was present. */
   delete(key: number): boolean {
     const at = key & (this.#keys.length - 1);
     if (this.#keys[at] !== key) return this.#displaced.size > 0 && this.#displaced.delete(key);
@@ -53,15 +53,15 @@ export class SequenceMap<Value extends object> {
 
   clear(): void {
     this.#displaced.clear();
-    this.#emptyRing(PLACES_MIN);
+    this.#emptyRing(SLOTS_MIN);
   }
 
-  /** A copy, the smallest key first. */
+  /** A copy, sorted by key. */
   entries(): [number, Value][] {
     return [...this.#displaced, ...this.#inRing()].sort((a, b) => a[0] - b[0]);
   }
 
-  /** A copy, in the order of the keys. */
+  /** A copy, sorted by key. */
   values(): Value[] {
     return this.entries().map(([, value]) => value);
   }
@@ -74,9 +74,9 @@ export class SequenceMap<Value extends object> {
     return entries;
   }
 
-  #emptyRing(places: number): void {
-    this.#keys = Array.from({ length: places }, () => -1);
-    this.#values = Array.from({ length: places }, () => undefined);
+  #emptyRing(slots: number): void {
+    this.#keys = Array.from({ length: slots }, () => -1);
+    this.#values = Array.from({ length: slots }, () => undefined);
     this.#ringCount = 0;
   }
 

@@ -1,5 +1,5 @@
 /**
- * The release that this code belongs to; all packages share it. It stands here and not only in
- * `package.json`, so that a program which bundles the client library need not bring that file.
+ * The version of this release, shared by all packages. It is repeated from `package.json` so that a
+ * program can bundle the client library without that file.
  */
 export const SOFTWARE_VERSION = "0.2.0";

@@ -1,22 +1,22 @@
-/* The parts of the store's requests: the names and meanings are those of etcd v3. */
+/* Types used in the store's requests. Their names and semantics follow etcd v3. */
 import type { KeyValue } from "./requests/get.ts";
 
 /** A lease's id: 1 to 16 hexadecimal digits in lower case, without leading zeros, as etcdctl prints it. */
 export type LeaseId = string;
 
 /**
- * Keys in the order of their bytes. `rangeEnd` is empty: only `key`. It is one zero byte: `key` and all
- * that follow. Otherwise: from `key` up to, and without, `rangeEnd`.
+ * A range of keys in byte order, from `key` (inclusive) to `rangeEnd` (exclusive). An empty
+ * `rangeEnd` selects only `key`, and a single zero byte means no upper bound.
  */
 export interface KeyRange {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
 }
 
-/** What a key holds, or held. */
+/** A key with its current or a previous value. */
 export interface KeyRecord extends KeyValue {
   readonly key: Uint8Array;
-  /** The lease that the key ends with; null: it stays. */
+  /** The lease that the key is attached to, or null. */
   readonly lease: LeaseId | null;
 }
 
@@ -25,19 +25,19 @@ export type SortTarget = (typeof SORT_TARGETS)[number];
 export const SORT_ORDERS = ["none", "ascend", "descend"] as const;
 export type SortOrder = (typeof SORT_ORDERS)[number];
 
-/** Which records of a range are wanted, and how. */
+/** Selects records from a range, and their order. */
 export interface RangeSelection extends KeyRange {
-  /** As the store was at this revision; 0: as it is. */
+  /** Read at this revision; 0 means the current one. */
   readonly revision: number;
-  /** Most records; 0: all. */
+  /** Maximum number of records; 0 means no limit. */
   readonly limit: number;
   readonly sortOrder: SortOrder;
   readonly sortTarget: SortTarget;
-  /** The values are left out: empty. */
+  /** Return empty values. */
   readonly keysOnly: boolean;
-  /** Only the count is told. */
+  /** Return only the count. */
   readonly countOnly: boolean;
-  /** Inclusive; 0: none. They apply before the limit, and do not change the count. */
+  /** Inclusive bounds; 0 means none. They apply before the limit, and do not change the count. */
   readonly minModRevision: number;
   readonly maxModRevision: number;
   readonly minCreateRevision: number;
@@ -48,8 +48,8 @@ export const COMPARE_RESULTS = ["equal", "greater", "less", "notEqual"] as const
 export type CompareResult = (typeof COMPARE_RESULTS)[number];
 
 /**
- * Holds where it holds for every key of the range. A key that does not exist has version, revisions
- * and lease 0, and no value that it could be compared by.
+ * A condition that must hold for every key in the range. A missing key has version, revisions and
+ * lease 0, and any comparison of its value is false.
  */
 export type Compare = KeyRange & { readonly result: CompareResult } & (
     | { readonly target: "version" | "create" | "mod"; readonly operand: number }
@@ -63,17 +63,17 @@ export interface PutOperation {
   readonly value: Uint8Array;
   /** Null: the key stays until it is deleted. */
   readonly lease: LeaseId | null;
-  /** The key keeps the value that it has; `value` is empty. */
+  /** Keep the key's current value. `value` must be empty. */
   readonly ignoreValue: boolean;
-  /** The key keeps the lease that it has; `lease` is null. */
+  /** Keep the key's current lease. `lease` must be null. */
   readonly ignoreLease: boolean;
-  /** Whether the answer has what the key held before. */
+  /** Return the key's previous record. */
   readonly prevKv: boolean;
 }
 
 export interface DeleteOperation extends KeyRange {
   readonly kind: "deleteRange";
-  /** Whether the answer has what was deleted. */
+  /** Return the deleted records. */
   readonly prevKv: boolean;
 }
 
@@ -84,14 +84,14 @@ export type Operation =
   | (RangeSelection & { readonly kind: "range" })
   | (Transaction & { readonly kind: "txn" });
 
-/** Does `success` where everything in `compare` holds, `failure` where not: as one change. */
+/** Atomically executes `success` if every condition in `compare` holds, and `failure` otherwise. */
 export interface Transaction {
   readonly compare: readonly Compare[];
   readonly success: readonly Operation[];
   readonly failure: readonly Operation[];
 }
 
-/** What the steps of the branch that was taken did, in their order. */
+/** The responses to the steps of the branch that was executed, in order. */
 export interface TransactionAnswer {
   readonly succeeded: boolean;
   readonly responses: readonly OperationAnswer[];
@@ -102,23 +102,26 @@ export type OperationAnswer =
   | {
       readonly kind: "deleteRange";
       readonly deleted: number;
-      /** In the order of the keys; empty unless they were asked for. */
+      /** In key order. Empty unless requested. */
       readonly prevKvs: readonly KeyRecord[];
     }
   | {
       readonly kind: "range";
       readonly kvs: readonly KeyRecord[];
-      /** Keys in the range, whatever the limit and the filters leave of them. */
+      /** Number of keys in the range, ignoring the limit and the filters. */
       readonly count: number;
-      /** Whether the limit cut records. */
+      /** Whether the limit cut off any records. */
       readonly more: boolean;
     }
   | (TransactionAnswer & { readonly kind: "txn" });
 
-/** A change of a key. Of a deleted key only `key` and `modRevision` are told: the rest is 0 and empty. */
+/**
+ * A change to a key. For a delete, only `key` and `modRevision` are set, and the other fields are 0
+ * or empty.
+ */
 export interface WatchEvent {
   readonly type: "put" | "delete";
   readonly kv: KeyRecord;
-  /** What the key held before, where it was asked for and is still known. */
+  /** The previous record, if it was requested and has not been compacted. */
   readonly prevKv: KeyRecord | null;
 }

@@ -5,7 +5,7 @@ import type { Ping, Pong } from "./ping.ts";
 import type { RaftMessage } from "./raft-messages.ts";
 import type { ClientReply, ClientRequest } from "./requests/index.ts";
 
-/** Everything that can stand in a frame. */
+/** Any message that a frame can carry. */
 export type WireMessage =
   | Hello
   | HelloRefused

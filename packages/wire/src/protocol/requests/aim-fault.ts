@@ -16,15 +16,15 @@ import type { RequestDefinition } from "./definition.ts";
 import { LINK_FAULT } from "./set-faults.ts";
 
 /**
- * Gives the node a fault, in the place of one on the same line, disk or messages. Only a node that was
- * started with `--allow-faults` takes it.
+ * Injects a fault into the node, replacing any fault on the same link, disk or messages. The node
+ * must have been started with `--allow-faults`.
  */
 export interface AimFaultRequest {
   readonly type: "AimFault";
   readonly requestId: RequestId;
-  /** Null ends all of them. */
+  /** Null removes all aimed faults. */
   readonly fault: AimedFault | null;
-  /** It ends by itself after this, at most `FAULTS_TTL_MAX_MS`; 0 ends it now. */
+  /** The fault expires after this time, at most `FAULTS_TTL_MAX_MS`. 0 removes it now. */
   readonly ttlMs: number;
 }
 

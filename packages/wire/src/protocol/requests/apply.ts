@@ -4,7 +4,7 @@ import { STORE_CAPABILITY } from "../hello.ts";
 import type { LogIndex, RequestId, Term } from "../ids.ts";
 import type { RequestDefinition } from "./definition.ts";
 
-/** A command for the application that the members run beside the store. */
+/** A command for the application that the members run alongside the store. */
 export interface ApplyRequest {
   readonly type: "Apply";
   readonly requestId: RequestId;

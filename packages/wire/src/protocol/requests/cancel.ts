@@ -3,7 +3,7 @@ import { plainCodec } from "../codec/plain-codec.ts";
 import type { RequestId } from "../ids.ts";
 import type { RequestDefinition } from "./definition.ts";
 
-/** Ends the stream `requestId`. Not answered. */
+/** Ends the stream `requestId`. It has no reply. */
 export interface CancelRequest {
   readonly type: "Cancel";
   readonly requestId: RequestId;

@@ -16,13 +16,13 @@ import type { Codec, Fields } from "../codec/codec.ts";
 import type { LogIndex, NodeId, RequestId } from "../ids.ts";
 import type { RequestDefinition } from "./definition.ts";
 
-/** What shall become of the members. Addresses are `host:port`. */
+/** A membership change. Addresses are `host:port`. */
 export type MembersChange =
   | {
       readonly kind: "add";
       readonly id: NodeId;
       readonly address: string;
-      /** False: it is made a voter as soon as it has caught up. */
+      /** If false, the member is promoted to voter once it has caught up. */
       readonly asLearner: boolean;
     }
   | { readonly kind: "promote"; readonly id: NodeId }
@@ -30,31 +30,37 @@ export type MembersChange =
   | {
       readonly kind: "replace";
       readonly id: NodeId;
-      /** The member that comes in the place of `id`: an id that was never used. */
+      /** The replacement for `id`. It must be an id that was never used. */
       readonly withId: NodeId;
       readonly address: string;
     }
   | { readonly kind: "updateAddress"; readonly id: NodeId; readonly address: string };
 
-/** Asks the leader for a change of members (Raft §6). */
+/** Asks the leader for a membership change (Raft §6). */
 export interface ChangeMembersRequest {
   readonly type: "ChangeMembers";
   readonly requestId: RequestId;
   readonly change: MembersChange;
-  /** Refused as `conflict` unless the members are those of this entry; null: whichever they are. */
+  /**
+   * The change fails with `conflict` unless this is the current configuration's index. Null skips
+   * the check.
+   */
   readonly expectedConfigurationIndex: LogIndex | null;
-  /** Begin even though too few of the voters that there would be answer. */
+  /** Proceed even if too few of the resulting voters are responding. */
   readonly force: boolean;
-  /** Only say what would be done. */
+  /** Only report what would be done. */
   readonly dryRun: boolean;
 }
 
 export interface ChangeMembersReply {
   readonly type: "ChangeMembersReply";
   readonly requestId: RequestId;
-  /** Names the members that there are now: the index of their entry. */
+  /** Log index of the current configuration. */
   readonly configurationIndex: LogIndex;
-  /** In words for people: what was done, goes on by itself, or, in a dry run, would be done. */
+  /**
+   * Describes for the operator what was done, what continues automatically, or what a dry run would
+   * do.
+   */
   readonly steps: readonly string[];
 }
 
@@ -68,8 +74,8 @@ const KINDS: readonly MembersChange["kind"][] = [
 
 /**
  * Fields: requestId, kind, id, withId|nil, address|nil, asLearner, expectedConfigurationIndex|nil,
- * force, dryRun. withId stands with kind "replace", address with "add", "replace" and
- * "updateAddress"; with the other kinds they are nil, and asLearner is false but with "add".
+ * force, dryRun. withId is set for "replace", and address for "add", "replace" and "updateAddress".
+ * Otherwise they are nil. asLearner can be true only for "add".
  */
 const changeMembersCodec: Codec<ChangeMembersRequest> = {
   code: 0x2a,
@@ -118,7 +124,10 @@ function asChange(fields: Fields): MembersChange {
   }
 }
 
-/** `check` where the field is wanted; otherwise the field must be nil, and is "" for nobody. */
+/**
+ * Applies `check` if the field is expected. Otherwise the field must be nil, and decodes to an
+ * unused "".
+ */
 function onlyWhere(isWanted: boolean, check: Check<string>): Check<string> {
   return (value, field) => {
     if (isWanted) return check(value, field);
@@ -127,7 +136,7 @@ function onlyWhere(isWanted: boolean, check: Check<string>): Check<string> {
   };
 }
 
-/** Fields: requestId, configurationIndex, steps (an array of texts). */
+/** Fields: requestId, configurationIndex, steps (an array of strings). */
 const changeMembersReplyCodec: Codec<ChangeMembersReply> = {
   code: 0x36,
   toFields: (m, code) => [code, m.requestId, m.configurationIndex, m.steps.map(cutText)],

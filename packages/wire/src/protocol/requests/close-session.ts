@@ -5,7 +5,7 @@ import type { RequestDefinition } from "./definition.ts";
 import type { SessionReply } from "./session-reply.ts";
 import { sessionReplyCodec } from "./session-reply.ts";
 
-/** Ends a session. One that is over already is answered in the same way. */
+/** Closes a session. The reply is the same if it has already ended. */
 export interface CloseSessionRequest {
   readonly type: "CloseSession";
   readonly requestId: RequestId;

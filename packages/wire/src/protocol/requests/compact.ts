@@ -7,7 +7,7 @@ import type { RequestDefinition } from "./definition.ts";
 import type { SessionOperation } from "./write.ts";
 import { asSessionOperation, sessionFields } from "./write.ts";
 
-/** Forgets what keys held before a revision. */
+/** Discards the history before a revision. */
 export interface CompactRequest {
   readonly type: "Compact";
   readonly requestId: RequestId;

@@ -1,20 +1,20 @@
 import type { Codec } from "../codec/codec.ts";
 
 /**
- * Who answers a request. `session`: the node's side of the connection, by itself, at once. `anyNode`:
- * whichever node is asked. `anyMember`: the same, but one that was removed refuses it. `leader`: all
- * others refuse it, and so does a leader that stops.
+ * What serves a request. `session`: the node's side of the connection handles it directly.
+ * `anyNode`: the node that receives it. `anyMember`: the same, but a removed node rejects it.
+ * `leader`: only the leader serves it, unless it is stopping.
  */
 export type AnsweredBy = "session" | "anyNode" | "anyMember" | "leader";
 
 /**
- * What a caller needs for a request. `connect`: sessions, and ending its own streams. `read` and `write`:
- * keys, leases and an application's commands. `monitor`: a node's status and events. `administer`: members,
- * compaction, faults, and the log, which shows every key.
+ * The permission that a request needs. `connect`: sessions, and ending one's own streams. `read`
+ * and `write`: keys, leases and application commands. `monitor`: a node's status and events.
+ * `administer`: members, compaction, faults, and the log, which exposes every key.
  */
 export type Permission = "connect" | "read" | "write" | "monitor" | "administer";
 
-/** Everything about one request of clients that both sides have to know. */
+/** Everything that clients and nodes need to know about one request type. */
 export interface RequestDefinition<
   Request,
   Reply extends { readonly type: string },
@@ -23,13 +23,16 @@ export interface RequestDefinition<
   readonly answeredBy: By;
   readonly permission: Permission;
   /**
-   * `read`: said twice it does no more than once, so the client repeats it until it is answered.
-   * `write`: it does not, once a node may have it.
+   * `read`: the request is idempotent, so the client retries until it gets a reply. `write`: it is
+   * not, so the client cannot blindly retry once a node may have received it.
    */
   readonly effect: "read" | "write";
-  /** What a node's hello must list: one that does not would refuse the request as unknown. */
+  /**
+   * The capability that the node's hello must list. Other nodes would reject the request as
+   * unknown.
+   */
   readonly capability?: string;
   readonly request: Codec<Request>;
-  /** What may answer it, beside an ErrorReply. */
+  /** The possible replies, besides ErrorReply. */
   readonly replies: { readonly [R in Reply as R["type"]]: Codec<R> };
 }

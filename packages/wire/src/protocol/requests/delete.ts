@@ -6,12 +6,12 @@ import type { RequestDefinition } from "./definition.ts";
 import type { SessionOperation, WritePosition } from "./write.ts";
 import { conditionAt, withCondition } from "./write.ts";
 
-/** Removes a key. */
+/** Deletes a key. */
 export interface DeleteRequest {
   readonly type: "Delete";
   readonly requestId: RequestId;
   readonly key: Uint8Array;
-  /** Only where the key has this modRevision; null: always. */
+  /** Delete only if the key has this modRevision. Null: unconditionally. */
   readonly ifRevision: number | null;
   readonly session: SessionOperation | null;
 }
@@ -19,7 +19,7 @@ export interface DeleteRequest {
 export interface DeleteReply extends WritePosition {
   readonly type: "DeleteReply";
   readonly requestId: RequestId;
-  /** Whether the key existed. Where it did not, `revision` has not moved. */
+  /** Whether the key existed. If not, `revision` is unchanged. */
   readonly deleted: boolean;
 }
 

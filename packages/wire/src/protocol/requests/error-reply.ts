@@ -34,7 +34,7 @@ export const REQUEST_ERROR_CODES = [
   "storageFull",
   "notMember",
   "faultsNotAllowed",
-  // Only for those who ask with a request of `STORE_CAPABILITY`: older clients do not know them.
+  // Sent only in reply to requests of `STORE_CAPABILITY`, because older clients do not know them.
   "compacted",
   "futureRevision",
   "keyNotFound",
@@ -47,13 +47,13 @@ export const REQUEST_ERROR_CODES = [
 ] as const;
 export type RequestErrorCode = (typeof REQUEST_ERROR_CODES)[number];
 
-/** Whether a failed request can have had an effect: only `notApplied` may be retried blindly. */
+/** Whether a failed request may have taken effect. Only `notApplied` is always safe to retry. */
 export type Outcome = "notApplied" | "unknown";
 
-/** The requestId of an ErrorReply that says why the node closes the connection, and names no request. */
+/** The requestId of an ErrorReply that explains why the node is closing the connection. */
 export const CONNECTION_REQUEST_ID = 0;
 
-/** Answers any request that failed. */
+/** The reply to any request that failed. */
 export interface ErrorReply {
   readonly type: "ErrorReply";
   readonly requestId: RequestId;
@@ -61,9 +61,9 @@ export interface ErrorReply {
   readonly outcome: Outcome;
   readonly message: string;
   readonly leaderId: NodeId | null;
-  /** `host:port` of the leader, where it is known. */
+  /** The leader's `host:port`, if known. */
   readonly leaderAddress: string | null;
-  /** `compacted`: the oldest revision that can be read. */
+  /** For `compacted`, the oldest revision that can be read. */
   readonly compactRevision?: number | null;
 }
 

@@ -4,7 +4,9 @@ import type { Codec, Fields } from "../codec/codec.ts";
 import { fieldOr, withoutDefaults } from "../codec/codec.ts";
 import type { RequestDefinition } from "./definition.ts";
 
-/** `linearizable`: as fresh as any acknowledged write (Diss. §6.4). `stale`: what this node has. */
+/**
+ * `linearizable` sees every acknowledged write (Diss. §6.4). `stale` reads the node's local state.
+ */
 export type ReadConsistency = "linearizable" | "stale";
 
 /** Reads a key. */
@@ -13,18 +15,18 @@ export interface GetRequest {
   readonly requestId: RequestId;
   readonly key: Uint8Array;
   readonly consistency: ReadConsistency;
-  /** A stale read only: refused as `tooStale` where the answer may be older. Null: any age. */
+  /** For stale reads: fail with `tooStale` if the state may be older than this. Null: any age. */
   readonly maxStalenessMs: number | null;
-  /** The answer is read at this revision of the store or a later one; 0: at whichever. */
+  /** Read at this revision or a later one. 0 means any. */
   readonly minRevision: number;
 }
 
-/** A key's value and history: revisions as in etcd. */
+/** A key's value and revisions, as in etcd. */
 export interface KeyValue {
   readonly value: Uint8Array;
   readonly createRevision: number;
   readonly modRevision: number;
-  /** Changes since the key was created: 1 at its creation. */
+  /** Number of puts since the key was created, starting at 1. */
   readonly version: number;
 }
 
@@ -32,11 +34,11 @@ export interface GetReply {
   readonly type: "GetReply";
   readonly requestId: RequestId;
   readonly found: KeyValue | null;
-  /** The store's revision that the answer was read at. */
+  /** The store's revision at the time of the read. */
   readonly revision: number;
-  /** The applied index that the answer was read at. */
+  /** The applied index at the time of the read. */
   readonly appliedIndex: LogIndex;
-  /** How old the answer may be at most, in ms; 0 for a linearizable read. */
+  /** Upper bound on the result's staleness in ms; 0 for a linearizable read. */
   readonly ageMs: number;
 }
 

@@ -10,18 +10,18 @@ type Typed = { readonly type: string };
 type MessageIn<C> = C extends Codec<infer M extends Typed> ? M : never;
 type RepliesOf<T extends RequestType> = Registry[T]["replies"];
 
-/** What the request `T` is answered with, where it does not fail. */
+/** The successful reply to the request `T`. */
 export type ReplyTo<T extends RequestType> = {
   [R in T]: MessageIn<RepliesOf<R>[keyof RepliesOf<R>]>;
 }[T];
 
-/** What clients say to nodes. */
+/** Any message from a client to a node. */
 export type ClientRequest = { [T in RequestType]: MessageIn<Registry[T]["request"]> }[RequestType];
 
-/** What nodes say to clients. */
+/** Any reply or stream message from a node to a client. */
 export type ClientReply = ReplyTo<RequestType> | ErrorReply;
 
-/** The requests that `By` answers. */
+/** The requests that `By` serves. */
 export type RequestAnsweredBy<By extends AnsweredBy> = {
   [T in RequestType]: Registry[T]["answeredBy"] extends By
     ? MessageIn<Registry[T]["request"]>
@@ -36,7 +36,7 @@ type Definitions = {
   >;
 };
 
-/** By the type of the request. One that is registered under another name does not compile. */
+/** The definitions by request type. A request registered under the wrong name does not compile. */
 export const CLIENT_REQUESTS: Definitions = REGISTRY;
 
 type CodecsOf<M extends Typed> = { readonly [N in M as N["type"]]: Codec<N> };

@@ -5,7 +5,7 @@ import type { RequestDefinition } from "./definition.ts";
 import type { SessionReply } from "./session-reply.ts";
 import { sessionReplyCodec } from "./session-reply.ts";
 
-/** Puts off the end of a session; every write in it does so too. */
+/** Extends a session's lifetime, as every write in the session does. */
 export interface KeepSessionRequest {
   readonly type: "KeepSession";
   readonly requestId: RequestId;

@@ -10,14 +10,14 @@ import { leaseReplyCodec } from "./lease-reply.ts";
 import type { SessionOperation } from "./write.ts";
 import { asSessionOperation, sessionFields } from "./write.ts";
 
-/** Begins a lease: keys that are put with it are deleted when it ends. */
+/** Grants a lease. Keys attached to it are deleted when it ends. */
 export interface LeaseGrantRequest {
   readonly type: "LeaseGrant";
   readonly requestId: RequestId;
   readonly session: SessionOperation | null;
-  /** Chosen by the client, at random. */
+  /** A random id chosen by the client. */
   readonly leaseId: LeaseId;
-  /** It ends when nobody has kept it alive for this long. Less than 2 s counts as 2 s. */
+  /** The lease expires after this long without a keep-alive. Values below 2 s are raised to 2 s. */
   readonly ttlMs: number;
 }
 

@@ -8,7 +8,7 @@ import type { RequestDefinition } from "./definition.ts";
 import type { LeaseReply } from "./lease-reply.ts";
 import { leaseReplyCodec } from "./lease-reply.ts";
 
-/** Gives a lease its whole time again. A lease that is over is answered with a ttlMs of 0. */
+/** Resets a lease to its full TTL. If the lease has ended, the reply has a ttlMs of 0. */
 export interface LeaseKeepAliveRequest {
   readonly type: "LeaseKeepAlive";
   readonly requestId: RequestId;

@@ -5,14 +5,14 @@ import { asLeaseId } from "../codec/records.ts";
 import type { RequestId } from "../ids.ts";
 import type { LeaseId } from "../store.ts";
 
-/** Answers what changes a lease. */
+/** The reply to a grant, keep-alive or revocation. */
 export interface LeaseReply {
   readonly type: "LeaseReply";
   readonly requestId: RequestId;
   /** The store's revision. */
   readonly revision: number;
   readonly leaseId: LeaseId;
-  /** It ends when nobody has kept it alive for this long; 0: it is over. */
+  /** The lease expires after this long without a keep-alive. 0 means that it has ended. */
   readonly ttlMs: number;
 }
 

@@ -10,7 +10,7 @@ import { leaseReplyCodec } from "./lease-reply.ts";
 import type { SessionOperation } from "./write.ts";
 import { asSessionOperation, sessionFields } from "./write.ts";
 
-/** Ends a lease and deletes its keys, as one change. */
+/** Ends a lease and deletes its keys atomically. */
 export interface LeaseRevokeRequest {
   readonly type: "LeaseRevoke";
   readonly requestId: RequestId;

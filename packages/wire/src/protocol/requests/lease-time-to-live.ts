@@ -13,16 +13,16 @@ import type { RequestId } from "../ids.ts";
 import type { LeaseId } from "../store.ts";
 import type { RequestDefinition } from "./definition.ts";
 
-/** Asks for the time that a lease has left. */
+/** Requests a lease's remaining time. */
 export interface LeaseTimeToLiveRequest {
   readonly type: "LeaseTimeToLive";
   readonly requestId: RequestId;
   readonly leaseId: LeaseId;
-  /** Whether the answer has the keys of the lease. */
+  /** Whether to return the keys attached to the lease. */
   readonly keys: boolean;
   /**
-   * Asks for one page of the keys: those after this one. Empty: the first page. Absent: all of them,
-   * which is refused where they do not fit into a frame.
+   * Requests the page of keys after this key. Empty means the first page. If absent, all keys are
+   * returned, and the request fails if they do not fit in a frame.
    */
   readonly keysAfter?: Uint8Array;
 }
@@ -32,7 +32,7 @@ export interface LeaseTimeToLiveReply {
   readonly requestId: RequestId;
   /** The store's revision. */
   readonly revision: number;
-  /** Time left; null: there is no such lease. */
+  /** Remaining time, or null if the lease does not exist. */
   readonly ttlMs: number | null;
   readonly grantedTtlMs: number;
   readonly keys: readonly Uint8Array[];

@@ -6,11 +6,14 @@ import type { RequestId } from "../ids.ts";
 import type { LeaseId } from "../store.ts";
 import type { RequestDefinition } from "./definition.ts";
 
-/** Asks for all leases. */
+/** Lists all leases. */
 export interface LeasesRequest {
   readonly type: "Leases";
   readonly requestId: RequestId;
-  /** The client reads {@link LeasesReply.isJoined}. Without it, a list that is too long is refused. */
+  /**
+   * The client supports {@link LeasesReply.isJoined}. Without it, a list that is too long is
+   * refused.
+   */
   readonly acceptsJoined?: true;
 }
 
@@ -19,9 +22,12 @@ export interface LeasesReply {
   readonly requestId: RequestId;
   /** The store's revision. */
   readonly revision: number;
-  /** The one that ends first comes first. */
+  /** Sorted by expiry, soonest first. */
   readonly leases: readonly LeaseId[];
-  /** The ids travel as one text: a store may have more leases than a body may have values. */
+  /**
+   * The ids are encoded as one string, because a store can have more leases than a body can have
+   * values.
+   */
   readonly isJoined?: true;
 }
 
@@ -36,7 +42,10 @@ const leasesCodec: Codec<LeasesRequest> = {
   },
 };
 
-/** Fields: requestId, revision, an array of ids, the ids joined by spaces (in place of the array's). */
+/**
+ * Fields: requestId, revision, an array of ids, and optionally the ids joined by spaces, which
+ * replace the array.
+ */
 const leasesReplyCodec: Codec<LeasesReply> = {
   code: 0x68,
   toFields: ({ requestId, revision, leases, isJoined }, code) =>

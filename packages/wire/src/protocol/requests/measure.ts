@@ -4,21 +4,21 @@ import { LAB_CAPABILITY } from "../hello.ts";
 import type { RequestId } from "../ids.ts";
 import type { RequestDefinition } from "./definition.ts";
 
-/** Asks the node to watch its loop and its disk for a while. */
+/** Asks the node to measure its event loop delay and disk latency for a while. */
 export interface MeasureRequest {
   readonly type: "Measure";
   readonly requestId: RequestId;
-  /** At most 10,000; with 0 it only tells its clock. */
+  /** At most 10,000. With 0, the node reports only its clock. */
   readonly durationMs: number;
 }
 
-/** In ms. Null: nothing of the kind happened meanwhile. */
+/** All values are in ms. Null means that there was no sample. */
 export interface Measurement {
   /** The node's wall clock at the end, since 1970. */
   readonly wallMs: number;
-  /** The most by which a timer was late. */
+  /** The longest delay of a timer. */
   readonly loopDelayMaxMs: number | null;
-  /** Until a write of the log was durable. */
+  /** Time until a log write was durable. */
   readonly syncP50Ms: number | null;
   readonly syncMaxMs: number | null;
 }

@@ -3,7 +3,10 @@ import { plainCodec } from "../codec/plain-codec.ts";
 import type { NodeId, RequestId, Term } from "../ids.ts";
 import type { RequestDefinition } from "./definition.ts";
 
-/** Asks the leader to hand leadership to `target`, or to the best caught-up voter (null). */
+/**
+ * Asks the leader to transfer leadership to `target`, or to the most up-to-date voter if that is
+ * null.
+ */
 export interface MoveLeaderRequest {
   readonly type: "MoveLeader";
   readonly requestId: RequestId;

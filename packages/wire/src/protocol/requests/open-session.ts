@@ -5,7 +5,7 @@ import type { RequestDefinition } from "./definition.ts";
 import type { SessionReply } from "./session-reply.ts";
 import { sessionReplyCodec } from "./session-reply.ts";
 
-/** Asks for a new session (Diss. §6.3). Answered by a {@link SessionReply}. */
+/** Opens a session (Diss. §6.3). The reply is a {@link SessionReply}. */
 export interface OpenSessionRequest {
   readonly type: "OpenSession";
   readonly requestId: RequestId;
@@ -14,7 +14,7 @@ export interface OpenSessionRequest {
 export const openSessionRequest: RequestDefinition<OpenSessionRequest, SessionReply, "leader"> = {
   answeredBy: "leader",
   permission: "connect",
-  // Opened twice, the one that nobody uses ends by itself.
+  // A retry may open a second session. The unused one expires.
   effect: "read",
   request: plainCodec("OpenSession", 0x27, { requestId: asInteger }),
   replies: { SessionReply: sessionReplyCodec },

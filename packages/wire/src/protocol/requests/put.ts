@@ -11,9 +11,12 @@ export interface PutRequest {
   readonly requestId: RequestId;
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  /** Only where the key's modRevision is this; 0: only where there is no such key. Null: always. */
+  /**
+   * Put only if the key has this modRevision, or with 0 only if it does not exist. Null:
+   * unconditionally.
+   */
   readonly ifRevision: number | null;
-  /** Null: sent twice it takes effect twice. */
+  /** Without a session, a request that is sent twice takes effect twice. */
   readonly session: SessionOperation | null;
 }
 
@@ -25,8 +28,8 @@ export interface PutReply extends WritePosition {
 }
 
 /**
- * Fields: requestId, key, value, ifRevision|nil, session|nil. Their sizes are not checked here: the
- * store answers them with an ErrorReply.
+ * Fields: requestId, key, value, ifRevision|nil, session|nil. Sizes are not checked here: the store
+ * rejects oversized ones with an ErrorReply.
  */
 const putCodec: Codec<PutRequest> = {
   code: 0x21,
@@ -41,7 +44,7 @@ const putCodec: Codec<PutRequest> = {
   }),
 };
 
-/** By hand: there is one for each put, and looking fields up by their names takes its time. */
+/** Written by hand, because looking up fields by name is too slow for every put. */
 const putReplyCodec: Codec<PutReply> = {
   code: 0x31,
   toFields: (m, code) => [code, m.requestId, m.index, m.term, m.revision, m.created],

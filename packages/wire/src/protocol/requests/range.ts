@@ -16,34 +16,34 @@ import type { ReadConsistency } from "./get.ts";
 import { asConsistency, consistencyNumber } from "./get.ts";
 
 /**
- * Reads a part of a range: a node answers no more at a time than it can without keeping others waiting.
- * The rest is asked for with another request, at the revision of the first.
+ * Reads part of a range. A node bounds each reply, so that other requests are not delayed. The
+ * client requests the rest separately, at the revision of the first reply.
  */
 export interface RangeRequest extends RangeSelection {
   readonly type: "Range";
   readonly requestId: RequestId;
   readonly consistency: ReadConsistency;
-  /** A stale read only: refused as `tooStale` where the answer may be older. Null: any age. */
+  /** For stale reads: fail with `tooStale` if the state may be older than this. Null: any age. */
   readonly maxStalenessMs: number | null;
-  /** The answer is read when the store is at this revision or a later one; 0: at whichever. */
+  /** Read once the store is at this revision or a later one. 0 means any. */
   readonly minRevision: number;
 }
 
 export interface RangeReply {
   readonly type: "RangeReply";
   readonly requestId: RequestId;
-  /** The store's revision when it was read. */
+  /** The store's revision at the time of the read. */
   readonly revision: number;
   /**
-   * In the order that was asked for, and at most as many. Sorted by anything but the key, they are the
-   * first of this part: others may come before them.
+   * In the requested order, up to the limit. Unless sorted by key, they are only the first of this
+   * part: later parts may have records that sort before them.
    */
   readonly kvs: readonly KeyRecord[];
-  /** Keys in the part that was looked at, whatever the limit and the filters leave of them. */
+  /** Number of keys in the scanned part, ignoring the limit and the filters. */
   readonly count: number;
-  /** What was not looked at; null: nothing. */
+  /** The part of the range that was not scanned, or null. */
   readonly rest: KeyRange | null;
-  /** How old the answer may be at most, in ms; 0 for a linearizable read. */
+  /** Upper bound on the result's staleness in ms; 0 for a linearizable read. */
   readonly ageMs: number;
 }
 

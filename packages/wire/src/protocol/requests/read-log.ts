@@ -13,28 +13,30 @@ import type { LogIndex, RequestId } from "../ids.ts";
 import type { EntryId } from "../log-entry.ts";
 import type { RequestDefinition } from "./definition.ts";
 
-/** Asks what entries of the node's own log say, committed or not. */
+/** Requests descriptions of entries in the node's own log, committed or not. */
 export interface ReadLogRequest {
   readonly type: "ReadLog";
   readonly requestId: RequestId;
-  /** The last of them; null: the newest. */
+  /** Index of the last entry to return. Null means the latest. */
   readonly lastIndex: LogIndex | null;
-  /** A node tells 100 at most. */
+  /** A node returns at most 100. */
   readonly count: number;
 }
 
-/** An entry, for people. */
+/** A human-readable description of an entry. */
 export interface DescribedEntry extends EntryId {
-  /** `noop`, `members`, `joint`, or the kind of its command: `put`, `txn`, … More may come. */
+  /**
+   * `noop`, `members`, `joint`, or the kind of command: `put`, `txn`, … More kinds may be added.
+   */
   readonly kind: string;
-  /** `put a=1`. Long keys and values are cut. */
+  /** For example `put a=1`. Long keys and values are truncated. */
   readonly text: string;
 }
 
 export interface ReadLogReply {
   readonly type: "ReadLogReply";
   readonly requestId: RequestId;
-  /** The oldest first. */
+  /** Oldest first. */
   readonly entries: readonly DescribedEntry[];
 }
 

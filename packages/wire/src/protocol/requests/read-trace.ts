@@ -10,11 +10,11 @@ import { LAB_CAPABILITY } from "../hello.ts";
 import type { RequestId } from "../ids.ts";
 import type { RequestDefinition } from "./definition.ts";
 
-/** Asks for the next page of what the node's core was told and did. */
+/** Requests the next page of the trace of the core's inputs and outputs. */
 export interface ReadTraceRequest {
   readonly type: "ReadTrace";
   readonly requestId: RequestId;
-  /** Both as the last page gave them; null and 0: from the oldest that the node remembers. */
+  /** Both are copied from the previous page. Null and 0 start at the oldest retained record. */
   readonly bootId: string | null;
   readonly position: number;
 }
@@ -23,7 +23,10 @@ export interface TracePage {
   readonly bootId: string;
   /** Where the next page begins. */
   readonly position: number;
-  /** It does not follow the page before: it is the first, or the node has forgotten what lay between. */
+  /**
+   * This page does not continue the previous one: it is the first, or the records in between were
+   * evicted.
+   */
   readonly isFresh: boolean;
   readonly hasMore: boolean;
   /** One line of a recording, in UTF-8 (docs/guides/recording.md). */

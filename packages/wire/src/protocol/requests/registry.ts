@@ -1,4 +1,4 @@
-/* Every request that clients may send, by its type. All else that lists them is made from these. */
+/* Every client request, by type. All other lists of requests are derived from this one. */
 export { getRequest as Get } from "./get.ts";
 export { putRequest as Put } from "./put.ts";
 export { deleteRequest as Delete } from "./delete.ts";

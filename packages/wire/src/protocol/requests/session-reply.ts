@@ -3,12 +3,12 @@ import type { Codec } from "../codec/codec.ts";
 import { plainCodec } from "../codec/plain-codec.ts";
 import type { RequestId } from "../ids.ts";
 
-/** Answers what has to do with a session. */
+/** The reply to OpenSession, KeepSession and CloseSession. */
 export interface SessionReply {
   readonly type: "SessionReply";
   readonly requestId: RequestId;
   readonly sessionId: number;
-  /** It ends when nothing was heard of it for this long; 0: it is over. */
+  /** The session expires after being idle for this long. 0 means that it has ended. */
   readonly ttlMs: number;
 }
 

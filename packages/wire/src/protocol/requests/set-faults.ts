@@ -12,36 +12,42 @@ import { asShape } from "../codec/shape.ts";
 import type { NodeId, RequestId } from "../ids.ts";
 import type { RequestDefinition } from "./definition.ts";
 
-/** What a node does to its messages with one peer, so that a cut or slow line can be tried out. */
+/**
+ * An injected fault on a node's link to one peer, which simulates a partition or a slow network.
+ */
 export interface LinkFault {
   readonly peer: NodeId;
-  /** `to`: messages that the node sends to the peer. `from`: those that it receives of it. */
+  /**
+   * `to`: messages that the node sends to the peer. `from`: those that it receives from the peer.
+   */
   readonly direction: "to" | "from";
-  /** Part of them that is lost, 0 to 1. At 1 the line is cut: no new connection comes about. */
+  /**
+   * Fraction of messages dropped, from 0 to 1. At 1 the link is cut, and new connections fail too.
+   */
   readonly dropRate: number;
-  /** What is not lost comes later by this, in ms. */
+  /** Delay of the remaining messages, in ms. */
   readonly delayMs: number;
 }
 
 /**
- * Puts `rules` in the place of all faults of the node's lines; none of them: all is well again.
- * Only a node that was started with `--allow-faults` does so.
+ * Replaces the node's link faults with `rules`. An empty list heals all links. The node must have
+ * been started with `--allow-faults`.
  */
 export interface SetFaultsRequest {
   readonly type: "SetFaults";
   readonly requestId: RequestId;
-  /** At most one for each peer and direction. */
+  /** At most one per peer and direction. */
   readonly rules: readonly LinkFault[];
-  /** The rules end by themselves after this: above 0 and at most `FAULTS_TTL_MAX_MS`. */
+  /** The rules expire after this time, which must be above 0 and at most `FAULTS_TTL_MAX_MS`. */
   readonly ttlMs: number;
 }
 
-/** The faults of the node's lines are these now. */
+/** The link faults that are now in effect. */
 export interface SetFaultsReply {
   readonly type: "SetFaultsReply";
   readonly requestId: RequestId;
   readonly rules: readonly LinkFault[];
-  /** They end by themselves after this; 0 where there are none. */
+  /** Time until the rules expire, or 0 if there are none. */
   readonly ttlMs: number;
 }
 

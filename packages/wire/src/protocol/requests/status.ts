@@ -6,13 +6,13 @@ import type { RequestId } from "../ids.ts";
 import type { NodeStatus } from "../node-status.ts";
 import type { RequestDefinition } from "./definition.ts";
 
-/** Asks a node what it reports about itself. */
+/** Requests a node's status. */
 export interface StatusRequest {
   readonly type: "Status";
   readonly requestId: RequestId;
   /**
-   * A node that does not lead may keep its answer for so many ms, and gives it as soon as it leads.
-   * Absent or 0: it answers at once, as nodes of older releases always do.
+   * A node that is not the leader may delay its reply by up to this many ms, and replies as soon as
+   * it becomes the leader. If absent or 0, it replies immediately, as older releases always do.
    */
   readonly leadWaitMs?: number;
 }

@@ -13,18 +13,18 @@ import type { RequestDefinition } from "./definition.ts";
 export interface SubscribeRequest {
   readonly type: "Subscribe";
   readonly requestId: RequestId;
-  /** Resume after this event of this process, or null: from now. */
+  /** Resume after this event of this process. Null starts from now. */
   readonly resume: { readonly bootId: string; readonly sequence: number } | null;
-  /** At most this many states a second, an integer from 1 to 50. Events are not thinned. */
+  /** Maximum state updates per second, an integer from 1 to 50. Events are not rate-limited. */
   readonly stateRateMaxHz: number;
   /**
-   * Where nothing is resumed: begin with this many of the newest events that the node remembers.
-   * Default 0: with what happens next.
+   * When not resuming, start with up to this many of the node's most recent events. Default 0: only
+   * new events.
    */
   readonly eventBacklogMax: number;
 }
 
-/** The whole state of the node: first on a stream, and again after a gap. */
+/** The node's full state, sent at the start of a stream and after a gap. */
 export interface StreamState {
   readonly type: "StreamState";
   readonly requestId: RequestId;
@@ -44,14 +44,14 @@ export interface StreamEvents {
   readonly events: readonly NodeEvent[];
 }
 
-/** Sent every 500 ms when nothing else was: the node is alive. */
+/** Sent after 500 ms without another message, to show that the node is alive. */
 export interface StreamTick {
   readonly type: "StreamTick";
   readonly requestId: RequestId;
   readonly monotonicMs: number;
 }
 
-/** Events were dropped because the subscriber or the ring could not hold them. */
+/** Events were dropped because the subscriber or the node's ring buffer could not hold them. */
 export interface StreamGap {
   readonly type: "StreamGap";
   readonly requestId: RequestId;

@@ -13,11 +13,11 @@ import type { RequestDefinition } from "./definition.ts";
 import type { SessionOperation, WritePosition } from "./write.ts";
 import { asSessionOperation, sessionFields } from "./write.ts";
 
-/** Changes several keys as one, where what it compares holds. */
+/** Executes a transaction atomically. */
 export interface TxnRequest {
   readonly type: "Txn";
   readonly requestId: RequestId;
-  /** Null: sent twice it takes effect twice. */
+  /** Without a session, a request that is sent twice takes effect twice. */
   readonly session: SessionOperation | null;
   readonly transaction: Transaction;
 }
@@ -45,7 +45,7 @@ const txnCodec: Codec<TxnRequest> = {
   }),
 };
 
-/** Fields: requestId, index, term, revision, the steps of the answer. */
+/** Fields: requestId, index, term, revision, the responses to the steps. */
 const txnReplyCodec: Codec<TxnReply> = {
   code: 0x61,
   toFields: (m, code) => [code, m.requestId, m.index, m.term, m.revision, answerFields(m.answer)],

@@ -8,25 +8,28 @@ import type { KeyRange, WatchEvent } from "../store.ts";
 import type { RequestDefinition } from "./definition.ts";
 
 /**
- * Opens the stream `requestId`: every change of the keys of a range, in order, without a gap and each
- * once. It ends with a Cancel, or with an ErrorReply `compacted` where changes that it still had to tell
- * are gone.
+ * Opens the stream `requestId`, which delivers every change to a range of keys in order, without
+ * gaps or duplicates. It ends with a Cancel, or with an ErrorReply `compacted` if undelivered
+ * changes have been compacted.
  */
 export interface WatchRequest extends KeyRange {
   readonly type: "Watch";
   readonly requestId: RequestId;
-  /** The first revision that is told; 0: the next one. */
+  /** The first revision to deliver. 0 means the next one. */
   readonly startRevision: number;
-  /** Whether events have what the key held before. */
+  /** Include each key's previous record in its events. */
   readonly prevKv: boolean;
-  /** Without puts, or without deletes. */
+  /** Omit put events, or delete events. */
   readonly noPut: boolean;
   readonly noDelete: boolean;
-  /** From 0 on, `startRevision` counts only once the store is at this revision; 0: at once. */
+  /**
+   * If `startRevision` is 0, the watch starts after this revision, even if the node has not reached
+   * it yet.
+   */
   readonly minRevision: number;
 }
 
-/** The watch is open: it tells everything from `startRevision` on. */
+/** The watch is open, and delivers every change from `startRevision` on. */
 export interface WatchCreated {
   readonly type: "WatchCreated";
   readonly requestId: RequestId;
@@ -39,11 +42,11 @@ export interface WatchEvents {
   readonly type: "WatchEvents";
   readonly requestId: RequestId;
   /**
-   * Everything up to this revision is told, once `isPart` is false. Without events: a notice that
-   * nothing happened, sent from time to time.
+   * If `isPart` is false, everything up to this revision has been delivered. A message without
+   * events is a periodic progress notification.
    */
   readonly revision: number;
-  /** Whether the next message goes on with the same revision: it was too large for one. */
+  /** The revision was too large for one message, and continues in the next. */
   readonly isPart: boolean;
   readonly events: readonly WatchEvent[];
 }

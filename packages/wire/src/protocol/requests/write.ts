@@ -1,22 +1,22 @@
-/* What the writes to the store have in common. */
+/* Fields that all writes to the store share. */
 import { asInteger, asIntegerOrNull } from "../codec/checks.ts";
 import type { Fields } from "../codec/codec.ts";
 import { fieldOr, withoutDefaults } from "../codec/codec.ts";
 import { asFields } from "../codec/records.ts";
 import type { LogIndex, Term } from "../ids.ts";
 
-/** Names a write within its session, so that it takes effect once however often it is sent. */
+/** Identifies a write within its session, so that it takes effect once however often it is sent. */
 export interface SessionOperation {
   readonly sessionId: number;
-  /** Counts the writes of the session: 1, 2, 3, … A repeated write keeps its number. */
+  /** The write's sequence number in the session: 1, 2, 3, … A retry keeps its number. */
   readonly serial: number;
-  /** The client has the answers to every serial below this: they need not be kept. */
+  /** The client has received the replies to all lower serials, so the cluster can discard them. */
   readonly ackedBelow: number;
 }
 
 /**
- * Where a committed change stands: in the log, and in the store. A write that its session repeated
- * is told where the copy stands that took effect.
+ * The position of a committed write in the log and in the store. A retry within a session gets the
+ * position of the attempt that took effect.
  */
 export interface WritePosition {
   readonly index: LogIndex;
@@ -25,24 +25,24 @@ export interface WritePosition {
   readonly revision: number;
 }
 
-/** When a write takes effect. */
+/** The conditions under which a write takes effect. */
 interface WriteCondition {
-  /** Only where the key's modRevision is this; 0: only where there is no such key. Null: always. */
+  /**
+   * Write only if the key has this modRevision, or with 0 only if it does not exist. Null:
+   * unconditionally.
+   */
   readonly ifRevision: number | null;
-  /** Null: sent twice it takes effect twice. */
+  /** Without a session, a request that is sent twice takes effect twice. */
   readonly session: SessionOperation | null;
 }
 
-/**
- * `fields` with those of the condition behind them: ifRevision|nil and session|nil. They may be
- * absent: nil.
- */
+/** Appends ifRevision|nil and session|nil to `fields`. Trailing nils are omitted. */
 export function withCondition(fields: unknown[], write: WriteCondition): unknown[] {
   fields.push(write.ifRevision, sessionFields(write.session));
   return withoutDefaults(fields, [null, null]);
 }
 
-/** The condition whose fields begin at `at`. */
+/** Decodes the condition whose fields start at index `at`. */
 export function conditionAt(fields: Fields, at: number, type: string): WriteCondition {
   return {
     ifRevision: asIntegerOrNull(fieldOr(fields, at, null), `${type}.ifRevision`),
@@ -59,7 +59,7 @@ export function asSessionOperation(value: unknown, field: string): SessionOperat
   if (value === null) return null;
   const parts = asFields(value, field);
   const [sessionId, serial, ackedBelow] = parts;
-  // Each write has one: the names of its parts are put together only where one may be wrong.
+  // Fast path for every write: field names are built only if a field may be invalid.
   if (isCount(sessionId) && isCount(serial) && isCount(ackedBelow)) {
     return { sessionId, serial, ackedBelow };
   }
