@@ -1,4 +1,4 @@
-/** Measures this clone, beside etcd, another clone, and what the machine could do at best. */
+/** Benchmarks this clone against etcd, another clone, or the machine's ceiling. */
 import "./terminal/closed-output.ts";
 import { existsSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
@@ -19,27 +19,26 @@ const NAMES = WORKLOADS.map(({ name }) => name);
 
 const HELP = `Usage: npm run bench [-- [options] [workload ...]]
 
-Puts fresh clusters of three nodes under load, one system after the other in each round, and prints the
-medians: requests a second, how long they take, and what one costs the nodes. Without names, all of
+Puts fresh three-node clusters under load, one system after another in each round, and prints the
+medians of throughput, latency and the nodes' cost per request. By default it runs every workload:
+${NAMES.join(" ")}
 
-  ${NAMES.join(" ")}
-
-  --against <what>  etcd, ceiling (the same sockets and disk writes without Raft), a commit, or the
-                    folder of another built clone; several allowed
-  --no-loss         exit 1 where this clone is 15 % behind one of them in every round
-  --rounds <n>      default: 3
-  --json <file>     every single measurement goes there
-  --base-port <n>   first of the ports that it uses; default: 7640
-  --help            this text
+  --against <what>  compare with etcd, ceiling (the same sockets and disk writes without Raft), a
+                    commit, or the folder of another built clone; can be repeated
+  --no-loss         exit 1 if this clone is 15 % slower than one of them in every round
+  --rounds <n>      number of rounds; default: 3
+  --json <file>     write every measurement to this file
+  --base-port <n>   first port to use; default: 7640
+  --help            show this help
 
   npm run bench -- put-256 get-256 --against etcd --against ceiling
 
-Compare only what was measured in one run. About 2 to 3 minutes for each system and round.
+Compare only figures from the same run. Each system takes 2 to 3 minutes per round.
 `;
 
 const PORTS_EACH = 10;
 
-interface Asked {
+interface BenchOptions {
   readonly systems: readonly System[];
   readonly workloads: readonly Workload[];
   readonly rounds: number;
@@ -47,8 +46,8 @@ interface Asked {
   readonly file: string | null;
 }
 
-/** What is asked for; null: the help; a text: what is wrong. */
-function readArguments(): Asked | string | null {
+/** Returns the options, null for `--help`, or an error message. */
+function readArguments(): BenchOptions | string | null {
   const { values, positionals } = readOptions("npm run bench", {
     allowPositionals: true,
     options: {
@@ -62,9 +61,11 @@ function readArguments(): Asked | string | null {
   });
   if (values.help) return null;
   const unknown = positionals.find((name) => !NAMES.includes(name));
-  if (unknown !== undefined) return `there is no workload "${unknown}": ${NAMES.join(", ")}`;
+  if (unknown !== undefined) {
+    return `unknown workload "${unknown}"; choose from ${NAMES.join(", ")}`;
+  }
   const [rounds, basePort] = [Number(values.rounds), Number(values["base-port"])];
-  if (!Number.isSafeInteger(rounds) || rounds < 1) return "--rounds takes a whole number from 1 on";
+  if (!Number.isSafeInteger(rounds) || rounds < 1) return "--rounds takes a positive integer";
   if (!Number.isSafeInteger(basePort) || basePort < 1) return "--base-port takes a port";
   const systems: System[] = [new QuorateSystem("quorate", ROOT, basePort)];
   for (const name of values.against) {
@@ -108,13 +109,13 @@ async function main(): Promise<number> {
   }
   const unsynced = findUnsyncedAnswers(ROOT);
   if (unsynced !== null) {
-    process.stderr.write(`${unsynced}error: it is not shown that answers wait for the disk\n`);
+    process.stderr.write(`${unsynced}error: could not confirm that replies wait for fsync\n`);
     return 1;
   }
   const { workloads, rounds, file } = asked;
   const systems = asked.systems.filter((system) => {
     const why = system.whyMissing();
-    if (why !== null) process.stderr.write(`left out ${system.name}: ${why}\n`);
+    if (why !== null) process.stderr.write(`skipped ${system.name}: ${why}\n`);
     return why === null;
   });
   const onProgress = (text: string): void => void process.stderr.write(`${text}\n`);
@@ -124,7 +125,7 @@ async function main(): Promise<number> {
   if (file !== null) writeFileSync(file, `${JSON.stringify(measured, null, 2)}\n`);
   if (!asked.isLossFailure) return 0;
   const losses = names.slice(1).flatMap((other) => lossesOf(measured, "quorate", other));
-  if (losses.length > 0) process.stderr.write(`error: a clear loss in ${losses.join(", ")}\n`);
+  if (losses.length > 0) process.stderr.write(`error: clearly slower in ${losses.join(", ")}\n`);
   return losses.length === 0 ? 0 : 1;
 }
 

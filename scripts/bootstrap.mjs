@@ -1,6 +1,6 @@
-// The way in from a bare machine: the only script that must run on an old Node (20 and newer), so
-// it is plain JavaScript without dependencies. It installs what is missing, builds what changed,
-// and hands over to the pinned Node of node_modules.
+// The entry point on a bare machine. This is the only script that must run on an old Node (20 or
+// newer), so it is plain JavaScript without dependencies. It installs what is missing, builds what
+// changed, and hands over to the pinned Node in node_modules.
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, statSync } from "node:fs";
@@ -31,16 +31,16 @@ Installs what is missing (pnpm and Node come from the npm registry), builds what
 
   start      starts a local cluster of three nodes; on a terminal, opens the dashboard.
              Arguments go to \`quorate up\`: npm start -- -n 5
-  test       runs every test. npm test -- --help tells how to run some of them
+  test       runs every test. To run only some, see npm test -- --help
   build      only installs and builds
-  verify     checks format, lint, types, the core's walls, dead code and documents; writes nothing
-  fix        formats, and fixes what lint can fix
+  verify     checks format, lint, types, the core's isolation, dead code and documents
+  fix        formats, applies lint's automatic fixes, and regenerates the generated pages
   simulate   runs the simulator: npm run simulate -- --seed 42
-  fuzz       feeds every decoder with damaged input: npm run fuzz -- --minutes 5
-  chaos      does everything to a cluster of real processes: npm run chaos -- --minutes 5
-  mutants    breaks the sources, one place at a time, and says what notices it
-  prove      all of these proofs, whole or in part: npm run prove -- --help
-  bench      measures a cluster beside others: npm run bench -- --help
+  fuzz       feeds corrupted input to every decoder: npm run fuzz -- --minutes 5
+  chaos      injects faults into a cluster of real processes: npm run chaos -- --minutes 5
+  mutants    plants one bug at a time, and reports which test catches it
+  prove      runs all of these proofs, in full or in part: npm run prove -- --help
+  bench      benchmarks a cluster against other systems: npm run bench -- --help
 `;
 
 /** An error that an operator can act on: printed as what / why / try. */
@@ -65,14 +65,14 @@ function environment() {
   return { ...process.env, PATH: `${BIN}${delimiter}${process.env.PATH ?? ""}` };
 }
 
-/** What runs at present, and whether it decides by itself what a signal means. */
+/** The running child process, and whether it handles signals itself. */
 let child = null;
 let childDecides = false;
 let releaseLock = () => {};
 
 /**
- * Signals are for the program that runs. Answered here as well, because the first process of a
- * container has no default actions: nobody could end it.
+ * Forwards a signal to the child. A handler is needed in any case: PID 1 of a container has no
+ * default signal actions, so it could not be stopped.
  */
 function onSignal(signal) {
   // A Ctrl-C reaches the whole foreground group.
@@ -115,7 +115,7 @@ function capture(program, args) {
   });
 }
 
-/** Does `action` while no other run installs or builds in this work tree. */
+/** Runs `action` while no other process installs or builds in this work tree. */
 async function exclusively(action) {
   releaseLock = await takeLock(LOCK, () => {
     progress("Waiting for another run to finish installing and building…");
@@ -127,7 +127,7 @@ async function exclusively(action) {
   }
 }
 
-/** Changes with everything that an installation depends on. */
+/** A hash of everything that the installation depends on. */
 async function fingerprint() {
   const hash = createHash("sha256").update(`${process.platform} ${process.arch}`);
   const manifests = ["", "scripts", ...PROJECTS].map((folder) => join(folder, "package.json"));
@@ -153,19 +153,23 @@ async function install() {
   const { packageManager } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
   const command = ["-y", packageManager, "install", "--frozen-lockfile", "--ignore-scripts"];
   const { code, text } = await capture("npx", command).catch((error) => {
-    throw new StepError("npx does not start", error.message, "install npm, then try again");
+    throw new StepError("could not start npx", error.message, "install npm, then try again");
   });
   if (code !== 0) {
     const tail = text.split("\n").slice(-12).join("\n        ");
     const again = `npx ${command.join(" ")}`;
-    throw new StepError("the dependencies were not installed", tail, `${again}   (shows it all)`);
+    throw new StepError(
+      "could not install the dependencies",
+      tail,
+      `${again}   (shows the full output)`,
+    );
   }
   await linkPrograms();
   await writeFile(STAMP, wanted);
   progress(`Installed in ${seconds(began)}.`);
 }
 
-/** `npx quorate` runs in a clone what it runs where the package is installed. */
+/** Makes `npx quorate` run the same program in a clone as in an installed package. */
 async function linkPrograms() {
   for (const name of PROGRAMS) {
     await rm(join(BIN, name), { force: true });
@@ -195,12 +199,12 @@ async function build() {
   const isDone = compiled.code !== 0 || !isBundleOld();
   const { code, text } = isDone ? compiled : await capture(NODE, ["scripts/bundle.ts"]);
   if (code !== 0) {
-    throw new StepError("the build failed", text, "npm run build after mending the above");
+    throw new StepError("the build failed", text, "fix the errors above, then npm run build");
   }
   if (isFirst) progress(`Built in ${seconds(began)}.`);
 }
 
-/** Whether this is the first process of a container, or npm is, which waits for this one. */
+/** Whether this process is PID 1 of a container, or npm is and waits for this process. */
 function endsContainer() {
   if (process.pid === 1) return true;
   try {
@@ -210,11 +214,13 @@ function endsContainer() {
   }
 }
 
-/** With the first process of a container everything in it ends: it stays until it is told to stop. */
+/** A container ends when its PID 1 exits, so keep running until a signal arrives. */
 async function stay(quorate, name) {
-  progress("The nodes end with this container's first process: it stays until it is stopped.");
+  progress("Staying in the foreground, because the nodes stop when this container's PID 1 exits.");
   if (process.pid !== 1) {
-    progress("npm hands no signal on. Stopped in order: `node scripts/bootstrap.mjs start`");
+    progress(
+      "npm does not forward signals. For a clean shutdown, use `node scripts/bootstrap.mjs start`",
+    );
   }
   const waiting = setInterval(() => {}, 2 ** 30);
   await new Promise((resolve) => {
@@ -225,7 +231,7 @@ async function stay(quorate, name) {
   return run(NODE, [quorate, "down", ...name]);
 }
 
-/** The cluster to start, named for every command that follows: others may run beside it. */
+/** The name of the cluster to start. Every later command passes it, as others may be running. */
 function nameFor(args) {
   const given = args.flatMap((arg, at) =>
     arg === "--name" ? [args[at + 1]] : arg.startsWith("--name=") ? [arg.slice(7)] : [],
@@ -265,11 +271,11 @@ async function main([step, ...args]) {
   }
   if (!Object.hasOwn(STEPS, step)) {
     const known = Object.keys(STEPS).join(", ");
-    throw new StepError(`there is no step "${step}"`, `the steps are ${known}`, "npm start");
+    throw new StepError(`unknown step "${step}"`, `the steps are ${known}`, "npm start");
   }
   const major = Number.parseInt(process.versions.node, 10);
   if (major < NODE_MAJOR_MIN) {
-    const why = `this is Node ${process.versions.node}; the way in needs ${NODE_MAJOR_MIN} or newer`;
+    const why = `this is Node ${process.versions.node}; setup needs ${NODE_MAJOR_MIN} or newer`;
     throw new StepError("this Node is too old", why, "https://nodejs.org/en/download");
   }
   await exclusively(async () => {

@@ -1,6 +1,6 @@
 /**
- * Makes what `npm pack` packs: the package `quorate`, in `dist/` beside `bin/`. Everything that it
- * needs at run time is in there, so installing it installs nothing but the pinned Node.js.
+ * Builds the contents of the `quorate` package in `dist/`, next to `bin/`. All runtime dependencies
+ * are bundled, so installing the package adds only the pinned Node.js.
  */
 import {
   cpSync,
@@ -22,31 +22,31 @@ import { withLateMessages } from "./bundle/late-messages.ts";
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const OUTPUT = join(ROOT, "dist");
 
-/** Takes the place of the output once it is whole: programs may be started meanwhile. */
+/** Replaces the output once it is complete, because programs may start during a build. */
 const UNFINISHED = join(ROOT, ".quorate", "dist");
 
 const CLIENT = "@quorate/wire/client";
 
-/** SQLite's binding stands beside the bundle: it finds its binaries by its own place. */
+/** SQLite's binding is not bundled, because it finds its binaries relative to its own path. */
 const SQLITE = "better-sqlite3";
 
-/** Its binaries for systems that the daemon does not run on, and what binaries are made from. */
+/** Its binaries for platforms that the daemon does not support, and its build sources. */
 const SQLITE_UNUSED = /(?:^|\/)(?:deps|src|binding\.gyp|README\.md|(?:lib|prebuilds)\/win32-.*)$/u;
 
-/** What the command starts with, and the daemon with its thread: the two share no files. */
+/** Entry points of the command, and of the daemon with its thread. The two share no files. */
 const COMMAND = { quorate: "packages/cli/src/main.ts" };
 const DAEMON = {
   daemon: "packages/node/src/main.ts",
   "storage-thread": "packages/node/src/storage/thread/storage-thread.ts",
 };
 
-/** The simulator and the replay, which the command starts. A daemon loads nothing of them. */
+/** The simulator and the replay, which the command starts. A daemon never loads them. */
 const LAB = { lab: "packages/node/src/lab/main.ts" };
 
 /** Nodes in an application's own process. */
 const EMBEDDED = { node: "packages/node/src/embedding/index.ts" };
 
-/** One file each, that imports only what Node has: applications bundle the client again. */
+/** Each is a single file that imports only Node's built-ins, so applications can rebundle it. */
 const ALONE = {
   client: "packages/wire/src/client/index.ts",
   replay: "packages/node/src/lab/replay/index.ts",
@@ -67,24 +67,24 @@ const lateMessages: Plugin = {
       : null,
 };
 
-/** An application has one client library, so that the nodes take what its functions make. */
+/** Embedded nodes share the application's client library, so they accept the objects it creates. */
 const clientBesideBundle: Plugin = {
   name: "client-beside-bundle",
   resolveId: (id) => (id === CLIENT ? { id: "./client.js", external: "relative" } : null),
 };
 
-/** The bundler's own code imports it, and cannot wait for ours. */
+/** The bundler's runtime imports it before any of our modules have loaded. */
 const RUNTIME_NEEDS = "node:module";
 
-/** What so many chunks need stands in one file: each file more takes as long as 50 KB of code. */
+/** Modules shared by this many chunks go in one file: each extra file costs as much as 50 KB. */
 const SHARING_CHUNKS_MIN = 5;
 
-/** Modules that take long to load and that most commands never use, though they import them. */
+/** Modules that are slow to load, and that most commands import but never use. */
 const LOADED_LATE = new Set(["node:child_process", "node:crypto"]);
 
 /**
- * An import of `node:fs` reads everything that the module has, and much of that is loaded only when
- * it is read: that takes a tenth of the time that most commands run. Here every name is read alone.
+ * Importing `node:fs` reads all of its exports, many of which load lazily. That takes a tenth of
+ * the run time of most commands. This plugin reads only the names that are used.
  */
 const builtinsByName: Plugin = {
   name: "builtins-by-name",
@@ -111,7 +111,7 @@ const COMMON: InputOptions = {
   cwd: ROOT,
   platform: "node",
   resolve: { conditionNames: ["@quorate/source", "node", "import", "default"] },
-  // Ink asks for it only where a developer of Ink debugs a screen.
+  // Ink loads it only for debugging with React's developer tools.
   external: ["react-devtools-core"],
   transform: { define: { "process.env.NODE_ENV": '"production"' } },
   checks: { ineffectiveDynamicImport: false },
@@ -148,7 +148,7 @@ function packageFolderOf(moduleId: string): string | null {
   return /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/u.exec(moduleId)?.[0] ?? null;
 }
 
-/** The licenses of what was bundled ask to be handed on with it. */
+/** The licenses of bundled packages must be distributed with them. */
 function writeLicenses(chunks: readonly OutputChunk[]): void {
   const folders = new Set(
     chunks.flatMap((chunk) => chunk.moduleIds.flatMap((id) => packageFolderOf(id) ?? [])),
@@ -177,10 +177,10 @@ function copySqlite(): void {
   });
 }
 
-/** Where the declarations of each package stand in ours. */
+/** Where each package's declarations go in the bundle. */
 const TYPES = { wire: "types", node: "types/node" } as const;
 
-/** Copies a declaration file of a package, and those that it leads to within the package. */
+/** Copies a declaration file, and those that it imports from the same package. */
 function copyTypes(from: keyof typeof TYPES, path: string, done: Set<string> = new Set()): void {
   if (done.has(path)) return;
   done.add(path);

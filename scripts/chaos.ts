@@ -1,4 +1,4 @@
-/** Does everything to a cluster of real processes that the machine allows, and checks what it says. */
+/** Injects every fault that this machine allows into a real cluster, and checks its replies. */
 import "./terminal/closed-output.ts";
 import { rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -18,7 +18,7 @@ import type { ChaosProgress } from "./chaos/run.ts";
 import { runChaos } from "./chaos/run.ts";
 import { judge } from "./chaos/verdict.ts";
 
-/** Where the run writes, for the process inside of the namespaces. */
+/** Passes the run's directory to the process inside the namespaces. */
 const DIRECTORY = "QUORATE_CHAOS_DIRECTORY";
 const INTERRUPTED = 130;
 
@@ -36,14 +36,14 @@ async function main(): Promise<number> {
   if (found === null) return await settle(directory, options, runHere(options, directory, why));
   process.env[DIRECTORY] = directory;
   const run = runInside(found, fileURLToPath(import.meta.url));
-  // A Ctrl-C reaches the process inside as well; it says when it is done.
+  // Ctrl-C also reaches the inner process, so wait for it to exit.
   process.on("SIGINT", run.stop);
   process.on("SIGTERM", run.stop);
   onOutsideStop(run.stop);
   return await settle(directory, options, run.exitCode);
 }
 
-/** A good run leaves nothing behind; of any other everything is kept. */
+/** Deletes the directory of a successful run, unless it is to be kept. Keeps that of any other. */
 async function settle(
   directory: string,
   { keep }: ChaosOptions,
@@ -59,7 +59,7 @@ async function settle(
       rmSync(directory, { recursive: true, force: true });
     } else {
       keepRunDirectory(directory);
-      const kept = "histories, logs, data and the log of faults are kept in";
+      const kept = "histories, logs, data and the fault log are kept in";
       process.stderr.write(`${kept} ${directory}\n`);
     }
   }
@@ -72,7 +72,7 @@ async function runHere(
 ): Promise<number> {
   const stopping = new AbortController();
   const stop = (): void => {
-    if (!stopping.signal.aborted) process.stderr.write("\nheals, and ends\n");
+    if (!stopping.signal.aborted) process.stderr.write("\nhealing the faults, then stopping\n");
     stopping.abort();
   };
   process.on("SIGINT", stop);
@@ -94,7 +94,7 @@ async function runHere(
   return judge(evidence).length === 0 ? 0 : 1;
 }
 
-/** One line on a terminal, over and over; nothing elsewhere. */
+/** A line that is redrawn in place on a terminal. Prints nothing otherwise. */
 class ProgressLine {
   readonly #startMs = performance.now();
   readonly #options: ChaosOptions;
@@ -108,7 +108,7 @@ class ProgressLine {
     const elapsedS = (performance.now() - this.#startMs) / 1000;
     const text =
       `${elapsedS.toFixed(0)} of ${(this.#options.durationMs / 1000).toFixed(0)} s: ` +
-      `${operations} operations, ${faultsFired} faults, ${faultsActive} at this moment` +
+      `${operations} operations, ${faultsFired} faults, ${faultsActive} active` +
       (problems === 0 ? "" : `, ${problems} PROBLEMS`);
     process.stderr.write(`\r${text}\u001b[K`);
   }

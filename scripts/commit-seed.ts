@@ -1,8 +1,8 @@
 import { execFileSync } from "node:child_process";
 
 /**
- * What tests draw from that are to try something new each time: another for every commit, and the
- * same for all runs of one, so that a commit is green or red for good. Outside a clone: the time.
+ * A seed for randomized tests. It changes with each commit but not between runs, so a commit always
+ * passes or always fails. Outside a git clone, it is the current time.
  */
 export function commitSeed(): string {
   try {

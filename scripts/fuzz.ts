@@ -1,4 +1,4 @@
-/** Fuzzes every decoder: for some minutes, or one input again. */
+/** Fuzzes every decoder for some minutes, or replays one input. */
 import "./terminal/closed-output.ts";
 import type { Arguments } from "./fuzz/arguments.ts";
 import { HELP, parseArguments, UsageError } from "./fuzz/arguments.ts";
@@ -41,7 +41,7 @@ async function fuzz(given: Arguments): Promise<number> {
 
 async function replay(target: string, input: Uint8Array): Promise<number> {
   const finding = await tryInput(target, input);
-  const text = finding === null ? `${target}: nothing breaks` : describeFinding(finding);
+  const text = finding === null ? `${target}: no failure` : describeFinding(finding);
   process.stdout.write(`${text}\n`);
   return finding === null ? 0 : 1;
 }

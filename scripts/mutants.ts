@@ -1,4 +1,4 @@
-/** Breaks the sources in one place at a time, and says which test notices it. */
+/** Plants one bug at a time in the sources, and reports which test catches it. */
 import "./terminal/closed-output.ts";
 import { randomInt } from "node:crypto";
 import { SeededRandom } from "@quorate/node/testing";
@@ -12,16 +12,16 @@ import { readOptions } from "./terminal/read-options.ts";
 
 const HELP = `Usage: npm run mutants [-- options]
 
-Breaks each rule of docs/internals/raft-rules.md in one place of the sources (in memory, nothing on the disk
-changes), and runs the tests that keep this rule. One of them must fail: exit 1 where all pass, or
-where the text to be broken is not in the source any more.
+Plants one bug (a mutant) for each rule of docs/internals/raft-rules.md, and runs that rule's tests.
+The sources are changed only in memory. Exits 1 if all tests of a mutant pass, or if the source no
+longer contains the text that a mutant replaces.
 
-  --list         one line for each break; runs nothing
-  --name <text>  only the breaks whose names contain it
-  --rule <n>     only the break of this rule or row: 17, S8d
-  --random <n>   so many of them, drawn
-  --seed <n>     the dice of --random; default: any, printed
-  --help         this text
+  --list         list the mutants without running them
+  --name <text>  only mutants whose name contains this text
+  --rule <n>     only the mutants of this rule or row, such as 17 or S8d
+  --random <n>   a random sample of this size
+  --seed <n>     the seed for --random; default: random, and printed
+  --help         show this help
 
   npm run mutants -- --rule 17
 `;
@@ -45,7 +45,7 @@ function select({ name, rule, random, seed }: Options): readonly Mutant[] {
   );
   if (random === undefined) return chosen;
   const drawnBy = seed ?? String(randomInt(2 ** 32));
-  process.stdout.write(`drawn with --seed ${drawnBy}\n`);
+  process.stdout.write(`sampled with --seed ${drawnBy}\n`);
   return new SeededRandom(`mutants ${drawnBy}`).shuffle(chosen).slice(0, Number(random));
 }
 
@@ -58,9 +58,9 @@ function outcomeOf(attempt: Attempt): string {
     case "caught":
       return attempt.by;
     case "missed":
-      return "NOBODY NOTICES";
+      return "NOT CAUGHT";
     case "unfit":
-      return `UNFIT: ${attempt.why}`;
+      return `UNUSABLE: ${attempt.why}`;
   }
 }
 
@@ -92,14 +92,14 @@ async function main(): Promise<number> {
   }
   const mutants = select(values);
   if (mutants.length === 0) {
-    process.stderr.write("error: no break fits\n  try:  npm run mutants -- --list\n");
+    process.stderr.write("error: no mutant matches\n  try:  npm run mutants -- --list\n");
     return 2;
   }
   if (values.list) {
     for (const mutant of mutants) process.stdout.write(`${describe(mutant)} ${mutant.file}\n`);
     return 0;
   }
-  // Nothing that was started goes on without this process.
+  // Exit normally, so that no child process outlives this one.
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
     process.once(signal, () => process.exit(130));
   }

@@ -1,4 +1,4 @@
-/** Runs the long proofs one after the other, whole or in part, and says which of them held. */
+/** Runs the long proofs one after another, in full or in part, and reports which passed. */
 import "./terminal/closed-output.ts";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -10,19 +10,19 @@ import { readOptions } from "./terminal/read-options.ts";
 
 const HELP = `Usage: npm run prove [-- [options] [proof ...]]
 
-Runs the proofs that take minutes, one after the other; without names, all of them:
+Runs the long proofs, one after another. By default it runs all of them:
 
 ${PROOFS.map(describe).join("\n")}
 
-  --part           only a part of each, drawn by the commit: the second number of minutes
-  --seed <n>       draws another part
-  --help           this text
+  --part           run a part of each proof, chosen by the commit (the second duration above)
+  --seed <n>       run the part that this seed chooses
+  --help           show this help
 
   npm run prove -- chaos fuzz
   npm run prove -- --part
 
-Minutes are those of two cores. Exits 0 when all held, 1 when one did not, and goes on with the
-others before that; 2 when it does not understand its arguments; 130 after Ctrl-C.
+Durations are for two cores. A failed proof does not stop the others. Exits 0 if all passed, 1 if
+any failed, 2 for invalid arguments, and 130 after Ctrl-C.
 `;
 
 const INTERRUPTED = 130;
@@ -32,7 +32,7 @@ function describe({ name, what, whole, part }: Proof): string {
   return `  ${name.padEnd(9)}${minutes.join(" /")} min  ${what}`;
 }
 
-/** Runs a script as its own command does; a Ctrl-C reaches it too. Resolves to its exit code. */
+/** Runs a script as its npm command would; Ctrl-C reaches it too. Resolves to its exit code. */
 async function runScript([script = "", ...args]: readonly string[]): Promise<number> {
   const command = ["--conditions=@quorate/source", join(import.meta.dirname, script), ...args];
   const child = spawn(process.execPath, command, { stdio: "inherit" });
@@ -57,7 +57,7 @@ function readArguments(): { proofs: readonly Proof[]; seed: string | null } | st
   if (values.help) return null;
   const known = PROOFS.map(({ name }) => name);
   const unknown = positionals.find((name) => !known.includes(name));
-  if (unknown !== undefined) return `there is no proof "${unknown}": ${known.join(", ")}`;
+  if (unknown !== undefined) return `unknown proof "${unknown}"; choose from ${known.join(", ")}`;
   const { seed } = values;
   if (seed !== undefined && !/^\d{1,15}$/u.test(seed)) return "--seed takes a whole number";
   const isPart = values.part || seed !== undefined;
@@ -79,7 +79,7 @@ async function main(): Promise<number> {
   }
   const { proofs, seed } = given;
   let isInterrupted = false;
-  // The proof that runs hears it too, and says what it has found so far.
+  // The running proof also receives the signal, and reports its results so far.
   process.on("SIGINT", () => {
     isInterrupted = true;
   });
@@ -97,8 +97,8 @@ async function main(): Promise<number> {
   }
   process.stdout.write(`\n${lines.join("\n")}\n`);
   if (isInterrupted) return INTERRUPTED;
-  const again = seed === null ? "" : `   again: npm run prove -- --seed ${seed}`;
-  process.stdout.write(`prove: ${proofs.length - failed} of ${proofs.length} held${again}\n`);
+  const again = seed === null ? "" : `   to repeat: npm run prove -- --seed ${seed}`;
+  process.stdout.write(`prove: ${proofs.length - failed} of ${proofs.length} passed${again}\n`);
   return failed === 0 ? 0 : 1;
 }
 

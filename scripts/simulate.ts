@@ -1,4 +1,4 @@
-/** Runs the deterministic simulator: many seeds, or one again; makes a failure small. */
+/** Runs the deterministic simulator: many seeds, or a replay of one. Can shrink a failure. */
 import "./terminal/closed-output.ts";
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
@@ -26,7 +26,7 @@ import { ProgressLine } from "./terminal/progress-line.ts";
 
 const INTERRUPTED = 130;
 
-/** The commit of the sources, with a plus if they are not quite that. */
+/** The current commit, followed by `+` if there are local changes. */
 async function commitOf(): Promise<string> {
   const git = async (...args: string[]): Promise<string> =>
     (await promisify(execFile)("git", args, { cwd: import.meta.dirname })).stdout.trim();
@@ -38,7 +38,7 @@ async function commitOf(): Promise<string> {
   }
 }
 
-/** Everything that one call of the command has at hand. */
+/** The state of one invocation. */
 class Command {
   readonly #given: Arguments;
   readonly #origin: FailureOrigin;

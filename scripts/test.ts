@@ -1,4 +1,4 @@
-/** Runs the tests, and tells them as one run: its slowest tests and one count at the end. */
+/** Runs the tests and reports them as one run, ending with the slowest tests and the totals. */
 import "./terminal/closed-output.ts";
 import { existsSync, mkdtempSync, readdirSync, rmSync, statfsSync } from "node:fs";
 import { rm } from "node:fs/promises";
@@ -13,40 +13,38 @@ import { TestRun } from "./test/test-run.ts";
 
 const HELP = `Usage: npm test [-- [options] [part of a path ...]]
 
-Runs the test files whose path contains one of the given parts; without parts, all of them. What
-takes minutes by itself is a proof: npm run prove.
+Runs the test files whose path contains one of the given parts, or all of them. Checks that take
+minutes are proofs: see npm run prove.
 
-  --unit          leave out the system tests (real processes, files and timing)
+  --unit          skip the system tests (real processes, files and timing)
   --system        only the system tests
-  --changed       only what can notice the changes since this branch left the one that it follows
-  --since <rev>   the same, since that commit
-  --long          the long form of those that have one, and the proofs among them: minutes
+  --changed       only tests affected by changes since this branch diverged from its upstream
+  --since <rev>   only tests affected by changes since that commit
+  --long          run the long form of tests that have one, and include proofs; takes minutes
   --name <text>   only tests whose title matches this regular expression
-  --update        scenarios: what they print becomes what is expected; read the diff
-  --help          this text
+  --update        rewrite the expected output of scenarios; review the diff afterwards
+  --help          show this help
 
-  npm test -- raft              the tests below a folder named raft, or of a file named so
+  npm test -- raft              the tests with "raft" in their path
   npm test -- --unit --name "§5.4"
   npm test -- --update scenarios
 `;
 
-/**
- * Processes for unit tests. One more than two cores: a test that stores data waits for the disk.
- */
+/** Processes for unit tests: one more than two cores, because some tests wait for the disk. */
 const UNIT_CONCURRENCY = 3;
-/** They mostly wait: for elections, for processes, for what must not happen. */
+/** System tests mostly wait, for elections, processes and timeouts. */
 const SYSTEM_CONCURRENCY = 4;
 const ROOT = join(import.meta.dirname, "..");
-/** What each process would compile again for itself. Emptied by each run: old sources do not stay. */
+/** Compiled code shared by the test processes. Each run clears it, to drop stale sources. */
 const COMPILE_CACHE = join(ROOT, ".quorate", "compiled");
 
-/** A disk that syncs at once, where the system has one. */
+/** A file system in memory, where a sync returns at once. */
 const MEMORY = "/dev/shm";
 const MEMORY_MIN_BYTES = 2 * 1024 ** 3;
 
 /**
- * Where unit tests keep their files: in memory, if there is enough. Many of them wait for hundreds of
- * syncs, one after the other. System tests have the disk that users have.
+ * Unit tests keep their files in memory if there is enough, because many of them wait for hundreds
+ * of consecutive syncs. System tests use the real disk.
  */
 function folderOfUnitTests(): string {
   const { bavail, bsize } = existsSync(MEMORY) ? statfsSync(MEMORY) : { bavail: 0, bsize: 0 };
@@ -54,20 +52,20 @@ function folderOfUnitTests(): string {
 }
 
 /**
- * From now on tests make their temporary files in a folder in `parent`. What they leave there goes
- * with this process; after a failure it stays: some leave there what shows it.
+ * Directs the tests' temporary files to a new folder in `parent`. The folder is deleted on exit,
+ * except after a failure, because it may hold evidence.
  */
 function useTemporaryFolderIn(parent: string): void {
   const folder = mkdtempSync(join(parent, "quorate-"));
   process.env["TMPDIR"] = folder;
   process.on("exit", (code) => {
     const isEmpty = readdirSync(folder).length === 0;
-    if (code === 1 && !isEmpty) process.stderr.write(`what the tests left is in ${folder}\n`);
+    if (code === 1 && !isEmpty) process.stderr.write(`the tests' files are kept in ${folder}\n`);
     else rmSync(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 50 });
   });
 }
 
-/** Ctrl-C ends what runs and begins nothing more: each test has the time to end its processes. */
+/** Ctrl-C stops the running tests and starts no more. Each has time to stop its processes. */
 function whenInterrupted(): AbortSignal {
   const controller = new AbortController();
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
@@ -87,7 +85,7 @@ const OPTIONS = {
   help: { type: "boolean", short: "h", default: false },
 } as const;
 
-/** Tells of each test file whether the arguments ask for it. */
+/** Returns a predicate for the test files that the arguments select. */
 async function choiceOf(
   { changed, since }: { readonly changed: boolean; readonly since?: string | undefined },
   parts: readonly string[],
@@ -100,7 +98,7 @@ async function choiceOf(
   return (file) => isNamed(file) && reach.isReached(file, files);
 }
 
-/** Runs files in so many processes at a time; only those that have to get one of their own. */
+/** Runs files in a pool of shared processes, except those that need a process of their own. */
 async function runSharing(
   run: TestRun,
   files: readonly string[],
@@ -126,16 +124,16 @@ async function main(): Promise<number> {
   const systems = values.unit ? [] : system;
   if (units.length + systems.length === 0) {
     if (values.changed || values.since !== undefined) {
-      process.stdout.write("no test can notice what changed\n");
+      process.stdout.write("the changes affect no test\n");
       return 0;
     }
-    const why = `no test file's path contains ${positionals.join(" or ")}, proofs (--long) aside`;
+    const why = `no test file's path contains ${positionals.join(" or ")} (proofs need --long)`;
     process.stderr.write(`error: nothing to run\n  why:  ${why}\n  try:  npm test -- --help\n`);
     return 2;
   }
   const disk = tmpdir();
   useTemporaryFolderIn(folderOfUnitTests());
-  // Read by the tests, which are processes of their own.
+  // The tests run in child processes, which inherit these.
   if (values.long) process.env["QUORATE_LONG_TESTS"] = "1";
   process.env["QUORATE_POWER_SEED"] ??= commitSeed();
   if (values.update) process.env["QUORATE_UPDATE_EXPECTED"] = "1";
@@ -146,7 +144,7 @@ async function main(): Promise<number> {
   await runSharing(run, units, UNIT_CONCURRENCY);
   useTemporaryFolderIn(disk);
   if (values.long) {
-    // Figures to quote are those of daemons that start as a user's do, while nothing else runs.
+    // Published figures need daemons that start as a user's would, with nothing else running.
     delete process.env["NODE_COMPILE_CACHE"];
     await run.run(systems, 1);
   } else {

@@ -1,4 +1,4 @@
-/** The read-only gate: everything about the sources that a machine can judge without running them. */
+/** The read-only gate: every static check of the sources. */
 import "./terminal/closed-output.ts";
 import { execFile } from "node:child_process";
 import { checkRules, writeRules } from "./rules/rules-document.ts";
@@ -11,27 +11,28 @@ import { checkLeftovers } from "./verify/leftovers.ts";
 const HELP = `Usage: npm run verify [-- step ...]
    or: npm run fix
 
-Checks the sources and writes nothing (the compiler's output in dist/ aside). Steps:
+Checks the sources. It writes nothing except the compiler's output in dist/. Steps:
 
   format     oxfmt, 100 columns
   lint       oxlint with type information: .oxlintrc.json
   types      tsc -b of every package, test and script
-  core-wall  the consensus core can reach no clock, dice, timer, file or socket
-  dead-code  knip: exports, files and dependencies that nothing uses
-  documents  links and anchors lead somewhere; one title a document; the page of all settings is
-             as the code is; the commands, flags, settings and variables in the manual exist;
-             the README's figures are those of the performance page
-  rules      docs/internals/raft-rules.md names the tests and the code that keep each rule
-  leftovers  notes to oneself and vague file names
+  core-wall  the consensus core has no access to clocks, randomness, timers, files or sockets
+  dead-code  knip: unused exports, files and dependencies
+  documents  links and anchors resolve; each document has one title; the configuration page matches
+             the code; the commands, flags, settings and variables in the manual exist; the
+             README's figures match the performance page
+  rules      docs/internals/raft-rules.md lists the code and the tests for each rule
+  leftovers  no to-do notes and no vague file names
 
-fix formats, fixes what lint can fix, and writes docs/reference/configuration.md and docs/internals/raft-rules.md.
+npm run fix formats the sources, applies lint's automatic fixes, and regenerates
+docs/reference/configuration.md and docs/internals/raft-rules.md.
 `;
 
 const BIN = "node_modules/.bin";
 const PACKAGES = ["packages/wire", "packages/node", "packages/cli"];
 const PROJECTS = [...PACKAGES, ...PACKAGES.map((folder) => `${folder}/test`), "scripts"];
 
-/** Resolves to the faults found: no text, no fault. */
+/** Resolves to the problems found, or to an empty string. */
 type Check = () => Promise<string>;
 
 const STEPS: Readonly<Record<string, Check>> = {
@@ -62,7 +63,9 @@ const FIXES: Readonly<Record<string, Check>> = {
   rules: writeRules,
 };
 
-/** Loaded late: it runs the product's sources, and the other steps report one that does not parse. */
+/**
+ * Loaded lazily: it runs the product's sources, and other steps must report a syntax error there.
+ */
 function loadConfigurationPage(): Promise<typeof import("./verify/configuration-page.ts")> {
   return import("./verify/configuration-page.ts");
 }
@@ -81,8 +84,7 @@ async function runSteps(names: readonly string[], steps: typeof STEPS): Promise<
   const failed: string[] = [];
   for (const name of names) {
     const began = performance.now();
-    const faults =
-      (await steps[name]?.().catch(String)) ?? `there is no step "${name}": see --help`;
+    const faults = (await steps[name]?.().catch(String)) ?? `unknown step "${name}": see --help`;
     const time = `${((performance.now() - began) / 1000).toFixed(1)} s`.padStart(7);
     process.stdout.write(`${faults === "" ? "ok  " : "FAIL"} ${name.padEnd(10)} ${time}\n`);
     if (faults === "") continue;
@@ -107,7 +109,7 @@ async function main(): Promise<number> {
   const steps = values.fix ? FIXES : STEPS;
   const names = positionals.length === 0 ? Object.keys(steps) : positionals;
   const failed = await runSteps(names, steps);
-  const [what, how] = values.fix ? ["fix", "mend these by hand"] : ["verify", "npm run fix"];
+  const [what, how] = values.fix ? ["fix", "fixing these by hand"] : ["verify", "npm run fix"];
   if (failed.length === 0) process.stdout.write(`${what}: ${names.length} steps passed\n`);
   else process.stdout.write(`${what}: failed: ${failed.join(", ")}   try: ${how}\n`);
   return failed.length === 0 ? 0 : 1;

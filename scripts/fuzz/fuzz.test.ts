@@ -22,7 +22,7 @@ async function run(...args: string[]) {
 
 test("fuzz: one input is tried again by its command", async () => {
   const { stdout, code } = await run("--target", "hellos", "--input", "91");
-  assert.equal(stdout, "hellos: nothing breaks\n");
+  assert.equal(stdout, "hellos: no failure\n");
   assert.equal(code, 0);
 });
 

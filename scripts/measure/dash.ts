@@ -1,4 +1,4 @@
-/** Measures the dashboard and the way through the tour, in a real terminal. */
+/** Measures the dashboard and the tour, in a real terminal. */
 import "../terminal/closed-output.ts";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -16,14 +16,14 @@ import { readOptions } from "../terminal/read-options.ts";
 const USAGE = `Usage: node --expose-gc --conditions=@quorate/source scripts/measure/dash.ts [options]
 
   --base-port N  first of five free ports  (default: 7660)
-  --help         print this
+  --help         show this help
 
-Needs tmux. Prints the time from npm start to the repaired log of the tour, without a key that hurries it; the
-processor time of a dashboard of 120x40 on five nodes under full load; and its heap over a simulated hour.`;
+Needs tmux. Prints the time from npm start to the tour's repaired log, at the tour's own pace; the
+CPU use of a 120x40 dashboard on five nodes under full load; and its heap over a simulated hour.`;
 
 const ROOT = resolve(import.meta.dirname, "../..");
 const PROGRAM = join(ROOT, "bin/quorate.js");
-const PATIENCE_MS = 300_000;
+const TIMEOUT_MS = 300_000;
 const PAGE_MS = 10_000;
 
 const { values } = readOptions("scripts/measure/dash.ts", {
@@ -33,15 +33,15 @@ const { values } = readOptions("scripts/measure/dash.ts", {
   },
 });
 
-/** Does only what the screen offers. */
+/** Presses only the keys that the screen suggests. */
 async function measureTour(terminal: Tmux): Promise<void> {
   const beganMs = performance.now();
-  await terminal.shows(/New here\? T shows/u, PATIENCE_MS);
+  await terminal.shows(/New here\? T shows/u, TIMEOUT_MS);
   terminal.press("T");
   await terminal.shows(/take the tour\?.*y\/n/u);
   terminal.press("y");
   for (const seen of ["a failover", "a split brain", "the logs are repaired"]) {
-    await terminal.shows(new RegExp(`✓ ${seen}`, "u"), PATIENCE_MS);
+    await terminal.shows(new RegExp(`✓ ${seen}`, "u"), TIMEOUT_MS);
     printFigure(seen, `${Math.round((performance.now() - beganMs) / 1000)} s after npm start`);
   }
   await terminal.shows(/Enter goes back/u);
@@ -102,7 +102,7 @@ async function measureInTerminal(): Promise<void> {
     await ended;
   });
   await measurePages(open(process.execPath, PROGRAM, "dash"));
-  if (load.exitCode !== null) throw new Error("the load has ended too soon");
+  if (load.exitCode !== null) throw new Error("the load ended before the measurement did");
 }
 
 function measureMemory(): void {

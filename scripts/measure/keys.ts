@@ -7,7 +7,7 @@ const KEYS_AT_ONCE = 100;
 const CLIENTS = 16;
 const VALUE: Uint8Array = new Uint8Array(100).fill(0x78);
 
-/** A range over `count` keys with puts beside it, and the start of a node that was killed. */
+/** Measures a range over `count` keys with concurrent puts, and the restart of a killed node. */
 export async function measureKeys(nodes: LocalNodes, count: number): Promise<void> {
   const beganMs = performance.now();
   let next = 0;
@@ -44,12 +44,12 @@ async function measureRange(nodes: LocalNodes, count: number): Promise<void> {
   const reading = read();
   const tookMs: number[] = [];
   while (!isRead) tookMs.push(...(await load(put, 1, 0.1)));
-  if ((await reading) !== count) throw new Error("the range lacks keys");
+  if ((await reading) !== count) throw new Error("the range returned the wrong number of keys");
   printFigure(`range over ${count.toLocaleString("en-US")} keys`, secondsSince(beganMs));
-  printFigure("puts beside it", timesOf(tookMs));
+  printFigure("puts during the range", timesOf(tookMs));
 }
 
-/** From the start's command until the node answers, and until it has every key. */
+/** Measures the time from the start command until the node replies, and until it has every key. */
 async function measureStart(nodes: LocalNodes): Promise<void> {
   const endpoint = nodes.endpoints[2] ?? "";
   const { nodeId, keyCount } = await nodes.client.status(endpoint);
@@ -68,7 +68,7 @@ async function measureStart(nodes: LocalNodes): Promise<void> {
   };
   const answers = await until((keys) => keys >= 0);
   const hasAll = await until((keys) => keys === keyCount);
-  printFigure("killed node starts", `answers after ${answers}, has all keys after ${hasAll}`);
+  printFigure("killed node starts", `replies after ${answers}, has all keys after ${hasAll}`);
   await started;
 }
 

@@ -1,4 +1,4 @@
-/** Of sorted times, with one digit. */
+/** A percentile of sorted times, to one decimal place. */
 export function percentile(sorted: readonly number[], part: number): string {
   return (sorted[Math.floor((sorted.length - 1) * part)] ?? Number.NaN).toFixed(1);
 }

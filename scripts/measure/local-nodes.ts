@@ -9,7 +9,7 @@ import { QuorateClient } from "@quorate/wire/client";
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 const execFileBeside = promisify(execFile);
 
-/** Three nodes of a built clone on this machine, to measure them. */
+/** A local three-node cluster of a built clone, for measurements. */
 export class LocalNodes {
   readonly endpoints: readonly string[];
   readonly client: QuorateClient;
@@ -25,7 +25,7 @@ export class LocalNodes {
     for (const signal of SIGNALS) process.once(signal, this.#interrupted);
   }
 
-  /** What each node says of itself, in the order of `endpoints`. */
+  /** The status of each node, in the order of `endpoints`. */
   statuses(): Promise<NodeStatus[]> {
     return Promise.all(this.endpoints.map((endpoint) => this.client.status(endpoint)));
   }
@@ -35,7 +35,7 @@ export class LocalNodes {
     return execFileSync(this.#program, args, { env: this.#env, stdio: "pipe", encoding: "utf8" });
   }
 
-  /** The same, while this process goes on. */
+  /** Like `run`, but asynchronous. */
   async runBeside(...args: readonly string[]): Promise<void> {
     await execFileBeside(this.#program, args, { env: this.#env });
   }

@@ -1,4 +1,6 @@
-/** Measures what shows only in time: a quiet cluster, one that is watched, and one under a long load. */
+/**
+ * Measures long-term behaviour: of an idle cluster, a watched one, and one under sustained load.
+ */
 import "../terminal/closed-output.ts";
 import assert from "node:assert/strict";
 import { availableParallelism } from "node:os";
@@ -18,26 +20,28 @@ import { readOptions } from "../terminal/read-options.ts";
 const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/long-run.ts [options]
 
   --keys N       keys, with values of 256 bytes  (default: 1000000)
-  --passes N     times that each is written      (default: 10)
-  --rounds N     of each comparison              (default: 12)
+  --passes N     writes of each key              (default: 10)
+  --rounds N     rounds of each comparison       (default: 12)
   --base-port N  first of six free ports         (default: 7640)
-  --help         print this
+  --help         show this help
 
-Prints processor time and wake-ups of quiet nodes; what five dashboards and 1,000 watches of other keys add to
-a follower's; for each pass its puts a second, its slowest put, the longest time without an
-answer (stall), the largest node's memory, and the processor time that the host of a virtual machine took;
-and how fast the cluster is then beside a young one.`;
+Prints:
+- the CPU time that five dashboards and 1,000 watches of other keys add to a follower;
+- for each pass: puts per second, the slowest put, the longest time without a reply (stall), the
+  memory of the largest node, and the CPU time stolen by a virtual machine's host;
+- the cluster's speed afterwards, compared with a new cluster;
+- the CPU use and wake-ups of idle nodes.`;
 
 const CONNECTIONS = 16;
 const CLIENTS = 256;
 const QUIET_MS = 5000;
 const DASHBOARDS = 5;
 const WATCHES = 1000;
-/** About one snapshot of each node: in less, chance decides which follower has one to write. */
+/** About one snapshot per node. With fewer puts, chance decides which follower writes one. */
 const WATCHED_PUTS = 100_000;
 /** A cluster has all its keys after one pass, and all its history after two. */
 const YOUNG_PASSES = 2;
-/** Stolen time is counted in steps of this length. */
+/** Interval between samples of stolen time. */
 const STOLEN_STEP_MS = 10;
 const VALUE = new Uint8Array(256);
 
@@ -52,13 +56,13 @@ const { values } = readOptions("scripts/measure/long-run.ts", {
 });
 
 interface Pass extends LoadResult {
-  /** The longest time in which no put was answered. */
+  /** The longest interval in which no put completed. */
   readonly stallMs: number;
-  /** Processor time that the host took meanwhile, of all processors together. */
+  /** CPU time that the host stole during that interval, summed over all CPUs. */
   readonly stallStolenMs: number;
 }
 
-/** Puts `total` keys, from the key with the number `first` on. */
+/** Puts `total` keys, starting with key number `first`. */
 async function putAll(pool: ClientPool, total: number, first = 0): Promise<Pass> {
   const failed = new AbortController();
   const { signal } = failed;
@@ -71,7 +75,7 @@ async function putAll(pool: ClientPool, total: number, first = 0): Promise<Pass>
       try {
         await pool.of(client).put(String(first + number).padStart(16, "0"), VALUE);
       } catch (error) {
-        // Without a quorum each of a million puts would wait out its time.
+        // Without a quorum, each of a million puts would wait for its timeout.
         failed.abort(error);
       }
       const nowMs = performance.now();
@@ -106,14 +110,14 @@ function watchAll(endpoint: string): QuorateClient {
   return client;
 }
 
-/** The processor time of `watched` to that of `other`, while the first has all dashboards and watches. */
+/** The ratio of the CPU time of `watched`, which serves all dashboards and watches, to `other`. */
 async function watchedRatio(
   watched: NodeStatus,
   other: NodeStatus,
   pool: ClientPool,
 ): Promise<number> {
   await using watching = watchAll(watched.address);
-  // What it costs to open and to close the watches is over after this.
+  // Warm up, to exclude the cost of opening and closing the watches.
   await putAll(pool, WATCHED_PUTS / 10);
   const [watchedNs, otherNs] = [threadsNs(watched.pid), threadsNs(other.pid)];
   await putAll(pool, WATCHED_PUTS);
@@ -124,13 +128,13 @@ async function watchedRatio(
 }
 
 /**
- * Two followers do the same work at the same time, however the machine's speed changes. A round watches one
- * and then the other, so that it does not matter which of them is faster by itself.
+ * Two followers do the same work at the same time, so changes in the machine's speed cancel out.
+ * Each round watches one and then the other, so any difference between them cancels out too.
  */
 async function measureWatched(nodes: LocalNodes, pool: ClientPool): Promise<void> {
   await putAll(pool, WATCHED_PUTS);
   const [one, other] = (await nodes.statuses()).filter(({ role }) => role === "follower");
-  assert(one !== undefined && other !== undefined, "two nodes follow");
+  assert(one !== undefined && other !== undefined, "the cluster must have two followers");
   const percents: number[] = [];
   for (let round = 0; round < Number(values.rounds); round += 1) {
     const product = (await watchedRatio(one, other, pool)) * (await watchedRatio(other, one, pool));
@@ -146,8 +150,9 @@ function printPercents(what: string, percents: readonly number[]): void {
 }
 
 /**
- * The machine's own speed changes by a fifth from one minute to the next, so late passes cannot be compared
- * with early ones. A young cluster takes turns with the old one instead, a quarter of the keys at a time.
+ * The machine's speed varies by a fifth from minute to minute, so late passes cannot be compared
+ * with early ones. Instead, a new cluster alternates with the old one, a quarter of the keys at a
+ * time.
  */
 async function measureDrift(old: ClientPool): Promise<void> {
   const keys = Number(values.keys);
@@ -156,7 +161,7 @@ async function measureDrift(old: ClientPool): Promise<void> {
     for (let pass = 0; pass < YOUNG_PASSES; pass += 1) await putAll(young, keys);
     const percents: number[] = [];
     for (let round = 0; round < Number(values.rounds); round += 1) {
-      // Always in this order, so that each turn follows one of the other cluster and its leftover work.
+      // Always in this order, so each turn follows the other cluster's turn and its leftover work.
       const first = (round % 4) * quarter;
       const oldMs = (await putAll(old, quarter, first)).tookMs;
       const youngMs = (await putAll(young, quarter, first)).tookMs;
@@ -190,7 +195,7 @@ async function measure(nodes: LocalNodes, pool: ClientPool): Promise<void> {
   await measureWatched(nodes, pool);
   await measurePasses(nodes, pool);
   await measureDrift(pool);
-  // The last snapshot and what it replaced take their time.
+  // Let the last snapshot and its cleanup finish.
   await pool.close();
   await sleep(3 * QUIET_MS);
   const before = countCosts(pids);
@@ -200,8 +205,8 @@ async function measure(nodes: LocalNodes, pool: ClientPool): Promise<void> {
   const wakeUps = (1000 * (allWakeUps() - wakeUpsBefore)) / QUIET_MS / pids.length;
   const { leaderUs, followerUs } = costsSince(before, pids, QUIET_MS * 1000);
   printFigure(
-    "a quiet node",
-    `${((100 * (leaderUs + 2 * followerUs)) / 3).toFixed(1)} % of a core, ${wakeUps.toFixed(0)} wake-ups a second`,
+    "an idle node",
+    `${((100 * (leaderUs + 2 * followerUs)) / 3).toFixed(1)} % of a core, ${wakeUps.toFixed(0)} wake-ups per second`,
   );
 }
 

@@ -1,6 +1,6 @@
 /**
- * Measures what clients that ask for large values cost the node that they ask, and a writer beside
- * them: real processes, the readers in one of their own.
+ * Measures what readers of large values cost their node and a concurrent writer. It uses real
+ * processes, with the readers in one of their own.
  */
 import "../terminal/closed-output.ts";
 import type { ChildProcess } from "node:child_process";
@@ -16,19 +16,19 @@ import { LocalNodes } from "./local-nodes.ts";
 
 const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/reads.ts [options]
 
-  --connections N  that ask for the value                           (default: 5)
-  --requests N     for the value on each, at once                   (default: 600)
-  --value-bytes N  bytes of the value                               (default: 1000000)
-  --reading        they read the answers, and ask again for each    (default: they never read)
-  --writers N      puts of 256 bytes that are under way at a time   (default: 1)
-  --seconds N      of each part, below 10 where nobody reads        (default: 5)
-  --rounds N       of two parts each: without readers, with them    (default: 3)
+  --connections N  connections that request the value               (default: 5)
+  --requests N     concurrent requests on each connection           (default: 600)
+  --value-bytes N  size of the value                                (default: 1000000)
+  --reading        read each reply, and send another request        (default: never read)
+  --writers N      concurrent puts of 256 bytes                     (default: 1)
+  --seconds N      length of each part; below 10 without --reading  (default: 5)
+  --rounds N       rounds of two parts: without and with readers    (default: 3)
   --checkout DIR   built clone whose nodes are measured             (default: this one)
   --base-port N    first of three free ports                        (default: 7640)
-  --help           print this
+  --help           show this help
 
-Prints a line a round, then medians: puts in a second without and with readers, the longest put
-beside them, answers in a second, and the most memory that any node had.`;
+Prints one line per round, then the medians: puts per second without and with readers, the slowest
+put with readers, replies per second, and the peak memory of any node.`;
 
 interface Load {
   readonly endpoint: string;
@@ -53,7 +53,7 @@ const HELLO: Hello = {
   configurationIndex: null,
 };
 
-/** Asks until its process is ended; tells its parent once it has asked, and then each answer. */
+/** Reads until it is killed. Notifies its parent once the requests are sent, and of each reply. */
 async function runReaders({ endpoint, connections, requests, isReading }: Load): Promise<void> {
   for (let each = 0; each < connections; each += 1) {
     const ask = (requestId: number): void => {
@@ -80,7 +80,7 @@ async function runReaders({ endpoint, connections, requests, isReading }: Load):
     for (let requestId = 1; requestId <= requests; requestId += 1) ask(requestId);
   }
   process.send?.("asked");
-  // Sockets that are not read keep no process alive.
+  // Paused sockets do not keep a process alive.
   setInterval(() => undefined, 60_000);
 }
 
@@ -147,8 +147,8 @@ function median(numbers: readonly number[]): number {
 function print(what: string, figures: readonly [Part, Part, number]): void {
   const [alone, beside, answersPerSecond] = figures;
   const percent = Math.round((100 * beside.putsPerSecond) / alone.putsPerSecond);
-  const rates = `${Math.round(alone.putsPerSecond)} puts/s alone, ${Math.round(beside.putsPerSecond)} beside readers (${percent} %)`;
-  const rest = `longest ${Math.round(beside.longestMs)} ms; ${Math.round(answersPerSecond)} answers/s; ${Math.round(beside.residentBytes / 1e6)} MB`;
+  const rates = `${Math.round(alone.putsPerSecond)} puts/s alone, ${Math.round(beside.putsPerSecond)} with readers (${percent} %)`;
+  const rest = `longest ${Math.round(beside.longestMs)} ms; ${Math.round(answersPerSecond)} replies/s; ${Math.round(beside.residentBytes / 1e6)} MB`;
   process.stdout.write(`${what.padEnd(8)} ${rates}; ${rest}\n`);
 }
 
@@ -164,7 +164,7 @@ async function measure(
     const beside = await measurePart(nodes, writers, seconds);
     parts.push([alone, beside, answers() / seconds]);
     const ended = once(child, "exit");
-    if (!child.kill()) throw new Error("the readers were let go: choose fewer seconds");
+    if (!child.kill()) throw new Error("the node disconnected the readers; use a lower --seconds");
     await ended;
     print(`round ${round}`, parts.at(-1) ?? [alone, beside, 0]);
   }

@@ -1,4 +1,4 @@
-/** Measures what grows: watchers, keys, and a start with all of them, on three local nodes. */
+/** Measures three local nodes at scale: many watchers, many keys, and a restart with all keys. */
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import "../terminal/closed-output.ts";
@@ -9,16 +9,19 @@ import { measureWatchers } from "./watchers.ts";
 
 const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/scale.ts [options]
 
-  --watchers N   watches, on one key and then on a key each    (default: 10000)
-  --rounds N     puts of each key that are delivered to them   (default: 20)
-  --keys N       keys to range over and to start with          (default: 1000000)
-  --beside DIR   built clone of another version: compares puts (default: none)
-  --base-port N  first of six free ports                       (default: 7640)
-  --help         print this
+  --watchers N   watches, first on one key and then on one key each  (default: 10000)
+  --rounds N     puts of each watched key                            (default: 20)
+  --keys N       keys for the range and the restart                  (default: 1000000)
+  --beside DIR   built clone of another version, to compare puts     (default: none)
+  --base-port N  first of six free ports                             (default: 7640)
+  --help         show this help
 
-Prints how long after a put its watchers know of it, and the memory that a watcher takes at its node;
-the same beside a client that reads nothing; how long a range over all keys takes, and puts meanwhile;
-how long a killed node needs until it answers with all keys; and puts a second of both versions.`;
+Prints:
+- with --beside, the puts per second of both versions;
+- the latency from a put to its watchers, and the node's memory per watcher;
+- the same while another client has stopped reading;
+- the duration of a range over all keys, and the latency of concurrent puts;
+- the time that a killed node needs to restart and serve all keys.`;
 
 const { values } = parseArgs({
   options: {

@@ -8,7 +8,7 @@ const ROUND_SECONDS = 3;
 const NODES = 3;
 const VALUE = new Uint8Array(256);
 
-/** Puts a second on clusters of two versions, in turns, so that both see the same machine. */
+/** Puts per second on clusters of two versions, which alternate to see the same conditions. */
 export async function measureSideBySide(
   clone: string,
   other: string,
@@ -21,7 +21,7 @@ export async function measureSideBySide(
       for (const [at, nodes] of clusters.entries()) {
         const put = (client: number): Promise<unknown> => nodes.client.put(`key-${client}`, VALUE);
         const tookMs = await load(put, CLIENTS, ROUND_SECONDS);
-        // The first one warms up.
+        // The first round is a warm-up.
         if (round > 0) counts[at]?.push(tookMs.length / ROUND_SECONDS);
       }
     }
@@ -33,7 +33,7 @@ export async function measureSideBySide(
       ),
     );
     const ratio = ratios.toSorted((a, b) => a - b)[Math.floor(ROUNDS / 2)]?.toFixed(2);
-    printFigure("puts a second, both versions", `${ours} and ${theirs}: ratio ${ratio}`);
+    printFigure("puts per second, both versions", `${ours} and ${theirs}: ratio ${ratio}`);
   } finally {
     await Promise.all(clusters.map((nodes) => nodes.remove()));
   }

@@ -1,6 +1,6 @@
 /**
- * Measures what a snapshot of a large store costs those who use it meanwhile: one server in this
- * process, clients in another, real files.
+ * Measures how a snapshot of a large store affects its clients: one server in this process, clients
+ * in another, and real files.
  */
 import "../terminal/closed-output.ts";
 import type { ChildProcess } from "node:child_process";
@@ -17,20 +17,20 @@ import { QuorateClient } from "@quorate/wire/client";
 
 const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/snapshot.ts [options]
 
-  --mebibytes N    values in the store                                (default: 1024)
-  --value-bytes N  bytes of each value                                (default: 4096)
-  --writers N      puts that are under way at a time                  (default: 64)
-  --rate N         puts in a second once the store is full            (default: 5000)
-  --log-mebibytes N  log after which a snapshot is taken              (default: 64)
-  --directory DIR  where the store is made and removed again          (default: the system's)
-  --stall-max-ms N fail when the server's loop stalls for longer      (default: 20)
-  --help           print this
+  --mebibytes N      total size of the values in the store     (default: 1024)
+  --value-bytes N    size of each value                        (default: 4096)
+  --writers N        concurrent puts                           (default: 64)
+  --rate N           puts per second once the store is full    (default: 5000)
+  --log-mebibytes N  log size that triggers a snapshot         (default: 64)
+  --directory DIR    where the temporary store is created      (default: the temporary folder)
+  --stall-max-ms N   fail if the event loop stalls for longer  (default: 20)
+  --help             show this help
 
-Fills a store as fast as it goes, goes on overwriting it at the rate until a snapshot of all of it
-was taken, and starts it again. Prints the longest stall of the server's loop in each part: how much
-later than asked a timer of 1 ms ran. Two figures: on the clock, and without the time in which the
-loop could have run but other work had all processors, as Linux counts it. The second is judged: a
-machine that has nothing left to give makes every process stand still.`;
+Fills a store as fast as possible, overwrites it at the given rate until a snapshot of the full
+store has been taken, and restarts it. Prints the longest stall of the server's event loop in each
+part, measured as the delay of a 1 ms timer. There are two figures: wall time, and wall time minus
+the time spent waiting for a CPU, as Linux counts it. --stall-max-ms applies to the second, during
+the snapshot, because an overloaded machine stalls every process.`;
 
 const MEBIBYTE = 1024 * 1024;
 const PROBE_MS = 1;
@@ -43,7 +43,7 @@ interface Load {
   readonly rate: number;
 }
 
-/** Puts every key once, says "filled", and goes on overwriting until its process is ended. */
+/** Puts every key once, reports "filled", and keeps overwriting until it is killed. */
 async function runLoad({ endpoint, keys, valueBytes, writers, rate }: Load): Promise<void> {
   const client = new QuorateClient({ endpoints: [endpoint], timeoutMs: 60_000 });
   let next = 0;
@@ -68,15 +68,15 @@ async function runLoad({ endpoint, keys, valueBytes, writers, rate }: Load): Pro
 }
 
 interface Stall {
-  /** How much later than asked the timer ran. */
+  /** How late the timer fired. */
   readonly wallMs: number;
-  /** Without the time in which the thread waited for a processor. */
+  /** The same, minus the time that the thread waited for a CPU. */
   readonly ownMs: number;
 }
 
 const NO_STALL: Stall = { wallMs: 0, ownMs: 0 };
 
-/** For how long this process's main thread could have run, and had to wait for a processor. */
+/** Total time for which this process's main thread was runnable but waiting for a CPU. */
 function queuedMs(): number {
   const [, queuedNs = "0"] = readFileSync(
     `/proc/self/task/${process.pid}/schedstat`,
@@ -122,7 +122,7 @@ interface Options extends Omit<Load, "endpoint"> {
 function print(what: string, sinceMs: number, probe: StallProbe, rest = ""): Stall {
   const stall = probe.take();
   const seconds = ((performance.now() - sinceMs) / 1000).toFixed(1);
-  const stalls = `longest stall ${stall.ownMs.toFixed(1)} ms (on the clock ${stall.wallMs.toFixed(1)} ms)`;
+  const stalls = `longest stall ${stall.ownMs.toFixed(1)} ms (wall time ${stall.wallMs.toFixed(1)} ms)`;
   process.stdout.write(`${what.padEnd(10)} ${seconds.padStart(7)} s, ${stalls}${rest}\n`);
   return stall;
 }
@@ -146,7 +146,7 @@ function start({ directory, logBytes }: Options, bootstrap: boolean): Promise<Qu
   return startServer(parseNodeConfig(flags, {}));
 }
 
-/** A process of its own puts values, until it is ended or this one ends. */
+/** Starts a child process that puts values until it is killed or this process exits. */
 async function startLoad(load: Load): Promise<ChildProcess> {
   const child = fork(new URL(import.meta.url));
   child.send(load);

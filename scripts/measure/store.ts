@@ -1,6 +1,6 @@
 /**
- * Measures the key-value store alone: memory a key, the longest pause while it grows, and what a
- * snapshot, a restore and overwriting cost. Nothing is written to a disk.
+ * Measures the key-value store alone: memory per key, the longest pause while it grows, and the
+ * cost of a snapshot, a restore and overwrites. Nothing is written to disk.
  */
 import "../terminal/closed-output.ts";
 import { parseArgs } from "node:util";
@@ -10,14 +10,14 @@ import { SeededRandom } from "@quorate/wire/random";
 const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/store.ts [options]
 
   --keys N         keys to put                                        (default: 1000000)
-  --value-bytes N  bytes of each value                                (default: 256)
+  --value-bytes N  size of each value                                 (default: 256)
   --overwrites N   puts on random keys afterwards                     (default: 1000000)
-  --chunk-bytes N  bytes of a piece of the snapshot, read and written (default: 262144)
-  --help           print this
+  --chunk-bytes N  chunk size for reading and restoring the snapshot  (default: 262144)
+  --help           show this help
 
-Prints the figures as one line each: wall time and, in brackets, CPU time of the thread, garbage
-collection on it included; counting the latter adds a microsecond to each call. Put --expose-gc
-before the script to have memory counted after a full collection.`;
+Prints one line per figure: wall time and, in brackets, the thread's CPU time, including garbage
+collection. Measuring CPU time adds a microsecond to each call. Put --expose-gc before the script
+to measure memory after a full collection.`;
 
 const KEY_PREFIX = "user/";
 const KEY_DIGITS = 10;
@@ -28,7 +28,6 @@ interface Pauses {
   readonly cpuMs: number;
   readonly longestMs: number;
   readonly longestCpuMs: number;
-  /** 99.9 of 100 calls took no longer. */
   readonly p999Ms: number;
 }
 
@@ -114,7 +113,7 @@ function measureSnapshot(machine: KvStateMachine, chunkBytes: number): void {
     return chunk !== null;
   });
   const sizeBytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
-  print("snapshot", `${sizeBytes.toLocaleString("en")} bytes in ${chunks.length} pieces`);
+  print("snapshot", `${sizeBytes.toLocaleString("en")} bytes in ${chunks.length} chunks`);
   printPauses("read", reading);
   const restored = new KvStateMachine();
   const restorer = restored.restore();
@@ -150,7 +149,7 @@ function measure(options: {
   const perKey = Math.round((residentBytes() - emptyBytes) / keys);
   const payload = Math.round(machine.payloadBytes / keys);
   const reserved = Math.round(machine.reservedBytes / keys);
-  print("memory", `${perKey} bytes a key: ${payload} payload, ${reserved} outside the heap`);
+  print("memory", `${perKey} bytes per key: ${payload} payload, ${reserved} outside the heap`);
   measureSnapshot(machine, chunkBytes);
   const random = new SeededRandom("overwrites");
   const overwriting = timed(overwrites, () => {
@@ -159,7 +158,7 @@ function measure(options: {
   });
   printPauses("overwrite", overwriting);
   const after = Math.round(machine.reservedBytes / keys);
-  print("memory", `${after} bytes a key outside the heap after overwriting`);
+  print("memory", `${after} bytes per key outside the heap after overwriting`);
 }
 
 const { values } = parseArgs({

@@ -1,7 +1,7 @@
 /**
- * Measures what a durable commit costs on a disk, three ways side by side: SQLite's own sync, and
- * commits without one followed by an own `fdatasync` of the write-ahead log, growing and prefilled.
- * docs/internals/decisions/0002-storage-thread-and-sync.md is built on its figures.
+ * Measures the cost of a durable commit with three methods: SQLite's own sync, and an unsynced
+ * commit followed by our `fdatasync` of the write-ahead log, either growing or prefilled.
+ * docs/internals/decisions/0002-storage-thread-and-sync.md is based on its figures.
  */
 import "../terminal/closed-output.ts";
 import * as fs from "node:fs";
@@ -22,20 +22,20 @@ interface Database {
 
 const USAGE = `Usage: node scripts/measure/sync.ts [options]
 
-  --directory D   where to write; a folder in it is made and removed  (default: .)
-  --commits N     commits in each way                                (default: 600)
-  --bytes N       bytes of data in each commit                       (default: 300)
-  --prefill N     bytes of the prefilled write-ahead log             (default: 8388608)
-  --help          print this
+  --directory D  where the temporary folder is created  (default: .)
+  --commits N    commits per method                     (default: 600)
+  --bytes N      bytes of data in each commit           (default: 300)
+  --prefill N    size of the prefilled write-ahead log  (default: 8388608)
+  --help         show this help
 
-Prints one line a way: microseconds a commit. The ways take turns in rounds of 50 commits.`;
+Prints microseconds per commit for each method. The methods alternate in rounds of 50 commits.`;
 
 const WAYS = ["full", "fdatasync", "fdatasync, prefilled"] as const;
 type Way = (typeof WAYS)[number];
 
 const ROUND_COMMITS = 50;
 
-/** A dependency of @quorate/node, and looked up from there. */
+/** A dependency of @quorate/node, so it is resolved from there. */
 const DRIVER = "better-sqlite3";
 
 interface Contender {

@@ -7,10 +7,13 @@ import { printFigure, timesOf } from "./print.ts";
 
 /** Keys that a transaction changes at once. */
 const KEYS_AT_ONCE = 100;
-/** So long it takes at most until watches are open, or closed. */
+/** Time limit for watches to open or close. */
 const WATCHES_MS = 60_000;
 
-/** How long puts take to reach watchers of one key, of a key each, and beside one who reads nothing. */
+/**
+ * Measures the latency from a put to its watchers: on one key, on one key each, and while another
+ * client has stopped reading.
+ */
 export async function measureWatchers(
   nodes: LocalNodes,
   count: number,
@@ -23,7 +26,7 @@ export async function measureWatchers(
     rounds,
     keyOf: () => "one",
   });
-  // What the first watches left is no memory of the second.
+  // Restart the node, so memory left by the first watches does not distort the second figure.
   const { nodeId } = await nodes.client.status(nodes.endpoints[0] ?? "");
   nodes.run("kill", nodeId);
   nodes.run("start", nodeId);
@@ -60,13 +63,13 @@ async function measureDelivery(
   let beganMs = 0;
   let left = 0;
   let done = (): void => undefined;
-  const told = (): void => {
+  const onChange = (): void => {
     tookMs.push(performance.now() - beganMs);
     left -= 1;
     if (left === 0) done();
   };
   const watches = Array.from({ length: count }, (_, at) => client.watch(keyOf(at)));
-  const following = watches.map((watch) => follow(watch, told));
+  const following = watches.map((watch) => follow(watch, onChange));
   await hasWatches(nodes, others + count);
   const { residentBytes } = await client.status(endpoint);
   const keys = [...new Set(watches.map((_, at) => keyOf(at)))];
@@ -74,10 +77,10 @@ async function measureDelivery(
     for (let at = 0; at < keys.length; at += KEYS_AT_ONCE) {
       const changed = keys.slice(at, at + KEYS_AT_ONCE);
       left = keys.length === 1 ? count : changed.length;
-      const isTold = new Promise<void>((resolveTold) => (done = resolveTold));
+      const delivered = new Promise<void>((resolve) => (done = resolve));
       beganMs = performance.now();
       await nodes.client.txn({ success: changed.map((key) => op.put(key, String(round))) });
-      await isTold;
+      await delivered;
     }
   }
   const bytes = Math.max(0, Math.round((residentBytes - before.residentBytes) / count));
@@ -87,22 +90,22 @@ async function measureDelivery(
   await hasWatches(nodes, others);
 }
 
-/** Waits until the first node has so many watches, no more and no less. */
+/** Waits until the first node has exactly `count` watches. */
 async function hasWatches({ client, endpoints }: LocalNodes, count: number): Promise<void> {
   const [endpoint = ""] = endpoints;
   const endMs = performance.now() + WATCHES_MS;
   while ((await client.status(endpoint)).watches !== count) {
-    if (performance.now() > endMs) throw new Error(`there are not ${count} watches at ${endpoint}`);
+    if (performance.now() > endMs) throw new Error(`${endpoint} never reached ${count} watches`);
     await sleep(50);
   }
 }
 
-/** Calls `told` for every change that `watch` tells, until it is closed. */
-async function follow(watch: Watch, told: () => void): Promise<void> {
-  for await (const _change of watch) told();
+/** Calls `onChange` for every change that `watch` delivers, until it is closed. */
+async function follow(watch: Watch, onChange: () => void): Promise<void> {
+  for await (const _change of watch) onChange();
 }
 
-/** A process that watches the key `one`, and reads nothing more of it. */
+/** Starts a process that watches the key `one`, and then stops it so that it reads nothing. */
 async function stoppedReader(endpoint: string): Promise<ReturnType<typeof spawn>> {
   const program = `import { QuorateClient } from "@quorate/wire/client";
 const client = new QuorateClient({ endpoints: [${JSON.stringify(endpoint)}] });

@@ -5,7 +5,7 @@ import { addAllCommands } from "../../packages/cli/src/commands/index.ts";
 
 export type Command = CommandLine["program"];
 
-/** The command with all that belongs to it, as its own help sees it. */
+/** The `quorate` program with all of its subcommands and options. */
 export async function commandProgram(): Promise<Command> {
   const { promise, resolve } = Promise.withResolvers<Command>();
   const nowhere = { write: () => true };

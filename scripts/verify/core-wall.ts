@@ -4,10 +4,10 @@ import { join, relative, resolve } from "node:path";
 import { promisify } from "node:util";
 
 const CORE = "packages/node/src/raft";
-/** Named by the settings of lint. */
+/** The lint configuration refers to this folder. */
 const LINT_RULES = "scripts/lint";
 
-/** What the core may not reach, each as one file, and which of the two walls must stop it. */
+/** Code that is forbidden in the core, one file each, and the check that must reject it. */
 const FORBIDDEN: Readonly<Record<string, { wall: "lint" | "types"; code: string }>> = {
   files: { wall: "lint", code: 'export { readFile } from "node:fs/promises";' },
   "files-unlinted": {
@@ -15,7 +15,7 @@ const FORBIDDEN: Readonly<Record<string, { wall: "lint" | "types"; code: string 
     code: 'import { readFile } from "node:fs/promises";\nreadFile;',
   },
   clock: { wall: "lint", code: "export const now: number = Date.now();" },
-  dice: { wall: "lint", code: "export const die: number = Math.random();" },
+  randomness: { wall: "lint", code: "export const value: number = Math.random();" },
   promises: { wall: "lint", code: "export const later: unknown = Promise.resolve();" },
   "storage-port": { wall: "lint", code: 'export type { Storage } from "../ports/storage.ts";' },
   "wire-values": { wall: "lint", code: 'export { isIdentifier } from "@quorate/wire";' },
@@ -29,15 +29,15 @@ const FORBIDDEN: Readonly<Record<string, { wall: "lint" | "types"; code: string 
   buffers: { wall: "types", code: "export const bytes: unknown = Buffer.alloc(1);" },
 };
 
-/** A file that both walls must let through: otherwise they would prove nothing. */
+/** A control: both checks must accept this file, or their rejections would prove nothing. */
 const ALLOWED = "export const majority: number = Math.floor(3 / 2) + 1;\n";
 
 /**
- * Proves the walls around the core by running at them: files that reach for something forbidden,
- * under a copy of the core's own lint and compiler settings, must each be stopped.
+ * Tests the core's isolation. Under a copy of the core's lint and compiler settings, every file
+ * that uses something forbidden must be rejected.
  */
 export async function checkCoreWall(): Promise<string> {
-  // Inside the work tree, so that Node's types could be found if the settings let them in.
+  // Inside the work tree, so that Node's types would be found if the settings allowed them.
   const scratch = join(".quorate", `core-wall-${process.pid}`);
   const folder = join(scratch, CORE);
   try {
@@ -70,17 +70,17 @@ function faultsIn(printed: Readonly<Record<"lint" | "types", string>>): string[]
   const faults: string[] = [];
   for (const [name, { wall, code }] of Object.entries(FORBIDDEN)) {
     const stopped = printed[wall].includes(`/${name}.ts`);
-    if (!stopped) faults.push(`${wall} lets this into the core: ${code}`);
+    if (!stopped) faults.push(`${wall} does not reject this in the core: ${code}`);
   }
   for (const wall of ["lint", "types"] as const) {
     if (printed[wall].includes("/allowed.ts")) {
-      faults.push(`${wall} stops harmless code: ${ALLOWED}`);
+      faults.push(`${wall} rejects harmless code: ${ALLOWED}`);
     }
   }
   return faults;
 }
 
-/** The files are named one by one: a folder that git ignores would be passed over. */
+/** Lists the files explicitly, because lint would skip a folder that git ignores. */
 function lint(scratch: string): Promise<string> {
   const files = ["allowed", ...Object.keys(FORBIDDEN)].map((name) => `${CORE}/${name}.ts`);
   const args = ["--no-ignore", "-c", ".oxlintrc.json", "--format=unix", ...files];
@@ -91,7 +91,7 @@ function compile(folder: string): Promise<string> {
   return output(resolve("node_modules/.bin/tsc"), ["-p", folder, "--pretty", "false"], ".");
 }
 
-/** What a checker prints; that it finds faults is what is asked of it. */
+/** The output of a checker. It is expected to find errors, so its exit code is ignored. */
 async function output(program: string, args: readonly string[], cwd: string): Promise<string> {
   try {
     const { stdout } = await promisify(execFile)(program, args, { cwd });

@@ -8,14 +8,16 @@ const LINK = /\]\(\s*<?([^)\s>]+)>?[^)]*\)/gu;
 const HEADING = /^(#{1,6})\s+(.+?)\s*#*$/u;
 const EXTERNAL = /^[a-z][a-z0-9+.-]*:/iu;
 
-/** Links and anchors of every Markdown file lead somewhere; each has exactly one title. */
+/**
+ * Checks that every Markdown file has exactly one title, and that its links and anchors resolve.
+ */
 export async function checkDocuments(): Promise<string> {
   const sources = await listSources();
   const faults: string[] = [];
   for (const file of sources.filter((name) => name.endsWith(".md") && !name.startsWith("."))) {
     const text = await readFile(file, "utf8");
     const titles = headingsOf(text).filter(({ depth }) => depth === 1).length;
-    if (titles !== 1) faults.push(`${file}: ${titles} titles (lines with one #), not 1`);
+    if (titles !== 1) faults.push(`${file}: ${titles} titles (lines with one #); expected 1`);
     for (const { line, target } of linksOf(text)) {
       const fault = await faultOfLink(file, target);
       if (fault !== null) faults.push(`${file}:${line}: ${fault}`);
@@ -28,7 +30,7 @@ async function faultOfLink(file: string, target: string): Promise<string | null>
   if (EXTERNAL.test(target)) return null;
   const [path = "", anchor = ""] = decodeURIComponent(target).split("#");
   const wanted = path === "" ? file : normalize(join(dirname(file), path));
-  if (!existsSync(wanted)) return `${target}: there is no ${wanted}`;
+  if (!existsSync(wanted)) return `${target}: ${wanted} does not exist`;
   if (anchor === "" || !wanted.endsWith(".md")) return null;
   const anchors = anchorsOf(await readFile(wanted, "utf8"));
   return anchors.has(anchor) ? null : `${target}: ${wanted} has no heading for #${anchor}`;

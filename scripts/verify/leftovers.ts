@@ -12,7 +12,7 @@ const VAGUE = /^(utils?|helpers?|manager|service|common|misc)(\.|-|$)/u;
 const SERVICE_LAYER = /^packages\/node\/(?:src|test)\/service\//u;
 const TEXT = /\.(ts|mjs|js|json|jsonc|md|yaml|yml|sh)$/u;
 
-/** Notes to oneself, and files whose name says nothing of their content. */
+/** Finds to-do notes and vague file names. */
 export async function checkLeftovers(): Promise<string> {
   const faults: string[] = [];
   for (const file of await listSources()) {
@@ -21,7 +21,7 @@ export async function checkLeftovers(): Promise<string> {
       .split("/")
       .find((part) => VAGUE.test(part));
     if (vague !== undefined) {
-      faults.push(`${file}: "${vague}" says nothing; name it for what it does`);
+      faults.push(`${file}: "${vague}" is too vague; name it for what it does`);
     }
     if (!TEXT.test(basename(file)) || basename(file) === "pnpm-lock.yaml") continue;
     const lines = (await readFile(file, "utf8")).split("\n");

@@ -1,10 +1,10 @@
-/** Every command, flag, setting and environment variable that the manual names exists. */
+/** Checks that every command, flag, setting and environment variable in the manual exists. */
 import { readFileSync } from "node:fs";
 import { SETTINGS } from "../../packages/node/src/config/settings.ts";
 import { type Command, commandProgram } from "./command-program.ts";
 import { listSources } from "./sources.ts";
 
-/** What the product and its scripts really have. */
+/** The names that the product and its scripts define. */
 export interface Names {
   readonly program: Command;
   /** The flags of each script, by its name in package.json or in scripts/. */
@@ -14,7 +14,7 @@ export interface Names {
 }
 
 const PAGE = /^(?:README\.md|CONTRIBUTING\.md|docs\/.*\.md)$/u;
-/** Without the test of this check, which names what does not exist. */
+/** Excludes this check and its test, which mentions names that do not exist. */
 const CODE = /^(?:bin|packages|scripts)\/(?!verify\/manual-names).*\.(?:ts|mjs|js)$/u;
 
 const DAEMON_FLAGS = [...Object.keys(SETTINGS), "config", "version", "help"].map(

@@ -4,8 +4,8 @@
  * event. Equal seeds give equal runs.
  *
  * `machine`, `network` and `disk` are the simulated world, `clients` use it, `campaign` plans the runs
- * and their faults, `calm` is what a run ends with, `checkers` judge, and `broken` parts prove that
- * they do.
+ * and their faults, `calm` has the fault-free checks that end a run, `checkers` verify the invariants,
+ * and `broken` parts prove that the checkers work.
  */
 export { addKeys } from "./disk/add-keys.ts";
 export type { FailedSeed, FailureOrigin, SeedOutcome } from "./campaign/campaign.ts";

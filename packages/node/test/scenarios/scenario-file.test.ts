@@ -49,7 +49,7 @@ test("A scenario's commands: what is misspelt or missing is an error, never noth
     ["tick n1 often", /often is no number/u],
     ["win", /a server is missing/u],
     ["deliver #1", /no message #1/u],
-    ["persist n1", /n1 writes nothing/u],
+    ["persist n1", /n1 has no write in flight/u],
     ["replay late", /no message was kept as late/u],
   ] as const) {
     assert.throws(() => run.run([[line]]), problem, line);

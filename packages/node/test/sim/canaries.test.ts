@@ -19,13 +19,13 @@ test("canaries: each broken part is seen, and for what it is, whatever the seed"
 test("canaries: a check that has gone blind is noticed (§5.2)", async (t) => {
   t.mock.method(ElectionLedger.prototype, "leaderSeen", () => undefined);
   const [blind, ...others] = await blindSpots();
-  assert.match(blind ?? "", /^a follower says that it leads: /u);
+  assert.match(blind ?? "", /^a follower acts as the leader: /u);
   assert.deepEqual(others, []);
 });
 
 test("canaries: a coverage that misses nothing is noticed", async (t) => {
   t.mock.method(Coverage.prototype, "missing", () => []);
   const [blind, ...others] = await blindSpots();
-  assert.match(blind ?? "", /^nothing happens: nobody misses elections, /u);
+  assert.match(blind ?? "", /^an idle campaign is not reported as missing elections, /u);
   assert.deepEqual(others, []);
 });

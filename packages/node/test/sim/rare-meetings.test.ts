@@ -25,8 +25,8 @@ const MEETINGS: readonly {
     mark: "snapshotsOverChanges",
     overrides: { fabric: "messages", storage: "model" },
     runs: 4,
-    provokes: ({ meetsSnapshots, snapshots, changeGapMeanUs, configuration }) =>
-      meetsSnapshots &&
+    provokes: ({ hasSnapshotConflict, snapshots, changeGapMeanUs, configuration }) =>
+      hasSnapshotConflict &&
       snapshots.logBytes < Number.MAX_SAFE_INTEGER &&
       changeGapMeanUs !== null &&
       configuration.voters.length > 2,

@@ -7,29 +7,32 @@ import type { SimServer } from "./sim-server.ts";
 import type { Stage } from "./stage.ts";
 
 const GAP_MEAN_MS = 500;
-/** Long enough for a lease of 2 s to expire now and then. */
+/** Long enough for a 2 s lease to expire occasionally. */
 const DURATION_MEAN_MS = 1200;
-/** Between two of an operator's steps. */
+/** Mean interval between the operator's actions. */
 const OPERATOR_GAP_MEAN_MS = 2500;
 
 export interface FaultTargets {
   readonly cluster: Deployment;
-  /** Every deployment. Those that take over an address are added. */
+  /** Every deployment. Foreign clusters that take over an address are appended. */
   readonly deployments: Deployment[];
   readonly programs: readonly SimProgram[];
-  /** The cluster has a new history. */
+  /** Called when the cluster is rebuilt or restored, and so has a new history. */
   readonly onReplaced: () => void;
 }
 
-/** Breaks nodes, connections and programs; rebuilds and restores the cluster; lets strangers take its addresses. */
+/**
+ * Injects faults into nodes, connections and programs. It also rebuilds and restores the cluster,
+ * and lets foreign clusters take over its addresses.
+ */
 export class ApplicationFaults {
   readonly #stage: Stage;
   readonly #targets: FaultTargets;
   readonly #random: SeededRandom;
   readonly #backups: Backup[] = [];
-  /** Each ends a fault that is under way. */
+  /** Each function ends an active fault. */
   readonly #repairs = new Set<() => void>();
-  /** The host that a stranger has taken, and programs that are stopped or busy. */
+  /** The host that a foreign cluster has taken over, and the programs that are paused or busy. */
   readonly #occupied = new Set<string>();
   #isActive = true;
 
@@ -87,7 +90,7 @@ export class ApplicationFaults {
     return this.#random.pick(this.#targets.cluster.servers);
   }
 
-  /** Starts the node that the host has now, unless a stranger is there. */
+  /** Starts the host's current node, unless a foreign cluster occupies the host. */
   #startAt(host: string): void {
     if (this.#occupied.has(host)) return;
     this.#targets.cluster.servers.find((server) => server.host === host)?.start();
@@ -152,11 +155,11 @@ export class ApplicationFaults {
     }
   }
 
-  /** A cluster of one, with the same cluster id, runs at the address of a member for a while. */
+  /** Temporarily runs a one-node cluster, with the same cluster id, at a member's address. */
   #takeOver(server: SimServer): void {
     const { cluster, deployments } = this.#targets;
     const { host } = server;
-    // At a majority of the addresses it would be a rebuild.
+    // Taking over a majority of the addresses would amount to a rebuild.
     if (cluster.hosts.length < 3 || cluster.hosts.some((one) => this.#occupied.has(one))) return;
     server.crash(true);
     this.#occupied.add(host);

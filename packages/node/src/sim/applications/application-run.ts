@@ -14,13 +14,14 @@ import { SimWriter } from "./sim-writer.ts";
 import type { Stage } from "./stage.ts";
 
 const LIVENESS_LIMIT_MS = 30_000;
-/** Leases of 2 s and an operator's steps need more time than the plans of one cluster give. */
+/** 2 s leases and the operator's actions need a longer fault phase than a plan provides. */
 const FAULT_TIME_FACTOR = 3;
 const CALM_TURNS = 15;
 
 /**
- * Programs use a cluster through the client library while it fails, is rebuilt and is restored, beside a
- * second cluster. Then the faults end, and every program must work again without a restart.
+ * Programs use a cluster through the client library while it fails, is rebuilt and is restored. A
+ * second cluster runs alongside. Then the faults end, and every program must work again without a
+ * restart.
  */
 export async function runApplications(stage: Stage, plan: SimulationPlan): Promise<void> {
   stage.coverage.add("applicationRuns");
@@ -42,7 +43,7 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
   ].map((one) => new SimWriter(one, () => deployments.flatMap(({ histories }) => histories)));
   const mirrors = ["m1", "m2"].map((name) => new SimMirror(program(name), cluster));
   const lockers = ["l1", "l2", "l3"].map((name) => new SimLockUser(program(name), () => ledger));
-  // Until a client has been answered, it belongs to whichever cluster answers first.
+  // A new client binds to whichever cluster replies first.
   await requireProgress(stage, writers, lockers, 1);
 
   stage.streams.faults = { ...(plan.streams ?? CALM_STREAMS), slowReaderChance: 0 };
@@ -63,7 +64,7 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
   for (const user of [...writers, ...lockers]) user.stop();
   await stage.runFor(100);
   requireInvariant(
-    await stage.runUntil(() => mirrors.every(({ isLevel }) => isLevel), LIVENESS_LIMIT_MS),
+    await stage.runUntil(() => mirrors.every(({ isCaughtUp }) => isCaughtUp), LIVENESS_LIMIT_MS),
     "Watches Tell All",
     () => "a watcher of a healed cluster lacks a change",
   );
@@ -81,12 +82,12 @@ function deploy(stage: Stage, plan: SimulationPlan): Record<"cluster" | "neighbo
   const clusterId = random.pick(["main", "other"]);
   const neighbour = new Deployment(stage, { name: "neighbour", hosts: ["other"], clusterId });
   cluster.start();
-  // A cluster of one elects itself at once, and would win every race for a new client.
+  // A one-node cluster elects itself immediately, and would otherwise always reply first.
   stage.after(random.below(2000), () => neighbour.start());
   return { cluster, neighbour };
 }
 
-/** Every writer is acknowledged a write, and every lock user gets so many turns. */
+/** Every writer must get a write acknowledged, and every lock user must get `turns` turns. */
 async function requireProgress(
   stage: Stage,
   writers: readonly SimWriter[],

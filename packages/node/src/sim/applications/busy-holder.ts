@@ -10,15 +10,16 @@ const BLOCK_MS = 500;
 const NOTICE_LIMIT_MS = 1500;
 
 /**
- * In a healthy cluster, a holder that keeps blocking its event loop keeps its lock, through a failover too.
- * It learns promptly when its key is deleted, and when it is cut off it gives up before its lease ends.
+ * In a healthy cluster, a holder that repeatedly blocks its event loop keeps its lock, even through
+ * a failover. It learns promptly when its key is deleted. When it is cut off, it gives up the lock
+ * before its lease expires.
  */
 export async function checkBusyHolder(
   stage: Stage,
   cluster: Deployment,
   start: (endpoints: string[]) => SimProgram,
 ): Promise<void> {
-  // Connected to the leader alone, it needs a handshake after the failover.
+  // It connects only to the leader, so it needs a new handshake after the failover.
   const program = start(
     cluster.leader === null ? cluster.endpoints : [simAddress(cluster.leader.host)],
   );
@@ -66,7 +67,7 @@ async function checkCutOff(
     requireInvariant(
       lock.signal.aborted,
       "Locks Exclude",
-      () => "the lease of a busy holder has ended, and it believes that it has the lock",
+      () => "the lease of a busy holder has ended, but it believes that it holds the lock",
     );
   };
   stage.cut(name, cluster.hosts);

@@ -18,7 +18,7 @@ export interface DeploymentOptions {
   readonly storeLimits?: StoreLimits;
 }
 
-/** The data directories of all nodes, copied while they were stopped. */
+/** The data directories of all nodes, copied while the nodes were stopped. */
 export interface Backup {
   readonly history: StoreHistory;
   readonly data: readonly ServerData[];
@@ -27,7 +27,7 @@ export interface Backup {
 /** A cluster at fixed addresses, which an operator may rebuild, back up and restore. */
 export class Deployment {
   readonly hosts: readonly string[];
-  /** The present one is the last. */
+  /** The current history is the last. */
   readonly histories: StoreHistory[] = [];
   onChange: (event: WatchEvent) => void = () => undefined;
   readonly #stage: Stage;
@@ -36,7 +36,7 @@ export class Deployment {
   #servers: readonly SimServer[] = [];
   #history: StoreHistory;
 
-  /** All nodes are down. */
+  /** The nodes are initially down. */
   constructor(stage: Stage, options: DeploymentOptions) {
     this.hosts = options.hosts;
     this.#stage = stage;

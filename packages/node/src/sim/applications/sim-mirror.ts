@@ -5,13 +5,16 @@ import type { Deployment } from "./deployment.ts";
 import { DATA_PREFIX } from "./sim-writer.ts";
 import { describeChange, type StoreHistory } from "./store-history.ts";
 
-/** Lists the writers' keys and then watches them, as a cache does. All that one watch delivers must fit one history. */
+/**
+ * Lists the writers' keys and then watches them, like a cache. Everything that one watch delivers
+ * must be consistent with a single history.
+ */
 export class SimMirror {
   readonly program: SimProgram;
   readonly #deployment: Deployment;
-  /** The revision up to which it knows the keys. */
+  /** The revision up to which its copy is current. */
   #revision = 0;
-  /** Each change that the present watch has delivered, by revision. */
+  /** Each change that the current watch has delivered, by revision. */
   #seen = new Map<number, string>();
   #startRevision = 0;
   /** Histories that one of those changes contradicts. */
@@ -31,8 +34,8 @@ export class SimMirror {
     });
   }
 
-  /** Whether it knows every change of the writers' keys up to now. */
-  get isLevel(): boolean {
+  /** Whether it has received every change to the writers' keys so far. */
+  get isCaughtUp(): boolean {
     const { history } = this.#deployment;
     return this.#fits(history, this.#startRevision, Math.max(history.revision, this.#revision));
   }

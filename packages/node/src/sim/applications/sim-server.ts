@@ -59,7 +59,7 @@ export interface SimServerOptions {
   readonly onChange: (event: WatchEvent) => void;
 }
 
-/** The daemon's own parts with their default timing, on one data directory. */
+/** The daemon's real components, with their default timing, on one data directory. */
 export class SimServer {
   readonly id: NodeId;
   readonly host: string;
@@ -139,7 +139,7 @@ export class SimServer {
     this.data.files.crash();
   }
 
-  /** No sync ends for this long: the node answers, but stores nothing. */
+  /** No sync completes for this long. The node still replies, but persists nothing. */
   stallDisk(durationMs: number): void {
     this.#stage.trace.record("disk stall", this.host, durationMs);
     this.data.disk.trouble.stalledUntilUs = this.#stage.scheduler.nowUs + durationMs * 1000;

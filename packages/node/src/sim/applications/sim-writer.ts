@@ -11,7 +11,7 @@ interface Acknowledged {
   readonly cluster: string;
 }
 
-/** Puts values that nobody else puts, and checks each acknowledgement against all histories. */
+/** Puts unique values, and checks each acknowledgement against all histories. */
 export class SimWriter {
   readonly program: SimProgram;
   writes = 0;
@@ -59,7 +59,7 @@ export class SimWriter {
     requireInvariant(
       history !== undefined,
       "Acknowledged Writes Survive",
-      () => `${name}: ${change} was acknowledged at revision ${revision}, and never applied`,
+      () => `${name}: ${change} was acknowledged at revision ${revision}, but never applied`,
     );
     const last = this.#last;
     if (last !== null) {
@@ -75,7 +75,8 @@ export class SimWriter {
       );
     }
     this.#last = { revision, change, cluster: history.cluster };
-    // Before its first epoch, a client may not be able to tell a history from its successor (decision 0017).
+    // Before a history's first epoch, a client may not distinguish it from its successor (decision
+    // 0017).
     this.#mayChangeHistory = revision <= history.epochRevision;
     this.writes += 1;
   }

@@ -40,7 +40,7 @@ export class Stage {
       this.scheduler.runNext();
       await this.promises.settle();
     }
-    await this.promises.look();
+    await this.promises.throwIfRejected();
   }
 
   /** Returns whether `isDone` held within `limitMs`. */
@@ -53,7 +53,7 @@ export class Stage {
     return true;
   }
 
-  /** Drops what is sent between `host` and `others`, until the returned function is called. */
+  /** Blocks traffic between `host` and `others` until the returned function is called. */
   cut(host: string, others: readonly string[]): () => void {
     this.trace.record("cut", host, others.join(" "));
     const ways = others.flatMap((other) => [[host, other] as const, [other, host] as const]);

@@ -15,7 +15,7 @@ export class StoreHistory {
   /** The revision at which its first epoch began; Infinity: it has none yet. */
   epochRevision: number = Infinity;
   readonly #changes = new Map<number, readonly string[]>();
-  /** The history that this one was restored from: it has what the backup's snapshots stand for. */
+  /** The history that this one was restored from. It has the changes in the backup's snapshots. */
   readonly #original: StoreHistory | null;
 
   constructor(cluster: string, original: StoreHistory | null = null) {
@@ -28,7 +28,7 @@ export class StoreHistory {
     return this.#changes.get(revision) ?? this.#original?.changesAt(revision) ?? [];
   }
 
-  /** A node has moved on from `fromRevision`. Returns the changes that no node had applied before. */
+  /** A node has advanced from `fromRevision`. Returns the changes that it is the first to apply. */
   record(machine: KvStateMachine, fromRevision: number): WatchEvent[] {
     const fresh: WatchEvent[] = [];
     const { changes } = machine;

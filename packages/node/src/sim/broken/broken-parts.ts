@@ -14,12 +14,12 @@ import type { Clock } from "../../ports/clock.ts";
 import type { CreateCore } from "../../driver/raft-driver.ts";
 import type { NodeParts } from "../machine/sim-life.ts";
 
-// Cores and stores that do one thing wrong each: what the canaries are made of.
+// Cores and stores with one deliberate bug each, for the canaries.
 
-/** So many terms from now is one that nobody is in yet. */
+/** Adding this to a term gives one that no node has reached. */
 const UNKNOWN_TERMS = 100;
 
-/** A follower that tells its leader, in the leader's own term, that it leads. */
+/** A follower that sends AppendEntries to its leader, in the leader's own term. */
 export class Pretender extends RaftCore {
   override takeOutput(): Output {
     const output = super.takeOutput();
@@ -40,7 +40,7 @@ function pretend<Sent extends Envelope>(sent: Sent): Sent {
   return { ...sent, message: heartbeat };
 }
 
-/** A leader that calls an entry committed as soon as its own log has it. */
+/** A leader that commits an entry as soon as it is in its own log. */
 export class HastyCommitter extends RaftCore {
   override view(): RaftView {
     const view = super.view();
@@ -48,7 +48,7 @@ export class HastyCommitter extends RaftCore {
   }
 }
 
-/** A leader that puts another value into its log than it was given. */
+/** A leader that appends a different value from the one proposed. */
 export class Forger extends RaftCore {
   override propose(data: Uint8Array): ProposeResult {
     const command = decodeCommand(data);
@@ -58,7 +58,7 @@ export class Forger extends RaftCore {
   }
 }
 
-/** Starts that find, in the place of the last committed entry, one of another term. */
+/** On recovery, replaces the last committed entry with one of a different term. */
 export function createForgetful(): NodeParts {
   let committed = 0;
   class Forgetful extends RaftCore {
@@ -87,8 +87,8 @@ function forget(recovered: RecoveredState, committed: number): RecoveredState {
 }
 
 /**
- * Leaders that claim a later term, and another first entry than the one that is committed: to
- * followers that know so, for others would only cut it.
+ * Leaders that claim a later term and send a first entry that conflicts with the committed one.
+ * They target only followers that know it is committed, because the others would just truncate.
  */
 export function createContradictor(): NodeParts {
   const committed = new Map<NodeId, number>();
@@ -121,7 +121,7 @@ function contradict<Sent extends Envelope>(sent: Sent): Sent {
   return { ...sent, message: { ...message, ...from, term, entries } };
 }
 
-/** A core that has a commit point stored of entries that it has not stored yet. */
+/** A core that persists a commit index beyond its last entry. */
 export class Promiser extends RaftCore {
   override takeOutput(): Output {
     const output = super.takeOutput();
@@ -132,7 +132,7 @@ export class Promiser extends RaftCore {
   }
 }
 
-/** A leader that takes what it has sent for what its followers have. */
+/** A leader that assumes that its followers have its whole log. */
 export class Optimist extends RaftCore {
   override view(): RaftView {
     const view = super.view();
@@ -142,7 +142,7 @@ export class Optimist extends RaftCore {
   }
 }
 
-/** A server whose log has another no-op than all others have in that place. */
+/** A server whose no-op entries differ from those of all other servers. */
 export class Inventor extends RaftCore {
   readonly #name: Uint8Array;
 
@@ -157,7 +157,7 @@ export class Inventor extends RaftCore {
   }
 }
 
-/** A follower that does not listen to what its leader has committed. */
+/** A follower that ignores its leader's commit index. */
 export class Sceptic extends RaftCore {
   override receive(from: NodeId, message: RaftMessage): void {
     const isHeartbeat = message.type === "AppendEntries";
@@ -172,7 +172,7 @@ export class LyingStore extends KvStateMachine {
   }
 }
 
-/** It tells a repeat that it took effect, where it stands. */
+/** Reports that a duplicate took effect at the duplicate's own index. */
 export class RepeatingStore extends KvStateMachine {
   override apply(entry: LogEntry): KvResult {
     const result = super.apply(entry);
@@ -181,7 +181,7 @@ export class RepeatingStore extends KvStateMachine {
   }
 }
 
-/** It does what a transaction says, and tells that it took the other branch. */
+/** Executes a transaction correctly, but reports the other branch. */
 export class ContraryStore extends KvStateMachine {
   override apply(entry: LogEntry): KvResult {
     const result = super.apply(entry);
@@ -198,7 +198,7 @@ export class SecretiveStore extends KvStateMachine {
   }
 }
 
-/** A clock by which time flies; its timers are true. */
+/** A clock that runs ten times too fast. Its timers are accurate. */
 export function hastyClock(process: Clock): Clock {
   return {
     nowMs: () => process.nowMs() * 10,
@@ -220,7 +220,7 @@ export class OtherStore extends KvStateMachine {
   }
 }
 
-/** Voters that answer every candidate alike, against §5.2. */
+/** Voters that give every candidate the same reply, in violation of §5.2. */
 export function voterThatSays(voteGranted: boolean): CreateCore {
   const answer = <Sent extends Envelope>(sent: Sent): Sent => {
     const { message } = sent;

@@ -27,48 +27,47 @@ import type { SimulationFailure } from "../campaign/simulation.ts";
 import { simulate } from "../campaign/simulation.ts";
 import type { StorageKind } from "../campaign/simulation-plan.ts";
 
-/** A planted bug: a simulator that does not report it reports nothing. */
+/** A planted bug. A simulator that does not report it cannot be trusted to report anything. */
 export const CANARY: NodeParts = { createCore: voterThatSays(true) };
 
-/** A node with one broken part, and the one check that has to notice it. */
+/** A node with one broken part, and the check that must detect it. */
 export interface Canary {
   /** What the broken part does. */
   readonly claim: string;
   readonly invariant: Invariant;
-  /** What the violation says: other checks may look after the same invariant. */
+  /** The expected violation message. Several checks may report the same invariant. */
   readonly says: RegExp;
-  /** Whether the store is used beyond what the first release can. Default: no. */
+  /** Whether the run uses store features added after 0.1. Default: false. */
   readonly usesStore?: boolean;
-  /** Default: a model. */
+  /** Default: `model`. */
   readonly storage?: StorageKind;
   readonly createParts: () => NodeParts;
 }
 
-/** One node is enough for what is wrong with a store, and takes less time. */
+/** One node is enough to expose a store bug, and is faster. */
 const STORE_SIZES = { nodes: 1, clients: 1, sessions: 0, "store-users": 1 };
 
-/** A short run in which nothing else goes wrong. */
+/** A short run without faults. */
 const QUIET = {
   fabric: "messages",
   sizes: { nodes: 3, clients: 3, sessions: 3, keys: 2, "value-bytes": 8, "safety-ms": 2000 },
 } satisfies PlanOverrides;
 
 /**
- * One for each way by which what happens comes to a judge, and for the checks on which most others
- * lean. That each judge asks every one of its checks is a matter of the tests of `ClusterChecker` and
- * `StepWatch`.
+ * One canary for each path by which events reach a checker, and for the checks that most others
+ * rely on. The tests of `ClusterChecker` and `StepWatch` verify that they call all of their checks.
  */
 export const CANARIES: readonly Canary[] = [
   {
     claim: "a voter refuses a vote that Figure 2 prescribes",
     invariant: "Rules Of A Step",
-    says: /^n\d+ answers n\d+ with .*"voteGranted":false/u,
+    says: /^n\d+ replied to n\d+ with .*"voteGranted":false/u,
     createParts: () => ({ createCore: voterThatSays(false), judgesSteps: true }),
   },
   {
     claim: "a follower does not commit what its leader has committed",
     invariant: "Rules Of A Step",
-    says: /^n\d+ has committed \d+, n\d+ tells it that \d+ is$/u,
+    says: /^n\d+ has commit index \d+; the message from n\d+ implies \d+$/u,
     createParts: () => ({ createCore: (...given) => new Sceptic(...given), judgesSteps: true }),
   },
   {
@@ -78,9 +77,9 @@ export const CANARIES: readonly Canary[] = [
     createParts: () => ({ createCore: (...given) => new Optimist(...given) }),
   },
   {
-    claim: "two logs have different entries in one place",
+    claim: "two logs have different entries with the same index and term",
     invariant: "Log Matching",
-    says: /^n\d+ holds another log up to entry \d+ of term \d+/u,
+    says: /^n\d+ has entry \d+ of term \d+, but its log up to there differs$/u,
     createParts: () => ({ createCore: (...given) => new Inventor(...given) }),
   },
   {
@@ -90,73 +89,73 @@ export const CANARIES: readonly Canary[] = [
     createParts: createContradictor,
   },
   {
-    claim: "a commit point is stored ahead of its entries",
+    claim: "a commit index is stored ahead of its entries",
     invariant: "No Exception",
     says: /^InvariantError: commitIndex \d+ is beyond the log's end$/u,
     storage: "sqlite",
     createParts: () => ({ createCore: (...given) => new Promiser(...given) }),
   },
   {
-    claim: "a follower says that it leads",
+    claim: "a follower acts as the leader",
     invariant: "Election Safety",
     says: /^term \d+ has two leaders/u,
     createParts: () => ({ createCore: (...given) => new Pretender(...given) }),
   },
   {
-    claim: "a leader commits what nobody else has",
+    claim: "a leader commits an unreplicated entry",
     invariant: "Committed On Quorum",
-    says: /no quorum holds it on its disks$/u,
+    says: /no quorum has it on disk$/u,
     createParts: () => ({ createCore: (...given) => new HastyCommitter(...given) }),
   },
   {
-    claim: "a committed entry comes back as another",
+    claim: "a committed entry changes across a restart",
     invariant: "Committed Immutable",
-    says: /but another was committed there before/u,
+    says: /differs from the one committed earlier/u,
     createParts: createForgetful,
   },
   {
-    claim: "a leader changes what it was given to write",
+    claim: "a leader alters a proposed value",
     invariant: "Acknowledged Writes Survive",
     says: /was acknowledged at \d+; the log has it at none$/u,
     createParts: () => ({ createCore: (...given) => new Forger(...given) }),
   },
   {
-    claim: "a store answers with what nobody wrote",
+    claim: "a store returns a value that was never written",
     invariant: "Fresh Reads",
-    says: /read nobody wrote this at \d+; the log makes it/u,
+    says: /read nobody wrote this at \d+; the log implies/u,
     createParts: () => ({ createStateMachine: () => new LyingStore() }),
   },
   {
-    claim: "a store tells a repeat that it took effect",
+    claim: "a store reports that a duplicate took effect",
     invariant: "Exactly Once",
     says: /^n\d+: entry \d+ is \{"kind":"repeat"/u,
     createParts: () => ({ createStateMachine: () => new RepeatingStore() }),
   },
   {
-    claim: "a store tells of the wrong branch of a transaction",
+    claim: "a store reports the wrong branch of a transaction",
     invariant: "Store As Modelled",
-    says: /^n\d+: entry \d+ came to \{"kind":"txnAnswer".*; the log makes it/u,
+    says: /^n\d+: entry \d+ returned \{"kind":"txnAnswer".*; the model has/u,
     usesStore: true,
     createParts: () => ({ createStateMachine: () => new ContraryStore() }),
   },
   {
-    claim: "a node keeps some changes from those who watch",
+    claim: "a node hides some changes from watchers",
     invariant: "Watches Tell All",
-    says: /^w1 was told .*; the log makes it|^a change is kept from a watcher/u,
+    says: /^w1 received .*; the model has|^a watcher still lacks a change/u,
     usesStore: true,
     createParts: () => ({ createStateMachine: () => new SecretiveStore() }),
   },
   {
-    claim: "leases end when a tenth of their time is over",
+    claim: "leases expire after a tenth of their TTL",
     invariant: "Leases Last",
     says: /^lease [0-9a-f]+ of \d+ ms ended after/u,
     usesStore: true,
     createParts: () => ({ createClock: hastyClock }),
   },
   {
-    claim: "equal entries make another state on each node",
+    claim: "equal entries produce a different state on each node",
     invariant: "Determinism",
-    says: /has another state after entry/u,
+    says: /differs from that of the first node to apply it/u,
     createParts: () => {
       let made = 0;
       return { createStateMachine: () => new OtherStore(++made) };
@@ -164,12 +163,12 @@ export const CANARIES: readonly Canary[] = [
   },
 ];
 
-/** What did not happen in the first run may happen in the next. */
+/** Seeds to try for each canary, since one run may not trigger its bug. */
 const TRIES = 8;
 
 /**
- * Why a campaign with these checks would prove little: what they did not see, or saw as something
- * else. Empty: nothing speaks against them.
+ * Runs the canaries. Returns a message for each planted bug that the checkers missed or
+ * misreported, and for coverage marks that are never enforced. Empty if there are none.
  */
 export async function blindSpots(firstSeed = 1): Promise<string[]> {
   const blind: string[] = [];
@@ -182,7 +181,9 @@ export async function blindSpots(firstSeed = 1): Promise<string[]> {
   }
   const due = dueInIdleCampaigns();
   const missed = COVERAGE_MARKS.filter((mark) => !due.has(mark));
-  if (missed.length > 0) blind.push(`nothing happens: nobody misses ${missed.join(", ")}`);
+  if (missed.length > 0) {
+    blind.push(`an idle campaign is not reported as missing ${missed.join(", ")}`);
+  }
   return blind;
 }
 
@@ -202,7 +203,7 @@ async function firstFailureOf(
   return null;
 }
 
-/** What is missed where nothing happened, or nothing but what gives something else its chances. */
+/** The marks reported missing by campaigns in which nothing happened, or only a prerequisite. */
 function dueInIdleCampaigns(): ReadonlySet<CoverageMark> {
   const chances = Object.values(RARE_MARKS);
   const enough = Math.max(EFFECTIVE_SEEDS_MIN, ...chances.map(({ atLeast }) => atLeast));
@@ -210,7 +211,7 @@ function dueInIdleCampaigns(): ReadonlySet<CoverageMark> {
   return new Set([{}, ...givens].flatMap((given) => idleCampaign(enough, given).vacuousMarks()));
 }
 
-/** So many seeds, in which nothing but this happened. */
+/** A campaign of `seeds` seeds in which only `coverage` happened. */
 function idleCampaign(seeds: number, coverage: CoverageCounts): Campaign {
   const campaign = new Campaign();
   campaign.coverage.addCounts(coverage);

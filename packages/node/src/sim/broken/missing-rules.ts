@@ -1,8 +1,10 @@
-/* Cores that lack one safeguard each, so that the lab can show what it is for. No daemon holds them. */
+/*
+ * Cores that each lack one safeguard, so that the lab can show its purpose. No daemon loads them.
+ */
 import type { Configuration, NodeId, RaftMessage } from "@quorate/wire";
 import { type Output, quorumReached, RaftCore } from "../../raft/index.ts";
 
-/** Commits whatever a majority holds, of whichever term (against Raft §5.4.2). */
+/** Commits any entry that a majority has, regardless of its term (violates Raft §5.4.2). */
 export class WithoutCommitRule extends RaftCore {
   override receive(from: NodeId, message: RaftMessage): void {
     super.receive(from, message);
@@ -19,7 +21,7 @@ export class WithoutCommitRule extends RaftCore {
   }
 }
 
-/** Goes from the old members to the new ones in one entry (against Raft §6). */
+/** Switches from the old configuration to the new one in a single entry (violates Raft §6). */
 export class WithoutJointConsensus extends RaftCore {
   constructor(...[config, recovered, random, codec]: ConstructorParameters<typeof RaftCore>) {
     const encode = (members: Configuration): Uint8Array =>
@@ -28,7 +30,7 @@ export class WithoutJointConsensus extends RaftCore {
   }
 }
 
-/** Takes the next term at each timeout, without asking anybody first (against Diss. §9.6). */
+/** Increments its term at each election timeout, without a pre-vote (violates Diss. §9.6). */
 export class WithoutPreVote extends RaftCore {
   override tick(): void {
     super.tick();

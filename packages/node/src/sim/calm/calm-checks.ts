@@ -7,12 +7,12 @@ import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 
-/** A log may be this many times over its limit before it is compacted whatever else goes on. */
+/** At this multiple of its limit, a log is compacted regardless of other work. */
 const OVERDUE = 4;
-/** What is applied in one go, or while a snapshot is being written. */
+/** Allowance for entries applied in one batch, or while a snapshot is being written. */
 const SLACK_BYTES = 64 * 1024;
 
-/** Nobody writes any more: this is the time of one snapshot of a small store. */
+/** Writes have stopped, so this only has to cover one snapshot of a small store. */
 const COMPACTION_US = 5_000_000;
 
 const STALL_US = 20_000_000;
@@ -24,12 +24,13 @@ const HICCUP_GAP_US = 100_000;
 const DISTURBANCES = 3;
 const CUT_OFF_US = 1_000_000;
 const BACK_US = 600_000;
-/** How long a leader that hears nobody may keep the others from electing one that does. */
+/** How long a leader that receives nothing may prevent the election of another. */
 const DEAF_LIMIT_US = 30_000_000;
 
 /**
- * Bounded Log (Raft §7): what a calm server has applied since its snapshot is soon bounded by its
- * limit, which grows with its state. Not at once: all that waited for a majority may have been committed in this moment.
+ * Bounded Log (Raft §7): in a calm cluster, what a server has applied since its snapshot soon falls
+ * below its limit, which grows with its state. This is not immediate, because a backlog that waited
+ * for a majority may have just been committed.
  */
 export async function requireBoundedLogs(
   cluster: SimCluster,
@@ -45,14 +46,14 @@ export async function requireBoundedLogs(
     node === undefined,
     "Bounded Log",
     () =>
-      `${node?.id ?? ""} keeps ${node?.appliedBytesAboveSnapshot() ?? 0} applied bytes above its snapshot; ` +
-      `${node === undefined ? 0 : limitBytesOf(node)} are the limit`,
+      `${node?.id ?? ""} keeps ${node?.appliedBytesAboveSnapshot() ?? 0} applied bytes above ` +
+      `its snapshot; the limit is ${node === undefined ? 0 : limitBytesOf(node)}`,
   );
 }
 
 /**
- * A leader whose disk hangs is missed by nobody until it is too late: in a calm cluster that can do
- * without it somebody else takes over, and serves writes.
+ * A leader with a stalled disk still sends heartbeats, so no follower times out. If a quorum exists
+ * without it, another node must nevertheless take over and serve writes.
  */
 export async function stallLeader(cluster: SimCluster): Promise<void> {
   const stalled = cluster.leader();
@@ -75,16 +76,16 @@ export async function stallLeader(cluster: SimCluster): Promise<void> {
   requireInvariant(
     await cluster.runUntilCaughtUp(serves, HAND_OVER_LIMIT_US),
     "Liveness",
-    () => `the disk of ${stalled.id} hangs, and nobody else serves writes`,
+    () => `the disk of ${stalled.id} is stalled, and no other node serves writes`,
   );
   stalled.disk.trouble.end();
   cluster.coverage.add("stalledLeadersReplaced");
 }
 
 /**
- * No Disruption (Diss. §4.2.3, §9.6): in a calm cluster one server after another is cut off and
- * comes back, members and removed ones alike. The leader keeps its quorum throughout, and so it
- * keeps its term. Not asked for where clocks run so differently that timeouts mean little.
+ * No Disruption (Diss. §4.2.3, §9.6): in a calm cluster, one server after another is cut off and
+ * rejoins, including removed ones. The leader keeps its quorum throughout, so it must keep its
+ * term. Skipped with clock drift, which makes timeouts unreliable.
  */
 export async function disturb(
   cluster: SimCluster,
@@ -92,7 +93,7 @@ export async function disturb(
   random: SeededRandom,
 ): Promise<void> {
   if (plan.faults.has("clockDrift")) return;
-  // One late message of before the calm holds back all that follow it on their way.
+  // One delayed message from the fault phase holds back all later ones on its link.
   if (plan.faults.has("longDelay")) {
     await cluster.runUntil(() => false, plan.network.longDelayMaxUs);
   }
@@ -120,16 +121,16 @@ export async function disturb(
       "No Disruption",
       () =>
         `${node.id} came back, and ${leader.id} is ${after?.role ?? "down"} of term ` +
-        `${after?.currentTerm ?? 0} where it led in term ${before.currentTerm}`,
+        `${after?.currentTerm ?? 0} although it led in term ${before.currentTerm}`,
     );
     cluster.coverage.add("healsUndisturbed");
   }
 }
 
 /**
- * A leader stands still for about as long as a lease lasts, with its machine or alone, and is asked
- * to read as soon as it goes on, before anybody can have answered it: what it knew of before is no
- * lease any more (Diss. §6.4.1), as is checked with every read.
+ * Pauses a leader, or its whole machine, for about the length of a lease. As soon as it resumes, it
+ * receives reads, before any follower can have replied. Its earlier lease is no longer valid (Diss.
+ * §6.4.1), which is checked on every read.
  */
 export async function hiccup(
   cluster: SimCluster,
@@ -153,7 +154,10 @@ export async function hiccup(
   }
 }
 
-/** Liveness: a removed server is told, or forgotten, within a few election timeouts (rule 34). */
+/**
+ * Liveness: within a few election timeouts, a leader notifies a removed server or gives up on it
+ * (rule 34).
+ */
 export function checkDeparted(cluster: SimCluster): void {
   const leader = cluster.leader();
   const departing = leader?.view()?.peers.filter(({ isDeparting }) => isDeparting) ?? [];
@@ -165,8 +169,8 @@ export function checkDeparted(cluster: SimCluster): void {
 }
 
 /**
- * In a calm cluster a leader that is told to hands over at once, to the server that was named, and
- * in the next term (Diss. §3.10): nobody waits for an election, or asks around first.
+ * In a calm cluster, a leadership transfer goes immediately to the named server, in the next term
+ * (Diss. §3.10), without an election timeout or a pre-vote.
  */
 export async function handOver(
   cluster: SimCluster,
@@ -178,10 +182,10 @@ export async function handOver(
   const before = leader?.view() ?? null;
   if (leader === null || before === null) return;
   const { voters } = before.configuration;
-  // A server that was cut off just now may need a snapshot first.
-  const level = before.peers.filter(({ state }) => state === "replicate").map(({ id }) => id);
+  // A server that was just cut off may need a snapshot first.
+  const caughtUp = before.peers.filter(({ state }) => state === "replicate").map(({ id }) => id);
   const targets = cluster.nodes.filter(
-    ({ id, disk }) => voters.includes(id) && level.includes(id) && disk.voteFloor === null,
+    ({ id, disk }) => voters.includes(id) && caughtUp.includes(id) && disk.voteFloor === null,
   );
   if (targets.length === 0) return;
   const target = random.pick(targets);
@@ -193,14 +197,16 @@ export async function handOver(
     (await cluster.runUntil(leads, electionUs)) &&
       target.view()?.currentTerm === before.currentTerm + 1,
     "Liveness",
-    () => `${leader.id} was told to hand over, and ${target.id} does not lead in the next term`,
+    () =>
+      `${leader.id} was asked to transfer leadership, but ${target.id} does not lead the next ` +
+      "term",
   );
   cluster.coverage.add("leadershipHandedOver");
 }
 
 /**
- * Liveness where one way is cut (Diss. §6.2): a leader that is heard and hears nobody must stop, or
- * the others stay loyal to it for ever, and nothing is committed any more.
+ * Liveness under a one-way partition (Diss. §6.2): a leader that can send but not receive must step
+ * down. Otherwise its followers would never elect another, and nothing would be committed.
  */
 export async function deafen(cluster: SimCluster): Promise<void> {
   const deaf = cluster.leader();
@@ -217,7 +223,7 @@ export async function deafen(cluster: SimCluster): Promise<void> {
   requireInvariant(
     isReplaced,
     "Liveness",
-    () => `${deaf.id}, which leads and hears nobody, is not replaced`,
+    () => `leader ${deaf.id} receives no messages, but is not replaced`,
   );
   cluster.unblock(others, [deaf]);
   cluster.coverage.add("deafLeadersReplaced");

@@ -9,20 +9,20 @@ import type { SimNode } from "../machine/sim-node.ts";
 import { addressesOf, without, withLearner } from "../clients/sim-operator.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 
-/** Any step of what follows, where nothing else goes on. */
+/** Time limit for each step, in an otherwise idle cluster. */
 const STEP_LIMIT_US = 30_000_000;
-const PATIENCE_US = 1_000_000;
-/** Twice as long as the slowest clock takes until it gives a silent server up. */
+const RETRY_US = 1_000_000;
+/** Twice the time that a leader with the slowest clock needs to give up on a silent server. */
 const GIVE_UP_LIMIT_US = 15_000_000;
-/** A removed server that can be told is told by then. */
-const TELL_LIMIT_US = 3_000_000;
+/** Time limit for notifying a reachable server of its removal. */
+const NOTIFY_LIMIT_US = 3_000_000;
 
-/** How likely a run ends with a newcomer that never comes: waiting for it takes long. */
+/** Probability that a run ends with a new server that never starts, which is slow to simulate. */
 const SILENT_CHANCE = 0.4;
 
 /**
- * Members that come and go in a calm cluster (Diss. ch. 4): a new server becomes a voter by itself,
- * and learns of it when it is removed; one that is never heard is given up.
+ * Membership changes in a calm cluster (Diss. ch. 4). A new server is promoted automatically, and
+ * is notified when it is removed. The leader gives up on a server that never responds.
  */
 export async function exerciseMembers(
   cluster: SimCluster,
@@ -36,7 +36,7 @@ export async function exerciseMembers(
   requireInvariant(
     await cluster.runUntilCaughtUp(() => isSettledWith(cluster, newcomer.id), STEP_LIMIT_US),
     "Liveness",
-    () => `${newcomer.id}, which catches up in a calm cluster, is not made a voter`,
+    () => `${newcomer.id} was not promoted to voter in a calm cluster`,
   );
   cluster.coverage.add("newcomersPromoted");
   if (!plan.faults.has("clockDrift")) {
@@ -46,7 +46,7 @@ export async function exerciseMembers(
   if (random.chance(SILENT_CHANCE)) await awaitSilent(cluster);
 }
 
-/** A server that is named and never started: a wrong address, perhaps. */
+/** Adds a server that never starts, as with a wrong address. */
 async function awaitSilent(cluster: SimCluster): Promise<void> {
   const { id } = cluster.addNode();
   await stage(cluster, id);
@@ -56,14 +56,14 @@ async function awaitSilent(cluster: SimCluster): Promise<void> {
       GIVE_UP_LIMIT_US,
     ),
     "Liveness",
-    () => `${id}, which never started, is waited for`,
+    () => `the leader is still waiting for ${id}, which never started`,
   );
   cluster.coverage.add("silentNewcomersGivenUp");
 }
 
 /**
- * A running server soon learns that it was removed. Nobody would tell it later, and it would ask for
- * votes for ever. A new leader does not know who is to be told.
+ * A running server must soon learn that it was removed, or it would request votes forever. The
+ * check is skipped after a leader change, because a new leader does not know whom to notify.
  */
 async function retire(cluster: SimCluster, node: SimNode): Promise<void> {
   const leader = cluster.leader();
@@ -76,14 +76,14 @@ async function retire(cluster: SimCluster, node: SimNode): Promise<void> {
     const view = node.view();
     return view !== null && !allMembers(view.configuration).includes(node.id);
   };
-  const isTold = await cluster.runUntil(knows, TELL_LIMIT_US);
+  const isNotified = await cluster.runUntil(knows, NOTIFY_LIMIT_US);
   const after = leader.view();
   if (after?.role !== "leader" || after.currentTerm !== before.currentTerm) return;
-  requireInvariant(isTold, "Liveness", () => `${node.id}, which was removed, is not told`);
+  requireInvariant(isNotified, "Liveness", () => `${node.id} was not notified of its removal`);
   cluster.coverage.add("removedServersTold");
 }
 
-/** A learner that is to become a voter. */
+/** Adds a learner that is to be promoted automatically. */
 async function stage(cluster: SimCluster, id: NodeId): Promise<void> {
   await changeCalmly(cluster, `${id} is not added`, (current, configuration) =>
     allMembers(configuration).includes(id)
@@ -93,8 +93,8 @@ async function stage(cluster: SimCluster, id: NodeId): Promise<void> {
 }
 
 /**
- * Asks for what `targetOf` makes of the members until that is null. `failure` says, after "in a calm
- * cluster", what it is like if that does not come about.
+ * Requests the change that `targetOf` returns, until it returns null. `failure` completes the
+ * violation message "in a calm cluster …".
  */
 export async function changeCalmly(
   cluster: SimCluster,
@@ -114,7 +114,7 @@ export async function changeCalmly(
     const target = targetOf({ voters, learners, staging, addresses }, configuration);
     if (target === null) return true;
     if (cluster.scheduler.nowUs < nextUs) return false;
-    nextUs = cluster.scheduler.nowUs + PATIENCE_US;
+    nextUs = cluster.scheduler.nowUs + RETRY_US;
     leader.changeMembers(target, { expectedIndex: null, force: false }, () => undefined);
     return false;
   };
@@ -125,7 +125,7 @@ export async function changeCalmly(
   );
 }
 
-/** Whether `id` votes, and the change that made it a voter is over: its old half counts until then. */
+/** Whether `id` is a voter and its promotion is complete. Until then the old voters still count. */
 function isSettledWith(cluster: SimCluster, id: NodeId): boolean {
   const view = cluster.leader()?.view() ?? null;
   if (view === null || view.configurationIndex > view.commitIndex) return false;
@@ -133,7 +133,7 @@ function isSettledWith(cluster: SimCluster, id: NodeId): boolean {
   return voters.includes(id) && votersOutgoing.length === 0;
 }
 
-/** Of the one who leads, or null. */
+/** The leader's configuration, or null. */
 function membersOf(cluster: SimCluster): Configuration | null {
   return cluster.leader()?.view()?.configuration ?? null;
 }

@@ -2,26 +2,26 @@ import type { NodeId } from "@quorate/wire";
 import { majorityOf } from "../../raft/index.ts";
 import type { ChangeOutcome } from "../../driver/driver-outcomes.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
-import type { ChangeWish } from "../clients/sim-administrator.ts";
+import type { ChangeAttempt } from "../clients/sim-administrator.ts";
 import { SimAdministrator } from "../clients/sim-administrator.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import { simAddress } from "../network/sim-fabric.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import { addressesOf, without } from "../clients/sim-operator.ts";
 
-/** Any step of what follows, where nothing else goes on. */
+/** Time limit for each step, in an otherwise idle cluster. */
 const STEP_LIMIT_US = 30_000_000;
 
-/** Nobody listens there, and nobody else was given it: one that is taken is refused for that. */
+/** An address with no listener and no owner. One that is in use would be refused as a duplicate. */
 const NOWHERE = "nowhere.calm:7001";
 
 /**
- * An operator errs in a calm cluster of which a bare majority answers: what would cost the quorum is
- * refused, nobody gets the address of another, and a wrong address that was forced neither stops
- * the cluster, after a restart of those that it concerns, nor keeps itself from being corrected.
+ * Operator mistakes in a calm cluster with only a bare majority responding. A change that would
+ * lose the quorum is refused, and so is another member's address. A wrong address that was forced
+ * does not stop the cluster, even after the affected nodes restart, and can be corrected.
  */
 export async function exerciseMistakes(cluster: SimCluster, newcomer: SimNode): Promise<void> {
-  // A majority of the new voters alone is none while their joint configuration lasts.
+  // During a joint configuration, a majority of the new voters is not a quorum.
   await cluster.runUntil(() => isSettled(cluster), STEP_LIMIT_US);
   const leader = cluster.leader();
   const voters = leader?.view()?.configuration.voters ?? [];
@@ -30,7 +30,7 @@ export async function exerciseMistakes(cluster: SimCluster, newcomer: SimNode): 
   const administrator = streams === null ? null : new SimAdministrator(cluster, streams);
   if (administrator !== null) await tryAddresses(administrator, newcomer, leader);
   const silent = await silence(cluster, leader, newcomer);
-  // Of an even number one may go: a smaller majority is left.
+  // With an even number of voters the removal is safe, because the majority shrinks.
   if (voters.length % 2 === 1) await tryRemoval(cluster, administrator, leader, newcomer.id);
   if (administrator !== null) {
     await tryWrongAddress(administrator, newcomer, leader);
@@ -45,7 +45,9 @@ function isSettled(cluster: SimCluster): boolean {
   return view.configurationIndex <= view.commitIndex;
 }
 
-/** Pauses as many voters as can be spared, but not these two, until the leader misses them. */
+/**
+ * Pauses as many voters as can be spared, except these two, until the leader finds them inactive.
+ */
 async function silence(
   cluster: SimCluster,
   leader: SimNode,
@@ -62,25 +64,25 @@ async function silence(
   requireInvariant(
     await cluster.runUntil(() => silent.every(({ id }) => isMissed(id)), STEP_LIMIT_US),
     "Liveness",
-    () => `${leader.id} does not miss ${silent.map(({ id }) => id).join(", ")}`,
+    () => `${leader.id} has not noticed the silence of ${silent.map(({ id }) => id).join(", ")}`,
   );
   return silent;
 }
 
 async function requireAnswer(
   administrator: SimAdministrator,
-  wish: ChangeWish,
+  wish: ChangeAttempt,
   expected: string,
 ): Promise<void> {
   const answer = await administrator.ask(wish, STEP_LIMIT_US);
   requireInvariant(
     answer === expected,
     answer === null ? "Liveness" : "Configuration Safety",
-    () => `${JSON.stringify(wish)} is answered with ${answer ?? "nothing"}, not with ${expected}`,
+    () => `${JSON.stringify(wish)} returned ${answer ?? "nothing"}; expected ${expected}`,
   );
 }
 
-function moveTo(id: NodeId, address: string): ChangeWish["change"] {
+function moveTo(id: NodeId, address: string): ChangeAttempt["change"] {
   return { kind: "updateAddress", id, address };
 }
 
@@ -89,7 +91,7 @@ async function tryAddresses(
   { id }: SimNode,
   leader: SimNode,
 ): Promise<void> {
-  // One mistake at a time: of two servers that start anew, one has to know the other.
+  // One mistake at a time: when two servers restart, one must know the other's address.
   const own = moveTo(leader.id, simAddress(leader.id));
   await requireAnswer(administrator, { change: own }, "done");
   const ofAnother = moveTo(id, `${leader.id}.other:7001`);
@@ -98,7 +100,7 @@ async function tryAddresses(
   await requireAnswer(administrator, { change: moveTo(id, `${id}.other:7001`) }, "done");
 }
 
-/** Those who are left would be too few. */
+/** A removal that would leave too few responding voters must be refused. */
 async function tryRemoval(
   cluster: SimCluster,
   administrator: SimAdministrator | null,
@@ -111,15 +113,15 @@ async function tryRemoval(
   if (configuration === undefined) return;
   const { voters, learners, staging } = configuration;
   const target = without({ voters, learners, staging, addresses: addressesOf(configuration) }, id);
-  const told: ChangeOutcome[] = [];
+  const outcomes: ChangeOutcome[] = [];
   leader.changeMembers(target, { expectedIndex: null, force: false }, (outcome) => {
-    told.push(outcome);
+    outcomes.push(outcome);
   });
-  await cluster.runUntil(() => told.length > 0, STEP_LIMIT_US);
+  await cluster.runUntil(() => outcomes.length > 0, STEP_LIMIT_US);
   requireInvariant(
-    told.some(({ kind }) => kind === "refused" || kind === "notApplied"),
+    outcomes.some(({ kind }) => kind === "refused" || kind === "notApplied"),
     "Configuration Safety",
-    () => `${id} is removed, though too few of the others answer`,
+    () => `${id} was removed, although too few of the other voters respond`,
   );
   cluster.coverage.add("quorumsKept");
 }
@@ -130,7 +132,7 @@ async function tryWrongAddress(
   leader: SimNode,
 ): Promise<void> {
   await requireAnswer(administrator, { change: moveTo(wrong.id, NOWHERE), force: true }, "done");
-  // Whoever starts anew has only the wrong address, and the one who has it knows the others.
+  // After the restart the leader has only the wrong address, but that member can still dial it.
   for (const node of [leader, wrong]) node.crash(node.disk.unsyncedBatches, true);
   for (const node of [leader, wrong]) node.start();
   await requireAnswer(administrator, { change: moveTo(wrong.id, simAddress(wrong.id)) }, "done");

@@ -7,24 +7,27 @@ import type { SimNode } from "../machine/sim-node.ts";
 import { addressesOf, withLearner } from "../clients/sim-operator.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 
-/** Entries of a leader that is cut off, beyond those that the others keep behind a snapshot. */
+/** Entries that the isolated leader appends, in addition to the number of trailing entries. */
 const TAIL_ENTRIES = 12;
 /** No entry of a simulation is larger. */
 const VALUE_MAX_BYTES = 3900;
-/** Any step of what follows, where nothing else goes on. */
+/** Time limit for each step, in an otherwise idle cluster. */
 const STEP_LIMIT_US = 10_000_000;
 const LIVENESS_LIMIT_US = 30_000_000;
 const ROUNDS_MAX = 40;
 
 /**
- * Lets meet what else does so once in a thousand runs, in a calm cluster (Raft §7). A leader is cut
- * off with entries that nobody else has, a change of members behind them. Its successor writes until
- * its log begins behind the place where theirs part, and changes the members while it writes a
- * snapshot. Then the first one is back: it is sent a snapshot that its own log contradicts, and the
- * other change behind it.
+ * Forces a coincidence that otherwise occurs once in a thousand runs (Raft §7). A leader is cut off
+ * with unreplicated entries, followed by a membership change. Its successor writes until it has
+ * compacted past the point where their logs diverge, and changes the membership while it writes a
+ * snapshot. The old leader then rejoins. It receives a snapshot that conflicts with its log,
+ * followed by the other change.
  */
-export async function meetSnapshot(cluster: SimCluster, plan: SimulationPlan): Promise<void> {
-  if (!plan.meetsSnapshots || plan.snapshots.logBytes === Number.MAX_SAFE_INTEGER) return;
+export async function forceSnapshotConflict(
+  cluster: SimCluster,
+  plan: SimulationPlan,
+): Promise<void> {
+  if (!plan.hasSnapshotConflict || plan.snapshots.logBytes === Number.MAX_SAFE_INTEGER) return;
   const former = cluster.leader();
   const before = former?.view() ?? null;
   if (former === null || before === null) return;
@@ -47,14 +50,14 @@ export async function meetSnapshot(cluster: SimCluster, plan: SimulationPlan): P
   cluster.unblock(others, [former]);
   cluster.trace.record("back", former.id, 0);
   requireInvariant(
-    await cluster.runUntilCaughtUp(() => isLevel(former, cluster.leader()), LIVENESS_LIMIT_US),
+    await cluster.runUntilCaughtUp(() => isCaughtUp(former, cluster.leader()), LIVENESS_LIMIT_US),
     "Liveness",
-    () => `${former.id}, which was cut off, does not get level by a snapshot`,
+    () => `${former.id}, which was cut off, did not catch up from a snapshot`,
   );
 }
 
-/** Whether `node` has applied all that `leader` has, to the same state. */
-function isLevel(node: SimNode, leader: SimNode | null): boolean {
+/** Whether `node` has applied the leader's whole log and reached the same state. */
+function isCaughtUp(node: SimNode, leader: SimNode | null): boolean {
   const [own, goal] = [node.appliedState(), leader?.appliedState() ?? null];
   if (own === null || goal === null) return false;
   const hasAll = own.lastApplied === leader?.view()?.lastLogIndex;
@@ -73,7 +76,7 @@ class Writer {
     this.#isChanged = plan.changeGapMeanUs === null;
   }
 
-  /** So many entries, of values of this size. Calls `applied` after each that is. */
+  /** Proposes `count` values of this size. Calls `applied` for each one that is applied. */
   write(node: SimNode, count: number, valueBytes: number, applied = (): void => undefined): void {
     const key = Buffer.from("snapshot check");
     for (let left = count; left > 0; left--) {
@@ -85,7 +88,7 @@ class Writer {
     }
   }
 
-  /** Writes until the log of `leader` begins behind the entry that follows `index`. */
+  /** Writes until `leader` has compacted the entry that follows `index`. */
   async compactBehind(leader: SimNode, index: number): Promise<void> {
     const { raft, snapshots } = this.#plan;
     for (let round = 0; round < ROUNDS_MAX; round++) {
@@ -102,7 +105,7 @@ class Writer {
     }
   }
 
-  /** In this moment the snapshot begins that an entry made due: the disk takes longer to end it. */
+  /** Changes the membership just after an entry has triggered a snapshot, before it is on disk. */
   #changeSoon(leader: SimNode): void {
     this.#cluster.scheduler.schedule(0, () => {
       if (this.#isChanged || !leader.takesSnapshot) return;
@@ -124,7 +127,7 @@ function addLearner(leader: SimNode, { id }: SimNode): void {
   leader.changeMembers(target, { expectedIndex: null, force: false }, () => undefined);
 }
 
-/** All that it has is applied, and it writes no snapshot. */
+/** Whether the node has applied its whole log and is not writing a snapshot. */
 function isAtRest(node: SimNode): boolean {
   const view = node.view();
   return view === null || (view.lastApplied === view.lastLogIndex && !node.takesSnapshot);

@@ -11,16 +11,16 @@ import { without, withLearner } from "../clients/sim-operator.ts";
 import { SimProcess } from "../machine/sim-process.ts";
 import { SimStack, STRANGER } from "../network/sim-stack.ts";
 
-const CALL_LIMIT_US = 30_000_000;
-/** Whoever was called has had time to be sent something. */
-const TEMPTATION_US = 300_000;
+const DIAL_LIMIT_US = 30_000_000;
+/** Time for the peers that dialled the foreign server to send it something. */
+const OBSERVATION_US = 300_000;
 
 /**
- * Two histories stay two: a server with data of its own is added to a calm cluster, as if nobody had
- * looked before. It lets everybody in, as the first release would, so that it is for its callers to
- * notice: none of them may send it anything.
+ * Two histories must never mix. A server with its own data is added to a calm cluster, without any
+ * prior check. Like 0.1, it accepts every peer, so the nodes that dial it must detect the mismatch.
+ * None of them may send it a message.
  */
-export async function tempt(cluster: SimCluster): Promise<void> {
+export async function addImpostor(cluster: SimCluster): Promise<void> {
   const { streams, scheduler } = cluster;
   if (streams === null) return;
   await requireOrigin(cluster);
@@ -38,8 +38,8 @@ export async function tempt(cluster: SimCluster): Promise<void> {
       callers.add(from);
       return {
         onMessage: (message) => {
-          // Clients ask whomever the members name, and are not answered.
-          if (role === "peer") cluster.promises.failed(temptedBy(connection, message));
+          // Clients try every address in the membership. They get no reply.
+          if (role === "peer") cluster.promises.failed(violationOf(connection, message));
         },
         onBatchEnd: () => undefined,
         onClose: () => undefined,
@@ -54,37 +54,37 @@ export async function tempt(cluster: SimCluster): Promise<void> {
   );
   const leader = cluster.leader();
   requireInvariant(
-    await cluster.runUntil(() => leader === null || callers.has(leader.id), CALL_LIMIT_US),
+    await cluster.runUntil(() => leader === null || callers.has(leader.id), DIAL_LIMIT_US),
     "Liveness",
-    () => `${leader?.id ?? ""} does not call ${STRANGER}, which was added`,
+    () => `${leader?.id ?? ""} does not dial ${STRANGER}, which was added`,
   );
-  await cluster.runUntil(() => false, TEMPTATION_US);
+  await cluster.runUntil(() => false, OBSERVATION_US);
   await changeCalmly(cluster, `${STRANGER} is not removed`, (current, configuration) =>
     allMembers(configuration).includes(STRANGER) ? without(current, STRANGER) : null,
   );
-  await cluster.runUntil(() => !isTold(cluster), CALL_LIMIT_US);
+  await cluster.runUntil(() => !isBeingNotified(cluster), DIAL_LIMIT_US);
   await listener.close();
   cluster.coverage.add("historiesKeptApart");
 }
 
-/** Whether somebody still tries to tell it that it was removed. */
-function isTold(cluster: SimCluster): boolean {
+/** Whether a leader is still trying to notify it of its removal. */
+function isBeingNotified(cluster: SimCluster): boolean {
   return cluster.nodes.some(
     (node) => node.view()?.peers.some(({ id }) => id === STRANGER) === true,
   );
 }
 
-/** Every member can read an origin, and is heard. */
+/** Every member supports origins and is reachable, so the cluster must get one. */
 async function requireOrigin(cluster: SimCluster): Promise<void> {
   const hasOrigin = (): boolean => (cluster.leader()?.view()?.origin ?? null) !== null;
   requireInvariant(
-    await cluster.runUntil(hasOrigin, CALL_LIMIT_US),
+    await cluster.runUntil(hasOrigin, DIAL_LIMIT_US),
     "Liveness",
     () => "the history of a calm cluster gets no origin",
   );
 }
 
-function temptedBy({ remoteHello }: Connection, { type }: WireMessage): InvariantViolation {
+function violationOf({ remoteHello }: Connection, { type }: WireMessage): InvariantViolation {
   const text = `${remoteHello.from} sent ${type} to a server with data of another history`;
   return new InvariantViolation("Admission", text);
 }

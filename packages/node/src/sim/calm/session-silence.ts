@@ -5,35 +5,35 @@ import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimLibraryClient } from "../clients/sim-library-client.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 
-/** How soon after a write a client falls silent. */
+/** Mean delay between a write and the start of the silence. */
 const SILENT_AFTER_MEAN_US = 3_000;
-/** How many times as long as a session lasts, by clocks that run from half to double speed. */
+/** The longest silence, in session TTLs. Clocks run at half to double speed. */
 const SILENCE_MAX_TTLS = 4;
 
-/** How long a client may take to use the cluster, and to use it again. */
+/** How long to wait for the clients to be served before they fall silent. */
 const SERVED_WITHIN_US = 2_000_000;
 const SILENT_WITHIN_US = 20_000_000;
 const LIVENESS_LIMIT_US = 30_000_000;
 
-/** Whether sessions last so short that clients can let them end. */
+/** Whether the session TTL is short enough for sessions to expire during a run. */
 export function hasShortSessions({ sessionTtlMs }: SimulationPlan): boolean {
   return sessionTtlMs < SESSION_TTL_DEFAULT_MS;
 }
 
-/** What makes a client silent, and until when. */
+/** How a client is silenced. */
 export interface Silence {
   readonly cluster: SimCluster;
   readonly plan: SimulationPlan;
   readonly random: SeededRandom;
-  /** Keeps it from all nodes, or stops its process; what it returns ends that. */
+  /** Cuts the client off from all nodes, or pauses it. Returns a function that undoes this. */
   begin(): () => void;
-  /** It is heard again. */
+  /** Called when the silence has ended. */
   ended(): void;
-  /** Silences are over for good, as the faults are: this one is not begun, or not ended. */
+  /** Whether faults have ended. If so, this silence is neither begun nor ended. */
   isOver(): boolean;
 }
 
-/** From its next write on nobody hears `client` for as long as a session lasts, or longer. */
+/** Silences `client`, from its next write on, for at least one session TTL. */
 export function fallSilent(client: SimLibraryClient, silence: Silence): void {
   const { cluster, plan, random } = silence;
   const later = (afterUs: number, act: () => void): void => {
@@ -54,9 +54,8 @@ export function fallSilent(client: SimLibraryClient, silence: Silence): void {
 }
 
 /**
- * In a calm cluster time goes on: the sessions of clients that are not heard end, also in the
- * middle of a write. Whoever was served before is served again by the same leader, in a session
- * that is opened anew (Diss. §6.3).
+ * In a calm cluster, the sessions of silent clients expire, even in the middle of a write. A client
+ * that was served before must be served again by the same leader, in a new session (Diss. §6.3).
  */
 export async function outliveSessions(
   cluster: SimCluster,
@@ -92,12 +91,12 @@ export async function outliveSessions(
     "Liveness",
     () => {
       const names = waiting().map(({ name }) => name);
-      return `${names.join(" ")}: not heard for a while, and not served since`;
+      return `${names.join(" ")}: not served again after a period of silence`;
     },
   );
 }
 
-/** The clients with sessions that are served now, and so know who leads. */
+/** The clients with sessions that are being served, and therefore know the leader. */
 async function servedOf(
   cluster: SimCluster,
   clients: readonly SimLibraryClient[],

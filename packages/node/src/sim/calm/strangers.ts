@@ -29,30 +29,29 @@ const VISITS_LIMIT_US = 60_000_000;
 
 type RefusalCode = HelloRefused["code"];
 
-/** Somebody who must not be let in, and what the node has to say. */
+/** A caller that must be refused, and the expected refusal code. */
 interface Stranger {
   readonly what: string;
   readonly hello: Hello;
   readonly code: RefusalCode;
 }
 
-/** What the visited node knows, as a stranger may abuse it. */
+/** What the node under test knows, which a stranger may imitate. */
 interface Visited {
   readonly id: NodeId;
   readonly view: RaftView;
-  /** Members that it has let in, and how they last came. */
+  /** The members that it has admitted, each with its last known start. */
   readonly peers: readonly (readonly [id: NodeId, start: PeerStart])[];
-  /** Servers that are gone for good, as their directories would start the next time. */
+  /** Removed servers, each with the identity of its next start. */
   readonly retired: readonly (readonly [id: NodeId, start: PeerStart])[];
 }
 
 /**
- * Admission (rules 35 to 38): in a calm cluster whose members agree, every kind of stranger calls
- * at every member, one after the other, and each is told by the right code that it is not let in; a
- * caller that does not speak the protocol is told so at once, and what is too large for the log is
- * refused.
+ * Admission (rules 35 to 38): in a calm cluster that has converged, every kind of stranger dials
+ * every member in turn, and must be refused with the right code. A caller that does not speak the
+ * protocol is refused immediately, and so is a value that is too large for the log.
  */
-export async function turnAway(cluster: SimCluster): Promise<void> {
+export async function refuseStrangers(cluster: SimCluster): Promise<void> {
   const { streams, scheduler } = cluster;
   const leader = cluster.leader();
   const view = leader?.view() ?? null;
@@ -71,7 +70,7 @@ export async function turnAway(cluster: SimCluster): Promise<void> {
   requireInvariant(
     await cluster.runUntil(() => waiting.size === 0, VISITS_LIMIT_US),
     "Admission",
-    () => `strangers wait for an answer of ${[...waiting].join(", ")}`,
+    () => `strangers got no reply from ${[...waiting].join(", ")}`,
   );
 }
 
@@ -87,26 +86,26 @@ class Visitor {
   }
 
   async visit(node: SimNode, isLeader: boolean): Promise<void> {
-    const visited = lookAt(node, this.#cluster);
+    const visited = inspect(node, this.#cluster);
     if (visited === null) return;
     const { id } = visited;
     for (const stranger of strangersTo(visited)) await this.#call(id, stranger);
     const tooLong = Buffer.alloc(4);
     tooLong.writeUInt32BE(HELLO_BODY_MAX_BYTES + 1);
-    await this.#say(id, "announces a hello that is too long", tooLong);
-    await this.#say(id, "begins with a ping", encodeFrame({ type: "Ping", nonce: 1 }));
+    await this.#sendBytes(id, "announces a hello that is too long", tooLong);
+    await this.#sendBytes(id, "begins with a ping", encodeFrame({ type: "Ping", nonce: 1 }));
     if (!isLeader) return;
     await this.#putTooMuch(id);
     await this.#putOnFullDisk(node);
   }
 
   async #call(id: NodeId, { what, hello, code }: Stranger): Promise<void> {
-    const answer = await this.#dial(id, hello).then(() => "let in", saidBy);
+    const answer = await this.#dial(id, hello).then(() => "let in", refusalOf);
     this.#answered(id, what, answer, code);
   }
 
-  /** Bytes that are no hello. */
-  async #say(id: NodeId, what: string, bytes: Uint8Array): Promise<void> {
+  /** Sends bytes that are not a hello. */
+  async #sendBytes(id: NodeId, what: string, bytes: Uint8Array): Promise<void> {
     const address = { host: id, port: SIM_PORT };
     const stream = this.#streams.connect(STRANGER, this.#process, address);
     const decoder = new FrameDecoder(FRAME_BODY_MAX_BYTES);
@@ -123,13 +122,13 @@ class Visitor {
     stream.destroy();
   }
 
-  /** A client may send a value of any size: no log must ever hold one that no node can read. */
+  /** A client can send a value of any size, but no log may contain one that nodes cannot read. */
   async #putTooMuch(id: NodeId): Promise<void> {
     const answer = await this.#put(id, Buffer.alloc(VALUE_MAX_BYTES + 1));
     this.#answered(id, "puts too large a value", answer, "tooLarge, notApplied");
   }
 
-  /** A leader that finds no room could not answer, and says so at once (rule 54). */
+  /** A leader with a full disk could not complete a write, so it refuses immediately (rule 54). */
   async #putOnFullDisk(leader: SimNode): Promise<void> {
     const before = leader.view();
     const { trouble } = leader.disk;
@@ -139,7 +138,7 @@ class Visitor {
     const after = leader.view();
     // A server that no longer leads refuses for that reason, whether or not its disk is full.
     if (after?.role !== "leader" || after.currentTerm !== before?.currentTerm) return;
-    this.#answered(leader.id, "puts what finds no room", answer, "storageFull, notApplied");
+    this.#answered(leader.id, "writes to a full disk", answer, "storageFull, notApplied");
   }
 
   async #put(id: NodeId, value: Uint8Array): Promise<string> {
@@ -174,17 +173,17 @@ class Visitor {
     requireInvariant(
       answer === expected,
       "Admission",
-      () => `${id} answered a stranger that ${what}: ${answer}, not ${expected}`,
+      () => `${id} gave a stranger that ${what}: ${answer}; expected ${expected}`,
     );
   }
 }
 
-function saidBy(error: unknown): string {
+function refusalOf(error: unknown): string {
   if (!(error instanceof ConnectionError)) throw error;
   return error.refusal?.code ?? error.kind;
 }
 
-function lookAt(node: SimNode, cluster: SimCluster): Visited | null {
+function inspect(node: SimNode, cluster: SimCluster): Visited | null {
   const view = node.view();
   if (view === null) return null;
   const { configuration } = view;
@@ -207,7 +206,7 @@ function strangersTo({ id, view, peers, retired }: Visited): readonly Stranger[]
   const nobody = { incarnation: "nobodys", bootNumber: 1, bootId: "nobodys-1" };
   const newcomer = peerHello("nobody", id, nobody, view);
   const strangers: Stranger[] = [
-    { what: "is no member", hello: newcomer, code: "notMember" },
+    { what: "is not a member", hello: newcomer, code: "notMember" },
     {
       what: "speaks another version",
       hello: { ...newcomer, protocolVersion: PROTOCOL_VERSION + 1 },
@@ -221,12 +220,12 @@ function strangersTo({ id, view, peers, retired }: Visited): readonly Stranger[]
     strangers.push({ what: `was removed as ${from}`, hello, code: "retired" });
   }
   const [known] = peers;
-  if (known !== undefined) strangers.push(...doublesOf(known, id, view));
+  if (known !== undefined) strangers.push(...impersonationsOf(known, id, view));
   return strangers;
 }
 
 /** Strangers under the name of an admitted member: other servers, or an older start of it. */
-function doublesOf(
+function impersonationsOf(
   [from, start]: readonly [NodeId, PeerStart],
   id: NodeId,
   view: RaftView,
@@ -248,16 +247,16 @@ function doublesOf(
       code: "otherHistory",
     },
     {
-      what: "has entries of nobody knows where",
+      what: "has entries of unknown origin",
       hello: { ...silent, incarnation: "apart" },
       code: "otherHistory",
     },
     {
-      what: "cannot tell whose data it has",
+      what: "does not support origins",
       hello: { ...silent, capabilities: [] },
       code: "protocolVersion",
     },
-    { what: "called another node", hello: { ...hello, to: from }, code: "wrongNode" },
+    { what: "dialled another node", hello: { ...hello, to: from }, code: "wrongNode" },
     { what: "lost its data", hello: { ...next, incarnation: "new" }, code: "wrongIncarnation" },
     { what: "has no data", hello: { ...next, incarnation: null }, code: "wrongIncarnation" },
     { what: "is an older copy", hello: older, code: "wrongIncarnation" },
@@ -289,7 +288,7 @@ function peerHello(
   };
 }
 
-/** `clusterId` null: it takes whichever cluster answers. */
+/** A null `clusterId` accepts any cluster. */
 function clientHello(clusterId: string | null): Hello {
   return {
     type: "Hello",

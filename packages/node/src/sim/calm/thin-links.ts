@@ -17,14 +17,14 @@ const STEP_LIMIT_US = 120_000_000;
 const HAND_OVER_LIMIT_US = 10_000_000;
 /** With a longer delay, TCP needs more than an election timeout to recover from a lost packet. */
 const LOCAL_DELAY_US = 1_000;
-/** Two confirmation rounds behind short queues, however much bulk data waits. */
+/** Two confirmation rounds behind short queues, regardless of how much bulk data is waiting. */
 const READ_LIMIT_US = 800_000;
 const STALL_US = 400_000;
 const STALL_AFTER_BYTES = 200_000;
-/** Requests from the time of the faults have timed out by then. */
+/** Requests from the fault phase have timed out by then. */
 const SETTLE_US = 6_000_000;
 
-/** Beside the payload: frame headers and Pings, and for each second heartbeats and status replies. */
+/** Allowances beyond the payload: for frame headers and pings, and for heartbeats and status. */
 const OVERHEAD_FACTOR = 1.05;
 const BACKGROUND_BYTES_PER_SECOND = 25_000;
 
@@ -43,9 +43,9 @@ export function limitLinks(cluster: SimCluster, plan: SimulationPlan, random: Se
 }
 
 /**
- * In a healthy cluster, large values go to the leader, to its followers, to a watcher and to a reader, and a
- * snapshot goes to a follower that was down. Each crosses the network once, and the leader keeps its term until
- * it is asked to hand over.
+ * In a healthy cluster, large values go to the leader, its followers, a watcher and a reader, and a
+ * snapshot goes to a follower that was down. Each must cross the network only once, and the leader
+ * must keep its term until it is asked to transfer leadership.
  */
 export async function crossThinLinks(
   cluster: SimCluster,
@@ -95,7 +95,7 @@ export async function crossThinLinks(
   await handOverBehindLargeEntry(cluster, leader, random);
 }
 
-/** Linearizable reads at the leader, one after the other: their heartbeats must overtake the entries. */
+/** Sequential linearizable reads at the leader. Their heartbeats must overtake the entries. */
 function keepReading(cluster: SimCluster, leader: SimNode): () => void {
   const { scheduler } = cluster;
   let isActive = true;
@@ -133,11 +133,13 @@ async function handOverBehindLargeEntry(
   requireInvariant(
     await cluster.runUntil(() => cluster.leader() === target, HAND_OVER_LIMIT_US),
     "Liveness",
-    () => `${leader.id} was told to hand over on thin links, and ${target.id} does not lead`,
+    () =>
+      `${leader.id} was asked to transfer leadership on thin links, but ${target.id} does not ` +
+      "lead",
   );
 }
 
-/** Judges one step after another under one leader. */
+/** Checks a series of transfers under one leader. */
 class Transfers {
   readonly #cluster: SimCluster;
   readonly #streams: SimStreams;
@@ -151,7 +153,9 @@ class Transfers {
     this.#term = leader.view()?.currentTerm ?? 0;
   }
 
-  /** In the middle of the next replication the leader's packets are lost for a while, as at a full router. */
+  /**
+   * Drops the leader's packets for a while during the next replication, like a congested router.
+   */
   stallOnce(): void {
     const cluster = this.#cluster;
     const leader = this.#leader;
@@ -168,7 +172,10 @@ class Transfers {
     poll();
   }
 
-  /** Runs until `act` is done and all running members have caught up. `payload`: the bytes that each must send. */
+  /**
+   * Runs until `act` is done and all running members have caught up. `payload` is the number of
+   * bytes that each sender has to send.
+   */
   async check(
     what: string,
     payload: { readonly client: number; readonly leader: number },

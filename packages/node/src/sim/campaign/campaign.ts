@@ -5,10 +5,10 @@ import { overrideArguments } from "./plan-overrides.ts";
 import type { SimulationFailure, SimulationResult } from "./simulation.ts";
 import { simulate } from "./simulation.ts";
 
-/** Fewer seeds than this may miss a rare event by bad luck: no campaign is called vacuous then. */
+/** A smaller campaign may miss a rare event by chance, so it is never reported as vacuous. */
 export const EFFECTIVE_SEEDS_MIN = 250;
 
-/** What a run tells, in plain data. */
+/** The result of a run, as plain data. */
 export type SeedOutcome = Omit<SimulationResult, "coverage"> & {
   readonly coverage: CoverageCounts;
 };
@@ -16,7 +16,7 @@ export type SeedOutcome = Omit<SimulationResult, "coverage"> & {
 /** A seed that failed, and how. */
 export type FailedSeed = SimulationFailure & { readonly seed: number };
 
-/** What many seeds have shown together. */
+/** The combined results of many seeds. */
 export class Campaign {
   readonly coverage: Coverage = new Coverage();
   readonly #failures: FailedSeed[] = [];
@@ -24,14 +24,14 @@ export class Campaign {
   #events = 0;
   #simulatedMs = 0;
 
-  /** Runs one seed and counts it in. */
+  /** Runs one seed and adds its result. */
   async run(seed: number, overrides: PlanOverrides = {}): Promise<SimulationResult> {
     const result = await simulate(seed, { overrides });
     this.add({ ...result, coverage: result.coverage.toJSON() });
     return result;
   }
 
-  /** Counts in what a seed has shown elsewhere. */
+  /** Adds the result of a seed that ran elsewhere. */
   add({ seed, eventCount, simulatedMs, coverage, failure }: SeedOutcome): void {
     this.#seeds++;
     this.#events += eventCount;
@@ -52,23 +52,23 @@ export class Campaign {
     return this.#simulatedMs;
   }
 
-  /** In the order of their seeds. */
+  /** Sorted by seed. */
   get failures(): readonly FailedSeed[] {
     return this.#failures.toSorted((one, other) => one.seed - other.seed);
   }
 
-  /** What its kind of runs is expected to show. */
+  /** The coverage marks that this kind of run is expected to reach. */
   get marks(): readonly CoverageMark[] {
     return this.coverage.count("applicationRuns") > 0 ? APPLICATION_MARKS : COVERAGE_MARKS;
   }
 
-  /** What never happened, although enough seeds ran: such a campaign proves little. */
+  /** Marks that were never reached although enough seeds ran. Such a campaign proves little. */
   vacuousMarks(): CoverageMark[] {
     if (this.#seeds < EFFECTIVE_SEEDS_MIN) return [];
     return this.coverage.missing(this.marks).filter((mark) => this.#isDue(mark));
   }
 
-  /** Whether it had chances enough to happen. */
+  /** Whether the mark had enough opportunities to occur. */
   #isDue(mark: CoverageMark): boolean {
     const chances = RARE_MARKS[mark];
     if (chances === undefined) return true;
@@ -77,23 +77,23 @@ export class Campaign {
   }
 }
 
-/** How a failure came to be, beside its seed. */
+/** What is needed to reproduce a failure, besides its seed. */
 export interface FailureOrigin {
   /** The commit of the sources, if it is known. */
   readonly commit?: string;
   readonly overrides?: PlanOverrides;
-  /** Further arguments of the command. */
+  /** Additional command-line arguments. */
   readonly more?: readonly string[];
 }
 
-/** The one command that shows a seed again. */
+/** The command that replays a seed. */
 export function replayCommand(seed: number, origin: FailureOrigin = {}): string {
   const { overrides = {}, more = [] } = origin;
   const given = ["--seed", String(seed), ...overrideArguments(overrides), ...more];
   return `npm run simulate -- ${given.join(" ")}`;
 }
 
-/** A failure for people: what broke, the last events, and the one command that shows it again. */
+/** A readable failure report: the violation, the last events, and the command that replays it. */
 export function describeFailure(
   seed: number,
   failure: SimulationFailure,

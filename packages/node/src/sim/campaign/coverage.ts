@@ -1,4 +1,4 @@
-/** What a simulation can show that it did: a campaign in which one never happened proves little. */
+/** Events that a simulation counts. A campaign in which one never occurred proves little. */
 export const COVERAGE_MARKS = [
   "elections",
   "leadersDeposed",
@@ -130,7 +130,7 @@ export const COVERAGE_MARKS = [
   "locksTaken",
 ] as const;
 
-/** What a campaign of runs with applications must have seen instead. */
+/** The marks that a campaign with applications must reach instead. */
 export const APPLICATION_MARKS = [
   "applicationRuns",
   "locksLost",
@@ -144,15 +144,16 @@ export const APPLICATION_MARKS = [
 
 const ALL_MARKS: readonly CoverageMark[] = [...COVERAGE_MARKS, ...APPLICATION_MARKS];
 
-/** How often something else has to happen before a mark must have been seen. */
+/** How often another event must occur before a mark is required. */
 export interface Chances {
   readonly of: CoverageMark | "seeds";
   readonly atLeast: number;
 }
 
 /**
- * What is asked for only after so many chances, each bar with room to spare above 9.2 divided by the
- * share of chances that show it: below that, one sound campaign in 10,000 would miss it by bad luck.
+ * Marks that are required only after enough opportunities. Each threshold is well above 9.2 / p,
+ * where p is the share of opportunities that reach the mark. At 9.2 / p, one correct campaign in
+ * 10,000 would miss the mark by chance.
  */
 export const RARE_MARKS: Readonly<Partial<Record<CoverageMark, Chances>>> = {
   configurationsRolledBack: { of: "seeds", atLeast: 500 },
@@ -198,7 +199,7 @@ export type CoverageMark = (typeof COVERAGE_MARKS | typeof APPLICATION_MARKS)[nu
 /** Counts by mark. */
 export type CoverageCounts = Readonly<Partial<Record<CoverageMark, number>>>;
 
-/** How often each thing happened. */
+/** How often each coverage mark was reached. */
 export class Coverage {
   readonly #counts = new Map<CoverageMark, number>();
 
@@ -215,12 +216,12 @@ export class Coverage {
     this.addCounts(other.toJSON());
   }
 
-  /** Adds what another counted, as its {@link toJSON} says it. */
+  /** Adds counts in the form that {@link toJSON} returns. */
   addCounts(counts: CoverageCounts): void {
     for (const mark of ALL_MARKS) this.add(mark, counts[mark] ?? 0);
   }
 
-  /** What never happened. */
+  /** The marks that were never reached. */
   missing(marks: readonly CoverageMark[] = COVERAGE_MARKS): CoverageMark[] {
     return marks.filter((mark) => this.count(mark) === 0);
   }

@@ -15,11 +15,11 @@ import { NOT_ON_THIN_LINKS, thinPlanOf } from "./thin-plan.ts";
 const SIZES = [1, 2, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7] as const;
 
 /**
- * The faults of a plan. Those that are left out are drawn all the same: without one of them a seed
- * still gives the same plan in all else.
+ * Picks the faults of a plan. Omitted faults still consume their random numbers, so omitting one
+ * does not change the rest of the seed's plan.
  */
 class FaultPicker {
-  /** What the run suffers. */
+  /** The faults that are enabled. */
   readonly faults: ReadonlySet<Fault>;
   readonly #drawn: ReadonlySet<Fault>;
   readonly #random: SeededRandom;
@@ -30,36 +30,36 @@ class FaultPicker {
     this.faults = new Set([...this.#drawn].filter((fault) => !without.includes(fault)));
   }
 
-  /** One of `choices` if the run suffers `fault`, else `calm`. */
+  /** One of `choices` if `fault` is enabled, otherwise `calm`. */
   pick<Value>(fault: Fault, choices: readonly Value[], calm: Value): Value {
     const value = this.#drawn.has(fault) ? this.#random.pick(choices) : calm;
     return this.faults.has(fault) ? value : calm;
   }
 }
 
-/** Of all plans: the sessions of their library clients last as short as the store allows. */
-const SHORT_SESSIONS_PART = 2 / 3;
+/** Share of plans whose library clients use the shortest session TTL that the store allows. */
+const SHORT_SESSIONS_SHARE = 2 / 3;
 
-/** Of all plans: they end with a snapshot that meets another log. */
-const MEETINGS_PART = 1 / 4;
+/** Share of plans that end with a snapshot that conflicts with the receiver's log. */
+const SNAPSHOT_CONFLICT_SHARE = 1 / 4;
 
-/** Of all plans: they use what the first release has not. */
-const STORE_PART = 2 / 3;
+/** Share of plans that use store features added after 0.1. */
+const STORE_SHARE = 2 / 3;
 
-/** Of all plans: they take several times as long as the others. */
-const STREAMS_PART = 1 / 12;
+/** Share of plans over byte streams, which take several times as long to run. */
+const STREAMS_SHARE = 1 / 12;
 
-/** Of the other plans: they move megabytes. */
-const THIN_PART = 1 / 100;
+/** Share of the remaining plans that use thin links, and transfer megabytes. */
+const THIN_SHARE = 1 / 100;
 
 function drawFabric(random: SeededRandom): Fabric {
-  if (random.chance(STREAMS_PART)) return "streams";
-  return random.chance(THIN_PART) ? "thin" : "messages";
+  if (random.chance(STREAMS_SHARE)) return "streams";
+  return random.chance(THIN_SHARE) ? "thin" : "messages";
 }
 
 /**
- * Draws a plan, and leaves out these faults: nothing else about it changes. Some of all plans
- * are of streams, unless `fabric` says which.
+ * Draws a plan. Omitting the faults in `without` changes nothing else in it. The fabric is random
+ * unless given.
  */
 export function drawPlan(
   random: SeededRandom,
@@ -70,11 +70,11 @@ export function drawPlan(
     const plan = drawPlan(random, [...without, ...NOT_ON_THIN_LINKS], "streams");
     return thinPlanOf(plan, random.fork("thin links"));
   }
-  const dice = new FaultPicker(random, COMMON_FAULTS, without);
+  const picker = new FaultPicker(random, COMMON_FAULTS, without);
   const streamRandom = random.fork("streams");
-  const streamDice = new FaultPicker(streamRandom, STREAM_FAULTS, without);
+  const streamPicker = new FaultPicker(streamRandom, STREAM_FAULTS, without);
   const isOfStreams = fabric === "streams";
-  const faults = new Set([...dice.faults, ...(isOfStreams ? streamDice.faults : [])]);
+  const faults = new Set([...picker.faults, ...(isOfStreams ? streamPicker.faults : [])]);
   const heartbeatTicks = random.between(1, 3);
   return {
     configuration: configurationOf({ voters: nodeNames(random.pick(SIZES)) }),
@@ -91,24 +91,24 @@ export function drawPlan(
       leaseReads: random.chance(0.25),
     },
     faults,
-    network: drawNetwork(random, dice),
-    streams: isOfStreams ? drawStreams(streamRandom, streamDice) : null,
+    network: drawNetwork(random, picker),
+    streams: isOfStreams ? drawStreams(streamRandom, streamPicker) : null,
     thinLinks: null,
-    disk: drawDisk(random, dice),
+    disk: drawDisk(random, picker),
     turnMeanUs: random.fork("turns").pick([0, 100, 1_000]),
     faultGapMeanUs: random.pick([80_000, 250_000, 800_000]),
-    crashDuringSyncChance: dice.pick("crashDuringSync", [0.002, 0.01, 0.03], 0),
+    crashDuringSyncChance: picker.pick("crashDuringSync", [0.002, 0.01, 0.03], 0),
     snapshots: {
       logBytes: random.pick([300, 2000, 10_000, Number.MAX_SAFE_INTEGER]),
       pieceMaxBytes: random.pick([40, 300, 4000]),
       sendBytesPerSecond: random.pick([10_000, 100_000, 10_000_000]),
       damageChance: faults.has("snapshotDamage") ? 0.3 : 0,
     },
-    meetsSnapshots: random.fork("meetings").chance(MEETINGS_PART),
+    hasSnapshotConflict: random.fork("meetings").chance(SNAPSHOT_CONFLICT_SHARE),
     changeGapMeanUs: random.pick([null, 60_000, 200_000, 600_000]),
     clientCount: random.between(1, 6),
     sessionCount: random.between(0, 3),
-    sessionTtlMs: random.fork("ttl").chance(SHORT_SESSIONS_PART)
+    sessionTtlMs: random.fork("ttl").chance(SHORT_SESSIONS_SHARE)
       ? SESSION_TTL_MIN_MS
       : SESSION_TTL_DEFAULT_MS,
     store: drawStore(random.fork("store"), isOfStreams),
@@ -124,49 +124,49 @@ export function drawPlan(
   };
 }
 
-/** Over streams the daemon's own parts see to it that there is one. */
+/** Runs over streams always have a store, because the daemon's own components enable it. */
 function drawStore(random: SeededRandom, isOfStreams: boolean): StoreSettings | null {
-  if (!random.chance(STORE_PART) && !isOfStreams) return null;
-  // Mostly so little that leaders compact the store by themselves.
+  if (!random.chance(STORE_SHARE) && !isOfStreams) return null;
+  // Usually so little history that leaders compact the store automatically.
   const historyBytes = random.pick([200, 2000, STORE_LIMITS.historyBytes]);
   const history = { historyBytes, historyRevisions: random.pick([10, 100]), historyMs: 1000 };
   return { limits: { ...STORE_LIMITS, ...history }, userCount: random.between(1, 2) };
 }
 
-function drawNetwork(random: SeededRandom, dice: FaultPicker): NetworkFaults {
+function drawNetwork(random: SeededRandom, picker: FaultPicker): NetworkFaults {
   return {
     ...CALM_NETWORK,
-    dropChance: dice.pick("drop", [0.01, 0.05, 0.2], 0),
-    duplicateChance: dice.pick("duplicate", [0.01, 0.1, 0.5], 0),
-    reorderChance: dice.pick("reorder", [0.1, 0.5, 1], 0),
-    replayChance: dice.pick("replay", [0.01, 0.1], 0),
+    dropChance: picker.pick("drop", [0.01, 0.05, 0.2], 0),
+    duplicateChance: picker.pick("duplicate", [0.01, 0.1, 0.5], 0),
+    reorderChance: picker.pick("reorder", [0.1, 0.5, 1], 0),
+    replayChance: picker.pick("replay", [0.01, 0.1], 0),
     delayMeanUs: random.pick([150, 1_000, 8_000]),
-    longDelayChance: dice.pick("longDelay", [0.001, 0.01], 0),
+    longDelayChance: picker.pick("longDelay", [0.001, 0.01], 0),
     longDelayMaxUs: random.pick([100_000, 1_000_000]),
     arrivalGridUs: random.pick([1, 100, 2_000]),
   };
 }
 
-function drawStreams(random: SeededRandom, dice: FaultPicker): StreamFaults {
+function drawStreams(random: SeededRandom, picker: FaultPicker): StreamFaults {
   return {
     ...CALM_STREAMS,
     latencyMeanUs: random.pick([150, 1_000, 8_000]),
     arrivalGridUs: random.pick([1, 100, 2_000]),
     bytesPerMs: random.pick([200, 5_000, 100_000]),
     segmentMaxBytes: random.pick([700, 1_460, 64 * 1024]),
-    windowBytes: dice.pick("smallWindow", [1_500, 6_000], CALM_STREAMS.windowBytes),
-    resetChance: dice.pick("streamReset", [0.0005, 0.005], 0),
-    oddReadChance: dice.pick("oddRead", [0.05, 0.5, 0.9], 0),
-    slowReaderChance: dice.pick("slowReader", [0.05, 0.3], 0),
-    resetAfterCutChance: dice.pick("resetAfterCut", [0.2, 0.9], 0),
+    windowBytes: picker.pick("smallWindow", [1_500, 6_000], CALM_STREAMS.windowBytes),
+    resetChance: picker.pick("streamReset", [0.0005, 0.005], 0),
+    oddReadChance: picker.pick("oddRead", [0.05, 0.5, 0.9], 0),
+    slowReaderChance: picker.pick("slowReader", [0.05, 0.3], 0),
+    resetAfterCutChance: picker.pick("resetAfterCut", [0.2, 0.9], 0),
   };
 }
 
-function drawDisk(random: SeededRandom, dice: FaultPicker): DiskSpeed {
+function drawDisk(random: SeededRandom, picker: FaultPicker): DiskSpeed {
   return {
     ...CALM_DISK,
     syncMeanUs: random.pick([100, 1_000, 10_000]),
-    slowSyncChance: dice.pick("slowDisk", [0.002, 0.02], 0),
+    slowSyncChance: picker.pick("slowDisk", [0.002, 0.02], 0),
     slowSyncMaxUs: random.pick([100_000, 800_000]),
   };
 }

@@ -5,22 +5,22 @@ import type { Fault, SimulationPlan } from "./simulation-plan.ts";
 
 const DOWN_MEAN_US = 250_000;
 const PAUSE_MEAN_US = 250_000;
-/** Of a garbage collection: about as long as a lease lasts. */
+/** Like a garbage collection pause: about as long as a leader lease. */
 const HICCUP_MEAN_US = 50_000;
 const PARTITION_MEAN_US = 600_000;
-/** Longer than any election timeout, mostly. */
+/** Usually longer than any election timeout. */
 const DISK_TROUBLE_MEAN_US = 700_000;
 const LONG_PAUSE_MIN_US = 100_000;
 const LONG_PAUSE_MAX_US = 60_000_000;
 const HOUR_MS = 3_600_000;
 
-/** Breaks a cluster at random moments, in the ways that its plan allows. */
+/** Injects the faults that the plan enables, at random times. */
 export class FaultInjector {
   readonly #cluster: SimCluster;
   readonly #plan: SimulationPlan;
   readonly #random: SeededRandom;
   readonly #acts: readonly (() => void)[];
-  /** What befalls disks and clocks comes at its own times, and makes the rest no rarer. */
+  /** Disk and clock faults have their own schedule, so they do not make the others rarer. */
   readonly #machineActs: readonly (() => void)[];
   #isActive = true;
 
@@ -61,7 +61,7 @@ export class FaultInjector {
     this.#scheduleNext(this.#machineActs, 2 * faultGapMeanUs);
   }
 
-  /** What was broken stays broken: see {@link SimCluster.calm}. */
+  /** Stops injecting. Existing faults remain until {@link SimCluster.calm}. */
   stop(): void {
     this.#isActive = false;
   }
@@ -86,7 +86,7 @@ export class FaultInjector {
     this.#later(DOWN_MEAN_US, () => this.#cluster.start(node));
   }
 
-  /** The whole rack. */
+  /** Crashes all nodes at once. */
   #cutPower(): void {
     for (const node of this.#cluster.nodes) this.#crash(node);
   }
@@ -98,20 +98,20 @@ export class FaultInjector {
     this.#later(this.#random.pick([PAUSE_MEAN_US, HICCUP_MEAN_US]), () => node.resume());
   }
 
-  /** Cuts `side` off from all others: both ways, or only what it sends. */
+  /** Cuts `side` off from all other nodes: in both directions, or only outbound. */
   #partition(side: readonly SimNode[], kind: "partitions" | "oneWayPartitions"): void {
     const rest = this.#cluster.nodes.filter((node) => !side.includes(node));
     this.#cut(side, rest, kind);
   }
 
-  /** Two halves that do not reach each other, and one node that both reach. */
+  /** Two halves that cannot reach each other, and one node that both can reach. */
   #bridge(): void {
     const [, ...others] = this.#random.shuffle(this.#cluster.nodes);
     const half = Math.floor(others.length / 2);
     this.#cut(others.slice(0, half), others.slice(half), "bridges");
   }
 
-  /** Paused as well, it comes back to a cluster that has gone on without it, and knows nothing. */
+  /** If the leader is also paused, it resumes unaware that the cluster has moved on. */
   #isolateLeader(): void {
     const leader = this.#cluster.leader();
     if (leader === null) return;
@@ -138,7 +138,7 @@ export class FaultInjector {
     });
   }
 
-  /** Mostly one; at times all of them, as where they share a volume. */
+  /** Usually one disk; sometimes all of them, as if they shared a volume. */
   #fillDisks(): void {
     const { nodes } = this.#cluster;
     const filled = this.#random.chance(0.1) ? nodes : [this.#leaderOrAny()];
@@ -178,14 +178,14 @@ export class FaultInjector {
     });
   }
 
-  /** Leases are promised only where clocks go on alike. */
+  /** Skipped with lease reads, which assume that clocks advance at similar rates. */
   #jumpClock(node: SimNode): void {
     if (this.#plan.raft.leaseReads || !node.isRunning) return;
     this.#cluster.coverage.add("clockJumps");
     node.jumpClock(this.#random.pick([1, 200, 5000, HOUR_MS]) * this.#random.between(1, 4));
   }
 
-  /** The machine is suspended, and its monotonic clock with it. */
+  /** Suspends the machine, which also stops its monotonic clock. */
   #stallClock(node: SimNode): void {
     if (!node.isRunning || node.isPaused) return;
     this.#cluster.coverage.add("clockStalls");
@@ -193,7 +193,7 @@ export class FaultInjector {
     this.#later(PAUSE_MEAN_US, () => node.resume());
   }
 
-  /** From a tenth of a second to a minute, all lengths alike; until the calm at the longest. */
+  /** Log-uniform between 100 ms and a minute. The calm phase ends the pause early. */
   #pauseLong(node: SimNode): void {
     if (!node.isRunning || node.isPaused) return;
     this.#cluster.coverage.add("longPauses");
@@ -221,7 +221,7 @@ export class FaultInjector {
     return this.#random.pick(this.#cluster.nodes);
   }
 
-  /** A random part of the cluster: at least one node, at most half. */
+  /** A random subset of the nodes: at least one, at most half. */
   #someNodes(): SimNode[] {
     const { nodes } = this.#cluster;
     const count = this.#random.between(1, Math.max(1, Math.floor(nodes.length / 2)));

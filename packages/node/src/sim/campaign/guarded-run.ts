@@ -3,19 +3,21 @@ import { InvariantViolation } from "../checkers/invariant-violation.ts";
 import type { PromiseLoop } from "../machine/promise-loop.ts";
 import type { Trace } from "../machine/trace.ts";
 
-/** The first guarantee that broke, and what happened before. */
+/** The first invariant that was violated, and the events that led to it. */
 export interface SimulationFailure {
   readonly invariant: Invariant;
   readonly message: string;
   /** The last events, oldest first. */
   readonly lastEvents: readonly string[];
-  /** Where an exception came from; null for a broken invariant: its events tell more. */
+  /**
+   * The stack of an exception. Null for an invariant violation, where the events are more useful.
+   */
   readonly stack: string | null;
 }
 
 let earlier: Promise<unknown> = Promise.resolve();
 
-/** For runs that use promises: those of two runs would mix, so one goes after the other. */
+/** Serializes runs that use promises, because the promises of two runs would interleave. */
 export async function alone<Result>(
   promises: PromiseLoop,
   act: () => Promise<Result>,
@@ -41,7 +43,7 @@ export async function catchFailure(
     await act();
     return null;
   } catch (error) {
-    // Whatever the nodes throw is a finding: a broken assertion of the core as much as a TypeError.
+    // Anything that a node throws is a failure, whether it is a core assertion or a TypeError.
     const lastEvents = trace.lastEvents();
     if (error instanceof InvariantViolation) {
       return { invariant: error.invariant, message: error.message, lastEvents, stack: null };

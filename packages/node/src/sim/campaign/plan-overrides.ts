@@ -10,8 +10,8 @@ import type {
 } from "./simulation-plan.ts";
 import { FAULTS, nodeNames } from "./simulation-plan.ts";
 
-/** What a cluster does by itself, and can do without. */
-const HABITS = [
+/** Activities other than faults that a run can omit. */
+const ACTIVITIES = [
   "changes",
   "snapshots",
   "leases",
@@ -22,19 +22,19 @@ const HABITS = [
   "store",
 ] as const;
 
-/** What a run can go without: a kind of fault, or one of the cluster's habits. */
-export type Dispensable = Fault | (typeof HABITS)[number];
-export const DISPENSABLE: readonly Dispensable[] = [...FAULTS, ...HABITS];
+/** What a run can omit: a kind of fault, or an optional activity. */
+export type Dispensable = Fault | (typeof ACTIVITIES)[number];
+export const DISPENSABLE: readonly Dispensable[] = [...FAULTS, ...ACTIVITIES];
 
-/** Sizes that can be set, and the least of each. */
+/** The sizes that can be overridden, and the minimum of each. */
 export const SIZE_MINIMA = {
-  /** How long faults go on. */
+  /** Duration of the fault phase. */
   "safety-ms": 5,
   /** Voters at the start. */
   nodes: 1,
   clients: 1,
   sessions: 0,
-  /** Clients that use the store as etcd's clients do. More than none of them are there in any run. */
+  /** Clients that use the store as etcd's clients do. Above 0, it enables the store in any run. */
   "store-users": 0,
   keys: 1,
   "value-bytes": 0,
@@ -42,15 +42,15 @@ export const SIZE_MINIMA = {
 export type SizeName = keyof typeof SIZE_MINIMA;
 
 /**
- * What a run has less of than its seed says: this is how a failure is made small. Equal seeds with
- * equal overrides give equal runs. The names are those of the command line.
+ * Changes to the plan that a seed produces, used to shrink a failure. The same seed and overrides
+ * give the same run. The names match the command line.
  */
 export interface PlanOverrides {
-  /** Programs use clusters that are rebuilt and restored, instead of the run of one cluster. */
+  /** Runs programs against clusters that are rebuilt and restored, instead of a single cluster. */
   readonly applications?: true;
-  /** What carries the messages, whatever the seed says. */
+  /** Overrides the seed's choice of network model. */
   readonly fabric?: Fabric;
-  /** What the nodes keep their logs in, whatever the seed says. */
+  /** Overrides the seed's choice of log storage. */
   readonly storage?: StorageKind;
   readonly without?: readonly Dispensable[];
   readonly sizes?: Readonly<Partial<Record<SizeName, number>>>;
@@ -73,7 +73,7 @@ export function faultsWithout({ without = [] }: PlanOverrides): Fault[] {
   return FAULTS.filter((fault) => without.includes(fault));
 }
 
-/** `plan`, drawn without {@link faultsWithout}, with all else that `overrides` say. */
+/** Applies the remaining overrides to a plan that was drawn without {@link faultsWithout}. */
 export function overridePlan(plan: SimulationPlan, overrides: PlanOverrides): SimulationPlan {
   const { without = [], sizes = {}, storage } = overrides;
   const { nodes } = sizes;
@@ -98,9 +98,8 @@ function storeWith({ store }: SimulationPlan, userCount: number | undefined): St
   return userCount === 0 ? null : { limits: STORE_LIMITS, userCount };
 }
 
-/** `plan` without these habits. */
 function planWithout(plan: SimulationPlan, without: readonly Dispensable[]): SimulationPlan {
-  const has = (habit: (typeof HABITS)[number]): boolean => !without.includes(habit);
+  const has = (activity: (typeof ACTIVITIES)[number]): boolean => !without.includes(activity);
   const logBytes = has("snapshots") ? plan.snapshots.logBytes : Number.MAX_SAFE_INTEGER;
   return {
     ...plan,
@@ -108,31 +107,30 @@ function planWithout(plan: SimulationPlan, without: readonly Dispensable[]): Sim
     snapshots: { ...plan.snapshots, logBytes },
     changeGapMeanUs: has("changes") ? plan.changeGapMeanUs : null,
     promptReadShare: has("promptReads") ? plan.promptReadShare : 0,
-    meetsSnapshots: plan.meetsSnapshots && has("meetings"),
+    hasSnapshotConflict: plan.hasSnapshotConflict && has("meetings"),
     store: has("store") ? plan.store : null,
     turnMeanUs: has("busyLoops") ? plan.turnMeanUs : 0,
     sessionTtlMs: has("expiry") ? plan.sessionTtlMs : SESSION_TTL_DEFAULT_MS,
   };
 }
 
-/** What is left of a plan that can still go. */
+/** The faults and activities of a plan that could still be omitted. */
 export function dispensablesOf(plan: SimulationPlan): Dispensable[] {
-  const habits = HABITS.filter((habit) => {
-    if (habit === "changes") return plan.changeGapMeanUs !== null;
-    if (habit === "leases") return plan.raft.leaseReads;
-    if (habit === "promptReads") return plan.promptReadShare > 0;
-    if (habit === "meetings") return plan.meetsSnapshots;
-    if (habit === "busyLoops") return plan.turnMeanUs > 0;
-    if (habit === "store") return plan.store !== null;
-    if (habit === "expiry") {
+  const activities = ACTIVITIES.filter((activity) => {
+    if (activity === "changes") return plan.changeGapMeanUs !== null;
+    if (activity === "leases") return plan.raft.leaseReads;
+    if (activity === "promptReads") return plan.promptReadShare > 0;
+    if (activity === "meetings") return plan.hasSnapshotConflict;
+    if (activity === "busyLoops") return plan.turnMeanUs > 0;
+    if (activity === "store") return plan.store !== null;
+    if (activity === "expiry") {
       return plan.streams !== null && plan.sessionTtlMs < SESSION_TTL_DEFAULT_MS;
     }
     return plan.snapshots.logBytes < Number.MAX_SAFE_INTEGER;
   });
-  return [...FAULTS.filter((fault) => plan.faults.has(fault)), ...habits];
+  return [...FAULTS.filter((fault) => plan.faults.has(fault)), ...activities];
 }
 
-/** The sizes of a plan. */
 export function sizesOf(plan: SimulationPlan): Record<SizeName, number> {
   return {
     "safety-ms": Math.ceil(plan.safetyUs / 1000),
@@ -145,7 +143,7 @@ export function sizesOf(plan: SimulationPlan): Record<SizeName, number> {
   };
 }
 
-/** The arguments of the command line that say `overrides`. */
+/** The command-line arguments for `overrides`. */
 export function overrideArguments(overrides: PlanOverrides): string[] {
   const { fabric, storage, without = [], sizes = {} } = overrides;
   const carried = fabric === undefined ? [] : ["--fabric", fabric];

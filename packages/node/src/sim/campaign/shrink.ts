@@ -3,12 +3,12 @@ import { dispensablesOf, SIZE_MINIMA, sizesOf } from "./plan-overrides.ts";
 import type { SimulationFailure } from "./simulation.ts";
 import { planOf } from "./simulation.ts";
 
-/** More rounds than this make little of a failure smaller. */
+/** Further rounds rarely shrink a failure much. */
 const ROUNDS_MAX = 4;
-/** Durations are bisected down to so many milliseconds. */
+/** Durations are bisected to this precision. */
 const SAFETY_GRAIN_MS = 10;
 
-/** A run that fails: what it leaves out, and how long it was. */
+/** A failing run: its overrides and its length. */
 export interface FailingRun {
   readonly overrides: PlanOverrides;
   readonly failure: SimulationFailure;
@@ -23,11 +23,11 @@ export interface ShrinkOptions {
   readonly rerun: (
     overrides: PlanOverrides,
   ) => Promise<Omit<FailingRun, "overrides" | "failure"> & { failure: SimulationFailure | null }>;
-  /** Told every smaller run that still fails. */
+  /** Called with each smaller run that still fails. */
   readonly onSmaller?: (smaller: FailingRun, runs: number) => void;
 }
 
-/** In the order in which less of them is tried. */
+/** The counts to reduce, in this order. */
 const COUNTS = ["nodes", "clients", "sessions", "store-users", "keys", "value-bytes"] as const;
 
 /** The smallest run found, and how many runs that took. */
@@ -36,9 +36,9 @@ export interface Shrunk extends FailingRun {
 }
 
 /**
- * Makes a failure smaller: leaves out one thing after another, takes fewer nodes, clients and keys,
- * and halves the time, for as long as the same invariant breaks. Nobody says that the result is the
- * smallest there is.
+ * Shrinks a failure: omits faults and activities, reduces the numbers of nodes, clients and keys,
+ * and bisects the duration, as long as the same invariant is violated. The search is greedy, so a
+ * smaller failure may exist.
  */
 export async function shrinkFailure(options: ShrinkOptions): Promise<Shrunk> {
   const shrinker = new Shrinker(options);
@@ -75,18 +75,18 @@ class Shrinker {
     }
   }
 
-  /** What comes after the failure is of no use. */
+  /** Ends the fault phase just after the failure. */
   async #endAtFailure(): Promise<void> {
     const endMs = Math.ceil(this.#best.simulatedMs) + SAFETY_GRAIN_MS;
     if (endMs < this.#sizes()["safety-ms"]) await this.#trySize("safety-ms", endMs);
   }
 
-  /** Everything at once, or half of it, or one thing after another. */
+  /** Tries to omit everything, then each half, then one item at a time. */
   async #leaveOut(): Promise<void> {
     const plan = planOf(this.#options.seed, this.#best.overrides);
-    // Whole messages are easier to follow than streams of bytes.
+    // Whole messages are easier to follow than byte streams.
     if (plan.streams !== null) await this.#try({ ...this.#best.overrides, fabric: "messages" });
-    // And a model of a database sooner than a real one.
+    // Likewise, prefer the storage model to a real database.
     if (plan.usesSqlite) await this.#try({ ...this.#best.overrides, storage: "model" });
     const parts = dispensablesOf(planOf(this.#options.seed, this.#best.overrides));
     const half = Math.floor(parts.length / 2);
@@ -104,7 +104,7 @@ class Shrinker {
     return this.#try({ ...others, without: [...without, ...missing] });
   }
 
-  /** The least first: it often does. Else the middle, again and again. */
+  /** Tries the minimum first, which often still fails, and then bisects. */
   async #lower(name: SizeName, grain: number): Promise<void> {
     let passes: number = SIZE_MINIMA[name];
     if (this.#sizes()[name] <= passes || (await this.#trySize(name, passes))) return;
@@ -123,7 +123,7 @@ class Shrinker {
     return this.#try({ ...others, sizes: { ...sizes, [name]: size } });
   }
 
-  /** Whether it still fails in the same way; then it is the best so far. */
+  /** Whether the run still fails in the same way. If so, it becomes the best so far. */
   async #try(overrides: PlanOverrides): Promise<boolean> {
     this.#runs++;
     const { failure, eventCount, simulatedMs } = await this.#options.rerun(overrides);
@@ -134,7 +134,7 @@ class Shrinker {
   }
 }
 
-/** Exceptions are alike if they say the same but for their numbers. */
+/** Two exceptions are of the same kind if their messages differ only in numbers. */
 function kindOf({ invariant, message }: SimulationFailure): string {
   return invariant === "No Exception" ? message.replaceAll(/\d+/gu, "#") : invariant;
 }

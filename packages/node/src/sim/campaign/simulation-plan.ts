@@ -7,7 +7,7 @@ import type { DiskSpeed } from "../disk/sim-storage.ts";
 import type { SnapshotSettings } from "../machine/snapshot-settings.ts";
 import type { StreamFaults } from "../network/stream-faults.ts";
 
-/** What every run may suffer. Each seed switches about half of them on (swarm testing). */
+/** Faults that can occur in any run. Each seed enables about half of them (swarm testing). */
 export const COMMON_FAULTS = [
   "crash",
   "crashDuringSync",
@@ -40,7 +40,7 @@ export const COMMON_FAULTS = [
   "longPause",
 ] as const;
 
-/** What a run over streams of bytes may suffer beside them. */
+/** Additional faults for runs over byte streams. */
 export const STREAM_FAULTS = [
   "streamReset",
   "oddRead",
@@ -59,67 +59,67 @@ export const FAULTS: readonly Fault[] = [...COMMON_FAULTS, ...STREAM_FAULTS];
 /** What carries the messages of a run. `thin`: streams over links of limited bandwidth. */
 export type Fabric = "messages" | "streams" | "thin";
 
-/** What the nodes of a run keep their logs in: a model of a database, or real ones. */
+/** Where the nodes store their logs: in a model of a database, or in real databases. */
 export type StorageKind = "model" | "sqlite";
 
-/** How the store of etcd's kind is used. */
+/** How the etcd-style store is used. */
 export interface StoreSettings {
-  /** How much it remembers. */
+  /** How much history it retains. */
   readonly limits: StoreLimits;
-  /** Clients that use it as etcd's clients do. */
+  /** Number of clients that use it as etcd's clients do. */
   readonly userCount: number;
 }
 
-/** Which links are thin: both directions of every node, one direction of each, or those of one machine. */
+/** Which links are thin: both directions of every node, one direction, or those of one machine. */
 export const THIN_LINK_SHAPES = ["all", "uplinks", "downlinks", "oneNode", "client"] as const;
 
 export interface ThinLinks extends LinkLimit {
   readonly shape: (typeof THIN_LINK_SHAPES)[number];
 }
 
-/** Everything that a seed decides before the run begins. Times in simulated units. */
+/** Everything that a seed determines before the run begins. All times are simulated. */
 export interface SimulationPlan {
   readonly configuration: Configuration;
   readonly tickIntervalMs: number;
   readonly raft: Omit<RaftConfig, "nodeId">;
   readonly faults: ReadonlySet<Fault>;
   readonly network: NetworkFaults;
-  /** Of a run over streams of bytes; null: over whole messages. */
+  /** Null if the run uses whole messages instead of byte streams. */
   readonly streams: StreamFaults | null;
   /** Null: machines have unlimited bandwidth. */
   readonly thinLinks: ThinLinks | null;
   readonly disk: DiskSpeed;
-  /** Mean time that a turn of a node's loop takes: messages and reads come before it applies. */
+  /** Mean duration of an event loop turn. Messages and reads can arrive before the node applies. */
   readonly turnMeanUs: number;
-  /** Mean time between two faults that the injector causes. */
+  /** Mean interval between injected faults. */
   readonly faultGapMeanUs: number;
   readonly crashDuringSyncChance: number;
   readonly snapshots: SnapshotSettings;
-  /** At the end a server is sent a snapshot that its own log contradicts. */
-  readonly meetsSnapshots: boolean;
-  /** Mean time between two changes of members that the operator asks for; null: none. */
+  /** At the end, a server receives a snapshot that conflicts with its log. */
+  readonly hasSnapshotConflict: boolean;
+  /** Mean interval between the operator's membership changes; null: no changes. */
   readonly changeGapMeanUs: number | null;
   readonly clientCount: number;
   /** Clients with sessions. */
   readonly sessionCount: number;
-  /** How long a session lasts that the client library lets fall silent. */
+  /** TTL of the client library's sessions. */
   readonly sessionTtlMs: number;
-  /** What is done that the first release cannot; null: nothing. */
+  /** Settings for the store features added after 0.1; null: they are not used. */
   readonly store: StoreSettings | null;
   readonly keyCount: number;
-  /** Values are at least this long: what makes a snapshot take its time. */
+  /** Minimum size of a value. Larger values make snapshots take longer. */
   readonly valueBytes: number;
-  /** Mean time between an answer and the next request of a client. */
+  /** Mean time between a reply and the client's next request. */
   readonly thinkMeanUs: number;
   readonly readChance: number;
-  /** After this share of all writes somebody reads at once what was written. */
+  /** Share of writes that are read back as soon as they are acknowledged. */
   readonly promptReadShare: number;
-  /** How likely a client proposes what is no command. */
+  /** Probability that a client proposes an invalid command. */
   readonly nonsenseChance: number;
   readonly requestTimeoutUs: number;
-  /** How long faults go on. */
+  /** Duration of the fault phase. */
   readonly safetyUs: number;
-  /** The nodes keep their logs in real databases, instead of in a model of them. */
+  /** The nodes store their logs in real databases instead of the model. */
   readonly usesSqlite: boolean;
 }
 

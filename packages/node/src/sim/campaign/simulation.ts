@@ -29,9 +29,9 @@ import {
   stallLeader,
 } from "../calm/calm-checks.ts";
 import { exerciseMembers } from "../calm/calm-members.ts";
-import { meetSnapshot } from "../calm/calm-snapshots.ts";
+import { forceSnapshotConflict } from "../calm/calm-snapshots.ts";
 import { crossThinLinks, limitLinks } from "../calm/thin-links.ts";
-import { tempt } from "../calm/impostor.ts";
+import { addImpostor } from "../calm/impostor.ts";
 import { allMembers, isVoter } from "../../raft/index.ts";
 import type { NodeParts } from "../machine/sim-life.ts";
 import type { SimNode } from "../machine/sim-node.ts";
@@ -43,26 +43,26 @@ import { simAddress } from "../network/sim-fabric.ts";
 import { SimSubscriber } from "../clients/sim-subscriber.ts";
 import type { SimulationPlan } from "./simulation-plan.ts";
 import { drawPlan } from "./draw-plan.ts";
-import { turnAway } from "../calm/strangers.ts";
+import { refuseStrangers } from "../calm/strangers.ts";
 
-/** How long a healed majority may take to serve a write, and a healed cluster to agree. */
+/** Time allowed for a healed majority to serve a write, and for a healed cluster to converge. */
 const LIVENESS_LIMIT_US = 30_000_000;
 
 const AWAKENING_US = 1_000;
-/** Of runs over streams: somebody follows a node. */
+/** Probability that a run over streams has a subscriber. */
 const SUBSCRIBER_CHANCE = 0.5;
 
-const OPERATOR_PATIENCE_US = 1_000_000;
+const OPERATOR_RETRY_US = 1_000_000;
 
-/** A removed server that cannot be told is forgotten by then. */
+/** By this time a leader has stopped trying to notify an unreachable removed server. */
 const DEPARTURE_LIMIT_US = 3_000_000;
 
 export interface SimulationOptions {
-  /** Told every event as a line. */
+  /** Called with each event, as one line. */
   readonly onEvent?: (line: string) => void;
-  /** Broken parts, to prove that they are caught. */
+  /** Deliberately broken parts, to prove that the checkers catch them. */
   readonly parts?: NodeParts;
-  /** What is made smaller than the seed says. */
+  /** Changes to the seed's plan. */
   readonly overrides?: PlanOverrides;
 }
 
@@ -79,9 +79,9 @@ export interface SimulationResult {
 }
 
 /**
- * Runs one cluster through everything that follows from `seed`: a time with faults, in which only
- * safety is asked for; then the faults end and a majority must serve writes; then all nodes come
- * back and must agree. Every event is followed by every check.
+ * Runs the simulation that `seed` determines. First comes a fault phase, in which only safety is
+ * required. Then the faults end, and a majority must serve writes. Finally all nodes restart and
+ * must converge. Every invariant is checked after every event.
  */
 export async function simulate(
   seed: number,
@@ -99,12 +99,12 @@ export async function simulate(
   const guarded = (): Promise<SimulationFailure | null> =>
     catchFailure(cluster.trace, async () => {
       await run(cluster, plan, random, options.parts?.createClient);
-      // What the last events left to be rejected.
-      if (cluster.streams !== null) await cluster.promises.look();
+      // Surface any unhandled rejections from the last events.
+      if (cluster.streams !== null) await cluster.promises.throwIfRejected();
     });
   const failure = await (cluster.streams === null ? guarded() : alone(cluster.promises, guarded));
   const result = resultOf(seed, cluster, failure);
-  // Whatever this does to the nodes is none of what happened.
+  // The result is already taken, so the effects of disposal are not part of the run.
   cluster.dispose();
   return result;
 }
@@ -126,7 +126,7 @@ function resultOf(
   };
 }
 
-/** What {@link simulate} does with this seed. */
+/** The plan that {@link simulate} uses for this seed. */
 export function planOf(seed: number, overrides: PlanOverrides = {}): SimulationPlan {
   const random = randomOf(seed).fork("plan");
   const fabric = overrides.applications === true ? "streams" : overrides.fabric;
@@ -138,10 +138,10 @@ function randomOf(seed: number): SeededRandom {
   return new SeededRandom(`seed ${seed}`);
 }
 
-/** Each asks every node for its status, again and again, while there is no leader. */
+/** Limited because each client polls every node's status while there is no leader. */
 const LIBRARY_CLIENTS_MAX = 3;
 
-/** A client that tells when a write of it was served. */
+/** A client that reports when its last acknowledged write was sent. */
 interface WritingClient {
   readonly lastAcknowledgedSentUs: number;
   stop(): void;
@@ -170,7 +170,7 @@ async function run(
   users.injector?.stop();
   operator?.stop();
   cluster.calm();
-  // A paused server now handles the requests that it got meanwhile, perhaps a change of members.
+  // A paused server now handles its queued requests, which may include a membership change.
   await cluster.runUntil(() => true, AWAKENING_US);
   healMajority(cluster, random.fork("heal"));
   const writers = [...users.writers, ...users.startNewcomers()];
@@ -193,8 +193,8 @@ async function run(
   await requireNoHalfOpen(cluster);
   // The checks below assume the round trips of a local network.
   if (plan.thinLinks !== null) return crossThinLinks(cluster, plan.thinLinks, random.fork("bulk"));
-  await turnAway(cluster);
-  await tempt(cluster);
+  await refuseStrangers(cluster);
+  await addImpostor(cluster);
   await disturb(cluster, plan, random.fork("disturb"));
   if (cluster.scheduler.nowUs - agreedUs > DEPARTURE_LIMIT_US) checkDeparted(cluster);
   await handOver(cluster, plan, random.fork("hand over"));
@@ -203,21 +203,21 @@ async function run(
   await hiccup(cluster, plan, random.fork("hiccup"));
   await exerciseMembers(cluster, plan, random.fork("members"));
   await requireLeaseEnds(cluster);
-  await meetSnapshot(cluster, plan);
+  await forceSnapshotConflict(cluster, plan);
 }
 
-type AnyWatcher = Pick<SimWatcher, "settle" | "stop" | "isLevel">;
+type AnyWatcher = Pick<SimWatcher, "settle" | "stop" | "isCaughtUp">;
 
-/** Whoever uses the cluster. */
+/** The cluster's clients. */
 interface Users {
-  /** Their writes tell that it serves. */
+  /** Their writes show that the cluster is available. */
   readonly writers: readonly WritingClient[];
   readonly others: readonly { stop(): void }[];
   readonly watchers: readonly AnyWatcher[];
-  /** Those who know the nodes that are up now: to all others every node may have gone for good. */
+  /** Starts clients that know the running nodes. The nodes that the others know may all be gone. */
   startNewcomers(): readonly WritingClient[];
   readonly injector: StreamInjector | null;
-  /** Those who use the client library, from the beginning on. */
+  /** The initial clients that use the client library. */
   readonly library: readonly SimLibraryClient[];
 }
 
@@ -245,9 +245,9 @@ function startUsers(
     return new SimLibraryClient(name, hasSessions, given);
   });
   for (const client of writers) client.start();
-  const dice = random.fork("stream faults");
+  const faultRandom = random.fork("stream faults");
   const lockers = startLockUsers(cluster, streams, plan, random.fork("locks"));
-  const injector = new StreamInjector(cluster, streams, writers, { plan, random: dice });
+  const injector = new StreamInjector(cluster, streams, writers, { plan, random: faultRandom });
   injector.start();
   const startNewcomers = (): readonly WritingClient[] => {
     const nodes = cluster.nodes.filter((node) => node.isRunning).map(({ id }) => id);
@@ -292,14 +292,14 @@ function startSubscriber(cluster: SimCluster, random: SeededRandom): SimSubscrib
   return subscriber;
 }
 
-/** The owner of a half-open connection must find that out by itself: nothing else will tell it. */
+/** The owner of a half-open connection must detect that itself, because nothing notifies it. */
 async function requireNoHalfOpen(cluster: SimCluster): Promise<void> {
   const { streams } = cluster;
   if (streams === null) return;
   requireInvariant(
     await cluster.runUntil(() => streams.halfOpenCount === 0, LIVENESS_LIMIT_US),
     "Liveness",
-    () => `${streams.halfOpenCount} connections are half open, and nobody notices`,
+    () => `${streams.halfOpenCount} connections are half open and remain undetected`,
   );
 }
 
@@ -354,18 +354,18 @@ function startLibraryWatchers(
   return [watcher];
 }
 
-/** Every watcher is told every change, whichever nodes it was connected to meanwhile. */
+/** Every watcher must receive every change, whichever nodes it was connected to. */
 async function requireWatched(cluster: SimCluster, watchers: readonly AnyWatcher[]): Promise<void> {
   for (const watcher of watchers) watcher.settle();
   requireInvariant(
-    await cluster.runUntil(() => watchers.every(({ isLevel }) => isLevel), LIVENESS_LIMIT_US),
+    await cluster.runUntil(() => watchers.every(({ isCaughtUp }) => isCaughtUp), LIVENESS_LIMIT_US),
     "Watches Tell All",
-    () => "a change is kept from a watcher of a healed cluster",
+    () => "a watcher still lacks a change after the cluster has healed",
   );
   for (const watcher of watchers) watcher.stop();
 }
 
-/** Nobody keeps them alive any more. */
+/** Nothing renews the leases any more, so they must expire. */
 async function requireLeaseEnds(cluster: SimCluster): Promise<void> {
   const { model } = cluster.checker.history.store;
   requireInvariant(
@@ -374,7 +374,7 @@ async function requireLeaseEnds(cluster: SimCluster): Promise<void> {
       LIVENESS_LIMIT_US,
     ),
     "Leases Last",
-    () => "a lease does not end whose time is over",
+    () => "a lease has not expired although its TTL has passed",
   );
 }
 
@@ -404,8 +404,8 @@ function startClients(
 }
 
 /**
- * A random majority, of whichever members may be in force, is up and well; the others are down:
- * their disks do not help.
+ * Starts a random majority of every configuration that may be in force, and crashes the other nodes
+ * so that their disks cannot help.
  */
 function healMajority(cluster: SimCluster, random: SeededRandom): void {
   const up = new Set(cluster.nodes);
@@ -434,25 +434,25 @@ async function requireWrites(
   );
 }
 
-/** The operator asks until it is done. */
+/** The operator retries until every server that lost its data is replaced. */
 async function requireReplacement(cluster: SimCluster): Promise<void> {
   let nextUs = 0;
   const isDone = (): boolean => {
     if (!cluster.nodes.some((node) => node.isLost)) return true;
     if (cluster.scheduler.nowUs < nextUs) return false;
-    nextUs = cluster.scheduler.nowUs + OPERATOR_PATIENCE_US;
+    nextUs = cluster.scheduler.nowUs + OPERATOR_RETRY_US;
     return replaceLost(cluster);
   };
   requireInvariant(
     await cluster.runUntilCaughtUp(isDone, LIVENESS_LIMIT_US),
     "Liveness",
-    () => `servers whose data is gone are not replaced: ${describe(cluster.nodes)}`,
+    () => `servers that lost their data were not replaced: ${describe(cluster.nodes)}`,
   );
 }
 
 /**
- * One leader, which is a member, no change of members under way, and all members have applied all that is committed,
- * to equal states.
+ * Whether there is a leader that is a voter, no membership change is in progress, and all members
+ * have applied the whole log and reached the same state.
  */
 function hasConverged(cluster: SimCluster): boolean {
   const leader = cluster.leader();
@@ -470,7 +470,7 @@ function hasConverged(cluster: SimCluster): boolean {
       state !== null &&
       state.lastApplied === goal.lastApplied &&
       state.stateHash === goal.stateHash &&
-      // A sync that began before the calm may last: its leader rightly hands over then.
+      // A sync from before the calm phase may still be running, and justify a leadership transfer.
       node.disk.unsyncedBatches === 0 &&
       node.view()?.leaderId === leader.id
     );

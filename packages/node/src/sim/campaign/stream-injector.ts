@@ -13,10 +13,10 @@ const PAUSE_MEAN_US = 400_000;
 const CUT_MEAN_US = 400_000;
 const OVER_LIMIT = 5;
 
-/** Where sessions are short: how long clients are heard between two silences. */
+/** With short sessions: mean time for which a client is active between two silences. */
 const HEARD_MEAN_US = 400_000;
 
-/** Breaks what only streams of bytes have: connections, and the clients' processes and ways. */
+/** Injects the faults of runs over streams: in connections, client processes and client links. */
 export class StreamInjector {
   readonly #cluster: SimCluster;
   readonly #streams: SimStreams;
@@ -66,14 +66,14 @@ export class StreamInjector {
     });
   }
 
-  /** Clients run again, and strangers leave; connections that are half open stay so. */
+  /** Resumes the clients and closes the idle connections. Half-open connections remain. */
   stop(): void {
     this.#isActive = false;
     for (const stream of this.#strangers) stream.destroy();
     for (const { process } of this.#clients) process.resume();
   }
 
-  /** Again and again it is not heard for longer than its session lasts. */
+  /** Repeatedly silences the client for longer than its session's TTL. */
   #silenceLater(client: SimLibraryClient): void {
     const random = this.#silenceRandom;
     const act = (): void => {
@@ -92,8 +92,8 @@ export class StreamInjector {
     this.#later(HEARD_MEAN_US, act, random);
   }
 
-  #later(meanUs: number, act: () => void, dice: SeededRandom = this.#random): void {
-    this.#cluster.scheduler.schedule(1 + dice.exponential(meanUs), () => {
+  #later(meanUs: number, act: () => void, random: SeededRandom = this.#random): void {
+    this.#cluster.scheduler.schedule(1 + random.exponential(meanUs), () => {
       if (this.#isActive) act();
     });
   }
@@ -104,21 +104,21 @@ export class StreamInjector {
     this.#later(PAUSE_MEAN_US, client.pause());
   }
 
-  /** More sockets than a node takes, none of which says hello. */
+  /** Opens more connections than a node accepts, none of which sends a handshake. */
   #crowd({ id }: SimNode): void {
     const { scheduler, coverage, trace } = this.#cluster;
     trace.record("crowd", id, 0);
     const process = new SimProcess(scheduler, 1, () => undefined);
     for (let count = 0; count < SIM_CONNECTIONS_MAX + OVER_LIMIT; count++) {
       const stream = this.#streams.connect("crowd", process, { host: id, port: SIM_PORT });
-      // Nothing is said to them but that there are too many.
+      // The only thing that a node sends them is its "too many connections" error.
       stream.on("data", () => coverage.add("connectionsOverLimit"));
       stream.once("close", () => this.#strangers.delete(stream));
       this.#strangers.add(stream);
     }
   }
 
-  /** A client does not reach some of the nodes, or is not reached by them, or both. */
+  /** Drops a client's requests to some nodes, their replies, or both. */
   #cut(client: SimLibraryClient): void {
     const { nodes, coverage } = this.#cluster;
     const some = this.#random.shuffle(nodes).slice(0, this.#random.between(1, nodes.length));

@@ -2,31 +2,32 @@ import type { LogEntry, LogIndex, NodeId, RaftMessage } from "@quorate/wire";
 import type { RaftConfig, RaftView } from "../../raft/index.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
-/** The limits that are set for a cluster. */
+/** A cluster's configured limits. */
 export type Bounds = Pick<
   RaftConfig,
   "appendEntriesMaxBytes" | "inFlightMaxMessages" | "inFlightMaxBytes" | "uncommittedMaxBytes"
 >;
 
-/** Of an entry, beside its data. */
+/** Per entry, in addition to its data. */
 const OVERHEAD_BYTES = 32;
-/** One more entry than a limit allows always fits. Where none is known to be larger, it has so much. */
+/** A limit may be exceeded by one entry. This is its assumed size, unless a larger one was seen. */
 const ENTRY_MAX_BYTES = 4096;
 
-/** One message holds as many entries as its limit allows, or a single one (Diss. §10.2.2). */
+/** A message stays within the size limit, unless it has a single entry (Diss. §10.2.2). */
 export function checkMessage(node: NodeId, message: RaftMessage, bounds: Bounds): void {
   if (message.type !== "AppendEntries" || message.entries.length < 2) return;
   const bytes = bytesOf(message.entries);
   requireInvariant(
     bytes <= bounds.appendEntriesMaxBytes,
     "Bounded Windows",
-    () => `${node} sends ${bytes} bytes at once; ${bounds.appendEntriesMaxBytes} are the limit`,
+    () =>
+      `${node} sent ${bytes} bytes in one message; the limit is ${bounds.appendEntriesMaxBytes}`,
   );
 }
 
 /**
- * What is on its way to a follower is bounded in messages and in bytes (Diss. §10.2.2). `largestBytes`: of
- * the largest entry that was sent so far.
+ * The messages and bytes in flight to a follower are bounded (Diss. §10.2.2). `largestBytes` is the
+ * size of the largest entry sent so far.
  */
 export function checkWindows(
   node: NodeId,
@@ -42,13 +43,13 @@ export function checkWindows(
       inFlightMessages <= inFlightMaxMessages && inFlightBytes <= bytesMax,
       "Bounded Windows",
       () =>
-        `${inFlightMessages} messages of ${inFlightBytes} bytes are on their way from ${node} to ` +
-        `${id}; ${inFlightMaxMessages} and ${bytesMax} are the limits`,
+        `${inFlightMessages} messages of ${inFlightBytes} bytes are in flight from ${node} to ` +
+        `${id}; the limits are ${inFlightMaxMessages} and ${bytesMax}`,
     );
   }
 }
 
-/** A leader takes no more commands than it may lose: `entryAt` tells what is not committed. */
+/** A leader accepts only a bounded amount of uncommitted commands. `entryAt` reads its log. */
 export function checkUncommitted(
   node: NodeId,
   view: RaftView,
@@ -59,22 +60,22 @@ export function checkUncommitted(
   let bytes = 0;
   for (let index = view.lastLogIndex; index > view.commitIndex; index--) {
     const entry = entryAt(index);
-    // What it found in its log, it did not take.
+    // Entries inherited from earlier terms do not count.
     if (entry?.term !== view.currentTerm || entry.kind === "noop") break;
     if (entry.kind !== "command") continue;
     bytes += bytesOf([entry]);
     newestBytes ??= bytesOf([entry]);
   }
-  // A command of any size is taken while those before it are below the limit.
+  // A command of any size is accepted while the earlier ones are below the limit.
   const limit = bounds.uncommittedMaxBytes + (newestBytes ?? 0);
   requireInvariant(
     bytes < limit,
     "Bounded Windows",
-    () => `${node} has taken ${bytes} bytes that are not committed; ${limit} are the limit`,
+    () => `${node} accepted ${bytes} uncommitted bytes; the limit is ${limit}`,
   );
 }
 
-/** Bytes that entries count for. */
+/** The size of entries as the limits count it. */
 export function bytesOf(entries: readonly LogEntry[]): number {
   return entries.reduce((sum, { data }) => sum + data.length + OVERHEAD_BYTES, 0);
 }

@@ -18,7 +18,7 @@ export function chainHash(previous: number, entry: LogEntry): number {
   return hash.value();
 }
 
-/** Stands for a log that nobody has seen: it is equal to none. */
+/** The hash of an unknown log. It matches no real log. */
 export const UNKNOWN_CHAIN = -1;
 
 /** Hash of a log up to an index; null where it is not known. */

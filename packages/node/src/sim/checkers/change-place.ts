@@ -1,29 +1,29 @@
 import type { LogIndex } from "@quorate/wire";
 
 /*
- * Where a change stands in the log. An entry with several changes has a place for each: they follow its
- * index, and are before the next one. Everything else stands at its index.
+ * The position ("place") of a change in the log. In an entry with several changes, each has a
+ * fractional position between the entry's index and the next. Any other position is the index.
  */
 
-/** More than one entry has changes. */
+/** Exceeds the number of changes in any entry. */
 const PARTS = 65_536;
 
-/** The place of the change `at` (from 0 on) among several of the entry at `index`. */
+/** The position of change number `at` (from 0) in the entry at `index`. */
 export function placeOf(index: LogIndex, at: number): number {
   return index + (at + 1) / PARTS;
 }
 
-/** The last place that the entry at `index` may have. */
+/** The last possible position in the entry at `index`. */
 export function endOf(index: LogIndex): number {
   return index + (PARTS - 1) / PARTS;
 }
 
-/** The last place before `place`. */
+/** The position just before `place`. */
 export function placeBefore(place: number): number {
   return place - 1 / PARTS;
 }
 
-/** The index of the entry that has this place. */
+/** The index of the entry that contains this position. */
 export function indexAt(place: number): LogIndex {
   return Math.floor(place);
 }

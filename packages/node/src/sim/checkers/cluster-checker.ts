@@ -44,7 +44,7 @@ import { checkNoLease, checkNoProposals, checkTarget } from "./transfers.ts";
 import { checkViewProgress } from "./view-progress.ts";
 import { VoteLedger } from "./vote-ledger.ts";
 
-/** One life of a node, as the checker follows it. */
+/** The checker's record of one process of a node, from start to crash. */
 interface ObservedLife {
   readonly node: NodeId;
   readonly core: RaftCore;
@@ -52,17 +52,17 @@ interface ObservedLife {
   readonly configurations: ConfigurationMirror;
   view: RaftView;
   lastApplied: LogIndex;
-  /** An operator asks for a change of members in this turn. */
+  /** An operator requested a membership change in this turn. */
   isAsked: boolean;
-  /** In which it asked another to take over. */
+  /** The term in which it last sent TimeoutNow. */
   handsOverIn: Term | null;
-  /** Null: its steps are not judged one by one. */
+  /** Null if its individual steps are not checked. */
   steps: StepWatch | null;
 }
 
 /**
- * Sees every node's memory and disk, and every message, and checks all invariants after every
- * event. The work of a check is proportional to what changed.
+ * Observes every node's memory and disk, and every message, and checks all invariants after every
+ * event. The cost of a check is proportional to what changed.
  */
 export class ClusterChecker {
   readonly history: History = new History(() => this.#coverage.add("clientRetries"));
@@ -83,13 +83,13 @@ export class ClusterChecker {
     voteOf: (term, voter) => this.#votes.voteOf(term, voter),
   };
   readonly #coverage: Coverage;
-  /** Null: nothing is bounded. */
+  /** Null disables the checks of limits. */
   readonly #bounds: Bounds | null;
-  /** Of the largest entry that was sent. */
+  /** Size of the largest entry sent so far. */
   #largestBytes = 0;
-  /** The committed ones, oldest first. */
+  /** The committed configurations, oldest first. */
   readonly #configurations: PlacedConfiguration[];
-  /** Any that a server had beyond what is committed: perhaps on its way, and in no log any more. */
+  /** Uncommitted configurations that any server ever had. One may be in flight but in no log. */
   #begunConfigurations: readonly PlacedConfiguration[] = [];
 
   constructor(coverage: Coverage, bootstrap: Configuration, bounds: Bounds | null = null) {
@@ -102,14 +102,14 @@ export class ClusterChecker {
     this.#disks.set(node, disk);
   }
 
-  /** The disk of `node` is gone for good. What it acknowledged, it did acknowledge. */
+  /** The disk of `node` is permanently lost. Its past acknowledgements still count. */
   diskLost(node: NodeId): void {
     this.#lost.add(node);
   }
 
   /**
-   * The latest committed configuration, those in any log or on any disk after it, and those that may
-   * yet arrive in one.
+   * The latest committed configuration, later ones in any log or on any disk, and those that may
+   * still be in flight.
    */
   configurationsInPlay(): readonly [Configuration, ...Configuration[]] {
     const latest = this.#configurationAt(this.ledger.lastIndex);
@@ -131,7 +131,7 @@ export class ClusterChecker {
 
   /** A process has recovered from its disk. */
   nodeStarted(node: NodeId, core: RaftCore): void {
-    // What it recovered as committed is looked at as if it were said now.
+    // Check the recovered commit index as if it had just advanced from 0.
     const view = { ...core.view(), commitIndex: 0, lastApplied: 0 };
     const life = {
       node,
@@ -145,11 +145,11 @@ export class ClusterChecker {
       steps: null,
     };
     this.#lives.set(node, life);
-    this.#look(life);
+    this.#observe(life);
   }
 
-  /** From now on each step of `core`, which has just started, is judged by itself. */
-  judgeSteps(core: RaftCore, config: RaftConfig): void {
+  /** Starts checking every step of `core`, which has just started. */
+  checkSteps(core: RaftCore, config: RaftConfig): void {
     const life = this.#lives.get(config.nodeId);
     if (life === undefined) return;
     const readIds = this.#readIds.get(config.nodeId) ?? new Set();
@@ -157,7 +157,7 @@ export class ClusterChecker {
     life.steps = new StepWatch(core, { config, world: this.#stepWorld, readIds });
   }
 
-  /** A snapshot that ends at `index` has become the state of `node`. */
+  /** `node` has restored a snapshot that ends at `index`. */
   restored(node: NodeId, index: LogIndex, stateHash: string): void {
     const life = this.#lives.get(node);
     if (life === undefined) return;
@@ -169,19 +169,19 @@ export class ClusterChecker {
     this.#lives.delete(node);
   }
 
-  /** An operator asks `node` to change the members: what it appends now is not its own idea. */
+  /** An operator asks `node` for a membership change, so what it appends now is not automatic. */
   changeAsked(node: NodeId): void {
     const life = this.#lives.get(node);
     if (life !== undefined) life.isAsked = true;
   }
 
-  /** Something has run in the process of `node`. */
+  /** The process of `node` has run a turn of its event loop. */
   nodeTurned(node: NodeId): void {
     const life = this.#lives.get(node);
-    if (life !== undefined) this.#look(life);
+    if (life !== undefined) this.#observe(life);
   }
 
-  /** `node` sends a message: what it promises must be on its disk. */
+  /** `node` sends a message. Whatever the message promises must be durable. */
   messageSent(node: NodeId, to: NodeId, message: RaftMessage): void {
     const disk = this.#disks.get(node);
     if (disk !== undefined) checkPromise(node, to, message, disk);
@@ -205,16 +205,16 @@ export class ClusterChecker {
     if (life === undefined || disk === undefined) return;
     const view = life.core.view();
     life.handsOverIn = term;
-    // What damage took a moment ago nobody can know yet.
+    // The leader cannot know yet about entries that disk damage has just destroyed.
     const hadAll = disk.chainHashAt(view.lastLogIndex) !== null;
     const lastIndex = hadAll ? view.lastLogIndex : disk.lastIndex;
     checkTarget(node, view, { to, lastIndex }, (index) => life.core.entryAt(index));
   }
 
   /**
-   * `node` would answer a read by its lease. That needs a quorum that will not yet vote for anybody
-   * else (Diss. §6.4.1). A server that is down counts, because it withholds its vote after a
-   * restart.
+   * `node` would serve a read under its lease. That requires a quorum that will not yet vote for
+   * another node (Diss. §6.4.1). A server that is down counts, because it withholds its vote after
+   * a restart.
    */
   leaseHeld(node: NodeId, { commitIndex, configuration }: RaftView, read: LeaseRead): void {
     checkLeaseRead(node, read, this.history.floor);
@@ -237,7 +237,7 @@ export class ClusterChecker {
     );
   }
 
-  /** A snapshot carries the members of its index (Raft §7). */
+  /** A snapshot contains the configuration as of its last index (Raft §7). */
   #checkSnapshotPoint(node: NodeId, { snapshot }: SimDisk): void {
     const { lastIncludedIndex, configurationIndex: index, configuration } = snapshot;
     if (lastIncludedIndex === 0) return;
@@ -248,7 +248,7 @@ export class ClusterChecker {
   applied(node: NodeId, entry: LogEntry, result: KvResult | null, stateHash: string): void {
     const life = this.#lives.get(node);
     if (life === undefined) return;
-    if (this.ledger.lastIndex < entry.index) this.#look(life);
+    if (this.ledger.lastIndex < entry.index) this.#observe(life);
     requireInvariant(
       entry.index === life.lastApplied + 1,
       "State Machine Safety",
@@ -259,7 +259,7 @@ export class ClusterChecker {
     if (result !== null) this.history.applied(node, entry, result);
   }
 
-  #look(life: ObservedLife): void {
+  #observe(life: ObservedLife): void {
     const { node, core, view: before } = life;
     const view = core.view();
     checkState(core, view);
@@ -267,7 +267,7 @@ export class ClusterChecker {
     checkTransition(before, view);
     checkViewProgress(node, before, view);
     const usedBefore = this.#inForce(life, before);
-    this.#countMeetings(life, before, view);
+    this.#countSnapshotOverlaps(life, before, view);
     const added = this.#followLog(life, before, view);
     this.#checkMembers(life, before, view, added);
     life.isAsked = false;
@@ -278,11 +278,11 @@ export class ClusterChecker {
       this.#committed(life, view, index);
     }
     if (this.ledger.lastIndex > knownBefore) this.#checkCommit(life, view, usedBefore);
-    life.steps?.looked(view);
+    life.steps?.observed(view);
   }
 
-  /** To be called before the log is followed. */
-  #countMeetings({ core, mirror }: ObservedLife, before: RaftView, view: RaftView): void {
+  /** Must be called before the log mirror is updated. */
+  #countSnapshotOverlaps({ core, mirror }: ObservedLife, before: RaftView, view: RaftView): void {
     const { snapshotIndex, configurationIndex } = view;
     if (snapshotIndex === before.snapshotIndex) return;
     if (configurationIndex > snapshotIndex) this.#coverage.add("changesBehindSnapshots");
@@ -359,11 +359,11 @@ export class ClusterChecker {
   }
 
   #checkCampaign({ node, configurations }: ObservedLife, before: RaftView, view: RaftView): void {
-    // Of several ticks at once the first may begin the campaign, and a later one the stall.
+    // If several ticks run at once, the first may start the campaign and a later one the stall.
     requireInvariant(
       !before.isStalled || !view.isStalled,
       "No Disruption",
-      () => `${node} campaigns, its disk hangs`,
+      () => `${node} campaigns although its disk is stalled`,
     );
     const { commitIndex } = view;
     const known = [this.#configurationAt(commitIndex), ...configurations.after(commitIndex)];
@@ -389,7 +389,7 @@ export class ClusterChecker {
     }
   }
 
-  /** The members that `life` has to use, as its log says. */
+  /** The configuration that `life` must use, according to its log. */
   #inForce({ configurations }: ObservedLife, view: RaftView): Configuration {
     const beforeFirst = view.firstLogIndex - 1;
     const placed = configurations.lastAfter(beforeFirst) ?? this.#configurationAt(beforeFirst);
@@ -466,7 +466,7 @@ export class ClusterChecker {
     if (isFirst) this.#coverage.add("entriesCommitted");
   }
 
-  /** The cluster's commit point has moved, and by this node: a quorum's disks must hold it. */
+  /** This node has advanced the cluster's commit index, so a quorum's disks must hold the entry. */
   #checkCommit(life: ObservedLife, view: RaftView, usedBefore: Configuration): void {
     const { mirror } = life;
     const index = view.commitIndex;

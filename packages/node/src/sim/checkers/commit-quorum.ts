@@ -3,9 +3,9 @@ import { hasQuorum } from "../../raft/index.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
 /**
- * An entry may be called committed only while a quorum of the configuration in force (of each of
- * its halves while joint) holds it, and all before it, on its disks: those of crashed nodes count
- * (Raft §5.4.2, §6, Diss. §10.2.1). `inForce`: before and after the turn in which it was.
+ * An entry may be committed only while a quorum of the configuration in force (of both halves, if
+ * joint) has it and all earlier entries on disk. Disks of crashed nodes count (Raft §5.4.2, §6,
+ * Diss. §10.2.1). `inForce` has the configurations before and after the turn that committed it.
  */
 export function checkCommitQuorum(
   index: LogIndex,
@@ -16,7 +16,7 @@ export function checkCommitQuorum(
   requireInvariant(
     inForce.some((members) => hasQuorum(members, (node) => durableHashOf(node) === chainHash)),
     "Committed On Quorum",
-    () => `entry ${index} was called committed, but no quorum holds it on its disks`,
+    () => `entry ${index} was committed, but no quorum has it on disk`,
   );
 }
 

@@ -5,32 +5,32 @@ import { requireInvariant } from "./invariant-violation.ts";
 interface CommittedEntry {
   readonly entry: LogEntry;
   readonly chainHash: number;
-  /** Term of whoever called it committed first: the leader that did it. */
+  /** The term of the leader that committed it. */
   readonly committedInTerm: Term;
-  /** Hash of the state after it, of whoever applied it first; null before. */
+  /** The state hash of the first node that applied it; null until then. */
   stateHash: string | null;
 }
 
 /**
- * The one log that the cluster has committed, as anybody ever said it: Leader Completeness (Raft
- * §5.4), State Machine Safety (§5.4.3), committed entries never change, and equal entries make
+ * Every entry that any node has ever committed. Checks Leader Completeness (Raft §5.4), State
+ * Machine Safety (§5.4.3), that committed entries never change, and that equal entries produce
  * equal states. It outlives every process.
  */
 export class CommittedLedger {
   readonly #entries: CommittedEntry[] = [];
   readonly #onCommitted: (entry: LogEntry) => void;
 
-  /** `onCommitted` is told each entry once, in order. */
+  /** `onCommitted` is called once for each entry, in order. */
   constructor(onCommitted: (entry: LogEntry) => void) {
     this.#onCommitted = onCommitted;
   }
 
-  /** Highest index that any node has called committed. */
+  /** The highest index that any node has committed. */
   get lastIndex(): LogIndex {
     return this.#entries.length;
   }
 
-  /** Hash of the committed log up to `index`, or null: it does not reach so far. */
+  /** Hash of the committed log up to `index`, or null if the log is shorter. */
   chainHashAt(index: LogIndex): number | null {
     return index === 0 ? EMPTY_CHAIN : (this.#entries[index - 1]?.chainHash ?? null);
   }
@@ -39,21 +39,22 @@ export class CommittedLedger {
     return this.#entries[index - 1]?.entry ?? null;
   }
 
-  /** `node` says in `term` that `entry` is committed; says whether nobody did before. */
+  /** `node` commits `entry` in `term`. Returns whether it is the first node to do so. */
   committed(node: NodeId, term: Term, entry: LogEntry, chainHash: number): boolean {
     const known = this.#entries[entry.index - 1];
     requireInvariant(
       known === undefined || known.chainHash === chainHash,
       "Committed Immutable",
       () =>
-        `${node} committed entry ${entry.index} of term ${entry.term}, but another was committed ` +
-        `there before, of term ${known?.entry.term ?? 0}, or before that index`,
+        `${node} committed entry ${entry.index} of term ${entry.term}, but the log up to there ` +
+        "differs from the one committed earlier, whose entry has term " +
+        `${known?.entry.term ?? 0}`,
     );
     if (known !== undefined) return false;
     requireInvariant(
       entry.index === this.#entries.length + 1,
       "Committed Immutable",
-      () => `${node} committed entry ${entry.index} before the entries under it`,
+      () => `${node} committed entry ${entry.index} before the entries that precede it`,
     );
     this.#entries.push({ entry, chainHash, committedInTerm: term, stateHash: null });
     this.#onCommitted(entry);
@@ -61,9 +62,9 @@ export class CommittedLedger {
   }
 
   /**
-   * `node` has won the election of `term`: its log, whose hash at an index is `chainHashAt`, must
-   * hold all that was committed in earlier terms. Votes may reach it so late that later terms
-   * have committed more; that it need not hold, and can never commit against.
+   * `node` has won the election of `term`, so its log (hashed by `chainHashAt`) must contain
+   * everything committed in earlier terms. Votes can arrive so late that later terms have committed
+   * more. It need not have those entries, and can never overwrite them.
    */
   leaderElected(node: NodeId, term: Term, chainHashAt: (index: LogIndex) => number | null): void {
     const last = this.#entries.findLast(({ committedInTerm }) => committedInTerm < term);
@@ -77,7 +78,7 @@ export class CommittedLedger {
     );
   }
 
-  /** `node` has applied `entry`; `stateHash` is of its state machine afterwards. */
+  /** `node` has applied `entry`. `stateHash` is the hash of its state afterwards. */
   applied(node: NodeId, entry: LogEntry, stateHash: string): void {
     const known = this.#entries[entry.index - 1];
     requireInvariant(
@@ -89,17 +90,21 @@ export class CommittedLedger {
     requireInvariant(
       known.stateHash === stateHash,
       "Determinism",
-      () => `${node} has another state after entry ${entry.index} than the first to apply it`,
+      () =>
+        `the state of ${node} after entry ${entry.index} differs from that of the first node to ` +
+        "apply it",
     );
   }
 
-  /** A snapshot became the state of `node`: it must be what the entries up to `index` make. */
+  /**
+   * `node` has restored a snapshot. Its state must equal that of applying the log up to `index`.
+   */
   restored(node: NodeId, index: LogIndex, stateHash: string): void {
     const known = this.#entries[index - 1];
     requireInvariant(
       known !== undefined && known.stateHash === stateHash,
       "Snapshot Equals Replay",
-      () => `${node} has another state by a snapshot at ${index} than by the entries up to there`,
+      () => `the snapshot at ${index} gave ${node} a different state than replaying the log`,
     );
   }
 }

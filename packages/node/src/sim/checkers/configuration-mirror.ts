@@ -1,7 +1,7 @@
 import type { Configuration, LogEntry, LogIndex, NodeId } from "@quorate/wire";
 import { decodeConfiguration } from "@quorate/wire";
 
-/** A configuration, and the index of the entry that brought it; 0: the one of the start. */
+/** A configuration and the index of its entry; 0 for the bootstrap configuration. */
 export interface PlacedConfiguration {
   readonly index: LogIndex;
   readonly configuration: Configuration;
@@ -11,7 +11,7 @@ export interface PlacedConfiguration {
 export class ConfigurationMirror {
   #placed: PlacedConfiguration[] = [];
 
-  /** The log has changed from `newFrom` on; says which configurations came. */
+  /** The log has changed from `newFrom` on. Returns the configurations that were added. */
   follow(
     newFrom: LogIndex,
     lastIndex: LogIndex,
@@ -41,8 +41,8 @@ export class ConfigurationMirror {
   }
 
   /**
-   * Where `id` began to catch up, which it does in the last configuration below `index`; null: in
-   * `base` it did already, which was in force where this log begins.
+   * The index at which `id` began to catch up. It must be staging in the last configuration below
+   * `index`. Null if it already was in `base`, the configuration at the start of this log.
    */
   stagedAt(id: NodeId, index: LogIndex, base: PlacedConfiguration): LogIndex | null {
     let first: LogIndex | null = null;
@@ -54,7 +54,7 @@ export class ConfigurationMirror {
     return null;
   }
 
-  /** Those above `index`. */
+  /** The configurations above `index`. */
   after(index: LogIndex): readonly PlacedConfiguration[] {
     return this.#placed.filter((placed) => placed.index > index);
   }

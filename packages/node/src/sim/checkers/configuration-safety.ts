@@ -4,11 +4,11 @@ import { allMembers, allVoters, hasQuorum } from "../../raft/index.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 import type { PlacedConfiguration } from "./configuration-mirror.ts";
 
-/** A configuration that a leader puts into its log, and what is so when it does. */
+/** A configuration that a leader appends, and the leader's state at that moment. */
 export interface AppendedConfiguration {
   readonly leader: NodeId;
   readonly leaderTerm: Term;
-  /** What was in force before it. */
+  /** The previous configuration. */
   readonly before: PlacedConfiguration;
   readonly appended: PlacedConfiguration;
   readonly commitIndex: LogIndex;
@@ -17,9 +17,9 @@ export interface AppendedConfiguration {
 }
 
 /**
- * One change of members at a time (Raft §6): the one before is committed, the leader knows what is
- * committed by an entry of its own term (the bug of 2015), and no majority of the one before can
- * decide anything without a server of any majority of the next.
+ * One membership change at a time (Raft §6): the previous one is committed, the leader has
+ * committed an entry of its own term (the bug found in 2015), and every quorum of the previous
+ * configuration overlaps every quorum of the next.
  */
 export function checkAppended(change: AppendedConfiguration): void {
   const { leader, leaderTerm, before, appended, commitIndex, commitTerm } = change;
@@ -27,10 +27,10 @@ export function checkAppended(change: AppendedConfiguration): void {
     before.index <= commitIndex,
     "Configuration Safety",
     () =>
-      `${leader} changes members at ${appended.index} while those of ${before.index} are not ` +
-      `committed`,
+      `${leader} appended a configuration at ${appended.index} while the one at ` +
+      `${before.index} is uncommitted`,
   );
-  // A joint configuration has one successor only, whoever appends it.
+  // A joint configuration has only one possible successor, whichever leader appends it.
   requireInvariant(
     commitTerm === leaderTerm || before.configuration.votersOutgoing.length > 0,
     "Configuration Safety",
@@ -41,11 +41,11 @@ export function checkAppended(change: AppendedConfiguration): void {
     "Configuration Safety",
     () =>
       `${leader} goes from ${describe(before.configuration)} to ` +
-      `${describe(appended.configuration)}: majorities that do not meet`,
+      `${describe(appended.configuration)}: their quorums do not overlap`,
   );
 }
 
-/** The members in force are the latest in the log, committed or not (Raft §6). */
+/** The configuration in force is the latest in the log, committed or not (Raft §6). */
 export function checkInForce(
   node: NodeId,
   used: PlacedConfiguration,
@@ -55,26 +55,26 @@ export function checkInForce(
     used.index === latest.index && describe(used.configuration) === describe(latest.configuration),
     "Configuration Safety",
     () =>
-      `${node} uses the members of entry ${used.index}, ${describe(used.configuration)}; the ` +
-      `latest are those of ${latest.index}, ${describe(latest.configuration)}`,
+      `${node} uses the configuration of entry ${used.index}, ${describe(used.configuration)}; ` +
+      `the latest is at ${latest.index}, ${describe(latest.configuration)}`,
   );
 }
 
 /**
- * Only voters campaign: of any of the `members` that may be in force, from those that the server knows
- * to be committed to the latest in its log (Diss. §4.2.2).
+ * A server campaigns only if it is a voter in one of `members`: the configurations from the last
+ * that it knows to be committed to the latest in its log (Diss. §4.2.2).
  */
 export function checkCampaign(node: NodeId, members: readonly Configuration[]): void {
   requireInvariant(
     members.some((one) => allVoters(one).includes(node)),
     "Configuration Safety",
-    () => `${node} campaigns, and votes in none of ${members.map(describe).join(", ")}`,
+    () => `${node} campaigns, but is a voter in none of ${members.map(describe).join(", ")}`,
   );
 }
 
 /**
- * An id is used once: whoever was a member and is not any more is retired for good, or it could
- * come back with an empty disk under the name of votes that it gave.
+ * An id is never reused. A removed member is retired permanently, or it could return with an empty
+ * disk and forget the votes that it cast.
  */
 export function checkNames(index: LogIndex, before: Configuration, after: Configuration): void {
   const members = allMembers(after);
@@ -83,7 +83,7 @@ export function checkNames(index: LogIndex, before: Configuration, after: Config
   requireInvariant(
     forgotten === undefined,
     "Configuration Safety",
-    () => `the members of entry ${index} do not know that ${forgotten ?? ""} was one before`,
+    () => `the configuration at ${index} does not list ${forgotten ?? ""} as retired`,
   );
   const back = members.find((id) => after.retired.includes(id));
   requireInvariant(
@@ -94,29 +94,30 @@ export function checkNames(index: LogIndex, before: Configuration, after: Config
 }
 
 /**
- * A history keeps one origin for ever. A server that lost it would take the data of another history
- * for its own.
+ * A cluster's origin never changes. A server that lost it could mistake another cluster's data for
+ * its own.
  */
 export function checkOrigin(index: LogIndex, before: Configuration, after: Configuration): void {
   requireInvariant(
     before.origin === undefined || before.origin.id === after.origin?.id,
     "Configuration Safety",
     () =>
-      `the history of ${before.origin?.id ?? ""} is one of ${after.origin?.id ?? "none"} from ` +
-      `entry ${index} on`,
+      `the origin changed from ${before.origin?.id ?? ""} to ${after.origin?.id ?? "none"} at ` +
+      `entry ${index}`,
   );
 }
 
 /**
- * A leader makes a server that catches up a voter by itself only after a round (Diss. §4.2.1): the
- * server has what the leader had when the round began, at least the entry that made it catch up.
+ * A leader promotes a staging server automatically only after a catch-up round (Diss. §4.2.1). The
+ * server then has the leader's log as of the start of the round, which includes the entry that
+ * staged it.
  */
 export function checkCaughtUp(leader: NodeId, stagedAt: LogIndex, peer: PeerView): void {
   requireInvariant(
     peer.matchIndex >= stagedAt,
     "Configuration Safety",
     () =>
-      `${leader} makes ${peer.id} a voter, which catches up since entry ${stagedAt} and has ` +
+      `${leader} promoted ${peer.id}, which was staged at entry ${stagedAt} but has only ` +
       `${peer.matchIndex} entries`,
   );
 }

@@ -2,7 +2,7 @@ import type { NodeId } from "@quorate/wire";
 import type { HardState } from "../../raft/index.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
-/** What of a disk is compared. */
+/** The part of a disk's state that is checked. */
 export interface DurableState {
   readonly hardState: HardState;
   readonly lastIndex: number;
@@ -10,8 +10,8 @@ export interface DurableState {
 }
 
 /**
- * What a disk may become, across crashes: terms only rise, the vote of a term stays, no entry is
- * of a later term than the one stored with it, no commit point is ahead of its entries.
+ * Rules for durable state, across crashes: the term never decreases, the vote in a term never
+ * changes, no entry has a later term than the stored one, and the commit index is within the log.
  */
 export function checkDurableProgress(node: NodeId, before: HardState, after: DurableState): void {
   const { currentTerm, votedFor, commitIndex } = after.hardState;
@@ -35,6 +35,6 @@ export function checkDurableProgress(node: NodeId, before: HardState, after: Dur
   requireInvariant(
     commitIndex <= after.lastIndex,
     "Monotone Progress",
-    () => `${node} stored a commit point ${commitIndex} beyond its entries (${after.lastIndex})`,
+    () => `${node} stored commit index ${commitIndex}, beyond its last entry (${after.lastIndex})`,
   );
 }

@@ -3,12 +3,12 @@ import type { RaftCore, RaftView } from "../../raft/index.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
 /**
- * Bounded Windows (rule 54): a leader whose disk has no room could not answer, and takes no
- * commands. Looked at after each turn of a node, during which its disk does not change.
+ * Bounded Windows (rule 54): a leader with a full disk accepts no commands, because it could not
+ * reply to them. Checked after each turn of a node, during which its disk does not change.
  */
 export class FullDisk {
   readonly #node: NodeId;
-  /** The leader after the last turn, if its disk was full then. */
+  /** The view after the last turn, if the node was then a leader with a full disk. */
   #before: RaftView | null = null;
 
   constructor(node: NodeId) {
@@ -24,7 +24,7 @@ export class FullDisk {
       requireInvariant(
         core.entryAt(index)?.kind !== "command",
         "Bounded Windows",
-        () => `${this.#node} leads, its disk is full, and it takes the command at ${index}`,
+        () => `leader ${this.#node} accepted the command at ${index} although its disk is full`,
       );
     }
   }

@@ -13,13 +13,13 @@ import { requireInvariant } from "./invariant-violation.ts";
 import { SessionLedger } from "./session-ledger.ts";
 import { StoreChecker } from "./store-checker.ts";
 
-/** A request of a client, from its sending on. */
+/** A client request that has been sent. */
 export interface Operation {
   readonly client: string;
   readonly key: Uint8Array;
-  /** The command's bytes, which no other operation has; null for a read. */
+  /** The command's bytes, unique to this operation; null for a read. */
   readonly command: Uint8Array | null;
-  /** Every answer must be at least as new as this: what clients knew when it was sent. */
+  /** The highest index that any client had seen when this was sent. The reply must not be older. */
   readonly floor: LogIndex;
 }
 
@@ -29,48 +29,49 @@ interface Version {
 }
 
 /**
- * What clients were told, held against the committed log. As the log gives the one order of all
- * writes, three rules make the history linearizable: an acknowledged write is in the log, after
- * everything that was acknowledged or read before it was sent; a read gives the value at a place
- * in the log; and that place is no earlier than what was acknowledged or read before it was sent.
- * A write that was called not applied never appears, and none appears twice.
+ * Checks the replies to clients against the committed log. The log orders all writes, so three
+ * rules make the history linearizable:
+ * - An acknowledged write is in the log, after everything acknowledged or read before it was sent.
+ * - A read returns the value at some position in the log.
+ * - That position is no earlier than anything acknowledged or read before the read was sent.
+ *
+ * In addition, a write reported as not applied never appears, and no write appears twice.
  */
 export class History {
   readonly sessions: SessionLedger = new SessionLedger();
   readonly store: StoreChecker = new StoreChecker();
   readonly #versions = new Map<string, Version[]>();
   readonly #committed = new Map<string, LogIndex>();
-  /** Of the entries that have several. */
+  /** The number of changes in each batched entry. */
   readonly #changeCounts = new Map<LogIndex, number>();
   /** Changes whose condition did not hold. */
   readonly #unmet = new Set<string>();
   readonly #refused = new Set<string>();
-  /** Entries that are no command. */
+  /** Entries that contain an invalid command. */
   readonly #invalid = new Set<LogIndex>();
   /**
-   * Changes that only their own client repeats, and the newest session that was over when they were
-   * first sent (0: none was).
+   * Changes that only one client sends, each with the newest session that had expired when it was
+   * first sent (0: none).
    */
   readonly #unique = new Map<string, LogIndex>();
-  /** Changes of which a copy came after its session's end, and the newest such session. */
+  /** Changes of which a copy arrived after its session had ended, with the newest such session. */
   readonly #late = new Map<string, LogIndex>();
-  /** A change came a second time, in its session. */
   readonly #onRepeated: () => void;
   #floor: LogIndex = 0;
-  /** Told the key of each write whose client learns now that it is applied. */
+  /** Called with the key of each write when its client receives the acknowledgement. */
   onAcknowledged: ((key: Uint8Array) => void) | null = null;
 
-  /** `onRepeated`: a change that a client makes once came a second time, in its session. */
+  /** `onRepeated` is called when a retry commits a second copy of a unique change in a session. */
   constructor(onRepeated: () => void = () => undefined) {
     this.#onRepeated = onRepeated;
   }
 
-  /** Place in the log that any operation sent from now on must reach. */
+  /** The log index that any operation sent from now on must reach. */
   get floor(): LogIndex {
     return this.#floor;
   }
 
-  /** The next entry of the committed log. Returns how many commands it has. */
+  /** Records the next committed entry. Returns the number of commands in it. */
   entryCommitted(entry: LogEntry): number {
     const command = entry.kind === "command" ? decodeCommand(entry.data) : null;
     if (command?.kind === "changes") {
@@ -112,14 +113,15 @@ export class History {
     else versions.push(version);
   }
 
-  /** `node` has applied an entry that was committed, with this result. */
+  /** `node` has applied a committed entry, with this result. */
   applied(node: NodeId, entry: LogEntry, result: KvResult): void {
     const isInvalid = result.kind === "invalid";
     requireInvariant(
       isInvalid === this.#invalid.has(entry.index),
       "Determinism",
       () =>
-        `${node}: entry ${entry.index} is ${isInvalid ? "a" : "no"} command; it made ${result.kind}`,
+        `${node}: entry ${entry.index} is ${isInvalid ? "valid" : "invalid"}, but its result ` +
+        `is ${result.kind}`,
     );
     const changeCount = this.#changeCounts.get(entry.index) ?? 0;
     const results = result.kind === "changes" ? result.results : [];
@@ -140,7 +142,7 @@ export class History {
     this.store.applied(node, entry, result);
   }
 
-  /** Nobody repeats a command that is in no session. */
+  /** A command outside a session is never retried. */
   #committedOnce(identity: string, index: LogIndex): void {
     const first = this.#committed.get(identity);
     requireInvariant(
@@ -151,7 +153,7 @@ export class History {
     this.#takesEffect(identity, index);
   }
 
-  /** A client that was told that its session is over makes no further change in it. */
+  /** Once a client has learned that its session expired, it sends no new change in that session. */
   #checkSession(identity: string, { sessionId }: SessionOperation, index: LogIndex): void {
     const over = this.#unique.get(identity) ?? 0;
     // Random ids have no order, so sessions are compared by the entries that opened them.
@@ -160,13 +162,13 @@ export class History {
       openedAt > over,
       "Exactly Once",
       () =>
-        `the change at ${index} is in the session of entry ${openedAt}; its client was told before it was ` +
-        `made that the session of entry ${over} is over`,
+        `the change at ${index} uses the session of entry ${openedAt}, although its client ` +
+        `already knew that the session of entry ${over} had expired`,
     );
     if (this.sessions.isLate(index)) this.#late.set(identity, openedAt);
   }
 
-  /** Others may make the same change, but for those that are told to be unique. */
+  /** Only changes registered as unique are checked, because other clients may send equal ones. */
   #committedInSession(identity: string, index: LogIndex, takesEffect: boolean): void {
     if (!this.#unique.has(identity)) return;
     const first = this.#committed.get(identity);
@@ -175,7 +177,7 @@ export class History {
     requireInvariant(
       first === undefined,
       "Exactly Once",
-      () => `a client's one change takes effect twice: at ${first ?? 0} and ${index}`,
+      () => `a unique change took effect twice: at ${first ?? 0} and ${index}`,
     );
     this.#takesEffect(identity, index);
   }
@@ -190,31 +192,32 @@ export class History {
   }
 
   /**
-   * Nobody else makes this change, and however often it is sent, it takes effect once. Its client
-   * knows that this session of its own is over, and all before; 0: it knows of none.
+   * Registers a change as unique: no other client sends it, and it must take effect only once.
+   * `sessionOver` is the newest session that its client knows to have expired; 0: none.
    */
   changesOnce({ command }: Operation, sessionOver: LogIndex = 0): void {
     if (command !== null) this.#unique.set(bytesText(command), sessionOver);
   }
 
-  /** The newest session that was over when a copy of this change came; 0: there was none. */
+  /** The newest session that had ended when a copy of this change arrived; 0: none. */
   sessionOverFor({ command }: Operation): LogIndex {
     return command === null ? 0 : (this.#late.get(bytesText(command)) ?? 0);
   }
 
-  /** A client was told that its change's session is over. Says which one that was. */
+  /** A client learned that the session of its change has expired. Returns that session. */
   sessionExpired(operation: Operation): LogIndex {
     const over = this.sessionOverFor(operation);
     requireInvariant(
       over > 0,
       "Honest Outcomes",
-      () => `${operation.client} was told that its session is over; the log says otherwise`,
+      () => `${operation.client} was told that its session expired; the log says otherwise`,
     );
     return over;
   }
 
   /**
-   * A client was told that a change which nobody else makes took effect at `index`; `isNew`: it made the key that it puts, or it removed the key that it deletes.
+   * A unique change was acknowledged at `index`. `isNew`: the put created its key, or the delete
+   * found its key.
    */
   onceAcknowledged(
     { client, key, command, floor }: Operation,
@@ -227,20 +230,21 @@ export class History {
       "Acknowledged Writes Survive",
       () =>
         `a change of ${client}, sent when ${floor} was known, was acknowledged at ${index}; ` +
-        `it took effect at ${first ?? "no place"}`,
+        `it took effect at ${first ?? "no index"}`,
     );
     const before = this.#valueAt(bytesText(key), placeBefore(first));
     const isDelete = this.#valueAt(bytesText(key), first) === null;
     requireInvariant(
       isNew === (isDelete ? before !== null : before === null),
       "Exactly Once",
-      () => `a change of ${client} at ${first} found ${before ?? "no key"}, and says otherwise`,
+      () =>
+        `a change of ${client} at ${first} found ${before ?? "no key"}, but its reply disagrees`,
     );
     this.#floor = Math.max(this.#floor, index);
     this.onAcknowledged?.(key);
   }
 
-  /** A client was told that the key was not at the revision that its change asked for. */
+  /** A client learned that the key was not at the revision that its change required. */
   conditionUnmet({ client, command }: Operation): void {
     const text = command === null ? "" : bytesText(command);
     requireInvariant(
@@ -251,19 +255,19 @@ export class History {
   }
 
   /**
-   * A client was answered by the state behind the entry at `index`, which has to have all that was known
-   * when it asked.
+   * A client received a reply from the state after `index`. That state must include everything that
+   * was known when the request was sent.
    */
   reached(client: string, floor: LogIndex, index: LogIndex): void {
     requireInvariant(
       index >= floor,
       "Fresh Reads",
-      () => `${client} was answered at ${index}, but ${floor} was known before it asked`,
+      () => `${client} got a reply as of ${index}, but ${floor} was known before it asked`,
     );
     this.#floor = Math.max(this.#floor, index);
   }
 
-  /** A client was told that its write is applied at `index`. */
+  /** A client's write was acknowledged at `index`. */
   writeAcknowledged({ client, key, command, floor }: Operation, index: LogIndex): void {
     const at = command === null ? undefined : this.#committed.get(bytesText(command));
     requireInvariant(
@@ -274,15 +278,15 @@ export class History {
     requireInvariant(
       index > floor,
       "Acknowledged Writes Survive",
-      () => `a write of ${client} took the place ${index}, but ${floor} was known before it`,
+      () => `a write of ${client} was committed at ${index}, but ${floor} was known before it`,
     );
     this.#floor = Math.max(this.#floor, index);
     this.onAcknowledged?.(key);
   }
 
   /**
-   * A client was told, by the entry at `index`, what its change in a session did; `floor` is of the
-   * first time that it was sent.
+   * A change in a session was acknowledged by the entry at `index`. `floor` dates from its first
+   * attempt.
    */
   changeAcknowledged(
     change: { readonly sessionId: number; readonly serial: number; readonly floor: LogIndex },
@@ -294,13 +298,13 @@ export class History {
       first > change.floor && first <= index,
       "Exactly Once",
       () =>
-        `a change sent when ${change.floor} was known, and answered at ${index}, took the place ` +
-        `${first}`,
+        `a change sent when ${change.floor} was known, and acknowledged at ${index}, took ` +
+        `effect at ${first}`,
     );
     this.#floor = Math.max(this.#floor, index);
   }
 
-  /** A client was told that its write is not applied and never will be. */
+  /** A client learned that its write was not applied and never will be. */
   writeRefused({ client, command }: Operation): void {
     if (command === null) return;
     const text = bytesText(command);
@@ -330,7 +334,7 @@ export class History {
       actual === expected,
       "Fresh Reads",
       () =>
-        `${client} read ${actual ?? "no key"} at ${appliedIndex}; the log makes it ` +
+        `${client} read ${actual ?? "no key"} at ${appliedIndex}; the log implies ` +
         (expected ?? "no key"),
     );
     this.#floor = Math.max(this.#floor, appliedIndex);
@@ -342,7 +346,7 @@ export class History {
   }
 }
 
-/** A change without what its leader and its session put on it. */
+/** Identifies a change by its content, without the timestamp, condition and session. */
 function identityOf(command: KeyChange & CommandEnvelope, data: Uint8Array): string {
   const isBare = command.clusterTimeMs === 0 && (command.ifRevision ?? null) === null;
   if (isBare && command.session === null) return bytesText(data);

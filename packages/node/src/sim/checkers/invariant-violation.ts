@@ -1,6 +1,6 @@
 /**
- * What every simulation checks. The first five are the guarantees of Raft Figure 3; the others
- * are what an implementation must keep beside them.
+ * The invariants that every simulation checks. The first five are the guarantees of Raft Figure 3.
+ * The others are further properties that the implementation must maintain.
  */
 export const INVARIANTS = [
   "Election Safety",
@@ -43,7 +43,7 @@ export const INVARIANTS = [
 
 export type Invariant = (typeof INVARIANTS)[number];
 
-/** A simulated cluster broke one of its guarantees: the run ends here. */
+/** A simulated cluster violated an invariant. This ends the run. */
 export class InvariantViolation extends Error {
   override readonly name = "InvariantViolation";
   readonly invariant: Invariant;

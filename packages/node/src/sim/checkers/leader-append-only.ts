@@ -2,7 +2,7 @@ import type { LogIndex, NodeId } from "@quorate/wire";
 import type { RaftView } from "../../raft/index.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
-/** Leader Append-Only (Raft §5.3): a leader never cuts or replaces entries of its own log. */
+/** Leader Append-Only (Raft §5.3): a leader never deletes or overwrites entries in its log. */
 export function checkLeaderAppendOnly(
   node: NodeId,
   before: RaftView,
@@ -14,6 +14,6 @@ export function checkLeaderAppendOnly(
   requireInvariant(
     !ledThroughout,
     "Leader Append-Only",
-    () => `the leader ${node} cut or replaced its own log from ${truncatedFrom} on`,
+    () => `the leader ${node} truncated or overwrote its own log from ${truncatedFrom} on`,
   );
 }

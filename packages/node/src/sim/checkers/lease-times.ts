@@ -3,25 +3,25 @@ import type { Coverage } from "../campaign/coverage.ts";
 import type { ModelLease } from "../store/store-model.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
-/** Clocks tell the time that a machine was suspended in steps, and rather too long. */
+/** Clocks measure suspended time in coarse steps, and err on the long side. */
 const SLACK_MS = 50;
 
-/** When a command got its cluster time, and who led. */
+/** When a command was stamped with its cluster time, and in which term. */
 interface Stamp {
   readonly atUs: number;
   readonly term: Term;
 }
 
 /**
- * Holds the ends of leases against true time, which no server knows: whoever leads, and however often
- * that changes, a lease has its whole time, as far as clocks are true.
+ * Checks lease expiry against true time, which no server knows. Within the accuracy of the clocks,
+ * a lease must last its full TTL, however often the leader changes.
  */
 export class LeaseTimes {
   readonly #coverage: Coverage;
   readonly #nowUs: () => number;
-  /** How fast a clock runs at most; null: clocks jump, and promise nothing. */
+  /** The fastest clock rate; null if clocks can jump, which voids the guarantee. */
   readonly #clockRateMax: number | null;
-  /** The first of each cluster time. */
+  /** The first use of each cluster time. */
   readonly #stamps = new Map<number, Stamp>();
 
   constructor(coverage: Coverage, nowUs: () => number, clockRateMax: number | null) {
@@ -30,13 +30,13 @@ export class LeaseTimes {
     this.#clockRateMax = clockRateMax;
   }
 
-  /** A leader puts this time on a command. */
+  /** A leader stamps a command with this time. */
   stamped(clusterTimeMs: number, term: Term): void {
     if (this.#stamps.has(clusterTimeMs)) return;
     this.#stamps.set(clusterTimeMs, { atUs: this.#nowUs(), term });
   }
 
-  /** The log ends a lease by its time, as a leader of `term` had it. */
+  /** A leader of `term` has expired the lease. */
   ended(lease: ModelLease, term: Term): void {
     const begun = this.#stamps.get(lease.endsAtMs - lease.ttlMs);
     this.#coverage.add("leasesEnded");
@@ -50,7 +50,7 @@ export class LeaseTimes {
     );
   }
 
-  /** Whether its time is over for whoever has a true clock. */
+  /** Whether its TTL has passed in true time. */
   isOver({ endsAtMs, ttlMs }: ModelLease): boolean {
     const begun = this.#stamps.get(endsAtMs - ttlMs);
     return begun !== undefined && this.#nowUs() > begun.atUs + ttlMs * 1000;

@@ -12,14 +12,14 @@ interface Round {
 /** The process that is watched. */
 interface Watched {
   readonly isPaused: boolean;
-  /** Time, which goes on while the process is paused and while its machine is suspended. */
+  /** A clock that keeps running while the process is paused or its machine is suspended. */
   bootMs(): number;
 }
 
 /**
- * Watches the leases of one life of a node (Diss. §6.4.1). A process that stood still cannot know
- * for how long: what a quorum echoed of a round from before is no lease after it, whatever the
- * clock says. Only a round that was sent afterwards begins one.
+ * Checks the leader leases of one process (Diss. §6.4.1). A stalled process cannot know how long it
+ * was stalled, so a round sent before the stall grants no lease after it, whatever the clock shows.
+ * Only a round sent afterwards starts a new lease.
  */
 export class LeaseWatch {
   readonly #node: NodeId;
@@ -29,7 +29,7 @@ export class LeaseWatch {
   #sent: Round = { term: 0, round: 0 };
   #sentBeforeStall: Round = { term: 0, round: 0 };
 
-  /** Whoever stands still for longer than `stallMs` misses a beat, and knows it. */
+  /** A pause longer than `stallMs` counts as a stall, which the process can detect. */
   constructor(node: NodeId, stallMs: number, process: Watched) {
     this.#node = node;
     this.#stallMs = stallMs;
@@ -43,40 +43,40 @@ export class LeaseWatch {
     if (term > newest || (term === newest && round > last)) this.#sent = { term, round };
   }
 
-  /** To be called before the process is paused. */
+  /** Must be called before the process is paused. */
   paused(): void {
     if (!this.#process.isPaused) this.#pausedMs = this.#process.bootMs();
   }
 
-  /** To be called before the process goes on. */
+  /** Must be called before the process resumes. */
   resumed(): void {
     if (!this.#process.isPaused) return;
     const isStall = this.#process.bootMs() - this.#pausedMs > this.#stallMs;
     if (isStall) this.#sentBeforeStall = this.#sent;
   }
 
-  /** The node, which is as `view` says, would answer a read by its lease. */
+  /** The node, in the state `view`, would serve a read under its lease. */
   check({ currentTerm, confirmedRound }: RaftView): void {
     const { term, round } = this.#sentBeforeStall;
     requireInvariant(
       currentTerm !== term || confirmedRound > round,
       "Fresh Reads",
       () =>
-        `${this.#node} reads by a lease of round ${confirmedRound} of term ${term}, and has stood ` +
-        `still after round ${round}`,
+        `${this.#node} holds a lease from round ${confirmedRound} of term ${term}, but it ` +
+        `stalled after round ${round}`,
     );
   }
 }
 
-/** What a leader would read now by its lease. */
+/** The indexes of a read that a leader would serve under its lease now. */
 export interface LeaseRead {
   readonly readIndex: LogIndex;
   readonly lastApplied: LogIndex;
 }
 
 /**
- * A lease answers at once, from the state as it is: that has all of the index which the read is for,
- * and the index all that clients know, `floor`, whoever told them (Diss. §6.4.1).
+ * A lease read is served immediately from the current state. That state must include the read
+ * index, which must be at least `floor`, the highest index that any client has seen (Diss. §6.4.1).
  */
 export function checkLeaseRead(
   node: NodeId,
@@ -86,19 +86,19 @@ export function checkLeaseRead(
   requireInvariant(
     readIndex <= lastApplied,
     "Fresh Reads",
-    () => `${node} reads by a lease at ${readIndex}, and has applied ${lastApplied}`,
+    () => `${node} would serve a lease read at ${readIndex}, but has applied only ${lastApplied}`,
   );
   requireInvariant(
     readIndex >= floor,
     "Fresh Reads",
-    () => `${node} reads by a lease at ${readIndex}, and clients know of ${floor}`,
+    () => `${node} would serve a lease read at ${readIndex}, but clients have seen ${floor}`,
   );
 }
 
 /**
- * A lease lasts for as long as nobody else can be elected: a quorum that it was granted by is
- * loyal, at this moment of the one time that no server knows (Diss. §6.4.1). `inForce`: the members
- * that are committed, and those that follow them. A new leader needs a quorum of either.
+ * A lease is valid only while no other node can be elected: at this moment of true time, a quorum
+ * must still refuse to vote (Diss. §6.4.1). `inForce` has the committed configuration and its
+ * successor. A new leader needs a quorum of each.
  */
 export function checkLoyalQuorum(
   node: NodeId,
@@ -108,6 +108,6 @@ export function checkLoyalQuorum(
   requireInvariant(
     inForce.some((members) => hasQuorum(members, isBound)),
     "Fresh Reads",
-    () => `${node} reads by a lease, and no quorum has to wait for it any more`,
+    () => `${node} would serve a lease read, but no quorum withholds its votes any more`,
   );
 }

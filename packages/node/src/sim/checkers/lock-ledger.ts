@@ -11,19 +11,19 @@ interface Holding {
   readonly held: Held;
 }
 
-/** The holders of locks and leaderships in one history. It assumes true clocks. */
+/** The holders of locks and leaderships in one cluster history. Assumes accurate clocks. */
 export class LockLedger {
   readonly #holdings = new Map<string, Holding>();
 
   acquired(holder: string, name: string, held: Held): void {
-    // Its process was stopped between the cluster's reply and this line, and its signal says so.
+    // The process was paused between the cluster's reply and this call, and has noticed the loss.
     if (held.signal.aborted) return;
     const before = this.#holdings.get(name);
     if (before !== undefined) {
       requireInvariant(
         before.held.signal.aborted,
         "Locks Exclude",
-        () => `${holder} got ${name} while ${before.holder} believes that it has it`,
+        () => `${holder} got ${name} while ${before.holder} still believes that it holds it`,
       );
       requireInvariant(
         before.held.token < held.token,
@@ -34,13 +34,13 @@ export class LockLedger {
     this.#holdings.set(name, { holder, name, held });
   }
 
-  /** The cluster has ended this lease: its holder must have stopped relying on it before. */
+  /** The cluster has ended this lease. Its holder must already have stopped relying on it. */
   leaseEnded(id: LeaseId): void {
     for (const { holder, name, held } of this.#holdings.values()) {
       requireInvariant(
         Buffer.from(held.key).toString() !== `${name}/${id}` || held.signal.aborted,
         "Locks Exclude",
-        () => `the lease of ${name} has ended, and ${holder} believes that it has it`,
+        () => `the lease of ${name} has ended, and ${holder} still believes that it holds it`,
       );
     }
   }

@@ -1,7 +1,7 @@
 import type { LogIndex, NodeId, Term } from "@quorate/wire";
 import { requireInvariant } from "./invariant-violation.ts";
 
-/** Far above the terms that a simulation reaches: (index, term) fits one exact number. */
+/** Far above any term in a simulation, so that (index, term) packs into one exact number. */
 const TERMS_MAX = 2 ** 20;
 
 /**
@@ -19,7 +19,7 @@ export class LogMatching {
     requireInvariant(
       known === undefined || known === chainHash,
       "Log Matching",
-      () => `${node} holds another log up to entry ${index} of term ${term} than was seen before`,
+      () => `${node} has entry ${index} of term ${term}, but its log up to there differs`,
     );
   }
 }

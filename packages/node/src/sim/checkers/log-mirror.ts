@@ -3,17 +3,17 @@ import type { HashAt } from "./chain-hash.ts";
 import { chainHash, EMPTY_CHAIN, UNKNOWN_CHAIN } from "./chain-hash.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
-/** What became of a log since it was looked at last. */
+/** How a log has changed since it was last observed. */
 export interface LogChange {
-  /** First index of an entry that is gone or was replaced by one of another term, or null. */
+  /** The first index whose entry was deleted or replaced by one of another term, or null. */
   readonly truncatedFrom: LogIndex | null;
   /** Entries from here on are new to the mirror. */
   readonly newFrom: LogIndex;
 }
 
 /**
- * Follows one process's log in memory and hashes each entry once. Entries never change once they
- * are made, so a log is equal to what was seen up to the last entry that is the same object.
+ * Mirrors one process's in-memory log, and hashes each entry once. Entries are immutable, so the
+ * log is unchanged up to the last entry that is still the same object.
  */
 export class LogMirror {
   readonly #committedHashAt: HashAt;
@@ -22,7 +22,7 @@ export class LogMirror {
   /** Hash of the log up to `#beforeFirst`, then up to each entry. */
   readonly #chain: number[] = [EMPTY_CHAIN];
 
-  /** `committedHashAt` knows the log that snapshots stand for. */
+  /** `committedHashAt` supplies the hashes of the entries that snapshots have replaced. */
   constructor(committedHashAt: HashAt = () => null) {
     this.#committedHashAt = committedHashAt;
   }
@@ -31,7 +31,7 @@ export class LogMirror {
     return this.#beforeFirst + this.#entries.length;
   }
 
-  /** Hash of the log up to `index`, or null: it does not reach so far. */
+  /** Hash of the log up to `index`, or null if the log is shorter. */
   chainHashAt(index: LogIndex): number | null {
     const offset = index - this.#beforeFirst;
     return offset < 0 ? this.#committedHashAt(index) : (this.#chain[offset] ?? null);
@@ -41,7 +41,7 @@ export class LogMirror {
     return this.#entries[index - 1 - this.#beforeFirst] ?? null;
   }
 
-  /** Takes over what the log holds now: `entryAt` for indexes `firstIndex` to `lastIndex`. */
+  /** Updates the mirror from the log: `entryAt` for indexes `firstIndex` to `lastIndex`. */
   follow(
     lastIndex: LogIndex,
     entryAt: (index: LogIndex) => LogEntry | null,
@@ -71,7 +71,7 @@ export class LogMirror {
     return { truncatedFrom, newFrom: kept + 1 };
   }
 
-  /** A snapshot stands for the log up to `index` now. */
+  /** A snapshot has replaced the log up to `index`. */
   #startAfter(index: LogIndex): void {
     if (index === this.#beforeFirst) return;
     const hash = this.#committedHashAt(index) ?? this.chainHashAt(index) ?? UNKNOWN_CHAIN;

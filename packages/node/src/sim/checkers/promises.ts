@@ -2,22 +2,22 @@ import type { LogIndex, NodeId, RaftMessage } from "@quorate/wire";
 import type { HardState } from "../../raft/index.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
-/** What a disk is asked. */
-export interface PromiseKeeper {
+/** The part of a disk that these checks read. */
+export interface DurableView {
   readonly hardState: HardState;
   readonly lastIndex: LogIndex;
 }
 
 /**
- * Durability before promise: a vote asked or granted, and an acknowledged entry, leave a node
- * only when they would survive a power cut (Raft Figure 2: "Updated on stable storage before
+ * Durability Before Promise: a node sends a vote request, a vote or an acknowledgement only when
+ * the state behind it would survive a power cut (Raft Figure 2: "Updated on stable storage before
  * responding to RPCs").
  */
 export function checkPromise(
   node: NodeId,
   to: NodeId,
   message: RaftMessage,
-  disk: PromiseKeeper,
+  disk: DurableView,
 ): void {
   switch (message.type) {
     case "RequestVote":
@@ -32,8 +32,8 @@ export function checkPromise(
         disk.lastIndex >= message.matchIndex,
         "Durability Before Promise",
         () =>
-          `${node} acknowledges entries up to ${message.matchIndex} to ${to}; on its disk are ` +
-          `those up to ${disk.lastIndex}`,
+          `${node} acknowledged entries up to ${message.matchIndex} to ${to}, but its disk ` +
+          `ends at ${disk.lastIndex}`,
       );
       requireTerm(node, message.term, disk);
       break;
@@ -43,8 +43,8 @@ export function checkPromise(
         disk.lastIndex >= message.lastIncludedIndex,
         "Durability Before Promise",
         () =>
-          `${node} tells ${to} that it has the snapshot at ${message.lastIncludedIndex}; its disk ` +
-          `reaches ${disk.lastIndex}`,
+          `${node} acknowledged the snapshot at ${message.lastIncludedIndex} to ${to}, but its ` +
+          `disk ends at ${disk.lastIndex}`,
       );
       requireTerm(node, message.term, disk);
       break;
@@ -60,24 +60,24 @@ export function checkPromise(
 }
 
 /** A leader has counted its own vote, so that vote must be on its disk (Raft §5.2, Diss. §3.8). */
-export function checkOwnVote(leader: NodeId, term: number, disk: PromiseKeeper): void {
+export function checkOwnVote(leader: NodeId, term: number, disk: DurableView): void {
   requireVote(leader, term, leader, disk);
 }
 
-function requireVote(node: NodeId, term: number, candidate: NodeId, disk: PromiseKeeper): void {
+function requireVote(node: NodeId, term: number, candidate: NodeId, disk: DurableView): void {
   const { currentTerm, votedFor } = disk.hardState;
   requireTerm(node, term, disk);
   requireInvariant(
     currentTerm > term || votedFor === candidate,
     "Durability Before Promise",
-    () => `${node} gives ${candidate} its vote of term ${term}, which is not on its disk`,
+    () => `${node} voted for ${candidate} in term ${term}, but that vote is not on its disk`,
   );
 }
 
-function requireTerm(node: NodeId, term: number, disk: PromiseKeeper): void {
+function requireTerm(node: NodeId, term: number, disk: DurableView): void {
   requireInvariant(
     disk.hardState.currentTerm >= term,
     "Durability Before Promise",
-    () => `${node} answers in term ${term}; on its disk is term ${disk.hardState.currentTerm}`,
+    () => `${node} acts in term ${term}, but its disk has term ${disk.hardState.currentTerm}`,
   );
 }

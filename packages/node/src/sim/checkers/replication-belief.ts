@@ -2,15 +2,15 @@ import type { LogIndex, NodeId } from "@quorate/wire";
 import type { PeerView, RaftView } from "../../raft/index.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
-/** What a disk is asked. */
+/** The part of a disk that this check reads. */
 export interface DurableLog {
   readonly hardState: { readonly currentTerm: number };
   chainHashAt(index: LogIndex): number | null;
 }
 
 /**
- * A leader believes of a follower only what is true (Raft §5.3): `matchIndex` is within the
- * follower's durable, equal log. A follower that has gone on to a later term may have changed it.
+ * A leader's record of a follower is accurate (Raft §5.3): the follower's durable log matches the
+ * leader's up to `matchIndex`. A follower in a later term is exempt, as its log may have changed.
  */
 export function checkReplicationBelief(
   leader: NodeId,

@@ -12,15 +12,16 @@ interface OpenSession {
   readonly done: Map<number, EntryId>;
 }
 
-/** What an entry in a session must come to. */
+/** The expected outcome of an entry in a session. */
 type Verdict =
   | { readonly kind: "first" }
   | { readonly kind: "repeat"; readonly of: EntryId }
   | { readonly kind: "dropped" | "expired" };
 
 /**
- * Exactly-once (Diss. §6.3), from the committed log alone: the first copy of a change takes effect,
- * each later one gets its response (and the place of the first), and what comes after the end of its session does nothing.
+ * Checks exactly-once semantics (Diss. §6.3) from the committed log alone. The first copy of a
+ * change takes effect. Each later copy gets the same reply, with the position of the first. A
+ * change after the end of its session has no effect.
  */
 export class SessionLedger {
   readonly #sessions = new Map<number, OpenSession>();
@@ -29,10 +30,10 @@ export class SessionLedger {
   readonly #firsts = new Map<string, LogIndex>();
   readonly #openedAt = new Map<number, LogIndex>();
   #clusterTimeMs = 0;
-  /** Of the newest command that its leader stamped. */
+  /** The term and time of the latest stamped command. */
   #stamped = { term: 0, timeMs: 0 };
 
-  /** The next command of the committed log. Says whether a change of a key takes effect. */
+  /** Records the next committed command. Returns whether it is a write that takes effect. */
   committed({ index, term }: LogEntry, command: DecodedCommand): boolean {
     if (command.kind === "invalid") return false;
     this.#checkStamp(index, term, command.clusterTimeMs);
@@ -65,7 +66,7 @@ export class SessionLedger {
       case "leaseGrant":
       case "leaseRevoke": {
         if (command.session === null) return true;
-        const verdict = this.#judge({ index, term }, command.session);
+        const verdict = this.#classify({ index, term }, command.session);
         this.#verdicts.set(index, verdict);
         return verdict.kind === "first";
       }
@@ -79,7 +80,7 @@ export class SessionLedger {
     }
   }
 
-  /** `node` has applied an entry that was committed, with this result. */
+  /** `node` has applied a committed entry, with this result. */
   applied(node: NodeId, { index, term }: LogEntry, result: KvResult): void {
     const verdict = this.#verdicts.get(index);
     if (verdict === undefined) return;
@@ -95,7 +96,7 @@ export class SessionLedger {
         ? kind === "sessionExpired"
         : verdict.kind === "dropped"
           ? kind === "serialDropped"
-          : isForgotten(result) || (isEffect && isOf(result, place) && isSame(result, original));
+          : isCompacted(result) || (isEffect && isOf(result, place) && isSame(result, original));
     requireInvariant(
       isRight,
       "Exactly Once",
@@ -105,7 +106,7 @@ export class SessionLedger {
     );
   }
 
-  /** Index of the entry that opened a session. Below level 3 of the store that is the id itself. */
+  /** Index of the entry that opened a session. Below store level 3, that is the id itself. */
   openedAt(sessionId: number): LogIndex {
     return this.#openedAt.get(sessionId) ?? sessionId;
   }
@@ -120,34 +121,35 @@ export class SessionLedger {
     return this.#firsts.get(`${sessionId}/${serial}`) ?? null;
   }
 
-  /** What the client was told of a change must be what its one execution did. */
+  /** The reply to a change must match the result of its single execution. */
   acknowledged(sessionId: number, serial: number, result: KvResult): LogIndex {
     const first = this.firstOf(sessionId, serial);
     const original = first === null ? undefined : this.#results.get(first);
     requireInvariant(
-      first !== null && original !== undefined && (isForgotten(result) || isSame(original, result)),
+      first !== null && original !== undefined && (isCompacted(result) || isSame(original, result)),
       "Exactly Once",
       () =>
-        `serial ${serial} of session ${sessionId} was answered ${JSON.stringify(result)}; it did ` +
-        `${JSON.stringify(original ?? null)} at ${first ?? "no place"}`,
+        `serial ${serial} of session ${sessionId} got the reply ${JSON.stringify(result)}, but ` +
+        `its result was ${JSON.stringify(original ?? null)} at ${first ?? "no index"}`,
     );
     return first;
   }
 
-  /** Nobody stamps a command with an earlier time than one before it in the term. */
+  /** Timestamps never decrease within a term. */
   #checkStamp(index: LogIndex, term: Term, timeMs: number): void {
-    // Commands that are in no session need no time.
+    // Commands outside a session need no timestamp.
     if (timeMs === 0) return;
     const before = this.#stamped;
     requireInvariant(
       term !== before.term || timeMs >= before.timeMs,
       "Monotone Progress",
-      () => `entry ${index} of term ${term} is of ${timeMs} ms, after one of ${before.timeMs} ms`,
+      () =>
+        `entry ${index} of term ${term} is stamped ${timeMs} ms, after one at ${before.timeMs} ms`,
     );
     this.#stamped = { term, timeMs };
   }
 
-  #judge(entry: EntryId, { sessionId, serial, ackedBelow }: SessionOperation): Verdict {
+  #classify(entry: EntryId, { sessionId, serial, ackedBelow }: SessionOperation): Verdict {
     const session = this.#sessions.get(sessionId);
     if (session === undefined) return { kind: "expired" };
     session.lastActiveMs = this.#clusterTimeMs;
@@ -161,7 +163,7 @@ export class SessionLedger {
   }
 }
 
-/** Of a refusal a session keeps nothing but the code. */
+/** For a refusal, a session retains only the code. */
 function isSame(one: KvResult, other: KvResult | undefined): boolean {
   if (one.kind === "refusal" && other?.kind === "refusal") {
     return one.refusal.code === other.refusal.code;
@@ -169,12 +171,12 @@ function isSame(one: KvResult, other: KvResult | undefined): boolean {
   return JSON.stringify(one) === JSON.stringify(other);
 }
 
-/** Whether the result, where it says so, is that of the entry at `place`. */
+/** Whether the result belongs to this entry. True if the result names no entry. */
 function isOf(result: KvResult, { index, term }: EntryId): boolean {
   return !("at" in result) || (result.at.index === indexAt(index) && result.at.term === term);
 }
 
-/** The answer to a copy whose transaction took effect so long ago that its history is compacted. */
-function isForgotten(result: KvResult): boolean {
+/** Whether this is the reply to a retry whose original transaction has since been compacted. */
+function isCompacted(result: KvResult): boolean {
   return result.kind === "refusal" && result.refusal.outcome === "unknown";
 }

@@ -9,7 +9,7 @@ import type { ModelPoint } from "../store/store-model.ts";
 import { StoreModel } from "../store/store-model.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
-/** After so many entries a node is asked for its whole state, and for what it remembers. */
+/** A node's whole state and history are checked at this interval, in entries. */
 const WHOLE_EVERY = 64;
 
 const EVERYTHING: RangeSelection = {
@@ -28,15 +28,15 @@ const EVERYTHING: RangeSelection = {
 };
 
 /**
- * Holds every node's store against a plain model that the committed log drives: the result of each
- * entry, what it changed, and now and then the whole state and its past.
+ * Compares every node's store with a simple model that applies the committed log: the result and
+ * the changes of each entry, and periodically the whole state and its history.
  */
 export class StoreChecker {
   readonly model: StoreModel = new StoreModel();
-  /** What the entries up to here changed was looked at. */
+  /** The changes of entries up to this index have been checked. */
   #seenIndex = 0;
 
-  /** The next entry of the committed log. Returns what it changed. */
+  /** Records the next committed entry. Returns its changes. */
   committed(
     entry: LogEntry,
     command: DecodedCommand | null,
@@ -51,7 +51,7 @@ export class StoreChecker {
     return outcome?.kind === "done" && outcome.fields["kind"] === "conditionFailed";
   }
 
-  /** `node` has applied an entry that was committed, with this result. */
+  /** `node` has applied a committed entry, with this result. */
   applied(node: NodeId, { index }: LogEntry, result: KvResult): void {
     const { outcome, revision } = this.model.pointAt(index);
     if (outcome === null) return;
@@ -65,12 +65,12 @@ export class StoreChecker {
       isRight,
       "Store As Modelled",
       () =>
-        `${node}: entry ${index} came to ${JSON.stringify(plain(result))}; the log makes it ` +
+        `${node}: entry ${index} returned ${JSON.stringify(plain(result))}; the model has ` +
         `${JSON.stringify(outcome)} at revision ${revision}`,
     );
   }
 
-  /** The store of `node` is as the entry at `index` left it. `isRestored`: a snapshot was read. */
+  /** Checks the store of `node` after the entry at `index`. `isRestored`: it loaded a snapshot. */
   seen(node: NodeId, index: LogIndex, machine: KvStateMachine, isRestored = false): void {
     const { revision, compactRevision } = this.model.pointAt(index);
     requireInvariant(
@@ -78,10 +78,10 @@ export class StoreChecker {
       "Store As Modelled",
       () =>
         `${node} is at revision ${machine.revision} after entry ${index}, and can be read from ` +
-        `${machine.compactRevision} on; the log makes it ${revision} and ${compactRevision}`,
+        `${machine.compactRevision} on; the model has ${revision} and ${compactRevision}`,
     );
     const isWhole = isRestored || index % WHOLE_EVERY === 0;
-    // Others that are there have an equal state, or are caught for that.
+    // Another node was checked at this index, and the state hashes catch any difference from it.
     if (!isWhole && index <= this.#seenIndex) return;
     this.#seenIndex = Math.max(this.#seenIndex, index);
     const before = this.model.pointAt(index - 1).revision;
@@ -89,7 +89,7 @@ export class StoreChecker {
     const from = isWhole ? Math.max(compactRevision, rememberedFrom) : before + 1;
     if (from <= revision) this.#checkChanges(node, machine, from, revision);
     if (!isWhole) return;
-    // One that is old, and the one that everybody reads.
+    // Check the oldest readable revision and the current one.
     const oldest = Math.max(compactRevision, 1);
     for (const at of new Set([oldest, revision])) {
       if (at > 0 && at <= revision) this.#checkState(node, machine, at);
@@ -97,8 +97,8 @@ export class StoreChecker {
     if (index === this.model.lastIndex) this.#checkLeases(node, machine);
   }
 
-  /** A range at `wanted` is refused where `store` has forgotten that revision, or has not reached it. */
-  refusedRightly(
+  /** A range at `wanted` must be refused exactly if that revision is compacted or in the future. */
+  checkRangeRefusal(
     client: string,
     wanted: number,
     store: Pick<ModelPoint, "revision" | "compactRevision">,
@@ -117,7 +117,7 @@ export class StoreChecker {
     );
   }
 
-  /** A range was read as it was at `revision`. */
+  /** Checks the reply to a range read at `revision`. */
   rangeAnswered(
     client: string,
     selection: RangeSelection,
@@ -131,7 +131,7 @@ export class StoreChecker {
       isDeepStrictEqual(told, expected),
       "Fresh Reads",
       () =>
-        `${client} read ${JSON.stringify(told)} at revision ${revision}; the log makes it ` +
+        `${client} read ${JSON.stringify(told)} at revision ${revision}; the model has ` +
         JSON.stringify(expected),
     );
   }
@@ -149,8 +149,8 @@ export class StoreChecker {
       isDeepStrictEqual(found, expected),
       "Store As Modelled",
       () =>
-        `${node} remembers other changes from revision ${from} on: ${JSON.stringify(found)}; the ` +
-        `log makes them ${JSON.stringify(expected)}`,
+        `${node} has these changes from revision ${from} on: ${JSON.stringify(found)}; the ` +
+        `model has ${JSON.stringify(expected)}`,
     );
   }
 
@@ -161,7 +161,7 @@ export class StoreChecker {
       isDeepStrictEqual(found, expected),
       "Store As Modelled",
       () =>
-        `${node} held ${JSON.stringify(found)} at revision ${revision}; the log makes it ` +
+        `${node} held ${JSON.stringify(found)} at revision ${revision}; the model has ` +
         JSON.stringify(expected),
     );
   }
@@ -177,7 +177,7 @@ export class StoreChecker {
   }
 }
 
-/** All records at `revision`, part after part, or the code of the refusal. */
+/** All records at `revision`, read page by page, or the code of the refusal. */
 function readEverything(machine: KvStateMachine, revision: number): unknown[] | string {
   const kvs: unknown[] = [];
   for (let rest: KeyRange | null = EVERYTHING; rest !== null;) {
@@ -189,7 +189,7 @@ function readEverything(machine: KvStateMachine, revision: number): unknown[] | 
   return kvs;
 }
 
-/** With text for bytes, and without the methods of records. */
+/** Converts bytes to text and records to plain objects. */
 export function plain(value: unknown): unknown {
   if (value instanceof Uint8Array) return textOf(value);
   if (Array.isArray(value)) return value.map(plain);

@@ -3,9 +3,9 @@ import type { RaftView } from "../../raft/index.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
 /**
- * A server that is asked to take over has the whole log of its leader on its disk (Diss. §3.10), or
- * the cluster would lose a leader for one that cannot be elected. `lastIndex`: of the target's
- * disk.
+ * The target of a leadership transfer has the leader's whole log on disk (Diss. §3.10). Otherwise
+ * the cluster would give up its leader for a server that cannot be elected. `lastIndex` is the last
+ * index on the target's disk.
  */
 export function checkTarget(
   leader: NodeId,
@@ -13,31 +13,34 @@ export function checkTarget(
   { to, lastIndex }: { readonly to: NodeId; readonly lastIndex: LogIndex },
   entryAt: (index: LogIndex) => LogEntry | null,
 ): void {
-  // A leader that was removed asks the best that there is.
+  // A removed leader picks the best available successor, even if it is behind.
   if (view.transferTarget !== to) return;
-  // The end of a joint change may have been added since the target was asked, in the same step.
+  // The same step may have appended the end of a joint change after it sent TimeoutNow.
   const isSettled = entryAt(view.lastLogIndex)?.kind === "configuration";
   requireInvariant(
     lastIndex >= view.lastLogIndex - (isSettled ? 1 : 0),
     "Leadership Transfer",
     () =>
-      `${leader} asks ${to} to take over, which has ${lastIndex} of ${view.lastLogIndex} entries`,
+      `${leader} sent TimeoutNow to ${to}, which has only ${lastIndex} of ${view.lastLogIndex} ` +
+      "entries",
   );
 }
 
 /**
- * Whoever was asked to take over may do so at any later moment of the term, and the voters will not
- * wait for the end of anybody's lease (Diss. §6.4.1): no reads by lease any more.
+ * After TimeoutNow, the target may campaign at any later time in the term, and the voters will not
+ * wait for a lease to expire (Diss. §6.4.1). The leader must therefore serve no more lease reads.
  */
 export function checkNoLease(leader: NodeId, leaseReadIndex: LogIndex | null): void {
   requireInvariant(
     leaseReadIndex === null,
     "Leadership Transfer",
-    () => `${leader} asked another to take over, and would read by its lease all the same`,
+    () => `${leader} sent TimeoutNow, but would still serve lease reads`,
   );
 }
 
-/** While it hands over, a leader takes no commands: the target would never catch up (Diss. §3.10). */
+/**
+ * During a transfer a leader accepts no commands, or the target might never catch up (Diss. §3.10).
+ */
 export function checkNoProposals(
   leader: NodeId,
   before: RaftView,
@@ -50,7 +53,8 @@ export function checkNoProposals(
     requireInvariant(
       entryAt(index)?.kind !== "command",
       "Leadership Transfer",
-      () => `${leader} took command ${index} while it hands over to ${before.transferTarget ?? ""}`,
+      () =>
+        `${leader} accepted command ${index} during a transfer to ${before.transferTarget ?? ""}`,
     );
   }
 }

@@ -2,7 +2,7 @@ import type { NodeId } from "@quorate/wire";
 import type { RaftView } from "../../raft/index.ts";
 import { requireInvariant } from "./invariant-violation.ts";
 
-/** What may change between two looks at one process (Raft Figure 2). */
+/** How one process's state may change between two observations (Raft Figure 2). */
 export function checkViewProgress(node: NodeId, before: RaftView, after: RaftView): void {
   requireInvariant(
     after.currentTerm >= before.currentTerm,
@@ -26,6 +26,6 @@ export function checkViewProgress(node: NodeId, before: RaftView, after: RaftVie
     "Monotone Progress",
     () =>
       `${node} has applied ${after.lastApplied}, committed ${after.commitIndex} and holds ` +
-      `${after.lastLogIndex}: not in this order`,
+      `${after.lastLogIndex}: these must not decrease in that order`,
   );
 }

@@ -1,16 +1,16 @@
 import type { NodeId, Term } from "@quorate/wire";
 import { requireInvariant } from "./invariant-violation.ts";
 
-/** One vote a term (Raft §5.2): what voters told candidates, whatever happened to them since. */
+/** One vote per term (Raft §5.2). Records every vote that was sent, across crashes of the voter. */
 export class VoteLedger {
   readonly #votes = new Map<string, NodeId>();
 
-  /** Whom `voter` was ever heard to vote for in `term`. */
+  /** The candidate that `voter` voted for in `term`, or null. */
   voteOf(term: Term, voter: NodeId): NodeId | null {
     return this.#votes.get(`${term}/${voter}`) ?? null;
   }
 
-  /** A grant of `voter` to `candidate` leaves the voter. */
+  /** `voter` sends its vote to `candidate`. */
   voteGranted(term: Term, voter: NodeId, candidate: NodeId): void {
     const key = `${term}/${voter}`;
     const known = this.#votes.get(key);

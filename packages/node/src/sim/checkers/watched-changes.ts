@@ -15,17 +15,17 @@ export interface WatchedPart extends KeyRange {
 }
 
 /**
- * What a client is told that watches some keys, at one node after the other: every change that the log
- * makes of them, once, in order, and each revision as a whole.
+ * Checks what a watcher receives, even as it moves between nodes: every change to its keys, exactly
+ * once, in order, and in whole revisions.
  */
 export class WatchedChanges {
   readonly #client: string;
   readonly #store: StoreChecker;
   readonly #part: WatchedPart;
-  /** Everything before this revision was told; 0: it has not begun. */
+  /** Everything before this revision has been delivered; 0: the watch has not started. */
   #nextRevision = 0;
-  /** Changes of the next revision that were told already. */
-  #toldOfNext = 0;
+  /** How many changes of the next revision have been delivered. */
+  #deliveredOfNext = 0;
 
   constructor(client: string, store: StoreChecker, part: WatchedPart) {
     this.#client = client;
@@ -33,12 +33,12 @@ export class WatchedChanges {
     this.#part = part;
   }
 
-  /** Where another node has to go on. */
+  /** The revision at which another node must resume the watch. */
   get nextRevision(): number {
     return this.#nextRevision;
   }
 
-  /** A node tells changes from `startRevision` on, to a client that had seen `seenRevision`. */
+  /** A node starts the watch at `startRevision`, for a client that had seen `seenRevision`. */
   opened(startRevision: number, seenRevision: number): void {
     const isFirst = this.#nextRevision === 0;
     this.#require(
@@ -46,17 +46,18 @@ export class WatchedChanges {
       () => `begins at ${startRevision} after revision ${seenRevision}, not ${this.#nextRevision}`,
     );
     this.#nextRevision = startRevision;
-    // What was not told whole is told from its beginning.
-    this.#toldOfNext = 0;
+    // A partly delivered revision is sent again from its start.
+    this.#deliveredOfNext = 0;
   }
 
-  /** `compactRevision` is the oldest revision that the node could read when it told this. */
-  told({ revision, isPart, events }: WatchMessage, compactRevision: number): void {
+  /** `compactRevision` is the oldest revision that the node could read when it sent this. */
+  received({ revision, isPart, events }: WatchMessage, compactRevision: number): void {
     this.#require(
       revision >= this.#nextRevision - 1 && revision <= this.#store.model.revision,
-      () => `was told of revision ${revision}, and had been told all before ${this.#nextRevision}`,
+      () =>
+        `received revision ${revision}, but already had everything before ${this.#nextRevision}`,
     );
-    const due = this.#dueUntil(revision).slice(this.#toldOfNext);
+    const due = this.#dueUntil(revision).slice(this.#deliveredOfNext);
     const expected = (isPart ? due.slice(0, events.length) : due).map(({ record }) => {
       const event = this.#store.model.eventOf(record, compactRevision);
       return this.#part.prevKv ? event : { ...event, prevKv: null };
@@ -65,29 +66,29 @@ export class WatchedChanges {
     this.#require(
       isDeepStrictEqual(found, expected),
       () =>
-        `was told ${JSON.stringify(found)} up to revision ${revision}; the log makes it ` +
-        JSON.stringify(expected),
+        `received ${JSON.stringify(found)} up to revision ${revision}; the model has ` +
+        `${JSON.stringify(expected)}`,
     );
     const isSameRevision = this.#nextRevision === revision;
     this.#nextRevision = isPart ? revision : revision + 1;
-    const toldOfRevision = events.filter(({ kv }) => kv.modRevision === revision).length;
-    if (isPart) this.#toldOfNext = (isSameRevision ? this.#toldOfNext : 0) + toldOfRevision;
-    else this.#toldOfNext = 0;
+    const count = events.filter(({ kv }) => kv.modRevision === revision).length;
+    if (isPart) this.#deliveredOfNext = (isSameRevision ? this.#deliveredOfNext : 0) + count;
+    else this.#deliveredOfNext = 0;
   }
 
-  /** A node has forgotten what would come next. The client goes on where it can. */
+  /** The next revision is compacted on the node. The client resumes at `compactRevision`. */
   compacted(compactRevision: number): void {
     this.#require(
       this.#nextRevision < compactRevision && compactRevision <= this.#store.model.compactRevision,
-      () => `was refused ${this.#nextRevision} by a node that knows ${compactRevision}`,
+      () => `was refused ${this.#nextRevision} by a node compacted at ${compactRevision}`,
     );
     this.#nextRevision = compactRevision;
-    this.#toldOfNext = 0;
+    this.#deliveredOfNext = 0;
   }
 
-  /** Whether it was told everything up to `revision` that it is to be told. */
+  /** Whether all matching changes up to `revision` have been delivered. */
   hasAll(revision: number): boolean {
-    return this.#dueUntil(revision).length <= this.#toldOfNext;
+    return this.#dueUntil(revision).length <= this.#deliveredOfNext;
   }
 
   #dueUntil(revision: number): readonly ModelChange[] {

@@ -1,6 +1,6 @@
 import type { QuorateClient } from "@quorate/wire/client";
 
-/** What a client is made of: a test replaces one to break it and see it caught. */
+/** Creates a client. A test can supply a broken one, to prove that the checkers catch it. */
 export type CreateClient = (
   ...given: ConstructorParameters<typeof QuorateClient>
 ) => Pick<QuorateClient, "put" | "delete" | "get" | "close">;

@@ -9,13 +9,13 @@ import { SimStack } from "../network/sim-stack.ts";
 import type { SimStreams } from "../network/sim-streams.ts";
 
 const NAME = "prompt";
-/** Time from an answer to a writer until the reader asks. */
+/** Mean time from a write's acknowledgement to the read. */
 const TO_NODE_MEAN_US = 50;
-/** How likely it goes on with the same node: a question then meets the one before on its way. */
-const LOYALTY = 0.8;
+/** Probability of staying with the same node, so that a read overlaps the previous one. */
+const SAME_NODE_CHANCE = 0.8;
 const TIMEOUT_MS = 1000;
 
-/** How a linearizable read is asked of one node; nothing is said where it fails. */
+/** Sends a linearizable read to one node. `answer` is not called if it fails. */
 type Ask = (
   node: SimNode,
   key: Uint8Array,
@@ -23,8 +23,8 @@ type Ask = (
 ) => void;
 
 /**
- * Somebody who is told of a write as soon as it is acknowledged, and reads its key at once: mostly
- * from a node that does not know yet that it is committed.
+ * Reads the key of a write as soon as the write is acknowledged, usually from a node that does not
+ * yet know that it is committed.
  */
 export class PromptReader {
   readonly #cluster: SimCluster;
@@ -32,7 +32,7 @@ export class PromptReader {
   readonly #ask: Ask;
   #node: SimNode;
 
-  /** Reads after this share of all writes. */
+  /** `share` is the fraction of writes that are read back. */
   constructor(cluster: SimCluster, share: number, random: SeededRandom) {
     this.#cluster = cluster;
     this.#random = random;
@@ -50,7 +50,7 @@ export class PromptReader {
 
   #readSoon(key: Uint8Array): void {
     const { scheduler, trace, coverage, checker } = this.#cluster;
-    if (!this.#node.isRunning || !this.#random.chance(LOYALTY)) {
+    if (!this.#node.isRunning || !this.#random.chance(SAME_NODE_CHANCE)) {
       this.#node = this.#random.pick(this.#cluster.nodes);
     }
     const node = this.#node;
@@ -68,20 +68,20 @@ export class PromptReader {
 }
 
 const askDirectly: Ask = (node, key, answer) => {
-  node.read(key, (said) => {
-    if (said.kind === "value") answer(said.appliedIndex, said.value);
+  node.read(key, (reply) => {
+    if (reply.kind === "value") answer(reply.appliedIndex, reply.value);
   });
 };
 
 function askByLibrary(cluster: SimCluster, streams: SimStreams, random: SeededRandom): Ask {
   const process = new SimProcess(cluster.scheduler, 1, () => undefined);
-  const dice = random.fork("library");
+  const libraryRandom = random.fork("library");
   let boots = 0;
   const client = new QuorateClient(
     { endpoints: cluster.nodes.map(({ id }) => simAddress(id)), clientName: NAME },
     {
       stack: new SimStack(streams, NAME, process),
-      random: () => dice.below(2 ** 32) / 2 ** 32,
+      random: () => libraryRandom.below(2 ** 32) / 2 ** 32,
       newBootId: () => `${NAME}-${boots++}`,
     },
   );

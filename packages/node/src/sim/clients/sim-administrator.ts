@@ -8,10 +8,10 @@ import { SimStack } from "../network/sim-stack.ts";
 import type { SimStreams } from "../network/sim-streams.ts";
 
 const CONNECT_TIMEOUT_MS = 2000;
-/** What passes by itself is asked for again after this. */
-const PATIENCE_US = 300_000;
+/** Delay before a retry after a transient error. */
+const RETRY_US = 300_000;
 
-const PASSING: ReadonlySet<string> = new Set([
+const TRANSIENT_CODES: ReadonlySet<string> = new Set([
   "changeInProgress",
   "notReady",
   "noLeader",
@@ -37,14 +37,14 @@ const HELLO: Hello = {
   configurationIndex: null,
 };
 
-/** How a change of members is asked for. */
-export interface ChangeWish {
+/** A requested membership change. */
+export interface ChangeAttempt {
   readonly change: MembersChange;
   readonly force?: boolean;
   readonly dryRun?: boolean;
 }
 
-/** Asks for changes of members as the command does: over a connection, of whoever leads. */
+/** Requests membership changes as the CLI does: over a connection to the leader. */
 export class SimAdministrator {
   readonly #cluster: SimCluster;
   readonly #stack: SimStack;
@@ -55,19 +55,19 @@ export class SimAdministrator {
     this.#stack = new SimStack(streams, HELLO.from, process);
   }
 
-  /** The code of the answer, or `done`; null: no leader gave one within `limitUs`. */
-  async ask(wish: ChangeWish, limitUs: number): Promise<string | null> {
+  /** Returns the reply's error code, or `done`. Null if no leader replied within `limitUs`. */
+  async ask(wish: ChangeAttempt, limitUs: number): Promise<string | null> {
     const { scheduler } = this.#cluster;
     const endUs = scheduler.nowUs + limitUs;
     while (scheduler.nowUs < endUs) {
-      const said = await this.#askOnce(wish, endUs - scheduler.nowUs);
-      if (said !== null && !PASSING.has(said)) return said;
-      await this.#cluster.runUntil(() => false, PATIENCE_US);
+      const code = await this.#askOnce(wish, endUs - scheduler.nowUs);
+      if (code !== null && !TRANSIENT_CODES.has(code)) return code;
+      await this.#cluster.runUntil(() => false, RETRY_US);
     }
     return null;
   }
 
-  async #askOnce(wish: ChangeWish, limitUs: number): Promise<string | null> {
+  async #askOnce(wish: ChangeAttempt, limitUs: number): Promise<string | null> {
     const leader = this.#cluster.leader();
     if (leader === null) return null;
     const answer: { code: string | null } = { code: null };

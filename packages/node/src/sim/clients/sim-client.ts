@@ -9,11 +9,11 @@ import type { ReadAnswer, SimNode } from "../machine/sim-node.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 
 const TO_NODE_MEAN_US = 200;
-/** Pause after a request that was not served, on average. */
-const RETREAT_MEAN_US = 20_000;
+/** Mean backoff after a failed request. */
+const BACKOFF_MEAN_US = 20_000;
 const BURST_MAX_WRITES = 12;
 
-/** An operation that the client waits for, or has given up: it may be answered all the same. */
+/** An operation that is pending or has timed out. It may get a reply in either case. */
 interface Call {
   readonly operation: Operation;
   readonly sentUs: number;
@@ -21,17 +21,16 @@ interface Call {
 }
 
 /**
- * A client that does mostly one thing at a time: it puts values that nobody else puts, deletes, and
- * reads linearizably, through whichever node it believes to be of use, and never sends anything
- * twice. It checks every answer against the history.
+ * A mostly sequential client. It puts unique values, deletes keys and reads linearizably, through
+ * the node that it considers best, and never retries. It checks every reply against the history.
  */
 export class SimClient {
   readonly #name: string;
   readonly #cluster: SimCluster;
   readonly #plan: SimulationPlan;
   readonly #random: SeededRandom;
-  /** How likely it goes on with the node that was of use, or that it was pointed to. */
-  readonly #loyalty: number;
+  /** Probability of using the node that last served it, or that it was redirected to. */
+  readonly #stickiness: number;
   #isActive = true;
   #target: SimNode;
   #operations = 0;
@@ -44,7 +43,7 @@ export class SimClient {
     this.#cluster = cluster;
     this.#plan = plan;
     this.#random = random;
-    this.#loyalty = random.pick([0, 0.8, 0.99]);
+    this.#stickiness = random.pick([0, 0.8, 0.99]);
     this.#target = random.pick(cluster.nodes);
   }
 
@@ -56,7 +55,7 @@ export class SimClient {
     this.#isActive = false;
   }
 
-  /** When the newest write that was acknowledged had been sent; -1 before the first. */
+  /** When the latest acknowledged write was sent; -1 before the first. */
   get lastAcknowledgedSentUs(): number {
     return this.#lastAcknowledgedSentUs;
   }
@@ -70,7 +69,7 @@ export class SimClient {
     });
   }
 
-  /** Mostly one write; at times a burst, of which it waits for the last. */
+  /** Usually one write. Sometimes a burst, in which case it waits only for the last. */
   #writeSome(): void {
     const burst = this.#random.chance(0.15) ? this.#random.below(BURST_MAX_WRITES) : 0;
     for (let sent = 0; sent < burst; sent++) this.#write({ waits: false });
@@ -84,14 +83,14 @@ export class SimClient {
     const call = this.#call(key, command);
     call.isOver = !waits;
     this.#after(TO_NODE_MEAN_US, () => {
-      const isHeard = node.propose(command, (outcome) => {
+      const isListening = node.propose(command, (outcome) => {
         this.#after(TO_NODE_MEAN_US, () => this.#settleWrite(call, node, outcome));
       });
-      if (!isHeard) this.#finish(call, null);
+      if (!isListening) this.#finish(call, null);
     });
   }
 
-  /** Bytes that are no command, as a later version's are: in the log they change nothing. */
+  /** Proposes an invalid command, like one from a later version. It must have no effect. */
   #proposeNonsense(): void {
     const [, command] = this.#drawCommand();
     const isCut = this.#random.chance(0.5);
@@ -131,11 +130,11 @@ export class SimClient {
     const node = this.#target;
     const call = this.#call(key, null);
     this.#after(TO_NODE_MEAN_US, () => {
-      const isHeard = node.read(key, (answer) => {
+      const isListening = node.read(key, (answer) => {
         const led = this.#cluster.leader() === node;
         this.#after(TO_NODE_MEAN_US, () => this.#settleRead(call, answer, led));
       });
-      if (!isHeard) this.#finish(call, null);
+      if (!isListening) this.#finish(call, null);
     });
   }
 
@@ -163,17 +162,17 @@ export class SimClient {
     return call;
   }
 
-  /** Goes on, unless it had given up on this call before. */
-  #finish(call: Call, usefulNode: NodeId | null, pauseMeanUs = RETREAT_MEAN_US): void {
+  /** Continues with the next request, unless this call is already over. */
+  #finish(call: Call, usefulNode: NodeId | null, pauseMeanUs = BACKOFF_MEAN_US): void {
     if (call.isOver) return;
     call.isOver = true;
     const hinted = usefulNode === null ? null : this.#cluster.node(usefulNode);
-    const follows = hinted !== null && this.#random.chance(this.#loyalty);
+    const follows = hinted !== null && this.#random.chance(this.#stickiness);
     this.#target = follows ? hinted : this.#random.pick(this.#cluster.nodes);
     this.#think(pauseMeanUs);
   }
 
-  /** A command that nobody else sends, so that the log tells what became of it. */
+  /** A unique command, so that its outcome can be identified in the log. */
   #drawCommand(): readonly [key: Uint8Array, command: Uint8Array] {
     const name = Buffer.from(`${this.#name}-${this.#operations}`, "latin1");
     if (this.#random.chance(0.9)) {
@@ -181,7 +180,7 @@ export class SimClient {
       const value = Buffer.concat([name, Buffer.alloc(this.#plan.valueBytes, "-")]);
       return [key, encodeCommand({ kind: "put", key, value })];
     }
-    // A delete carries nothing that tells it from others: each is of a key of its own.
+    // A delete has no value that identifies it, so each one uses a unique key.
     if (this.#ownKey === null || this.#isOwnKeyDeleted) {
       this.#ownKey = name;
       this.#isOwnKeyDeleted = false;

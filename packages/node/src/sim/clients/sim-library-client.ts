@@ -17,8 +17,8 @@ import type { CreateClient } from "./create-client.ts";
 const BURST_MAX_WRITES = 12;
 
 /**
- * A process that uses the client library, over simulated connections: it puts values that nobody
- * else puts, deletes keys of its own, and reads. Every answer is held against the history.
+ * A process that uses the client library over simulated connections. It puts unique values, deletes
+ * its own keys, and reads. Every reply is checked against the history.
  */
 export class SimLibraryClient {
   readonly name: string;
@@ -31,12 +31,12 @@ export class SimLibraryClient {
   readonly #timeoutMs: number;
   #isActive = true;
   #operations = 0;
-  /** A key that nobody else writes, and whether it is there. */
+  /** A key that only this client writes, and that it will delete next. */
   #ownKey: Uint8Array | null = null;
   #revision = 0;
-  /** At which revision a key was when it was last read; 0: there was none. */
+  /** Each key's revision when it was last read; 0 if it did not exist. */
   readonly #seen = new Map<string, number>();
-  /** The newest of its sessions that it was told is over; 0: none. */
+  /** The newest of its sessions that it knows to have expired; 0: none. */
   #sessionOver = 0;
   #lastAcknowledgedSentUs = -1;
   #atNextWrite: (() => void) | null = null;
@@ -73,7 +73,7 @@ export class SimLibraryClient {
     );
   }
 
-  /** When the newest write that was acknowledged had been sent; -1 before the first. */
+  /** When the latest acknowledged write was sent; -1 before the first. */
   get lastAcknowledgedSentUs(): number {
     return this.#lastAcknowledgedSentUs;
   }
@@ -88,7 +88,7 @@ export class SimLibraryClient {
     this.#isActive = false;
   }
 
-  /** Its process stands still, until what is returned is called. */
+  /** Pauses its process until the returned function is called. */
   pause(): () => void {
     const { trace } = this.#cluster;
     trace.record("pause", this.name, 0);
@@ -99,7 +99,7 @@ export class SimLibraryClient {
     };
   }
 
-  /** Until what is returned is called. */
+  /** Blocks its traffic with these nodes until the returned function is called. */
   cut(
     streams: SimStreams,
     from: readonly SimNode[],
@@ -121,7 +121,7 @@ export class SimLibraryClient {
     };
   }
 
-  /** Calls `act` once, when a write is under way. */
+  /** Calls `act` once, when the next write is in flight. */
   atNextWrite(act: () => void): void {
     this.#atNextWrite = act;
   }
@@ -135,7 +135,7 @@ export class SimLibraryClient {
     }
   }
 
-  /** Mostly one write; at times a burst, on one connection and in one session. */
+  /** Usually one write. Sometimes a burst, on one connection and in one session. */
   async #writeSome(): Promise<void> {
     const burst = this.#random.chance(0.15) ? this.#random.below(BURST_MAX_WRITES) : 0;
     const writes = [this.#write(this.#drawChange())];
@@ -148,7 +148,7 @@ export class SimLibraryClient {
   async #write(change: KeyChange): Promise<void> {
     const { checker, coverage, scheduler } = this.#cluster;
     const { history } = checker;
-    // A command is known by what it does: its condition is no part of that.
+    // A command is identified by its effect, without its condition.
     const operation = this.#operation(change.key, encodeCommand({ ...change, ifRevision: null }));
     history.changesOnce(operation, this.#sessionOver);
     const sentUs = scheduler.nowUs;
@@ -187,7 +187,7 @@ export class SimLibraryClient {
     if (history.sessionOverFor(operation) > 0) coverage.add("sessionsExpiredInLibrary");
   }
 
-  /** Its session is over: nobody can tell any more what became of a write that a node may have. */
+  /** The session has expired, so the outcome of a write that reached a node is unknown. */
   #sessionExpired(operation: Operation, { outcome }: RequestError, sentUs: number): void {
     const { checker, coverage, scheduler } = this.#cluster;
     this.#sessionOver = Math.max(this.#sessionOver, checker.history.sessionExpired(operation));
@@ -195,11 +195,13 @@ export class SimLibraryClient {
       coverage.add("writesUnknownBySession");
       return;
     }
-    // What no node has is made in a new session, as long as there is time.
+    // A write that no node has must be retried in a new session, until its timeout.
     requireInvariant(
       scheduler.nowUs + 1 >= sentUs + this.#timeoutMs * 1000,
       "Liveness",
-      () => `${this.name} gave up a write for its session's end ${this.#timeoutMs} ms too early`,
+      () =>
+        `${this.name} gave up a write when its session expired, before its timeout of ` +
+        `${this.#timeoutMs} ms`,
     );
   }
 
@@ -234,10 +236,10 @@ export class SimLibraryClient {
     return { client: this.name, key, command, floor: checker.history.floor };
   }
 
-  /** A change that nobody else makes, so that the log tells what became of it. */
+  /** A unique change, so that its outcome can be identified in the log. */
   #drawChange(): KeyChange {
     if (this.#random.chance(0.9)) return this.#drawPut();
-    // A delete carries nothing that tells it from others: each is of a key of its own.
+    // A delete has no value that identifies it, so each one uses a unique key.
     const own = this.#ownKey;
     if (own !== null) {
       this.#ownKey = null;
@@ -282,6 +284,6 @@ export interface SimLibraryClientOptions {
   readonly plan: SimulationPlan;
   readonly random: SeededRandom;
   readonly create: CreateClient | undefined;
-  /** The nodes that the client is told of. Absent: some of those that the cluster began with. */
+  /** The client's endpoints. Default: some of the cluster's initial nodes. */
   readonly nodes?: readonly NodeId[];
 }

@@ -11,7 +11,7 @@ import type { SimStreams } from "../network/sim-streams.ts";
 
 const WATCHED = { key: Buffer.from("key-"), rangeEnd: Buffer.from("key.") };
 
-/** A process that watches all shared keys with the client library, which finds its nodes by itself. */
+/** A process that watches all shared keys through the client library, which picks the nodes. */
 export class SimLibraryWatcher {
   readonly #name: string;
   readonly #cluster: SimCluster;
@@ -23,7 +23,7 @@ export class SimLibraryWatcher {
   #watch: Watch | null = null;
   #client: QuorateClient | null = null;
 
-  constructor(name: string, { cluster, streams, plan }: WatcherPlace, random: SeededRandom) {
+  constructor(name: string, { cluster, streams, plan }: WatcherWorld, random: SeededRandom) {
     this.#name = name;
     this.#cluster = cluster;
     this.#streams = streams;
@@ -38,7 +38,7 @@ export class SimLibraryWatcher {
     this.#begin(this.#plan.configuration.voters);
   }
 
-  /** Every node that it knew may have gone for good: another process goes on where it was. */
+  /** Resumes the watch in a new process, because every node that it knew may have been removed. */
   settle(): void {
     this.stop();
     this.#begin(this.#cluster.nodes.filter(({ isRunning }) => isRunning).map(({ id }) => id));
@@ -50,7 +50,7 @@ export class SimLibraryWatcher {
     this.#watch = null;
   }
 
-  get isLevel(): boolean {
+  get isCaughtUp(): boolean {
     return this.#changes.hasAll(this.#cluster.checker.history.store.model.revision);
   }
 
@@ -58,12 +58,12 @@ export class SimLibraryWatcher {
     this.#clients += 1;
     const name = `${this.#name}-${this.#clients}`;
     const process = new SimProcess(this.#cluster.scheduler, 1, () => undefined);
-    const dice = this.#random.fork(name);
+    const libraryRandom = this.#random.fork(name);
     this.#client = new QuorateClient(
       { endpoints: nodes.map(simAddress), clientName: name },
       {
         stack: new SimStack(this.#streams, name, process),
-        random: () => dice.below(2 ** 32) / 2 ** 32,
+        random: () => libraryRandom.below(2 ** 32) / 2 ** 32,
         newBootId: () => name,
       },
     );
@@ -83,7 +83,7 @@ export class SimLibraryWatcher {
       trace.record("watches", this.#name, this.#changes.nextRevision);
       for await (const { revision, events } of watch) {
         trace.record("watched", this.#name, revision);
-        this.#changes.told({ revision, events, isPart: false }, 0);
+        this.#changes.received({ revision, events, isPart: false }, 0);
         coverage.add("changesWatchedInLibrary", events.length);
       }
     } catch (error) {
@@ -96,7 +96,7 @@ export class SimLibraryWatcher {
   }
 }
 
-interface WatcherPlace {
+interface WatcherWorld {
   readonly cluster: SimCluster;
   readonly streams: SimStreams;
   readonly plan: SimulationPlan;

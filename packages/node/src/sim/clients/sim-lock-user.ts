@@ -2,22 +2,22 @@ import { RequestError } from "@quorate/wire/client";
 import type { Held, LockLedger } from "../checkers/lock-ledger.ts";
 import { settled, type SimProgram } from "./sim-program.ts";
 
-/** One name lies below the other, and holders write keys below both. */
+/** One name is nested in the other, and holders write keys under both. */
 const NAMES = ["locks/a", "locks/a", "locks/a/b"] as const;
 const TTL_MS = 2000;
 const HOLD_MEANS_MS = [0, 0, 2, 100, 1500] as const;
 
-/** Takes locks and wins elections with the client library, one after the other. */
+/** Repeatedly takes a lock or wins an election, through the client library. */
 export class SimLockUser {
   readonly program: SimProgram;
-  /** Turns that it has had. */
+  /** How often it has held a lock or a leadership. */
   turns = 0;
   /** Releases at once, so that many handovers happen in a short time. */
   isHurried = false;
   readonly #ledger: () => LockLedger | null;
   readonly #stop = new AbortController();
 
-  /** `ledger`: that of the present history; null: clocks promise nothing. */
+  /** `ledger` returns the ledger of the current history, or null if clocks are unreliable. */
   constructor(program: SimProgram, ledger: () => LockLedger | null) {
     this.program = program;
     this.#ledger = ledger;

@@ -11,25 +11,27 @@ import type { ChangeOutcome } from "../../driver/driver-outcomes.ts";
 const MEMBERS_MAX = 7;
 const SERVERS_MAX = 11;
 
-/** What an operator asks for, and what the answer must be like. */
-interface Idea {
+/** A change to request, and a check of its outcome. */
+interface Attempt {
   readonly target: ConfigurationTarget | null;
-  readonly judge?: (outcome: ChangeOutcome) => void;
+  readonly check?: (outcome: ChangeOutcome) => void;
   /** Counted if it is refused as invalid. */
   readonly mark?: CoverageMark;
 }
 
 /**
- * Changes the members of a cluster at random moments, whatever else is going on: adds new servers,
- * promotes, removes (the leader, too), replaces; often sensibly, at times with force, with a stale
- * idea of the members, or twice at once.
+ * Changes the membership at random times, regardless of other activity. It adds, promotes, removes
+ * and replaces servers, including the leader. Sometimes it uses force, expects a stale
+ * configuration, or makes two changes at once.
  */
 export class SimOperator {
   readonly #cluster: SimCluster;
   readonly #gapMeanUs: number;
   readonly #random: SeededRandom;
   readonly #addressRandom: SeededRandom;
-  /** They know each other from the beginning on, and call whoever has a wrong address of them. */
+  /**
+   * The initial members. They know each other, so they dial a peer that has their address wrong.
+   */
   readonly #founders: ReadonlySet<NodeId>;
   #isActive = true;
 
@@ -63,7 +65,7 @@ export class SimOperator {
       replaceLost(this.#cluster);
       return;
     }
-    const { target, judge, mark } = this.#drawIdea(leader, view.configuration);
+    const { target, check, mark } = this.#drawAttempt(leader, view.configuration);
     if (target === null) return;
     const asked = this.#random.chance(0.9) ? leader : this.#random.pick(this.#cluster.nodes);
     const expectedIndex = this.#random.pick([
@@ -75,7 +77,7 @@ export class SimOperator {
     this.#cluster.trace.record("change", asked.id, JSON.stringify(target));
     asked.changeMembers(target, { expectedIndex, force }, (outcome) => {
       this.#cluster.trace.record("changed", asked.id, outcome.kind);
-      judge?.(outcome);
+      check?.(outcome);
       if (outcome.kind !== "refused") return;
       const { coverage } = this.#cluster;
       coverage.add("changesRefused");
@@ -83,13 +85,13 @@ export class SimOperator {
     });
   }
 
-  /** Whoever waits for a server that will not come back, or perhaps not, changes nothing else. */
+  /** Whether a member has lost its data, or may have. If so, the operator changes nothing else. */
   #hasLost(): boolean {
     const members = this.#cluster.checker.configurationsInPlay().flatMap(allMembers);
     return members.some((id) => this.#cluster.node(id)?.isDoubtful === true);
   }
 
-  #drawIdea(leader: SimNode, configuration: Configuration): Idea {
+  #drawAttempt(leader: SimNode, configuration: Configuration): Attempt {
     const { voters, learners, staging } = configuration;
     const current = { voters, learners, staging, addresses: addressesOf(configuration) };
     switch (this.#random.below(11)) {
@@ -132,8 +134,8 @@ export class SimOperator {
   }
 
   /**
-   * Under another address, at times by mistake: nobody's, or that of another. One mistake at a time;
-   * the next change of addresses corrects it.
+   * Changes a member's address, sometimes by mistake to an unused one or to another member's. There
+   * is only one mistake at a time, because the next address change corrects it.
    */
   #moved(current: ConfigurationTarget, id: NodeId): ConfigurationTarget {
     const others = current.addresses.filter((member) => member.id !== id);
@@ -145,7 +147,7 @@ export class SimOperator {
     return { ...right, addresses: [...others.map(corrected), { id, address }] };
   }
 
-  /** Any voters of those who are members: several come and go at once. */
+  /** A random subset of the members as voters, so that several change at once. */
   #drawAnything(current: ConfigurationTarget): ConfigurationTarget {
     const { voters, learners, addresses } = current;
     const members = this.#random.shuffle([...voters, ...learners]);
@@ -160,12 +162,12 @@ export class SimOperator {
     return { id, address: `${id}:7001` };
   }
 
-  /** A server that nobody has heard of, mostly up by now, with an empty disk. */
+  /** A new server with an empty disk, which usually starts immediately. */
   #newServer(): MemberAddress | null {
     const { nodes, scheduler } = this.#cluster;
     if (nodes.length >= SERVERS_MAX) return null;
     const node = this.#cluster.addNode();
-    // Some come late, and a few after all that was asked for.
+    // Some start late, and a few not until the faults have ended.
     if (this.#random.chance(0.9)) {
       const waitUs = this.#random.chance(0.8) ? 0 : this.#random.below(500_000);
       scheduler.schedule(waitUs, () => node.start());
@@ -174,10 +176,7 @@ export class SimOperator {
   }
 }
 
-/**
- * Asks the leader to put new servers in the place of those whose data is gone. Says whether there
- * is none of those left.
- */
+/** Asks the leader to replace the servers that lost their data. Returns whether none is left. */
 export function replaceLost(cluster: SimCluster): boolean {
   const leader = cluster.leader();
   const configuration = leader?.view()?.configuration;
@@ -201,7 +200,7 @@ export function replaceLost(cluster: SimCluster): boolean {
   return false;
 }
 
-/** All of them: a server that is added knows nobody, and finds the others by these. */
+/** Every member's address. A new server knows no others, and needs these to find them. */
 export function addressesOf(configuration: Configuration): MemberAddress[] {
   return allMembers(configuration).map((id) => {
     const known = configuration.addresses.find((member) => member.id === id);
@@ -223,36 +222,36 @@ export function withLearner(
   };
 }
 
-/** Refused, and for what it is: an id is used once. */
-function usedAgain(current: ConfigurationTarget, former: MemberAddress | null): Idea {
+/** Reuses a removed id. If that is refused as invalid, the reason must name the id. */
+function usedAgain(current: ConfigurationTarget, former: MemberAddress | null): Attempt {
   if (former === null) return { target: null };
-  const judge = (outcome: ChangeOutcome): void => {
+  const check = (outcome: ChangeOutcome): void => {
     if (outcome.kind !== "refused" || outcome.code !== "invalid") return;
     requireInvariant(
       outcome.reason.includes(former.id),
       "Configuration Safety",
-      () => `${former.id} is used again, which is refused because ${outcome.reason}`,
+      () => `reusing ${former.id} was refused for the wrong reason: ${outcome.reason}`,
     );
   };
-  return { target: withLearner(current, former, true), judge, mark: "formerMembersRefused" };
+  return { target: withLearner(current, former, true), check, mark: "formerMembersRefused" };
 }
 
-/** Refused: members that nobody could read in the log. */
-function unreadable(current: ConfigurationTarget, isAddress: boolean): Idea {
+/** Adds a member that could not be decoded from the log, which must be refused. */
+function unreadable(current: ConfigurationTarget, isAddress: boolean): Attempt {
   const member = isAddress
     ? { id: "n99", address: "n".repeat(1000) }
     : { id: "no id", address: "n99:7001" };
-  const judge = (outcome: ChangeOutcome): void => {
+  const check = (outcome: ChangeOutcome): void => {
     requireInvariant(
       outcome.kind !== "applied" && outcome.kind !== "unknown",
       "Configuration Safety",
-      () => `members that cannot be read, ${JSON.stringify(member)}, are ${outcome.kind}`,
+      () => `adding the malformed member ${JSON.stringify(member)} had the outcome ${outcome.kind}`,
     );
   };
-  return { target: withLearner(current, member, true), judge, mark: "unreadableMembersRefused" };
+  return { target: withLearner(current, member, true), check, mark: "unreadableMembersRefused" };
 }
 
-/** An address may name a host in more than one way. */
+/** An alias of the node's address. */
 function atOther(id: NodeId): MemberAddress {
   return { id, address: `${id}.other:7001` };
 }

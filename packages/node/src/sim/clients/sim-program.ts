@@ -36,12 +36,12 @@ export class SimProgram {
     this.random = random;
     const process = new SimProcess(world.scheduler, 1, () => undefined);
     this.process = process;
-    const dice = random.fork("library");
+    const libraryRandom = random.fork("library");
     this.client = new QuorateClient(
       { ...options, clientName: name },
       {
         stack: new SimStack(world.streams, name, process),
-        random: () => dice.below(2 ** 32) / 2 ** 32,
+        random: () => libraryRandom.below(2 ** 32) / 2 ** 32,
         newBootId: () => name,
         uptimeMs: () => process.uptimeMs(),
       },
@@ -58,7 +58,10 @@ export class SimProgram {
     return new Promise((resolve) => this.process.after(durationMs, resolve));
   }
 
-  /** Stops the process until the returned function is called. `isSuspended`: with its machine and its clock. */
+  /**
+   * Pauses the process until the returned function is called. `isSuspended`: the machine and its
+   * clock stop too.
+   */
   pause(isSuspended = false): () => void {
     this.world.trace.record("pause", this.name, isSuspended ? 1 : 0);
     this.process.pause(isSuspended);
@@ -89,7 +92,7 @@ export class SimProgram {
   }
 }
 
-/** What a request gives, or its RequestError. Any other error is a bug. */
+/** The request's result, or its RequestError. Any other error is a bug. */
 export async function settled<T>(request: Promise<T>): Promise<T | RequestError> {
   try {
     return await request;

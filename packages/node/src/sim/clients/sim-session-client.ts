@@ -5,32 +5,32 @@ import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
-import { StoreDice } from "./store-dice.ts";
+import { RequestGenerator } from "./request-generator.ts";
 
 const TO_NODE_MEAN_US = 200;
 const RETRY_MEAN_US = 30_000;
-/** The shortest that the store allows: idle clients find their session gone. */
+/** The shortest TTL that the store allows, so that idle clients lose their session. */
 const TTL_MS = 1000;
 const LATE_MEAN_US = 300_000;
-/** Changes on their way at once: far fewer than a session may have. */
+/** Maximum number of changes in flight: far fewer than a session allows. */
 const LANES_MAX = 4;
-/** Nobody is so far ahead of the oldest change that waits: the session keeps its answers. */
+/** Maximum lead over the oldest unanswered change, so that the session still has its reply. */
 const AHEAD_MAX = 16;
 
-/** A change that is sent until it is answered. */
+/** A change that is retried until it gets a reply. */
 interface Change {
   readonly command: KeyChange | StoreChange;
   readonly session: SessionOperation;
-  /** What was known when it was first sent. */
+  /** The history's floor when it was first sent. */
   readonly floor: number;
   isOver: boolean;
 }
 
 /**
- * A client with a session (Diss. §6.3) and some changes on their way at once. What it cannot tell
- * the outcome of it sends again, with the same serial, to other nodes; some changes go to two nodes
- * at once, and some come once more, long after they were answered and others after them. Each takes
- * effect once, and each answer is that of the first.
+ * A client with a session (Diss. §6.3) and several changes in flight. If an outcome is unknown, it
+ * retries with the same serial on other nodes. Some changes go to two nodes at once, and some are
+ * sent again long after their reply. Each must take effect once, and every copy must get the
+ * original reply.
  */
 export class SimSessionClient {
   readonly #name: string;
@@ -38,13 +38,13 @@ export class SimSessionClient {
   readonly #plan: SimulationPlan;
   readonly #random: SeededRandom;
   readonly #lanes: number;
-  readonly #dice: StoreDice;
-  /** Whether it uses what the first release has not. */
+  readonly #requests: RequestGenerator;
+  /** Whether it uses store features added after 0.1. */
   readonly #isStoreUser: boolean;
   #isActive = true;
   #sessionId: number | null = null;
   #serial = 0;
-  /** Serials of the session that are not answered yet. */
+  /** The session's serials that have no reply yet. */
   readonly #unanswered = new Set<number>();
   #idleUntilUs = 0;
 
@@ -55,7 +55,10 @@ export class SimSessionClient {
     this.#random = random;
     this.#lanes = random.pick([1, 2, LANES_MAX]);
     const { model } = cluster.checker.history.store;
-    this.#dice = new StoreDice(name, random.fork("store"), { model, keyCount: plan.keyCount });
+    this.#requests = new RequestGenerator(name, random.fork("store"), {
+      model,
+      keyCount: plan.keyCount,
+    });
     this.#isStoreUser = plan.store !== null;
   }
 
@@ -73,7 +76,7 @@ export class SimSessionClient {
     });
   }
 
-  /** One change after another, as long as the session lasts. */
+  /** Sends one change after another, for as long as the session lasts. */
   #beginLater(sessionId: number): void {
     this.#after(this.#plan.thinkMeanUs, () => {
       if (!this.#isActive || this.#sessionId !== sessionId) return;
@@ -167,7 +170,7 @@ export class SimSessionClient {
     }
   }
 
-  /** All that waits in the session waits in vain. */
+  /** The session has expired, so all of its pending changes are abandoned. */
   #expired(change: Change): void {
     change.isOver = true;
     if (this.#sessionId !== change.session.sessionId) return;
@@ -202,7 +205,7 @@ export class SimSessionClient {
   }
 
   #drawCommand(sessionId: number): KeyChange | StoreChange {
-    if (this.#isStoreUser && this.#random.chance(0.5)) return this.#dice.change();
+    if (this.#isStoreUser && this.#random.chance(0.5)) return this.#requests.change();
     const key = Buffer.from(`key-${this.#random.below(this.#plan.keyCount)}`, "latin1");
     if (this.#random.chance(0.2)) return { kind: "delete", key };
     const text = `${this.#name}-${sessionId}-${this.#serial}`;

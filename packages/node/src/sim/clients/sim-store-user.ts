@@ -3,20 +3,20 @@ import type { KvCommand } from "../../kv/commands/kv-command.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
-import { StoreDice } from "./store-dice.ts";
+import { RequestGenerator } from "./request-generator.ts";
 
 const TO_NODE_MEAN_US = 200;
 
 /**
- * A client that does with the store what etcd's clients do, without a session: transactions, ranges at
- * revisions old and new, leases that it keeps alive. It waits for no answer, and sends nothing twice.
+ * A client without a session that uses the store as etcd's clients do: transactions, ranges at old
+ * and new revisions, and leases with keep-alives. It never waits for a reply or retries.
  */
 export class SimStoreUser {
   readonly #name: string;
   readonly #cluster: SimCluster;
   readonly #plan: SimulationPlan;
   readonly #random: SeededRandom;
-  readonly #dice: StoreDice;
+  readonly #requests: RequestGenerator;
   #isActive = true;
   #target: SimNode;
 
@@ -26,21 +26,24 @@ export class SimStoreUser {
     this.#plan = plan;
     this.#random = random;
     const { model } = cluster.checker.history.store;
-    this.#dice = new StoreDice(name, random.fork("store"), { model, keyCount: plan.keyCount });
+    this.#requests = new RequestGenerator(name, random.fork("store"), {
+      model,
+      keyCount: plan.keyCount,
+    });
     this.#target = random.pick(cluster.nodes);
   }
 
   start(): void {
     this.#after(this.#plan.thinkMeanUs, () => {
       if (!this.#isActive) return;
-      // Writes are for the leader; ranges are answered by anybody.
+      // Writes need the leader, while any node serves ranges.
       const leader = this.#cluster.leader();
-      const isLoyal = leader !== null && this.#random.chance(0.7);
-      this.#target = isLoyal ? leader : this.#random.pick(this.#cluster.nodes);
-      const dice = this.#random.below(10);
-      if (dice < 5) this.#read();
-      else if (dice < 8) this.#change(this.#dice.change());
-      else this.#change({ kind: "leaseKeepAlive", leaseIds: [this.#dice.lease()] });
+      const usesLeader = leader !== null && this.#random.chance(0.7);
+      this.#target = usesLeader ? leader : this.#random.pick(this.#cluster.nodes);
+      const roll = this.#random.below(10);
+      if (roll < 5) this.#read();
+      else if (roll < 8) this.#change(this.#requests.change());
+      else this.#change({ kind: "leaseKeepAlive", leaseIds: [this.#requests.lease()] });
       this.start();
     });
   }
@@ -69,16 +72,16 @@ export class SimStoreUser {
   #read(): void {
     const { checker, coverage, trace } = this.#cluster;
     const { floor, store } = checker.history;
-    // Clients sort by themselves what comes in parts.
+    // Clients do their own sorting of a range that is returned in pages.
     const inOrder = { sortOrder: "none", sortTarget: "key", limit: 0 } as const;
-    const selection = { ...this.#dice.selection(), ...inOrder };
+    const selection = { ...this.#requests.selection(), ...inOrder };
     trace.record("range", this.#target.id, this.#name);
     this.#after(TO_NODE_MEAN_US, () => {
       this.#target.readRange(selection, (answer, appliedIndex) => {
         checker.history.reached(this.#name, floor, appliedIndex);
         const { revision, compactRevision } = store.model.pointAt(appliedIndex);
         const wanted = selection.revision === 0 ? revision : selection.revision;
-        store.refusedRightly(this.#name, wanted, { revision, compactRevision }, answer);
+        store.checkRangeRefusal(this.#name, wanted, { revision, compactRevision }, answer);
         if ("code" in answer) {
           if (answer.code === "compacted") coverage.add("rangesCompacted");
           return;

@@ -12,17 +12,16 @@ import { SimStack } from "../network/sim-stack.ts";
 import type { SimStreams } from "../network/sim-streams.ts";
 
 const AGAIN_MEAN_US = 100_000;
-/** So often it ends a stream itself. */
+/** Mean time until it cancels its subscription. */
 const FOLLOWED_MEAN_US = 700_000;
-/** Events of before that it asks for. */
+/** How many past events it requests. */
 const BACKLOGS = [0, 0, 5] as const;
 const APPLIED_WITHIN_US = 2_000_000;
 const LIVENESS_LIMIT_US = 30_000_000;
 
 /**
- * A process that follows one node through the client library, as a dashboard does, and goes on
- * where it was whenever the stream ends. Every event must be the next one of the node's life, but
- * for those that were told to be lost.
+ * A process that subscribes to one node through the client library, like a dashboard, and resumes
+ * whenever the stream ends. Events must be consecutive, except for reported gaps.
  */
 export class SimSubscriber {
   readonly #cluster: SimCluster;
@@ -32,13 +31,13 @@ export class SimSubscriber {
   readonly #client: QuorateClient;
   #subscription: Subscription | null = null;
   #isActive = true;
-  /** It does not end its stream itself any more. */
+  /** It no longer cancels its subscription. */
   #staysOn = false;
-  /** As states and deltas tell it; null before the first. */
+  /** The status built from states and deltas; null before the first. */
   #status: NodeStatus | null = null;
-  /** The newest event of the node's present life that it has, or was told is lost; null: none. */
+  /** The last event of the node's current process that was received or reported lost, or null. */
   #sequence: number | null = null;
-  /** A stream begins with a state. */
+  /** The stream has not yet sent the state that it must begin with. */
   #isFresh = true;
 
   constructor(cluster: SimCluster, streams: SimStreams, random: SeededRandom) {
@@ -46,13 +45,13 @@ export class SimSubscriber {
     this.#random = random;
     this.#node = random.pick(cluster.nodes);
     this.#process = new SimProcess(cluster.scheduler, 1, () => undefined);
-    const dice = random.fork("library");
+    const libraryRandom = random.fork("library");
     let boots = 0;
     this.#client = new QuorateClient(
       { endpoints: [simAddress(this.#node.id)], clientName: "watcher" },
       {
         stack: new SimStack(streams, "watcher", this.#process),
-        random: () => dice.below(2 ** 32) / 2 ** 32,
+        random: () => libraryRandom.below(2 ** 32) / 2 ** 32,
         newBootId: () => `watcher-${boots++}`,
       },
     );
@@ -62,14 +61,14 @@ export class SimSubscriber {
     this.#process.deliver(() => this.#subscribe());
   }
 
-  /** What it shows becomes what the node is, if that is up, and again after a write. */
+  /** The subscriber's status must converge to the node's, if it is up, and again after a write. */
   async requireTruth(): Promise<void> {
     this.#staysOn = true;
     await this.#untilTrue();
     const before = this.#node.appliedState()?.lastApplied ?? 0;
     const command = { kind: "put", key: Buffer.from("watched"), value: Buffer.from("1") } as const;
     this.#cluster.leader()?.propose(encodeCommand(command), () => undefined);
-    // A node that was removed does not hear of it.
+    // A removed node never receives the write.
     const isApplied = (): boolean => (this.#node.appliedState()?.lastApplied ?? 0) > before;
     await this.#cluster.runUntil(isApplied, APPLIED_WITHIN_US);
     await this.#untilTrue();
@@ -84,14 +83,14 @@ export class SimSubscriber {
     requireInvariant(
       await this.#cluster.runUntil(() => this.#showsTruth(), LIVENESS_LIMIT_US),
       "Liveness",
-      () => `a subscriber of ${this.#node.id} is shown ${describe(this.#status)}`,
+      () => `a subscriber of ${this.#node.id} still shows ${describe(this.#status)}`,
     );
   }
 
   #showsTruth(): boolean {
     const view = this.#node.view();
     const applied = this.#node.appliedState();
-    // Nobody hears of a node that is down for good.
+    // A node that stays down has no status to compare.
     if (view === null || applied === null) return true;
     const shown = this.#status;
     return (
@@ -108,11 +107,15 @@ export class SimSubscriber {
   #subscribe(): void {
     const resume = this.#subscription?.resume ?? null;
     this.#isFresh = true;
-    // Without a place to go on from it begins with what happens next.
+    // Without a resume position, the stream starts with the next event.
     this.#sequence = resume?.sequence ?? null;
     let isOver = false;
     const whileOpen = (act: () => void): void => {
-      requireInvariant(!isOver, "Wire Sanity", () => "a stream that was over went on");
+      requireInvariant(
+        !isOver,
+        "Wire Sanity",
+        () => "a stream delivered a message after it had ended",
+      );
       act();
     };
     this.#subscription = this.#client.subscribe(
@@ -153,7 +156,7 @@ export class SimSubscriber {
   }
 
   #showState(status: NodeStatus, resumedBootId: string | null): void {
-    // Another life of the node counts its events anew.
+    // A restarted node numbers its events from the beginning.
     if (this.#isFresh && status.bootId !== resumedBootId) this.#sequence = null;
     if (this.#isFresh && this.#sequence !== null) this.#cluster.coverage.add("streamsFollowedOn");
     this.#isFresh = false;

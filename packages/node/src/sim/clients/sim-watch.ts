@@ -4,7 +4,7 @@ import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { SimProcess } from "../machine/sim-process.ts";
 import type { SimScheduler } from "../machine/sim-scheduler.ts";
 
-/** What serves a watch. */
+/** The parts of a node that serve a watch. */
 export interface WatchingNode {
   readonly hub: WatchHub;
   readonly machine: KvStateMachine;
@@ -12,7 +12,7 @@ export interface WatchingNode {
   readonly scheduler: SimScheduler;
 }
 
-/** A watch at one node, which is told as much as its client reads. After {@link close} it says nothing. */
+/** A watch on one node, paced by how fast its client reads. Silent after {@link close}. */
 export class SimWatch implements WatchLine {
   onOpened: (startRevision: number) => void = () => undefined;
   onMessage: (message: WatchMessage, compactRevision: number) => void = () => undefined;
@@ -42,19 +42,19 @@ export class SimWatch implements WatchLine {
     if (this.#isAsking) return;
     this.#isAsking = true;
     const { scheduler, process } = this.#node;
-    scheduler.schedule(1 + this.#readUs(), () => process.deliver(() => this.#tell(watcher)));
+    scheduler.schedule(1 + this.#readUs(), () => process.deliver(() => this.#deliver(watcher)));
   }
 
   #open(request: WatchRequest): void {
     const { hub, machine } = this.#node;
-    // As the daemon: before the upgrade there is nothing that it could tell.
+    // As in the daemon, a store has no history to watch before its upgrade.
     if (!this.#isOpen || machine.level < 2) return;
     this.#watcher = hub.open(request, this);
     if (this.#watcher === null) this.onCompacted(machine.compactRevision);
     else this.onOpened(this.#watcher.revision);
   }
 
-  #tell(watcher: Watcher): void {
+  #deliver(watcher: Watcher): void {
     this.#isAsking = false;
     if (!this.#isOpen) return;
     const { hub, machine } = this.#node;

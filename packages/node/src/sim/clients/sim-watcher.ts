@@ -5,16 +5,16 @@ import { WatchedChanges } from "../checkers/watched-changes.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import type { SimWatch } from "./sim-watch.ts";
-import { StoreDice } from "./store-dice.ts";
+import { RequestGenerator } from "./request-generator.ts";
 
-/** It looks for another node after this time: as if it had lost the one that it has. */
+/** Mean time until it moves to another node, as if it had lost its connection. */
 const STAY_MEAN_US = 300_000;
-/** Between two messages that it reads: mostly at once, by some clients slowly. */
+/** Mean time between reads. Most clients are fast, and some are slow. */
 const READ_MEANS_US = [200, 200, 20_000] as const;
 
 /**
- * A client that watches some keys, and goes on at another node whenever it leaves one. Its rules are
- * those of the client library.
+ * A client that watches some keys and resumes on another node whenever it leaves one. It follows
+ * the same rules as the client library.
  */
 export class SimWatcher {
   readonly #name: string;
@@ -25,7 +25,7 @@ export class SimWatcher {
   readonly #changes: WatchedChanges;
   #isActive = true;
   #watch: SimWatch | null = null;
-  /** The newest revision that a node told it. */
+  /** The latest revision that it has received. */
   #seenRevision = 0;
 
   constructor(name: string, cluster: SimCluster, plan: SimulationPlan, random: SeededRandom) {
@@ -33,19 +33,19 @@ export class SimWatcher {
     this.#cluster = cluster;
     this.#random = random;
     const { store } = cluster.checker.history;
-    const dice = new StoreDice(name, random.fork("store"), {
+    const requests = new RequestGenerator(name, random.fork("store"), {
       model: store.model,
       keyCount: plan.keyCount,
     });
     const filter = random.below(8);
     const shows = { prevKv: random.chance(0.5), noPut: filter === 0, noDelete: filter === 1 };
-    this.#part = { ...dice.range(), ...shows };
+    this.#part = { ...requests.range(), ...shows };
     this.#readMeanUs = random.pick(READ_MEANS_US);
     this.#changes = new WatchedChanges(name, store, this.#part);
   }
 
   start(): void {
-    // One that is gone or cut off as well as any other.
+    // Any node, even one that is down or cut off.
     this.#open(this.#random.pick(this.#cluster.nodes));
     this.#cluster.scheduler.schedule(1 + this.#random.exponential(STAY_MEAN_US), () => {
       if (this.#isActive) this.start();
@@ -65,8 +65,8 @@ export class SimWatcher {
     this.#watch = null;
   }
 
-  /** Whether it was told everything that it is to be told. */
-  get isLevel(): boolean {
+  /** Whether it has received every matching change. */
+  get isCaughtUp(): boolean {
     return this.#changes.hasAll(this.#cluster.checker.history.store.model.revision);
   }
 
@@ -87,7 +87,7 @@ export class SimWatcher {
       if (startRevision > 0) coverage.add("watchesResumed");
     };
     watch.onMessage = (message, compactRevision) => {
-      this.#changes.told(message, compactRevision);
+      this.#changes.received(message, compactRevision);
       this.#seenRevision = Math.max(this.#seenRevision, message.revision);
       coverage.add("changesWatched", message.events.length);
     };

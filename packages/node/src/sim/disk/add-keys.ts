@@ -3,21 +3,21 @@ import { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import { openStorage } from "../../storage/open-storage.ts";
 
 const VALUE = Buffer.alloc(100, "v");
-const PIECE_BYTES = 128 * 1024;
+const CHUNK_BYTES = 128 * 1024;
 
-/** Resolves when `call` is told that it is done. */
+/** Resolves when `call` invokes its callback. */
 function done(call: (onDone: () => void) => void): Promise<void> {
   return new Promise((resolve) => call(resolve));
 }
 
-/** Beyond whatever a cluster has in its log in which nobody has written yet. */
+/** Beyond any entry in the log of a cluster that has had no writes. */
 const FIRST_INDEX = 1000;
 const TERM = 1000;
 
 /**
- * Gives the data directory of a node that is down `keyCount` keys, as if they had been written and a
- * snapshot taken: in seconds, where clients would need minutes. Every node of a cluster in which
- * nobody has written yet is to be given as many: then all have the same log.
+ * Adds `keyCount` keys to the data directory of a stopped node, as if they had been written and
+ * then snapshotted. This takes seconds, where clients would need minutes. Use it on every node of a
+ * cluster that has had no writes, with the same count, so that all have the same log.
  */
 export async function addKeys(directory: string, keyCount: number): Promise<void> {
   const storage = await openStorage({
@@ -37,8 +37,8 @@ export async function addKeys(directory: string, keyCount: number): Promise<void
   }
   const writer = storage.snapshots.create(index, term);
   const state = store.snapshot();
-  for (let piece = state.read(PIECE_BYTES); piece !== null; piece = state.read(PIECE_BYTES)) {
-    const bytes = piece;
+  for (let chunk = state.read(CHUNK_BYTES); chunk !== null; chunk = state.read(CHUNK_BYTES)) {
+    const bytes = chunk;
     await done((onDone) => writer.write(bytes, onDone));
   }
   await done((onDone) => writer.finish(onDone));

@@ -7,12 +7,12 @@ import type { SqliteDirectory } from "./sqlite-directory.ts";
 
 /** A second process is started on a directory that is in use: it must be refused (rule 60). */
 export function requireNoSecondProcess({ databasePath, label }: SqliteDirectory): void {
-  let said = "nothing";
+  let outcome = "nothing";
   const second = new StorageLoop(
     {
       report: (report) => {
-        if (report.kind === "refused") said = report.error.code;
-        else if (report.kind === "opened") said = "opened";
+        if (report.kind === "refused") outcome = report.error.code;
+        else if (report.kind === "opened") outcome = "opened";
       },
       takeWaiting: () => null,
       nowMs: () => 0,
@@ -23,15 +23,15 @@ export function requireNoSecondProcess({ databasePath, label }: SqliteDirectory)
   );
   second.open();
   requireInvariant(
-    said === "locked",
+    outcome === "locked",
     "Storage As Modelled",
-    () => `${label} is in use, and a second process hears: ${said}, not locked`,
+    () => `${label} is in use, but a second process got: ${outcome}; expected locked`,
   );
 }
 
-/** Somebody bootstraps a directory again, which is not in use now (rule 38). */
+/** A second bootstrap of an idle directory must be refused (rule 38). */
 export function requireNoSecondBootstrap({ folder, nodeId, label }: SqliteDirectory): void {
-  let said = "done";
+  let outcome = "done";
   try {
     bootstrapDirectory({
       directory: folder,
@@ -42,11 +42,11 @@ export function requireNoSecondBootstrap({ folder, nodeId, label }: SqliteDirect
     });
   } catch (error) {
     if (!(error instanceof StorageError)) throw error;
-    said = error.code;
+    outcome = error.code;
   }
   requireInvariant(
-    said === "alreadyBootstrapped",
+    outcome === "alreadyBootstrapped",
     "Storage As Modelled",
-    () => `${label} is bootstrapped again, and the answer is: ${said}`,
+    () => `a second bootstrap of ${label} returned: ${outcome}`,
   );
 }

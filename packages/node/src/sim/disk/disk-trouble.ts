@@ -1,20 +1,20 @@
-/** How often it is looked at whether a trouble is over: it may end early. */
-export const TROUBLE_LOOK_US = 20_000;
+/** Interval between checks for the end of a disk fault, which may come early. */
+export const FAULT_POLL_US = 20_000;
 
-/** What is wrong with a disk for a while, whatever is on it. */
+/** A disk's temporary faults, which are independent of its contents. */
 export class DiskTrouble {
-  /** A write finds no room. */
+  /** Writes fail for lack of space. */
   isFull = false;
-  /** A write is refused for good: the file system was remounted read-only. */
+  /** Writes fail fatally, because the file system was remounted read-only. */
   isReadOnly = false;
-  /** No sync ends before this moment. */
+  /** No sync completes before this time. */
   stalledUntilUs = 0;
-  /** The next sync that ends reports an error. */
+  /** The next sync to complete reports an error. */
   failsNextSync = false;
-  /** The next sync that nobody waits for does: of what a database tidies up by itself. */
+  /** The next background sync of the database, which no write waits for, reports an error. */
   failsNextTidying = false;
 
-  /** All is well again. */
+  /** Clears all faults. */
   end(): void {
     this.isFull = false;
     this.isReadOnly = false;

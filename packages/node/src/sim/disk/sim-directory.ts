@@ -14,11 +14,11 @@ export interface SimDirectoryOptions {
   readonly identity: SimIdentity;
   readonly addresses: ReadonlyMap<NodeId, string>;
   readonly isFull: () => boolean;
-  /** Calls `done` once the disk has taken something small. */
+  /** Calls `done` after the time that a small synced write takes. */
   readonly afterSync: (done: () => void) => void;
 }
 
-/** A data directory, put together from its simulated parts. */
+/** A data directory, assembled from simulated parts. */
 export class SimDirectory implements NodeDirectory {
   readonly identity: { readonly bootNumber: number };
   readonly snapshots: SnapshotStore;
@@ -57,7 +57,7 @@ export class SimDirectory implements NodeDirectory {
   rememberPeer(id: NodeId, start: PeerStart, done: () => void): void {
     const order = ++this.#asked;
     this.#options.afterSync(() => {
-      // One thread writes in the order of asking: what came later stays.
+      // The real thread writes in request order, so the latest request wins.
       if (order > (this.#written.get(id) ?? 0)) {
         this.#written.set(id, order);
         this.#options.identity.remember(id, start);
@@ -67,7 +67,7 @@ export class SimDirectory implements NodeDirectory {
   }
 
   requireStoreLevel(): void {
-    // There is no other release in the simulator.
+    // The simulator runs only one version.
   }
 
   state(): "ok" | "full" {

@@ -17,13 +17,13 @@ interface WrittenBatch {
   readonly entries: Uint8Array;
 }
 
-/** Told after the durable state has changed. */
+/** Called after the durable state has changed. */
 export type OnDurable = (before: HardState, disk: SimDisk) => void;
 
 /**
- * What one node has on its disk, across the lives of its process. Batches that were written and
- * not synced live in the system's cache: a crash loses all of them but a prefix, as SQLite's
- * write-ahead log does. Entries are kept as the bytes of their records.
+ * The contents of one node's disk, across restarts. Batches that were written but not synced are in
+ * the page cache. A crash keeps only a prefix of them, as with SQLite's write-ahead log. Entries
+ * are stored as encoded records.
  */
 export class SimDisk {
   readonly trouble: DiskTrouble = new DiskTrouble();
@@ -38,12 +38,14 @@ export class SimDisk {
   #hardState: HardState = { currentTerm: 0, votedFor: null, commitIndex: 0 };
   #voteFloor: EntryId | null = null;
   #hasLostEntries = false;
-  /** Hashes of what damage took: until the floor is met, it is as good as there for elections. */
+  /**
+   * Hashes of entries lost to damage. They still count for elections until the vote floor is met.
+   */
   readonly #damaged = new Map<LogIndex, number>();
 
   /**
-   * A new disk of a server that begins with `configuration`. `committedHashAt` knows the log that
-   * snapshots stand for.
+   * A new disk for a server that starts with `configuration`. `committedHashAt` supplies the hashes
+   * of the entries that snapshots have replaced.
    */
   constructor(
     configuration: Configuration,
@@ -69,7 +71,7 @@ export class SimDisk {
     return this.#voteFloor;
   }
 
-  /** Whether damage ever took entries that were durable. */
+  /** Whether durable entries were ever lost. */
   get hasLostEntries(): boolean {
     return this.#hasLostEntries;
   }
@@ -88,24 +90,24 @@ export class SimDisk {
     return this.#entries;
   }
 
-  /** Batches that a crash would lose, or not. */
+  /** The number of batches that a crash could lose. */
   get unsyncedBatches(): number {
     return this.#unsynced.length;
   }
 
-  /** Hash of the durable log up to `index`, or null: it does not reach so far. */
+  /** Hash of the durable log up to `index`, or null if the log is shorter. */
   chainHashAt(index: LogIndex): number | null {
     const offset = index - this.#beforeFirst.index;
     if (offset < 0) return this.#committedHashAt(index);
     return this.#chain[offset] ?? this.#damaged.get(index) ?? null;
   }
 
-  /** Hands a batch to the system. It is not durable. */
+  /** Writes a batch to the page cache. It is not durable yet. */
   write({ entries, ...batch }: PersistBatch): void {
     this.#unsynced.push({ batch, entries: encodeEntries(entries) });
   }
 
-  /** The newest batch found no room: nothing of it was written. */
+  /** Undoes the newest write, which failed for lack of space. */
   takeBack(): void {
     assert(this.#unsynced.pop() !== undefined, "nothing was written");
   }
@@ -116,8 +118,8 @@ export class SimDisk {
   }
 
   /**
-   * The machine loses power; the `survivors` oldest unsynced batches had reached the disk. Says how
-   * many are lost.
+   * Simulates a power cut in which the oldest `survivors` unsynced batches had reached the disk.
+   * Returns the number of batches lost.
    */
   crash(survivors: number): number {
     this.sync(survivors);
@@ -125,8 +127,8 @@ export class SimDisk {
   }
 
   /**
-   * Entries from `index` on cannot be read any more. The log is cut before them, and how far it
-   * went stays known, as it does in a real data directory.
+   * Makes the entries from `index` on unreadable. As in a real data directory, the log is truncated
+   * there, and its former end is kept as the vote floor.
    */
   damage(index: LogIndex): void {
     assert(index > this.#snapshot.lastIncludedIndex, `damage at ${index}, within the snapshot`);
@@ -141,13 +143,13 @@ export class SimDisk {
     this.#hardState = { ...this.#hardState, commitIndex };
   }
 
-  /** How far the log goes that must not be forgotten when it is cut after `index`. */
+  /** The vote floor that must be kept if the log is truncated after `index`. */
   voteFloorWithout(index: LogIndex): EntryId | null {
     if (index >= this.lastIndex) return this.#voteFloor;
     return this.#voteFloor ?? { index: this.lastIndex, term: this.lastTerm };
   }
 
-  /** A real directory with this content was damaged, and this is what its start made of it. */
+  /** Adopts the state that a real directory with these contents recovered after damage. */
   repaired({ beforeFirst, entries, voteFloor }: RecoveredState): void {
     const lastIndex = beforeFirst.index + entries.length;
     this.damage(lastIndex + 1);
@@ -157,7 +159,7 @@ export class SimDisk {
     this.#voteFloor = voteFloor;
   }
 
-  /** All of it is gone: it is a new disk of a server that begins with `configuration`. */
+  /** Erases everything, leaving a new disk for a server that starts with `configuration`. */
   wipe(configuration: Configuration): void {
     this.#unsynced.length = 0;
     this.#snapshot = emptyPoint(configuration);
@@ -182,7 +184,7 @@ export class SimDisk {
     return copy;
   }
 
-  /** What a process that starts now finds. */
+  /** The state that a process would recover if it started now. */
   recover(): RecoveredState {
     return {
       hardState: this.#hardState,
@@ -233,7 +235,7 @@ export class SimDisk {
   #cutFrom(index: LogIndex): void {
     if (index > this.lastIndex) return;
     const kept = index - 1 - this.#beforeFirst.index;
-    assert(kept >= 0, `entry ${index} would replace what a snapshot stands for`);
+    assert(kept >= 0, `entry ${index} would overwrite an entry that a snapshot covers`);
     this.#entries.length = kept;
     this.#chain.length = kept + 1;
   }

@@ -2,14 +2,14 @@ import type { NodeId } from "@quorate/wire";
 import type { PeerStart } from "../../transport/peer-admission.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 
-/** Of the data directory of `id`, which has one only. */
+/** The incarnation of the only data directory of `id`. */
 export function incarnationOf(id: NodeId): string {
   return `${id}-directory`;
 }
 
 /**
- * What a data directory keeps beside the log: its own name, how often it was started, and which
- * start of each peer was let in last.
+ * What a data directory stores besides the log: its incarnation, its boot number, and the last
+ * admitted start of each peer.
  */
 export class SimIdentity {
   readonly incarnation: string;
@@ -22,7 +22,7 @@ export class SimIdentity {
     this.incarnation = incarnation;
   }
 
-  /** What a backup holds. */
+  /** A copy, for a backup. */
   copy(): SimIdentity {
     const copy = new SimIdentity(this.#node, this.incarnation);
     copy.#bootNumber = this.#bootNumber;
@@ -35,14 +35,17 @@ export class SimIdentity {
   }
 
   /**
-   * Durable before the process does anything else. `bootNumber` is what a real database says: each
-   * start has a higher one than all before, or peers take it for that of an older copy (rule 60).
+   * Records a start, durably, before the process does anything else. A real database supplies
+   * `bootNumber`. It must increase with each start, or peers would take the node for an older copy
+   * (rule 60).
    */
   started(bootNumber: number = this.#bootNumber + 1): void {
     requireInvariant(
       bootNumber > this.#bootNumber,
       "Storage As Modelled",
-      () => `${this.#node} starts as number ${bootNumber}, and did so as ${this.#bootNumber}`,
+      () =>
+        `${this.#node} starts with boot number ${bootNumber}, but already used ` +
+        `${this.#bootNumber}`,
     );
     this.#bootNumber = bootNumber;
   }
@@ -51,7 +54,7 @@ export class SimIdentity {
     return this.#peers.get(id) ?? null;
   }
 
-  /** Durable from now on. */
+  /** Takes effect durably at once. */
   remember(id: NodeId, start: PeerStart): void {
     this.#peers.set(id, start);
   }

@@ -13,34 +13,31 @@ import { ContentHash } from "../../storage/snapshot/snapshot-file.ts";
 /** A file of a simulated disk. */
 interface SimFile {
   name: SnapshotName;
-  /** Announced by a leader; null: written here. */
+  /** The size that the leader announced; null for a snapshot written locally. */
   readonly totalBytes: number | null;
   pieces: Uint8Array[];
   sizeBytes: number;
-  /** What of it is stored, as far as its receiver was told. */
+  /** The bytes that the receiver has reported as stored. */
   storedBytes: number;
   isWhole: boolean;
-  /** It was changed, and all checksums made right again. */
+  /** Its contents were altered, and its checksums repaired. */
   isForged: boolean;
 }
 
-/** What a crash makes of the bytes that were received since the last sync. */
+/** What a crash does to the bytes received since the last sync. */
 export interface Tear {
-  /** As many of them are in the file afterwards. */
+  /** The number of bytes left in the file. */
   readonly kept: number;
-  /** As many of those are what was written; the rest is zeros. */
+  /** How many of those are intact. The rest are zeros. */
   readonly sound: number;
 }
 
-/** Where `bytes` are what a snapshot of this name holds: its id says what they are. */
+/** Whether `bytes` match the snapshot's id, which is a hash of its contents. */
 export function isContentOf({ snapshotId }: SnapshotName, bytes: Uint8Array): boolean {
   return contentId(bytes) === snapshotId;
 }
 
-/**
- * The snapshot files of one node's disk, across the lives of its process. A crash loses, or tears,
- * what was not synced.
- */
+/** The snapshot files on one node's disk, across restarts. A crash loses or tears unsynced data. */
 export class SimSnapshotFiles {
   readonly #files = new Set<SimFile>();
 
@@ -58,14 +55,14 @@ export class SimSnapshotFiles {
     return file;
   }
 
-  /** What a backup holds. */
+  /** A copy, for a backup. */
   static copyOf(files: SimSnapshotFiles): SimSnapshotFiles {
     const copy = new SimSnapshotFiles();
     for (const file of files.#files) copy.#files.add({ ...file, pieces: [...file.pieces] });
     return copy;
   }
 
-  /** What is there of a snapshot that is being received. */
+  /** The partly received file of this snapshot, or null. */
   findReceived(name: SnapshotName): SimFile | null {
     for (const file of this.#files) {
       const isReceived = file.totalBytes !== null && !file.isWhole;
@@ -87,7 +84,7 @@ export class SimSnapshotFiles {
     this.#files.delete(file);
   }
 
-  /** Removes what is received or left over beside `kept`. */
+  /** Removes all partly received files except `kept`. */
   removeReceivedBut(kept: SnapshotName | null): void {
     for (const file of this.#files) {
       if (file.totalBytes === null || file.isWhole) continue;
@@ -95,7 +92,7 @@ export class SimSnapshotFiles {
     }
   }
 
-  /** A process starts on a log that follows `index`: removes whole files of any other snapshot. */
+  /** On a start with a log that follows `index`, removes the complete files of other snapshots. */
   keepOnly(index: LogIndex, term: Term): void {
     const current = this.wholeAt(index, term);
     for (const file of this.#files) {
@@ -103,7 +100,7 @@ export class SimSnapshotFiles {
     }
   }
 
-  /** The machine loses power: whole files stay, received ones as far as they were stored. */
+  /** Simulates a power cut. Complete files survive, and partly received ones as far as stored. */
   crash(tear: (unstoredBytes: number) => Tear | null = () => null): void {
     for (const file of this.#files) {
       if (file.isWhole) continue;
@@ -113,7 +110,7 @@ export class SimSnapshotFiles {
     }
   }
 
-  /** One byte of the whole file at `index` is not what it was. Says whether there is such a file. */
+  /** Flips one byte of the complete file at `index`. Returns whether there is such a file. */
   rot(index: LogIndex, term: Term, offsetOf: (sizeBytes: number) => number): boolean {
     const file = this.wholeAt(index, term);
     if (file === null || file.sizeBytes === 0) return false;
@@ -124,7 +121,7 @@ export class SimSnapshotFiles {
     return true;
   }
 
-  /** As `rot`, but by a bug, or by somebody who knows the format: all checksums are right again. */
+  /** Like `rot`, but with valid checksums, as a bug or a deliberate edit would leave them. */
   forge(index: LogIndex, term: Term): boolean {
     const file = this.wholeAt(index, term);
     if (file === null) return false;
@@ -142,35 +139,34 @@ export class SimSnapshotFiles {
     return file?.isForged === true ? bytesOf(file) : null;
   }
 
-  /** Whether the file of the snapshot at `index` is there, and what was written. */
+  /** Whether the file of the snapshot at `index` exists and is intact. */
   isSoundAt(index: LogIndex, term: Term): boolean {
     const file = this.wholeAt(index, term);
     return file !== null && isContentOf(file.name, bytesOf(file));
   }
 
-  /** How many files there are. */
   get count(): number {
     return this.#files.size;
   }
 }
 
-/** When the simulated disk has done something; it may take its time, or never come. */
+/** Calls `done` when the simulated disk completes an operation, which may be late or never. */
 export type Later = (done: () => void) => void;
 
 export interface SimSnapshotStoreOptions {
   readonly files: SimSnapshotFiles;
-  /** Index and term that the durable log says it begins after. */
+  /** The index and term of the snapshot that the durable log follows. */
   readonly current: () => { readonly lastIncludedIndex: LogIndex; readonly lastIncludedTerm: Term };
   readonly later: Later;
-  /** The same of a read, which needs no room. Default: `later`. */
+  /** Like `later`, for reads, which need no disk space. Default: `later`. */
   readonly readLater?: Later;
-  /** Told that a file is received on from where it was left by an earlier life. */
+  /** Called when a transfer resumes from a partly received file. */
   readonly onResumed?: (name: SnapshotName) => void;
-  /** Says of a received file whether it is sound. Default: it is. */
+  /** Validates a received file. By default, every file is valid. */
   readonly isSound?: (bytes: Uint8Array, name: SnapshotName) => boolean;
 }
 
-/** The SnapshotStore port for one life of a process. */
+/** The SnapshotStore port for one process. */
 export class SimSnapshotStore implements SnapshotStore {
   readonly #options: SimSnapshotStoreOptions;
 
@@ -263,10 +259,10 @@ export class SimSnapshotStore implements SnapshotStore {
   }
 }
 
-/** The contract of the port: a call waits for the `done` of the one before, and none comes after. */
+/** Enforces the port's contract: calls do not overlap, and none follows the last. */
 class OneCall {
   readonly #later: Later;
-  #isUnderWay = false;
+  #isInFlight = false;
   #isEnded = false;
 
   constructor(later: Later) {
@@ -274,17 +270,17 @@ class OneCall {
   }
 
   begin(done: () => void): void {
-    assert(!this.#isUnderWay, "a call before the one before it has ended");
+    assert(!this.#isInFlight, "a call overlaps the previous one");
     assert(!this.#isEnded, "a call after the last");
-    this.#isUnderWay = true;
+    this.#isInFlight = true;
     this.#later(() => {
-      this.#isUnderWay = false;
+      this.#isInFlight = false;
       done();
     });
   }
 
   end(): void {
-    assert(!this.#isUnderWay, "ended before its call has");
+    assert(!this.#isInFlight, "ended while a call is in flight");
     assert(!this.#isEnded, "ended twice");
     this.#isEnded = true;
   }
@@ -299,7 +295,7 @@ function append(file: SimFile, chunk: Uint8Array): void {
   file.sizeBytes += chunk.length;
 }
 
-/** Without a tear all that was stored stays. */
+/** Without a tear, all stored bytes survive. */
 function tearFile(file: SimFile, tear: Tear | null): void {
   const { kept, sound } = tear ?? { kept: file.storedBytes, sound: file.storedBytes };
   const bytes = bytesOf(file).subarray(0, kept);

@@ -2,14 +2,14 @@ import type { SeededRandom } from "@quorate/wire/random";
 import type { Storage } from "../../ports/storage.ts";
 import type { PersistBatch, RecoveredState } from "../../raft/index.ts";
 import type { Coverage } from "../campaign/coverage.ts";
-import { TROUBLE_LOOK_US } from "./disk-trouble.ts";
+import { FAULT_POLL_US } from "./disk-trouble.ts";
 import type { SimDisk } from "./sim-disk.ts";
 import type { SimProcess } from "../machine/sim-process.ts";
 import type { SimScheduler } from "../machine/sim-scheduler.ts";
 
 /** How fast a disk is, in microseconds. */
 export interface DiskSpeed {
-  /** Mean of a sync, exponentially distributed. */
+  /** Mean duration of a sync, exponentially distributed. */
   readonly syncMeanUs: number;
   readonly slowSyncChance: number;
   readonly slowSyncMaxUs: number;
@@ -17,20 +17,20 @@ export interface DiskSpeed {
 
 export const CALM_DISK: DiskSpeed = { syncMeanUs: 300, slowSyncChance: 0, slowSyncMaxUs: 1 };
 
-/** How often a write that found no room is tried again, as the real storage does. */
+/** Interval between retries of a write on a full disk, as in the real storage. */
 export const FULL_RETRY_MS = 500;
 
 /** A storage whose machine can lose power. */
 export interface CrashableStorage extends Storage {
-  /** The machine loses power: the oldest `survivors` of what was not synced are there all the same. */
+  /** Simulates a power cut, which the oldest `survivors` unsynced batches survive. */
   cut(survivors: number): void;
-  /** `full`: there is no room for a write, which waits. */
+  /** `full`: a write is waiting for disk space. */
   state(): "ok" | "full";
-  /** How often its directory was started, as that says itself; absent: a model counts. */
+  /** The boot number that the directory itself records. If absent, the model counts starts. */
   readonly bootNumber?: number;
 }
 
-/** What a simulated storage works with. */
+/** The dependencies of a simulated storage. */
 export interface SimStorageContext {
   readonly disk: SimDisk;
   readonly process: SimProcess;
@@ -38,9 +38,9 @@ export interface SimStorageContext {
   readonly random: SeededRandom;
   readonly speed: () => DiskSpeed;
   readonly coverage: Coverage;
-  /** Called as each sync starts, with the time that it will take: a moment to cut the power. */
+  /** Called with the duration of each sync as it starts, so that a crash can be timed within it. */
   readonly onSyncStarted: (durationUs: number) => void;
-  /** Called once, when a write or sync failed: the process ends with this reason. */
+  /** Called once, when a write or sync has failed. The process exits with this reason. */
   readonly onFailure: (reason: string) => void;
 }
 
@@ -50,15 +50,15 @@ interface WaitingBatch {
 }
 
 /**
- * One life of a process on its disk: syncs take simulated time and end in order. What finds no room
- * waits for it; a write or a sync that fails ends the process.
+ * The storage of one process on a simulated disk. Syncs take simulated time and complete in order.
+ * On a full disk, writes wait for space. A failed write or sync ends the process.
  */
 export class SimStorage implements Storage {
   readonly recovered: RecoveredState;
   readonly #context: SimStorageContext;
-  /** Batches that found no room, oldest first. */
+  /** Batches that are waiting for disk space, oldest first. */
   readonly #waiting: WaitingBatch[] = [];
-  /** Of batches that are being synced, oldest first. */
+  /** Callbacks of the batches that are being synced, oldest first. */
   readonly #syncing: (() => void)[] = [];
   #lastSyncEndUs = 0;
   #isCut = false;
@@ -73,12 +73,12 @@ export class SimStorage implements Storage {
     if (this.#waiting.length === 1) this.#writeWaiting();
   }
 
-  /** `full`: there is no room for a write, which waits. */
+  /** `full`: a write is waiting for disk space. */
   state(): "ok" | "full" {
     return this.#waiting.length > 0 ? "full" : "ok";
   }
 
-  /** The process or the machine has died: what was not synced stays in the disk's hands. */
+  /** The process or the machine has died. The disk decides what happens to unsynced batches. */
   cut(): void {
     this.#isCut = true;
   }
@@ -119,7 +119,7 @@ export class SimStorage implements Storage {
     this.#syncing.push(done);
     const endUs = Math.max(this.#lastSyncEndUs, scheduler.nowUs + syncDurationUs(this.#context));
     this.#lastSyncEndUs = endUs;
-    // The system finishes a sync that was begun also while the process is paused.
+    // The system completes a sync even while the process is paused.
     scheduler.schedule(endUs - scheduler.nowUs, () => this.#endSync());
     onSyncStarted(endUs - scheduler.nowUs);
   }
@@ -130,7 +130,7 @@ export class SimStorage implements Storage {
     const { trouble } = disk;
     const stallUs = trouble.stalledUntilUs - scheduler.nowUs;
     if (stallUs > 0) {
-      scheduler.schedule(Math.min(stallUs, TROUBLE_LOOK_US), () => this.#endSync());
+      scheduler.schedule(Math.min(stallUs, FAULT_POLL_US), () => this.#endSync());
       return;
     }
     const done = this.#syncing.shift();

@@ -3,19 +3,19 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 const PREFIX = "quorate-simulation-";
-/** Says which process made it. */
+/** The name includes the pid of the process that created the folder. */
 const NAME = new RegExp(`^${PREFIX}(?<pid>\\d+)-`, "u");
 
 /**
- * A folder for the directories of one simulation: in memory, where the system has such a place.
- * Those of processes that were killed are removed meanwhile.
+ * Creates a folder for one simulation's data directories, in memory if possible. Also removes the
+ * folders of processes that no longer run.
  */
 export function makeSimulationFolder(): string {
   removeFolders((pid) => !isRunning(pid));
   return fs.mkdtempSync(join(parentFolder(), `${PREFIX}${process.pid}-`));
 }
 
-/** Removes what this process has left: its threads that were ended had no time to. */
+/** Removes this process's folders. Worker threads that were terminated could not clean up. */
 export function removeOwnSimulationFolders(): void {
   removeFolders((pid) => pid === process.pid);
 }
@@ -28,7 +28,7 @@ function removeFolders(isMeant: (pid: number) => boolean): void {
     try {
       fs.rmSync(join(parent, name), { recursive: true, force: true });
     } catch {
-      // It is another user's, or somebody else removes it just now.
+      // It belongs to another user, or another process is removing it.
     }
   }
 }

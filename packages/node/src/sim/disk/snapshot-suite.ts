@@ -8,19 +8,19 @@ import type {
   SnapshotStore,
 } from "../../ports/snapshot-store.ts";
 
-/** One life of a store, beside the storage that switches to its files. */
+/** An open snapshot store, with the storage that switches to its files. */
 export interface OpenSnapshotStore {
   readonly snapshots: SnapshotStore;
-  /** Makes the stored state begin with the snapshot at this point, durably. */
+  /** Durably makes the snapshot at this point the base of the stored state. */
   readonly switchTo: (lastIncludedIndex: number, lastIncludedTerm: number) => Promise<void>;
   readonly close: () => Promise<void>;
 }
 
-/** One place that a {@link SnapshotStore} keeps its files in. */
+/** A location for the files of a {@link SnapshotStore}. */
 export interface SnapshotPlace {
-  /** Opens it: the first time without a snapshot. The one before was closed. */
+  /** Opens the store, which initially has no snapshot. The previous one must be closed. */
   open(): Promise<OpenSnapshotStore>;
-  /** Removes it, with whatever is still open. */
+  /** Removes the location, including anything still open. */
   dispose(): void;
 }
 
@@ -54,7 +54,7 @@ export function snapshotStoreContract(name: string, makePlace: () => SnapshotPla
   });
 }
 
-/** Pieces that differ from each other, some of them large. */
+/** Distinct chunks, some of them large. */
 function piecesOf(seed: number): Uint8Array[] {
   return [1000, 1, 300_000, 0, 70_000].map((length, piece) =>
     new Uint8Array(length).map((_, offset) => (offset * 31 + piece * 7 + seed) % 251),
@@ -65,7 +65,7 @@ function contentOf(pieces: readonly Uint8Array[]): Buffer {
   return Buffer.concat(pieces);
 }
 
-/** Writes and finishes a snapshot; it is durable then, and not switched to. */
+/** Writes a snapshot durably, without switching to it. */
 export async function writeSnapshot(
   store: SnapshotStore,
   lastIncludedIndex: number,
@@ -172,7 +172,7 @@ async function keepsReadable(place: SnapshotPlace): Promise<void> {
   await close();
 }
 
-/** A snapshot as a leader would send it: its name and bytes. The place is left without it. */
+/** The name and bytes of a snapshot that a leader might send, and that the place does not have. */
 async function sent(place: SnapshotPlace): Promise<{ name: SnapshotName; content: Buffer }> {
   const { snapshots, switchTo, close } = await place.open();
   const pieces = piecesOf(4);
@@ -241,7 +241,11 @@ async function startsAnew(place: SnapshotPlace): Promise<void> {
     await storePiece(begun, content.subarray(0, 1000));
     assert.equal(begun.nextOffset, 1000);
     assert.equal(snapshots.receive(other, totalBytes).nextOffset, 0);
-    assert.equal(snapshots.receive(name, content.length).nextOffset, 0, "the first is gone");
+    assert.equal(
+      snapshots.receive(name, content.length).nextOffset,
+      0,
+      "the first transfer is discarded",
+    );
   }
   await close();
 }
@@ -253,7 +257,7 @@ async function findsUnsound(place: SnapshotPlace): Promise<void> {
   changed[2000] = (changed[2000] ?? 0) ^ 1;
   for (const bytes of [changed, content.subarray(0, -1)]) {
     const receiver = snapshots.receive(name, content.length);
-    assert.equal(receiver.nextOffset, 0, "what was not sound is gone");
+    assert.equal(receiver.nextOffset, 0, "the invalid file is discarded");
     await storePiece(receiver, bytes);
     assert.equal(await finish(receiver), false);
   }

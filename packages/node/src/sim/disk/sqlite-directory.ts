@@ -9,39 +9,38 @@ import type { SeededRandom } from "@quorate/wire/random";
 import { writeNewDatabase } from "../../storage/log/new-database.ts";
 import { DATABASE_FILE, PAGE_BYTES } from "../../storage/log/schema.ts";
 
-/** A disk writes so many bytes whole or not at all. */
+/** The unit that a disk writes atomically. */
 const SECTOR_BYTES = 512;
-/** Of the whole database, before the header of its first page. */
+/** The database header, which precedes the header of the first page. */
 const DATABASE_HEADER_BYTES = 100;
 const PAGE_HEADER_BYTES = 12;
 const WAL_HEADER_BYTES = 32;
 const WAL_FRAME_HEADER_BYTES = 24;
-/** Of a frame, behind its commit. */
+/** Offset of the salts in a frame header, after the commit field. */
 const WAL_SALTS_OFFSET = 8;
 const WAL_FRAME_BYTES = WAL_FRAME_HEADER_BYTES + PAGE_BYTES;
-/** The fewer frames follow one that changed, the less proves that it did. */
+/** Favours the last header: the fewer frames follow the damage, the harder it is to detect. */
 const LAST_HEADER_CHANCE = 0.5;
 const ROT_TRIES = 30;
 
-/** Bytes of the files, as they are or as a crash leaves them. */
+/** The contents of the files, currently or after a crash. */
 export interface DirectoryImage {
   readonly database: Buffer;
   readonly wal: Buffer;
 }
 
 /**
- * The data directory of one simulated node: a real database, in real files. A crash is what a power
- * cut makes of them: the process that had them open gets no chance to tidy up, and what it did not
- * sync is there in part.
+ * The data directory of one simulated node: a real database in real files. A crash simulates a
+ * power cut: the process cannot clean up, and unsynced data survives only in part.
  */
 export class SqliteDirectory {
   readonly #folder: string;
   readonly #nodeId: NodeId;
-  /** Counts up with every crash: what was open before goes on with files that nobody looks at. */
+  /** Incremented by each crash, so that old handles refer to files that are no longer used. */
   #life = 0;
   #isRotten = false;
 
-  /** Makes the directory, in `parent`, of a server that begins with `configuration`. */
+  /** Creates the directory, in `parent`, for a server that starts with `configuration`. */
   constructor(parent: string, nodeId: NodeId, configuration: Configuration) {
     this.#folder = join(parent, nodeId);
     this.#nodeId = nodeId;
@@ -70,7 +69,7 @@ export class SqliteDirectory {
     return this.#nodeId;
   }
 
-  /** Where its files are, in this life. */
+  /** The folder that currently holds its files. */
   get folder(): string {
     return this.#lifeFolder;
   }
@@ -79,12 +78,12 @@ export class SqliteDirectory {
     return join(this.#lifeFolder, DATABASE_FILE);
   }
 
-  /** Whether bytes were changed since it was last opened. */
+  /** Whether it was corrupted since it was last opened. */
   get isRotten(): boolean {
     return this.#isRotten;
   }
 
-  /** It was opened, and what was wrong was found. */
+  /** Records that it was opened, and that any damage was detected. */
   opened(): void {
     this.#isRotten = false;
   }
@@ -94,8 +93,8 @@ export class SqliteDirectory {
   }
 
   /**
-   * The machine loses power, and this is what is on the disk. Whoever had the files open keeps
-   * those, which are nobody's; call `close` of theirs before {@link SqliteDirectory.forget}.
+   * Simulates a power cut that leaves `image` on the disk. Open handles keep the old files, which
+   * are now orphaned. Close them before calling {@link SqliteDirectory.forget}.
    */
   crash(image: DirectoryImage): void {
     this.#life += 1;
@@ -104,7 +103,7 @@ export class SqliteDirectory {
     if (image.wal.length > 0) fs.writeFileSync(this.#walPath, image.wal);
   }
 
-  /** Removes the files of the lives before this one. */
+  /** Removes the files from before the last crash. */
   forget(): void {
     for (const name of fs.readdirSync(this.#folder)) {
       if (name !== `${this.#life}`) fs.rmSync(join(this.#folder, name), { recursive: true });
@@ -112,10 +111,10 @@ export class SqliteDirectory {
   }
 
   /**
-   * Changes one byte of what is stored, but not of the last transaction in the write-ahead log:
-   * nobody can tell a damaged one from one that a crash cut short. Entries are most of what a server
-   * has and a small part of a database that lives for seconds; headers are few bytes, each with a
-   * meaning of its own. So these are looked for.
+   * Corrupts one stored byte, but not in the last transaction of the write-ahead log, where damage
+   * is indistinguishable from a torn write. It targets entries and headers specifically. Entries
+   * are most of a real server's data but little of a short-lived database, and headers are small
+   * but every byte matters.
    */
   rot(random: SeededRandom): void {
     const rot = random.pick([
@@ -128,7 +127,7 @@ export class SqliteDirectory {
     this.#isRotten = true;
   }
 
-  /** Says false where no entry has a byte. */
+  /** Returns false if no entry has any data. */
   #rotEntry(random: SeededRandom): boolean {
     return this.#inOneFile((database) => {
       const entries = database
@@ -142,7 +141,7 @@ export class SqliteDirectory {
     });
   }
 
-  /** What is on a page, how much of it, and where. */
+  /** Corrupts a page header, which records the page's type and the number and offsets of cells. */
   #rotPageHeader(random: SeededRandom): boolean {
     this.#inOneFile((database) => database.pragma("schema_version"));
     const { database } = this.read();
@@ -154,8 +153,8 @@ export class SqliteDirectory {
   }
 
   /**
-   * As a start leaves it that copied the write-ahead log into the database: what is in the log hides
-   * what rots in the file.
+   * Opens and closes the database, which checkpoints the write-ahead log. Otherwise the log would
+   * mask corruption in the main file.
    */
   #inOneFile<Result>(act: (database: Database) => Result): Result {
     const database = new SqliteDatabase(this.databasePath);
@@ -166,12 +165,12 @@ export class SqliteDirectory {
     }
   }
 
-  /** Of the write-ahead log. Says false where no damage to it would be found. */
+  /** Corrupts a header in the write-ahead log. Returns false if no damage there is detectable. */
   #rotFrameHeader(random: SeededRandom): boolean {
     const { wal } = this.read();
-    const toldBytes = endOfWhatIsTold(wal);
-    if (toldBytes === 0) return false;
-    flip(wal, placeInHeader(toldBytes, random));
+    const detectableBytes = detectableEnd(wal);
+    if (detectableBytes === 0) return false;
+    flip(wal, offsetInHeader(detectableBytes, random));
     fs.writeFileSync(this.#walPath, wal);
     return true;
   }
@@ -179,7 +178,7 @@ export class SqliteDirectory {
   #rotAnywhere(random: SeededRandom): void {
     const { database, wal } = this.read();
     const bytes = Buffer.concat([database, wal]);
-    const end = database.length + endOfWhatIsTold(wal);
+    const end = database.length + detectableEnd(wal);
     let offset = random.below(end);
     // Most of a small database is empty.
     for (let tries = 0; bytes[offset] === 0 && tries < ROT_TRIES; tries++) {
@@ -205,9 +204,9 @@ export class SqliteDirectory {
 }
 
 /**
- * What is there when the first transaction that `after` has beyond `before` was cut short: of the
- * sectors that it changed any may be there, but one at least is not. SQLite syncs a new header
- * before any frame that follows it.
+ * The log after a torn write of the first transaction that `after` adds to `before`. Any of its
+ * sectors may be present, but at least one is missing. SQLite syncs a new header before any frame
+ * that follows it.
  */
 export function tearWal(before: Buffer, after: Buffer, random: SeededRandom): Buffer {
   const old = Buffer.concat([before, Buffer.alloc(Math.max(0, after.length - before.length))]);
@@ -224,7 +223,7 @@ export function tearWal(before: Buffer, after: Buffer, random: SeededRandom): Bu
   return torn;
 }
 
-/** What is there when pages were being copied into the database: any of them. */
+/** The database after an interrupted checkpoint: any of the changed sectors may be present. */
 export function tearDatabase(before: Buffer, after: Buffer, random: SeededRandom): Buffer {
   const torn = Buffer.from(after);
   const old = Buffer.concat([before, Buffer.alloc(Math.max(0, after.length - before.length))]);
@@ -246,11 +245,11 @@ function changedSectors(before: Buffer, after: Buffer): number[] {
 }
 
 /**
- * How far damage to the log is found; 0: nowhere. Not in the newest transaction, and not in the last
- * frame of the one before it where a sector ends between its commit and the salts: a crash may leave
- * the like.
+ * The end of the part of the log in which damage is detectable; 0: none. It excludes the newest
+ * transaction. It also excludes the last frame before it, if a sector boundary separates that
+ * frame's commit field from its salts, because a crash can leave the same pattern.
  */
-function endOfWhatIsTold(wal: Buffer): number {
+function detectableEnd(wal: Buffer): number {
   const [last, secondLast] = transactionEnds(wal).toReversed();
   if (last === undefined) return 0;
   if (secondLast === undefined) return WAL_HEADER_BYTES;
@@ -258,8 +257,8 @@ function endOfWhatIsTold(wal: Buffer): number {
   return (commit + WAL_SALTS_OFFSET) % SECTOR_BYTES === 0 ? commit : secondLast;
 }
 
-/** A byte of the log's header, or of that of a frame, among its first `bytes`. */
-function placeInHeader(bytes: number, random: SeededRandom): number {
+/** A random offset in the log's header or in a frame header, within the first `bytes`. */
+function offsetInHeader(bytes: number, random: SeededRandom): number {
   const frames = Math.floor((bytes - WAL_HEADER_BYTES) / WAL_FRAME_BYTES);
   const header = random.chance(LAST_HEADER_CHANCE) ? frames : random.below(frames + 1);
   if (header === 0) return random.below(WAL_HEADER_BYTES);

@@ -15,7 +15,7 @@ import type {
   StorageRequest,
 } from "../../storage/thread/thread-messages.ts";
 import { WalFile } from "../../storage/log/wal-file.ts";
-import { TROUBLE_LOOK_US } from "./disk-trouble.ts";
+import { FAULT_POLL_US } from "./disk-trouble.ts";
 import { requireNoSecondBootstrap, requireNoSecondProcess } from "./directory-misuse.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import type { CrashableStorage, SimStorageContext } from "./sim-storage.ts";
@@ -30,13 +30,13 @@ interface WaitingBatch {
   readonly batch: PersistBatch;
   readonly request: StorageRequest;
   readonly done: () => void;
-  /** In the cache of the system, as far as the model of the disk goes. */
+  /** Whether the disk model has it in the page cache. */
   isWritten: boolean;
 }
 
 /**
- * Zeros at the start of a write-ahead log: few enough for short runs to write beyond them. Writing
- * and reading what a daemon takes would be most of the work of a run.
+ * Zeros at the start of a write-ahead log, few enough that short runs write past them. With a
+ * daemon's amount, writing and reading them would dominate a run.
  */
 const PREFILL_BYTES = 64 * 1024;
 
@@ -64,7 +64,7 @@ class FailingWal extends WalFile {
   }
 }
 
-/** A write-ahead log that tells when its disk holds all that comes before the first write to it. */
+/** A write-ahead log that reports when it is prefilled, just before its first write. */
 class PreparedWal extends WalFile {
   readonly #onPrepared: () => void;
 
@@ -80,9 +80,8 @@ class PreparedWal extends WalFile {
 }
 
 /**
- * The real database code on real files, in simulated time, with the model of a disk beside it: what
- * is recovered must be what the model says. Its thread's loop runs here, at the moments at which a
- * sync ends.
+ * The real database code on real files, in simulated time, alongside a disk model. The recovered
+ * state must match the model. The storage thread's loop runs inline, whenever a sync completes.
  */
 export class SqliteSimStorage implements CrashableStorage {
   readonly recovered: RecoveredState;
@@ -92,12 +91,12 @@ export class SqliteSimStorage implements CrashableStorage {
   readonly #loop: StorageLoop;
   readonly #order: BatchOrder;
   readonly #waiting: WaitingBatch[] = [];
-  /** What the disk surely holds while a sync that fails is under way. */
+  /** What the disk certainly holds while a failing sync is in flight. */
   #beforeFailure: DirectoryImage | null = null;
-  /** Which of the syncs that come next fails. */
+  /** Which of the upcoming syncs fails. */
   #failing: "none" | "first" | "second" = "none";
-  /** It was none that a write waits for. */
-  #failsTidying = false;
+  /** The failing sync is a background one, which no write waits for. */
+  #failsInBackground = false;
   #hasSyncFailed = false;
   #ticket = 0;
   #sizeBytes = 0;
@@ -106,10 +105,10 @@ export class SqliteSimStorage implements CrashableStorage {
   #isFull = false;
   #hasFailed = false;
   #isCut = false;
-  /** What came of telling the node something that its storage reported. */
+  /** An exception thrown while a storage report was being handled. */
   #thrown: { readonly error: unknown } | null = null;
 
-  /** @throws StorageError where the directory is refused. */
+  /** @throws StorageError if the directory is refused. */
   constructor(context: SimStorageContext, directory: SqliteDirectory) {
     this.#context = context;
     this.#directory = directory;
@@ -122,7 +121,7 @@ export class SqliteSimStorage implements CrashableStorage {
         takeWaiting: () => null,
         nowMs: () => 0,
         random: context.random.fork("checkpoints"),
-        after: (delayMs, fn) => process.after(delayMs, () => this.#tidyUp(fn)),
+        after: (delayMs, fn) => process.after(delayMs, () => this.#runInBackground(fn)),
       },
       { databasePath: directory.databasePath, expect: {}, sizeMaxBytes: null },
       (path) => new FailingWal(path, (isTakingBack) => this.#failsThisSync(isTakingBack)),
@@ -150,7 +149,7 @@ export class SqliteSimStorage implements CrashableStorage {
   }
 
   persist(batch: PersistBatch, done: () => void): void {
-    // After a failure nothing is written, and nothing said.
+    // After a failure, nothing is written or reported.
     if (this.#hasFailed) return;
     this.#order.check(batch);
     this.#ticket += 1;
@@ -165,7 +164,7 @@ export class SqliteSimStorage implements CrashableStorage {
       snapshot,
       clearsVoteFloor,
     } as const;
-    // Behind one that found no room nothing is written.
+    // Nothing is written after a batch that is waiting for disk space.
     const isWritten = this.#waiting.every((before) => before.isWritten);
     this.#waiting.push({ ticket, batch, request, done, isWritten });
     const { disk, scheduler, onSyncStarted } = this.#context;
@@ -173,7 +172,7 @@ export class SqliteSimStorage implements CrashableStorage {
     const durationUs = syncDurationUs(this.#context);
     const endUs = Math.max(this.#lastSyncEndUs, scheduler.nowUs + durationUs);
     this.#lastSyncEndUs = endUs;
-    scheduler.schedule(endUs - scheduler.nowUs, () => this.#hand(request));
+    scheduler.schedule(endUs - scheduler.nowUs, () => this.#submit(request));
     onSyncStarted(endUs - scheduler.nowUs);
   }
 
@@ -182,8 +181,8 @@ export class SqliteSimStorage implements CrashableStorage {
   }
 
   /**
-   * The machine loses power. The oldest `survivors` of the batches that were not synced are in the
-   * log all the same, and of the next one a part, perhaps.
+   * Simulates a power cut. The oldest `survivors` unsynced batches survive, and the next one may be
+   * torn.
    */
   cut(survivors: number): void {
     if (this.#isCut) return;
@@ -221,7 +220,7 @@ export class SqliteSimStorage implements CrashableStorage {
     return this.#torn(image);
   }
 
-  /** What a failed sync should have brought to the disk is there, or in part. */
+  /** The data of a failed sync is on the disk either completely or in part. */
   #cutFailed(before: DirectoryImage, survivors: number): DirectoryImage {
     return survivors > 0 ? this.#directory.read() : this.#torn(before);
   }
@@ -231,13 +230,13 @@ export class SqliteSimStorage implements CrashableStorage {
     return { ...before, wal: tearWal(before.wal, wal, this.#context.random) };
   }
 
-  #hand(request: StorageRequest): void {
+  #submit(request: StorageRequest): void {
     if (this.#isCut || this.#hasFailed) return;
     const { disk, scheduler, onFailure, process } = this.#context;
     const { trouble } = disk;
     const stallUs = trouble.stalledUntilUs - scheduler.nowUs;
     if (stallUs > 0) {
-      scheduler.schedule(Math.min(stallUs, TROUBLE_LOOK_US), () => this.#hand(request));
+      scheduler.schedule(Math.min(stallUs, FAULT_POLL_US), () => this.#submit(request));
     } else if (trouble.isReadOnly) {
       process.deliver(() => onFailure("the file system is read-only"));
     } else {
@@ -257,12 +256,12 @@ export class SqliteSimStorage implements CrashableStorage {
     this.#throwFinding();
   }
 
-  /** Not through the loop, which would take what the checkers say of a node for a failed disk. */
+  /** Rethrows outside the loop, which would mistake a checker's violation for a disk failure. */
   #throwFinding(): void {
     if (this.#thrown !== null) throw this.#thrown.error;
   }
 
-  /** Of a write, whose sync comes first, or of what is tidied up after it. */
+  /** Chooses which sync fails: that of the write, or the background sync after it. */
   #chooseFailure(): void {
     const { random, disk } = this.#context;
     const { trouble } = disk;
@@ -273,12 +272,12 @@ export class SqliteSimStorage implements CrashableStorage {
     else if (trouble.failsNextTidying) this.#failing = "second";
   }
 
-  /** What the loop does while nobody waits. */
-  #tidyUp(act: () => void): void {
+  /** Runs the loop's background work. */
+  #runInBackground(act: () => void): void {
     if (this.#isCut || this.#hasFailed) return;
     if (this.#context.disk.trouble.failsNextTidying) {
       this.#failing = "first";
-      this.#failsTidying = true;
+      this.#failsInBackground = true;
       this.#beforeFailure = this.#directory.read();
     }
     act();
@@ -289,47 +288,47 @@ export class SqliteSimStorage implements CrashableStorage {
 
   #failNothing(): void {
     this.#failing = "none";
-    this.#failsTidying = false;
+    this.#failsInBackground = false;
     this.#beforeFailure = null;
   }
 
   #failsThisSync(isTakingBack: boolean): boolean {
     if (this.#failing === "second") {
-      // The write is in the log, and its sync will do what it is for.
+      // The write is in the log, and its own sync succeeds.
       this.#beforeFailure = this.#directory.read();
-      this.#failsTidying = true;
+      this.#failsInBackground = true;
       this.#failing = "first";
       return false;
     }
     if (this.#failing === "none") return false;
-    // The system tells it once: the next sync succeeds, and what was lost stays lost.
+    // The system reports the error once. The next sync succeeds, but lost data stays lost.
     this.#failing = "none";
     this.#context.disk.trouble.failsNextTidying = false;
     this.#hasSyncFailed = true;
-    // A write that found no room is not in the log, so it cannot survive.
-    this.#failsTidying ||= isTakingBack;
+    // A write that failed for lack of space is not in the log, so it cannot survive.
+    this.#failsInBackground ||= isTakingBack;
     return true;
   }
 
-  /** After a failed sync nobody knows what the disk holds: whoever goes on promises too much. */
+  /** After a failed sync the disk's contents are unknown, so the storage must stop. */
   #requireEndAfterFailure(): void {
     requireInvariant(
       !this.#hasSyncFailed || this.#hasFailed,
       "Storage As Modelled",
-      () => `${this.#directory.label}: a sync failed, and the storage goes on`,
+      () => `${this.#directory.label}: a sync failed, but the storage kept running`,
     );
   }
 
   #limit(): void {
     this.#isLimited = true;
     this.#request({ kind: "limitSize", sizeMaxBytes: PAGE_BYTES });
-    this.#lookForRoom();
+    this.#pollForSpace();
   }
 
-  #lookForRoom(): void {
-    this.#context.scheduler.schedule(TROUBLE_LOOK_US, () => {
+  #pollForSpace(): void {
+    this.#context.scheduler.schedule(FAULT_POLL_US, () => {
       if (this.#isCut) return;
-      if (this.#context.disk.trouble.isFull) this.#lookForRoom();
+      if (this.#context.disk.trouble.isFull) this.#pollForSpace();
       else this.#liftLimit();
     });
   }
@@ -361,12 +360,12 @@ export class SqliteSimStorage implements CrashableStorage {
         requireInvariant(
           this.#hasSyncFailed,
           "Storage As Modelled",
-          () => `${this.#directory.label}: ${report.error.verb}, and no disk failed`,
+          () => `${this.#directory.label}: ${report.error.verb}, but no disk fault was injected`,
         );
         coverage.add("syncsFailed");
-        if (this.#failsTidying) coverage.add("tidyingsFailed");
+        if (this.#failsInBackground) coverage.add("tidyingsFailed");
         this.#hasFailed = true;
-        this.#takeBack(this.#failsTidying ? this.#waiting : this.#waiting.slice(1));
+        this.#takeBack(this.#failsInBackground ? this.#waiting : this.#waiting.slice(1));
         process.deliver(() => onFailure(report.error.cause ?? report.error.verb));
         return;
       case "closed":
@@ -380,7 +379,7 @@ export class SqliteSimStorage implements CrashableStorage {
     }
   }
 
-  /** Nothing of these was written: there was no room, or the disk failed before them. */
+  /** Undoes batches that were not written, because the disk was full or had already failed. */
   #takeBack(batches: readonly WaitingBatch[]): void {
     for (const waiting of batches) {
       if (waiting.isWritten) this.#context.disk.takeBack();
@@ -399,14 +398,14 @@ export class SqliteSimStorage implements CrashableStorage {
     }
   }
 
-  /** What the directory holds is what the model says; what was damaged in it was found. */
+  /** The directory must match the model, and any damage to it must have been detected. */
   #requireSame({ warning }: DirectoryContents, recovered: RecoveredState): void {
     const { disk, coverage } = this.#context;
     if (warning !== null) {
       requireInvariant(
         this.#directory.isRotten,
         "Storage As Modelled",
-        () => `${this.#directory.label}: ${warning}, and nobody damaged it`,
+        () => `${this.#directory.label}: ${warning}, but no damage was injected`,
       );
       coverage.add("sqliteRepairs");
       const expected = disk.voteFloorWithout(
@@ -417,8 +416,8 @@ export class SqliteSimStorage implements CrashableStorage {
         expected === null || (voteFloor !== null && isAsUpToDate(voteFloor, expected)),
         "Storage As Modelled",
         () =>
-          `${this.#directory.label} was cut with the floor ${JSON.stringify(voteFloor)}, its log went ` +
-          `to ${JSON.stringify(expected)}`,
+          `${this.#directory.label} was truncated with the vote floor ` +
+          `${JSON.stringify(voteFloor)}, but its log reached ${JSON.stringify(expected)}`,
       );
       disk.repaired(recovered);
     }
@@ -432,7 +431,7 @@ export class SqliteSimStorage implements CrashableStorage {
   }
 }
 
-/** Puts together what a start reports. */
+/** Collects the reports of an opening storage. */
 class Opening {
   #entries: LogEntry[] = [];
   #contents: DirectoryContents | null = null;
@@ -456,8 +455,8 @@ class Opening {
 }
 
 /**
- * The power goes off again in the next start: while it copies the log into the database, or while it
- * writes to the log that it has begun anew.
+ * Cuts the power again during the next start: while it checkpoints the log into the database, or
+ * while it writes to the restarted log.
  */
 function crashDuringStart(random: SeededRandom, directory: SqliteDirectory): void {
   const before = directory.read();
@@ -489,7 +488,7 @@ function crashDuringStart(random: SeededRandom, directory: SqliteDirectory): voi
 
 const NO_TIMER = { cancel: (): void => undefined };
 
-/** Equal texts for equal states. */
+/** A canonical text for comparing states. */
 function describe({
   hardState,
   entries,

@@ -8,13 +8,13 @@ import type { LogEntry, LogIndex, Term } from "@quorate/wire";
 import type { Storage } from "../../ports/storage.ts";
 import type { HardState, PersistBatch, RecoveredState, SnapshotPoint } from "../../raft/index.ts";
 
-/** One place that a {@link Storage} keeps its state in, from its bootstrap on. */
+/** A bootstrapped location for the state of a {@link Storage}. */
 export interface StoragePlace {
-  /** Opens it: the first time with an empty log in term 0. The one before was closed. */
+  /** Opens the storage, initially with an empty log in term 0. The previous one must be closed. */
   open(): Promise<Storage>;
-  /** Makes a durable snapshot, whatever is in it, that a batch to `storage` may switch to. */
+  /** Writes a durable snapshot, with any contents, that a batch to `storage` may switch to. */
   makeSnapshot(storage: Storage, point: SnapshotPoint): Promise<void>;
-  /** Removes it, with whatever is still open. */
+  /** Removes the location, including anything still open. */
   dispose(): void;
 }
 
@@ -162,7 +162,7 @@ async function keepsViews(place: StoragePlace): Promise<void> {
   ];
   const hardState: HardState = { currentTerm: 1, votedFor: null, commitIndex: 0 };
   await persist(storage, { sequence: 1, hardState, entries });
-  assert.equal(frame.byteLength, 20, "the caller's memory was taken away");
+  assert.equal(frame.byteLength, 20, "the caller's buffer was detached");
   await storage.close();
   const recovered = await recoverAgain(place);
   const texts = recovered.entries.map((entry) => new TextDecoder().decode(entry.data));
@@ -186,7 +186,7 @@ async function flushesOnClose(place: StoragePlace): Promise<void> {
   assertEntries(recovered.entries, entriesOf(1, 4, 10));
 }
 
-/** A point with members that only it has. */
+/** A snapshot point with a configuration that is unique to its index. */
 export function pointAt(lastIncludedIndex: LogIndex, lastIncludedTerm: Term): SnapshotPoint {
   const configuration = configurationOf({
     voters: ["n1", `n${lastIncludedIndex + 10}`],
@@ -289,7 +289,7 @@ export function assertEntries(actual: readonly LogEntry[], expected: readonly Lo
   assert.deepEqual(actual.map(plain), expected.map(plain));
 }
 
-/** What the place holds when it is opened once more; it is closed again. */
+/** Reopens the storage, returns what it recovered, and closes it. */
 async function recoverAgain(place: StoragePlace): Promise<RecoveredState> {
   const storage = await place.open();
   const { recovered } = storage;

@@ -1,14 +1,14 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 
 /**
- * Lets promises settle between two simulated events: every reaction that is due runs, and all that
- * follow from it, before time goes on. The order is the language's own, so that equal runs stay equal.
+ * Lets promises settle between simulated events: the microtask queue drains before time advances.
+ * The language defines its order, so runs stay deterministic.
  */
 export class PromiseLoop {
   #rejection: { readonly reason: unknown } | null = null;
   readonly #onRejection = (reason: unknown): void => this.failed(reason);
 
-  /** From now on a rejection that nobody handles is this simulation's finding. */
+  /** From now on, an unhandled rejection fails this simulation. */
   start(): void {
     process.on("unhandledRejection", this.#onRejection);
   }
@@ -18,12 +18,14 @@ export class PromiseLoop {
     process.off("unhandledRejection", this.#onRejection);
   }
 
-  /** Something that uses promises has come to this end: the run is over. */
+  /** Fails the run with `reason`. */
   failed(reason: unknown): void {
     this.#rejection ??= { reason };
   }
 
-  /** A tick runs when no reaction is left. Rejected with what {@link failed} was told. */
+  /**
+   * Resolves once the microtask queue is empty. Rejects with the reason given to {@link failed}.
+   */
   settle(): Promise<void> {
     return new Promise((resolve, reject) => {
       process.nextTick(() => {
@@ -33,8 +35,8 @@ export class PromiseLoop {
     });
   }
 
-  /** Throws what a promise was rejected with that nobody handles: Node.js tells after its turn. */
-  async look(): Promise<void> {
+  /** Throws any unhandled rejection. Node.js reports those only after a turn of its event loop. */
+  async throwIfRejected(): Promise<void> {
     await nextTurn();
     if (this.#rejection !== null) throw this.#rejection.reason;
   }

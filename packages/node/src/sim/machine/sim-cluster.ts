@@ -22,40 +22,42 @@ import type { SimWorld } from "./sim-world.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import { Trace } from "./trace.ts";
 
-/** Longest time until a survivor learns that a process is gone. */
+/** Maximum delay until the other nodes learn that a process has exited. */
 const PEER_DOWN_NOTICE_MAX_US = 30_000;
 
-/** How long a process that was refused its start, or ended itself, is left alone. */
+/** Delay before restarting a process whose start was refused, or that exited by itself. */
 const START_RETRY_US = 200_000;
 const RESTART_MEAN_US = 200_000;
 
-/** How often a condition is looked at while a cluster runs. */
-const LOOK_INTERVAL_US = 5_000;
-const TRANSFER_LOOK_US = 1_000_000;
+/** Interval between checks of a condition while the cluster runs. */
+const POLL_INTERVAL_US = 5_000;
+const TRANSFER_POLL_US = 1_000_000;
 
-/** Bytes a second at least, where snapshots hold the store's history. */
+/**
+ * Minimum snapshot transfer rate, in bytes per second, if snapshots include the store's history.
+ */
 const HISTORY_RATE = 100_000;
 
-/** How far clocks are off that leaders rely on for their leases, in thousandths. */
+/** Maximum clock drift with lease reads, in thousandths. */
 const STEADY_DRIFT = 47;
-/** All others run from half as fast to twice as fast. */
+/** Without lease reads, clocks run at half to double speed. */
 const DRIFT_MAX = 2;
 
 export interface SimClusterOptions {
   readonly plan: SimulationPlan;
   readonly random: SeededRandom;
   readonly parts: NodeParts;
-  /** Told every event as a line, or null. */
+  /** Called with each event, as one line; or null. */
   readonly onEvent: ((line: string) => void) | null;
 }
 
-/** A whole cluster in simulated time, and what can be done to it. */
+/** A whole cluster in simulated time, with the operations that inject faults into it. */
 export class SimCluster implements SimWorld {
   readonly scheduler: SimScheduler = new SimScheduler();
   readonly coverage: Coverage = new Coverage();
   readonly checker: ClusterChecker;
   readonly leaseTimes: LeaseTimes;
-  /** Null: the clocks of this run promise nothing to the holder of a lock. */
+  /** Null if this run's clocks are too unreliable for lock guarantees. */
   readonly locks: LockLedger | null;
   readonly trace: Trace;
   readonly network: SimNetwork;
@@ -67,12 +69,12 @@ export class SimCluster implements SimWorld {
   readonly #parts: NodeParts;
   readonly #crashRandom: SeededRandom;
   readonly #clockRandom: SeededRandom;
-  /** Of the real databases; null: there are none. */
+  /** The folder of the real databases; null if the storage model is used. */
   readonly #folder: string | null;
   readonly #powerRandom: SeededRandom;
   #isCalm = false;
 
-  /** All nodes are down. */
+  /** The nodes are initially down. */
   constructor({ plan, random, parts, onEvent }: SimClusterOptions) {
     this.#plan = plan;
     this.trace = new Trace(this.scheduler, onEvent);
@@ -96,7 +98,7 @@ export class SimCluster implements SimWorld {
     this.#parts = parts;
     this.#crashRandom = random.fork("crashes");
     this.#clockRandom = random.fork("clocks");
-    // What a test brings as the storage keeps nothing in files.
+    // A storage supplied by a test uses no files.
     const hasFiles = plan.usesSqlite && parts.createStorage === undefined;
     this.#folder = hasFiles ? makeSimulationFolder() : null;
     if (hasFiles) this.coverage.add("sqliteRuns");
@@ -107,7 +109,7 @@ export class SimCluster implements SimWorld {
     if (this.nodes.length % 2 === 0) this.coverage.add("evenSizedClusters");
   }
 
-  /** Nothing runs any more; removes what was written to real files. */
+  /** Stops the nodes that use real files, and removes the files. */
   dispose(): void {
     if (this.#folder === null) return;
     try {
@@ -117,12 +119,12 @@ export class SimCluster implements SimWorld {
     }
   }
 
-  /** All servers that ever were, in the order of their coming. */
+  /** Every server that ever existed, in order of creation. */
   get nodes(): readonly SimNode[] {
     return this.#nodes;
   }
 
-  /** A new server with an empty disk, which is no member. It is down. */
+  /** Creates a server with an empty disk. It is down, and not a member. */
   addNode(): SimNode {
     return this.#add(`n${this.#nodes.length + 1}`, configurationOf({ voters: [] }));
   }
@@ -142,7 +144,7 @@ export class SimCluster implements SimWorld {
     return this.nodes.find((node) => node.id === id) ?? null;
   }
 
-  /** Where the disk cannot be written to, a start is refused, and tried again. */
+  /** If the disk is not writable, the start is refused and retried later. */
   start(node: SimNode): void {
     if (node.isRunning || node.isLost) return;
     const { isReadOnly, isFull } = node.disk.trouble;
@@ -159,7 +161,7 @@ export class SimCluster implements SimWorld {
     node.start();
   }
 
-  /** Power cut of one machine: of what it has not synced, any prefix may survive. */
+  /** Cuts the power of one machine. Any prefix of its unsynced batches may survive. */
   crash(node: SimNode): void {
     // A crash that is part of healing the cluster does not count as a fault.
     const isFault = node.isRunning && !this.#isCalm;
@@ -169,7 +171,7 @@ export class SimCluster implements SimWorld {
     if (lostBatches > 0) this.coverage.add("crashesThatLostWrites");
   }
 
-  /** Whatever the reason is. Says how many unsynced batches are gone. */
+  /** Ends a node's process, for any reason. Returns the number of unsynced batches lost. */
   #end(node: SimNode): number {
     if (!node.isRunning) return 0;
     const survivors = this.#crashRandom.below(node.disk.unsyncedBatches + 1);
@@ -191,7 +193,7 @@ export class SimCluster implements SimWorld {
     return lostBatches;
   }
 
-  /** The directory of a server is removed, if the others can go on without it. */
+  /** Deletes a server's data directory, if the others can continue without it. */
   wipe(node: SimNode): void {
     if (!this.#canSpare(node)) return;
     this.#end(node);
@@ -199,7 +201,7 @@ export class SimCluster implements SimWorld {
     node.wipe();
   }
 
-  /** Cuts every way from a node of `from` to one of `to`. */
+  /** Blocks every link from a node in `from` to one in `to`. */
   block(from: readonly SimNode[], to: readonly SimNode[]): void {
     for (const sender of from) {
       for (const receiver of to) {
@@ -231,44 +233,44 @@ export class SimCluster implements SimWorld {
     }
   }
 
-  /** Whether these servers alone can decide, whichever of the configurations is in force. */
+  /** Whether these servers alone form a quorum of every configuration that may be in force. */
   canDecide(isUp: (node: SimNode) => boolean): boolean {
     const holds = (id: NodeId): boolean => {
       const node = this.node(id);
       return node !== null && node.isSound && isUp(node);
     };
-    // A server that catches up may be made a voter at any moment, even just after it went down.
+    // A staging server may be promoted at any moment, even just after it went down.
     return this.checker
       .configurationsInPlay()
       .every((members) => hasQuorum(members, holds) && members.staging.every(holds));
   }
 
-  /** Whether the others can go on without `node`, for good. */
+  /** Whether the others can permanently continue without `node`. */
   #canSpare(node: SimNode): boolean {
-    if (node.isLost || this.#nodes.some(({ sleepsOnChange }) => sleepsOnChange)) return false;
+    if (node.isLost || this.#nodes.some(({ isPausedOnChange }) => isPausedOnChange)) return false;
     return this.canDecide((other) => other !== node);
   }
 
-  /** Runs until `isDone` or for `limitUs`; says whether it is done. */
+  /** Runs until `isDone` holds, for at most `limitUs`. Returns whether it holds. */
   async runUntil(isDone: () => boolean, limitUs: number): Promise<boolean> {
     const endUs = this.scheduler.nowUs + limitUs;
     while (this.scheduler.nowUs < endUs) {
-      await this.#runFor(LOOK_INTERVAL_US);
+      await this.#runFor(POLL_INTERVAL_US);
       if (isDone()) return true;
     }
     return false;
   }
 
   /**
-   * As {@link runUntil}, for what may need a snapshot: a run may send a megabyte in pieces of 40 bytes. The
-   * time begins anew where a node has got more of one than ever in this wait. A transfer that stands
-   * still, or starts over and over, gains nothing.
+   * Like {@link runUntil}, for a wait that may need a snapshot, since a run may send a megabyte in
+   * 40-byte chunks. The time limit restarts whenever a node has received more of a snapshot than
+   * before in this wait. A transfer that stalls, or keeps restarting, gets no extension.
    */
   async runUntilCaughtUp(isDone: () => boolean, limitUs: number): Promise<boolean> {
     const mostBytes = new Map(this.#nodes.map((node) => [node, node.receivedSnapshotBytes()]));
     let endUs = this.scheduler.nowUs + limitUs;
     while (this.scheduler.nowUs < endUs) {
-      if (await this.runUntil(isDone, TRANSFER_LOOK_US)) return true;
+      if (await this.runUntil(isDone, TRANSFER_POLL_US)) return true;
       for (const node of this.#nodes) {
         const bytes = node.receivedSnapshotBytes();
         if (bytes <= (mostBytes.get(node) ?? 0)) continue;
@@ -288,7 +290,7 @@ export class SimCluster implements SimWorld {
       this.scheduler.runNext();
       if (this.streams !== null) await this.promises.settle();
     }
-    if (this.streams !== null) await this.promises.look();
+    if (this.streams !== null) await this.promises.throwIfRejected();
   }
 
   #add(nodeId: NodeId, configuration: Configuration): SimNode {
@@ -328,7 +330,7 @@ export class SimCluster implements SimWorld {
     return DRIFT_MAX ** (this.#clockRandom.between(-1000, 1000) / 1000);
   }
 
-  /** A file may have its new length without its new content. */
+  /** A file may have its new length without its new contents. */
   #tear(unsyncedBytes: number): Tear | null {
     if (unsyncedBytes === 0) return null;
     const kept = this.#crashRandom.below(unsyncedBytes + 1);
@@ -338,8 +340,8 @@ export class SimCluster implements SimWorld {
   }
 
   /**
-   * Part of what a server has stored cannot be read any more: of its log, which it cuts, or of its
-   * snapshot, which ends its days. As many servers suffer this as the others can go on without.
+   * Corrupts part of a server's data: its log, which it then truncates, or its snapshot, which
+   * makes it unable to start. This happens only to servers that the others can do without.
    */
   #damage(node: SimNode): void {
     const { disk } = node;
@@ -377,14 +379,14 @@ export class SimCluster implements SimWorld {
   }
 }
 
-/** A state that remembers what was takes more to send: it is to arrive while the calm lasts. */
+/** Snapshots with history are larger, and must still arrive within the calm phase. */
 function snapshotsOf({ snapshots, store }: SimulationPlan): SnapshotSettings {
   if (store === null) return snapshots;
   const { sendBytesPerSecond } = snapshots;
   return { ...snapshots, sendBytesPerSecond: Math.max(sendBytesPerSecond, HISTORY_RATE) };
 }
 
-/** How fast the fastest clock may run; null: clocks jump. */
+/** The rate of the fastest possible clock; null if clocks can jump. */
 function clockRateMaxOf({ faults, raft }: SimulationPlan): number | null {
   if (faults.has("clockJump") && !raft.leaseReads) return null;
   if (!faults.has("clockDrift")) return 1;

@@ -12,7 +12,7 @@ import type { DriverObserver } from "../../driver/driver-outcomes.ts";
 import type { CreateCore, RaftDriver } from "../../driver/raft-driver.ts";
 import { FullDisk } from "../checkers/full-disk.ts";
 import { LeaseWatch } from "../checkers/lease-watch.ts";
-import { TROUBLE_LOOK_US } from "../disk/disk-trouble.ts";
+import { FAULT_POLL_US } from "../disk/disk-trouble.ts";
 import type { SimDisk } from "../disk/sim-disk.ts";
 import type { NodeFabric, NodeIngredients } from "../network/sim-fabric.ts";
 import { messageFabric, streamFabric } from "../network/sim-fabric.ts";
@@ -28,52 +28,52 @@ import type { SimWorld } from "./sim-world.ts";
 import type { SqliteDirectory } from "../disk/sqlite-directory.ts";
 import { SqliteSimStorage } from "../disk/sqlite-sim-storage.ts";
 
-/** Replaces parts of every node: a test does so to break one and see it caught. */
+/** Replaces parts of every node. A test supplies a broken part to prove that it is caught. */
 export interface NodeParts {
   readonly createCore?: CreateCore;
-  /** Judge the single steps of such a core as well. */
+  /** Also check the individual steps of a core from `createCore`. */
   readonly judgesSteps?: boolean;
   readonly createStorage?: (context: SimStorageContext) => CrashableStorage;
   readonly createSnapshots?: (options: SimSnapshotStoreOptions) => SnapshotStore;
   readonly createStateMachine?: () => KvStateMachine;
   readonly createClient?: CreateClient;
   readonly createClock?: (process: SimProcess) => Clock;
-  /** Peers let a server in whose directory was made anew under its old name. */
+  /** Peers admit a server that has a new, empty directory under its old name. */
   readonly admitsWiped?: boolean;
 }
 
-/** What is the same in every life of a node. */
+/** The settings of a node that stay the same across restarts. */
 export interface LifeOptions {
   readonly config: RaftConfig;
   readonly configuration: Configuration;
   readonly snapshots: SnapshotSettings;
   readonly sessionTtlMs: number;
-  /** Null: the store stays as the first release has it. */
+  /** Null: the store keeps to the features of 0.1. */
   readonly storeLimits: StoreLimits | null;
   readonly tickIntervalMs: number;
-  /** How fast this node's clock runs: 1 is true. */
+  /** The speed of this node's clock; 1 is accurate. */
   readonly clockRate: number;
   readonly diskSpeed: () => DiskSpeed;
-  /** Mean time that a turn of the process's loop takes. */
+  /** Mean duration of a turn of the process's event loop. */
   readonly turnMeanUs: () => number;
-  /** Real files, which a real database is kept in; null: a model is enough. */
+  /** The directory of a real database; null to use the storage model. */
   readonly directory: SqliteDirectory | null;
   readonly parts: NodeParts;
 }
 
-/** The machine that a process lives on: what outlasts it, and what it is to be told. */
+/** The machine that a process runs on: the state that outlives it, and its callbacks. */
 export interface LifeHost {
   readonly id: NodeId;
   readonly world: SimWorld;
   readonly disk: SimDisk;
   readonly snapshotFiles: SimSnapshotFiles;
   readonly identity: SimIdentity;
-  /** Whether this process is the one that lives. */
+  /** Whether this is the machine's current process. */
   isAlive(process: SimProcess): boolean;
   syncStarted(durationUs: number): void;
   /** A write or a sync failed: the process ends. */
   storageFailed(reason: string): void;
-  /** Its state is that of a snapshot which ends at `index`. */
+  /** The state was restored from a snapshot that ends at `index`. */
   restored(index: number, machine: KvStateMachine): void;
 }
 
@@ -85,16 +85,16 @@ export class SimLife {
   readonly machine: KvStateMachine;
   readonly fabric: NodeFabric;
   readonly leases: LeaseWatch;
-  /** Its state is restored: from now on it listens. */
+  /** Its state is restored, and it is listening. */
   isReady = false;
-  /** Changes of members that it was asked for and has not looked at. */
+  /** Membership changes that were requested but not yet processed. */
   changesAsked = 0;
   readonly #host: LifeHost;
   readonly #options: LifeOptions;
   readonly #clock: Clock;
   #core: RaftCore | null = null;
 
-  /** Starts on what the disk holds. Throws `StorageError` where that is damaged. */
+  /** Starts from the disk's contents. Throws `StorageError` if they are damaged. */
   constructor(host: LifeHost, options: LifeOptions, random: SeededRandom) {
     this.#host = host;
     this.#options = options;
@@ -116,7 +116,7 @@ export class SimLife {
     this.driver = this.fabric.driver;
   }
 
-  /** As the request router does: a leader whose disk takes nothing accepts nothing. */
+  /** As in the request router, a leader with a full disk refuses writes. */
   refusesWrites(): boolean {
     if (this.storage.state() === "ok" || this.driver.view().role !== "leader") return false;
     this.#host.world.coverage.add("writesRefusedByFullDisks");
@@ -130,7 +130,7 @@ export class SimLife {
     const afterTurn = (): void => {
       world.checker.nodeTurned(id);
       this.#checkLease();
-      // Only there writes come by the daemon's own router, which is to refuse them.
+      // Only over streams do writes pass through the daemon's router, which must refuse them.
       if (this.#core === null || world.streams === null) return;
       fullDisk.turned(disk.trouble.isFull, this.#core);
     };
@@ -139,7 +139,7 @@ export class SimLife {
     );
   }
 
-  /** Whether or not anybody reads by it now. */
+  /** Checks any lease that the node holds, even if no client is reading. */
   #checkLease(): void {
     if (!this.#options.config.leaseReads || this.#core === null) return;
     const readIndex = this.driver.leaseRead();
@@ -201,9 +201,9 @@ export class SimLife {
     const core = (parts.createCore ?? ((...from) => new RaftCore(...from)))(...given);
     this.#core = core;
     world.checker.nodeStarted(id, core);
-    // One that was broken on purpose would be caught here before anywhere else.
-    const isJudged = parts.createCore === undefined || parts.judgesSteps === true;
-    if (isJudged) world.checker.judgeSteps(core, config);
+    // For a deliberately broken core, the step checks would mask every other checker.
+    const checksSteps = parts.createCore === undefined || parts.judgesSteps === true;
+    if (checksSteps) world.checker.checkSteps(core, config);
     return core;
   };
 
@@ -255,7 +255,7 @@ export class SimLife {
     });
   }
 
-  /** Something was written to a file beside the log, as soon as the disk takes it. */
+  /** Completes a write to a file other than the log, as soon as the disk's faults allow. */
   #whenWritten(delayUs: number, done: () => void): void {
     const { disk, world } = this.#host;
     world.scheduler.schedule(delayUs, () => {
@@ -267,7 +267,7 @@ export class SimLife {
       } else if (trouble.isFull) {
         this.#whenWritten(FULL_RETRY_MS * 1000, done);
       } else if (stallUs > 0) {
-        this.#whenWritten(Math.min(stallUs, TROUBLE_LOOK_US), done);
+        this.#whenWritten(Math.min(stallUs, FAULT_POLL_US), done);
       } else {
         this.process.deliver(done);
       }

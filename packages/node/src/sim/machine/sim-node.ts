@@ -33,12 +33,12 @@ export interface SimNodeOptions extends LifeOptions {
   readonly onStorageFailed: (node: SimNode) => void;
 }
 
-/** What a client hears of a read. */
+/** The reply to a client's read. */
 export type ReadAnswer =
   | { readonly kind: "value"; readonly value: Uint8Array | null; readonly appliedIndex: number }
   | { readonly kind: "failed"; readonly leaderId: NodeId | null };
 
-/** One server: a disk that stays, and the lives of its process with the real driver and core. */
+/** One server: a persistent disk, and successive processes with the real driver and core. */
 export class SimNode {
   readonly id: NodeId;
   readonly disk: SimDisk;
@@ -69,7 +69,7 @@ export class SimNode {
     world.checker.nodeAdded(this.id, this.disk);
   }
 
-  /** What its directory keeps beside the log. */
+  /** What its directory stores besides the log. */
   get identity(): SimIdentity {
     return this.#identity;
   }
@@ -82,31 +82,29 @@ export class SimNode {
     return this.#life?.process.isPaused ?? false;
   }
 
-  /** Its data is gone, or cannot be trusted: it never starts again under this name. */
+  /** Its data is gone or untrustworthy, so it never starts again under this name. */
   get isLost(): boolean {
     return this.#isLost;
   }
 
-  /** Whether it may be lost: that is known when it starts. */
+  /** Whether it may be lost. Only its next start will show. */
   get isDoubtful(): boolean {
     return this.#isLost || this.#isRotten;
   }
 
-  /**
-   * Whether it is paused with a change of members pending: any server may turn out to be needed.
-   */
-  get sleepsOnChange(): boolean {
+  /** Whether it is paused with a membership change pending, which may need any server. */
+  get isPausedOnChange(): boolean {
     return this.isPaused && (this.#life?.changesAsked ?? 0) > 0;
   }
 
-  /** Whether all that it ever acknowledged is still there, and counts in an election. */
+  /** Whether it still has everything that it acknowledged, and so counts in an election. */
   get isSound(): boolean {
     return !this.#isLost && !this.#isRotten && this.disk.voteFloor === null;
   }
 
-  /** The directory of this node, which is down, is removed. Its peers know it from a new one. */
+  /** Deletes the directory of this stopped node. Its peers would recognize a new one. */
   wipe(): void {
-    assert(this.#life === null, `${this.id} runs`);
+    assert(this.#life === null, `${this.id} is still running`);
     this.#world.trace.record("wipe", this.id, 0);
     if (this.#options.parts.admitsWiped === true) {
       this.disk.wipe(this.#options.configuration);
@@ -116,7 +114,7 @@ export class SimNode {
     }
   }
 
-  /** One byte of its snapshot, while it is down. Says whether it has one. */
+  /** Corrupts one byte of the stopped node's snapshot. Returns whether it has a snapshot. */
   rotSnapshot(offsetOf: (sizeBytes: number) => number): boolean {
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
     const isRotten = this.#snapshotFiles.rot(lastIncludedIndex, lastIncludedTerm, offsetOf);
@@ -124,7 +122,7 @@ export class SimNode {
     return isRotten;
   }
 
-  /** Its snapshot is not what was written, and its checksums do not tell; as the above. */
+  /** Like `rotSnapshot`, but the checksums remain valid. */
   forgeSnapshot(): boolean {
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
     const isForged = this.#snapshotFiles.forge(lastIncludedIndex, lastIncludedTerm);
@@ -132,7 +130,7 @@ export class SimNode {
     return isForged;
   }
 
-  /** One byte of its real database, while it is down. Says whether it has one. */
+  /** Corrupts one byte of the stopped node's real database. Returns whether it has one. */
   rotDatabase(random: SeededRandom): boolean {
     const { directory } = this.#options;
     if (directory === null || this.#lives === 0) return false;
@@ -154,7 +152,7 @@ export class SimNode {
     return { lastApplied: driver.lastApplied, stateHash: machine.stateHash() };
   }
 
-  /** Starts a process on what the disk holds. */
+  /** Starts a process from the disk's contents. */
   start(): void {
     if (this.#life !== null || this.#isLost) return;
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
@@ -179,9 +177,11 @@ export class SimNode {
   }
 
   /**
-   * Kills the process and the machine's cache; `survivors` unsynced batches had been written, and
-   * only with power do its connections end at once; `tear` says what became of the pieces of a snapshot.
-   * Says how many batches its disk has lost.
+   * Kills the process and drops the page cache. Returns the number of batches lost.
+   *
+   * @param survivors How many unsynced batches had reached the disk.
+   * @param hasPower With power, its connections close immediately. Otherwise they stay half open.
+   * @param tear Decides what survives of a partly received snapshot.
    */
   crash(
     survivors: number,
@@ -202,7 +202,7 @@ export class SimNode {
     return lostBatches;
   }
 
-  /** `stopsClock`: the whole machine stands still. */
+  /** `stopsClock`: the whole machine is suspended. */
   pause(stopsClock = false): void {
     this.#world.trace.record("pause", this.id, stopsClock ? 1 : 0);
     this.#life?.leases.paused();
@@ -220,12 +220,14 @@ export class SimNode {
     this.#life?.process.resume();
   }
 
-  /** Tells the node that it lost its connection to `peer`. */
+  /** Notifies the node that it lost its connection to `peer`. */
   peerDown(peer: NodeId, refused: boolean): void {
     this.#life?.fabric.peerDown(peer, refused);
   }
 
-  /** A client's write. Says false where nobody listens; a crash leaves it without an answer. */
+  /**
+   * A client's write. Returns false if the node is not listening. After a crash, no reply comes.
+   */
   propose(command: Uint8Array, answer: (outcome: ProposalOutcome<KvResult>) => void): boolean {
     const life = this.#listening;
     if (life === null) return false;
@@ -239,7 +241,7 @@ export class SimNode {
     return true;
   }
 
-  /** A command of a client that has a session; the node puts its cluster time on it. */
+  /** A command that may belong to a session. The node stamps it with its cluster time. */
   proposeInSession(
     command: KvCommand,
     session: SessionOperation | null,
@@ -256,7 +258,7 @@ export class SimNode {
     return true;
   }
 
-  /** An operator's change of members; nothing happens where nobody listens. */
+  /** An operator's membership change. Does nothing if the node is not listening. */
   changeMembers(
     target: ConfigurationTarget,
     options: ChangeOptions,
@@ -272,7 +274,7 @@ export class SimNode {
     });
   }
 
-  /** Bytes of what was applied since the snapshot: all else may not leave the log. */
+  /** Bytes applied since the snapshot: the only part of the log that a new snapshot could cover. */
   appliedBytesAboveSnapshot(): number {
     if (this.#life === null) return 0;
     const { snapshotIndex, lastApplied } = this.#life.driver.view();
@@ -299,7 +301,7 @@ export class SimNode {
     });
   }
 
-  /** A client's linearizable read of a range, which gets no answer where it fails. */
+  /** A client's linearizable range read. `answer` is not called if it fails. */
   readRange(
     selection: RangeSelection,
     answer: (answer: SelectedPart | StoreRefusal, appliedIndex: number) => void,
@@ -309,7 +311,7 @@ export class SimNode {
     });
   }
 
-  /** Opens a watch, as a connection does; null: nobody listens. */
+  /** Opens a watch, as a connection would. Null if the node is not listening. */
   watch(request: WatchRequest, readUs: () => number): SimWatch | null {
     const life = this.#listening;
     const hub = life?.fabric.watches ?? null;
@@ -334,12 +336,12 @@ export class SimNode {
     return true;
   }
 
-  /** How much it has stored of a snapshot that it is being sent. */
+  /** Bytes stored so far of the snapshot that it is receiving. */
   receivedSnapshotBytes(): number {
     return this.#life?.driver.snapshotStatus().receiving?.bytes ?? 0;
   }
 
-  /** Whether it writes a snapshot of its state. */
+  /** Whether it is writing a snapshot. */
   get takesSnapshot(): boolean {
     return (this.#life?.driver.snapshotStatus().takingIndex ?? null) !== null;
   }
@@ -353,7 +355,7 @@ export class SimNode {
     return this.#life?.isReady === true ? this.#life : null;
   }
 
-  /** Null: its directory is damaged beyond what a start may repair. */
+  /** Null if its directory is damaged beyond what a start can repair. */
   #createUnlessRefused(): SimLife | null {
     try {
       const random = this.#options.random.fork(`life ${this.#lives}`);
@@ -391,7 +393,7 @@ export class SimNode {
     this.#world.checker.diskLost(this.id);
   }
 
-  /** A start refuses a directory whose snapshot is not what was written. */
+  /** A start refuses a directory with a corrupt snapshot. */
   #hasSoundSnapshot(): boolean {
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
     if (lastIncludedIndex === 0) return true;
@@ -409,14 +411,14 @@ export class SimNode {
     checker.history.store.seen(this.id, index, machine, true);
   }
 
-  /** A log may follow a snapshot only when the whole file would survive a power cut. */
+  /** The log may depend on a snapshot only once the whole file is durable. */
   #checkSnapshotFile(): void {
     const { lastIncludedIndex, lastIncludedTerm } = this.disk.snapshot;
     requireInvariant(
       lastIncludedIndex === 0 ||
         this.#snapshotFiles.wholeAt(lastIncludedIndex, lastIncludedTerm) !== null,
       "Snapshot Durable",
-      () => `the log of ${this.id} follows a snapshot at ${lastIncludedIndex} that is not whole`,
+      () => `the log of ${this.id} follows a snapshot at ${lastIncludedIndex} that is incomplete`,
     );
   }
 }

@@ -3,24 +3,23 @@ import { assert } from "../../raft/index.ts";
 import type { SimScheduler } from "./sim-scheduler.ts";
 
 /**
- * A machine stops its processes before its clock, and lets them go on after it: while its devices go
- * to sleep and wake up, the clock runs.
+ * A suspending machine stops its processes before its clock, and resumes them after it. The clock
+ * runs for this long while its devices go to sleep and wake up.
  */
 const CLOCK_RUNS_ON_US = 4000;
-/** A machine that is to go on sooner than this was not asleep yet: its clock never stopped. */
+/** A shorter suspension ends before the machine is asleep, so its clock never stops. */
 const SUSPENSION_MIN_US = 50_000;
-/** The uptime is told in steps of this many ms. */
+/** The resolution of the reported uptime. */
 const UPTIME_STEP_MS = 10;
 
-/** The phases of an event loop's turn, in their order. */
+/** The phases of an event loop turn, in order. */
 type LoopPhase = "timers" | "io" | "check";
 
 /**
- * One life of a node's process: its event loop and monotonic clock. Paused (SIGSTOP, a long
- * garbage collection, a sleeping laptop) it holds back everything; resumed it runs its late
- * timers first, then what the sockets and the disk have ready, then what was put off: the order
- * in which Node.js does it. Dead, it runs nothing more. As a clock it is that of Linux, which stands
- * still while the machine is suspended.
+ * One simulated process: its event loop and monotonic clock. While paused (SIGSTOP, a long garbage
+ * collection, a sleeping laptop), it defers all callbacks. When resumed, it runs them in Node.js's
+ * order: overdue timers, then socket and disk events, then immediates. Once killed, it runs
+ * nothing. Like Linux's monotonic clock, its clock stops while the machine is suspended.
  */
 export class SimProcess implements Clock {
   readonly #scheduler: SimScheduler;
@@ -29,17 +28,18 @@ export class SimProcess implements Clock {
   readonly #turnUs: () => number;
   readonly #held: Record<LoopPhase, (() => void)[]> = { timers: [], io: [], check: [] };
   #state: "running" | "paused" | "dead" = "running";
-  /** How far the clock is ahead of where its rate alone would have brought it. */
+  /** The clock's offset from the time that its rate alone implies. */
   #aheadMs = 0;
-  /** When the clock stopped, with the machine; null: it runs. */
+  /** When the machine was suspended and its clock stopped; null while it runs. */
   #clockStoppedUs: number | null = null;
   #suspendedMs = 0;
-  /** When the turn that was begun last has read its sockets. */
+  /** When the latest turn finishes reading its sockets. */
   #turnEndUs = 0;
 
   /**
-   * A clock of `rate` 1.1 runs a tenth too fast. `afterTurn` is called after each callback. `turnUs`
-   * says how long the next turn reads its sockets: what arrives meanwhile belongs to it.
+   * A clock with a `rate` of 1.1 runs a tenth too fast. `afterTurn` is called after each callback.
+   * `turnUs` returns how long the next turn reads its sockets; whatever arrives meanwhile is part
+   * of that turn.
    */
   constructor(
     scheduler: SimScheduler,
@@ -63,19 +63,19 @@ export class SimProcess implements Clock {
     return (atUs * this.#rate) / 1000 + this.#aheadMs;
   }
 
-  /** Time since the machine was started, by the same quartz: also while it is suspended. */
+  /** Time since the machine booted, at the same clock rate, including time spent suspended. */
   bootMs(): number {
     const stoppedUs = this.#clockStoppedUs ?? this.#scheduler.nowUs;
     const stoodMs = this.#spanMs(this.#scheduler.nowUs - stoppedUs);
     return this.nowMs() + this.#suspendedMs + stoodMs;
   }
 
-  /** The same as the system tells it. */
+  /** {@link bootMs} at the resolution that the system reports. */
   uptimeMs(): number {
     return Math.floor(this.bootMs() / UPTIME_STEP_MS) * UPTIME_STEP_MS;
   }
 
-  /** The clock skips this much: the machine was suspended, or its host corrected it. */
+  /** Moves the clock forward, as after a suspension or a correction by the host. */
   jumpClock(aheadMs: number): void {
     assert(aheadMs >= 0, `a monotonic clock that jumps by ${aheadMs} ms`);
     this.#aheadMs += aheadMs;
@@ -101,12 +101,12 @@ export class SimProcess implements Clock {
     this.#scheduler.schedule(this.#turnEndUs - nowUs, () => this.#enter("check", fn));
   }
 
-  /** Calls `fn` in this process: a message arrived, or the disk is done. */
+  /** Calls `fn` in this process, as an I/O event such as a message or a completed write. */
   deliver(fn: () => void): void {
     this.#enter("io", fn);
   }
 
-  /** `stopsClock`: the whole machine stands still, and its clock does not count that time. */
+  /** `stopsClock`: the whole machine is suspended, and its clock does not count that time. */
   pause(stopsClock = false): void {
     if (this.#state !== "running") return;
     this.#state = "paused";

@@ -1,4 +1,4 @@
-/** Something that will happen in simulated time. */
+/** An event scheduled in simulated time. */
 export class SimEvent {
   readonly atUs: number;
   readonly sequence: number;
@@ -15,7 +15,7 @@ export class SimEvent {
     this.#cancelled = true;
   }
 
-  /** Runs it unless it was cancelled, and says whether it did. */
+  /** Runs the event unless it was cancelled. Returns whether it ran. */
   run(): boolean {
     if (this.#cancelled) return false;
     this.#run();
@@ -24,8 +24,8 @@ export class SimEvent {
 }
 
 /**
- * Simulated time: one heap of events ordered by (time, order of scheduling). Time stands still
- * while an event runs.
+ * Simulated time: one heap of events, ordered by time and then by order of scheduling. Time does
+ * not advance while an event runs.
  */
 export class SimScheduler {
   readonly #heap: SimEvent[] = [];
@@ -37,7 +37,7 @@ export class SimScheduler {
     return this.#nowUs;
   }
 
-  /** Runs `run` `delayUs` (a whole number) from now, after what is due at that time already. */
+  /** Calls `run` in `delayUs` (an integer), after any events already scheduled for that time. */
   schedule(delayUs: number, run: () => void): SimEvent {
     const event = new SimEvent(this.#nowUs + Math.max(0, delayUs), this.#nextSequence++, run);
     this.#push(event);

@@ -9,9 +9,9 @@ import type { Trace } from "./trace.ts";
 /** What all nodes of a simulation share. */
 export interface SimWorld {
   readonly scheduler: SimScheduler;
-  /** Of whole messages. */
+  /** Carries whole messages. */
   readonly network: SimNetwork;
-  /** Of bytes, which are used instead; null: messages are. */
+  /** Byte streams, used instead of `network`; null if the run uses whole messages. */
   readonly streams: SimStreams | null;
   readonly checker: ClusterChecker;
   readonly leaseTimes: LeaseTimes;

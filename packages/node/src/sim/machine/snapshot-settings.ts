@@ -3,6 +3,6 @@ export interface SnapshotSettings {
   readonly logBytes: number;
   readonly pieceMaxBytes: number;
   readonly sendBytesPerSecond: number;
-  /** How likely what was received is not what was sent, and has to be sent again. */
+  /** Probability that a received snapshot is corrupt and must be sent again. */
   readonly damageChance: number;
 }

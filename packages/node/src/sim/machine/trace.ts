@@ -2,7 +2,7 @@ import type { NodeId } from "@quorate/wire";
 import { RunningHash } from "@quorate/wire/random";
 import type { SimScheduler } from "./sim-scheduler.ts";
 
-/** Events that a failure report shows. */
+/** The number of events that a failure report shows. */
 const REMEMBERED_EVENTS = 50;
 
 interface TraceEvent {
@@ -13,8 +13,8 @@ interface TraceEvent {
 }
 
 /**
- * Everything that happens in a simulation, hashed: equal seeds must give equal hashes. The last
- * events stay readable.
+ * Hashes every event of a simulation, since the same seed must give the same hash. Keeps the last
+ * events for failure reports.
  */
 export class Trace {
   readonly #scheduler: SimScheduler;
@@ -24,7 +24,7 @@ export class Trace {
   readonly #kindNumbers = new Map<string, number>();
   #count = 0;
 
-  /** `onEvent` is told each event as one line, or is null. */
+  /** `onEvent`, unless null, is called with each event as one line. */
   constructor(scheduler: SimScheduler, onEvent: ((line: string) => void) | null) {
     this.#scheduler = scheduler;
     this.#onEvent = onEvent;

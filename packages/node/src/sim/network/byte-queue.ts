@@ -1,38 +1,38 @@
-/** Bytes in order, that come and go in pieces of different sizes. */
+/** A FIFO of bytes that are added and removed in chunks of any size. */
 export class ByteQueue {
-  #pieces: Uint8Array[] = [];
+  #chunks: Uint8Array[] = [];
   #length = 0;
 
   get length(): number {
     return this.#length;
   }
 
-  push(piece: Uint8Array): void {
-    this.#pieces.push(piece);
-    this.#length += piece.length;
+  push(chunk: Uint8Array): void {
+    this.#chunks.push(chunk);
+    this.#length += chunk.length;
   }
 
-  /** Takes out the next bytes: `most` of them, or all that there are. */
+  /** Removes and returns up to `most` bytes. */
   take(most: number): Uint8Array {
     const taken: Uint8Array[] = [];
     let missing = Math.min(most, this.#length);
     this.#length -= missing;
     let used = 0;
-    for (const piece of this.#pieces) {
+    for (const chunk of this.#chunks) {
       if (missing === 0) break;
-      const part = piece.subarray(0, missing);
+      const part = chunk.subarray(0, missing);
       taken.push(part);
       missing -= part.length;
-      if (part.length < piece.length) this.#pieces[used] = piece.subarray(part.length);
+      if (part.length < chunk.length) this.#chunks[used] = chunk.subarray(part.length);
       else used++;
     }
-    this.#pieces.splice(0, used);
+    this.#chunks.splice(0, used);
     const [only] = taken;
     return only !== undefined && taken.length === 1 ? only : Buffer.concat(taken);
   }
 
   clear(): void {
-    this.#pieces = [];
+    this.#chunks = [];
     this.#length = 0;
   }
 }

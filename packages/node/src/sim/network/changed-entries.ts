@@ -9,14 +9,14 @@ import {
 import type { Coverage } from "../campaign/coverage.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 
-/** Of so many messages with entries one arrives a second time, with a byte changed. */
+/** One in this many messages with entries is decoded again with a corrupted byte. */
 const EVERY = 50;
-/** So far into the records the data of the first entry have begun. */
+/** An offset in the records that lies in the first entry's data. */
 const BEHIND_HEADER = 31;
 
 /**
- * Wire Sanity (rule 58): what changed on its way, behind the checksums of the network, is no entry.
- * Now and then a message with entries comes once more, with one byte of them changed.
+ * Wire Sanity (rule 58): entries that were corrupted in transit, despite the network's checksums,
+ * must be rejected. Periodically decodes a copy of a message with one byte of its entries flipped.
  */
 export class ChangedEntries {
   readonly #coverage: Coverage;
@@ -36,7 +36,7 @@ export class ChangedEntries {
     requireInvariant(
       isRefused(changed),
       "Wire Sanity",
-      () => "a byte of the entries in a message changed on its way, and the message was taken",
+      () => "a message was accepted although a byte of its entries was corrupted in transit",
     );
     this.#coverage.add("changedEntriesRefused");
   }

@@ -33,18 +33,18 @@ import { SimTransport } from "./sim-transport.ts";
 
 /** The port on which every simulated node listens. */
 export const SIM_PORT = 7001;
-/** Sockets at once: room for every server twice, for the clients, and for no crowd. */
+/** Connection limit: enough for two per server and for the clients, but not for a flood. */
 export const SIM_CONNECTIONS_MAX = 40;
 export const SIM_CLUSTER_ID = "simulated";
 
-/** What a process of a node is made of, however it is reached. */
+/** The components of a node's process that do not depend on the fabric. */
 export interface NodeIngredients {
   readonly config: RaftConfig;
   readonly tickIntervalMs: number;
   readonly snapshots: SnapshotSettings;
-  /** Of sessions that the node opens for clients by itself. */
+  /** TTL of the sessions that the node opens on behalf of clients. */
   readonly sessionTtlMs: number;
-  /** Null: the store stays as the first release has it, as far as the fabric can see to it. */
+  /** Null: the store keeps to the features of 0.1, if the fabric allows that. */
   readonly storeLimits: StoreLimits | null;
   readonly process: SimProcess;
   readonly clock: Clock;
@@ -58,17 +58,17 @@ export interface NodeIngredients {
 /** A node's driver, and how others reach it. */
 export interface NodeFabric {
   readonly driver: RaftDriver<KvResult>;
-  /** What its commands are stamped with. */
+  /** Supplies the timestamps of its commands. */
   readonly clusterClock: ClusterClock;
-  /** For those who watch without a connection; null: there is none but by the node's port. */
+  /** For watchers without a connection. Null if watches are available only through the port. */
   readonly watches: WatchHub | null;
-  /** Its state is restored: it listens and takes part. */
+  /** Starts listening and participating, once the state is restored. */
   begin(): void;
-  /** The others' connection to it is gone, as its own network did not notice by itself. */
+  /** Reports a lost connection to `peer`, for a fabric that cannot detect this itself. */
   peerDown(peer: NodeId, refused: boolean): void;
 }
 
-/** Nobody greets anybody here: every member is known to read an origin, as of today's release. */
+/** There are no handshakes in this fabric, so every member is assumed to support origins. */
 function originKeeper(
   driver: () => RaftDriver<KvResult>,
   nodeId: NodeId,
@@ -87,7 +87,7 @@ function originKeeper(
   });
 }
 
-/** Whole messages over a network that loses, repeats and reorders them: harsher than TCP is. */
+/** Whole messages over a network that drops, duplicates and reorders them: harsher than TCP. */
 export function messageFabric(ingredients: NodeIngredients, network: SimNetwork): NodeFabric {
   const { config, process, random, snapshots, directory } = ingredients;
   const transport = new SimTransport(config.nodeId, network, process);
@@ -114,7 +114,7 @@ export function messageFabric(ingredients: NodeIngredients, network: SimNetwork)
     createCore: ingredients.createCore,
     observer: new Observers<KvResult>([
       keeper,
-      // The driver comes before the parts that use it.
+      // The driver is constructed before the components that use it.
       {
         onStep: (before, after) => (housekeeper ?? clusterClock).onStep(before, after),
         onApplied: (entry, result) => {
@@ -157,13 +157,13 @@ export function messageFabric(ingredients: NodeIngredients, network: SimNetwork)
 export interface NodePlace {
   readonly clusterId: string;
   readonly hostOf: (id: NodeId) => string;
-  /** Default: made of the directory's incarnation and boot number, which a restored copy repeats. */
+  /** Default: derived from the incarnation and the boot number, which a restored copy repeats. */
   readonly bootId?: string;
 }
 
 const ONLY_CLUSTER: NodePlace = { clusterId: SIM_CLUSTER_ID, hostOf: (id) => id };
 
-/** The daemon's own parts, from its sockets on, over streams of bytes. */
+/** The daemon's real components, including its connections, over byte streams. */
 export function streamFabric(
   ingredients: NodeIngredients,
   streams: SimStreams,
@@ -215,12 +215,12 @@ export function streamFabric(
     begin: () => {
       void assembly.listen(hostOf(nodeId), SIM_PORT).then(() => assembly.begin());
     },
-    // Its own connections tell it.
+    // Its connections detect this themselves.
     peerDown: () => undefined,
   };
 }
 
-/** Where a node is reached. */
+/** A node's address. */
 export function simAddress(id: NodeId): string {
   return `${id}:${SIM_PORT}`;
 }

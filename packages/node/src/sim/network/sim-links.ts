@@ -22,7 +22,7 @@ const OVERHEAD_BYTES = 52;
 export class SimLinks {
   readonly #scheduler: SimScheduler;
   readonly #limits = new Map<string, HostLimits>();
-  /** When the queue of each host and direction is empty. */
+  /** When the queue of each host and direction will be empty. */
   readonly #freeAtUs = new Map<string, number>();
   readonly #sentBytes = new Map<string, number>();
 

@@ -4,21 +4,23 @@ import type { Coverage } from "../campaign/coverage.ts";
 import type { SimScheduler } from "../machine/sim-scheduler.ts";
 import type { Trace } from "../machine/trace.ts";
 
-/** How a network behaves. Chances are of each message; times are in microseconds. */
+/** How a network misbehaves. Probabilities are per message; times are in microseconds. */
 export interface NetworkFaults {
   readonly dropChance: number;
   readonly duplicateChance: number;
-  /** A message does not wait for those sent before it on its link. */
+  /** A message may overtake earlier ones on its link. */
   readonly reorderChance: number;
-  /** With a message, an old one of its link arrives once more. */
+  /** Sending a message also redelivers an old one on the same link. */
   readonly replayChance: number;
   readonly delayMinUs: number;
-  /** Mean of what comes on top of the minimum, exponentially distributed. */
+  /** Mean of the exponentially distributed delay that is added to the minimum. */
   readonly delayMeanUs: number;
-  /** A message takes up to `longDelayMaxUs`, whatever the rest says. */
+  /** A message takes up to `longDelayMaxUs` instead of the normal delay. */
   readonly longDelayChance: number;
   readonly longDelayMaxUs: number;
-  /** Arrivals fall on multiples of this, so that several come in one turn of the loop. 1: any. */
+  /**
+   * Delays are rounded up to a multiple of this, so several messages arrive in one turn. 1: off.
+   */
   readonly arrivalGridUs: number;
 }
 
@@ -41,14 +43,14 @@ interface Link {
   readonly from: NodeId;
   readonly to: NodeId;
   lastArrivalUs: number;
-  /** Some of what was sent lately, for replays. */
+  /** Recently sent frames, for replays. */
   readonly recorded: Uint8Array[];
   nextRecorded: number;
 }
 
 const RECORDED_FRAMES = 16;
 
-/** Carries frames between nodes, as badly as its faults say. */
+/** Carries frames between nodes, with the configured faults. */
 export class SimNetwork {
   readonly #scheduler: SimScheduler;
   readonly #random: SeededRandom;
@@ -76,13 +78,13 @@ export class SimNetwork {
     return this.#coverage;
   }
 
-  /** What reaches `node` goes to `receive` from now on; null: nobody listens there. */
+  /** Sets the receiver of the frames for `node`. Null: the node is not listening. */
   attach(node: NodeId, receive: Receive | null): void {
     if (receive === null) this.#receivers.delete(node);
     else this.#receivers.set(node, receive);
   }
 
-  /** Cuts the way from one node to another, also for what is on it. */
+  /** Blocks one direction between two nodes, including frames already in flight. */
   block(from: NodeId, to: NodeId): void {
     this.#blocked.add(linkName(from, to));
   }
@@ -95,7 +97,7 @@ export class SimNetwork {
     this.#blocked.clear();
   }
 
-  /** `subject` is what the frame says, for the trace. */
+  /** `subject` is the decoded frame, for the trace. */
   send(from: NodeId, to: NodeId, frame: Uint8Array, subject: unknown): void {
     this.#trace.record("send", from, frame, subject);
     const link = this.#link(from, to);

@@ -2,44 +2,44 @@ import type { ByteStream, StreamEvents } from "@quorate/wire/net";
 import { ByteQueue } from "./byte-queue.ts";
 import type { SimProcess } from "../machine/sim-process.ts";
 
-/** From here on `write` asks its caller to wait for `drain`, as Node's sockets do. */
+/** Above this, `write` signals backpressure until `drain`, as Node's sockets do. */
 const HIGH_WATER_BYTES = 64 * 1024;
-/** What one read of the system gives at most. */
+/** Maximum size of one read from the operating system. */
 const READ_MAX_BYTES = 64 * 1024;
 
 /** The network below a socket. */
 export interface SocketNetwork {
-  /** Bytes that may be on their way or unread at once. */
+  /** Maximum number of bytes in flight or unread. */
   readonly windowBytes: number;
   readonly segmentMaxBytes: number;
-  /** Takes bytes, or the end of them (null), to the other side. */
+  /** Carries bytes, or the end of the stream (null), to the peer. */
   carry(from: SimSocket, bytes: Uint8Array | null): void;
-  /** The other side's bytes were read: there is room for more. */
+  /** `by` has read `count` bytes, which opens its peer's send window. */
   wasRead(by: SimSocket, count: number): void;
-  /** A sender has to wait until the other side reads. */
+  /** A sender is blocked until its peer reads. */
   backedUp(): void;
-  /** `socket` is closed here; `isAbrupt`: the other side is told so by a reset. */
+  /** `socket` was closed locally. `isAbrupt`: the peer receives a reset. */
   closed(socket: SimSocket, isAbrupt: boolean): void;
-  /** How long the next read lets wait, and how many bytes it gives at most. */
+  /** The delay before the next read, and its maximum size. */
   readDelayUs(socket: SimSocket): number;
   readMaxBytes(socket: SimSocket): number;
-  /** How many of so many bytes come in one piece. */
-  pieceOf(count: number): number;
+  /** How many of `count` available bytes are delivered as one chunk. */
+  chunkSizeOf(count: number): number;
   /** Calls `fn` in the socket's process. */
   schedule(socket: SimSocket, delayUs: number, fn: () => void): void;
 }
 
 type Listeners = { [Name in keyof StreamEvents]: StreamEvents[Name][] };
 
-/** One end of a simulated connection, with the manners of a socket of Node.js. */
+/** One end of a simulated connection. It behaves like a Node.js socket. */
 export class SimSocket implements ByteStream {
   readonly name: string;
   readonly process: SimProcess;
   readonly remoteAddress: string;
   readonly remotePort: number;
-  /** Unread by the other side, or on their way. */
+  /** Bytes in flight, or not yet read by the peer. */
   unreadByPeer = 0;
-  /** It reads little, and seldom. */
+  /** It reads in small, infrequent chunks. */
   isSlow = false;
   readonly #network: SocketNetwork;
   readonly #listeners: Listeners = {
@@ -61,7 +61,7 @@ export class SimSocket implements ByteStream {
   #isReading = false;
   #readIsDue = false;
   #isEndReceived = false;
-  #isEndTold = false;
+  #isEndEmitted = false;
 
   constructor(
     network: SocketNetwork,
@@ -139,48 +139,48 @@ export class SimSocket implements ByteStream {
     const isAbrupt = this.#received.length > 0;
     this.#close();
     if (wasOpen) this.#network.closed(this, isAbrupt);
-    this.#network.schedule(this, 0, () => this.#tell("close"));
+    this.#network.schedule(this, 0, () => this.#emit("close"));
   }
 
-  /** By the network: the other side has taken the connection. */
+  /** Called by the network when the peer has accepted the connection. */
   connected(): void {
     if (this.#state !== "connecting") return;
     this.#state = "open";
-    this.#tell("connect");
+    this.#emit("connect");
     this.#transmit();
     this.#readSoon();
   }
 
-  /** By the network, of a socket that a server took: it is open from the first. */
+  /** Called by the network for a server's socket, which starts out open. */
   accepted(): void {
     this.#state = "open";
   }
 
-  /** By the network: these bytes have arrived, or their end (null). */
+  /** Called by the network when bytes, or the end of the stream (null), have arrived. */
   arrived(bytes: Uint8Array | null): void {
     if (bytes === null) this.#isEndReceived = true;
     else this.#received.push(bytes);
     this.#readSoon();
   }
 
-  /** By the network: the other side has read. */
-  roomMade(count: number): void {
+  /** Called by the network when the peer has read `count` bytes. */
+  windowOpened(count: number): void {
     this.unreadByPeer -= count;
     this.#transmit();
   }
 
-  /** By the network: it is over, and what was not read is lost. */
+  /** Called by the network when the connection fails. Unread data is lost. */
   broken(code: string): void {
     if (this.#state === "closed") return;
     this.#close();
     this.#network.schedule(this, 0, () => {
       const error = Object.assign(new Error(`socket ${code}`), { code });
       for (const listener of this.#listeners.error) listener(error);
-      this.#tell("close");
+      this.#emit("close");
     });
   }
 
-  /** By the network: its machine has lost its power, and it tells nobody. */
+  /** Called by the network when the machine loses power. No event is emitted. */
   vanished(): void {
     this.#close();
   }
@@ -207,7 +207,7 @@ export class SimSocket implements ByteStream {
     if (this.#needsDrain) {
       this.#needsDrain = false;
       this.#network.schedule(this, 0, () => {
-        if (this.#state === "open") this.#tell("drain");
+        if (this.#state === "open") this.#emit("drain");
       });
     }
     if (this.#hasEnded && !this.#isEndSent) {
@@ -228,26 +228,26 @@ export class SimSocket implements ByteStream {
 
   #canRead(): boolean {
     if (this.#state !== "open" || !this.#isReading || this.#isPaused) return false;
-    return this.#received.length > 0 || (this.#isEndReceived && !this.#isEndTold);
+    return this.#received.length > 0 || (this.#isEndReceived && !this.#isEndEmitted);
   }
 
   #read(): void {
     if (this.#received.length > 0) {
       const most = this.#network.readMaxBytes(this);
-      this.#readPieces(Math.min(READ_MAX_BYTES, most, this.#received.length));
+      this.#readChunks(Math.min(READ_MAX_BYTES, most, this.#received.length));
     } else {
-      this.#isEndTold = true;
-      this.#tell("end");
+      this.#isEndEmitted = true;
+      this.#emit("end");
       this.end();
       this.#closeWhenBothEnded();
     }
     this.#readSoon();
   }
 
-  /** In one turn, as the system does it while there is more. */
-  #readPieces(count: number): void {
+  /** Reads in a single turn, as the system does while more data is available. */
+  #readChunks(count: number): void {
     for (let left = count; left > 0 && this.#canRead();) {
-      const chunk = this.#received.take(this.#network.pieceOf(left));
+      const chunk = this.#received.take(this.#network.chunkSizeOf(left));
       left -= chunk.length;
       this.#network.wasRead(this, chunk.length);
       for (const listener of this.#listeners.data) listener(chunk);
@@ -255,10 +255,10 @@ export class SimSocket implements ByteStream {
   }
 
   #closeWhenBothEnded(): void {
-    if (this.#isEndSent && this.#isEndTold) this.destroy();
+    if (this.#isEndSent && this.#isEndEmitted) this.destroy();
   }
 
-  #tell(event: "connect" | "drain" | "end" | "close"): void {
+  #emit(event: "connect" | "drain" | "end" | "close"): void {
     for (const listener of this.#listeners[event]) listener();
   }
 }

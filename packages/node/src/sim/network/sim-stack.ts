@@ -13,17 +13,17 @@ import { InvariantViolation } from "../checkers/invariant-violation.ts";
 import type { SimProcess } from "../machine/sim-process.ts";
 import type { SimStreams } from "./sim-streams.ts";
 
-/** The host of those who send what no correct program does. */
+/** The host of callers that deliberately violate the protocol. */
 export const STRANGER = "stranger";
 
-/** What the connections of one simulated process run on. */
+/** The network stack of one simulated process. */
 export class SimStack implements NetworkStack {
   readonly #streams: SimStreams;
   readonly #host: string;
   readonly #process: SimProcess;
   readonly #clock: Clock;
 
-  /** `clock`: what the process believes of time. */
+  /** `clock` is the process's own view of time. */
   constructor(streams: SimStreams, host: string, process: SimProcess, clock: Clock = process) {
     this.#streams = streams;
     this.#host = host;

@@ -10,9 +10,9 @@ import type { StreamFaults } from "./stream-faults.ts";
 import { CALM_STREAMS } from "./stream-faults.ts";
 import type { Trace } from "../machine/trace.ts";
 
-/** How long lost packets wait to be sent again, at most. */
+/** Maximum delay before lost packets are retransmitted. */
 const RESEND_MAX_US = 400_000;
-/** A slow reader takes this many bytes at most, so seldom. */
+/** A slow reader's maximum read size, and its mean delay between reads. */
 const SLOW_READ_BYTES = 600;
 const SLOW_READ_MEAN_US = 3_000;
 
@@ -27,7 +27,7 @@ interface Host {
   readonly sockets: Set<SimSocket>;
 }
 
-/** Where a process takes connections. */
+/** A listening port. */
 interface Port {
   readonly process: SimProcess;
   readonly options: ServerOptions;
@@ -35,26 +35,26 @@ interface Port {
   readonly sockets: Set<SimSocket>;
 }
 
-/** One way of a connection, from the socket that it belongs to. */
+/** One direction of a connection, starting at the socket that owns it. */
 interface Pipe {
   readonly from: Host;
   readonly to: Host;
   readonly peer: SimSocket;
   lastArrivalUs: number;
-  /** On their way, in order; null ends them. */
+  /** Segments in flight, in order. Null is the end of the stream. */
   readonly inFlight: (Uint8Array | null)[];
-  /** What has arrived, but for a cut on the way: it is sent again when the cut is over. */
+  /** Segments that a partition has held up. They are retransmitted when it heals. */
   overdue: number;
-  /** Read by the peer, whose word of it did not get through. */
-  readUntold: number;
-  /** Nothing gets through for ever, and nobody is told. */
+  /** Bytes that the peer has read, but whose acknowledgement was blocked. */
+  readUnacked: number;
+  /** Nothing will ever get through again, and no error is reported. */
   isDead: boolean;
 }
 
 /**
- * Connections between simulated machines: bytes in order, at a pace, in pieces that have nothing
- * to do with frames; that break in the middle of one, fall silent without a word, stall while a way
- * is cut, and back up where nobody reads.
+ * TCP-like connections between simulated machines. Bytes arrive in order, at a limited rate, in
+ * chunks unrelated to frames. A connection can break in the middle of a frame, go silent without an
+ * error, stall during a partition, and exert backpressure when the peer does not read.
  */
 export class SimStreams implements SocketNetwork {
   readonly #scheduler: SimScheduler;
@@ -64,7 +64,7 @@ export class SimStreams implements SocketNetwork {
   readonly #hosts = new Map<string, Host>();
   readonly #pipes = new Map<SimSocket, Pipe>();
   readonly #blocked = new Set<string>();
-  /** Bandwidth is no fault: {@link calm} leaves it as it is. */
+  /** Bandwidth limits are not faults, so {@link calm} leaves them in place. */
   readonly links: SimLinks;
   faults: StreamFaults;
 
@@ -90,7 +90,7 @@ export class SimStreams implements SocketNetwork {
     return this.links.areLimited ? LIMITED_SEGMENT_BYTES : this.faults.segmentMaxBytes;
   }
 
-  /** Connections of which one side believes in the other in vain. */
+  /** The number of open sockets whose peer is closed or permanently unreachable. */
   get halfOpenCount(): number {
     let count = 0;
     for (const [socket, pipe] of this.#pipes) {
@@ -99,21 +99,21 @@ export class SimStreams implements SocketNetwork {
     return count;
   }
 
-  /** From `process` to whoever listens at `address`, which names a host. */
+  /** Connects `process`, on the host `from`, to the listener at `address`. */
   connect(from: string, process: SimProcess, address: Address): ByteStream {
     const local = this.#host(from);
     const socket = new SimSocket(this, { name: from, process }, address);
     local.sockets.add(socket);
     this.#trace.record("connect", from, address.host);
-    this.#knock(socket, local, this.#host(address.host), address.port);
+    this.#tryConnect(socket, local, this.#host(address.host), address.port);
     return socket;
   }
 
-  /** False: somebody listens there. */
-  listen(name: string, port: number, taker: Omit<Port, "sockets">): boolean {
+  /** Returns false if the port is in use. */
+  listen(name: string, port: number, listener: Omit<Port, "sockets">): boolean {
     const { ports } = this.#host(name);
     if (ports.has(port)) return false;
-    ports.set(port, { ...taker, sockets: new Set() });
+    ports.set(port, { ...listener, sockets: new Set() });
     return true;
   }
 
@@ -123,8 +123,8 @@ export class SimStreams implements SocketNetwork {
   }
 
   /**
-   * The processes of a machine are gone. With the power, nobody is told: the others' connections
-   * stay half open until they notice, or until it is back and does not know them.
+   * Kills a machine's processes. If it also loses power, its peers get no reset. Their connections
+   * stay half open until they time out, or until the machine restarts and resets them.
    */
   down(name: string, hasPower: boolean): void {
     const host = this.#host(name);
@@ -141,7 +141,7 @@ export class SimStreams implements SocketNetwork {
     host.sockets.clear();
   }
 
-  /** The machine is up. What is sent to its former connections is answered by a reset. */
+  /** The machine is up. It replies to data for its former connections with a reset. */
   up(name: string): void {
     const host = this.#host(name);
     host.isPowered = true;
@@ -151,20 +151,20 @@ export class SimStreams implements SocketNetwork {
     }
   }
 
-  /** Cuts the way from one machine to another: what is on it waits until the cut is over. */
+  /** Blocks one direction between two machines. Data in flight waits until it is unblocked. */
   block(from: string, to: string): void {
-    this.#blocked.add(wayName(from, to));
+    this.#blocked.add(routeName(from, to));
   }
 
   unblock(from: string, to: string): void {
-    if (!this.#blocked.delete(wayName(from, to))) return;
+    if (!this.#blocked.delete(routeName(from, to))) return;
     const ways = [...this.#pipes].filter(
       ([, pipe]) =>
         (pipe.from.name === from && pipe.to.name === to && pipe.overdue > 0) ||
-        (pipe.from.name === to && pipe.to.name === from && pipe.readUntold > 0),
+        (pipe.from.name === to && pipe.to.name === from && pipe.readUnacked > 0),
     );
     for (const [socket, pipe] of ways) {
-      this.#scheduler.schedule(this.#random.below(RESEND_MAX_US), () => this.#goOn(socket, pipe));
+      this.#scheduler.schedule(this.#random.below(RESEND_MAX_US), () => this.#resume(socket, pipe));
     }
   }
 
@@ -181,7 +181,7 @@ export class SimStreams implements SocketNetwork {
     this.unblockAll();
   }
 
-  /** A connection picked at random falls silent, both ways or one; false: there is none. */
+  /** Makes a random connection go silent. Returns false if there is none. */
   deaden(): boolean {
     const open = [...this.#pipes].filter(([socket, pipe]) => !socket.destroyed && !pipe.isDead);
     if (open.length === 0) return false;
@@ -191,12 +191,12 @@ export class SimStreams implements SocketNetwork {
     pipe.isDead = true;
     const back = this.#pipes.get(pipe.peer);
     if (back !== undefined) back.isDead = true;
-    // One side may have been told; the other one never is.
+    // One side may get a reset. The other never does.
     if (this.#random.chance(0.5)) socket.broken("ECONNRESET");
     return true;
   }
 
-  /** A connection picked at random breaks. */
+  /** Resets a random connection. */
   breakOne(): void {
     const open = [...this.#pipes.keys()].filter((socket) => !socket.destroyed);
     if (open.length > 0) this.#break(this.#random.pick(open));
@@ -229,8 +229,8 @@ export class SimStreams implements SocketNetwork {
     const own = this.#pipes.get(by);
     const pipe = own === undefined ? undefined : this.#pipes.get(own.peer);
     if (own === undefined || pipe === undefined || own.isDead) return;
-    if (this.#isBlocked(own)) pipe.readUntold += count;
-    else own.peer.roomMade(count);
+    if (this.#isBlocked(own)) pipe.readUnacked += count;
+    else own.peer.windowOpened(count);
   }
 
   backedUp(): void {
@@ -255,7 +255,7 @@ export class SimStreams implements SocketNetwork {
     return isSlow ? 1 + this.#random.below(SLOW_READ_BYTES) : Infinity;
   }
 
-  pieceOf(count: number): number {
+  chunkSizeOf(count: number): number {
     if (count === 1 || !this.#random.chance(this.faults.oddReadChance)) return count;
     if (this.#random.chance(0.5)) {
       this.#coverage.add("oneByteReads");
@@ -268,21 +268,21 @@ export class SimStreams implements SocketNetwork {
     this.#scheduler.schedule(delayUs, () => socket.process.deliver(fn));
   }
 
-  /** Tries to connect until there is an answer, or nobody waits for one. */
-  #knock(socket: SimSocket, local: Host, remote: Host, port: number): void {
+  /** Retries the connection until the remote host replies or the socket is destroyed. */
+  #tryConnect(socket: SimSocket, local: Host, remote: Host, port: number): void {
     this.#scheduler.schedule(this.#latencyUs(), () => {
       if (socket.destroyed) return;
       const isCut = this.#isCut(local, remote) || this.#isCut(remote, local);
       if (isCut || !remote.isPowered) {
         this.#coverage.add("connectionsDropped");
         this.#scheduler.schedule(100_000 + this.#random.below(200_000), () => {
-          this.#knock(socket, local, remote, port);
+          this.#tryConnect(socket, local, remote, port);
         });
         return;
       }
-      const taker = remote.ports.get(port);
-      if (taker !== undefined) {
-        this.#take(socket, local, remote, taker);
+      const listener = remote.ports.get(port);
+      if (listener !== undefined) {
+        this.#accept(socket, local, remote, listener);
         return;
       }
       this.#coverage.add("connectionsRefused");
@@ -291,7 +291,7 @@ export class SimStreams implements SocketNetwork {
     });
   }
 
-  #take(socket: SimSocket, local: Host, remote: Host, port: Port): void {
+  #accept(socket: SimSocket, local: Host, remote: Host, port: Port): void {
     const { process, options, events } = port;
     const accepted = new SimSocket(
       this,
@@ -312,7 +312,7 @@ export class SimStreams implements SocketNetwork {
         lastArrivalUs: 0,
         inFlight: [],
         overdue: 0,
-        readUntold: 0,
+        readUnacked: 0,
         isDead: false,
       });
     }
@@ -343,7 +343,7 @@ export class SimStreams implements SocketNetwork {
       if (!pipe.peer.destroyed) {
         pipe.peer.arrived(bytes);
       } else if (bytes !== null && pipe.to.isPowered) {
-        // Nobody there knows this connection any more.
+        // The remote host no longer knows this connection.
         this.#break(from);
       }
     }
@@ -352,43 +352,43 @@ export class SimStreams implements SocketNetwork {
     }
   }
 
-  /** The cut is over. */
-  #goOn(socket: SimSocket, pipe: Pipe): void {
+  /** Resumes a connection after a partition. */
+  #resume(socket: SimSocket, pipe: Pipe): void {
     if (pipe.isDead) return;
     if (this.#random.chance(this.faults.resetAfterCutChance)) {
       this.#coverage.add("streamsResetAfterCut");
       this.#break(socket);
       return;
     }
-    if (pipe.readUntold > 0 && !this.#isCut(pipe.to, pipe.from)) {
-      const count = pipe.readUntold;
-      pipe.readUntold = 0;
-      socket.roomMade(count);
+    if (pipe.readUnacked > 0 && !this.#isCut(pipe.to, pipe.from)) {
+      const count = pipe.readUnacked;
+      pipe.readUnacked = 0;
+      socket.windowOpened(count);
     }
     if (pipe.overdue === 0 || this.#isBlocked(pipe)) return;
     this.#coverage.add("streamsResumed");
     this.#deliver(socket, pipe);
   }
 
-  /** Both sides are told at once: as a machine in between does that forgot the connection. */
+  /** Resets both sides at once, like a middlebox that has dropped the connection's state. */
   #break(socket: SimSocket): void {
     const pipe = this.#pipes.get(socket);
     socket.broken("ECONNRESET");
     if (pipe === undefined) return;
     pipe.peer.broken("ECONNRESET");
-    this.#forget(socket, pipe);
+    this.#remove(socket, pipe);
   }
 
-  /** The other side is told that this one is gone. */
+  /** Sends a reset to the peer. */
   #reset(socket: SimSocket, pipe: Pipe): void {
     this.#scheduler.schedule(this.#latencyUs(), () => {
       if (pipe.isDead || this.#isBlocked(pipe)) return;
       pipe.peer.broken("ECONNRESET");
-      this.#forget(socket, pipe);
+      this.#remove(socket, pipe);
     });
   }
 
-  #forget(socket: SimSocket, pipe: Pipe): void {
+  #remove(socket: SimSocket, pipe: Pipe): void {
     this.#pipes.delete(socket);
     this.#pipes.delete(pipe.peer);
     pipe.from.sockets.delete(socket);
@@ -400,7 +400,7 @@ export class SimStreams implements SocketNetwork {
   }
 
   #isCut(from: Host, to: Host): boolean {
-    return this.#blocked.has(wayName(from.name, to.name));
+    return this.#blocked.has(routeName(from.name, to.name));
   }
 
   #latencyUs(): number {
@@ -420,6 +420,6 @@ export class SimStreams implements SocketNetwork {
   }
 }
 
-function wayName(from: string, to: string): string {
+function routeName(from: string, to: string): string {
   return `${from}>${to}`;
 }

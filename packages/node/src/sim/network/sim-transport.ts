@@ -6,7 +6,7 @@ import { ChangedEntries } from "./changed-entries.ts";
 import type { SimNetwork } from "./sim-network.ts";
 import type { SimProcess } from "../machine/sim-process.ts";
 
-/** One node's way into the simulated network: messages travel as the bytes of the protocol. */
+/** A node's transport on the simulated network. Messages travel as encoded protocol frames. */
 export class SimTransport implements Transport {
   readonly #nodeId: NodeId;
   readonly #network: SimNetwork;
@@ -43,10 +43,10 @@ export class SimTransport implements Transport {
     this.send(to, message);
   }
 
-  /** Nothing waits: what is sent is on its way. */
+  /** Nothing is buffered. */
   flush(): void {}
 
-  /** Tells the node, in its own turn, that the connection to `peer` is gone. */
+  /** Notifies the node, in a turn of its event loop, that the connection to `peer` is lost. */
   peerDown(peer: NodeId, refused: boolean): void {
     this.#process.deliver(() => {
       this.#handlers?.onPeerDown(peer, refused);

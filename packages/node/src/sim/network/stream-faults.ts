@@ -1,22 +1,23 @@
-/** How streams of bytes behave. Chances are per what they name; times are in microseconds. */
+/** How byte streams misbehave. Times are in microseconds. */
 export interface StreamFaults {
-  /** Until a byte arrives: at least this, and on average so much more. */
+  /** The minimum latency, and the mean of what is added to it. */
   readonly latencyMinUs: number;
   readonly latencyMeanUs: number;
-  /** Arrivals fall on multiples of this, so that several come in one read. 1: any. */
+  /**
+   * Latencies are rounded up to a multiple of this, so several segments come in one read. 1: off.
+   */
   readonly arrivalGridUs: number;
   readonly bytesPerMs: number;
-  /** What the systems of both sides hold of bytes that nobody has read; beyond it the sender waits. */
+  /** Unread bytes that the two kernels buffer before the sender is blocked. */
   readonly windowBytes: number;
-  /** Largest piece in which bytes travel. */
   readonly segmentMaxBytes: number;
-  /** Of a segment: the connection breaks somewhere within it. */
+  /** Per segment: the connection is reset partway through it. */
   readonly resetChance: number;
-  /** Of a read: it gives one byte, or another small number of them. */
+  /** Per read: it returns one byte, or only a few. */
   readonly oddReadChance: number;
-  /** Of one side of a connection: it reads little, and seldom. */
+  /** Per side of a connection: it reads in small, infrequent chunks. */
   readonly slowReaderChance: number;
-  /** Of a connection that was cut off and is not any more: it breaks instead of going on. */
+  /** Per connection, when a partition heals: it is reset instead of resuming. */
   readonly resetAfterCutChance: number;
 }
 

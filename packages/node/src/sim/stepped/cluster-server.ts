@@ -28,7 +28,7 @@ import { SimDisk } from "../disk/sim-disk.ts";
 import { readAll, restoreInto } from "../store/whole-snapshot.ts";
 import { CODEC, installSnapshot } from "./inputs.ts";
 
-/** An observer that is told what a server does. */
+/** Receives notifications of what a server does. */
 export interface ServerObserver {
   readonly coverage: Coverage;
   readonly checker: ClusterChecker;
@@ -40,12 +40,12 @@ export interface ServerObserver {
   say(line: string): void;
 }
 
-/** What a server finds on its disk at first, and how it runs. */
+/** A server's initial disk contents and settings. */
 export interface ServerStart {
   readonly config: RaftConfig;
   readonly random: Random;
   readonly coreClass: typeof RaftCore;
-  /** The bootstrap; no voters: it waits to be added. */
+  /** The bootstrap configuration. With no voters, the server waits to be added. */
   readonly configuration: Configuration;
   readonly hardState: HardState;
   readonly entries: readonly LogEntry[];
@@ -53,10 +53,10 @@ export interface ServerStart {
   readonly isChecked: boolean;
 }
 
-/** When writes end: at once, when the cluster settles, or only when a test says so. */
+/** When writes complete: immediately, when the cluster settles, or when the test decides. */
 export type DiskPace = "atOnce" | "whenSettled" | "whenTold";
 
-/** Of a snapshot, or of the log. */
+/** A write of a snapshot file, or of a log batch. */
 export type Write = "file" | "batch";
 
 interface Life {
@@ -66,13 +66,13 @@ interface Life {
   isRestoring: boolean;
   batch: PersistBatch | null;
   held: DeferredEnvelope[];
-  /** What ends the work on each snapshot: one's own, one received, one that becomes the state. */
+  /** Completions of pending snapshot work: writing, receiving or restoring one. */
   files: (() => void)[];
 }
 
 /**
- * One server: the real core and state machine on the simulator's disk, driven as the driver's
- * duties say (src/raft/README.md).
+ * One server: the real core and state machine on a simulated disk, driven according to the driver's
+ * duties (src/raft/README.md).
  */
 export class ClusterServer {
   readonly id: NodeId;
@@ -82,7 +82,7 @@ export class ClusterServer {
   readonly #start: ServerStart;
   readonly #observer: ServerObserver;
   readonly #checker: ClusterChecker | null;
-  /** Snapshots, each as the one message that brings it to a follower. */
+  /** Snapshots, each stored as the single message that carries it to a follower. */
   readonly #files = new Map<LogIndex, InstallSnapshot>();
   #snapshotIndex: LogIndex = 0;
   #life: Life;
@@ -109,7 +109,7 @@ export class ClusterServer {
     this.#life = this.#begin();
   }
 
-  /** Of a server that is down: what it last was. */
+  /** If the server is down, this is its last core. */
   get core(): RaftCore {
     return this.#life.core;
   }
@@ -118,7 +118,7 @@ export class ClusterServer {
     return this.#life.machine;
   }
 
-  /** Up to where its state machine is; the core is ahead while a snapshot is restored. */
+  /** The state machine's position. The core is ahead of it while a snapshot is being restored. */
   get lastApplied(): LogIndex {
     return this.#life.lastApplied;
   }
@@ -132,32 +132,32 @@ export class ClusterServer {
   }
 
   restart(): void {
-    if (this.isUp) throw new Error(`${this.id} runs`);
+    if (this.isUp) throw new Error(`${this.id} is already running`);
     this.#life = this.#begin();
     this.#drain();
   }
 
-  /** The process and its machine's cache are gone. `survives`: the write in flight is not. */
+  /** Loses the process and the page cache. `survives`: the write in flight reached the disk. */
   crash(survives = false): void {
     this.isUp = false;
     this.disk.crash(survives ? this.disk.unsyncedBatches : 0);
     this.#checker?.nodeCrashed(this.id);
   }
 
-  /** One input, and everything that follows from it. */
+  /** Gives the core one input, and processes all resulting output. */
   step<Result>(input: (core: RaftCore) => Result): Result {
     const result = input(this.#running.core);
     this.#drain();
     return result;
   }
 
-  /** The oldest write ends: a file's, if there is one and nothing else is told, then a batch's. */
+  /** Completes the oldest write of this kind. By default, files come before batches. */
   finishWrite(what: Write = this.isWriting("file") ? "file" : "batch"): void {
     this.#finish(this.#running, what);
     this.#drain();
   }
 
-  /** Writes a snapshot of what is applied; once its file is durable the core is told. */
+  /** Writes a snapshot of the applied state, and notifies the core once the file is durable. */
   takeSnapshot(): void {
     const life = this.#running;
     if (life.isRestoring) return;
@@ -233,7 +233,7 @@ export class ClusterServer {
   }
 
   #finish(life: Life, what: Write): void {
-    if (!this.isWriting(what)) throw new Error(`${this.id} writes nothing`);
+    if (!this.isWriting(what)) throw new Error(`${this.id} has no write in flight`);
     if (what === "file") life.files.shift()?.();
     else if (life.batch !== null) this.#finishBatch(life, life.batch);
   }
@@ -275,7 +275,7 @@ export class ClusterServer {
     return installSnapshot({ ...point, term, snapshotId, totalBytes: data.length, data });
   }
 
-  /** Nothing is applied until the state machine has taken the snapshot in. */
+  /** Nothing is applied until the state machine has restored the snapshot. */
   #install(life: Life, point: SnapshotPoint): void {
     this.#observer.coverage.add("snapshotsInstalled");
     life.core.pauseApplying(true);
@@ -296,16 +296,16 @@ export class ClusterServer {
     this.#checker?.restored(this.id, lastIncludedIndex, machine.stateHash());
   }
 
-  /** A log may follow a snapshot only when the whole file would survive a power cut. */
+  /** The log may depend on a snapshot only once the whole file is durable. */
   #checkSnapshot(): void {
     const { lastIncludedIndex } = this.disk.snapshot;
     assert(lastIncludedIndex >= this.#snapshotIndex, "an older snapshot");
-    assert(lastIncludedIndex <= this.disk.lastIndex, "a hole behind the snapshot");
+    assert(lastIncludedIndex <= this.disk.lastIndex, "the log ends before its snapshot");
     this.#snapshotIndex = lastIncludedIndex;
     requireInvariant(
       lastIncludedIndex === 0 || this.#files.has(lastIncludedIndex),
       "Snapshot Durable",
-      () => `the log of ${this.id} follows a snapshot at ${lastIncludedIndex} that is no file`,
+      () => `the log of ${this.id} follows a snapshot at ${lastIncludedIndex} that has no file`,
     );
   }
 }

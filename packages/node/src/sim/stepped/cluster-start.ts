@@ -8,7 +8,7 @@ import type { DiskPace, ServerStart } from "./cluster-server.ts";
 import { TICKS } from "./inputs.ts";
 
 export interface ClusterStart {
-  /** Term of each entry of each server's log, by name: a figure of the paper can be set up. */
+  /** The terms of the entries in each server's log, so that a figure of the paper can be set up. */
   readonly logs: Readonly<Record<NodeId, readonly Term[]>>;
   /**
    * The voters at the start; default: all. A server that is neither voter nor learner waits to be
@@ -16,25 +16,25 @@ export interface ClusterStart {
    */
   readonly voters?: readonly NodeId[];
   readonly learners?: readonly NodeId[];
-  /** The last entry's term if not told. */
+  /** Default: the term of the last entry. */
   readonly currentTerms?: Readonly<Record<NodeId, Term>>;
   readonly votedFor?: Readonly<Record<NodeId, NodeId | null>>;
   readonly config?: Partial<RaftConfig>;
-  /** `whenSettled` if not told. */
+  /** Default: `whenSettled`. */
   readonly diskPace?: DiskPace;
   /**
-   * Dice of every server. If not told, the longest election timeout: voters stop being loyal to
-   * a silent leader well before they campaign themselves.
+   * Every server's random source. By default it picks the longest election timeout, so voters are
+   * willing to vote for another candidate well before they campaign themselves.
    */
   readonly below?: (exclusiveMax: number) => number;
-  /** For tests of the checker: cores that are not right, and what it bounds. */
+  /** For tests of the checker: a faulty core, and the limits to enforce. */
   readonly coreClass?: typeof RaftCore;
   readonly bounds?: Bounds;
-  /** False: no checker looks at the servers. */
+  /** False disables the checker. */
   readonly isChecked?: boolean;
 }
 
-/** Small numbers, which a test soon reaches. */
+/** Small limits, which a test reaches quickly. */
 const CONFIG: Omit<RaftConfig, "nodeId"> = {
   ...TICKS,
   appendEntriesMaxBytes: 1024,
@@ -46,23 +46,23 @@ const CONFIG: Omit<RaftConfig, "nodeId"> = {
   leaseReads: false,
 };
 
-/** What a core draws from to name its first read. */
+/** The range from which a core draws its first read id. */
 const READ_IDS = 2 ** 48;
 
-/** An entry of a log that a server begins with; its value says which one it is. */
+/** An entry of a server's initial log. Its value identifies it. */
 export function preparedEntry(index: LogIndex, term: Term): LogEntry {
   const value = Buffer.from(`${index}@${term}`);
   const data = encodeCommand({ kind: "put", key: Buffer.from("log"), value });
   return { index, term, kind: "command", data };
 }
 
-/** The members at the start. */
+/** The initial configuration. */
 export function bootstrapOf({ logs, voters, learners = [] }: ClusterStart): Configuration {
   const voting = voters ?? Object.keys(logs);
   return configurationOf({ voters: voting.toSorted(), learners: learners.toSorted() });
 }
 
-/** What each server begins with. */
+/** The initial state of each server. */
 export function serversOf(start: ClusterStart): ServerStart[] {
   const bootstrap = bootstrapOf(start);
   const members = [...bootstrap.voters, ...bootstrap.learners];

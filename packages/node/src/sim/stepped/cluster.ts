@@ -11,36 +11,36 @@ import { targetOf, TICKS } from "./inputs.ts";
 import type { ServerObserver } from "./cluster-server.ts";
 import { ClusterServer } from "./cluster-server.ts";
 
-/** A message on its way. */
+/** A message in flight. */
 export interface Posted {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly message: RaftMessage;
 }
 
-/** A linearizable read, and what becomes of it. */
+/** A linearizable read and its outcome. */
 export interface Read {
   readonly name: string;
-  /** What was committed anywhere when it was asked. */
+  /** The highest index committed on any server when the read was requested. */
   readonly floor: LogIndex;
   answeredAt: LogIndex | null;
   isAborted: boolean;
 }
 
-/** No test needs nearly so many steps to come to rest. */
+/** Far more steps than any test needs to settle. */
 const STEPS_MAX = 100_000;
 
 /**
- * Whole servers over a network whose every message is delivered, held back or dropped by the test.
- * After every step the simulator's checkers look at all memories, disks and messages.
+ * Whole servers on a network where the test delivers, delays or drops each message. After every
+ * step, the simulator's checkers inspect all memory, disks and messages.
  */
 export class Cluster implements ServerObserver {
   readonly coverage: Coverage = new Coverage();
   readonly checker: ClusterChecker;
   readonly ids: readonly NodeId[];
-  /** Sent, and neither delivered nor lost yet; oldest first. */
+  /** Messages in flight, oldest first. */
   network: Posted[] = [];
-  /** Which messages stay on the network when it settles. */
+  /** Selects the messages that stay in flight when the cluster settles. */
   holds: (posted: Posted) => boolean = () => false;
   readonly #servers: ReadonlyMap<NodeId, ClusterServer>;
   readonly #blocked = new Set<string>();
@@ -99,7 +99,7 @@ export class Cluster implements ServerObserver {
     this.server(id).finishWrite();
   }
 
-  /** The process is gone; what was not durable is lost. */
+  /** Kills the process. Anything that was not durable is lost. */
   crash(id: NodeId): void {
     this.server(id).crash();
   }
@@ -108,14 +108,14 @@ export class Cluster implements ServerObserver {
     this.server(id).restart();
   }
 
-  /** A command that is in the leader's log, and on its way. */
+  /** Proposes a command, which the leader must accept. Returns its index. */
   propose(id: NodeId, text: string): LogIndex {
     const result = this.step(id, (core) => core.propose(Buffer.from(text)));
     assert(result.kind === "accepted", `${id} refused: ${result.kind}`);
     return result.index;
   }
 
-  /** An operator's change of members; voters that are not told to catch up first become so at once. */
+  /** An operator's membership change. New voters are added immediately, unless they are staged. */
   changeMembers(
     id: NodeId,
     target: Parameters<typeof targetOf>[0],
@@ -126,7 +126,7 @@ export class Cluster implements ServerObserver {
     return this.step(id, (core) => core.changeMembers(targetOf(target), all));
   }
 
-  /** Whoever answers it must know all that is committed by now (Diss. §6.4). */
+  /** Requests a read, which must reflect everything committed so far (Diss. §6.4). */
   read(id: NodeId): Read {
     const name = `read ${this.#reads.size + 1}`;
     const floor = this.checker.ledger.lastIndex;
@@ -135,7 +135,7 @@ export class Cluster implements ServerObserver {
     return read;
   }
 
-  /** A snapshot of what was applied is durable; false: there is nothing new to take one of. */
+  /** Takes a durable snapshot of the applied state. Returns false if nothing new was applied. */
   compact(id: NodeId): boolean {
     const { snapshotIndex } = this.view(id);
     this.server(id).takeSnapshot();
@@ -154,7 +154,7 @@ export class Cluster implements ServerObserver {
     }
   }
 
-  /** What is sent there is lost when it is delivered. */
+  /** Messages in this direction are dropped on delivery. */
   block(from: NodeId, to: NodeId): void {
     this.#blocked.add(`${from}>${to}`);
   }
@@ -177,7 +177,7 @@ export class Cluster implements ServerObserver {
     return this.#blocked.has(`${from}>${to}`) || !this.isUp(to);
   }
 
-  /** Delivers one message, whatever stands before it; also one that was taken off the network. */
+  /** Delivers a message, in any order, even one that was already removed from the network. */
   deliver(posted: Posted): void {
     const at = this.network.indexOf(posted);
     if (at >= 0) this.network.splice(at, 1);
@@ -185,7 +185,7 @@ export class Cluster implements ServerObserver {
     this.step(posted.to, (core) => core.receive(posted.from, posted.message));
   }
 
-  /** Delivers and writes until nothing is on its way but what is held; says how many messages. */
+  /** Delivers and writes until only held messages remain. Returns the number delivered. */
   settle(deliver: (posted: Posted) => void = (posted) => this.deliver(posted)): number {
     const servers = [...this.#servers.values()];
     let delivered = 0;
@@ -199,10 +199,10 @@ export class Cluster implements ServerObserver {
         delivered += 1;
       }
     }
-    throw new Error("the cluster does not come to rest");
+    throw new Error("the cluster does not settle");
   }
 
-  /** Lets time pass for some servers, or for all that run, and settles after every tick. */
+  /** Ticks the given servers, or all running ones, and settles after every tick. */
   tick(count: number, ids: readonly NodeId[] = this.ids): void {
     for (let done = 0; done < count; done += 1) {
       for (const id of ids.filter((one) => this.isUp(one))) {
@@ -214,13 +214,13 @@ export class Cluster implements ServerObserver {
   }
 
   /**
-   * Lets time pass for all that run until `id` leads, for it first: it campaigns before others,
-   * which are loyal to nobody by then. False: it lost every election.
+   * Ticks all running servers until `id` leads. It campaigns first, at a time when the others are
+   * free to vote. Returns false if it lost every election.
    */
   campaign(id: NodeId): boolean {
     for (let ticks = 0; ticks < 10 * TICKS.electionTicks; ticks += 1) {
       if (this.view(id).role === "leader") return true;
-      // Others wait for as long as they are loyal to a leader, but do not campaign themselves.
+      // The others tick so that they become free to vote, but stop short of campaigning.
       const others = this.ids.filter(
         (other) => other !== id && this.isUp(other) && this.view(other).electionTicksLeft > 1,
       );
@@ -229,7 +229,7 @@ export class Cluster implements ServerObserver {
     return this.view(id).role === "leader";
   }
 
-  /** A campaign that has to be won. */
+  /** Like `campaign`, but fails unless `id` wins. */
   elect(id: NodeId): void {
     assert.ok(this.campaign(id), `${id} was not elected`);
   }
@@ -263,7 +263,7 @@ export class Cluster implements ServerObserver {
     this.say(`${id} gives ${read.name} up`);
   }
 
-  /** Is told what happens, in words. A subclass may print it, as the scenarios do. */
+  /** Receives a description of each event. A subclass may print it, as the scenarios do. */
   say(_line: string): void {}
 
   entryApplied(_id: NodeId, _entry: LogEntry, _result: KvResult | null): void {}
@@ -272,7 +272,7 @@ export class Cluster implements ServerObserver {
 
   #readOf(id: NodeId, requestId: RequestId): Read {
     const read = this.#reads.get(`${id}/${requestId}`);
-    if (read === undefined) throw new Error(`${id} answers a read that nobody asked for`);
+    if (read === undefined) throw new Error(`${id} answers a read that was never requested`);
     return read;
   }
 

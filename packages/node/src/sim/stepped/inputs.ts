@@ -8,17 +8,17 @@ export const CODEC: ConfigurationCodec = {
   decode: decodeConfiguration,
 };
 
-/** Small numbers: the shortest election timeout is ten ticks, and dice of 0 draw that one. */
+/** Small numbers: the shortest election timeout is ten ticks, which a random value of 0 selects. */
 export const TICKS = { heartbeatTicks: 2, electionTicks: 10 } as const;
 
-/** What a change of members asks for, if nothing but these lists. */
+/** The target of a membership change. Omitted lists are empty. */
 export function targetOf(
   parts: Partial<ConfigurationTarget> & Pick<ConfigurationTarget, "voters">,
 ): ConfigurationTarget {
   return { learners: [], staging: [], addresses: [], ...parts };
 }
 
-/** The first or only piece of a snapshot of n2, if not told otherwise. */
+/** By default, a single-chunk snapshot from n2. */
 export function installSnapshot(
   parts: Partial<InstallSnapshot> & Pick<InstallSnapshot, "term" | "lastIncludedIndex">,
 ): InstallSnapshot {

@@ -6,7 +6,7 @@ import { isIn, textOf } from "./model-store.ts";
 
 const OPERATIONS_MAX = 128;
 
-/** What is wrong with a transaction whatever the store holds; null: nothing. */
+/** Validates a transaction independently of the store's contents. Null if it is valid. */
 export function faultInRequest(transaction: Transaction): ModelRefusal | null {
   const { success, failure } = transaction;
   const isFine = changesOf(success) !== null && changesOf(failure) !== null;
@@ -44,7 +44,7 @@ interface Changes {
 function changesOf(steps: readonly Operation[]): Changes | null {
   const puts = new Set<ByteText>();
   const deletes: KeyRange[] = steps.filter((step) => step.kind === "deleteRange");
-  /** Says whether none of these keys was changed before. */
+  /** Adds the keys, and returns whether none of them was already changed. */
   const add = (keys: ReadonlySet<ByteText>): boolean => {
     const isFine = [...keys].every(
       (key) => !puts.has(key) && !deletes.some((range) => covers(range, key)),
@@ -59,14 +59,14 @@ function changesOf(steps: readonly Operation[]): Changes | null {
     if (success === null || failure === null) return null;
     // Only one of the two is run, so both may put the same key.
     if (!add(new Set([...success.puts, ...failure.puts]))) return null;
-    // Deletes count for what follows them only, as in etcd.
+    // As in etcd, a nested delete conflicts only with what follows it.
     deletes.push(...success.deletes, ...failure.deletes);
   }
   const isFine = steps.every((step) => step.kind !== "put" || add(new Set([textOf(step.key)])));
   return isFine ? { puts, deletes } : null;
 }
 
-/** An open end covers nothing here: etcd lets a put pass beside such a delete. */
+/** An open-ended range covers nothing here, because etcd allows a put alongside such a delete. */
 function covers(range: KeyRange, key: ByteText): boolean {
   return textOf(range.rangeEnd) !== "\0" && isIn(range, key);
 }

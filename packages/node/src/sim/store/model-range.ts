@@ -1,7 +1,7 @@
 import type { RangeSelection } from "@quorate/wire";
 import type { ModelRecord } from "./model-store.ts";
 
-/** What a range is answered with. */
+/** The reply to a range request. */
 export interface ModelSelection {
   readonly kvs: readonly ModelRecord[];
   readonly count: number;
@@ -18,7 +18,7 @@ const COMPARE: Readonly<
   mod: (a, b) => a.modRevision - b.modRevision,
 };
 
-/** Selects of `all`, which are the records of the range in the order of their keys, as etcd does. */
+/** Filters, sorts and limits `all`, the range's records in key order, as etcd does. */
 export function selectOf(all: readonly ModelRecord[], selection: RangeSelection): ModelSelection {
   const { limit, sortOrder, sortTarget, keysOnly, countOnly } = selection;
   const count = all.length;
@@ -31,7 +31,7 @@ export function selectOf(all: readonly ModelRecord[], selection: RangeSelection)
   ];
   const isFiltered = bounds.some((bound) => bound > 0);
   let kvs = all.filter((record) => isWanted(record, selection));
-  // etcd looks no further than this, even where another order is asked for.
+  // etcd reads only this many records, even if the sort target is not the key.
   if (limit > 0 && sortOrder === "none" && !isFiltered) kvs = kvs.slice(0, limit + 1);
   const sign = sortOrder === "descend" ? -1 : 1;
   kvs = kvs.toSorted((a, b) => sign * COMPARE[sortTarget](a, b));

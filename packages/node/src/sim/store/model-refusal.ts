@@ -1,10 +1,10 @@
 import type { RequestErrorCode } from "@quorate/wire";
 
-/** Why the model does nothing. */
+/** Why the model rejects a command. */
 export interface ModelRefusal {
   readonly kind: "refused";
   readonly code: RequestErrorCode;
-  /** Tells refusals of one code apart; empty: there is nothing to tell. */
+  /** Distinguishes refusals with the same code. May be empty. */
   readonly message: string;
 }
 

@@ -1,9 +1,9 @@
 import type { KeyRange, LeaseId, LogIndex } from "@quorate/wire";
 
-/** Text with one character for each byte: it has their order, and compares by itself. */
+/** A string with one character per byte, so that string comparison matches byte order. */
 export type ByteText = string;
 
-/** What a key holds, or held. Of a deleted key only `key` and `modRevision` are not 0, null or empty. */
+/** A version of a key. In a deletion, all but `key` and `modRevision` are 0, null or empty. */
 export interface ModelRecord {
   readonly key: ByteText;
   readonly value: ByteText;
@@ -23,21 +23,21 @@ export function textOf(bytes: Uint8Array): ByteText {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString("latin1");
 }
 
-/** All changes of all keys, in the plainest form. It forgets nothing. */
+/** Every change of every key, in the simplest form. It is never compacted. */
 export class ModelStore {
-  /** Of the newest change; a change under way counts. */
+  /** The revision of the newest change, including a transaction in progress. */
   revision = 0;
   readonly changes: ModelChange[] = [];
   readonly #ofKeys = new Map<ByteText, ModelRecord[]>();
 
-  /** What `key` held when `revision` was complete; null: there was no such key. */
+  /** The record of `key` at `revision`; null if the key did not exist. */
   find(key: ByteText, revision: number = this.revision): ModelRecord | null {
     const records = this.#ofKeys.get(key) ?? [];
     const found = records.findLast(({ modRevision }) => modRevision <= revision);
     return found === undefined || found.version === 0 ? null : found;
   }
 
-  /** In the order of the keys. */
+  /** Sorted by key. */
   findAll(range: KeyRange, revision: number = this.revision): ModelRecord[] {
     const key = textOf(range.key);
     if (range.rangeEnd.length === 0) {
@@ -88,7 +88,7 @@ export class ModelStore {
   }
 }
 
-/** Whether `key` is in a range of etcd: see `KeyRange`. */
+/** Whether `one` is in an etcd-style range: see `KeyRange`. */
 export function isIn({ key, rangeEnd }: KeyRange, one: ByteText): boolean {
   const end = textOf(rangeEnd);
   if (end === "") return one === textOf(key);

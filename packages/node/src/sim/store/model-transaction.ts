@@ -7,7 +7,7 @@ import { isIn, textOf } from "./model-store.ts";
 import type { ModelRefusal } from "./model-refusal.ts";
 import { refusal } from "./model-refusal.ts";
 
-/** What a transaction answers, with records as the model has them. */
+/** A transaction's reply, with the model's records. */
 export interface ModelTransactionAnswer {
   readonly succeeded: boolean;
   readonly responses: readonly (
@@ -22,7 +22,7 @@ export interface ModelTransactionAnswer {
   )[];
 }
 
-/** What a transaction meets beside the keys. */
+/** The state that a transaction depends on, other than keys. */
 export interface ModelSurroundings {
   readonly compactRevision: number;
   isAlive(lease: string): boolean;
@@ -30,7 +30,7 @@ export interface ModelSurroundings {
 
 type Step = Exclude<Operation, { kind: "txn" }>;
 
-/** Does a transaction as the change of one revision, or says why it is refused as a whole. */
+/** Executes a transaction as one revision, or returns why it is refused as a whole. */
 export function transact(
   store: ModelStore,
   index: LogIndex,
@@ -49,7 +49,7 @@ export function transact(
   return fault ?? run(store, { index, revision: revision + 1 }, transaction);
 }
 
-/** Every compare, nested ones too, sees the store as it was before. */
+/** Every compare, including nested ones, sees the store as it was before the transaction. */
 function branchOf(
   store: ModelStore,
   revisionBefore: number,
@@ -75,7 +75,7 @@ function putFault(
   if (step.kind !== "put") return null;
   const key = textOf(step.key);
   const keepsOld = step.ignoreValue || step.ignoreLease;
-  // Only a delete up to an open end may stand before it.
+  // Validation lets only an open-ended delete precede a put of the same key.
   const isGone = before.some((one) => one.kind === "deleteRange" && isIn(one, key));
   if (keepsOld && (isGone || store.find(key) === null)) return refusal("keyNotFound");
   return step.lease === null || surroundings.isAlive(step.lease) ? null : refusal("leaseNotFound");
@@ -163,7 +163,7 @@ function operandsOf(
   }
 }
 
-/** etcd compares them as signed numbers; 0 is none. */
+/** etcd compares lease ids as signed integers; 0 means no lease. */
 function leaseNumber(lease: string | null): bigint {
   return lease === null ? 0n : BigInt.asIntN(64, BigInt(`0x${lease}`));
 }

@@ -13,7 +13,7 @@ const LEASE_TTL_MAX_MS = 9e12;
 
 const EVERYTHING = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
-/** What a watcher is told of a change. */
+/** The watch event for a change. */
 export interface ModelEvent {
   readonly type: "put" | "delete";
   readonly kv: ModelRecord;
@@ -26,35 +26,35 @@ export interface ModelLease {
   readonly endsAtMs: number;
 }
 
-/** What a command came to: fields that the store's result has to have, or why it is refused. */
+/** A command's outcome: the fields that the store's result must have, or a refusal. */
 export type ModelOutcome =
   | ModelRefusal
   | { readonly kind: "done"; readonly fields: Readonly<Record<string, unknown>> };
 
-/** The store behind one entry of the log. */
+/** The store's state after one log entry. */
 export interface ModelPoint {
   readonly revision: number;
-  /** The oldest revision that can be read; -1: all can. */
+  /** The oldest readable revision; -1 if nothing is compacted. */
   readonly compactRevision: number;
-  /** Null: the entry was no change that took effect. */
+  /** Null if the entry was not a change that took effect. */
   readonly outcome: ModelOutcome | null;
 }
 
 /**
- * What the committed log makes of an etcd store, in the plainest way and with no line of the product's
- * (docs/reference/store.md). It remembers the store behind each entry.
+ * The simplest model of an etcd store that applies the committed log (docs/reference/store.md). It
+ * shares no code with the real store, and records its state after each entry.
  */
 export class StoreModel {
   readonly #store = new ModelStore();
   readonly #leases = new Map<LeaseId, ModelLease>();
-  /** By places in the log: an entry with several changes has more than one. */
+  /** Keyed by log position. An entry with several changes has several positions. */
   readonly #points = new Map<number, ModelPoint>();
   #lastIndex = 0;
   #level = 1;
   #clusterTimeMs = 0;
   #compactRevision = -1;
   #rememberedFrom = Infinity;
-  /** Told each lease that ends by its time, and the term of the entry that ends it. */
+  /** Called with each lease that expires, and the term of the entry that expires it. */
   onLeaseEnded: (lease: ModelLease, term: Term) => void = () => undefined;
 
   get revision(): number {
@@ -69,7 +69,7 @@ export class StoreModel {
     return this.#clusterTimeMs;
   }
 
-  /** Stores tell all changes from this revision on. The first release remembers no deletion. */
+  /** Stores retain all changes from this revision on. 0.1 does not record deletions. */
   get rememberedFrom(): number {
     return this.#rememberedFrom;
   }
@@ -78,56 +78,56 @@ export class StoreModel {
     return this.#lastIndex;
   }
 
-  /** In the order of their ends. */
+  /** Sorted by expiry time. */
   leases(): ModelLease[] {
     const order = ({ endsAtMs, id }: ModelLease): string =>
       String(endsAtMs).padStart(16, "0") + id.padStart(16, "0");
     return [...this.#leases.values()].toSorted((a, b) => (order(a) < order(b) ? -1 : 1));
   }
 
-  /** The store behind the entry at `index`, or behind one change of it. */
+  /** The state after the entry at `index`, or after one of its changes. */
   pointAt(index: number): ModelPoint {
     return this.#points.get(index) ?? { revision: 0, compactRevision: -1, outcome: null };
   }
 
-  /** The place in the log from which on the store is at `revision` or later. */
+  /** The index of the first entry after which the store is at `revision` or later. */
   indexOf(revision: number): LogIndex {
     return Math.floor(this.#store.changesFrom(revision)[0]?.index ?? 0);
   }
 
-  /** All changes from `revision` on, in their order. */
+  /** All changes from `revision` on, in order. */
   changesFrom(revision: number): readonly ModelChange[] {
     return this.#store.changesFrom(revision);
   }
 
-  /** The keys that end with a lease, in their order. */
+  /** The keys attached to a lease, sorted. */
   keysOf(lease: LeaseId): string[] {
     const found = this.#store.findAll(EVERYTHING).filter((record) => record.lease === lease);
     return found.map(({ key }) => key);
   }
 
-  /** A change as watchers are told it by a store that can be read from `compactRevision` on. */
+  /** The watch event for a change, from a store that is readable from `compactRevision` on. */
   eventOf(record: ModelRecord, compactRevision: number): ModelEvent {
     const before = record.modRevision - 1;
-    // etcd does not look for what was before the first version of a key.
+    // etcd does not look up a previous value for the first version of a key.
     const isKnown = before >= compactRevision && record.version !== 1;
     const prevKv = isKnown ? this.find(record.key, before) : null;
     return { type: record.version === 0 ? "delete" : "put", kv: record, prevKv };
   }
 
-  /** What `key` held at `revision`; null: nothing. */
+  /** The record of `key` at `revision`, or null. */
   find(key: string, revision: number): ModelRecord | null {
     return this.#store.find(key, revision);
   }
 
-  /** What a range is answered with at `revision`. */
+  /** The reply to a range request at `revision`. */
   select(selection: RangeSelection, revision: number): ModelSelection {
     return selectOf(this.#store.findAll(selection, revision), selection);
   }
 
   /**
-   * The next entry of the committed log; `command` is null where it has none, and `takesEffect` says
-   * whether a change is the first copy in a session that lives. Returns what it changed.
+   * Applies the next committed entry, and returns its changes. `command` is null if the entry has
+   * none. `takesEffect` is false for a duplicate, or for a change in an expired session.
    */
   committed(
     entry: EntryId,
@@ -139,7 +139,7 @@ export class StoreModel {
       command === null || command.kind === "invalid"
         ? null
         : this.#command(entry, command, takesEffect);
-    // The first release remembers nothing but the newest values.
+    // At level 1, as in 0.1, the store keeps only the latest values.
     if (this.#level === 1 && this.revision > revision) this.#compactRevision = this.revision;
     const { revision: newest } = this.#store;
     this.#points.set(entry.index, {
@@ -237,7 +237,7 @@ export class StoreModel {
     }
   }
 
-  /** Whose time is over does not live again. */
+  /** An expired lease cannot be renewed. */
   #keepLeases(ids: readonly LeaseId[]): ModelOutcome {
     const ttls = new Map<LeaseId, number>();
     for (const id of ids) {
@@ -249,7 +249,7 @@ export class StoreModel {
     return done({ kind: "leasesKept", ttls });
   }
 
-  /** Its keys go in one revision, in their order. */
+  /** Deletes the lease's keys in one revision, in key order. */
   #endLease(index: LogIndex, id: LeaseId): void {
     this.#leases.delete(id);
     const revision = this.revision + 1;

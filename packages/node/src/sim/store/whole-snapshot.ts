@@ -2,22 +2,22 @@ import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { StateSnapshot } from "../../ports/state-machine.ts";
 
 /** Reads a snapshot to its end. */
-export function readAll(snapshot: StateSnapshot, pieceBytes = 100): Buffer {
-  const pieces: Uint8Array[] = [];
-  for (let piece = snapshot.read(pieceBytes); piece !== null; piece = snapshot.read(pieceBytes)) {
-    pieces.push(piece.slice());
+export function readAll(snapshot: StateSnapshot, chunkBytes = 100): Buffer {
+  const chunks: Uint8Array[] = [];
+  for (let chunk = snapshot.read(chunkBytes); chunk !== null; chunk = snapshot.read(chunkBytes)) {
+    chunks.push(chunk.slice());
   }
-  return Buffer.concat(pieces);
+  return Buffer.concat(chunks);
 }
 
-/** Restores `stream`, cut into pieces of `pieceBytes`, into `machine`. */
-export function restoreInto(machine: KvStateMachine, stream: Uint8Array, pieceBytes = 7): void {
+/** Restores `stream`, cut into chunks of `chunkBytes`, into `machine`. */
+export function restoreInto(machine: KvStateMachine, stream: Uint8Array, chunkBytes = 7): void {
   const restorer = machine.restore();
-  for (let at = 0; at < stream.length; at += pieceBytes) {
-    // A copy that is wiped: a restorer that keeps a view of a piece is found out.
-    const piece = Uint8Array.from(stream.subarray(at, at + pieceBytes));
-    restorer.write(piece);
-    piece.fill(0xee);
+  for (let at = 0; at < stream.length; at += chunkBytes) {
+    // Overwrite the copy afterwards, to expose a restorer that keeps a view of it.
+    const chunk = Uint8Array.from(stream.subarray(at, at + chunkBytes));
+    restorer.write(chunk);
+    chunk.fill(0xee);
   }
   restorer.finish();
 }

@@ -215,7 +215,7 @@ test("seeded bug: a change of members without a joint configuration is caught (�
     decode: (data) => codec.decode(data),
   }));
   const changesOften = ({ changeGapMeanUs }: SimulationPlan): boolean => changeGapMeanUs === 60_000;
-  const says = /majorities that do not meet$/u;
+  const says = /their quorums do not overlap$/u;
   const failure = await firstFailure({ createCore }, changesOften, undefined, says);
   assertIs(failure, ["Configuration Safety"]);
 });
@@ -271,7 +271,10 @@ test("seeded bug: a log that stays where a snapshot contradicts it is caught (§
     }
   }
   const failure = await firstFailure({ createStorage: (context) => new KeepingStorage(context) });
-  assert.match(failure.message, /a log that is kept ends before it begins|holds another log/u);
+  assert.match(
+    failure.message,
+    /a log that is kept ends before it begins|its log up to there differs/u,
+  );
 });
 
 test("seeded bug: a snapshot without the members of its index is caught (§7)", async () => {
@@ -389,7 +392,7 @@ test("seeded bug: leases by a clock that stands still in pauses are caught (Diss
       faults.has("pause") &&
       thinkMeanUs <= 10_000,
     undefined,
-    /and has stood still after round \d+$/u,
+    /but it stalled after round \d+$/u,
   );
   assertIs(failure, ["Fresh Reads"]);
 });
@@ -405,7 +408,7 @@ test("seeded bug: leases of rounds that nobody echoed are caught before a read i
     { createCore: (...from) => new HastyCore(...from), judgesSteps: true },
     ({ raft }) => raft.leaseReads,
     "messages",
-    /no quorum has to wait for it any more$/u,
+    /no quorum withholds its votes any more$/u,
   );
   assertIs(failure, ["Fresh Reads"]);
 });

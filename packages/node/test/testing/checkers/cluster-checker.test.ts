@@ -166,7 +166,7 @@ const BREACHES: readonly Breach[] = [
   {
     claim: "a leader whose own vote is not on its disk (§5.2)",
     invariant: "Durability Before Promise",
-    says: /^n1 answers in term 1; on its disk is term 0$/u,
+    says: /^n1 acts in term 1, but its disk has term 0$/u,
     breach: (cluster) => {
       const leads = { role: "leader", votedFor: "n1", leaderId: "n1" } as const;
       cluster.shows("n1", { ...leads, log: [FIRST] });
@@ -188,21 +188,21 @@ const BREACHES: readonly Breach[] = [
   {
     claim: "a leader that replaces an entry of its own (§5.3)",
     invariant: "Leader Append-Only",
-    says: /^the leader n1 cut or replaced its own log from 1 on$/u,
+    says: /^the leader n1 truncated or overwrote its own log from 1 on$/u,
     given: (cluster) => cluster.leads("n1", 2, { log: [FIRST, entryOf(2, 2)] }),
     breach: (cluster) => cluster.leads("n1", 2, { log: [entryOf(1, 2), entryOf(2, 2)] }),
   },
   {
     claim: "two logs in memory that differ before an equal entry (§5.3)",
     invariant: "Log Matching",
-    says: /^n2 holds another log up to entry 1 of term 1/u,
+    says: /^n2 has entry 1 of term 1, but its log up to there differs/u,
     given: (cluster) => cluster.shows("n1", { log: [FIRST] }),
     breach: (cluster) => cluster.shows("n2", { log: [entryOf(1, 1, "b")] }),
   },
   {
     claim: "two logs on disks that differ before an equal entry (§5.3)",
     invariant: "Log Matching",
-    says: /^n2 holds another log up to entry 1 of term 1/u,
+    says: /^n2 has entry 1 of term 1, but its log up to there differs/u,
     given: (cluster) => cluster.stores("n1", { hardState: hardState(1, null), entries: [FIRST] }),
     breach: (cluster) => {
       const entries = [entryOf(1, 1, "b")];
@@ -239,7 +239,7 @@ const BREACHES: readonly Breach[] = [
   {
     claim: "a vote that is not on the disk (Figure 2)",
     invariant: "Durability Before Promise",
-    says: /^n3 answers in term 1; on its disk is term 0$/u,
+    says: /^n3 acts in term 1, but its disk has term 0$/u,
     breach: (cluster) => cluster.checker.messageSent("n3", "n1", vote(1)),
   },
   {
@@ -252,7 +252,7 @@ const BREACHES: readonly Breach[] = [
   {
     claim: "a commitment that no quorum's disks hold (§5.4.2)",
     invariant: "Committed On Quorum",
-    says: /no quorum holds it on its disks$/u,
+    says: /no quorum has it on disk$/u,
     breach: (cluster) => cluster.leads("n1", 1, { log: [FIRST], commitIndex: 1 }),
   },
   {
@@ -265,7 +265,7 @@ const BREACHES: readonly Breach[] = [
   {
     claim: "a target that lacks an entry (Diss. §3.10)",
     invariant: "Leadership Transfer",
-    says: /^n1 asks n3 to take over, which has 0 of 1 entries$/u,
+    says: /^n1 sent TimeoutNow to n3, which has only 0 of 1 entries$/u,
     given: (cluster) => {
       cluster.stored([FIRST]);
       cluster.leads("n1", 1, { log: [FIRST], transferTarget: "n2" });
@@ -277,7 +277,7 @@ const BREACHES: readonly Breach[] = [
   {
     claim: "a lease that goes on after another was asked to lead (Diss. §6.4.1)",
     invariant: "Leadership Transfer",
-    says: /^n1 asked another to take over, and would read by its lease all the same$/u,
+    says: /^n1 sent TimeoutNow, but would still serve lease reads$/u,
     given: (cluster) => {
       cluster.stored([FIRST]);
       cluster.leads("n1", 1, { log: [FIRST], commitIndex: 1, leaseReadIndex: 1 });
@@ -290,7 +290,7 @@ const BREACHES: readonly Breach[] = [
   {
     claim: "a command that is taken while a leader hands over (Diss. §3.10)",
     invariant: "Leadership Transfer",
-    says: /^n1 took command 2 while it hands over to n2$/u,
+    says: /^n1 accepted command 2 during a transfer to n2$/u,
     given: (cluster) => cluster.leads("n1", 1, { log: [FIRST], transferTarget: "n2" }),
     breach: (cluster) => {
       cluster.leads("n1", 1, { log: [FIRST, entryOf(2, 1)], transferTarget: "n2" });
@@ -299,7 +299,7 @@ const BREACHES: readonly Breach[] = [
   {
     claim: "members that forget whom they removed (§6)",
     invariant: "Configuration Safety",
-    says: /^the members of entry 1 do not know that n3 was one before$/u,
+    says: /^the configuration at 1 does not list n3 as retired$/u,
     breach: (cluster) => {
       const configuration = configurationOf({ voters: ["n1", "n2"] });
       const log = [membersAt(1, 1, configuration)];
@@ -310,7 +310,7 @@ const BREACHES: readonly Breach[] = [
   {
     claim: "a server that is made a voter before it has caught up (Diss. §4.2.1)",
     invariant: "Configuration Safety",
-    says: /^n1 makes n4 a voter, which catches up since entry 2 and has 0 entries$/u,
+    says: /^n1 promoted n4, which was staged at entry 2 but has only 0 entries$/u,
     given: (cluster) => {
       const log = [FIRST, JOINED_AT_2];
       const joined = { log, configuration: JOINED, configurationIndex: 2, commitIndex: 2 };
@@ -327,7 +327,7 @@ const BREACHES: readonly Breach[] = [
   {
     claim: "a change of members beside one that is not committed (§6)",
     invariant: "Configuration Safety",
-    says: /^n1 changes members at 3 while those of 2 are not committed$/u,
+    says: /^n1 appended a configuration at 3 while the one at 2 is uncommitted$/u,
     given: (cluster) => {
       const log = [FIRST, JOINED_AT_2];
       cluster.leads("n1", 1, { log, configuration: JOINED, configurationIndex: 2 });
@@ -341,13 +341,13 @@ const BREACHES: readonly Breach[] = [
   {
     claim: "members in use that are not those of the log (§6)",
     invariant: "Configuration Safety",
-    says: /^n1 uses the members of entry 0, .* the latest are those of 1/u,
+    says: /^n1 uses the configuration of entry 0, .* the latest is at 1/u,
     breach: (cluster) => cluster.shows("n1", { log: [membersAt(1, 1, JOINED)] }),
   },
   {
     claim: "a snapshot that carries other members than those of its index (§7)",
     invariant: "Configuration Safety",
-    says: /^n3 uses the members of entry 1, .* the latest are those of 0/u,
+    says: /^n3 uses the configuration of entry 1, .* the latest is at 0/u,
     given: (cluster) => {
       cluster.stored([FIRST]);
       cluster.leads("n1", 1, { log: [FIRST], commitIndex: 1 });
@@ -362,13 +362,13 @@ const BREACHES: readonly Breach[] = [
   {
     claim: "a campaign by a server that is no voter (Diss. §4.2.2)",
     invariant: "Configuration Safety",
-    says: /^n4 campaigns, and votes in none of/u,
+    says: /^n4 campaigns, but is a voter in none of/u,
     breach: (cluster) => cluster.shows("n4", { role: "preCandidate", votesGranted: 1 }),
   },
   {
     claim: "a campaign by a server that cannot store its vote",
     invariant: "No Disruption",
-    says: /^n1 campaigns, its disk hangs$/u,
+    says: /^n1 campaigns although its disk is stalled$/u,
     given: (cluster) => cluster.shows("n1", { isStalled: true }),
     breach: (cluster) => {
       cluster.shows("n1", { isStalled: true, role: "preCandidate", votesGranted: 1 });
@@ -377,7 +377,7 @@ const BREACHES: readonly Breach[] = [
   {
     claim: "more messages on their way than the window allows (Diss. §10.2.2)",
     invariant: "Bounded Windows",
-    says: /^5 messages of 0 bytes are on their way from n1 to n2/u,
+    says: /^5 messages of 0 bytes are in flight from n1 to n2/u,
     breach: (cluster) => {
       const peers = [peerOf({ state: "replicate", inFlightMessages: 5 })];
       cluster.leads("n1", 1, { log: [FIRST], peers });
@@ -386,7 +386,7 @@ const BREACHES: readonly Breach[] = [
   {
     claim: "more entries in a message than its limit allows (Diss. §10.2.2)",
     invariant: "Bounded Windows",
-    says: /^n1 sends 164 bytes at once; 100 are the limit$/u,
+    says: /^n1 sent 164 bytes in one message; the limit is 100$/u,
     breach: (cluster) => {
       const entries = [1, 2].map((index) => entryOf(index, 1, "x".repeat(50)));
       cluster.checker.messageSent("n1", "n2", appendEntries({ term: 1, entries }));
@@ -395,7 +395,7 @@ const BREACHES: readonly Breach[] = [
   {
     claim: "more commands taken than may be lost",
     invariant: "Bounded Windows",
-    says: /^n1 has taken 198 bytes that are not committed/u,
+    says: /^n1 accepted 198 uncommitted bytes/u,
     given: (cluster) => cluster.leads("n1", 1, { log: [FIRST] }),
     breach: (cluster) =>
       cluster.leads("n1", 1, { log: [FIRST, entryOf(2, 1, "x".repeat(100)), entryOf(3, 1, "x")] }),
@@ -424,7 +424,7 @@ const BREACHES: readonly Breach[] = [
   {
     claim: "a snapshot that is not the state of its index (§7)",
     invariant: "Snapshot Equals Replay",
-    says: /^n2 has another state by a snapshot at 1/u,
+    says: /^the snapshot at 1 gave n2 a different state/u,
     given: (cluster) => {
       cluster.stored([FIRST]);
       cluster.leads("n1", 1, { log: [FIRST], commitIndex: 1 });
@@ -460,7 +460,7 @@ test("cluster checker: catches a lease that outlasts the loyalty it rests on (Di
     const disk = new SimDisk(MEMBERS, () => undefined);
     const core = new RaftCore(config, disk.recover(), { below: () => 0 }, CODEC);
     checker.nodeStarted(nodeId, core);
-    checker.judgeSteps(core, config);
+    checker.checkSteps(core, config);
     return core;
   };
   const wait = (core: RaftCore, ticks: number): void => {
@@ -481,7 +481,7 @@ test("cluster checker: catches a lease that outlasts the loyalty it rests on (Di
   wait(second, electionTicks);
   assert.throws(() => {
     checker.leaseHeld("n1", viewOf({ configuration: MEMBERS }), read);
-  }, /^InvariantViolation: n1 reads by a lease, and no quorum has to wait for it any more$/u);
+  }, /^InvariantViolation: n1 would serve a lease read, but no quorum withholds its votes any more$/u);
 });
 
 test("cluster checker: catches a step against the rules when it looks (§5.2)", () => {
@@ -493,9 +493,9 @@ test("cluster checker: catches a step against the rules when it looks (§5.2)", 
   core.view = () => view;
   core.tick = () => undefined;
   checker.nodeStarted("n1", core);
-  checker.judgeSteps(core, config);
+  checker.checkSteps(core, config);
   core.tick();
   assert.throws(() => {
     checker.nodeTurned("n1");
-  }, /^InvariantViolation: n1 has waited for a leader to the end/u);
+  }, /^InvariantViolation: the election timer of n1 expired/u);
 });

@@ -95,5 +95,5 @@ test("seeded bug: a stamp from before what is applied is caught (Diss. §6.3)", 
   const parts = { createStateMachine: () => new RacingStore() };
   const { failure } = await simulate(1, { parts, overrides: { fabric: "messages" } });
   assert.equal(failure?.invariant, "Monotone Progress");
-  assert.match(failure.message, /^n\d+ stamps a command with \d+ ms, and has applied one of/u);
+  assert.match(failure.message, /^n\d+ stamps a command with \d+ ms, but has applied one at/u);
 });

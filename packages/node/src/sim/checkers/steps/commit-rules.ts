@@ -5,9 +5,9 @@ import { requireRule } from "./step.ts";
 
 /**
  * "If there exists an N such that N > commitIndex, a majority of matchIndex[i] >= N, and
- * log[N].term == currentTerm: set commitIndex = N" (Raft Figure 2), of each half while joint (§6),
- * and at once, or a client that waits for the commit would wait in vain. `matchIndexOf`: what the
- * others have stored.
+ * log[N].term == currentTerm: set commitIndex = N" (Raft Figure 2). A joint configuration needs
+ * both majorities (§6). The leader must commit immediately, or a client could wait indefinitely.
+ * `matchIndexOf` returns what each follower has stored.
  */
 export function checkLeaderCommits(
   { node, before, after }: Step,
@@ -21,12 +21,12 @@ export function checkLeaderCommits(
     if (index <= after.commitIndex || termAt(index) !== currentTerm) continue;
     requireRule(
       !hasQuorum(configuration, (id) => held(id) >= index),
-      () => `a quorum has stored entry ${index} of this term, ${node} does not call it committed`,
+      () => `a quorum has stored entry ${index} of this term, but ${node} did not commit it`,
     );
   }
 }
 
-/** What the own disk has counts like what another's has (Diss. §10.2.1). */
+/** The leader's own disk counts like a follower's (Diss. §10.2.1). */
 export function checkPersistedStep(step: Step, termAt: TermAt): void {
   const { peers } = step.before;
   checkLeaderCommits(step, termAt, (id) => peers.find((peer) => peer.id === id)?.matchIndex ?? 0);

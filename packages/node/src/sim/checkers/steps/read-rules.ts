@@ -5,35 +5,35 @@ import { isOfEarlierRequest } from "./replication-rules.ts";
 import type { Step } from "./step.ts";
 import { requireRule } from "./step.ts";
 
-/** A read that a leader was asked for, by its own clients or by a follower. */
+/** A read requested from a leader, by its own clients or by a follower. */
 interface AskedRead {
   readonly from: NodeId;
   readonly id: RequestId;
-  /** What a quorum has to echo: a round that was sent after the question. */
+  /** The round that a quorum must echo: one sent after the request. */
   readonly round: number;
-  /** What was committed when it was asked is part of the answer. */
+  /** The commit index at the time of the request. The read index must not be lower. */
   readonly commitIndex: LogIndex;
   readonly reign: number;
   isConfirmed: boolean;
 }
 
 /**
- * Reads of one life of a server (Diss. §6.4): each gets one end, and when the leader that was asked
- * leads no more, or the term has ended, those that wait are given up at once. A leader answers none
- * before a quorum has echoed a round that began after it was asked.
+ * Checks the reads of one process (Diss. §6.4). Each read completes exactly once. Pending reads are
+ * aborted as soon as the leader or the term changes. A leader serves a read only after a quorum has
+ * echoed a round that began after the request.
  */
 export class ReadRules {
   readonly #node: NodeId;
-  /** Of all its lives: a late answer must not meet another question of the same number. */
+  /** Read ids across restarts: a late reply must not match a new request with the same id. */
   readonly #used: Set<RequestId>;
-  /** Own reads that wait, and under which reign they were asked; oldest first. */
+  /** The node's own pending reads, each with the leadership period it began in; oldest first. */
   readonly #waiting = new Map<RequestId, number>();
   /**
-   * What was asked of this server as a leader, and not answered yet; oldest first. A question that
-   * the network repeats is asked anew.
+   * Reads that this server received as leader and has not served; oldest first. A request that the
+   * network duplicates counts as a new one.
    */
   #asked: AskedRead[] = [];
-  /** The newest round of this reign that each of the others has echoed. */
+  /** The latest round of this leadership period that each follower has echoed. */
   readonly #echoed = new Map<NodeId, number>();
   #reign = 0;
 
@@ -42,15 +42,15 @@ export class ReadRules {
     this.#used = used;
   }
 
-  /** One of its own clients has asked the server, which was as `view` says. */
+  /** One of the server's own clients requested a read, in the state `view`. */
   asked(id: RequestId, view: RaftView): void {
-    requireRule(!this.#used.has(id), () => `${this.#node} gives a second read the number ${id}`);
+    requireRule(!this.#used.has(id), () => `${this.#node} reused the read id ${id}`);
     this.#used.add(id);
     this.#waiting.set(id, this.#reign);
     this.#askedOf(this.#node, id, view);
   }
 
-  /** So has a follower, for one of its clients. */
+  /** A follower requested a read index for one of its clients. */
   askedBy(from: NodeId, { term, requestId }: ReadIndex, view: RaftView): void {
     if (term === view.currentTerm) this.#askedOf(from, requestId, view);
   }
@@ -72,7 +72,7 @@ export class ReadRules {
     }
     for (const read of this.#asked) {
       if (read.isConfirmed || read.reign !== this.#reign) continue;
-      // The later ones need a later round.
+      // If this read is unconfirmed, so are the later ones.
       const isEchoed = hasQuorum(
         after.configuration,
         (id) => id === this.#node || (this.#echoed.get(id) ?? 0) >= read.round,
@@ -101,7 +101,7 @@ export class ReadRules {
     const [id, reign] = oldest;
     requireRule(
       reign === this.#reign,
-      () => `${this.#node} goes on with read ${id}, whose leader leads no more`,
+      () => `${this.#node} did not abort read ${id} when its leader was lost`,
     );
   }
 
@@ -120,21 +120,23 @@ export class ReadRules {
     this.#echoed.set(from, Math.max(this.#echoed.get(from) ?? 0, reply.round));
   }
 
-  /** What a follower answers was asked of its leader. */
+  /** A follower has no record of the read, which is checked at its leader. */
   #answered(to: NodeId, id: RequestId, readIndex: LogIndex): void {
     const read = this.#take(to, id);
     if (read === null) return;
     requireRule(
       read.isConfirmed,
-      () => `${this.#node} answers a read of ${to}, and no quorum has echoed round ${read.round}`,
+      () => `${this.#node} served a read of ${to} before a quorum echoed round ${read.round}`,
     );
     requireRule(
       readIndex >= read.commitIndex,
-      () => `${this.#node} reads at ${readIndex} for ${to}, asked when it had ${read.commitIndex}`,
+      () =>
+        `${this.#node} gave ${to} read index ${readIndex}, but had committed ${read.commitIndex} ` +
+        "at the time of the request",
     );
   }
 
-  /** The first of this number from there, if it was asked of a leader. */
+  /** Removes and returns the oldest matching read that this server received as leader. */
   #take(from: NodeId, id: RequestId): AskedRead | null {
     const at = this.#asked.findIndex((read) => read.from === from && read.id === id);
     return this.#asked.splice(at, at < 0 ? 0 : 1)[0] ?? null;
@@ -143,7 +145,7 @@ export class ReadRules {
   #ended(id: RequestId): void {
     requireRule(
       this.#waiting.delete(id),
-      () => `${this.#node} ends read ${id}, which does not wait`,
+      () => `${this.#node} completed read ${id}, which is not pending`,
     );
   }
 }

@@ -8,7 +8,7 @@ import type {
 } from "@quorate/wire";
 import type { PeerView, RaftView } from "../../../raft/index.ts";
 import { checkLeaderCommits } from "./commit-rules.ts";
-import type { ExpectedAnswer } from "./expected-answers.ts";
+import type { ExpectedReply } from "./expected-replies.ts";
 import type { Step, StepBegun, StepWorld, TermAt } from "./step.ts";
 import { requireRule } from "./step.ts";
 
@@ -22,19 +22,19 @@ export function followsSender(
   return before.role !== "leader" && (before.leaderId === null || before.leaderId === from);
 }
 
-/** What an AppendEntries is answered (Raft Figure 2); null: a second leader of a term is nobody. */
+/** The expected reply to AppendEntries (Raft Figure 2). Null for a second leader in one term. */
 export function expectedReply(
   step: StepBegun,
   from: NodeId,
   request: AppendEntries,
   termAt: TermAt,
-): ExpectedAnswer | null {
+): ExpectedReply | null {
   const { before, termNamed } = step;
   const { prevLogIndex, round, entries } = request;
   const answer = { type: "AppendEntriesReply", to: from, prevLogIndex, round } as const;
   const refusal = { ...answer, success: false, matchIndex: 0, isOwed: true };
   if (request.term < before.currentTerm) {
-    // Its leader has to learn the term. If it leads this one, too, it must not take this for more.
+    // The stale leader must learn the term. It may lead that term too, so the reply has no hint.
     return { ...refusal, term: before.currentTerm, conflictTerm: null, conflictIndexMax: 0 };
   }
   if (!followsSender(step, from, request)) return null;
@@ -44,7 +44,7 @@ export function expectedReply(
     const conflictIndexMax = hintMax(step, prevLogIndex, termAt);
     return { ...refusal, term, conflictTerm, conflictIndexMax };
   }
-  // A heartbeat is answered for what is durable already: its answer must not wait for the disk.
+  // A heartbeat reply covers only what is already durable, so it need not wait for the disk.
   const matchIndex =
     entries.length === 0
       ? Math.min(prevLogIndex, before.durableIndex)
@@ -55,7 +55,7 @@ export function expectedReply(
 
 /**
  * "If an existing entry conflicts with a new one, delete the existing entry and all that follow it"
- * (Raft Figure 2): where such a request, which is taken, cuts the log; null: it does not.
+ * (Raft Figure 2). Returns the index at which an accepted request truncates the log, or null.
  */
 export function cutBy(
   { before }: StepBegun,
@@ -70,7 +70,9 @@ export function cutBy(
   return null;
 }
 
-/** The leader of the term was heard: no election for a while (Raft §5.2), and what it committed is. */
+/**
+ * A message from the leader resets the election timer (Raft §5.2) and advances the commit index.
+ */
 export function checkAppendEntriesStep(step: Step, from: NodeId, request: AppendEntries): void {
   if (!followsSender(step, from, request)) return;
   checkHeard(step, from);
@@ -80,21 +82,23 @@ export function checkAppendEntriesStep(step: Step, from: NodeId, request: Append
   const commitIndex = Math.max(before.commitIndex, committed);
   requireRule(
     after.commitIndex === commitIndex,
-    () => `${node} has committed ${after.commitIndex}, ${from} tells it that ${commitIndex} is`,
+    () =>
+      `${node} has commit index ${after.commitIndex}; the message from ${from} implies ` +
+      `${commitIndex}`,
   );
 }
 
-/** Whatever a leader sends is a sign of it: the wait for it begins anew (Raft §5.2). */
+/** Any message from the leader resets the election timer (Raft §5.2). */
 export function checkHeard({ node, after }: Step, from: NodeId): void {
   requireRule(
     after.role === "follower" &&
       after.leaderId === from &&
       after.electionTicksLeft === after.electionTimeoutTicks,
-    () => `${node} heard its leader ${from}, and does not wait anew before it campaigns`,
+    () => `${node} heard from its leader ${from}, but did not reset its election timer`,
   );
 }
 
-/** What a leader makes of an answer (Raft §5.3). */
+/** Checks how a leader handles an AppendEntries reply (Raft §5.3). */
 export function checkReplyStep(
   step: Step,
   from: NodeId,
@@ -117,36 +121,35 @@ export function checkReplyStep(
   // Figure 2: matchIndex increases monotonically.
   requireRule(
     peer.matchIndex >= peerBefore.matchIndex || world.hasLostEntries(from),
-    () => `${node} forgets that ${from} has stored the log up to ${peerBefore.matchIndex}`,
+    () => `${node} forgot that ${from} has stored the log up to ${peerBefore.matchIndex}`,
   );
-  if (isOfUse(before, peerBefore, reply)) checkNextIndex(node, peer, reply, termAt);
+  if (hasUsableHint(before, peerBefore, reply)) checkNextIndex(node, peer, reply, termAt);
 }
 
-/** What a leader makes of the answer to a piece of a snapshot (Raft §7). */
-export function checkPieceReplyStep(step: Step, from: NodeId, reply: InstallSnapshotReply): void {
+/** Checks how a leader handles the reply to a snapshot chunk (Raft §7). */
+export function checkChunkReplyStep(step: Step, from: NodeId, reply: InstallSnapshotReply): void {
   const { currentTerm } = step.before;
   const isOfEarlierPiece = reply.term === currentTerm && reply.lastIncludedIndex === 0;
   if (reply.term < currentTerm || isOfEarlierPiece) checkNotHeard(step, from);
 }
 
-/** A leader's reign begins with its term: what answers an earlier one is no sign of life (§6.2). */
+/** A reply to a request from an earlier term does not count as contact with the follower (§6.2). */
 function checkNotHeard({ node, before, after }: Step, from: NodeId): void {
   const known = peerOf(before, from);
   if (known === null) return;
   const peer = peerOf(after, from);
   requireRule(
     peer !== null && isSame(known, peer) && after.confirmedRound === before.confirmedRound,
-    () =>
-      `${node} believes of ${from} in term ${before.currentTerm} what it said in an earlier one`,
+    () => `${node} acted in term ${before.currentTerm} on a reply of ${from} from an earlier term`,
   );
 }
 
-/** A refusal without a hint: of a request that was sent in an earlier term than it is refused in. */
+/** A rejection without a hint means that the request was sent in an earlier term. */
 export function isOfEarlierRequest({ success, conflictIndex }: AppendEntriesReply): boolean {
   return !success && conflictIndex === 0;
 }
 
-/** A follower's process is gone: where the logs meet is found out anew, nobody waits for answers. */
+/** When a follower's process exits, the leader probes again and expects no replies in flight. */
 export function checkPeerDown({ node, before, after }: Step, id: NodeId): void {
   if (peerOf(before, id) === null || after.role !== "leader") return;
   const peer = peerOf(after, id);
@@ -156,14 +159,14 @@ export function checkPeerDown({ node, before, after }: Step, id: NodeId): void {
       peer.nextIndex === peer.matchIndex + 1 &&
       peer.inFlightMessages === 0 &&
       !peer.recentlyActive,
-    () => `${node} takes what was on its way to ${id}, whose process has ended, for sent`,
+    () => `${node} did not reset replication to ${id}, whose process has exited`,
   );
 }
 
 /**
- * The farthest place where the logs may meet: behind the end of a log that is too short, else the
- * first entry of the term that differs, of those that may still go (Raft §5.3). Looks back at what
- * the hint skips, and no farther.
+ * The highest valid conflict hint: just past the end of a log that is too short, or else the first
+ * uncommitted entry of the conflicting term (Raft §5.3). Scans only the entries that the hint
+ * skips.
  */
 function hintMax(
   { before, termNamed }: StepBegun,
@@ -176,13 +179,13 @@ function hintMax(
   return first;
 }
 
-/** What a follower says that it has stored is believed at once, and counted (Raft Figure 2). */
+/** A follower's acknowledgement immediately updates matchIndex and the commit index (Figure 2). */
 function checkStored(step: Step, from: NodeId, reply: AppendEntriesReply, termAt: TermAt): void {
   const { node, before, after } = step;
   const peer = peerOf(after, from);
   requireRule(
     peer === null || peer.matchIndex >= reply.matchIndex,
-    () => `${node} does not believe ${from}, which has stored the log up to ${reply.matchIndex}`,
+    () => `${node} ignored that ${from} has stored the log up to ${reply.matchIndex}`,
   );
   checkLeaderCommits(step, termAt, (id) => {
     const known = peerOf(before, id)?.matchIndex ?? 0;
@@ -195,15 +198,15 @@ function agrees({ before, termNamed }: StepBegun, request: AppendEntries): boole
   return termNamed === request.prevLogTerm;
 }
 
-/** Whether it can be an answer to what this leader sent, since it was elected. */
+/** Whether this can be a reply to something that the leader sent since its election. */
 function isOfThisReign(view: RaftView, reply: AppendEntriesReply): boolean {
   const { lastLogIndex, round } = view;
   const { matchIndex, prevLogIndex } = reply;
   return reply.round <= round && prevLogIndex <= lastLogIndex && matchIndex <= lastLogIndex;
 }
 
-/** Whether it rejects what was asked last, and says something about the end of the log. */
-function isOfUse(view: RaftView, peer: PeerView, reply: AppendEntriesReply): boolean {
+/** Whether the reply rejects the latest request, and so has a usable hint. */
+function hasUsableHint(view: RaftView, peer: PeerView, reply: AppendEntriesReply): boolean {
   const { state, nextIndex, matchIndex } = peer;
   if (!isOfThisReign(view, reply)) return false;
   if (state === "snapshot" || reply.prevLogIndex <= matchIndex) return false;
@@ -211,8 +214,8 @@ function isOfUse(view: RaftView, peer: PeerView, reply: AppendEntriesReply): boo
 }
 
 /**
- * A rejection skips a term of the follower's log or of the leader's own, not an entry (Raft §5.3):
- * what is tried next is at the hint, or behind an entry of the term that the follower has.
+ * A rejection skips a whole term, not one entry (Raft §5.3). The next probe is at the hint, or just
+ * after an entry of the follower's conflicting term.
  */
 function checkNextIndex(
   node: NodeId,
@@ -224,7 +227,7 @@ function checkNextIndex(
   const termBefore = termAt(nextIndex - 1);
   requireRule(
     conflictTerm !== null && termBefore !== null && termBefore <= conflictTerm,
-    () => `${node} tries ${nextIndex} with ${id}, which told it to look at ${conflictIndex}`,
+    () => `${node} probes ${id} at ${nextIndex}, although its hint was ${conflictIndex}`,
   );
 }
 

@@ -5,12 +5,12 @@ import type { Step } from "./step.ts";
 import { requireRule } from "./step.ts";
 
 /**
- * A leader whose own removal is committed goes, and asks one of those that stay to lead: nobody
- * has to wait for an election timeout (Diss. §4.2.2).
+ * A leader steps down once its own removal is committed, and transfers leadership to a remaining
+ * voter, so that the cluster need not wait for an election timeout (Diss. §4.2.2).
  */
 export class RetirementRules {
   readonly #node: NodeId;
-  /** Whom it may ask; empty: nobody has to be asked. */
+  /** The possible successors; empty if no transfer is due. */
   #successors: readonly NodeId[] = [];
 
   constructor(node: NodeId) {
@@ -27,7 +27,7 @@ export class RetirementRules {
       !isVoter(after.configuration, node);
     if (!hasRetired) return;
     const { voters } = after.configuration;
-    // Whose answer committed it is heard now, however silent it was.
+    // The follower whose reply committed the removal counts as active.
     const sender = input.kind === "message" ? input.from : null;
     const heard = before.peers.filter(
       ({ id, recentlyActive }) => (recentlyActive || id === sender) && voters.includes(id),
@@ -37,7 +37,7 @@ export class RetirementRules {
 
   outputTaken({ messages }: Output): void {
     if (this.#successors.length === 0) return;
-    // An operator's transfer, to whomever, may have been under way.
+    // An operator's transfer to any node may also have been in progress.
     const isAsked = messages.some(
       ({ to, message }) => message.type === "TimeoutNow" && this.#successors.includes(to),
     );

@@ -1,25 +1,25 @@
 import type { InstallSnapshot, LogIndex, NodeId } from "@quorate/wire";
 import type { Output } from "../../../raft/index.ts";
-import type { ExpectedAnswer } from "./expected-answers.ts";
+import type { ExpectedReply } from "./expected-replies.ts";
 import { followsSender } from "./replication-rules.ts";
 import type { Step, StepBegun } from "./step.ts";
 import { requireRule } from "./step.ts";
 
-/** Whether the log has all that the snapshot stands for: by Log Matching, its last entry does it. */
+/** Whether the log contains the snapshot's entries. By Log Matching, the last one suffices. */
 export function hasAlready({ before, termNamed }: StepBegun, message: InstallSnapshot): boolean {
   const { lastIncludedIndex, lastIncludedTerm } = message;
   return lastIncludedIndex <= before.commitIndex || termNamed === lastIncludedTerm;
 }
 
 /**
- * What a piece is answered before it is stored (Raft Figure 13, step 1): the term, if it is of an
- * earlier one, and that no more are needed, if the log has it all. Null: not before it is stored.
+ * The immediate reply to a chunk (Raft Figure 13, step 1): the current term if the chunk's is
+ * stale, or "installed" if the log already has the entries. Null if the chunk must be stored first.
  */
-export function expectedPieceReply(
+export function expectedChunkReply(
   step: StepBegun,
   from: NodeId,
   message: InstallSnapshot,
-): ExpectedAnswer | null {
+): ExpectedReply | null {
   const { currentTerm } = step.before;
   if (message.term < currentTerm) {
     const tellsTerm = { lastIncludedIndex: 0, nextOffset: 0, installed: false };
@@ -30,15 +30,15 @@ export function expectedPieceReply(
 }
 
 /**
- * What is answered when a piece is stored (steps 3 to 5 and 8), unless its leader is followed no
- * more: `nextOffset` is where the next one starts; null: it was the last.
+ * The reply once a chunk is stored (steps 3 to 5 and 8), or null if the leader has changed.
+ * `nextOffset` is the offset of the next chunk; null after the last.
  */
 export function expectedStoredReply(
   { before }: StepBegun,
   from: NodeId,
   message: InstallSnapshot,
   nextOffset: number | null,
-): ExpectedAnswer | null {
+): ExpectedReply | null {
   if (before.currentTerm !== message.term || before.leaderId !== from) return null;
   const installed = nextOffset === null;
   return { ...answerTo(from, message), nextOffset: nextOffset ?? message.totalBytes, installed };
@@ -51,10 +51,10 @@ function answerTo(
   return { to, type: "InstallSnapshotReply", term, lastIncludedIndex, snapshotId, isOwed: true };
 }
 
-type PieceReply = Extract<ExpectedAnswer, { type: "InstallSnapshotReply" }>;
+type PieceReply = Extract<ExpectedReply, { type: "InstallSnapshotReply" }>;
 
-/** What the log has needs no bytes (Raft Figure 13): only what it lacks is stored. */
-export class ExpectedPieces {
+/** Chunks are stored only if the log lacks the snapshot's entries (Raft Figure 13). */
+export class ExpectedChunks {
   readonly #node: string;
   #expected: InstallSnapshot[] = [];
 
@@ -70,7 +70,9 @@ export class ExpectedPieces {
     for (const { message } of snapshotChunks) {
       requireRule(
         this.#expected.includes(message),
-        () => `${this.#node} stores a snapshot at ${message.lastIncludedIndex}: its log has it all`,
+        () =>
+          `${this.#node} stores a snapshot at ${message.lastIncludedIndex} that its log already ` +
+          "covers",
       );
     }
     if (this.#expected.length > 0) this.#expected = [];
@@ -84,12 +86,13 @@ export function checkReceivedStep(step: Step, message: InstallSnapshot): void {
   requireRule(
     after.lastLogIndex === before.lastLogIndex && after.firstLogIndex === before.firstLogIndex,
     () =>
-      `${node} drops entries for a snapshot at ${message.lastIncludedIndex}, which they contain`,
+      `${node} dropped entries for a snapshot at ${message.lastIncludedIndex} that its log ` +
+      "already covers",
   );
 }
 
 /**
- * Some entries that a snapshot covers stay in the log, so that a follower that is a little behind
+ * Some entries that a snapshot covers stay in the log, so that a follower that is slightly behind
  * needs no snapshot (Raft §7).
  */
 export function checkTakenStep({ node, config, before, after }: Step, index: LogIndex): void {
@@ -98,6 +101,6 @@ export function checkTakenStep({ node, config, before, after }: Step, index: Log
     after.firstLogIndex <= Math.max(before.firstLogIndex, index + 1 - trailingEntries),
     () =>
       `the log of ${node} begins at ${after.firstLogIndex}, its snapshot ends at ${index}: ` +
-      `${trailingEntries} entries before that were to stay`,
+      `${trailingEntries} trailing entries should have been kept`,
   );
 }

@@ -9,15 +9,15 @@ import type {
 import { decodeConfiguration } from "@quorate/wire";
 import type { Output, RaftConfig, RaftCore, RaftView } from "../../../raft/index.ts";
 import { checkPersistedStep } from "./commit-rules.ts";
-import type { ExpectedAnswer } from "./expected-answers.ts";
-import { ExpectedAnswers } from "./expected-answers.ts";
+import type { ExpectedReply } from "./expected-replies.ts";
+import { ExpectedReplies } from "./expected-replies.ts";
 import { ReadRules } from "./read-rules.ts";
 import { TransferRules } from "./transfer-rules.ts";
 import {
   checkAppendEntriesStep,
   checkHeard,
   checkPeerDown,
-  checkPieceReplyStep,
+  checkChunkReplyStep,
   checkReplyStep,
   cutBy,
   expectedReply,
@@ -27,8 +27,8 @@ import { RetirementRules } from "./retirement-rules.ts";
 import {
   checkReceivedStep,
   checkTakenStep,
-  ExpectedPieces,
-  expectedPieceReply,
+  ExpectedChunks,
+  expectedChunkReply,
   expectedStoredReply,
   hasAlready,
 } from "./snapshot-rules.ts";
@@ -50,32 +50,32 @@ const PERSISTED: StepInput = { kind: "persisted" };
 export interface StepWatchOptions {
   readonly config: RaftConfig;
   readonly world: StepWorld;
-  /** Numbers of reads in all lives of this server. */
+  /** The read ids that this server has used, across restarts. */
   readonly readIds: Set<RequestId>;
 }
 
 /**
- * Follows one core from outside, input by input, and holds what it does against a second reading of
- * Figures 2 and 13 and of §§5-9. A step is judged when the next one begins or when somebody looks,
- * whichever is first: a view is made only where nobody made one anyway.
+ * Observes one core from outside, input by input, and checks it against an independent
+ * implementation of Figures 2 and 13 and §§5-9. A step is checked when the next one begins or when
+ * a view is supplied, whichever is first, to avoid building extra views.
  */
 export class StepWatch {
   readonly #core: RaftCore;
   readonly #termAt: TermAt;
   readonly #config: RaftConfig;
   readonly #world: StepWorld;
-  readonly #answers: ExpectedAnswers;
-  readonly #pieces: ExpectedPieces;
+  readonly #answers: ExpectedReplies;
+  readonly #pieces: ExpectedChunks;
   readonly #reads: ReadRules;
   readonly #retirement: RetirementRules;
   readonly #transfer = new TransferRules();
   #view: RaftView;
-  /** The core may have changed since `#view`, by giving out what there was to do. */
+  /** `#view` may be stale, because the core's output was taken since. */
   #isOld = false;
   #begun: StepBegun | null = null;
-  /** What the step that has begun must be answered. */
-  #answer: ExpectedAnswer | null = null;
-  /** Ticks, as one that does not lead, since it started or heard a leader. */
+  /** The expected reply to the current step. */
+  #answer: ExpectedReply | null = null;
+  /** Ticks as a non-leader since the server started or last heard from a leader. */
   #silentTicks = 0;
 
   constructor(core: RaftCore, { config, world, readIds }: StepWatchOptions) {
@@ -83,39 +83,44 @@ export class StepWatch {
     this.#termAt = (index) => core.termAt(index);
     this.#config = config;
     this.#world = world;
-    this.#pieces = new ExpectedPieces(config.nodeId);
+    this.#pieces = new ExpectedChunks(config.nodeId);
     this.#reads = new ReadRules(config.nodeId, readIds);
     this.#retirement = new RetirementRules(config.nodeId);
     this.#view = core.view();
-    this.#answers = new ExpectedAnswers(config.nodeId, this.#view.lastLogIndex);
-    this.#listen();
+    this.#answers = new ExpectedReplies(config.nodeId, this.#view.lastLogIndex);
+    this.#intercept();
   }
 
   /**
-   * Whether this server, as a voter, promised a leader to vote for nobody else yet. With leases only:
-   * without them loyalty ends with whom it is for (Diss. §4.2.3, §6.4.1).
+   * Whether this server must still withhold its vote from other candidates. Valid only with lease
+   * reads: without them, the obligation ends when the leader is lost (Diss. §4.2.3, §6.4.1).
    */
   get isLoyal(): boolean {
     return this.#silentTicks < this.#config.electionTicks;
   }
 
-  /** The core is as `view` says. */
-  looked(view: RaftView): void {
+  /** Supplies the core's current view. */
+  observed(view: RaftView): void {
     const begun = this.#begun;
     const before = this.#view;
     this.#begun = null;
     this.#view = view;
     this.#isOld = false;
     this.#reads.changed(before, view);
-    if (begun !== null) this.#judge({ ...begun, after: view });
+    if (begun !== null) this.#check({ ...begun, after: view });
   }
 
-  /** From now on all that the core is told, and what it gives out, comes by here. */
-  #listen(): void {
-    Object.assign(this.#core, this.#heardInputs(), this.#heardRequests(), this.#heardOutput());
+  /** Intercepts all inputs and outputs of the core. */
+  #intercept(): void {
+    Object.assign(
+      this.#core,
+      this.#wrappedInputs(),
+      this.#wrappedRequests(),
+      this.#wrappedOutput(),
+    );
   }
 
-  #heardInputs(): Partial<RaftCore> {
+  #wrappedInputs(): Partial<RaftCore> {
     const core = this.#core;
     const tick = core.tick.bind(core);
     const receive = core.receive.bind(core);
@@ -171,7 +176,7 @@ export class StepWatch {
     };
   }
 
-  #heardRequests(): Partial<RaftCore> {
+  #wrappedRequests(): Partial<RaftCore> {
     const core = this.#core;
     const propose = core.propose.bind(core);
     const changeMembers = core.changeMembers.bind(core);
@@ -199,7 +204,7 @@ export class StepWatch {
     };
   }
 
-  #heardOutput(): Partial<RaftCore> {
+  #wrappedOutput(): Partial<RaftCore> {
     const core = this.#core;
     const hasOutput = core.hasOutput.bind(core);
     const takeOutput = core.takeOutput.bind(core);
@@ -219,7 +224,7 @@ export class StepWatch {
   }
 
   #begin(input: StepInput, indexNamed: number | null = null): StepBegun {
-    if (this.#begun !== null || this.#isOld) this.looked(this.#core.view());
+    if (this.#begun !== null || this.#isOld) this.observed(this.#core.view());
     this.#begun = {
       node: this.#config.nodeId,
       config: this.#config,
@@ -232,7 +237,7 @@ export class StepWatch {
   }
 
   #settle(): void {
-    if (this.#begun !== null) this.looked(this.#core.view());
+    if (this.#begun !== null) this.observed(this.#core.view());
   }
 
   #received(from: NodeId, message: RaftMessage): void {
@@ -256,11 +261,11 @@ export class StepWatch {
     if (index !== null) this.#answers.cut(index);
   }
 
-  #expect(answer: ExpectedAnswer | null): void {
+  #expect(answer: ExpectedReply | null): void {
     if (answer !== null) this.#answers.expect(answer);
   }
 
-  #expectedAnswer(begun: StepBegun, from: NodeId, message: RaftMessage): ExpectedAnswer | null {
+  #expectedAnswer(begun: StepBegun, from: NodeId, message: RaftMessage): ExpectedReply | null {
     switch (message.type) {
       case "RequestVote":
         return expectedVote(begun, from, message, this.#silentTicks);
@@ -269,7 +274,7 @@ export class StepWatch {
       case "AppendEntries":
         return expectedReply(begun, from, message, this.#termAt);
       case "InstallSnapshot":
-        return expectedPieceReply(begun, from, message);
+        return expectedChunkReply(begun, from, message);
       default:
         return null;
     }
@@ -282,13 +287,13 @@ export class StepWatch {
     this.#retirement.outputTaken(output);
   }
 
-  #judge(step: Step): void {
+  #check(step: Step): void {
     const { input } = step;
     this.#retirement.stepped(step);
     this.#reads.stepped(step);
     this.#transfer.stepped(step);
     checkElected(step, this.#world);
-    if (input.kind === "message") this.#judgeMessage(step, input.from, input.message);
+    if (input.kind === "message") this.#checkMessage(step, input.from, input.message);
     else if (input.kind === "tick") checkTick(step, this.#world, () => this.#uncommitted(step));
     else if (input.kind === "persisted") checkPersistedStep(step, this.#termAt);
     else if (input.kind === "peerDown") checkPeerDown(step, input.peer);
@@ -296,7 +301,7 @@ export class StepWatch {
     else if (input.kind === "snapshotReceived") checkReceivedStep(step, input.message);
   }
 
-  /** The members in the log beyond what is known to be committed. No tick changes it. */
+  /** The configurations in the log beyond the commit index. A tick never changes them. */
   #uncommitted({ before: { commitIndex, lastLogIndex } }: Step): Configuration[] {
     const members: Configuration[] = [];
     for (let index = commitIndex + 1; index <= lastLogIndex; index++) {
@@ -306,20 +311,20 @@ export class StepWatch {
     return members;
   }
 
-  #judgeMessage(step: Step, from: NodeId, message: RaftMessage): void {
+  #checkMessage(step: Step, from: NodeId, message: RaftMessage): void {
     if (from === step.node) return;
     if (message.type === "RequestVote") checkVoteStep(step, message, this.#answer);
     else if (message.type === "PreVote") checkPreVoteStep(step, message);
     else if (message.type === "PreVoteReply") checkPreVoteReplyStep(step, message);
     else if (message.type === "AppendEntries") checkAppendEntriesStep(step, from, message);
-    else if (message.type === "InstallSnapshot") this.#judgePiece(step, from, message);
-    else if (message.type === "InstallSnapshotReply") checkPieceReplyStep(step, from, message);
+    else if (message.type === "InstallSnapshot") this.#checkPiece(step, from, message);
+    else if (message.type === "InstallSnapshotReply") checkChunkReplyStep(step, from, message);
     else if (message.type === "AppendEntriesReply") {
       checkReplyStep(step, from, message, { world: this.#world, termAt: this.#termAt });
     }
   }
 
-  #judgePiece(step: Step, from: NodeId, message: InstallSnapshot): void {
+  #checkPiece(step: Step, from: NodeId, message: InstallSnapshot): void {
     if (followsSender(step, from, message)) checkHeard(step, from);
   }
 }

@@ -9,7 +9,7 @@ import type {
 import type { RaftConfig, RaftView } from "../../../raft/index.ts";
 import { requireInvariant } from "../invariant-violation.ts";
 
-/** What a core is told, and nothing else changes it. */
+/** An input to a core. Nothing else changes its state. */
 export type StepInput =
   | { readonly kind: "message"; readonly from: NodeId; readonly message: RaftMessage }
   | { readonly kind: "tick" }
@@ -17,34 +17,34 @@ export type StepInput =
   | { readonly kind: "peerDown"; readonly peer: NodeId }
   | { readonly kind: "snapshotTaken"; readonly index: LogIndex }
   | { readonly kind: "snapshotReceived"; readonly message: InstallSnapshot }
-  /** Of the disk, of a client or of an operator, where nothing is asked of the step alone. */
+  /** An input from the disk, a client or an operator that has no rule of its own. */
   | { readonly kind: "other" };
 
-/** One input of a core whose effect is not seen yet. */
+/** An input to a core whose effect has not been observed yet. */
 export interface StepBegun {
   readonly node: NodeId;
   readonly config: RaftConfig;
   readonly input: StepInput;
   readonly before: RaftView;
-  /** Term of the entry that the input names, in the log of before; null: not there. */
+  /** The term that the log had, before the step, at the index that the input names; or null. */
   readonly termNamed: Term | null;
 }
 
-/** One input of a core, and what became of it. */
+/** An input to a core, and the resulting state. */
 export interface Step extends StepBegun {
   readonly after: RaftView;
 }
 
-/** Term of an entry of the core's log; null: it is not there, or not any more. */
+/** The term of an entry in the core's log; null if it is absent or compacted. */
 export type TermAt = (index: LogIndex) => Term | null;
 
-/** What the world knows and no server does. */
+/** Global knowledge that no single server has. */
 export interface StepWorld {
   /** The latest configuration up to `index`, which is committed. */
   committedAt(index: LogIndex): Configuration;
-  /** Whether entries were ever taken from the disk of `node`. */
+  /** Whether the disk of `node` has ever lost entries. */
   hasLostEntries(node: NodeId): boolean;
-  /** Whom `voter` was ever heard to vote for in `term`, a candidate for itself; null: nobody. */
+  /** The candidate that `voter` voted for in `term`, possibly itself; or null. */
   voteOf(term: Term, voter: NodeId): NodeId | null;
 }
 

@@ -2,11 +2,11 @@ import type { Step } from "./step.ts";
 import { requireRule } from "./step.ts";
 
 /**
- * A transfer is given up after an election timeout, and the leader takes commands again: the target
- * may be gone (Diss. §3.10).
+ * A leader abandons a transfer after an election timeout and accepts commands again, because the
+ * target may be down (Diss. §3.10).
  */
 export class TransferRules {
-  /** Ticks of the transfer that is under way. */
+  /** Ticks since the current transfer began. */
   #elapsedTicks = 0;
 
   stepped({ node, config, input, before, after }: Step): void {
@@ -19,8 +19,8 @@ export class TransferRules {
     requireRule(
       this.#elapsedTicks < config.electionTicks,
       () =>
-        `${node} waits for ${after.transferTarget ?? ""} to take over since ` +
-        `${this.#elapsedTicks} ticks`,
+        `${node} has waited ${this.#elapsedTicks} ticks for ${after.transferTarget ?? ""} to ` +
+        "take over",
     );
   }
 }

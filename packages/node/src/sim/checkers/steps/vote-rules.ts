@@ -1,25 +1,25 @@
 import type { Configuration, NodeId, PreVote, PreVoteReply, RequestVote } from "@quorate/wire";
 import type { RaftView } from "../../../raft/index.ts";
 import { hasQuorum, isVoter } from "../../../raft/index.ts";
-import type { ExpectedAnswer } from "./expected-answers.ts";
+import type { ExpectedReply } from "./expected-replies.ts";
 import type { Step, StepBegun, StepWorld } from "./step.ts";
 import { requireRule } from "./step.ts";
 
 /**
- * The answer to a RequestVote (Raft Figure 2, §5.2, §5.4.1). The voter's configuration plays no
- * part: it may have been promoted without knowing. Null: the request is disregarded (§6).
+ * The expected reply to RequestVote (Raft Figure 2, §5.2, §5.4.1). The voter's configuration is
+ * irrelevant, since it may have been promoted without knowing. Null if the request is ignored (§6).
  */
 export function expectedVote(
   { before, config }: StepBegun,
   from: NodeId,
   request: RequestVote,
   silentTicks: number,
-): ExpectedAnswer | null {
+): ExpectedReply | null {
   const { currentTerm, votedFor } = before;
   const isLater = request.term > currentTerm;
   const isBound = !request.leadershipTransfer && isLoyal(before, config, silentTicks);
   if (isLater && isBound) return null;
-  // What was promised with leases holds in a term, too, that was learned in another way (§6.4.1).
+  // With lease reads, the promise also holds in a term that was learned another way (§6.4.1).
   const isPromised = config.leaseReads && isBound;
   const isFree = isLater || votedFor === request.candidateId || (votedFor === null && !isPromised);
   return {
@@ -31,13 +31,13 @@ export function expectedVote(
   };
 }
 
-/** What a PreVote is answered: what a RequestVote would be, were it sent (Diss. §9.6). */
+/** The expected reply to PreVote: what the corresponding RequestVote would get (Diss. §9.6). */
 export function expectedPreVote(
   { before, config }: StepBegun,
   from: NodeId,
   request: PreVote,
   silentTicks: number,
-): ExpectedAnswer {
+): ExpectedReply {
   return {
     type: "PreVoteReply",
     to: from,
@@ -54,46 +54,46 @@ export function expectedPreVote(
 /**
  * A voter restarts its election timer only for a candidate that it votes for (Raft §5.2, Figure 2:
  * "If election timeout elapses without receiving AppendEntries RPC from current leader or granting
- * vote to candidate"). `answer`: what is expected of it.
+ * vote to candidate"). `answer` is the expected reply.
  */
 export function checkVoteStep(
   { node, before, after }: Step,
   request: RequestVote,
-  answer: ExpectedAnswer | null,
+  answer: ExpectedReply | null,
 ): void {
   if (answer?.type === "RequestVoteReply" && answer.voteGranted) {
     const { candidateId } = request;
     requireRule(
       after.votedFor === candidateId && after.electionTicksLeft === after.electionTimeoutTicks,
-      () => `${node} does not begin to wait anew for ${candidateId}, which it voted for`,
+      () => `${node} voted for ${candidateId}, but did not reset its election timer`,
     );
     return;
   }
   requireRule(
     answer !== null || after.currentTerm === before.currentTerm,
-    () => `${node} hears a leader, and ${request.candidateId} moves it to another term`,
+    () => `${node} has an active leader, but ${request.candidateId} changed its term`,
   );
   // A candidate or leader that becomes a follower in a later term restarts its election timer.
   if (before.role !== "follower" && after.currentTerm > before.currentTerm) return;
   requireRule(
-    hasSameWait(before, after),
-    () => `${node} waits for ${request.candidateId} (or does not wait), which it did not vote for`,
+    hasSameTimer(before, after),
+    () => `${node} changed its election timer for ${request.candidateId}, without voting for it`,
   );
 }
 
-/** Asking changes nothing at the one that is asked (Diss. §9.6). */
+/** A PreVote does not change the receiver's state (Diss. §9.6). */
 export function checkPreVoteStep({ node, before, after }: Step, { candidateId }: PreVote): void {
   requireRule(
-    hasSameWait(before, after) &&
+    hasSameTimer(before, after) &&
       after.currentTerm === before.currentTerm &&
       after.votedFor === before.votedFor &&
       after.role === before.role &&
       after.leaderId === before.leaderId,
-    () => `${node} is not as before ${candidateId} asked it for a pre-vote`,
+    () => `a pre-vote request from ${candidateId} changed the state of ${node}`,
   );
 }
 
-/** Only answers to this question count: those of other terms belong to an earlier one (Diss. §9.6). */
+/** Replies about other terms belong to an earlier pre-vote, and do not count (Diss. §9.6). */
 export function checkPreVoteReplyStep({ node, before, after }: Step, reply: PreVoteReply): void {
   if (reply.term > before.currentTerm || reply.preVoteTerm === before.currentTerm + 1) return;
   requireRule(
@@ -101,28 +101,29 @@ export function checkPreVoteReplyStep({ node, before, after }: Step, reply: PreV
       after.votesGranted === before.votesGranted &&
       after.currentTerm === before.currentTerm,
     () =>
-      `${node} asks about term ${before.currentTerm + 1} and counts an answer that is about ` +
-      `term ${reply.preVoteTerm}`,
+      `${node} counted a pre-vote for term ${reply.preVoteTerm} towards term ` +
+      `${before.currentTerm + 1}`,
   );
 }
 
 /**
- * A leader was voted for by a quorum of the members that it campaigned with (Raft §5.2, §6). If it
- * is the only voter, no message shows its own vote.
+ * A leader has the votes of a quorum of the configuration that it campaigned with (Raft §5.2, §6).
+ * If it is the only voter, its own vote appears in no message.
  */
 export function checkElected({ node, before, after }: Step, world: StepWorld): void {
   if (before.role === "leader" || after.role !== "leader") return;
   const { currentTerm } = after;
   requireRule(
     hasQuorum(before.configuration, (id) => id === node || world.voteOf(currentTerm, id) === node),
-    () => `${node} leads in term ${currentTerm}, and no quorum voted for it`,
+    () => `${node} leads in term ${currentTerm}, but no quorum voted for it`,
   );
 }
 
 /**
- * A voter whose wait is over campaigns, and not before. One that a change removes is a voter until it
- * knows the change to be committed: the others may need it, to commit or to undo it (Diss. §4.2.2).
- * `uncommitted` are the members in its log beyond that.
+ * A voter campaigns when its election timer expires, and no earlier. A removed voter still
+ * campaigns until it knows that its removal is committed, because the others may need it to commit
+ * or undo the change (Diss. §4.2.2). `uncommitted` returns the uncommitted configurations in its
+ * log.
  */
 export function checkTick(
   { node, before, after }: Step,
@@ -133,7 +134,7 @@ export function checkTick(
   if (before.electionTicksLeft > 1) {
     requireRule(
       after.role === before.role && after.electionTicksLeft === before.electionTicksLeft - 1,
-      () => `${node} has ${before.electionTicksLeft} ticks to wait for a leader, and does not`,
+      () => `${node} did not count down its election timer from ${before.electionTicksLeft} ticks`,
     );
     return;
   }
@@ -142,13 +143,13 @@ export function checkTick(
   if (!known.some((members) => isVoter(members, node))) return;
   requireRule(
     after.role !== "follower",
-    () => `${node} has waited for a leader to the end, and does not campaign`,
+    () => `the election timer of ${node} expired, but it did not campaign`,
   );
 }
 
 /**
- * Whether a voter hears a leader (Diss. §4.2.3). With leases it promised its loyalty for a time,
- * whatever it learns meanwhile, and may have done so just before it started (§6.4.1).
+ * Whether a voter has heard from a leader recently (Diss. §4.2.3). With lease reads it withholds
+ * its vote for the full period, whatever it learns meanwhile, and also just after a start (§6.4.1).
  */
 function isLoyal(
   { role, leaderId }: RaftView,
@@ -159,7 +160,7 @@ function isLoyal(
   return (leaderId !== null || leaseReads) && silentTicks < electionTicks;
 }
 
-/** At least as up to date as the log of the voter, and as what damage took of it (Raft §5.4.1). */
+/** At least as up to date as the voter's log, including entries lost to damage (Raft §5.4.1). */
 function isUpToDate(view: RaftView, request: PreVote | RequestVote): boolean {
   const { voteFloor, lastLogTerm, lastLogIndex } = view;
   const isAtLeast = (term: number, index: number): boolean =>
@@ -168,7 +169,7 @@ function isUpToDate(view: RaftView, request: PreVote | RequestVote): boolean {
   return meetsFloor && isAtLeast(lastLogTerm, lastLogIndex);
 }
 
-function hasSameWait(before: RaftView, after: RaftView): boolean {
+function hasSameTimer(before: RaftView, after: RaftView): boolean {
   return (
     after.electionTicksLeft === before.electionTicksLeft &&
     after.electionTimeoutTicks === before.electionTimeoutTicks

@@ -3,14 +3,14 @@ import { test } from "node:test";
 import type { AppendEntriesReply, NodeId } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import type { Output } from "../../../../src/raft/index.ts";
-import { ExpectedAnswers } from "../../../../src/sim/checkers/steps/expected-answers.ts";
+import { ExpectedReplies } from "../../../../src/sim/checkers/steps/expected-replies.ts";
 import { ReadRules } from "../../../../src/sim/checkers/steps/read-rules.ts";
 import { RetirementRules } from "../../../../src/sim/checkers/steps/retirement-rules.ts";
 import {
   checkReceivedStep,
   checkTakenStep,
-  ExpectedPieces,
-  expectedPieceReply,
+  ExpectedChunks,
+  expectedChunkReply,
   expectedStoredReply,
 } from "../../../../src/sim/checkers/steps/snapshot-rules.ts";
 import type { Step } from "../../../../src/sim/checkers/steps/step.ts";
@@ -25,7 +25,7 @@ const WRITES = { persist: { sequence: 1, hardState: null, entries: [] } };
 const SNAPSHOT = installSnapshot();
 
 test("answers: of two of the same words the one that is owed is given (Figure 2)", () => {
-  const answers = new ExpectedAnswers("n1", 0);
+  const answers = new ExpectedReplies("n1", 0);
   answers.expect({ ...VOTE, to: "n2", isOwed: false });
   answers.expect({ ...VOTE, to: "n2", isOwed: true });
   answers.outputTaken(
@@ -37,7 +37,7 @@ test("answers: of two of the same words the one that is owed is given (Figure 2)
 });
 
 test("answers: one that is not owed, not this one, or left out is caught (Figure 2)", () => {
-  const answers = new ExpectedAnswers("n1", 0);
+  const answers = new ExpectedReplies("n1", 0);
   answers.expect({ ...VOTE, to: "n2", isOwed: true });
   answers.outputTaken(outputOf({}));
   answers.outputTaken(
@@ -64,7 +64,7 @@ test("answers: one that is not owed, not this one, or left out is caught (Figure
 });
 
 test("answers: one that may be left out may not come after the write it would wait for", () => {
-  const answers = new ExpectedAnswers("n1", 0);
+  const answers = new ExpectedReplies("n1", 0);
   answers.expect({ ...VOTE, to: "n2", isOwed: false });
   answers.outputTaken(outputOf(WRITES));
   assertViolates("Rules Of A Step", () => {
@@ -84,9 +84,9 @@ test("answers: what is cut may not be acknowledged, but for what the disk has or
       conflictIndex: 0,
       round: 0,
     }) as const;
-  const holding = (...indexes: readonly number[]): ExpectedAnswers => {
+  const holding = (...indexes: readonly number[]): ExpectedReplies => {
     // Entries 1 and 2 were there at the start, 3 is on its way to the disk.
-    const answers = new ExpectedAnswers("n1", 2);
+    const answers = new ExpectedReplies("n1", 2);
     const persist = { sequence: 1, hardState: null, entries: [entryOf(3, 1)] };
     answers.outputTaken(outputOf({ persist }));
     for (const index of indexes) {
@@ -94,7 +94,7 @@ test("answers: what is cut may not be acknowledged, but for what the disk has or
     }
     return answers;
   };
-  const give = (answers: ExpectedAnswers, index: number): void => {
+  const give = (answers: ExpectedReplies, index: number): void => {
     const message = { to: "n2", message: stored(index), afterSequence: 2 };
     answers.outputTaken(outputOf({ messagesAfterPersist: [message] }));
   };
@@ -272,7 +272,7 @@ test("retirement: a removed leader that asks nobody to take over is caught (Diss
 });
 
 test("snapshots: pieces of what the log has are caught, and a log that goes with them (Figure 13)", () => {
-  const pieces = new ExpectedPieces("n1");
+  const pieces = new ExpectedChunks("n1");
   const snapshotChunks = [{ from: "n2", message: SNAPSHOT }];
   pieces.expect(SNAPSHOT);
   pieces.outputTaken(outputOf({ snapshotChunks }));
@@ -289,14 +289,14 @@ test("snapshots: what a piece is answered before it is stored (Figure 13, step 1
   const refused = { ...answer, lastIncludedIndex: 0, nextOffset: 0, installed: false };
   for (const role of ["follower", "candidate", "leader"] as const) {
     const later = stepOf({ role, currentTerm: 2, commitIndex: 9, lastLogIndex: 9 }, {}, 1);
-    assert.deepEqual(expectedPieceReply(later, "n2", SNAPSHOT), { ...refused, term: 2 });
+    assert.deepEqual(expectedChunkReply(later, "n2", SNAPSHOT), { ...refused, term: 2 });
   }
   const installed = { ...answer, term: 1, lastIncludedIndex: 5, nextOffset: 10, installed: true };
   for (const step of [stepOf({}, {}, 1), stepOf({ commitIndex: 5 })]) {
-    assert.deepEqual(expectedPieceReply(step, "n2", SNAPSHOT), installed);
+    assert.deepEqual(expectedChunkReply(step, "n2", SNAPSHOT), installed);
   }
   for (const step of [stepOf({}, {}, 2), stepOf({ leaderId: "n3" }, {}, 1)]) {
-    assert.equal(expectedPieceReply(step, "n2", SNAPSHOT), null);
+    assert.equal(expectedChunkReply(step, "n2", SNAPSHOT), null);
   }
 });
 
@@ -322,7 +322,7 @@ test("answers: a piece that is answered as another one, or never, is caught (Fig
     nextOffset: 0,
     installed: false,
   } as const;
-  const answers = new ExpectedAnswers("n1", 0);
+  const answers = new ExpectedReplies("n1", 0);
   answers.expect({ ...reply, to: "n2", isOwed: true });
   answers.outputTaken(outputOf({ messages: [{ to: "n2", message: reply }] }));
   answers.outputTaken(outputOf(WRITES));

@@ -72,7 +72,7 @@ test("step watch: a core that keeps the rules goes on unseen", () => {
   const watch = watched(core);
   elect(core);
   waitInVain(core);
-  watch.looked(core.view());
+  watch.observed(core.view());
 });
 
 test("step watch: a vote that is refused against Figure 2 is caught when it leaves (§5.2)", () => {
@@ -123,21 +123,21 @@ function asking(): ServerUnderTest {
 const WRONG_STEPS: readonly WrongStep[] = [
   {
     claim: "a voter that does not wait for the candidate that it voted for (§5.2)",
-    says: /^n1 does not begin to wait anew for n2, which it voted for$/u,
+    says: /^n1 voted for n2, but did not reset its election timer$/u,
     server: following,
     input: (core) => core.receive("n2", requestVote({ term: 2 })),
     wrong: isWaitingOn,
   },
   {
     claim: "a vote for a server that only asks for a pre-vote (Diss. §9.6)",
-    says: /^n1 is not as before n2 asked it for a pre-vote$/u,
+    says: /^a pre-vote request from n2 changed the state of n1$/u,
     server: following,
     input: (core) => core.receive("n2", preVote("n2", 2)),
     wrong: () => ({ votedFor: "n2" }),
   },
   {
     claim: "a pre-vote of another term that counts (Diss. §9.6)",
-    says: /^n1 asks about term 1 and counts an answer that is about term 9$/u,
+    says: /^n1 counted a pre-vote for term 9 towards term 1$/u,
     server: asking,
     input: (core) => {
       core.receive("n2", { type: "PreVoteReply", term: 0, preVoteTerm: 9, voteGranted: true });
@@ -146,28 +146,28 @@ const WRONG_STEPS: readonly WrongStep[] = [
   },
   {
     claim: "a commit point that no leader told (§5.3)",
-    says: /^n1 has committed 1, n2 tells it that 0 is$/u,
+    says: /^n1 has commit index 1; the message from n2 implies 0$/u,
     server: following,
     input: (core) => core.receive("n2", appendEntries({ term: 1 })),
     wrong: () => ({ commitIndex: 1 }),
   },
   {
     claim: "an answer of an earlier term that confirms a round (§5.3)",
-    says: /^n1 believes of n2 in term 1 what it said in an earlier one$/u,
+    says: /^n1 acted in term 1 on a reply of n2 from an earlier term$/u,
     server: leading,
     input: (core) => core.receive("n2", appendReply({ term: 0 })),
     wrong: () => ({ confirmedRound: 99 }),
   },
   {
     claim: "a refusal of a request of an earlier reign that is a sign of life (§6.2)",
-    says: /^n1 believes of n2 in term 1 what it said in an earlier one$/u,
+    says: /^n1 acted in term 1 on a reply of n2 from an earlier term$/u,
     server: leading,
     input: (core) => core.receive("n2", appendReply({ term: 1, success: false })),
     wrong: ({ peers }) => ({ peers: peers.map((peer) => ({ ...peer, silentTicks: 9 })) }),
   },
   {
     claim: "a refusal of a piece of an earlier reign that is a sign of life (§6.2)",
-    says: /^n1 believes of n2 in term 1 what it said in an earlier one$/u,
+    says: /^n1 acted in term 1 on a reply of n2 from an earlier term$/u,
     server: leading,
     input: (core) => {
       core.receive("n2", {
@@ -183,28 +183,28 @@ const WRONG_STEPS: readonly WrongStep[] = [
   },
   {
     claim: "a piece of a snapshot that is no sign of the leader (§7)",
-    says: /^n1 heard its leader n2, and does not wait anew before it campaigns$/u,
+    says: /^n1 heard from its leader n2, but did not reset its election timer$/u,
     server: following,
     input: (core) => core.receive("n2", installSnapshot({ term: 1, lastIncludedIndex: 5 })),
     wrong: isWaitingOn,
   },
   {
     claim: "a process that has ended, and is taken for active",
-    says: /^n1 takes what was on its way to n2, whose process has ended, for sent$/u,
+    says: /^n1 did not reset replication to n2, whose process has exited$/u,
     server: leading,
     input: (core) => core.peerDown("n2"),
     wrong: ({ peers }) => ({ peers: peers.map((peer) => ({ ...peer, recentlyActive: true })) }),
   },
   {
     claim: "a snapshot that takes the whole log with it (§7)",
-    says: /^the log of n1 begins at 9, its snapshot ends at 8: 4 entries before that were to stay$/u,
+    says: /^the log of n1 begins at 9, its snapshot ends at 8: 4 trailing entries should have been kept$/u,
     server: applied,
     input: (core) => core.snapshotTaken(8),
     wrong: () => ({ firstLogIndex: 9 }),
   },
   {
     claim: "entries that are dropped for a snapshot that they contain (Figure 13)",
-    says: /^n1 drops entries for a snapshot at 6, which they contain$/u,
+    says: /^n1 dropped entries for a snapshot at 6 that its log already covers$/u,
     server: applied,
     input: (core) => {
       const message = installSnapshot({ term: 1, lastIncludedIndex: 6 });
@@ -240,13 +240,13 @@ for (const { claim, says, server, input, wrong } of WRONG_STEPS) {
     const right = server();
     const rightWatch = watchedServer(right);
     input(right.core);
-    rightWatch.looked(right.core.view());
+    rightWatch.observed(right.core.view());
 
     const { core } = server();
     const watch = watchedServer({ core });
     input(core);
     const view = core.view();
-    assertRuleBroken(says, () => watch.looked({ ...view, ...wrong(view) }));
+    assertRuleBroken(says, () => watch.observed({ ...view, ...wrong(view) }));
   });
 }
 
@@ -256,9 +256,9 @@ test("step watch: catches a leader that is removed and asks nobody to lead (Diss
   const view = server.core.view();
   const peers = [peerOf({ id: "n2" }), peerOf({ id: "n3" })];
   const configuration = configurationOf({ voters: ["n2", "n3"] });
-  watch.looked({ ...view, peers, commitIndex: 0, configuration, configurationIndex: 1 });
+  watch.observed({ ...view, peers, commitIndex: 0, configuration, configurationIndex: 1 });
   server.core.tick();
-  watch.looked({ ...view, role: "follower", peers: [], configuration, configurationIndex: 1 });
+  watch.observed({ ...view, role: "follower", peers: [], configuration, configurationIndex: 1 });
   assertRuleBroken(/^n1 is removed and leaves n2, n3 without a leader$/u, () => {
     server.core.takeOutput();
   });
@@ -268,8 +268,8 @@ test("step watch: catches a read that outlives its leader (Diss. §6.4)", () => 
   const server = leading();
   const watch = watchedServer(server);
   server.core.readIndex();
-  watch.looked({ ...server.core.view(), role: "follower", leaderId: null, peers: [] });
-  assertRuleBroken(/^n1 goes on with read \d+, whose leader leads no more$/u, () => {
+  watch.observed({ ...server.core.view(), role: "follower", leaderId: null, peers: [] });
+  assertRuleBroken(/^n1 did not abort read \d+ when its leader was lost$/u, () => {
     server.core.takeOutput();
   });
 });
@@ -288,7 +288,7 @@ test("step watch: catches a read that no quorum has confirmed (Diss. §6.4)", ()
     watchedServer(server);
     if (from === "n1") requestId = server.core.readIndex();
     else server.core.receive(from, { type: "ReadIndex", term: 1, requestId });
-    assertRuleBroken(/^n1 answers a read of n[12], and no quorum has echoed round \d+$/u, () => {
+    assertRuleBroken(/^n1 served a read of n[12] before a quorum echoed round \d+$/u, () => {
       server.core.takeOutput();
     });
   }
@@ -301,11 +301,11 @@ function confirmed(requestId: number): ReadIndexReply {
 test("step watch: catches a transfer that is never given up (Diss. §3.10)", () => {
   const { core } = leading();
   const watch = watchedServer({ core });
-  watch.looked({ ...core.view(), transferTarget: "n2" });
-  assertRuleBroken(/^n1 waits for n2 to take over since \d+ ticks$/u, () => {
+  watch.observed({ ...core.view(), transferTarget: "n2" });
+  assertRuleBroken(/^n1 has waited \d+ ticks for n2 to take over$/u, () => {
     for (let tick = 0; tick < SERVER_CONFIG.electionTicks; tick++) {
       core.tick();
-      watch.looked({ ...core.view(), role: "leader", transferTarget: "n2" });
+      watch.observed({ ...core.view(), role: "leader", transferTarget: "n2" });
     }
   });
 });
@@ -335,7 +335,7 @@ test("step watch: catches an acknowledgement of what is cut before a disk has it
     cut(core);
     core.persisted(1);
     late.push({ to: "n2", message, afterSequence: 2 });
-    assertRuleBroken(/^n1 answers n2 with .*"matchIndex":2/u, () => core.takeOutput());
+    assertRuleBroken(/^n1 replied to n2 with .*"matchIndex":2/u, () => core.takeOutput());
   }
 });
 
@@ -376,7 +376,7 @@ test("step watch: catches bytes that are stored of a snapshot which the log has 
   server.core.takeOutput = () => ({ ...takeOutput(), snapshotChunks: [{ from: "n2", message }] });
   watchedServer(server);
   server.core.receive("n2", message);
-  assertRuleBroken(/^n1 stores a snapshot at 6: its log has it all$/u, () => {
+  assertRuleBroken(/^n1 stores a snapshot at 6 that its log already covers$/u, () => {
     server.core.takeOutput();
   });
 });

@@ -10,7 +10,7 @@ import type { SeededRandom } from "@quorate/wire/random";
 import type { StoreChange } from "../../kv/commands/kv-command.ts";
 import type { StoreModel } from "../store/store-model.ts";
 
-/** All clients use the same few leases: they meet those of others, and such as are over. */
+/** All clients share a few lease ids, so they encounter each other's leases and expired ones. */
 const LEASES: readonly LeaseId[] = ["1", "2", "3", "a0", "7fffffffffffffff"];
 const LEASE_TTL_MAX_MS = 4000;
 const COMPARE_RESULTS = ["equal", "greater", "less", "notEqual"] as const;
@@ -21,8 +21,8 @@ const NO_END: Uint8Array = new Uint8Array(0);
 const SHARED: KeyRange = { key: Buffer.from("key-"), rangeEnd: Buffer.from("key.") };
 const EVERYTHING: KeyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
-/** Random requests to the store that mostly make sense: they are drawn from what it holds. */
-export class StoreDice {
+/** Generates random store requests. Most are valid, because they are based on its contents. */
+export class RequestGenerator {
   readonly #name: string;
   readonly #random: SeededRandom;
   readonly #model: StoreModel;
@@ -41,13 +41,13 @@ export class StoreDice {
   }
 
   change(): StoreChange {
-    const dice = this.#random.below(20);
-    if (dice === 0) return { kind: "compact", revision: this.revision() };
-    if (dice < 4) {
+    const roll = this.#random.below(20);
+    if (roll === 0) return { kind: "compact", revision: this.revision() };
+    if (roll < 4) {
       const ttlMs = this.#random.between(1, LEASE_TTL_MAX_MS);
       return { kind: "leaseGrant", leaseId: this.lease(), ttlMs };
     }
-    if (dice === 4) return { kind: "leaseRevoke", leaseId: this.lease() };
+    if (roll === 4) return { kind: "leaseRevoke", leaseId: this.lease() };
     return { kind: "txn", transaction: this.transaction() };
   }
 
@@ -55,7 +55,7 @@ export class StoreDice {
     return this.#random.pick(LEASES);
   }
 
-  /** Mostly one that can be read, often the first or the last of these. */
+  /** Usually a readable revision, often at or next to either end of the readable range. */
   revision(): number {
     const { revision, compactRevision } = this.#model;
     const first = Math.max(1, compactRevision);
@@ -90,7 +90,7 @@ export class StoreDice {
     };
   }
 
-  /** `keys` are those that it may change: none of them twice. */
+  /** `keys` are the keys that it may change, each at most once. */
   #transaction(keys: string[], depth: number): Transaction {
     const compare = Array.from({ length: this.#random.below(3) }, () => this.#compare());
     const success = this.#steps(keys, depth);
@@ -99,22 +99,22 @@ export class StoreDice {
 
   #steps(keys: string[], depth: number): Operation[] {
     const steps = Array.from({ length: this.#random.below(4) }, () => this.#step(keys, depth));
-    // To be refused, whichever branch is taken.
+    // Rarely duplicates a put, which must be refused whichever branch is taken.
     const put = steps.find(({ kind }) => kind === "put");
     return put !== undefined && this.#random.chance(0.01) ? [...steps, put] : steps;
   }
 
   #step(keys: string[], depth: number): Operation {
-    const dice = this.#random.below(10);
-    const key = dice < 7 ? keys.pop() : undefined;
+    const roll = this.#random.below(10);
+    const key = roll < 7 ? keys.pop() : undefined;
     if (key === undefined) {
-      const isNested = dice === 9 && depth > 1;
+      const isNested = roll === 9 && depth > 1;
       if (isNested) return { kind: "txn", ...this.#transaction(keys, depth - 1) };
       return { kind: "range", ...this.selection() };
     }
     const bytes = Buffer.from(key, "latin1");
     const prevKv = this.#random.chance(0.3);
-    if (dice === 6) return { kind: "deleteRange", key: bytes, rangeEnd: NO_END, prevKv };
+    if (roll === 6) return { kind: "deleteRange", key: bytes, rangeEnd: NO_END, prevKv };
     const ignoreValue = this.#random.chance(0.05);
     const ignoreLease = this.#random.chance(0.05);
     const lease = !ignoreLease && this.#random.chance(0.2) ? this.lease() : null;
@@ -123,10 +123,10 @@ export class StoreDice {
   }
 
   range(): KeyRange {
-    const dice = this.#random.below(10);
-    if (dice < 4) return { key: this.#key(), rangeEnd: NO_END };
-    if (dice < 8) return SHARED;
-    return dice === 8 ? EVERYTHING : { key: this.#key(), rangeEnd: this.#key() };
+    const roll = this.#random.below(10);
+    if (roll < 4) return { key: this.#key(), rangeEnd: NO_END };
+    if (roll < 8) return SHARED;
+    return roll === 8 ? EVERYTHING : { key: this.#key(), rangeEnd: this.#key() };
   }
 
   #key(): Uint8Array {

@@ -9,11 +9,11 @@ import type {
 import type { Envelope, Output } from "../../../raft/index.ts";
 import { requireRule } from "./step.ts";
 
-/** What Figures 2 and 13 prescribe of an answer. */
-export type ExpectedAnswer = {
+/** The reply that Figures 2 and 13 prescribe. */
+export type ExpectedReply = {
   readonly to: NodeId;
   readonly term: Term;
-  /** An answer is owed. Otherwise it may be left out, or be covered by a later one. */
+  /** The reply is required. Otherwise it may be omitted, or superseded by a later one. */
   readonly isOwed: boolean;
 } & (
   | { readonly type: "RequestVoteReply"; readonly voteGranted: boolean }
@@ -29,7 +29,7 @@ export type ExpectedAnswer = {
       readonly round: number;
       readonly matchIndex: LogIndex;
       readonly conflictTerm: Term | null;
-      /** A hint may not point behind this. */
+      /** The highest index that the conflict hint may have. */
       readonly conflictIndexMax: LogIndex;
     }
   | {
@@ -41,7 +41,7 @@ export type ExpectedAnswer = {
     }
 );
 
-const ANSWERS: ReadonlySet<RaftMessage["type"]> = new Set<ExpectedAnswer["type"]>([
+const ANSWERS: ReadonlySet<RaftMessage["type"]> = new Set<ExpectedReply["type"]>([
   "RequestVoteReply",
   "PreVoteReply",
   "AppendEntriesReply",
@@ -49,17 +49,17 @@ const ANSWERS: ReadonlySet<RaftMessage["type"]> = new Set<ExpectedAnswer["type"]
 ]);
 
 /**
- * Answers that one life of a server has to give: each that leaves is one of them, and none that is
- * owed is left out. One that waits for the disk leaves the core with the batch that it waits for.
+ * The replies that one process must send. Every reply sent must be expected, and no required reply
+ * may be omitted. A reply that waits for the disk leaves the core with the batch it depends on.
  */
-export class ExpectedAnswers {
+export class ExpectedReplies {
   readonly #node: NodeId;
-  #expected: ExpectedAnswer[] = [];
-  /** Of those, what no batch holds: another leader's entries may yet take its place. */
-  readonly #unhanded = new Set<ExpectedAnswer>();
-  /** Of those, what a later message says too. */
-  readonly #covered = new Set<ExpectedAnswer>();
-  /** The log up to here is on the disk, or on its way there. */
+  #expected: ExpectedReply[] = [];
+  /** Expected replies for entries in no batch yet, which another leader may still overwrite. */
+  readonly #unhanded = new Set<ExpectedReply>();
+  /** Expected replies that a later message supersedes. */
+  readonly #covered = new Set<ExpectedReply>();
+  /** The log up to this index is durable, or is being written. */
   #handedIndex: LogIndex;
 
   constructor(node: NodeId, lastLogIndex: LogIndex) {
@@ -67,15 +67,15 @@ export class ExpectedAnswers {
     this.#handedIndex = lastLogIndex;
   }
 
-  expect(answer: ExpectedAnswer): void {
+  expect(answer: ExpectedReply): void {
     this.#expected.push(answer);
     const isHanded = answer.type !== "AppendEntriesReply" || answer.matchIndex <= this.#handedIndex;
     if (!isHanded) this.#unhanded.add(answer);
   }
 
   /**
-   * The log is cut from `index` on. Of what was there no disk will ever have what no batch holds:
-   * nobody may be told that it is stored (Raft Figure 2, AppendEntries 3).
+   * The log is truncated from `index` on. Truncated entries that were in no batch will never reach
+   * the disk, so they must not be acknowledged (Raft Figure 2, AppendEntries 3).
    */
   cut(index: LogIndex): void {
     this.#expected = this.#expected.filter((answer) => {
@@ -85,7 +85,7 @@ export class ExpectedAnswers {
     this.#handedIndex = Math.min(this.#handedIndex, index - 1);
   }
 
-  /** A snapshot that ends at `index` takes the place of the whole log (Raft §7). */
+  /** A snapshot that ends at `index` replaces the whole log (Raft §7). */
   startedAfter(index: LogIndex): void {
     this.cut(1);
     this.#handedIndex = index;
@@ -101,31 +101,31 @@ export class ExpectedAnswers {
     }
     if (persist === null) return;
     this.#handedIndex = persist.entries.at(-1)?.index ?? this.#handedIndex;
-    // With a batch goes all that waited for it.
+    // Every reply that waited for this batch must be released with it.
     const owed = this.#expected.find((answer) => this.#isOwed(answer));
     requireRule(
       owed === undefined,
-      () => `${this.#node} never gave the answer ${JSON.stringify(owed)}`,
+      () => `${this.#node} never sent the reply ${JSON.stringify(owed)}`,
     );
     this.#expected = [];
     this.#unhanded.clear();
     this.#covered.clear();
   }
 
-  #isOwed(answer: ExpectedAnswer): boolean {
+  #isOwed(answer: ExpectedReply): boolean {
     return answer.isOwed && !this.#covered.has(answer);
   }
 
   #sent(to: NodeId, message: RaftMessage): void {
     if (!ANSWERS.has(message.type)) return;
-    const fits = (answer: ExpectedAnswer): boolean => answer.to === to && isAs(answer, message);
-    // One that is owed has the same words as one that was only allowed: it is what is given.
+    const fits = (answer: ExpectedReply): boolean => answer.to === to && isAs(answer, message);
+    // If both a required and an optional reply match, count it as the required one.
     const owed = this.#expected.findIndex((answer) => this.#isOwed(answer) && fits(answer));
     const at = owed >= 0 ? owed : this.#expected.findIndex(fits);
     requireRule(
       at >= 0,
       () =>
-        `${this.#node} answers ${to} with ${JSON.stringify(message)}; what it owes is ` +
+        `${this.#node} replied to ${to} with ${JSON.stringify(message)}; expected one of ` +
         JSON.stringify(this.#expected.filter((answer) => answer.to === to)),
     );
     this.#expected.splice(at, 1);
@@ -133,10 +133,10 @@ export class ExpectedAnswers {
 }
 
 /**
- * An answer that waits for the disk is left out once a message of a later term to the same server
- * waits too, and a refusal once it is repeated.
+ * A reply that waits for the disk may be dropped if a message of a later term to the same server is
+ * also waiting. So may a rejection that is repeated.
  */
-function isCoveredBy(answer: ExpectedAnswer, { to, message }: Envelope): boolean {
+function isCoveredBy(answer: ExpectedReply, { to, message }: Envelope): boolean {
   if (answer.to !== to) return false;
   if (answer.term < message.term) return true;
   return (
@@ -147,7 +147,7 @@ function isCoveredBy(answer: ExpectedAnswer, { to, message }: Envelope): boolean
   );
 }
 
-function isAs(answer: ExpectedAnswer, message: RaftMessage): boolean {
+function isAs(answer: ExpectedReply, message: RaftMessage): boolean {
   if (answer.term !== message.term) return false;
   switch (answer.type) {
     case "RequestVoteReply":
@@ -166,7 +166,7 @@ function isAs(answer: ExpectedAnswer, message: RaftMessage): boolean {
 }
 
 function isAsReply(
-  answer: Extract<ExpectedAnswer, { type: "AppendEntriesReply" }>,
+  answer: Extract<ExpectedReply, { type: "AppendEntriesReply" }>,
   message: AppendEntriesReply,
 ): boolean {
   return (
@@ -180,7 +180,7 @@ function isAsReply(
 }
 
 function isAsPieceReply(
-  answer: Extract<ExpectedAnswer, { type: "InstallSnapshotReply" }>,
+  answer: Extract<ExpectedReply, { type: "InstallSnapshotReply" }>,
   message: InstallSnapshotReply,
 ): boolean {
   return (
