@@ -1,13 +1,13 @@
 import { withoutNode } from "../cluster/loss-plan.ts";
 import type { LocalActionResult, LocalActions } from "./local-actions.ts";
 import type { ClusterView, NodeRow } from "./select.ts";
-import type { Deed, Fault, StatusMessage } from "./ui-state.ts";
+import type { Task, Fault, StatusMessage } from "./ui-state.ts";
 import type { FaultAction, KeyAction } from "./keymap.ts";
 
-/** What a key will do: something at once, something after a yes, or nothing, and why. */
+/** The response to a key: run a task now, ask for confirmation first, or refuse with a reason. */
 export type Plan =
-  | { readonly kind: "run"; readonly deed: Deed }
-  | { readonly kind: "ask"; readonly deed: Deed; readonly question: string }
+  | { readonly kind: "run"; readonly task: Task }
+  | { readonly kind: "ask"; readonly task: Task; readonly question: string }
   | { readonly kind: "refuse"; readonly why: string };
 
 /** What this dashboard may change. */
@@ -23,14 +23,14 @@ export function isFaultAction(action: KeyAction): action is FaultAction {
   return ["kill", "killLeader", "startOrRestart", "pauseOrResume"].includes(action);
 }
 
-/** Why all keys that change something are disabled; null: they are enabled. */
+/** Why the keys that change the cluster are disabled, or null if they are enabled. */
 export function changesRefused(permissions: Permissions): string | null {
-  if (permissions.isReplay === true) return "this is a recording";
-  if (permissions.isFrozen) return "the screen is frozen at an earlier moment; space goes on live";
+  if (permissions.isReplay === true) return "this is a recording, so nothing can be changed";
+  if (permissions.isFrozen) return "the screen is frozen; press space to return to the live view";
   return permissions.readOnly ? "this dashboard is read-only" : null;
 }
 
-/** Why a process key does nothing for `row`; null: it can act. */
+/** Why a process key cannot act on `row`, or null if it can. */
 export function faultRefused(
   action: FaultAction,
   row: NodeRow | null,
@@ -46,7 +46,7 @@ export function faultRefused(
   return row.local.state === "stopped" ? `${row.id} is not running; r starts it` : null;
 }
 
-/** What `action` means for `row` now. */
+/** Plans `action` for the current state of `row`. */
 export function planFault(
   action: FaultAction,
   row: NodeRow | null,
@@ -66,21 +66,21 @@ export function planFault(
       return ask({ kind: "kill", nodeId }, `kill ${nodeId} with SIGKILL`, row, view);
     case "startOrRestart":
       return state === "stopped"
-        ? { kind: "run", deed: { kind: "start", nodeId } }
+        ? { kind: "run", task: { kind: "start", nodeId } }
         : ask({ kind: "restart", nodeId }, `restart ${nodeId}`, row, view);
     case "pauseOrResume":
       return state === "paused"
-        ? { kind: "run", deed: { kind: "resume", nodeId } }
+        ? { kind: "run", task: { kind: "resume", nodeId } }
         : ask({ kind: "pause", nodeId }, `pause ${nodeId}`, row, view);
   }
 }
 
 function ask(fault: Fault, what: string, row: NodeRow, view: ClusterView): Plan {
   const leads = row.condition === "leader" ? ", the leader" : "";
-  return { kind: "ask", deed: fault, question: `${what}${leads}? ${effectOfLosing(row, view)}` };
+  return { kind: "ask", task: fault, question: `${what}${leads}? ${effectOfLosing(row, view)}` };
 }
 
-/** What remains without `row`: "leaves 2/3 up: no more loss is safe". */
+/** The cluster's fault tolerance without `row`: "leaves 2/3 up: no more loss is safe". */
 export function effectOfLosing(row: NodeRow, { report }: ClusterView): string {
   const { up, size, lossesSafe } = withoutNode(report, row.id);
   const leaves = `leaves ${up}/${size} up`;
@@ -89,7 +89,7 @@ export function effectOfLosing(row: NodeRow, { report }: ClusterView): string {
   return `${leaves}: ${lossesSafe} more ${lossesSafe === 1 ? "loss is" : "losses are"} safe`;
 }
 
-/** Carries out `fault` and says what came of it. Never rejects. */
+/** Executes `fault` and describes the result. Never rejects. */
 export async function runFault(fault: Fault, local: LocalActions): Promise<StatusMessage> {
   try {
     return describe(fault, await local[fault.kind](fault.nodeId));
@@ -125,7 +125,7 @@ function good(text: string): StatusMessage {
   return { severity: "good", text: text.replace(" ()", "") };
 }
 
-/** `key=value` as typed: the first "=" ends the key. */
+/** Splits `key=value` at the first "=". */
 export function parseAssignment(draft: string): { key: string; value: string } | null {
   const at = draft.indexOf("=");
   const key = draft.slice(0, at).trim();

@@ -9,10 +9,9 @@ import {
 } from "react";
 import type { Dashboard } from "./dashboard.ts";
 import type { FrameScheduler } from "./frame-scheduler.ts";
-import { pointedAt } from "./mouse.ts";
+import { mouseTargets } from "./mouse.ts";
 import { type DrawingStyle, frameLines } from "./screens/frame.ts";
 
-/** What the root component draws from. */
 export interface AppProps {
   readonly dashboard: Dashboard;
   readonly scheduler: FrameScheduler;
@@ -21,7 +20,7 @@ export interface AppProps {
   readonly onFrame: (frame: number) => void;
 }
 
-/** The whole screen: one text a line, so that unchanged lines cost nothing. */
+/** The whole screen. Each line is a memoized element, so unchanged lines are not rendered again. */
 export function App(props: AppProps): ReactElement {
   const { dashboard, scheduler, style, hasKeys, onFrame } = props;
   useSyncExternalStore(scheduler.subscribe, scheduler.frame);
@@ -59,9 +58,9 @@ function Keys({
   useInput((input, key) => dashboard.press(input, key));
   usePaste((text) => dashboard.paste(text));
   useEffect(() => {
-    // Ink drops the reports of the mouse. What it reads is told to this listener too.
+    // Ink ignores mouse reports, but this listener receives the same input.
     const onData = (data: string | Buffer): void => {
-      for (const at of pointedAt(data.toString(), drawn.current)) dashboard.point(at);
+      for (const at of mouseTargets(data.toString(), drawn.current)) dashboard.point(at);
     };
     stdin.on("data", onData);
     return () => void stdin.off("data", onData);

@@ -1,4 +1,4 @@
-/* Keys that run a `quorate` command, and what they say of its effect first. */
+/* Keys that run a `quorate` command, and the description of its effect that is shown first. */
 import type { NodeId } from "@quorate/wire";
 import { workingIds } from "../cluster/cluster-report.ts";
 import { safeLosses, votingGroups } from "../cluster/safe-losses.ts";
@@ -9,7 +9,7 @@ import type { UiState } from "./ui-state.ts";
 
 export const SIDES = ["A", "B", "C"] as const;
 
-/** Stands for a node that is yet to be named: no id has a space. */
+/** Placeholder for a node that has no id yet. No real id contains a space. */
 const NEWCOMER = "new node";
 
 interface Situation {
@@ -24,12 +24,12 @@ export function planCommand(action: ClusterAction, situation: Situation): Plan {
   if (selected === null) return refuse("no node is known");
   switch (action) {
     case "heal":
-      return ask(["heal"], "heal? ends all cuts, weak lines, disk faults and gates");
+      return ask(["heal"], "heal? clears all partitions, link and disk faults, and gates");
     case "applyPartition": {
       const groups = groupsOf(situation).map((group) => group.join(","));
-      if (groups.length < 2) return refuse("all are on one side: → moves the selected node");
-      // The editor has shown the effect.
-      return { kind: "run", deed: { kind: "command", words: ["partition", "--", ...groups] } };
+      if (groups.length < 2) return refuse("all nodes are on one side; → moves the selected node");
+      // No confirmation: the editor has already shown the effect.
+      return { kind: "run", task: { kind: "command", words: ["partition", "--", ...groups] } };
     }
     case "moveLeader":
       return planMove(selected);
@@ -39,22 +39,24 @@ export function planCommand(action: ClusterAction, situation: Situation): Plan {
     case "tour":
       return {
         kind: "ask",
-        deed: { kind: "tour" },
-        question: "take the tour? 2 minutes, on nodes of its own",
+        task: { kind: "tour" },
+        question: "take the tour? it takes 2 minutes and uses a separate cluster",
       };
   }
 }
 
 function planMove({ id, condition, lag }: NodeRow): Plan {
-  if (condition !== "follower") return refuse(`only a follower can take over, and ${id} is none`);
+  if (condition !== "follower") {
+    return refuse(`${id} is not a follower, so it cannot become the leader`);
+  }
   return ask(
     ["move-leader", "--", id],
-    `make ${id} the leader? ${lag === 0 ? "it has the whole log" : `it lacks ${lag ?? "some"} entries`}`,
+    `make ${id} the leader? ${lag === 0 ? "its log is up to date" : `it is ${lag ?? "some"} entries behind`}`,
   );
 }
 
 function ask(words: readonly string[], question: string): Plan {
-  return { kind: "ask", deed: { kind: "command", words }, question };
+  return { kind: "ask", task: { kind: "command", words }, question };
 }
 
 function refuse(why: string): Plan {
@@ -67,20 +69,20 @@ function planMembers(
   { view: { report }, permissions: { hasLocalActions } }: Situation,
 ): Plan {
   if (report.lossesSafe < 0) {
-    return refuse("members change only with a quorum: quorate why no-leader");
+    return refuse("a membership change needs a quorum; try: quorate why no-leader");
   }
   const [voters = []] = votingGroups(report.members);
   const working = workingIds(report);
   const effectOf = (after: readonly NodeId[], there: readonly NodeId[]): string => {
     const safe = safeLosses([after], there, report.cuts);
     const up = after.filter((one) => there.includes(one)).length;
-    return `then ${up}/${after.length} up, ${safe < 0 ? "no quorum" : `${safe} may be lost`}`;
+    return `then ${up}/${after.length} up, ${safe < 0 ? "no quorum" : `${safe} may fail`}`;
   };
   if (action === "removeNode") {
     const left = voters.filter((one) => one !== id);
     return ask(
       [...(hasLocalActions ? ["remove-node"] : ["member", "remove"]), "--", id],
-      `remove ${id} for ever? ${effectOf(left, working)}`,
+      `remove ${id} permanently? ${effectOf(left, working)}`,
     );
   }
   if (!hasLocalActions) return refuse("start the node on its host, then: quorate member add");
@@ -97,11 +99,11 @@ function groupsOf({ view, ui }: Situation): NodeId[][] {
   );
 }
 
-/** What the sides of the editor would mean. */
+/** Describes the effect of the partition that is selected in the editor. */
 export function effectOfPartition(situation: Situation): string {
   const { view } = situation;
   const groups = groupsOf(situation);
-  if (groups.length < 2) return "all are on one side: nothing would be cut";
+  if (groups.length < 2) return "all nodes are on one side: no link would be cut";
   const voting = votingGroups(view.report.members);
   const working = workingIds(view.report);
   const majority = groups.find(
@@ -113,5 +115,5 @@ export function effectOfPartition(situation: Situation): string {
   );
   if (majority === undefined) return "no side has a majority: writes stop";
   const keepsLeader = majority.includes(view.report.leader?.id ?? "");
-  return `{${majority.join(" ")}} ${keepsLeader ? "goes on" : "elects a new leader"}; the others cannot write`;
+  return `{${majority.join(" ")}} ${keepsLeader ? "keeps its leader" : "elects a new leader"}; the others cannot write`;
 }

@@ -1,4 +1,3 @@
-import type { NodeId } from "@quorate/wire";
 import type { Replay } from "../recording/load-replay.ts";
 import {
   changesRefused,
@@ -21,48 +20,51 @@ import {
 } from "./keymap.ts";
 import type { LocalActions } from "./local-actions.ts";
 import { type Lookups, NO_LOOKUPS } from "./lookups.ts";
-import type { Pointed } from "./mouse.ts";
+import type { MouseTarget } from "./mouse.ts";
 import type { Narration } from "./narration.ts";
 import { navigate } from "./navigation.ts";
 import type { ScreenModel } from "./screens/overview.ts";
 import { selectView } from "./select.ts";
-import { type ClusterState, type DashInput, emptyCluster, reduce } from "./store.ts";
-import { type Deed, type Fault, INITIAL_UI, type StatusMessage, type UiState } from "./ui-state.ts";
+import type { ClusterState } from "./cluster-state.ts";
+import { type DashInput, emptyCluster, reduce } from "./store.ts";
+import { type Task, type Fault, INITIAL_UI, type StatusMessage, type UiState } from "./ui-state.ts";
 
-/** Longest key=value that the prompt takes: beyond it, `quorate put` reads from a file. */
+/** Maximum length of key=value at the prompt. For more, `quorate put` reads from a file. */
 const DRAFT_MAX_LENGTH = 4_096;
 
-/** Moments that one can go back to: a quarter of an hour under load. */
+/** Moments kept for rewinding: about a quarter of an hour under load. */
 const MOMENTS_MAX = 1000;
 
-export type Leaving = "quit" | "tour";
+export type ExitReason = "quit" | "tour";
 
-/** What the dashboard's state needs from its surroundings. */
 export interface DashboardOptions {
   readonly clusterName: string;
-  /** Makes the commands in a text of this program ready to be pasted. */
+  /** Rewrites the `quorate` commands in a text so that they can be pasted into the user's shell. */
   readonly hint: (text: string) => string;
   readonly readOnly: boolean;
   readonly hasKeys: boolean;
-  /** Null: no node can be signalled from here. */
+  /** Null if no node runs on this machine. */
   readonly localActions: LocalActions | null;
-  /** Sends a write and says what came of it; never rejects. */
+  /** Writes a key and describes the result. Never rejects. */
   readonly write: (key: string, value: string) => Promise<StatusMessage>;
   readonly nowMs: () => number;
-  /** Called when the user asks to leave. */
-  readonly onQuit: (leaving: Leaving) => void;
-  /** Runs `quorate` with these words and says what came of it; never rejects. Absent: no key can. */
+  /** Called when the user quits or starts the tour. */
+  readonly onQuit: (leaving: ExitReason) => void;
+  /**
+   * Runs `quorate` with these arguments and describes the result. Never rejects. If absent, keys
+   * run no commands.
+   */
   readonly runCommand?: (words: readonly string[]) => Promise<StatusMessage>;
-  /** Shown instead of a cluster. */
+  /** A recording to show instead of a live cluster. */
   readonly replay?: Replay;
   readonly narration?: Narration;
-  /** On the status line, until a key has something to say. */
+  /** Initial text of the status line. */
   readonly greeting?: string;
 }
 
 /**
- * The dashboard without a screen: what is known of the cluster, and what the keyboard changed. The
- * streams dispatch into it, keys are pressed on it, and a screen draws its {@link model}.
+ * The dashboard's state, independent of any screen: the cluster state and the UI state. Streams
+ * call {@link dispatch}, the keyboard calls {@link press}, and a screen draws {@link model}.
  */
 export class Dashboard {
   readonly #options: DashboardOptions;
@@ -70,8 +72,8 @@ export class Dashboard {
   #cluster: ClusterState;
   #ui: UiState;
   #lookups: Lookups = NO_LOOKUPS;
-  /** The commands of keys that run, by what they change. */
-  readonly #commands = new Map<"lines" | "members", Promise<void>>();
+  /** Running commands, by what they change. */
+  readonly #commands = new Map<"faults" | "members", Promise<void>>();
   readonly #history: History;
 
   constructor(options: DashboardOptions) {
@@ -88,7 +90,7 @@ export class Dashboard {
     return this.#ui;
   }
 
-  /** Resolves when no command of a key runs any more; null: none does. */
+  /** Resolves when all running commands have finished. Null if none is running. */
   get commandsEnded(): Promise<unknown> | null {
     return this.#commands.size === 0 ? null : Promise.all(this.#commands.values());
   }
@@ -97,7 +99,7 @@ export class Dashboard {
     return this.#cluster;
   }
 
-  /** `listener` is called after every change; the returned function ends that. */
+  /** Calls `listener` after every change. Returns a function that unsubscribes it. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -115,25 +117,25 @@ export class Dashboard {
     this.#changed();
   }
 
-  /** Lets time pass in a recording, if it is playing. */
+  /** Advances a recording by `passedMs`, if it is playing. */
   play(passedMs: number): void {
     if (!this.#ui.isPlaying) return;
     const { moments } = this.#history;
     const atMs = this.#shown().atMs + passedMs;
-    const moment = moments[this.#history.placeOf(atMs)] ?? this.#shown();
+    const moment = moments[this.#history.indexAt(atMs)] ?? this.#shown();
     const isPlaying = moment !== moments.at(-1);
     this.#setUi({ frozen: isPlaying ? { ...moment, atMs } : moment, isPlaying });
   }
 
   /** A click selects a node, and a second one opens it. */
-  point(at: Pointed): void {
+  point(at: MouseTarget): void {
     const { view, selected, ui } = this.model();
     if ("key" in at) this.#pressKey(at.key);
     else if (at.nodeId === selected?.id && ui.mode === "browse") this.#pressKey("enter");
     else if (view.rows.some(({ id }) => id === at.nodeId)) this.#setUi({ selectedId: at.nodeId });
   }
 
-  /** What to draw now. While the screen is frozen, this is what it showed then. */
+  /** What to draw: the current state, or the frozen moment. */
   model(): ScreenModel {
     const { cluster, atMs } = this.#shown();
     const view = selectView(cluster, atMs);
@@ -143,7 +145,7 @@ export class Dashboard {
       selected: view.rows.find((row) => row.id === this.#ui.selectedId) ?? view.rows[0] ?? null,
       lookups: this.#lookups,
       narration: this.#options.narration ?? null,
-      place: `${this.#history.placeOf(atMs) + 1}/${this.#history.moments.length}`,
+      position: `${this.#history.indexAt(atMs) + 1}/${this.#history.moments.length}`,
       permissions: this.#permissions(),
       clusterName: this.#options.clusterName,
       hint: this.#options.hint,
@@ -151,7 +153,7 @@ export class Dashboard {
     };
   }
 
-  /** Takes what Ink reports of key presses. */
+  /** Handles a key press as Ink reports it. */
   press(input: string, key: PressedKey): void {
     const special = specialKeyName(input, key);
     if (special !== null) {
@@ -168,13 +170,16 @@ export class Dashboard {
     }
   }
 
-  /** Pasted text is no keys: "body" would say yes to a removal. A prompt takes its first line. */
+  /**
+   * Pasted text must not act as key presses: the "d" and "y" of "body" would remove a node. An open
+   * prompt receives its first line.
+   */
   paste(text: string): void {
     const { mode } = this.#ui;
     if (mode === "write" || mode === "filter") this.press(text.split(/[\r\n]/u)[0] ?? "", {});
   }
 
-  /** Looks again which processes this machine runs. Never rejects. */
+  /** Polls the state of the local node processes. Never rejects. */
   async refreshLocal(): Promise<void> {
     const { localActions } = this.#options;
     if (localActions === null) return;
@@ -182,7 +187,10 @@ export class Dashboard {
       this.dispatch({ kind: "local", nodes: await localActions.list() });
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
-      this.#say({ severity: "bad", text: `the local cluster cannot be read: ${why}` });
+      this.#showStatus({
+        severity: "bad",
+        text: `cannot read the state of the local cluster: ${why}`,
+      });
     }
   }
 
@@ -202,13 +210,13 @@ export class Dashboard {
   #pressKey(name: string): void {
     const found = bindingOf(this.#ui.mode, name);
     if (found === null) {
-      // Every key but yes means no, so that nobody confirms by accident.
+      // Any key other than "y" cancels, so that nothing is confirmed by accident.
       if (this.#ui.mode === "confirm") this.#act("cancel", name);
       return;
     }
     const { action, changes } = found;
     const why = changes ? changesRefused(this.#permissions()) : null;
-    if (why !== null) this.#follow({ kind: "refuse", why });
+    if (why !== null) this.#carryOut({ kind: "refuse", why });
     else if (isFaultAction(action)) this.#startFault(action);
     else this.#act(action, name);
   }
@@ -222,10 +230,10 @@ export class Dashboard {
       case "quit":
         return this.#options.onQuit("quit");
       case "confirm":
-        return this.#do(model.ui.asked?.deed ?? null);
+        return this.#execute(model.ui.asked?.task ?? null);
       case "submit":
         return this.#submit();
-      case "goOn":
+      case "continueStory":
         this.#options.narration?.goOn();
         return this.#setUi({ anchor: null });
       case "heal":
@@ -234,7 +242,7 @@ export class Dashboard {
       case "addNode":
       case "removeNode":
       case "tour":
-        return this.#follow(planCommand(action, model));
+        return this.#carryOut(planCommand(action, model));
       default:
         return this.#setUi(
           navigate(action, { key, model, history: this.#history, shown: this.#shown() }),
@@ -242,32 +250,39 @@ export class Dashboard {
     }
   }
 
-  /** Judges by the last look at the processes. They are checked again before a signal. */
+  /**
+   * Plans from the last poll of the processes. The process is checked again before it is signalled.
+   */
   #startFault(action: FaultAction): void {
     const { view, selected, permissions } = this.model();
     const leader = view.rows.find(({ condition }) => condition === "leader") ?? null;
-    this.#follow(planFault(action, action === "killLeader" ? leader : selected, view, permissions));
+    this.#carryOut(
+      planFault(action, action === "killLeader" ? leader : selected, view, permissions),
+    );
   }
 
-  #follow(plan: Plan): void {
-    if (plan.kind === "refuse") this.#say({ severity: "warning", text: plan.why });
+  #carryOut(plan: Plan): void {
+    if (plan.kind === "refuse") this.#showStatus({ severity: "warning", text: plan.why });
     else if (plan.kind === "ask") this.#setUi({ mode: "confirm", asked: plan, message: null });
-    else this.#do(plan.deed);
+    else this.#execute(plan.task);
   }
 
-  #do(deed: Deed | null): void {
+  #execute(task: Task | null): void {
     this.#setUi({ mode: "browse", asked: null });
-    if (deed?.kind === "tour") this.#options.onQuit("tour");
-    else if (deed?.kind === "command") this.#begin(deed.words);
-    else if (deed !== null) void this.#run(deed);
+    if (task?.kind === "tour") this.#options.onQuit("tour");
+    else if (task?.kind === "command") this.#enqueueCommand(task.words);
+    else if (task !== null) void this.#run(task);
   }
 
-  /** A heal follows its partition. A change of members does not wait: its effect was told for now. */
-  #begin(words: readonly string[]): void {
-    const what = words[0] === "heal" || words[0] === "partition" ? "lines" : "members";
+  /**
+   * Partitions and heals are queued in order. A second membership change is refused instead,
+   * because the effect that the user confirmed was computed for the current members.
+   */
+  #enqueueCommand(words: readonly string[]): void {
+    const what = words[0] === "heal" || words[0] === "partition" ? "faults" : "members";
     const before = this.#commands.get(what);
     if (before !== undefined && what === "members") {
-      this.#follow({ kind: "refuse", why: "nothing was done: the last change is still under way" });
+      this.#carryOut({ kind: "refuse", why: "not started: the previous change is still running" });
       return;
     }
     const running = Promise.resolve(before).then(async () => {
@@ -281,18 +296,18 @@ export class Dashboard {
     const { runCommand } = this.#options;
     if (runCommand === undefined) return;
     const command = `quorate ${words.filter((word) => word !== "--").join(" ")}`;
-    this.#tell(null, `you ran ${command}`);
-    this.#say({ severity: "info", text: `${command} …` });
-    this.#say(await runCommand(words));
+    this.#addToFeed("you", `ran ${command}`);
+    this.#showStatus({ severity: "info", text: `${command} …` });
+    this.#showStatus(await runCommand(words));
   }
 
   async #run(fault: Fault): Promise<void> {
     const { localActions } = this.#options;
     if (localActions === null) return;
-    this.#say({ severity: "info", text: `${PRESENT[fault.kind]} ${fault.nodeId} …` });
+    this.#showStatus({ severity: "info", text: `${PRESENT[fault.kind]} ${fault.nodeId} …` });
     const message = await runFault(fault, localActions);
-    if (message.severity === "good") this.#tell(fault.nodeId, `you ${PAST[fault.kind]} it`);
-    this.#say(message);
+    if (message.severity === "good") this.#addToFeed("you", `${PAST[fault.kind]} ${fault.nodeId}`);
+    this.#showStatus(message);
     await this.refreshLocal();
   }
 
@@ -301,13 +316,13 @@ export class Dashboard {
     const assignment = parseAssignment(draft);
     this.#setUi({ mode: "browse", draft: "" });
     if (assignment === null) {
-      this.#say({ severity: "warning", text: "nothing written: type key=value" });
+      this.#showStatus({ severity: "warning", text: "nothing written: type key=value" });
       return;
     }
-    this.#say({ severity: "info", text: `writing ${assignment.key} …` });
+    this.#showStatus({ severity: "info", text: `writing ${assignment.key} …` });
     void this.#options
       .write(assignment.key, assignment.value)
-      .then((message) => this.#say(message));
+      .then((message) => this.#showStatus(message));
   }
 
   #type(character: string): void {
@@ -316,11 +331,11 @@ export class Dashboard {
     }
   }
 
-  #tell(subject: NodeId | null, text: string): void {
+  #addToFeed(subject: string, text: string): void {
     this.dispatch({ kind: "note", note: { subject, severity: "info", text } });
   }
 
-  #say(message: StatusMessage): void {
+  #showStatus(message: StatusMessage): void {
     this.#setUi({ message });
   }
 

@@ -1,17 +1,23 @@
 import type { EventSeverity, NodeEvent, NodeId } from "@quorate/wire";
 
-/** Lines kept. Old commits go first, so that a night of writes does not push out its one election. */
+/**
+ * Maximum number of lines. Old commit lines are evicted first, so that a night of writes does not
+ * push out its one election.
+ */
 const FEED_MAX = 500;
 
-/** Commits and repeats fold into one line within this time. */
+/** Commits and repeated events within this time are merged into one line. */
 const FOLD_MS = 1_000;
 
-/** Older events are not told: a line shows the time of the day only. */
+/** Older events are omitted, because a line shows only the time of day. */
 const PAST_MAX_MS = 12 * 3_600_000;
 
-/** A sentence about a node. */
+/** The subject shown for events about the whole cluster. */
+export const CLUSTER_SUBJECT = "cluster";
+
+/** An event as a subject and the rest of its sentence. */
 export interface FeedNote {
-  /** Null: about the whole cluster. */
+  /** A node id, or "you" for the user's actions. Null: the whole cluster. */
   readonly subject: NodeId | null;
   readonly severity: EventSeverity;
   readonly text: string;
@@ -19,16 +25,16 @@ export interface FeedNote {
 
 /** One line of the feed. */
 export interface FeedLine extends FeedNote {
-  /** Counts up with each new line; it stays, also where past events come to stand before it. */
+  /** Increases with each new line, and does not change when past events are inserted before it. */
   readonly number: number;
   /**
-   * When the dashboard first heard of it. For events from before that, the time that the node
-   * gives.
+   * When the dashboard received the event. For events from before it connected, the node's
+   * timestamp.
    */
   readonly atMs: number;
   /** How often it happened within {@link FOLD_MS}. */
   readonly times: number;
-  /** The range of a folded commit, or null. */
+  /** The index range of a commit line; null for other lines. */
   readonly committed: { readonly from: number; readonly to: number } | null;
 }
 
@@ -37,7 +43,7 @@ export function canStillFold(line: FeedLine, atMs: number): boolean {
   return atMs - line.atMs < FOLD_MS;
 }
 
-/** The feed with a node's event, folded into an earlier line where it repeats one. */
+/** Appends a node's event, or merges it into a recent line that it repeats. */
 export function appendNodeEvent(
   feed: readonly FeedLine[],
   node: NodeId,
@@ -52,8 +58,8 @@ export function appendNodeEvent(
 }
 
 /**
- * The feed with what a node did before the dashboard listened to it, ordered by the nodes' clocks.
- * Commits are left out, because the table shows them.
+ * Inserts a node's events from before the dashboard connected, ordered by the nodes' clocks.
+ * Commits are omitted, because the table shows them.
  */
 export function insertPastEvents(
   feed: readonly FeedLine[],
@@ -61,9 +67,9 @@ export function insertPastEvents(
   events: readonly NodeEvent[],
   nowMs: number,
 ): readonly FeedLine[] {
-  const isTold = ({ kind, wallMs }: NodeEvent): boolean =>
+  const isShown = ({ kind, wallMs }: NodeEvent): boolean =>
     kind !== "committed" && nowMs - wallMs < PAST_MAX_MS;
-  const past = events.filter(isTold).reduce((lines: readonly FeedLine[], event) => {
+  const past = events.filter(isShown).reduce((lines: readonly FeedLine[], event) => {
     const { severity, text, wallMs } = event;
     return appendNote(lines, { subject: node, severity, text }, Math.min(wallMs, nowMs));
   }, []);
@@ -73,7 +79,7 @@ export function insertPastEvents(
     .slice(-FEED_MAX);
 }
 
-/** The feed with a new sentence. If the same one is less than a second old, it becomes "×n". */
+/** Appends a note. A repeat within a second only increments the earlier line's "×n". */
 export function appendNote(
   feed: readonly FeedLine[],
   note: FeedNote,
@@ -86,7 +92,7 @@ export function appendNote(
   return push(feed, { atMs, subject, severity, text, times: 1, committed: null });
 }
 
-/** Every node commits every entry: one line for all of them, and one a second. */
+/** Every node reports every commit, so they are merged into at most one line per second. */
 function appendCommitted(
   feed: readonly FeedLine[],
   range: { readonly from: number; readonly to: number },
@@ -119,7 +125,7 @@ function committedRange(event: NodeEvent): { readonly from: number; readonly to:
   return typeof to === "number" && typeof from === "number" ? { from, to } : null;
 }
 
-/** Position of the newest line that `matches` and is young enough to fold into; -1 if none. */
+/** Index of the newest line that `matches` and is recent enough to merge into; -1 if none. */
 function findFold(
   feed: readonly FeedLine[],
   atMs: number,
@@ -137,10 +143,14 @@ function nextNumber(feed: readonly FeedLine[]): number {
   return feed.reduce((most, { number }) => Math.max(most, number), 0) + 1;
 }
 
-/** The place of the line with that number, or of the last before it; with null, the last place. */
-export function placeIn(feed: readonly FeedLine[], wanted: number | null): number {
-  const place = feed.findIndex(({ number }) => number === wanted);
-  return place >= 0 ? place : feed.findLastIndex(({ number }) => number <= (wanted ?? Infinity));
+/**
+ * Index of the line numbered `wanted`, or else of the last one before it. For null, the last index.
+ */
+export function indexInFeed(feed: readonly FeedLine[], wanted: number | null): number {
+  const position = feed.findIndex(({ number }) => number === wanted);
+  return position >= 0
+    ? position
+    : feed.findLastIndex(({ number }) => number <= (wanted ?? Infinity));
 }
 
 function push(feed: readonly FeedLine[], line: Omit<FeedLine, "number">): readonly FeedLine[] {
@@ -150,14 +160,17 @@ function push(feed: readonly FeedLine[], line: Omit<FeedLine, "number">): readon
   return [...kept, { ...line, number }];
 }
 
-/** The lines that have every word of `filter`, and none that it has after a `!`. */
+/**
+ * The lines that contain every word of `filter`, except that words starting with `!` must be
+ * absent.
+ */
 export function filterFeed(feed: readonly FeedLine[], filter: string): readonly FeedLine[] {
   const words = filter
     .toLowerCase()
     .split(" ")
     .filter((word) => word !== "" && word !== "!");
   return feed.filter(({ subject, text }) => {
-    const line = `${subject ?? "all"} ${text}`.toLowerCase();
+    const line = `${subject ?? CLUSTER_SUBJECT} ${text}`.toLowerCase();
     return words.every((word) =>
       word.startsWith("!") ? !line.includes(word.slice(1)) : line.includes(word),
     );

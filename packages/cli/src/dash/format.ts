@@ -8,17 +8,17 @@ export function widthOf(text: string): number {
   return PRINTABLE_ASCII.test(text) ? text.length : stringWidth(text);
 }
 
-/** `text` without anything that could move a cursor or hide: it comes from a network. */
+/** Replaces control and invisible characters. The text may come from the network. */
 export function printable(text: string): string {
   return text.replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, "?");
 }
 
-/** What a reader takes for single characters. */
+/** Splits `text` into user-perceived characters. */
 export function graphemesOf(text: string): readonly string[] {
   return Array.from(new Intl.Segmenter().segment(text), ({ segment }) => segment);
 }
 
-/** `text` cut to at most `columns`, ending in an ellipsis where something was cut. */
+/** Truncates `text` to at most `columns`, with an ellipsis if it was too long. */
 export function truncate(text: string, columns: number): string {
   if (widthOf(text) <= columns) return text;
   if (columns <= 0) return "";
@@ -33,14 +33,14 @@ export function truncate(text: string, columns: number): string {
   return `${kept}…`;
 }
 
-/** `text` in exactly `columns` columns. */
+/** Pads or truncates `text` to exactly `columns`. */
 export function fit(text: string, columns: number, align: "left" | "right" = "left"): string {
   const kept = truncate(text, columns);
   const padding = " ".repeat(Math.max(0, columns - widthOf(kept)));
   return align === "left" ? kept + padding : padding + kept;
 }
 
-/** A number in at most `columns` columns: 1234567 as "1.2M" where it has to be. */
+/** Formats a number in at most `columns` columns, abbreviating if necessary: 1234567 as "1.2M". */
 export function count(value: number, columns: number): string {
   const plain = String(value);
   if (plain.length <= columns) return plain;
@@ -62,7 +62,7 @@ const UNITS: readonly (readonly [string, number])[] = [
   ["P", 1e15],
 ];
 
-/** How long ago or for how long, coarse: "8s", "4m", "3h", "2d". */
+/** A coarse duration: "8s", "4m", "3h", "2d". */
 export function span(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000));
   if (seconds < 100) return `${seconds}s`;

@@ -1,4 +1,4 @@
-/** Lets a screen redraw after changes, but no more often than it should. */
+/** Limits the rate at which the screen is redrawn. */
 export class FrameScheduler {
   readonly #intervalMs: number;
   readonly #listeners: Set<() => void> = new Set();
@@ -10,15 +10,14 @@ export class FrameScheduler {
     this.#intervalMs = 1000 / framesPerSecond;
   }
 
-  /** Asks for a frame: now, or when the time since the last one has passed. */
+  /** Schedules a frame, at least one interval after the previous one. */
   request(): void {
     if (this.#timer !== null) return;
     const waitMs = this.#lastAtMs + this.#intervalMs - performance.now();
-    // Never within the caller: many changes of one turn make one frame.
+    // Always asynchronous, so that all changes of one event loop iteration share a frame.
     this.#timer = setTimeout(() => this.#draw(), Math.max(0, waitMs));
   }
 
-  /** Ends all frames. */
   stop(): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#listeners.clear();
@@ -30,7 +29,7 @@ export class FrameScheduler {
     return () => this.#listeners.delete(listener);
   };
 
-  /** For `useSyncExternalStore`: counts up with every frame that is due. */
+  /** For `useSyncExternalStore`: the number of the current frame. */
   readonly frame: () => number = () => this.#frame;
 
   #draw(): void {

@@ -1,25 +1,28 @@
-import type { ClusterState } from "./store.ts";
+import type { ClusterState } from "./cluster-state.ts";
 
-/** All that the dashboard knew at one time. States share whatever did not change. */
+/** The dashboard's cluster state at one time. Moments share the objects that did not change. */
 export interface Moment {
   readonly atMs: number;
   readonly cluster: ClusterState;
 }
 
-/** Logs that only grow make a moment this often. */
+/** Interval between moments when the only change is that the logs grow. */
 const GROWTH_INTERVAL_MS = 1000;
 
-/** The moments that one can step to: each event, each change of a role, and growing logs. */
+/**
+ * The moments available for rewinding: one per event or role change, and periodic ones as logs
+ * grow.
+ */
 export class History {
   readonly #moments: Moment[] = [];
   readonly #capacity: number;
 
-  /** Beyond `capacity` moments the oldest go. */
+  /** Beyond `capacity` moments, the oldest are evicted. */
   constructor(capacity: number) {
     this.#capacity = capacity;
   }
 
-  /** Their times rise strictly. */
+  /** Ordered by strictly increasing time. */
   get moments(): readonly Moment[] {
     return this.#moments;
   }
@@ -32,7 +35,7 @@ export class History {
   offer(now: Moment): void {
     const last = this.#moments.at(-1);
     const { report, undecided } = now.cluster;
-    if (last === undefined ? report.members.length > 0 && undecided === 0 : isNews(last, now)) {
+    if (last === undefined ? report.members.length > 0 && undecided === 0 : hasChanged(last, now)) {
       this.keep(now);
     }
   }
@@ -43,21 +46,21 @@ export class History {
     this.#moments.push(now);
   }
 
-  /** The place of the last moment up to `atMs`; -1: there is none. */
-  placeOf(atMs: number): number {
+  /** Index of the last moment at or before `atMs`; -1 if none. */
+  indexAt(atMs: number): number {
     return this.#moments.findLastIndex((moment) => moment.atMs <= atMs);
   }
 
-  /** So many moments later or earlier, as far as there are any. */
+  /** The moment `steps` after `from` (before it, if negative), clamped to the history. */
   step(from: Moment, steps: number): Moment {
-    const place = this.placeOf(from.atMs);
-    const isBetween = steps < 0 && this.#moments[place]?.atMs !== from.atMs;
-    const wanted = place + steps + (isBetween ? 1 : 0);
+    const position = this.indexAt(from.atMs);
+    const isBetween = steps < 0 && this.#moments[position]?.atMs !== from.atMs;
+    const wanted = position + steps + (isBetween ? 1 : 0);
     const found = this.#moments[Math.max(0, Math.min(wanted, this.#moments.length - 1))] ?? from;
     return steps > 0 && found.atMs < from.atMs ? from : found;
   }
 
-  /** The next or the last moment at which a leader came or went; null: there is none. */
+  /** The next or previous moment at which the leader changed; null if none. */
   election({ atMs }: Moment, direction: 1 | -1): Moment | null {
     const changes = this.#moments.filter(
       ({ cluster }, at) =>
@@ -71,7 +74,10 @@ export class History {
   }
 }
 
-function isNews({ cluster: before, atMs: beforeMs }: Moment, { cluster, atMs }: Moment): boolean {
+function hasChanged(
+  { cluster: before, atMs: beforeMs }: Moment,
+  { cluster, atMs }: Moment,
+): boolean {
   const { stints, reigns } = cluster.timeline;
   if (cluster.feed.at(-1)?.number !== before.feed.at(-1)?.number) return true;
   if (stints !== before.timeline.stints || reigns !== before.timeline.reigns) return true;

@@ -16,15 +16,15 @@ export interface InkScreenOptions {
   readonly stdin: NodeJS.ReadStream;
   readonly stdout: NodeJS.WriteStream;
   readonly stderr: NodeJS.WriteStream;
-  /** Resolves when the dashboard shall end. */
+  /** Resolves when the dashboard should exit. */
   readonly ended: Promise<void>;
   readonly onFrame: (frame: number) => void;
 }
 
 /**
- * Draws on the alternate screen until `ended`; the terminal is as before when this settles.
+ * Draws on the alternate screen until `ended` resolves, then restores the terminal.
  *
- * @throws what a component threw.
+ * @throws any error that a component throws.
  */
 export async function drawWithInk(options: InkScreenOptions): Promise<void> {
   const { dashboard, style, hasKeys, stdin, stdout, stderr, onFrame } = options;
@@ -35,7 +35,7 @@ export async function drawWithInk(options: InkScreenOptions): Promise<void> {
     stdin,
     stdout,
     stderr,
-    // Ink would draw nothing where CI is set, even on a real terminal.
+    // Otherwise Ink draws nothing when CI is set, even on a real terminal.
     interactive: true,
     alternateScreen: true,
     incrementalRendering: true,

@@ -1,4 +1,4 @@
-/** What the keyboard is used for at the moment. */
+/** The input mode, which selects the key bindings. */
 export type Mode = "browse" | "confirm" | "write" | "filter" | "partition" | "help";
 
 /** Keys that act on one node's process. */
@@ -33,7 +33,6 @@ export type ViewAction =
   | "mark"
   | "compare";
 
-/** What a key asks for. */
 export type KeyAction =
   | FaultAction
   | ClusterAction
@@ -42,36 +41,36 @@ export type KeyAction =
   | "submit"
   | "partition"
   | "confirm"
-  | "goOn"
+  | "continueStory"
   | "quit";
 
-/** One line of the table from which keys are dispatched, the footer drawn and the help written. */
+/** An entry of the table that drives key dispatch, the footer and the help page. */
 export interface Binding {
-  /** Names as {@link specialKeyName} gives them; the first is the one that is shown. */
+  /** Names as {@link specialKeyName} returns them. The footer shows the first. */
   readonly keys: readonly string[];
   readonly action: KeyAction;
-  /** For the footer; "": with the next key; null: only in the help. */
+  /** Footer label. "": shares the label of the next binding. Null: listed only on the help page. */
   readonly footer: string | null;
-  /** A sentence for the help. */
+  /** Description on the help page. */
   readonly help: string;
-  /** Whether it changes a node or the store: off in read-only mode and while frozen. */
+  /** Whether it changes a node or the store. Disabled in read-only mode and while frozen. */
   readonly changes: boolean;
 }
 
-function looks(keys: string, action: KeyAction, footer: string | null, help = ""): Binding {
+function views(keys: string, action: KeyAction, footer: string | null, help = ""): Binding {
   return { keys: keys.split(" "), action, footer, help, changes: false };
 }
 
-function changes(...given: Parameters<typeof looks>): Binding {
-  return { ...looks(...given), changes: true };
+function changes(...given: Parameters<typeof views>): Binding {
+  return { ...views(...given), changes: true };
 }
 
-/** Every key of the dashboard. Keys of a mode that are not listed do nothing in it. */
+/** All key bindings, by mode. */
 export const KEYMAP: Readonly<Record<Mode, readonly Binding[]>> = {
   browse: [
-    looks("up k pageup", "move", "", "select the node above, or scroll up"),
-    looks("down j pagedown", "move", "node", "select the node below, or scroll down"),
-    looks("enter", "inspect", "open", "open the selected node"),
+    views("up k pageup", "move", "", "select the node above, or scroll up"),
+    views("down j pagedown", "move", "node", "select the node below, or scroll down"),
+    views("enter", "inspect", "open", "show the details of the selected node"),
     changes("x", "kill", "kill", "kill the selected node with SIGKILL (asks first)"),
     changes(
       "r",
@@ -81,53 +80,53 @@ export const KEYMAP: Readonly<Record<Mode, readonly Binding[]>> = {
     ),
     changes("p", "pauseOrResume", "pause", "pause the selected node (asks first), or resume it"),
     changes("w", "write", "write", "write a key: type key=value, Enter"),
-    changes("P", "partition", "partition", "choose the sides of a partition"),
-    changes("H", "heal", "heal", "end all faults of lines and disks (asks first)"),
-    looks("space", "freeze", "freeze", "freeze or go on live; play or halt a recording"),
-    looks("left shift+left home", "step", "", "one moment back, ten, or to the oldest"),
-    looks("right shift+right", "step", "rewind", "one moment on, or ten"),
+    changes("P", "partition", "partition", "partition the network: choose each node's side"),
+    changes("H", "heal", "heal", "heal all network and disk faults (asks first)"),
+    views("space", "freeze", "freeze", "freeze or unfreeze the screen; play or pause a recording"),
+    views("left shift+left home", "step", "", "step back one moment, ten, or to the oldest"),
+    views("right shift+right", "step", "rewind", "step forward one moment, or ten"),
     changes("X", "killLeader", "kill leader", "kill the leader with SIGKILL (asks first)"),
     changes("t", "moveLeader", "lead", "make the selected node the leader (asks first)"),
     changes("a", "addNode", "add", "start and add one more node (asks first)"),
-    changes("d", "removeNode", "remove", "remove the selected node for ever (asks first)"),
-    looks("[", "election", "", "back to the last change of leader"),
-    looks("]", "election", "election", "on to the next change of leader"),
-    looks("m", "mark", "mark", "mark this moment"),
-    looks("c", "compare", "compare", "compare this moment with the marked one"),
-    looks("L end", "live", null, "back to now"),
-    looks("1 2 3 4 5", "page", null, "nodes, log, events, speed, keys"),
-    looks("tab", "nextNode", null, "select the next node, on any page"),
-    looks("/", "filter", null, "filter events (!word hides), or keys by prefix"),
-    looks("escape", "back", null, "back to the nodes"),
+    changes("d", "removeNode", "remove", "remove the selected node permanently (asks first)"),
+    views("[", "election", "", "jump to the previous leader change"),
+    views("]", "election", "election", "jump to the next leader change"),
+    views("m", "mark", "mark", "mark this moment"),
+    views("c", "compare", "compare", "compare this moment with the marked one"),
+    views("L end", "live", null, "return to the present"),
+    views("1 2 3 4 5", "page", null, "show a page: nodes, log, events, speed, keys"),
+    views("tab", "nextNode", null, "select the next node, on any page"),
+    views("/", "filter", null, "filter events (!word hides), or keys by prefix"),
+    views("escape", "back", null, "return to the nodes page"),
     changes("T", "tour", null, "take the tour (asks first)"),
-    looks("n", "goOn", null, "go on with a story of the lab"),
-    looks("?", "help", "help", "show or leave this page"),
-    looks("q ctrl+c", "quit", "quit", "leave; the nodes keep running"),
+    views("n", "continueStory", null, "continue a lab story"),
+    views("?", "help", "help", "show or close this help"),
+    views("q ctrl+c", "quit", "quit", "quit; the nodes keep running"),
   ],
-  confirm: [looks("y", "confirm", "yes"), looks("n escape ctrl+c q enter", "cancel", "no")],
+  confirm: [views("y", "confirm", "yes"), views("n escape ctrl+c q enter", "cancel", "no")],
   write: [
-    looks("enter", "submit", "write it"),
-    looks("escape ctrl+c", "cancel", "cancel"),
-    looks("backspace", "erase", null),
+    views("enter", "submit", "write"),
+    views("escape ctrl+c", "cancel", "cancel"),
+    views("backspace", "erase", null),
   ],
   filter: [
-    looks("enter", "applyFilter", "keep it"),
-    looks("escape ctrl+c", "cancel", "cancel"),
-    looks("backspace", "erase", null),
+    views("enter", "applyFilter", "apply"),
+    views("escape ctrl+c", "cancel", "cancel"),
+    views("backspace", "erase", null),
   ],
   partition: [
-    looks("up k", "move", ""),
-    looks("down j", "move", "node"),
-    looks("left", "side", ""),
-    looks("right", "side", "side"),
+    views("up k", "move", ""),
+    views("down j", "move", "node"),
+    views("left", "side", ""),
+    views("right", "side", "side"),
     changes("enter", "applyPartition", "cut"),
-    looks("escape ctrl+c q", "cancel", "cancel"),
+    views("escape ctrl+c q", "cancel", "cancel"),
   ],
   help: [
-    looks("up k pageup", "move", ""),
-    looks("down j pagedown", "move", "scroll"),
-    looks("escape ? q enter space", "cancel", "back"),
-    looks("ctrl+c", "quit", null),
+    views("up k pageup", "move", ""),
+    views("down j pagedown", "move", "scroll"),
+    views("escape ? q enter space", "cancel", "back"),
+    views("ctrl+c", "quit", null),
   ],
 };
 
@@ -136,7 +135,7 @@ export function bindingOf(mode: Mode, key: string): Binding | null {
   return KEYMAP[mode].find(({ keys }) => keys.includes(key)) ?? null;
 }
 
-/** How a key is written on the screen. */
+/** The key's name on the screen. */
 export function keyLabel(key: string): string {
   return KEY_LABELS[key] ?? key;
 }
@@ -159,7 +158,7 @@ const KEY_LABELS: Readonly<Record<string, string>> = {
   backspace: "Backspace",
 };
 
-/** Our names of the keys that Ink reports by a flag. */
+/** Our names for the keys that Ink reports as flags. */
 const SPECIAL_KEYS = {
   upArrow: "up",
   downArrow: "down",
@@ -176,12 +175,12 @@ const SPECIAL_KEYS = {
   delete: "backspace",
 } as const;
 
-/** The facts of a key press that Ink reports and the dashboard uses. */
+/** The flags of an Ink key press that the dashboard uses. */
 export type PressedKey = Readonly<
   Partial<Record<keyof typeof SPECIAL_KEYS | "ctrl" | "meta" | "shift", boolean>>
 >;
 
-/** The name of a special key, or null where `input` is text. */
+/** The name of a special key, or null if `input` is text. */
 export function specialKeyName(input: string, key: PressedKey): string | null {
   const name = Object.entries(SPECIAL_KEYS).find(
     ([flag]) => key[flag as keyof PressedKey] === true,
@@ -193,7 +192,7 @@ export function specialKeyName(input: string, key: PressedKey): string | null {
   return key.meta === true ? "unused" : null;
 }
 
-/** The name of a typed character as the table has it. */
+/** The name of a typed character in {@link KEYMAP}. */
 export function characterKeyName(character: string): string {
   return character === " " ? "space" : character;
 }

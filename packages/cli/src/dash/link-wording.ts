@@ -4,26 +4,26 @@ import type { NodeLink } from "./node-link.ts";
 /** Every link, by address. */
 type Links = ReadonlyMap<string, NodeLink>;
 
-/** Why a node counts as lost, and who heard it last. */
+/** Describes how contact with a node was lost, and which peer last heard from it. */
 export function lossText(links: Links, link: NodeLink, atMs: number): string {
   switch (link.verdict) {
     case "refused":
-      return "process gone (connection refused)";
+      return "is down (connection refused)";
     case "silent": {
       const silentMs = atMs - (link.lastHeardMs ?? atMs);
-      return `connected but silent for ${(silentMs / 1000).toFixed(1)} s: paused or stuck`;
+      return `is connected but has been silent for ${(silentMs / 1000).toFixed(1)} s: paused or stuck`;
     }
     case "turnedAway":
-      return `refused the dashboard: ${link.problem ?? "no reason given"}`;
+      return `rejected the dashboard's connection: ${link.problem ?? "no reason given"}`;
     default: {
       const witness = lastWitness(links, link, atMs);
       const heard = witness === null ? "" : `; ${witness}`;
-      return `unreachable (${link.problem ?? "no answer"})${heard}`;
+      return `is unreachable (${link.problem ?? "no reply"})${heard}`;
     }
   }
 }
 
-/** Which live node heard the lost one last: "n3 last heard it 4.1 s ago". */
+/** Names the live node that last heard from the lost one: "n3 last heard from it 4.1 s ago". */
 export function lastWitness(links: Links, link: NodeLink, atMs: number): string | null {
   let best: { readonly id: NodeId; readonly agoMs: number } | null = null;
   for (const other of links.values()) {
@@ -33,10 +33,12 @@ export function lastWitness(links: Links, link: NodeLink, atMs: number): string 
     const agoMs = contactMs + (atMs - (other.lastHeardMs ?? atMs));
     best = best === null || agoMs < best.agoMs ? { id: other.nodeId, agoMs } : best;
   }
-  return best === null ? null : `${best.id} last heard it ${(best.agoMs / 1000).toFixed(1)} s ago`;
+  return best === null
+    ? null
+    : `${best.id} last heard from it ${(best.agoMs / 1000).toFixed(1)} s ago`;
 }
 
-/** How long a node was away, and what it has to catch up with. */
+/** Describes how long a node was away, and how far behind it is. */
 export function returnText(
   links: Links,
   link: NodeLink,
@@ -45,7 +47,7 @@ export function returnText(
   const seconds = Math.max(1, Math.round((gap.atMs - gap.lostAtMs) / 1000));
   const behind = Math.max(0, highestIndex(links) - (link.status?.lastLogIndex ?? 0));
   const lag = behind === 0 ? "" : `; ${behind} ${behind === 1 ? "entry" : "entries"} behind`;
-  return `back after ${seconds} s${gap.restarted ? " (restarted)" : ""}${lag}`;
+  return `is back after ${seconds} s${gap.restarted ? " (restarted)" : ""}${lag}`;
 }
 
 function highestIndex(links: Links): number {
@@ -56,7 +58,7 @@ function highestIndex(links: Links): number {
   return highest;
 }
 
-/** Says that events of a node were lost on the way. */
+/** Describes a gap in a node's event stream. */
 export function lostEvents(lost: number): string {
-  return lost === 1 ? "1 event was not delivered" : `${lost} events were not delivered`;
+  return `dropped ${lost} ${lost === 1 ? "event" : "events"} before the dashboard could read ${lost === 1 ? "it" : "them"}`;
 }

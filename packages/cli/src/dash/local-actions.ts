@@ -2,7 +2,7 @@ import type { NodeId } from "@quorate/wire";
 import type { StartProgress } from "../local-cluster/start-progress.ts";
 import type { KnownProcess } from "../cluster/node-answer.ts";
 
-/** What the operating system says of a node's process: `paused` is SIGSTOP. */
+/** The state of a node's process. `paused` means stopped by SIGSTOP. */
 export type LocalProcessState = "running" | "paused" | "stopped";
 
 /** A node whose process this machine started and may signal. */
@@ -13,23 +13,25 @@ export interface LocalNode {
   readonly state: LocalProcessState;
   /** Null while it is stopped. */
   readonly pid: number | null;
-  /** How far it is with its data, as long as it does not listen; absent: it has not said so. */
+  /** Progress in loading its data, until it listens. Absent if it has reported none. */
   readonly starting?: StartProgress;
-  /** The process that was started last; absent or null: whoever answers at its address is it. */
+  /**
+   * The most recently started process. If absent or null, any process at its address is accepted.
+   */
   readonly run?: KnownProcess["run"];
   /** Whether its data was deleted after it had run. */
   readonly dataLost?: boolean;
 }
 
-/** How a signal or a start went: a refusal says what is wrong and what repairs it. */
+/** The result of a signal or a start. A refusal has a reason and possibly a remedy. */
 export type LocalActionResult =
   | { readonly kind: "done"; readonly pid: number | null }
   | { readonly kind: "refused"; readonly why: string; readonly remedy: string | null };
 
 /**
- * Faults and repairs of nodes that run on this machine, for the dashboard's keys. Every call
- * checks the process anew (process id and its start time) before it signals: a recycled process
- * id is never touched. A node that was not started here is absent from {@link list}.
+ * Kills, pauses and starts the nodes on this machine, for the dashboard's keys. Every call verifies
+ * the process id and its start time before it signals, so a reused process id is never signalled.
+ * {@link list} omits nodes that were not started here.
  */
 export interface LocalActions {
   /** The nodes of this cluster that were started here, running or not. */
@@ -40,7 +42,7 @@ export interface LocalActions {
   start(id: NodeId): Promise<LocalActionResult>;
   /** Stops the node (SIGTERM, later SIGKILL) and starts it again. */
   restart(id: NodeId): Promise<LocalActionResult>;
-  /** SIGSTOP: the process keeps its connections and answers nothing. */
+  /** SIGSTOP: the process keeps its connections open but does not reply. */
   pause(id: NodeId): Promise<LocalActionResult>;
   /** SIGCONT. */
   resume(id: NodeId): Promise<LocalActionResult>;

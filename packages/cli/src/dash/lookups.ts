@@ -8,11 +8,13 @@ export interface ShownKey {
   readonly key: string;
   readonly modRevision: number;
   readonly version: number;
-  /** Its beginning; null: it was not fetched. */
+  /** The start of the value; null if it has not been fetched. */
   readonly value: string | null;
 }
 
-/** What no stream carries: it is asked of the selected node while a page shows it. */
+/**
+ * Data that the streams do not carry. It is requested from the selected node while a page shows it.
+ */
 export interface Lookups {
   readonly nodeId: NodeId | null;
   readonly entries: readonly DescribedEntry[];
@@ -22,14 +24,14 @@ export interface Lookups {
 
 export const NO_LOOKUPS: Lookups = { nodeId: null, entries: [], keys: [], problem: null };
 
-/** As many as the tallest screen shows. */
+/** Enough rows for the tallest screen. */
 const ROWS = 56;
 export const KEYS_MAX = 1000;
 const SHOWN_MAX_BYTES = 200;
-/** Values that one look fetches; the next goes on. */
+/** Limit on the values that one lookup fetches. The next lookup fetches the rest. */
 const FETCHED_MAX_BYTES = 1024 * 1024;
 
-/** Looks up what the page needs. A node that does not answer is a `problem`. */
+/** Fetches what the current page needs. A failed request is returned as `problem`. */
 export async function lookUp(
   client: QuorateClient,
   ui: UiState,

@@ -1,14 +1,14 @@
 import type { Audience, Passage } from "../lab/story.ts";
 
-/** How long a scene stays where the story is not stepped, in ms. */
+/** How long each scene is shown when the story advances automatically. */
 const SCENE_MS = 2000;
 
-/** A story of the lab, as the dashboard shows it below the nodes. */
+/** A lab story, shown below the nodes. */
 export class Narration implements Audience {
   readonly passages: Passage[] = [];
   /** What the user can do now. */
   prompt = "";
-  /** The last logs were of simulated nodes: the real ones have no part in this scene. */
+  /** Whether the current scene uses simulated nodes instead of the real ones. */
   isSimulated = false;
   readonly #isStepped: boolean;
   #hasLeft = false;
@@ -29,7 +29,7 @@ export class Narration implements Audience {
 
   pause(): Promise<void> {
     if (this.#hasLeft) return Promise.resolve();
-    this.prompt = "n goes on";
+    this.prompt = "n continues";
     if (!this.#isStepped) this.#timer = setTimeout(() => this.goOn(), SCENE_MS);
     return new Promise((resolve) => {
       this.#resume = () => {
@@ -51,7 +51,7 @@ export class Narration implements Audience {
     this.prompt = "← rewinds, q quits";
   }
 
-  /** Nobody watches any more: nothing waits. */
+  /** The viewer has quit, so the story no longer pauses. */
   leave(): void {
     this.#hasLeft = true;
     this.goOn();

@@ -1,6 +1,6 @@
-/* What keys do that change only what is shown. Pure. */
+/* Handles the keys that change only the view. Pure. */
 import { SIDES } from "./cluster-actions.ts";
-import { filterFeed, placeIn } from "./event-feed.ts";
+import { filterFeed, indexInFeed } from "./event-feed.ts";
 import { graphemesOf } from "./format.ts";
 import type { History, Moment } from "./history.ts";
 import type { ViewAction } from "./keymap.ts";
@@ -10,7 +10,7 @@ import { TABS, type UiState } from "./ui-state.ts";
 
 type Change = Partial<UiState>;
 
-/** A key press, and where it happens. */
+/** A key press and its context. */
 export interface Press {
   readonly key: string;
   readonly model: ScreenModel;
@@ -19,7 +19,7 @@ export interface Press {
   readonly shown: Moment;
 }
 
-/** How far a key moves, and which way. */
+/** Distance and direction of each movement key. */
 const STEPS: Readonly<Record<string, number>> = {
   up: -1,
   k: -1,
@@ -74,11 +74,11 @@ export function navigate(action: ViewAction, press: Press): Change {
     case "mark":
       return {
         mark: shown,
-        message: { severity: "info", text: "marked: go to another moment, and c compares the two" },
+        message: { severity: "info", text: "marked; go to another moment and press c to compare" },
       };
     case "compare":
       return ui.mark === null
-        ? warn("m marks the first of the two moments")
+        ? warn("nothing to compare with; press m to mark a moment first")
         : { page: "compare", anchor: null, message: null };
   }
 }
@@ -89,7 +89,7 @@ function warn(text: string): Change {
 
 function at(frozen: Moment | null): Change {
   return frozen === null
-    ? warn("no change of leader is known in that direction")
+    ? warn("no leader change in that direction")
     : { frozen, isPlaying: false, anchor: null, message: null };
 }
 
@@ -101,7 +101,7 @@ function freeze({ model: { ui, permissions }, shown }: Press): Change {
 function cancel({ mode }: UiState): Change {
   const back = { mode: "browse", asked: null, draft: "" } as const;
   if (mode === "help" || mode === "filter") return { ...back, anchor: null };
-  return { ...back, message: { severity: "info", text: "nothing was done" } };
+  return { ...back, message: { severity: "info", text: "cancelled" } };
 }
 
 function within(value: number, least: number, most: number): number {
@@ -109,8 +109,8 @@ function within(value: number, least: number, most: number): number {
 }
 
 function select({ view: { rows }, selected }: ScreenModel, steps: number): Change {
-  const place = rows.findIndex((row) => row.id === selected?.id);
-  return { selectedId: rows[within(place + steps, 0, rows.length - 1)]?.id ?? null };
+  const position = rows.findIndex((row) => row.id === selected?.id);
+  return { selectedId: rows[within(position + steps, 0, rows.length - 1)]?.id ?? null };
 }
 
 function changeSide({ ui, selected }: ScreenModel, steps: number): Change {
@@ -119,7 +119,7 @@ function changeSide({ ui, selected }: ScreenModel, steps: number): Change {
   return { sides: new Map(ui.sides).set(selected.id, side), message: null };
 }
 
-/** Scrolls what the page lists. At the end of a log or of the events, it follows them again. */
+/** Scrolls the page's list. At the end of the log or the events, it resumes following new ones. */
 function move(model: ScreenModel, steps: number): Change {
   const { ui, lookups } = model;
   const amongLines = (count: number): Change => ({
@@ -154,6 +154,8 @@ function moveInStory({ anchor }: UiState, passages: number, steps: number): Chan
 
 function moveInEvents({ ui, view }: ScreenModel, steps: number): Change {
   const lines = filterFeed(view.feed, ui.filter);
-  const place = placeIn(lines, ui.anchor) + steps;
-  return { anchor: place >= lines.length - 1 ? null : (lines[Math.max(0, place)]?.number ?? null) };
+  const position = indexInFeed(lines, ui.anchor) + steps;
+  return {
+    anchor: position >= lines.length - 1 ? null : (lines[Math.max(0, position)]?.number ?? null),
+  };
 }

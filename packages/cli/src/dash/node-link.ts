@@ -1,9 +1,13 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
 
 /**
- * What the dashboard can tell of its way to a node: `connecting` nothing yet, `live` it streams,
- * `silent` connected without a sign of life (paused or stuck), `refused` no process listens,
- * `unreachable` no answer at all, `turnedAway` it answered and refused us.
+ * The state of the dashboard's connection to a node.
+ * - `connecting`: no result yet.
+ * - `live`: the node is streaming.
+ * - `silent`: connected, but the node sends nothing (paused or stuck).
+ * - `refused`: no process is listening.
+ * - `unreachable`: no response at all.
+ * - `turnedAway`: the node responded and rejected the connection.
  */
 export type LinkVerdict =
   | "connecting"
@@ -16,16 +20,16 @@ export type LinkVerdict =
 /** Why a link ended or never came up. */
 export interface LinkProblem {
   readonly verdict: Exclude<LinkVerdict, "live">;
-  /** For people: "connection refused". */
+  /** Human-readable, such as "connection refused". */
   readonly text: string;
 }
 
-/** One address that is watched, and what was last heard over it. */
+/** A watched address, and what was last received from it. */
 export interface NodeLink {
   readonly address: string;
-  /** Null until the address was named by a member list or has answered. */
+  /** Null until a member list names the address or the node replies. */
   readonly nodeId: NodeId | null;
-  /** The last status heard, kept after contact was lost. */
+  /** The last status received. It is kept after contact is lost. */
   readonly status: NodeStatus | null;
   readonly verdict: LinkVerdict;
   /** When {@link verdict} began. */
@@ -33,8 +37,8 @@ export interface NodeLink {
   readonly problem: string | null;
   readonly lastHeardMs: number | null;
   readonly retryAtMs: number | null;
-  /** When contact was lost, while it is. */
+  /** When contact was lost; null while in contact. */
   readonly lostAtMs: number | null;
-  /** Highest event sequence seen of the process `status.bootId`. */
+  /** Highest event sequence number received from the process `status.bootId`. */
   readonly lastSequence: number;
 }

@@ -3,20 +3,20 @@ import { type KnownProcess, observeNode } from "../cluster/node-answer.ts";
 import type { LocalNode } from "./local-actions.ts";
 import type { NodeLink } from "./node-link.ts";
 
-/** What the dashboard has heard, through which link, and when. */
-export interface Heard {
+/** The part of the cluster state from which observations are derived. */
+export interface ObservedState {
   readonly links: ReadonlyMap<string, NodeLink>;
   readonly local: readonly LocalNode[];
-  /** When the processes of this machine were looked at last. */
+  /** When the local processes were last polled. */
   readonly localAtMs: number;
 }
 
-/** The nodes as the judgement of the cluster needs them: one for each address and each process. */
-export function observationsOf({ links, local, localAtMs }: Heard): NodeObservation[] {
+/** The input of the health report: one observation per watched address or local process. */
+export function observationsOf({ links, local, localAtMs }: ObservedState): NodeObservation[] {
   const watched = [...links.values()].map((link) => {
     const node = local.find(({ address }) => address === link.address);
     const id = node?.id ?? link.nodeId ?? link.address;
-    // A node that was heard since the last look at the processes runs again.
+    // A node that has sent something since the last poll is running, whatever the poll found.
     const isHeard = link.verdict === "live" && (link.lastHeardMs ?? 0) > localAtMs;
     const known = node === undefined ? null : processOf(node, isHeard);
     const asked = { id, address: link.address, local: known };
@@ -31,7 +31,7 @@ export function observationsOf({ links, local, localAtMs }: Heard): NodeObservat
   ];
 }
 
-const NOT_ASKED: NodeAnswer = { kind: "unreachable", detail: "no answer yet" };
+const NOT_ASKED: NodeAnswer = { kind: "unreachable", detail: "no reply yet" };
 
 function processOf({ state, pid, run, dataLost }: LocalNode, isHeard: boolean): KnownProcess {
   const known = state === "stopped" ? "down" : state;

@@ -1,4 +1,4 @@
-import { canStillFold, type FeedLine } from "./event-feed.ts";
+import { canStillFold, CLUSTER_SUBJECT, type FeedLine } from "./event-feed.ts";
 import { printable, timeOfDay } from "./format.ts";
 import { sentences } from "./screens/sentences.ts";
 import type { Moment } from "./history.ts";
@@ -6,7 +6,6 @@ import { type ClusterView, selectView } from "./select.ts";
 import { toAscii } from "./widgets/ascii.ts";
 import { severityGlyph } from "./widgets/event-lines.ts";
 
-/** How {@link PlainLog} writes. */
 export interface PlainLogOptions {
   readonly hint: (text: string) => string;
   readonly ascii: boolean;
@@ -14,8 +13,9 @@ export interface PlainLogOptions {
 }
 
 /**
- * The dashboard as lines of text, for pipes, files and screen readers: every event once, when
- * nothing can fold into it any more, and the state of the cluster whenever it changes.
+ * The dashboard as lines of text, for pipes, files and screen readers. It prints each event once,
+ * when no repeat can be merged into it any more, and a summary whenever the cluster's state
+ * changes.
  */
 export class PlainLog {
   readonly #options: PlainLogOptions;
@@ -26,7 +26,7 @@ export class PlainLog {
     this.#options = options;
   }
 
-  /** Writes what can no longer change since the last call; with `isFinal`, all that is new. */
+  /** Writes the new lines that can no longer change; with `isFinal`, all new lines. */
   update({ cluster, atMs: nowMs }: Moment, isFinal = false): void {
     for (const line of cluster.feed.filter(({ number }) => number > this.#written)) {
       if (!isFinal && canStillFold(line, nowMs)) break;
@@ -43,7 +43,9 @@ export class PlainLog {
     const summary = [view.health, term, up, size, conditions, ...reasons].join(" ");
     if (summary !== this.#summary && view.isSettled) {
       this.#summary = summary;
-      this.#write(`${timeOfDay(view.nowMs, "ms")} = all ${sentences(model).join(" ")}`);
+      this.#write(
+        `${timeOfDay(view.nowMs, "ms")} = ${CLUSTER_SUBJECT} ${sentences(model).join(" ")}`,
+      );
     }
   }
 
@@ -55,6 +57,6 @@ export class PlainLog {
 function feedText(line: FeedLine): string {
   const times = line.times > 1 ? ` ×${line.times}` : "";
   const glyph = severityGlyph(line.severity);
-  const subject = printable(line.subject ?? "all");
+  const subject = printable(line.subject ?? CLUSTER_SUBJECT);
   return `${timeOfDay(line.atMs, "ms")} ${glyph} ${subject} ${printable(line.text)}${times}`;
 }

@@ -1,6 +1,6 @@
 import type { Replay } from "../recording/load-replay.ts";
 import type { Dashboard } from "./dashboard.ts";
-import type { DashOptions } from "./index.ts";
+import type { DashOptions } from "./options.ts";
 import { PlainLog } from "./plain.ts";
 import { type DrawingStyle, frameLines } from "./screens/frame.ts";
 import type { DashSession } from "./session.ts";
@@ -8,7 +8,7 @@ import { nowMs } from "./streams-of.ts";
 import { svgOf } from "./svg.ts";
 import { colourDepthOf } from "./widgets/paint.ts";
 
-/** `--once` waits this long for nodes that give no answer at all. */
+/** How long `--once` waits for nodes that do not respond. */
 const ONCE_WAIT_MS = 1_500;
 
 const ONCE_ROWS = 24;
@@ -16,16 +16,16 @@ const PICTURE = { columns: 120, rows: 36 } as const;
 
 const EXIT_UNREACHABLE = 4;
 
-/** What ends a run, as the number to add to 128. */
+/** Signals that end the dashboard. The exit code is 128 plus the number. */
 const SIGNALS = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGTERM: 15 } as const;
 
-/** Draws one frame, once every node has answered or is known to be silent. */
+/** Draws one frame, once every node has replied or is known to be unavailable. */
 export async function runOnce(session: DashSession, options: DashOptions): Promise<number> {
   const { dashboard } = session;
   const settled = Promise.withResolvers<void>();
   const timer = setTimeout(() => settled.resolve(), ONCE_WAIT_MS);
   const stop = dashboard.onChange(() => {
-    if (dashboard.model().view.isSettled && havePast(dashboard)) settled.resolve();
+    if (dashboard.model().view.isSettled && hasPastEvents(dashboard)) settled.resolve();
   });
   await session.open();
   if (options.replay === undefined) await settled.promise;
@@ -59,21 +59,21 @@ function plainLog({ stdout, ascii, hint }: DashOptions): PlainLog {
   return new PlainLog({ hint, ascii, write: (line) => stdout.write(`${line}\n`) });
 }
 
-/** A recording as lines of text. */
-export function tellReplay({ history, warning }: Replay, options: DashOptions): number {
+/** Prints a recording as lines of text. */
+export function printReplay({ history, warning }: Replay, options: DashOptions): number {
   const log = plainLog(options);
   for (const moment of history.moments) log.update(moment, true);
   if (warning !== null) options.stderr.write(`note: ${warning}\n`);
   return 0;
 }
 
-/** Whether every live node has reported its earlier events. There is at least one: its start. */
-function havePast({ cluster }: Dashboard): boolean {
+/** Whether every live node has sent its past events. Each has at least one: its start. */
+function hasPastEvents({ cluster }: Dashboard): boolean {
   const live = [...cluster.links.values()].filter(({ verdict }) => verdict === "live");
   return live.every(({ lastSequence }) => lastSequence > 0);
 }
 
-/** Lines of text until a signal, or until nobody reads them. */
+/** Prints lines of text until a signal arrives or the output is closed. */
 export async function runPlain(session: DashSession, options: DashOptions): Promise<number> {
   const { stdout } = options;
   const closed = Promise.withResolvers<number>();
@@ -88,11 +88,11 @@ export async function runPlain(session: DashSession, options: DashOptions): Prom
   const code = await Promise.race([signals.code, closed.promise]);
   stop();
   stdout.off("error", onError);
-  // Ctrl-C is the normal way to end this output, so it is no failure.
+  // Ctrl-C is the normal way to end this output, so it is not a failure.
   return code === 128 + SIGNALS.SIGINT ? 0 : code;
 }
 
-/** The screen, until the user leaves, a signal or a fault of the dashboard. */
+/** Runs the interactive screen until the user quits, a signal arrives or the dashboard fails. */
 export async function runInk(session: DashSession, options: DashOptions): Promise<number | "tour"> {
   const { stdin, stdout, stderr, onFrame } = options;
   const { drawWithInk } = await importInProduction();
@@ -157,13 +157,13 @@ async function importInProduction(): Promise<typeof import("./ink-screen.ts")> {
 const FAULT = 70;
 
 interface SignalListener extends Disposable {
-  /** Resolves with the exit code that the first signal means, or with {@link FAULT}. */
+  /** Resolves with the exit code for the first signal, or with {@link FAULT}. */
   readonly code: Promise<number>;
-  /** An error that was thrown outside of every component. */
+  /** An uncaught error from outside the components. */
   readonly fault: unknown;
 }
 
-/** Takes signals, and errors that nobody caught, until disposed: the screen must be restored. */
+/** Intercepts signals and uncaught errors until disposed, so that the terminal can be restored. */
 function listenToSignals(): SignalListener {
   const { promise, resolve } = Promise.withResolvers<number>();
   let fault: unknown = null;
@@ -202,9 +202,7 @@ function styleOf(options: DashOptions, isTerminal: boolean): DrawingStyle {
   };
 }
 
-/**
- * A locale that names another encoding than UTF-8 gets ASCII. Without a locale UTF-8 is assumed.
- */
+/** False if the locale names an encoding other than UTF-8. Without a locale, UTF-8 is assumed. */
 function isUnicodeLocale(env: DashOptions["env"]): boolean {
   const set = [env["LC_ALL"], env["LC_CTYPE"], env["LANG"]];
   const locale = set.find((value) => value !== undefined && value !== "") ?? "";

@@ -6,15 +6,15 @@ import type { FeedLine } from "./event-feed.ts";
 import { lastWitness } from "./link-wording.ts";
 import type { LocalNode } from "./local-actions.ts";
 import type { NodeLink } from "./node-link.ts";
-import { hasHeard } from "./judge.ts";
-import type { ClusterState } from "./store.ts";
+import { hasAnyStatus } from "./evaluate-health.ts";
+import type { ClusterState } from "./cluster-state.ts";
 import type { Timeline } from "./timeline.ts";
 import { recentRate, type TrafficSample } from "./traffic.ts";
 
-/** How the cluster as a whole stands. `connecting`: nodes had no time to answer yet. */
+/** The cluster's health. `connecting`: the nodes have not had time to reply yet. */
 export type Health = ClusterHealth | "connecting";
 
-/** What a node is, as far as the dashboard can tell. */
+/** A node's role, or the way in which it is unavailable. */
 export type NodeCondition =
   | "leader"
   | "staleLeader"
@@ -34,36 +34,36 @@ export type NodeCondition =
   | "refused"
   | "connecting";
 
-/** One line of the table of nodes. Null: never heard. */
+/** A row of the node table. Values that were never received are null. */
 export interface NodeRow {
   readonly id: NodeId;
   readonly address: string;
   readonly condition: NodeCondition;
-  /** How long the condition has lasted, for those that are not roles. */
+  /** How long the node has been unavailable; null while it is live. */
   readonly forMs: number | null;
   /** Votes granted and needed, while a candidate. */
   readonly votes: { readonly granted: number; readonly needed: number } | null;
   /** Whether the figures are from before contact was lost. */
   readonly isStale: boolean;
   readonly status: NodeStatus | null;
-  /** Entries that the leader has and this node had not when last heard. */
+  /** How many entries the node was behind the leader when it last reported. */
   readonly lag: number | null;
-  /** As the leader measures it. */
+  /** Measured by the leader. */
   readonly roundTripMs: number | null;
-  /** What the leader knows of this node's log, for the wide screen. */
+  /** The leader's replication progress for this node, for the wide screen. */
   readonly progress: { readonly matchIndex: number; readonly nextIndex: number } | null;
-  /** What others or the connection know of a node that does not answer. */
+  /** What the connection or the other nodes reveal about an unavailable node. */
   readonly note: string | null;
-  /** Its process, where this machine started it. */
+  /** Its process, if it was started on this machine. */
   readonly local: LocalNode | null;
 }
 
-/** Where and what entries are, for comparing logs on one scale. */
+/** What is needed to draw all logs aligned by index. */
 export interface LogScale {
   readonly lastIndex: number;
-  /** Whose entries the others' must agree with. */
+  /** The other logs are compared with the leader's. */
   readonly leader: NodeStatus | null;
-  /** Entries of the last ten seconds. */
+  /** Number of entries appended in the last ten seconds. */
   readonly recentEntries: number;
   readonly termStarts: Timeline["termStarts"];
 }
@@ -72,9 +72,9 @@ export interface LogScale {
 export interface ClusterView {
   readonly nowMs: number;
   readonly health: Health;
-  /** The judgement that `quorate status` prints too. */
+  /** The same health report that `quorate status` prints. */
   readonly report: ClusterReport;
-  /** Whether every node has answered or is known to be silent. */
+  /** Whether every node has replied or is known to be unavailable. */
   readonly isSettled: boolean;
   readonly noLeaderForMs: number;
   readonly rows: readonly NodeRow[];
@@ -87,11 +87,11 @@ export interface ClusterView {
   };
   readonly timeline: Timeline;
   readonly feed: readonly FeedLine[];
-  /** What was tried, while no node answers. */
+  /** The connection attempts, while no node is reachable. */
   readonly attempts: readonly NodeLink[];
 }
 
-/** What the screens show of `state` at `nowMs`. Pure. */
+/** Derives the view of `state` at `nowMs`. Pure. */
 export function selectView(state: ClusterState, nowMs: number): ClusterView {
   const { report } = state;
   const links = [...state.links.values()];
@@ -120,13 +120,13 @@ function isConnecting(links: readonly NodeLink[]): boolean {
   return links.some((link) => link.verdict === "connecting");
 }
 
-/** The judgement, once the nodes had time to answer. Until then nothing is known. */
+/** The reported health, or `connecting` until the nodes have had time to reply. */
 function healthOf(state: ClusterState): Health {
   const { report, undecided, quorumNoted } = state;
   const links = [...state.links.values()];
   const isOpen =
     report.health === "unreachable"
-      ? (links.length === 0 || isConnecting(links)) && !hasHeard(state)
+      ? (links.length === 0 || isConnecting(links)) && !hasAnyStatus(state)
       : report.health === "noQuorum" && quorumNoted === null && undecided > 0;
   return isOpen ? "connecting" : report.health;
 }
@@ -160,7 +160,7 @@ function rowOf(
   };
 }
 
-/** `43 %: takes in its snapshot`. */
+/** For example `43 %: loading its snapshot`. */
 function startNoteOf(local: LocalNode | null): string | null {
   const starting = local?.starting;
   return starting === undefined ? null : `${starting.percent} %: ${starting.doing}`;
@@ -191,7 +191,7 @@ function absenceOf(
     : { forMs: nowMs - (lost.lostAtMs ?? lost.sinceMs), note: noteOf(state, lost, nowMs) };
 }
 
-/** The leader may know more about a log than its owner has reported to us yet. */
+/** The leader's matchIndex may be more recent than the node's last status. */
 function lagOf(
   status: NodeStatus | null,
   leader: NodeStatus | null,
@@ -202,7 +202,7 @@ function lagOf(
   return Math.max(0, leader.lastLogIndex - known);
 }
 
-/** The judgement of a node, as a word of the table. */
+/** Maps a node's health to its condition in the table. */
 function conditionOf(
   node: NodeReport,
   link: NodeLink | null,
@@ -249,7 +249,7 @@ function noteOf(state: ClusterState, link: NodeLink, nowMs: number): string | nu
   return link.problem === null ? null : `${link.problem}${retry}`;
 }
 
-/** Ten seconds of them. */
+/** Ten seconds of samples. */
 const RECENT_SAMPLES = 20;
 
 function scaleOf({ links, samples, timeline }: ClusterState, leader: NodeStatus | null): LogScale {

@@ -1,15 +1,17 @@
 import type { QuorateClient } from "@quorate/wire/client";
-import { Dashboard, type Leaving } from "./dashboard.ts";
-import type { DashOptions } from "./index.ts";
+import { Dashboard, type ExitReason } from "./dashboard.ts";
+import type { DashOptions } from "./options.ts";
 import { lookUp } from "./lookups.ts";
 import type { NodeStreams } from "./stream.ts";
 import { nowMs, openStreams, watchingClient } from "./streams-of.ts";
 import { writeKey } from "./write-key.ts";
 
-/** Time moves on the screen this often even when no node says anything. */
+/** Interval at which the screen's clock advances, even if no node sends anything. */
 const CLOCK_INTERVAL_MS = 250;
 
-/** Processes of this machine are looked at this often: files and /proc, never the nodes. */
+/**
+ * Interval between polls of the local processes. They read files and /proc, and send no requests.
+ */
 const LOCAL_INTERVAL_MS = 1_000;
 
 /** The streams, the client and the timers that feed one {@link Dashboard}. */
@@ -18,13 +20,13 @@ export class DashSession {
   readonly #options: DashOptions;
   readonly #hasPast: boolean;
   readonly #timers: NodeJS.Timeout[] = [];
-  readonly #quit: PromiseWithResolvers<Leaving> = Promise.withResolvers<Leaving>();
+  readonly #quit: PromiseWithResolvers<ExitReason> = Promise.withResolvers<ExitReason>();
   #client: QuorateClient | null = null;
   #streams: NodeStreams | null = null;
-  /** The last question for contents, while it is open; and when the next may be asked. */
-  #lookup = { isOpen: false, question: "", againMs: 0 };
+  /** The last lookup: whether it is in flight, what it asked for, and when it may be repeated. */
+  #lookup = { isInFlight: false, query: "", refreshAtMs: 0 };
 
-  /** @param hasPast - whether the feed begins with what happened before it was opened */
+  /** @param hasPast - whether the feed starts with events from before the dashboard connected */
   constructor(options: DashOptions, hasPast: boolean) {
     this.#options = options;
     this.#hasPast = hasPast;
@@ -37,12 +39,14 @@ export class DashSession {
     });
   }
 
-  /** Resolves when the user has asked to leave. */
-  get quit(): Promise<Leaving> {
+  /** Resolves when the user quits or starts the tour. */
+  get quit(): Promise<ExitReason> {
     return this.#quit.promise;
   }
 
-  /** Connects; resolves when the local processes are known, not when a node has answered. */
+  /**
+   * Connects. Resolves once the local processes are known, without waiting for any node to reply.
+   */
   async open(): Promise<void> {
     const { dashboard } = this;
     if (this.#options.replay !== undefined) {
@@ -62,7 +66,7 @@ export class DashSession {
     );
   }
 
-  /** Ends streams, timers and the client's connections. What a key began is finished first. */
+  /** Closes the streams, timers and connections, and waits for running commands to finish. */
   async close(): Promise<void> {
     for (const timer of this.#timers) {
       clearInterval(timer);
@@ -71,7 +75,7 @@ export class DashSession {
     await this.#client?.close();
     const { commandsEnded } = this.dashboard;
     if (commandsEnded !== null) {
-      this.#options.stderr.write("Waiting for the command of the last key.\n");
+      this.#options.stderr.write("Waiting for the running command to finish.\n");
     }
     await commandsEnded;
   }
@@ -81,22 +85,24 @@ export class DashSession {
     return this.#client;
   }
 
-  /** At once after a key; otherwise so seldom that it takes a tenth of the time at most. */
+  /**
+   * Fetches the page's data at once after a key press. Refreshes use at most a tenth of the time.
+   */
   async #lookUp(): Promise<void> {
     const { ui } = this.dashboard;
-    if (this.#lookup.isOpen || !["log", "node", "keys"].includes(ui.page)) return;
-    const question = [ui.page, ui.selectedId, ui.anchor, ui.prefix, ui.frozen?.atMs].join();
+    if (this.#lookup.isInFlight || !["log", "node", "keys"].includes(ui.page)) return;
+    const query = [ui.page, ui.selectedId, ui.anchor, ui.prefix, ui.frozen?.atMs].join();
     const beganMs = nowMs();
-    if (question === this.#lookup.question && beganMs < this.#lookup.againMs) return;
+    if (query === this.#lookup.query && beganMs < this.#lookup.refreshAtMs) return;
     const { selected, lookups } = this.dashboard.model();
     if (selected === null) return;
-    this.#lookup.isOpen = true;
+    this.#lookup.isInFlight = true;
     const found = await lookUp(this.#connected(), ui, selected, lookups);
     const pauseMs = found.problem === null ? 10 * (nowMs() - beganMs) : 0;
     this.#lookup = {
-      isOpen: false,
-      question,
-      againMs: nowMs() + Math.max(2 * CLOCK_INTERVAL_MS, pauseMs),
+      isInFlight: false,
+      query,
+      refreshAtMs: nowMs() + Math.max(2 * CLOCK_INTERVAL_MS, pauseMs),
     };
     this.dashboard.found(found);
   }

@@ -1,46 +1,22 @@
 import type { NodeEvent, NodeId, NodeStatus } from "@quorate/wire";
-import {
-  appendNodeEvent,
-  appendNote,
-  type FeedLine,
-  type FeedNote,
-  insertPastEvents,
-} from "./event-feed.ts";
-import { type ClusterReport, reportCluster } from "../cluster/cluster-report.ts";
+import { appendNodeEvent, appendNote, type FeedNote, insertPastEvents } from "./event-feed.ts";
+import { reportCluster } from "../cluster/cluster-report.ts";
 import { lossText, lostEvents, returnText } from "./link-wording.ts";
 import type { LocalNode } from "./local-actions.ts";
 import type { LinkProblem, LinkVerdict, NodeLink } from "./node-link.ts";
-import { judge } from "./judge.ts";
-import { EMPTY_TIMELINE, type Timeline } from "./timeline.ts";
-import { addSample, type TrafficSample } from "./traffic.ts";
+import type { ClusterState } from "./cluster-state.ts";
+import { evaluateHealth } from "./evaluate-health.ts";
+import { EMPTY_TIMELINE } from "./timeline.ts";
+import { addSample } from "./traffic.ts";
 
 /** A live link without any message for this long is silent: three missed ticks of 500 ms. */
 const SILENT_AFTER_MS = 1_500;
-
-/** Everything that the dashboard knows of the cluster. Times are milliseconds of one clock. */
-export interface ClusterState {
-  readonly links: ReadonlyMap<string, NodeLink>;
-  readonly local: readonly LocalNode[];
-  readonly localAtMs: number;
-  readonly feed: readonly FeedLine[];
-  readonly samples: readonly TrafficSample[];
-  readonly timeline: Timeline;
-  /** The judgement of the cluster, from everything that was heard. */
-  readonly report: ClusterReport;
-  /** Voters of which it is not known yet whether they answer. */
-  readonly undecided: number;
-  /** When a leader was last seen; the start until then. */
-  readonly leaderSeenMs: number;
-  readonly noLeaderNoted: boolean;
-  /** Whether there was a quorum when the feed last said so; null before the first verdict. */
-  readonly quorumNoted: boolean | null;
-}
 
 /** What one link reported. */
 export type LinkReport =
   | { readonly kind: "state"; readonly status: NodeStatus }
   | { readonly kind: "delta"; readonly changed: Partial<NodeStatus> }
-  /** `arePast`: they happened before this dashboard listened to the process. */
+  /** `arePast`: the events happened before the dashboard connected to this process. */
   | { readonly kind: "events"; readonly events: readonly NodeEvent[]; readonly arePast: boolean }
   | { readonly kind: "tick" }
   | { readonly kind: "gap"; readonly lost: number }
@@ -55,7 +31,7 @@ export type DashInput =
   | { readonly kind: "note"; readonly note: FeedNote }
   | { readonly kind: "clock" };
 
-/** A cluster of which nothing is known yet. */
+/** The initial state. */
 export function emptyCluster(atMs: number): ClusterState {
   return {
     links: new Map(),
@@ -72,9 +48,9 @@ export function emptyCluster(atMs: number): ClusterState {
   };
 }
 
-/** The state after `input` at `atMs`. Pure: same arguments, same result. */
+/** The state after `input` at `atMs`. Pure. */
 export function reduce(state: ClusterState, input: DashInput, atMs: number): ClusterState {
-  return judge(state, applyInput(state, input, atMs), atMs);
+  return evaluateHealth(state, applyInput(state, input, atMs), atMs);
 }
 
 function applyInput(state: ClusterState, input: DashInput, atMs: number): ClusterState {
@@ -142,7 +118,7 @@ function applyReport(
     case "events":
       return applyEvents(state, link, report, atMs);
     case "tick":
-      return hear(state, link, {}, atMs);
+      return noteContact(state, link, {}, atMs);
     case "gap":
       return note(state, atMs, {
         subject: link.nodeId,
@@ -154,8 +130,10 @@ function applyReport(
   }
 }
 
-/** The link after a sign of life; a status makes it live, and so does any word after silence. */
-function hear(
+/**
+ * Records a message from the node. A status makes the link live, as does any message after silence.
+ */
+function noteContact(
   state: ClusterState,
   before: NodeLink,
   changes: Partial<NodeLink>,
@@ -170,7 +148,7 @@ function hear(
   const next: NodeLink = { ...heard, verdict: "live", sinceMs, retryAtMs: null, lostAtMs: null };
   const updated = withLink(state, next);
   const restarted = before.status !== null && before.status.bootId !== next.status?.bootId;
-  if (before.lostAtMs === null || !(restarted || isBadNews(before.verdict))) return updated;
+  if (before.lostAtMs === null || !(restarted || isUnavailable(before.verdict))) return updated;
   const text = returnText(updated.links, next, { lostAtMs: before.lostAtMs, restarted, atMs });
   return note(updated, atMs, { subject: next.nodeId, severity: "good", text });
 }
@@ -183,7 +161,7 @@ function applyStatus(
 ): ClusterState {
   const sameProcess = link.status?.bootId === status.bootId;
   const lastSequence = sameProcess ? link.lastSequence : 0;
-  return hear(state, link, { nodeId: status.nodeId, status, lastSequence }, atMs);
+  return noteContact(state, link, { nodeId: status.nodeId, status, lastSequence }, atMs);
 }
 
 function endLink(
@@ -192,8 +170,9 @@ function endLink(
   { problem, retryAtMs }: { readonly problem: LinkProblem; readonly retryAtMs: number },
   atMs: number,
 ): ClusterState {
-  // A cut connection says nothing yet: the next attempt tells a dead process from a broken line.
-  const keeps = problem.verdict === "connecting" && isBadNews(link.verdict);
+  // A dropped connection is inconclusive: the next attempt distinguishes a dead process from a
+  // network failure.
+  const keeps = problem.verdict === "connecting" && isUnavailable(link.verdict);
   const verdict = keeps ? link.verdict : problem.verdict;
   const changed = verdict !== link.verdict;
   const lostAtMs = link.lostAtMs ?? link.lastHeardMs ?? atMs;
@@ -206,12 +185,12 @@ function endLink(
     lostAtMs: link.status === null ? null : lostAtMs,
   };
   const updated = withLink(state, next);
-  return changed && link.nodeId !== null && isBadNews(verdict)
+  return changed && link.nodeId !== null && isUnavailable(verdict)
     ? note(updated, atMs, lossNote(updated, next, atMs))
     : updated;
 }
 
-function isBadNews(verdict: LinkVerdict): boolean {
+function isUnavailable(verdict: LinkVerdict): boolean {
   return verdict !== "live" && verdict !== "connecting";
 }
 
@@ -232,7 +211,7 @@ function applyEvents(
     ? insertPastEvents(state.feed, subject, unseen, atMs)
     : unseen.reduce((lines, event) => appendNodeEvent(lines, subject, event, atMs), state.feed);
   const lastSequence = unseen.at(-1)?.sequence ?? link.lastSequence;
-  return hear({ ...state, feed }, link, { lastSequence }, atMs);
+  return noteContact({ ...state, feed }, link, { lastSequence }, atMs);
 }
 
 function advanceClock(state: ClusterState, atMs: number): ClusterState {

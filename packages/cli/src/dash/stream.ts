@@ -5,10 +5,10 @@ import { answerOfFailure } from "../cluster/node-answer.ts";
 import type { LinkProblem } from "./node-link.ts";
 import type { DashInput, LinkReport } from "./store.ts";
 
-/** First pause before a lost node is tried again; it doubles with every failure. */
+/** Initial reconnect delay. It doubles with every failure. */
 const RETRY_MIN_MS = 100;
 
-/** Longest pause between two attempts. */
+/** Maximum reconnect delay. */
 const RETRY_MAX_MS = 2_000;
 
 /** Opens one node's stream, as `QuorateClient.subscribe` does. */
@@ -18,28 +18,27 @@ export type Subscribe = (
   options: SubscribeOptions,
 ) => Subscription;
 
-type ToldMembers = Pick<NodeStatus, "nodeId" | "members">;
+type ReportedMembers = Pick<NodeStatus, "nodeId" | "members">;
 
-/** What the streams need from their surroundings. */
 export interface NodeStreamsOptions {
   readonly subscribe: Subscribe;
-  /** Takes what was heard; called from socket callbacks. */
+  /** Receives every update. Called from socket callbacks. */
   readonly dispatch: (input: DashInput) => void;
-  /** Milliseconds, on the clock of the store. */
+  /** Milliseconds, on the same clock as the cluster state. */
   readonly nowMs: () => number;
-  /** 0 to 1, exclusive: spreads the attempts of many dashboards. */
+  /** A number in [0, 1), for reconnect jitter. */
   readonly random: () => number;
-  /** States a node may send in a second. */
+  /** Maximum number of status updates per second from each node. */
   readonly stateRateMaxHz: number;
   /** Default: {@link RETRY_MAX_MS}. */
   readonly retryMaxMs?: number | undefined;
-  /** How many earlier events to begin with. */
+  /** Maximum number of past events to request. */
   readonly eventBacklogMax: number;
 }
 
 /**
- * One subscription a node. Members named by any node are watched too; a lost node is tried again
- * until it answers, and resumes after the last event heard of the same process.
+ * Keeps one subscription per node, including every member that any node lists. A lost stream
+ * reconnects indefinitely, and resumes after the last event received from the same process.
  */
 export class NodeStreams {
   readonly #options: NodeStreamsOptions;
@@ -50,7 +49,7 @@ export class NodeStreams {
     this.#options = options;
   }
 
-  /** Watches `address`, unless it is watched already. */
+  /** Watches `address`, unless it is already watched. */
   watch(address: string, nodeId: NodeId | null): void {
     if (this.#isStopped) return;
     this.#options.dispatch({ kind: "watch", address, nodeId });
@@ -72,10 +71,10 @@ export class NodeStreams {
   }
 
   /**
-   * Follows the member list. If a node answers at its address there, the address that was typed
-   * needs no stream.
+   * Watches every listed member. Once a node replies at its member address, a stream to the same
+   * node at another address, such as the one the user typed, is closed.
    */
-  #discover(from: string, status: ToldMembers): void {
+  #discover(from: string, status: ReportedMembers): void {
     const addresses = new Set(status.members.map((member) => member.address));
     for (const member of status.members) {
       this.watch(member.address, member.id);
@@ -91,25 +90,25 @@ export class NodeStreams {
 }
 
 class NodeStream {
-  /** Who answers at the address; null before it has. */
+  /** The node at this address; null until it replies. */
   nodeId: NodeId | null = null;
   readonly #address: string;
   readonly #options: NodeStreamsOptions;
-  readonly #onMembers: (status: ToldMembers) => void;
+  readonly #onMembers: (status: ReportedMembers) => void;
   #subscription: Subscription | null = null;
   #retry: NodeJS.Timeout | null = null;
   #failures = 0;
   #isClosed = false;
   #bootId: string | null = null;
   #sequence = 0;
-  /** Whether the events that may come next happened before this stream was opened. */
+  /** Whether the next batch of events is the backlog from before this stream was opened. */
   #pastIsNext = false;
   #membersSeen: NodeStatus["members"] | null = null;
 
   constructor(
     address: string,
     options: NodeStreamsOptions,
-    onMembers: (status: ToldMembers) => void,
+    onMembers: (status: ReportedMembers) => void,
   ) {
     this.#address = address;
     this.#options = options;
@@ -135,7 +134,7 @@ class NodeStream {
 
   #handlers(): SubscriptionHandlers {
     return {
-      onState: (status) => this.#learn(status),
+      onState: (status) => this.#onStatus(status),
       onDelta: (changed) => {
         this.#pastIsNext = false;
         this.#report({ kind: "delta", changed });
@@ -152,7 +151,7 @@ class NodeStream {
         this.#report({ kind: "tick" });
       },
       onGap: (lost) => this.#report({ kind: "gap", lost }),
-      onDisconnect: (error) => this.#lose(error),
+      onDisconnect: (error) => this.#onDisconnect(error),
     };
   }
 
@@ -160,7 +159,7 @@ class NodeStream {
     if (!this.#isClosed) this.#options.dispatch({ kind: "link", address: this.#address, report });
   }
 
-  #learn(status: NodeStatus): void {
+  #onStatus(status: NodeStatus): void {
     if (this.#isClosed) return;
     this.#failures = 0;
     this.nodeId = status.nodeId;
@@ -180,7 +179,7 @@ class NodeStream {
     this.#onMembers({ nodeId: this.nodeId, members });
   }
 
-  #lose(error: Error): void {
+  #onDisconnect(error: Error): void {
     if (this.#isClosed) return;
     const pauseMs = Math.min(
       this.#options.retryMaxMs ?? RETRY_MAX_MS,
@@ -204,12 +203,12 @@ function sameMembers(a: NodeStatus["members"], b: NodeStatus["members"]): boolea
   );
 }
 
-/** A stream that broke says nothing yet: the next attempt tells. */
+/** A broken stream is inconclusive: the next attempt shows the node's state. */
 const BROKEN: ReadonlySet<ConnectionErrorKind> = new Set(["reset", "closed", "overflow"]);
 
-const NO_WAY: ReadonlySet<ConnectionErrorKind> = new Set(["timeout", "unresolved"]);
+const NO_ROUTE: ReadonlySet<ConnectionErrorKind> = new Set(["timeout", "unresolved"]);
 
-/** What the end of a stream says about the node. */
+/** Classifies the error that ended a stream. */
 function problemOf(error: Error): LinkProblem {
   const kind = error instanceof ConnectionError ? error.kind : null;
   const answer = answerOfFailure(error);
@@ -217,9 +216,9 @@ function problemOf(error: Error): LinkProblem {
     case "refused":
       return { verdict: "refused", text: "connection refused" };
     case "silent":
-      return { verdict: "silent", text: "connected, but no sign of life" };
+      return { verdict: "silent", text: "connected, but not responding" };
     case "unreachable": {
-      const verdict = kind !== null && NO_WAY.has(kind) ? "unreachable" : "turnedAway";
+      const verdict = kind !== null && NO_ROUTE.has(kind) ? "unreachable" : "turnedAway";
       const isBroken = kind !== null && BROKEN.has(kind);
       return { verdict: isBroken ? "connecting" : verdict, text: answer.detail };
     }

@@ -3,13 +3,13 @@ import { connect } from "../connect.ts";
 import type { DashInput } from "./store.ts";
 import { NodeStreams } from "./stream.ts";
 
-/** After this time a node that does not say hello counts as silent or lost. */
+/** A node that does not complete the handshake in this time counts as silent or lost. */
 const CONNECT_TIMEOUT_MS = 1_000;
 
-/** States asked for in a second: as many as frames are drawn. */
+/** Status updates requested per second, to match the frame rate. */
 const STATE_RATE_HZ = 10;
 
-/** Events of before that each node is asked for, in one message: elections that nobody watched. */
+/** Past events requested from each node, in one message, so that earlier elections are shown. */
 const EVENT_BACKLOG_MAX = 256;
 
 /** Milliseconds since the Unix epoch on a clock that never goes back. */
@@ -25,7 +25,9 @@ export function watchingClient(endpoints: readonly string[]): QuorateClient {
   });
 }
 
-/** Listens to every node of the client's cluster. `hasPast`: beginning with what happened before. */
+/**
+ * Subscribes to every node of the client's cluster. With `hasPast`, starts with their past events.
+ */
 export function openStreams(
   client: QuorateClient,
   dispatch: (input: DashInput) => void,

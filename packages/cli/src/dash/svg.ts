@@ -5,7 +5,7 @@ const MARGIN = 10;
 const INK = "#d8dee9";
 const PAPER = "#14181f";
 
-/** By their codes in `paint.ts`: tones, then terms. */
+/** Keyed by the SGR codes in `paint.ts`: tones, then terms. */
 const COLOURS: Readonly<Record<string, string>> = {
   2: "#8591a3",
   31: "#ff6b6b",
@@ -21,7 +21,7 @@ const COLOURS: Readonly<Record<string, string>> = {
 
 const CODE = new RegExp(String.raw`${String.fromCharCode(27)}\[([\d;]*)m`, "u");
 
-/** Text for XML or HTML, also in an attribute. What XML has no character for becomes "?". */
+/** Escapes text for XML or HTML, including attributes. Characters that XML forbids become "?". */
 export function escapeMarkup(text: string): string {
   return text
     .toWellFormed()
@@ -29,7 +29,7 @@ export function escapeMarkup(text: string): string {
     .replaceAll(/[&<>"']/gu, (sign) => `&#${sign.charCodeAt(0)};`);
 }
 
-/** Lines that were painted in 256 colours, as a picture that needs no other file. */
+/** Renders lines painted in 256 colours as a self-contained SVG. */
 export function svgOf(lines: readonly string[], columns: number, title: string): string {
   const width = Math.ceil(columns * CELL.width) + 2 * MARGIN;
   const height = lines.length * CELL.height + 2 * MARGIN;
@@ -54,7 +54,7 @@ function lineMarkup(line: string, top: number): string {
   return markup;
 }
 
-/** Each group of words is given its place and length: fonts differ in their widths. */
+/** Each group of words gets an explicit position and length, because fonts differ in width. */
 function runMarkup(codes: readonly string[], text: string, start: number, top: number): string {
   const colour = COLOURS[codes.at(-1) ?? ""] ?? INK;
   const isSolid = codes.includes("48");

@@ -2,7 +2,7 @@ import type { LogIndex, NodeId, Term } from "@quorate/wire";
 import type { ClusterReport } from "../cluster/cluster-report.ts";
 import { leaderStatus } from "../cluster/member-progress.ts";
 
-/** From `atMs` on, a node had this role, or was missing in this way. */
+/** A period, starting at `atMs`, in which a node had this role or this kind of unavailability. */
 export interface Stint {
   readonly atMs: number;
   readonly id: NodeId;
@@ -10,7 +10,7 @@ export interface Stint {
   readonly term: Term | null;
 }
 
-/** From `atMs` on, this node led; null: nobody. */
+/** A period, starting at `atMs`, in which this node was the leader. A null id means no leader. */
 export interface Reign {
   readonly atMs: number;
   readonly id: NodeId | null;
@@ -21,7 +21,7 @@ export interface Reign {
 export interface Timeline {
   readonly stints: readonly Stint[];
   readonly reigns: readonly Reign[];
-  /** The first committed entry that was seen of each term: nodes report only the ends of their logs. */
+  /** The first committed entry seen of each term. Nodes report only the tails of their logs. */
   readonly termStarts: readonly { readonly index: LogIndex; readonly term: Term }[];
 }
 
@@ -29,7 +29,7 @@ export const EMPTY_TIMELINE: Timeline = { stints: [], reigns: [], termStarts: []
 
 const CHANGES_MAX = 300;
 
-/** Lists in which nothing changed stay the same objects. */
+/** Unchanged lists keep their identity. */
 export function extendTimeline(before: Timeline, report: ClusterReport, atMs: number): Timeline {
   const { stints, reigns, termStarts } = before;
   if (stints.length === 0 && report.members.length === 0) return before;
@@ -37,7 +37,7 @@ export function extendTimeline(before: Timeline, report: ClusterReport, atMs: nu
     .map(({ id, role, health, term }) => ({ atMs, id, role: role ?? health, term }))
     .filter(({ id, role, term }) => {
       const last = stints.findLast((stint) => stint.id === id);
-      // A node that was not heard yet may only be a moment late.
+      // A node that has never replied may still be connecting.
       return last === undefined ? role !== "unreachable" : last.role !== role || last.term !== term;
     });
   const reign = { atMs, id: report.leader?.id ?? null, term: report.leader?.term ?? 0 };

@@ -8,13 +8,13 @@ const SAMPLE_INTERVAL_MS = 500;
 /** Buckets kept: 30 s. */
 const SAMPLES_MAX = 60;
 
-/** Counters of one process, from which rates are taken. */
+/** Counters of one process, from which rates are computed. */
 interface ProcessCounters {
   readonly writesApplied: number;
   readonly readsServed: number;
 }
 
-/** The cluster's traffic in one bucket. Null: nobody could say. */
+/** The cluster's traffic in one bucket. Unknown values are null. */
 export interface TrafficSample {
   readonly atMs: number;
   readonly writesPerSecond: number | null;
@@ -23,13 +23,13 @@ export interface TrafficSample {
   readonly persistP99Ms: number | null;
   /** From the leader to each follower. */
   readonly roundTripsMs: ReadonlyMap<NodeId, number | null>;
-  /** Of the longest log; 0: none is known. */
+  /** Last index of the longest log; 0 if unknown. */
   readonly lastIndex: LogIndex;
   /** By `bootId`, so that a restart is not read as a negative rate. */
   readonly counters: ReadonlyMap<string, ProcessCounters>;
 }
 
-/** The samples with a new bucket, where the last one is old enough. */
+/** Appends a new bucket if the last one is old enough. */
 export function addSample(
   samples: readonly TrafficSample[],
   links: Iterable<NodeLink>,
@@ -62,7 +62,7 @@ function takeSample(
     });
     const before = last?.counters.get(status.bootId);
     if (before !== undefined && seconds > 0) {
-      // Every node applies every write, but one that catches up does so all at once.
+      // Every node applies every write, but a node that is catching up does so in a burst.
       const applied = Math.max(0, status.writesApplied - before.writesApplied);
       if (leader === null || status === leader) writes = Math.max(writes ?? 0, applied / seconds);
       reads = (reads ?? 0) + Math.max(0, status.readsServed - before.readsServed) / seconds;
@@ -82,7 +82,7 @@ function takeSample(
   };
 }
 
-/** Mean of the newest buckets that know: about the last two seconds. */
+/** Mean rate over about the last two seconds, ignoring unknown values. */
 export function recentRate(
   samples: readonly TrafficSample[],
   rate: "writesPerSecond" | "readsPerSecond",

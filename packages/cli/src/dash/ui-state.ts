@@ -2,19 +2,19 @@ import type { EventSeverity, NodeId } from "@quorate/wire";
 import type { Moment } from "./history.ts";
 import type { Mode } from "./keymap.ts";
 
-/** A signal or a start that a key asked for. */
+/** A signal or a start requested by a key. */
 export interface Fault {
   readonly kind: "kill" | "start" | "restart" | "pause" | "resume";
   readonly nodeId: NodeId;
 }
 
-/** What a key can have done: also a `quorate` command with these words, or the tour. */
-export type Deed =
+/** What a key can trigger: a fault, a `quorate` command with these arguments, or the tour. */
+export type Task =
   | Fault
   | { readonly kind: "command"; readonly words: readonly string[] }
   | { readonly kind: "tour" };
 
-/** The line above the footer: what was asked, and what came of it. */
+/** The line above the footer, which shows the progress and result of the last action. */
 export interface StatusMessage {
   readonly severity: EventSeverity;
   readonly text: string;
@@ -25,28 +25,30 @@ export const TABS = ["nodes", "log", "events", "speed", "keys"] as const;
 
 export type Page = (typeof TABS)[number] | "node" | "compare";
 
-/** What the keyboard has done to the screen. */
+/** The state that the keyboard and mouse control. */
 export interface UiState {
   readonly mode: Mode;
   readonly page: Page;
   /** Null: the first row. */
   readonly selectedId: NodeId | null;
-  /** Where the page was scrolled to: an entry's index, an event's number, or a line. Null: it was not. */
+  /**
+   * Scroll position: an entry index, an event number or a line. Null if the page is not scrolled.
+   */
   readonly anchor: number | null;
-  /** What events must contain, or after `!` must not. */
+  /** Words that events must contain, or must not contain if they start with `!`. */
   readonly filter: string;
-  /** What keys must begin with. */
+  /** Prefix filter of the keys page. */
   readonly prefix: string;
-  /** What the screen stands still at, while it is frozen. */
+  /** The moment shown while the screen is frozen. */
   readonly frozen: Moment | null;
-  /** A recording runs by itself. */
+  /** Whether a recording is playing. */
   readonly isPlaying: boolean;
   /** What the shown moment is compared with. */
   readonly mark: Moment | null;
-  /** In mode `partition`: the side of each node that is not on the first. */
+  /** In mode `partition`: each node's side. The default is the first. */
   readonly sides: ReadonlyMap<NodeId, number>;
-  /** What waits for a yes, in mode `confirm`. */
-  readonly asked: { readonly deed: Deed; readonly question: string } | null;
+  /** In mode `confirm`: the task that awaits confirmation. */
+  readonly asked: { readonly task: Task; readonly question: string } | null;
   /** What was typed, in modes `write` and `filter`. */
   readonly draft: string;
   readonly message: StatusMessage | null;

@@ -6,7 +6,7 @@ import type { StatusMessage } from "./ui-state.ts";
 /** How long the prompt waits for a write. */
 const WRITE_TIMEOUT_MS = 5_000;
 
-/** Writes one key and says what came of it, the outcome above all. Never rejects. */
+/** Writes one key and describes the outcome. Never rejects. */
 export async function writeKey(
   client: QuorateClient,
   key: string,
@@ -28,7 +28,7 @@ export async function writeKey(
 function failure(key: string, error: unknown): StatusMessage {
   const why = error instanceof Error ? error.message : String(error);
   if (error instanceof RequestError && error.outcome === "unknown") {
-    const text = `outcome of ${key} unknown, it may still be written: ${why}`;
+    const text = `outcome unknown, ${key} may still be written: ${why}`;
     return { severity: "warning", text };
   }
   return { severity: "bad", text: `${key} was not written: ${why}` };

@@ -25,7 +25,7 @@ export async function loadReplay(
   let last: Recorded | undefined;
   let first: Moment | undefined;
   for await (last of recording) {
-    if (first !== undefined && history.isFull && history.placeOf(first.atMs) <= MOMENTS_MAX / 2) {
+    if (first !== undefined && history.isFull && history.indexAt(first.atMs) <= MOMENTS_MAX / 2) {
       break;
     }
     history.offer(last);

@@ -1,3 +1,4 @@
+import { CLUSTER_SUBJECT } from "../dash/event-feed.ts";
 import type { Moment } from "../dash/history.ts";
 import { logSection } from "../dash/screens/overview.ts";
 import { selectView } from "../dash/select.ts";
@@ -30,7 +31,7 @@ export function reportPage(run: RunSummary): string {
   const title = escapeMarkup(`Quorate: ${clusterName}`);
   const events = cluster.feed
     .filter((line) => line.committed === null && line.atMs >= startMs)
-    .map((line) => ({ ...line, id: line.subject ?? "all" }));
+    .map((line) => ({ ...line, id: line.subject ?? CLUSTER_SUBJECT }));
   return `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width">
 <meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">

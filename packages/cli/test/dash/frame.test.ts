@@ -50,7 +50,7 @@ function modelOf(cluster: SyntheticCluster, ui: Partial<UiState> = {}): ScreenMo
     selected: view.rows[1] ?? null,
     lookups: NO_LOOKUPS,
     narration: null,
-    place: "1/1",
+    position: "1/1",
     permissions: LOCAL,
     clusterName: "demo",
     hint: (text) => text,
@@ -213,7 +213,7 @@ const STATES: Readonly<Record<string, () => ScreenModel>> = {
     const model = STATES["healthy"]?.();
     assert.ok(model !== undefined);
     const question = "kill n2 with SIGKILL, the leader? leaves 4/5 up: 1 more loss is safe";
-    const asked = { deed: { kind: "kill", nodeId: "n2" }, question } as const;
+    const asked = { task: { kind: "kill", nodeId: "n2" }, question } as const;
     return { ...model, ui: { ...INITIAL_UI, mode: "confirm", asked } };
   },
   writing: () => {

@@ -77,7 +77,7 @@ describe("actions: what a key will do", () => {
   it("starts a stopped node at once, and asks before it restarts a running one", () => {
     const view = viewOf(["n1", "n2", "n3"], ["n3"]);
     const plan = (at: number) => planFault("startOrRestart", view.rows[at] ?? null, view, FREE);
-    assert.deepEqual(plan(2), { kind: "run", deed: { kind: "start", nodeId: "n3" } });
+    assert.deepEqual(plan(2), { kind: "run", task: { kind: "start", nodeId: "n3" } });
     assert.equal(plan(0).kind, "ask");
   });
 

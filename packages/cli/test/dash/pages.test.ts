@@ -4,7 +4,7 @@ import { serialize } from "node:v8";
 
 import { History } from "../../src/dash/history.ts";
 import { KEYMAP } from "../../src/dash/keymap.ts";
-import { pointedAt } from "../../src/dash/mouse.ts";
+import { mouseTargets } from "../../src/dash/mouse.ts";
 import { Narration } from "../../src/dash/narration.ts";
 import { afterFailover, busySecond, driven } from "./driven.ts";
 import { eventOf } from "./synthetic.ts";
@@ -37,8 +37,8 @@ test("events: a scrolled page stays, and filters keep or hide", () => {
 test("no key runs a command before it has said the effect, nor read-only, nor in the past", async () => {
   const { press, commands, screen, dashboard } = driven();
   const steps = [
-    [["t"], /make n1 the leader\? it has the whole log/u, "y", "move-leader -- n1"],
-    [["d"], /remove n1 for ever\? then 4\/4 up, 1 may be lost/u, "y", "member remove -- n1"],
+    [["t"], /make n1 the leader\? its log is up to date/u, "y", "move-leader -- n1"],
+    [["d"], /remove n1 permanently\? then 4\/4 up, 1 may fail/u, "y", "member remove -- n1"],
     [["H"], /heal\? ends all/u, "y", "heal"],
     [
       ["P", "down", "right"],
@@ -69,12 +69,12 @@ test("effects count only nodes that can vote, and promise no change without a qu
   const { press, cluster, screen, commands } = driven();
   cluster.report(["n4", "n5"], { storageState: "full" });
   press("d");
-  assert.match(screen(), /remove n1 for ever\? then 2\/4 up, no quorum/u);
+  assert.match(screen(), /remove n1 permanently\? then 2\/4 up, no quorum/u);
   press("n", "P", "right");
   assert.match(screen(), /no side has a majority/u);
   cluster.refuse("n3");
   press("escape", "d", "y");
-  assert.match(screen(), /members change only with a quorum/u);
+  assert.match(screen(), /a membership change needs a quorum/u);
   assert.deepEqual(commands, []);
 });
 
@@ -84,7 +84,7 @@ test("a story stands below the nodes, scrolls, and waits for n; a simulated scen
   for (const text of ["first", "second"]) narration.hear({ kind: "text", text });
   const paused = narration.pause();
   press("up");
-  assert.match(screen(), /LEADER[^]*n goes on ─\n first\n\n/u);
+  assert.match(screen(), /LEADER[^]*n continues ─\n first\n\n/u);
   press("n");
   await paused;
   narration.hear({ kind: "simulated", text: "logs" });
@@ -95,7 +95,7 @@ test("mouse: clicks meet nodes, tabs and keys, and the wheel scrolls", () => {
   const screen = driven().lines();
   const clickOn = (text: string) => {
     const row = screen.findIndex((line) => line.includes(text));
-    return pointedAt(`\u001B[<0;${(screen[row]?.indexOf(text) ?? 0) + 1};${row + 1}M`, screen);
+    return mouseTargets(`\u001B[<0;${(screen[row]?.indexOf(text) ?? 0) + 1};${row + 1}M`, screen);
   };
   assert.deepEqual([":7003", "speed", "heal", "open", "→ rewind", "HEALTHY"].flatMap(clickOn), [
     { nodeId: "n3" },
@@ -104,7 +104,7 @@ test("mouse: clicks meet nodes, tabs and keys, and the wheel scrolls", () => {
     { key: "enter" },
     { key: "right" },
   ]);
-  assert.deepEqual(pointedAt("\u001B[<64;1;1M\u001B[<0;3;9m\u001B[<65;1;1M", screen), [
+  assert.deepEqual(mouseTargets("\u001B[<64;1;1M\u001B[<0;3;9m\u001B[<65;1;1M", screen), [
     { key: "up" },
     { key: "down" },
   ]);

@@ -174,7 +174,7 @@ describe("dash: on a terminal", () => {
     nodes[0]?.tell({ type: "StreamEvents", events: [eventOf(2, "voted for n2 in term 7")] });
     await terminal.shows(/· n1 {2}voted for n2 in term 7/u);
     nodes[0]?.tell({ type: "StreamGap", lost: 3 });
-    await terminal.shows(/! n1 {2}3 events were not delivered/u);
+    await terminal.shows(/! n1 {2}dropped 3 events before the dashboard could read them/u);
   });
 
   it("a node that is gone is down, and comes back resumed after its last event", async (t) => {
@@ -186,9 +186,9 @@ describe("dash: on a terminal", () => {
     await terminal.shows(/saw term 7/u);
     await node.close();
     await terminal.shows(/n3 +✗ down/u);
-    await terminal.shows(/✗ n3 {2}process gone \(connection refused\)/u);
+    await terminal.shows(/✗ n3 {2}is down \(connection refused\)/u);
     await node.open();
-    await terminal.shows(/✓ n3 {2}back after/u);
+    await terminal.shows(/✓ n3 {2}is back after/u);
     const { bootId } = node.status;
     assert.deepEqual(node.subscriptions.at(-1)?.resume, { bootId, sequence: 41 });
   });
@@ -225,7 +225,7 @@ describe("dash: keys", () => {
     terminal.press("x");
     await terminal.shows(/kill n3 with SIGKILL\? leaves 2\/3 up: no more loss is safe/u);
     terminal.press("a");
-    await terminal.shows(/nothing was done/u);
+    await terminal.shows(/cancelled/u);
     assert.deepEqual(processes.calls, []);
     terminal.press("xy");
     await terminal.shows(/✓ killed n3 \(pid 7, SIGKILL\); r on n3 starts it again/u);
@@ -272,7 +272,7 @@ describe("dash: keys", () => {
     await terminal.shows(/■ FROZEN/u);
     nodes[0]?.change({ commitIndex: 88_888 });
     terminal.press("xy");
-    await terminal.shows(/the screen is frozen at an earlier moment; space goes on live/u);
+    await terminal.shows(/the screen is frozen; press space to return to the live view/u);
     assert.doesNotMatch(terminal.text(), /88888/u);
     terminal.press(" ");
     await terminal.shows(/88888/u);
@@ -311,10 +311,10 @@ describe("dash: keys", () => {
 describe("dash: without a terminal", () => {
   it("prints lines and one note, ends at SIGTERM", async (t) => {
     const { terminal, nodes, ended } = await start(t, { isTTY: false, size: [120, 24] });
-    await terminal.shows(/all leader n2, term 7, 3\/3 up/u);
+    await terminal.shows(/cluster leader n2, term 7, 3\/3 up/u);
     await nodes[2]?.close();
-    await terminal.shows(/ ✗ n3 process gone \(connection refused\)/u);
-    await terminal.shows(/all leader n2, term 7, 2\/3 up.*n3 is down/u);
+    await terminal.shows(/ ✗ n3 is down \(connection refused\)/u);
+    await terminal.shows(/cluster leader n2, term 7, 2\/3 up.*n3 is down/u);
     process.kill(process.pid, "SIGTERM");
     assert.equal(await ended, 143);
     assert.equal(terminal.errors, "note: the output is not a terminal: printing events as lines\n");
@@ -322,7 +322,7 @@ describe("dash: without a terminal", () => {
 
   it("a terminal that cannot move its cursor gets lines", async (t) => {
     const { terminal, ended } = await start(t, { options: { env: { TERM: "dumb" } } });
-    await terminal.shows(/all leader n2, term 7, 3\/3 up/u);
+    await terminal.shows(/cluster leader n2, term 7, 3\/3 up/u);
     assert.equal(terminal.isAlternate, false);
     process.kill(process.pid, "SIGINT");
     assert.equal(await ended, 0);

@@ -125,11 +125,11 @@ describe("select: rows", () => {
   it("a process that takes in its data starts, and is not gone", () => {
     const cluster = healthyCluster();
     cluster.refuse("n3");
-    const starting = { percent: 43, doing: "takes in its snapshot", moves: 1 };
+    const starting = { percent: 43, doing: "loading its snapshot", moves: 1 };
     const node = { id: "n3", address: addressOf("n3"), state: "running", pid: 7 } as const;
     cluster.input({ kind: "local", nodes: [{ ...node, starting }] });
     const row = rowOf(cluster, "n3");
-    assert.deepEqual([row.condition, row.note], ["starting", "43 %: takes in its snapshot"]);
+    assert.deepEqual([row.condition, row.note], ["starting", "43 %: loading its snapshot"]);
     cluster.report(["n3"]);
     assert.equal(rowOf(cluster, "n3").condition, "follower", "it answers: that is newer");
   });

@@ -3,14 +3,15 @@ import { describe, it } from "node:test";
 import type { NodeEvent } from "@quorate/wire";
 import fc from "fast-check";
 import type { FeedLine } from "../../src/dash/event-feed.ts";
-import { hasHeard } from "../../src/dash/judge.ts";
-import { type ClusterState, emptyCluster, type LinkReport, reduce } from "../../src/dash/store.ts";
+import { hasAnyStatus } from "../../src/dash/evaluate-health.ts";
+import type { ClusterState } from "../../src/dash/cluster-state.ts";
+import { emptyCluster, type LinkReport, reduce } from "../../src/dash/store.ts";
 import { addressOf, eventOf, NOON, statusOf, SyntheticCluster } from "./synthetic.ts";
 
 const THREE = ["n1", "n2", "n3"];
 
 function feedOf(cluster: SyntheticCluster): readonly string[] {
-  return cluster.state.feed.map(({ subject, text }) => `${subject ?? "all"} ${text}`);
+  return cluster.state.feed.map(({ subject, text }) => `${subject ?? "cluster"} ${text}`);
 }
 
 function verdictOf(cluster: SyntheticCluster, id: string): string | undefined {
@@ -33,7 +34,7 @@ describe("store: events of before", () => {
     cluster.events("n1", [eventOf(4, "voted for n2", { wallMs: NOON - 8_000 })], true);
     cluster.events("n1", [eventOf(5, "heard n2")]);
     const expected = ["n1 voted for n2", "n2 won the election", "n2 lost a vote"];
-    const later = ["n3 process gone (connection refused)", "n1 heard n2"];
+    const later = ["n3 is down (connection refused)", "n1 heard n2"];
     assert.deepEqual(feedOf(cluster), [...expected, ...later]);
     assert.equal(cluster.state.feed[0]?.atMs, NOON - 8_000);
   });
@@ -112,7 +113,7 @@ describe("store: what is known of a node", () => {
     cluster.end("n3", "refused", "connection refused");
     cluster.end("n3", "connecting", "the connection was cut");
     assert.equal(verdictOf(cluster, "n3"), "refused");
-    assert.deepEqual(feedOf(cluster), ["n3 process gone (connection refused)"]);
+    assert.deepEqual(feedOf(cluster), ["n3 is down (connection refused)"]);
   });
 
   it("without a tick for 1.5 s it is silent, and not before", () => {
@@ -122,7 +123,9 @@ describe("store: what is known of a node", () => {
     assert.equal(verdictOf(cluster, "n3"), "live");
     cluster.pass(250, ["n3"]);
     assert.equal(verdictOf(cluster, "n3"), "silent");
-    assert.deepEqual(feedOf(cluster), ["n3 connected but silent for 1.5 s: paused or stuck"]);
+    assert.deepEqual(feedOf(cluster), [
+      "n3 is connected but has been silent for 1.5 s: paused or stuck",
+    ]);
   });
 
   it("a tick after silence brings it back with what it had", () => {
@@ -131,7 +134,7 @@ describe("store: what is known of a node", () => {
     cluster.pass(3_000, ["n3"]);
     cluster.input({ kind: "link", address: addressOf("n3"), report: { kind: "tick" } });
     assert.equal(verdictOf(cluster, "n3"), "live");
-    assert.equal(feedOf(cluster).at(-1), "n3 back after 3 s");
+    assert.equal(feedOf(cluster).at(-1), "n3 is back after 3 s");
   });
 
   it("an unreachable node is reported with the node that heard it last", () => {
@@ -143,7 +146,7 @@ describe("store: what is known of a node", () => {
     cluster.input({ kind: "link", address: addressOf("n2"), report });
     cluster.end("n3", "unreachable", "no answer in time");
     const said = feedOf(cluster).at(-1);
-    assert.equal(said, "n3 unreachable (no answer in time); n1 last heard it 4.1 s ago");
+    assert.equal(said, "n3 is unreachable (no answer in time); n1 last heard from it 4.1 s ago");
   });
 
   it("a new bootId is a restart, told with how far it is behind", () => {
@@ -152,7 +155,7 @@ describe("store: what is known of a node", () => {
     cluster.refuse("n3");
     cluster.pass(12_000);
     cluster.report(["n3"], { bootId: "boot-2", lastLogIndex: 982 });
-    assert.equal(feedOf(cluster).at(-1), "n3 back after 12 s (restarted); 63 entries behind");
+    assert.equal(feedOf(cluster).at(-1), "n3 is back after 12 s (restarted); 63 entries behind");
   });
 });
 
@@ -189,11 +192,11 @@ describe("store: events", () => {
         cluster.events(id, [eventOf(sequence + 1, "committed", { kind: "committed", details })]);
       }
     }
-    assert.deepEqual(feedOf(cluster), ["all committed 1041–1044 (4 entries)"]);
+    assert.deepEqual(feedOf(cluster), ["cluster committed 1041–1044 (4 entries)"]);
     cluster.pass(1_000);
     const details = { firstIndex: 1_045, lastIndex: 1_045 };
     cluster.events("n1", [eventOf(9, "committed", { kind: "committed", details })]);
-    assert.equal(feedOf(cluster).at(-1), "all committed 1045");
+    assert.equal(feedOf(cluster).at(-1), "cluster committed 1045");
   });
 
   it("what a slower node tells again of commits does not reach back into earlier lines", () => {
@@ -207,7 +210,10 @@ describe("store: events", () => {
     cluster.pass(1_000);
     commit("n2", 101, 200);
     commit("n1", 50, 210);
-    const said = ["all committed 1–100 (100 entries)", "all committed 101–210 (110 entries)"];
+    const said = [
+      "cluster committed 1–100 (100 entries)",
+      "cluster committed 101–210 (110 entries)",
+    ];
     assert.deepEqual(feedOf(cluster), said);
   });
 
@@ -228,7 +234,7 @@ describe("store: events", () => {
     cluster.report();
     const report: LinkReport = { kind: "gap", lost: 7 };
     cluster.input({ kind: "link", address: addressOf("n1"), report });
-    assert.deepEqual(feedOf(cluster), ["n1 7 events were not delivered"]);
+    assert.deepEqual(feedOf(cluster), ["n1 dropped 7 events before the dashboard could read them"]);
   });
 
   it("the feed is bounded", () => {
@@ -252,9 +258,9 @@ describe("store: the cluster", () => {
     assert.deepEqual(feedOf(cluster), []);
     cluster.refuse("n3");
     cluster.refuse("n2");
-    assert.ok(feedOf(cluster).includes("all quorum lost: 1 of 3 answer, 2 needed"));
+    assert.ok(feedOf(cluster).includes("cluster lost its quorum: 1 of 3 voters up, 2 needed"));
     cluster.report(["n2"]);
-    assert.ok(feedOf(cluster).includes("all quorum is back: 2 of 3 answer, 2 needed"));
+    assert.ok(feedOf(cluster).includes("cluster regained its quorum: 2 of 3 voters up, 2 needed"));
   });
 
   it("says once that there is no leader, after a second without one", () => {
@@ -263,7 +269,7 @@ describe("store: the cluster", () => {
     cluster.report(THREE, { role: "follower", leaderId: null, electionTimerLeft: 0.4 });
     cluster.pass(3_000);
     const said = feedOf(cluster).filter((text) => text.includes("no leader"));
-    assert.deepEqual(said, ["all no leader for 1.0 s; writes are waiting"]);
+    assert.deepEqual(said, ["cluster has had no leader for 1.0 s; writes are waiting"]);
   });
 
   it("of two leaders, the one of the higher term leads (Raft §5.1)", () => {
@@ -378,7 +384,7 @@ function knowledge(state: ClusterState): unknown {
 describe("store: the empty cluster", () => {
   it("knows nothing and says nothing", () => {
     const state = reduce(emptyCluster(NOON), { kind: "clock" }, NOON + 10_000);
-    assert.equal(hasHeard(state), false);
+    assert.equal(hasAnyStatus(state), false);
     assert.deepEqual(state.feed, []);
   });
 });

@@ -180,7 +180,7 @@ test("dash: on one cluster of three", async (context) => {
         `down after ${Math.round(downMs)} ms, leader ${Math.round(leaderMs)} ms later`,
       );
       await terminal.shows(/! DEGRADED {2}2\/3 up {2}no loss safe/u);
-      await terminal.shows(new RegExp(`✗ ${killed} {2}process gone \\(connection refused\\)`, "u"));
+      await terminal.shows(new RegExp(`✗ ${killed} {2}is down \\(connection refused\\)`, "u"));
       await terminal.shows(/✓ n\d {2}leads term \d+ with 2 of 3 votes/u);
     },
   );

@@ -15,7 +15,7 @@ const FACTS: Readonly<Record<string, (row: NodeRow) => string | number | null | 
   VOTE: ({ status }) => status?.votedFor,
 };
 
-/** What changed between the marked moment and the shown one, and what happened in between. */
+/** Compares the marked moment with the displayed one, and lists the events in between. */
 export function comparePage(
   { view, ui }: ScreenModel,
   { columns, rows }: ScreenSize,

@@ -44,8 +44,8 @@ const PAGES = {
 } as const;
 
 /**
- * One picture of the dashboard: at most `size.rows` lines of at most `size.columns` columns,
- * painted. Without colours and with ASCII alone it says the same.
+ * Renders one frame: at most `size.rows` painted lines of at most `size.columns` columns. No
+ * information is lost without colours or in ASCII.
  */
 export function frameLines(
   model: ScreenModel,
@@ -63,19 +63,21 @@ function screenLines(model: ScreenModel, size: ScreenSize, paint: Paint): readon
   }
   const { mode, page, anchor } = model.ui;
   if (mode === "help") {
-    return withChrome(model, size, paint, (room) => helpLines(room, paint, anchor ?? 0));
+    return withChrome(model, size, paint, (available) => helpLines(available, paint, anchor ?? 0));
   }
   const draw = mode === "partition" ? partitionEditor : PAGES[page];
-  if (draw !== null) return withChrome(model, size, paint, (room) => draw(model, room, paint));
+  if (draw !== null) {
+    return withChrome(model, size, paint, (available) => draw(model, available, paint));
+  }
   if (model.narration?.isSimulated === true) {
-    return withChrome(model, size, paint, (room) =>
-      eventSection(model, { ...room, rows: room.rows - 1 }, paint),
+    return withChrome(model, size, paint, (available) =>
+      eventSection(model, { ...available, rows: available.rows - 1 }, paint),
     );
   }
   if (model.narration !== null) return overviewLines(model, size, paint);
   const nothingKnown = model.view.health === "unreachable" && model.view.rows.length === 0;
   return nothingKnown || (model.view.health === "unreachable" && !hasStatus(model))
-    ? withChrome(model, size, paint, (room) => unreachableCard(model, room, paint))
+    ? withChrome(model, size, paint, (available) => unreachableCard(model, available, paint))
     : overviewLines(model, size, paint);
 }
 
@@ -87,7 +89,7 @@ function withChrome(
   model: ScreenModel,
   size: ScreenSize,
   paint: Paint,
-  content: (room: ScreenSize, paint: Paint) => readonly string[],
+  content: (available: ScreenSize, paint: Paint) => readonly string[],
 ): readonly string[] {
   const bottom = bottomLines(model, size, paint);
   const rows = size.rows - 1 - bottom.length;
@@ -95,29 +97,33 @@ function withChrome(
   return [header(model, size, paint), ...lines, ...blanks(rows - lines.length), ...bottom];
 }
 
-/** Which addresses were tried, and what came of it. */
-function unreachableCard(model: ScreenModel, room: ScreenSize, paint: Paint): readonly string[] {
+/** Lists the addresses that were tried, and the result for each. */
+function unreachableCard(
+  model: ScreenModel,
+  available: ScreenSize,
+  paint: Paint,
+): readonly string[] {
   const { view } = model;
   const attempts = view.attempts.map((link) => ` ✗ ${attemptText(link, view.nowMs)}`);
-  const events = Math.max(0, room.rows - attempts.length - 6);
+  const events = Math.max(0, available.rows - attempts.length - 6);
   return [
-    rule("No node answers", "", room.columns, paint),
-    ...attempts.map((line) => truncate(line, room.columns)),
+    rule("No node is reachable", "", available.columns, paint),
+    ...attempts.map((line) => truncate(line, available.columns)),
     "",
     truncate(
       model.hint(" Is the cluster up? quorate up starts one; quorate ps -a lists them."),
-      room.columns,
+      available.columns,
     ),
     "",
-    rule("Events", "", room.columns, paint),
-    ...eventLines(view.feed, { columns: room.columns, rows: events }, paint),
+    rule("Events", "", available.columns, paint),
+    ...eventLines(view.feed, { columns: available.columns, rows: events }, paint),
   ];
 }
 
 function attemptText(link: NodeLink, nowMs: number): string {
   const retryMs = (link.retryAtMs ?? nowMs) - nowMs;
-  const retry = retryMs > 0 ? `; next try in ${(retryMs / 1000).toFixed(1)} s` : "";
-  return `${printable(link.address)}  ${printable(link.problem ?? "no answer yet")}${retry}`;
+  const retry = retryMs > 0 ? `; retry in ${(retryMs / 1000).toFixed(1)} s` : "";
+  return `${printable(link.address)}  ${printable(link.problem ?? "no reply yet")}${retry}`;
 }
 
 function smallScreen(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {

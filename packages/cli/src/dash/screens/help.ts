@@ -3,18 +3,18 @@ import { type Binding, KEYMAP, keyLabel } from "../keymap.ts";
 import type { Paint } from "../widgets/paint.ts";
 import { rule } from "../widgets/rule.ts";
 
-/** Every key, and what the signs on the screen mean. */
+/** The help page: every key and symbol. */
 export function helpLines(
   size: { readonly columns: number; readonly rows: number },
   paint: Paint,
   firstRow = 0,
 ): readonly string[] {
   const lines = [
-    rule("Keys", "Esc leaves this page", size.columns, paint),
+    rule("Keys", "Esc closes this page", size.columns, paint),
     ...KEYMAP.browse.map(keyLine),
     rule("Nodes", "", size.columns, paint),
     ...NODE_SIGNS,
-    rule("Log: a column an entry, a colour a term", "", size.columns, paint),
+    rule("Log: one column per entry, one colour per term", "", size.columns, paint),
     ...LOG_SIGNS,
   ];
   return lines
@@ -31,16 +31,20 @@ function keyLine({ keys, help }: Binding): string {
 }
 
 const NODE_SIGNS = [
-  " ★ LEADER  ● follower  ◇ learner  ◐ asks for votes (pre: before it asks for real)",
-  " ✗ down: nothing listens there  ‖ silent: connected, no sign of life  ? lost: no answer",
-  " A figure with ? is from before contact was lost.  ♥ the leader's heartbeat",
+  " ★ LEADER  ● follower  ◇ learner  ◐ candidate (pre: in the pre-vote phase)",
+  " ✗ down: connection refused   ‖ silent: connected, but not responding",
+  " ? lost: unreachable   ≠ cut off: on the minority side of a partition",
+  " 12? last known value, from before contact was lost   ♥ heartbeat interval",
 ];
 
 const LOG_SIGNS = [
-  " 7 committed, term 7 (last digit)   ⁷ not committed   · missing   ░ snapshot",
-  " Under load a column is many entries:  T7 ━━ committed   ╌╌ not committed",
-  " ! not the leader's entry: it will be replaced   c commit  m match  n next  * c and m",
+  " 7 committed entry (last digit of its term)   ⁷ uncommitted entry",
+  " · missing   ░ compacted, or term unknown",
+  " ! conflicts with the leader's entry, and will be replaced",
+  " Under load, a column is many entries:  T7 ━━ committed   ╌╌ uncommitted",
+  " Below a log: c its commitIndex, m and n the leader's matchIndex and nextIndex",
+  " * two or more of c, m and n in the same column",
 ];
 
-/** Lines of the whole page. */
+/** Total number of lines on the page. */
 export const HELP_ROWS: number = KEYMAP.browse.length + NODE_SIGNS.length + LOG_SIGNS.length + 3;

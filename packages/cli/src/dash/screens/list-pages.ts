@@ -1,4 +1,4 @@
-import { filterFeed, placeIn } from "../event-feed.ts";
+import { filterFeed, indexInFeed } from "../event-feed.ts";
 import { printable } from "../format.ts";
 import { KEYS_MAX } from "../lookups.ts";
 import { eventLines } from "../widgets/event-lines.ts";
@@ -9,7 +9,7 @@ import { rule } from "../widgets/rule.ts";
 import { whyNoContents } from "./log-page.ts";
 import type { ScreenModel, ScreenSize } from "./overview.ts";
 
-/** All events. Once scrolled, the page stays where it is while new ones come. */
+/** All events. Once scrolled, the page keeps its position as new events arrive. */
 export function eventsPage(
   { view, ui }: ScreenModel,
   { columns, rows }: ScreenSize,
@@ -17,11 +17,11 @@ export function eventsPage(
 ): string[] {
   const filter = ui.mode === "filter" ? ui.draft : ui.filter;
   const lines = filterFeed(view.feed, filter);
-  const shown = lines.slice(0, placeIn(lines, ui.anchor) + 1);
+  const shown = lines.slice(0, indexInFeed(lines, ui.anchor) + 1);
   const fact =
     ui.anchor === null
       ? "↑↓ scroll, / filter"
-      : `${lines.length - shown.length} newer; End follows`;
+      : `${lines.length - shown.length} newer; End shows the latest`;
   return [
     leaderBand(view, columns, paint),
     rule(
@@ -36,7 +36,7 @@ export function eventsPage(
   ];
 }
 
-/** Keys and their latest values, as the selected node has them. */
+/** Keys and their latest values on the selected node. */
 export function keysPage(
   model: ScreenModel,
   { columns, rows }: ScreenSize,
@@ -45,13 +45,13 @@ export function keysPage(
   const { ui, selected, lookups } = model;
   const prefix = ui.prefix === "" ? "" : `, with prefix ${printable(ui.prefix)}`;
   const title = rule(
-    `Keys at ${selected?.id ?? "-"} (${selected?.status?.keyCount ?? 0} in all)${prefix}`,
+    `Keys on ${selected?.id ?? "-"} (${selected?.status?.keyCount ?? 0} total)${prefix}`,
     "/ prefix, Tab next node",
     columns,
     paint,
   );
   const why =
-    whyNoContents(model) ?? (lookups.keys.length === 0 ? "there is none; w writes one" : null);
+    whyNoContents(model) ?? (lookups.keys.length === 0 ? "no keys; press w to write one" : null);
   if (why !== null) return [title, note(why, columns)];
   const lines = lookups.keys
     .slice(ui.anchor ?? 0)
@@ -62,6 +62,6 @@ export function keysPage(
     ...grid([["KEY", "REVISION", "VERSION", "VALUE"], ...lines], columns, paint),
     ...(lookups.keys.length < KEYS_MAX
       ? []
-      : [note("there may be more: / chooses a prefix", columns)]),
+      : [note("there may be more keys; press / to filter by prefix", columns)]),
   ];
 }

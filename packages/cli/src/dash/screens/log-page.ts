@@ -5,10 +5,10 @@ import type { Paint } from "../widgets/paint.ts";
 import { rule } from "../widgets/rule.ts";
 import { logSection, type ScreenModel, type ScreenSize, visibleRows } from "./overview.ts";
 
-/** Lines kept for entries, before nodes are left out. */
+/** Rows reserved for entries. Nodes are omitted if necessary. */
 const ENTRIES_MIN_ROWS = 5;
 
-/** All logs on one scale, and what the selected node's entries say. */
+/** All logs aligned by index, and the contents of the selected node's entries. */
 export function logPage(model: ScreenModel, { columns, rows }: ScreenSize, paint: Paint): string[] {
   const { view, ui } = model;
   const scale =
@@ -22,11 +22,13 @@ export function logPage(model: ScreenModel, { columns, rows }: ScreenSize, paint
   return [...logs, ...entryLines(model, { columns, rows: rows - logs.length }, paint)];
 }
 
-/** Why a page has nothing of the selected node's contents; null: it has. */
+/** Why the selected node's keys or entries cannot be shown, or null if they can. */
 export function whyNoContents({ lookups, selected, permissions, ui }: ScreenModel): string | null {
-  if (permissions.isReplay === true) return "a recording holds no keys or values";
-  if (ui.frozen !== null && ui.page === "keys") return "keys are shown live only; L goes there";
-  return lookups.nodeId === selected?.id ? lookups.problem : "asking …";
+  if (permissions.isReplay === true) return "a recording contains no keys or values";
+  if (ui.frozen !== null && ui.page === "keys") {
+    return "keys are only shown live; press L to return to the present";
+  }
+  return lookups.nodeId === selected?.id ? lookups.problem : "loading …";
 }
 
 /** The entries of the selected node, the newest at the bottom. */
@@ -44,13 +46,13 @@ export function entryLines(
   );
   const why = whyNoContents(model);
   const status = selected?.status ?? null;
-  if (why !== null || status === null) return [title, note(why ?? "never heard", columns)];
+  if (why !== null || status === null) return [title, note(why ?? "no status received", columns)];
   const holdersOf = ({ index, term }: DescribedEntry): string =>
     view.rows
       .filter((row) => row.status !== null && termIn(row.status, index, view.scale) === term)
       .map(({ id }) => id)
       .join(" ");
-  // They are read now. Of those, the node had at an earlier moment the ones of the same index and term.
+  // Entries are always fetched live. For a past moment, keep those whose index and term match.
   const entries = lookups.entries.filter(
     ({ index, term }) => ui.frozen === null || termIn(status, index, view.scale) === term,
   );
@@ -63,5 +65,8 @@ export function entryLines(
       holdersOf(entry),
       entry.text,
     ]);
-  return [title, ...grid([["INDEX", "TERM", "COMMITTED", "ON", "SAYS"], ...lines], columns, paint)];
+  return [
+    title,
+    ...grid([["INDEX", "TERM", "COMMITTED", "NODES", "CONTENTS"], ...lines], columns, paint),
+  ];
 }

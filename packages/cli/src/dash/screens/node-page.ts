@@ -20,15 +20,15 @@ export function nodePage(
   if (selected === null) return [];
   const { id, status, isStale } = selected;
   const title = rule(
-    `${id}  ${conditionWords(selected, true)}${isStale ? ", as last heard" : ""}`,
+    `${id}  ${conditionWords(selected, true)}${isStale ? ", last known state" : ""}`,
     "Esc back",
     columns,
     paint,
   );
-  if (status === null) return [title, note(selected.note ?? "never heard", columns)];
+  if (status === null) return [title, note(selected.note ?? "no status received", columns)];
   const about = facts(status, view).map((text) => note(text, columns));
   const peers = grid(peerRows(status), columns, paint);
-  // Where not all fits, the facts make room once the entries are scrolled.
+  // If the page does not fit, scrolling the entries hides the facts.
   const isTight = 1 + about.length + peers.length + ENTRIES_MIN_ROWS > rows;
   const top = [title, ...(isTight && model.ui.anchor !== null ? [] : about), ...peers];
   return [...top, ...entryLines(model, { columns, rows: rows - top.length }, paint)];
@@ -61,7 +61,7 @@ function peerRows({ peers }: NodeStatus): (string | number | null)[][] {
         ? ""
         : ` ${Math.floor((100 * (snapshotOffset ?? 0)) / snapshotBytes)} %`;
     const state =
-      peer.refusal ?? (peer.connected ? (peer.replication ?? "connected") + sent : "no line");
+      peer.refusal ?? (peer.connected ? (peer.replication ?? "connected") + sent : "disconnected");
     return [
       id,
       matchIndex,
@@ -72,5 +72,5 @@ function peerRows({ peers }: NodeStatus): (string | number | null)[][] {
       state,
     ];
   });
-  return [["PEER", "MATCH", "NEXT", "SENT", "PING ms", "HEARD ms", "STATE"], ...rows];
+  return [["PEER", "MATCH", "NEXT", "INFLIGHT", "RTT ms", "CONTACT ms", "STATE"], ...rows];
 }

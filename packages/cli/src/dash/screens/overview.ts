@@ -10,26 +10,26 @@ import { footerLines, statusLine } from "../widgets/footer.ts";
 import { headerLine } from "../widgets/header.ts";
 import { note } from "../widgets/grid.ts";
 import { leaderBand } from "../widgets/leader-band.ts";
-import { logMarks, logStrip, logWindow } from "../widgets/log-strip.ts";
+import { logLegend, logMarks, logStrip, logWindow } from "../widgets/log-strip.ts";
 import { nodeTable, type TableDetail } from "../widgets/node-table.ts";
 import type { Paint } from "../widgets/paint.ts";
 import { rule } from "../widgets/rule.ts";
 import { trafficLines } from "../widgets/traffic-lines.ts";
 
-/** What a frame is drawn from. */
+/** Everything that is needed to draw a frame. */
 export interface ScreenModel {
   readonly view: ClusterView;
   readonly ui: UiState;
   readonly selected: NodeRow | null;
   readonly lookups: Lookups;
   readonly narration: Pick<Narration, "passages" | "prompt" | "isSimulated"> | null;
-  /** Which moment of how many is shown. */
-  readonly place: string;
+  /** Position of the displayed moment in the history, such as "12/40". */
+  readonly position: string;
   readonly permissions: Permissions;
   readonly clusterName: string;
-  /** Makes the commands in a text of this program ready to be pasted. */
+  /** Rewrites the `quorate` commands in a text so that they can be pasted into the user's shell. */
   readonly hint: (text: string) => string;
-  /** Whether keys work: without them there is no footer. */
+  /** Whether keyboard input is available. Without it there is no footer. */
   readonly hasKeys: boolean;
 }
 
@@ -39,7 +39,7 @@ export interface ScreenSize {
   readonly rows: number;
 }
 
-/** Lines kept for events, before nodes scroll. */
+/** Rows reserved for events. The nodes scroll if necessary. */
 const EVENTS_MIN = 2;
 
 /** The overview: nodes, their logs, traffic and events. Exactly `size.rows` lines. */
@@ -55,10 +55,10 @@ export function overviewLines(
       ? []
       : trafficSection(model.view, size.columns, paint);
   const bottom = bottomLines(model, size, paint);
-  const room = size.rows - top.length - traffic.length - bottom.length;
+  const available = size.rows - top.length - traffic.length - bottom.length;
   const perNode = detail === "wide" ? 3 : 1;
   const fixed = detail === "wide" ? 4 : 2;
-  const fits = Math.max(1, Math.floor((room - fixed - EVENTS_MIN - 1) / perNode));
+  const fits = Math.max(1, Math.floor((available - fixed - EVENTS_MIN - 1) / perNode));
   const rows = visibleRows(model, fits);
   const nodes = [
     nodesRule(model.view, detail, size.columns, paint),
@@ -70,7 +70,7 @@ export function overviewLines(
     ),
     ...(detail === "wide" ? logSection(model.view, rows, size.columns, paint) : []),
   ];
-  const eventRows = Math.max(0, room - nodes.length - 1);
+  const eventRows = Math.max(0, available - nodes.length - 1);
   const events = eventSection(model, { columns: size.columns, rows: eventRows }, paint);
   const middle = detail === "wide" ? [...traffic, ...nodes] : [...nodes, ...traffic];
   const lines = [...top, ...middle, ...events];
@@ -78,7 +78,7 @@ export function overviewLines(
   return padded.slice(0, size.rows);
 }
 
-/** Below its rule. A story of the lab takes the place of the events. */
+/** A title rule and `size.rows` lines of events. A lab story replaces the events. */
 export function eventSection(
   { view, narration, ui }: ScreenModel,
   size: ScreenSize,
@@ -112,7 +112,7 @@ export function header(model: ScreenModel, size: ScreenSize, paint: Paint): stri
   const facts = {
     clusterName: model.clusterName,
     frozenAtMs: model.ui.frozen?.atMs ?? null,
-    place: model.place,
+    position: model.position,
     isReplay: model.permissions.isReplay === true,
     readOnly: model.permissions.readOnly && model.permissions.isReplay !== true,
   };
@@ -151,7 +151,7 @@ function nodesRule(view: ClusterView, detail: TableDetail, columns: number, pain
   return rule("Nodes", shown, columns, paint);
 }
 
-/** Roughly what the table leaves for the log: only for the title. */
+/** Approximate width of the table's log column. Used only for the title. */
 function standardLogColumns(columns: number): number {
   return Math.max(1, columns - 59);
 }
@@ -164,7 +164,7 @@ function trafficSection(view: ClusterView, columns: number, paint: Paint): reado
   ];
 }
 
-/** Every log on one scale, with the leader's bookkeeping below each. */
+/** All logs aligned by index, each with its commit, match and next index marked below it. */
 export function logSection(
   view: ClusterView,
   rows: readonly NodeRow[],
@@ -173,14 +173,18 @@ export function logSection(
 ): readonly string[] {
   const nameColumns = Math.max(4, ...rows.map((row) => Math.min(12, row.id.length)));
   const window = logWindow(view.scale, columns - nameColumns - 4);
-  const cells = window.step === 1 ? "a cell is a term, ⁷" : `a cell is ${window.step} entries, ╌`;
-  const title = `Replicated log: ${cells} not committed, c commit m match n next * both`;
+  const cells =
+    window.step === 1
+      ? "one entry per column, shown as its term"
+      : `${window.step} entries per column, one band per term`;
+  const title = `Replicated log: ${cells}`;
   return [
     rule(title, `${window.from}…${window.to}`, columns, paint),
+    ...logLegend(window, columns, paint),
     ...rows.flatMap((row) => {
       const name = fit(row.id, nameColumns);
       if (row.status === null) {
-        return [`  ${name} ${paint.tone("dim", printable(row.note ?? "never heard"))}`, ""];
+        return [`  ${name} ${paint.tone("dim", printable(row.note ?? "no status received"))}`, ""];
       }
       const marks = logMarks(row.status, row.progress, window).trimEnd();
       return [
@@ -197,13 +201,13 @@ export function visibleRows(model: ScreenModel, fits: number): readonly NodeRow[
   if (rows.length <= fits) return rows;
   const leader = rows.find((row) => row.condition === "leader");
   const others = rows.filter((row) => row !== leader);
-  const room = Math.max(0, fits - (leader === undefined ? 0 : 1));
+  const available = Math.max(0, fits - (leader === undefined ? 0 : 1));
   const at = others.findIndex((row) => row.id === model.selected?.id);
-  const start = Math.max(0, Math.min(at - Math.floor(room / 2), others.length - room));
-  return [...(leader === undefined ? [] : [leader]), ...others.slice(start, start + room)];
+  const start = Math.max(0, Math.min(at - Math.floor(available / 2), others.length - available));
+  return [...(leader === undefined ? [] : [leader]), ...others.slice(start, start + available)];
 }
 
-/** `count` empty lines; none where it is negative. */
+/** `count` empty lines; none if `count` is negative. */
 export function blanks(count: number): readonly string[] {
   return Array.from({ length: Math.max(0, count) }, () => "");
 }

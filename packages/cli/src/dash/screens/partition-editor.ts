@@ -9,7 +9,7 @@ import { type ScreenModel, type ScreenSize, visibleRows } from "./overview.ts";
 const NAME_COLUMNS = 24;
 const SIDE_COLUMNS = 10;
 
-/** Each node in the column of its side, and what that would mean. */
+/** Shows each node in the column of its side, and the effect of that partition. */
 export function partitionEditor(
   model: ScreenModel,
   { columns, rows }: ScreenSize,
@@ -24,7 +24,7 @@ export function partitionEditor(
     ),
   );
   return [
-    rule("Partition", "for 10 minutes, or until H", columns, paint),
+    rule("Partition", "for 10 minutes, or until H heals it", columns, paint),
     paint.tone(
       "dim",
       line(

@@ -1,11 +1,18 @@
 import { printable, truncate, widthOf } from "../format.ts";
 import type { ClusterView, NodeRow } from "../select.ts";
-import type { ScreenModel } from "./overview.ts";
 
-/** The cluster in words, for screens too small for a table and for readers of screens. */
-export function sentences({ view, hint }: Pick<ScreenModel, "view" | "hint">): readonly string[] {
+type Hint = (text: string) => string;
+
+/** The cluster's state as sentences, for small terminals and screen readers. */
+export function sentences({
+  view,
+  hint,
+}: {
+  readonly view: ClusterView;
+  readonly hint: Hint;
+}): readonly string[] {
   if (view.health === "connecting") return ["connecting."];
-  if (view.health === "unreachable") return ["no node answers."];
+  if (view.health === "unreachable") return ["no node is reachable."];
   const reasons = view.report.reasons.map((reason) => hint(`${printable(reason)}.`));
   return [summary(view), ...reasons, ...view.rows.flatMap((row) => changeOf(row, hint))];
 }
@@ -23,18 +30,18 @@ function summary({ report, rows, health, noLeaderForMs }: ClusterView): string {
   );
 }
 
-/** What is under way with a node, and no fault. */
-function changeOf(row: NodeRow, hint: ScreenModel["hint"]): readonly string[] {
+/** Describes a membership change or an election that the node is part of. */
+function changeOf(row: NodeRow, hint: Hint): readonly string[] {
   switch (row.condition) {
     case "staging":
-      return [`${row.id} catches up and votes then.`];
+      return [`${row.id} is catching up to become a voter.`];
     case "leaving":
-      return [`${row.id} leaves the cluster.`];
+      return [`${row.id} is leaving the cluster.`];
     case "retired":
-      return [hint(`${row.id} was removed: quorate remove-node ${row.id}.`)];
+      return [hint(`${row.id} was removed; to delete it: quorate remove-node ${row.id}.`)];
     case "preCandidate":
     case "candidate":
-      return [`${row.id} asks for votes.`];
+      return [`${row.id} is requesting votes.`];
     default:
       return [];
   }

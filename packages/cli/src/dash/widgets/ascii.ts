@@ -1,4 +1,4 @@
-/** Every glyph that the dashboard draws, and the one ASCII character that stands for it. */
+/** The ASCII replacement for every glyph that the dashboard draws. */
 const ASCII_OF: Readonly<Record<string, string>> = {
   "★": "*",
   "●": "o",
@@ -48,7 +48,7 @@ const ASCII_OF: Readonly<Record<string, string>> = {
   "⁹": "j",
 };
 
-/** A painted line in ASCII alone, as wide as before: what has no stand-in becomes "?". */
+/** Converts a painted line to ASCII of the same width. Glyphs without a replacement become "?". */
 export function toAscii(line: string): string {
   return line.replaceAll(/\P{ASCII}/gu, (glyph) => ASCII_OF[glyph] ?? "?");
 }

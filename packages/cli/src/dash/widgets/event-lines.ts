@@ -1,5 +1,5 @@
 import type { EventSeverity } from "@quorate/wire";
-import type { FeedLine } from "../event-feed.ts";
+import { CLUSTER_SUBJECT, type FeedLine } from "../event-feed.ts";
 import { fit, printable, timeOfDay, truncate } from "../format.ts";
 import type { Paint, Tone } from "./paint.ts";
 
@@ -18,17 +18,17 @@ function eventLine(line: FeedLine, columns: number, paint: Paint): string {
   const time = timeOfDay(line.atMs, "ms");
   const glyph = severityGlyph(line.severity);
   const times = line.times > 1 ? ` ×${line.times}` : "";
-  const subject = fit(printable(line.subject ?? "all"), subjectColumns(line));
-  const room = columns - 1 - time.length - 3 - subject.length - 1;
-  const text = truncate(printable(line.text) + times, Math.max(0, room));
+  const subject = fit(printable(line.subject ?? CLUSTER_SUBJECT), subjectColumns(line));
+  const available = columns - 1 - time.length - 3 - subject.length - 1;
+  const text = truncate(printable(line.text) + times, Math.max(0, available));
   return ` ${paint.tone("dim", time)} ${paint.tone(severityTone(line.severity), glyph)} ${subject} ${text}`;
 }
 
 function subjectColumns(line: FeedLine): number {
-  return Math.min(12, Math.max(3, (line.subject ?? "all").length));
+  return Math.min(12, Math.max(3, (line.subject ?? CLUSTER_SUBJECT).length));
 }
 
-/** The sign of a severity, readable without colour. */
+/** The symbol for a severity, readable without colour. */
 export function severityGlyph(severity: EventSeverity): string {
   return { info: "·", good: "✓", warning: "!", bad: "✗" }[severity];
 }

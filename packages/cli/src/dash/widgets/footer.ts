@@ -6,7 +6,7 @@ import type { UiState } from "../ui-state.ts";
 import { severityGlyph, severityTone } from "./event-lines.ts";
 import type { Paint } from "./paint.ts";
 
-/** What the footer needs to know besides the keys. */
+/** The state that decides which keys are enabled, and their labels. */
 export interface FooterFacts {
   readonly ui: UiState;
   readonly view: ClusterView;
@@ -14,7 +14,7 @@ export interface FooterFacts {
   readonly permissions: Permissions;
 }
 
-/** The keys of the present mode; those that would do nothing now stand in parentheses. */
+/** The keys of the current mode. Disabled keys are in parentheses. */
 export function footerLines(
   facts: FooterFacts,
   size: { readonly columns: number; readonly rows: number },
@@ -22,7 +22,7 @@ export function footerLines(
 ): readonly string[] {
   const items = footerItems(facts);
   let lines = wrapItems(items, size.columns);
-  // The keys for leaving and for the help must always be shown.
+  // The last two items, help and quit, are never dropped.
   for (let drop = items.length - 3; drop >= 0 && lines.length > size.rows; drop -= 1) {
     items.splice(drop, 1);
     lines = wrapItems(items, size.columns);
@@ -56,7 +56,7 @@ function wrapItems(items: readonly FooterItem[], columns: number): readonly Foot
 
 function footerItems(facts: FooterFacts): FooterItem[] {
   let label = "";
-  // In the past nothing can be changed, and the keys that move in time need the room.
+  // While frozen, nothing can be changed, and the rewind keys need the width.
   return KEYMAP[facts.ui.mode]
     .filter(({ changes }) => !changes || facts.ui.frozen === null)
     .flatMap((binding) => {
@@ -82,7 +82,7 @@ function wordOf({ action, footer }: Binding, { selected, ui, permissions }: Foot
     case "pauseOrResume":
       return state === "paused" ? "resume" : "pause";
     case "freeze":
-      if (permissions.isReplay === true) return ui.isPlaying ? "halt" : "play";
+      if (permissions.isReplay === true) return ui.isPlaying ? "pause" : "play";
       return ui.frozen === null ? "freeze" : "live";
     default:
       return action === "move" && ui.mode === "browse" && ui.page !== "nodes"
@@ -101,21 +101,21 @@ function isDisabled(binding: Binding, facts: FooterFacts): boolean {
   return faultRefused(action, target, facts.permissions) !== null;
 }
 
-/** Below this not even the prompt fits. */
+/** Below this width, not even the prompt fits. */
 const STATUS_MIN_COLUMNS = 24;
 
-/** The line that asks, takes what is typed, and tells results. */
+/** The line for confirmations, text input and results. */
 export function statusLine(ui: UiState, columns: number, paint: Paint): string {
   if (columns < STATUS_MIN_COLUMNS) return "";
   if (ui.mode === "write" || ui.mode === "filter") {
     const prompt = ui.mode === "write" ? " write key=value: " : " /";
-    const room = columns - prompt.length - 1;
-    return `${paint.tone("bold", prompt)}${tail(printable(ui.draft), room)}█`;
+    const available = columns - prompt.length - 1;
+    return `${paint.tone("bold", prompt)}${tail(printable(ui.draft), available)}█`;
   }
   if (ui.mode === "confirm" && ui.asked !== null) {
     const keys = "  y/n";
     const whole = ` ? ${printable(ui.asked.question)}`;
-    // On a narrow screen the effect matters more than the details of the deed.
+    // On a narrow screen, shorten the action so that its effect stays visible.
     const fitting =
       widthOf(whole + keys) <= columns
         ? whole
@@ -129,7 +129,7 @@ export function statusLine(ui: UiState, columns: number, paint: Paint): string {
   return ` ${glyph} ${text}`;
 }
 
-/** The end of `text`: what is being typed stays in sight. */
+/** The end of `text`, so that the cursor stays visible. */
 function tail(text: string, columns: number): string {
   if (widthOf(text) <= columns) return text;
   const characters = [...graphemesOf(text)];

@@ -1,7 +1,7 @@
 import { fit, printable, truncate, widthOf } from "../format.ts";
 import type { Paint } from "./paint.ts";
 
-/** Rows of cells under the first, their headings. The last column has what room is left. */
+/** A table whose first row is the headings. The last column takes the remaining width. */
 export function grid(
   rows: readonly (readonly (string | number | null)[])[],
   columns: number,
@@ -19,7 +19,7 @@ export function grid(
   });
 }
 
-/** A line of words, which may come from anywhere. */
+/** A line of untrusted text, sanitized and truncated. */
 export function note(text: string, columns: number): string {
   return truncate(` ${printable(text)}`, columns);
 }

@@ -2,18 +2,18 @@ import { span, timeOfDay, widthOf, fit } from "../format.ts";
 import type { ClusterView } from "../select.ts";
 import type { Paint, Tone } from "./paint.ts";
 
-/** What the first line says besides the cluster's state. */
+/** What the header shows besides the cluster's state. */
 export interface HeaderFacts {
   readonly clusterName: string;
-  /** Set while the screen stands still: when it was frozen. */
+  /** Time of the displayed moment while the screen is frozen. */
   readonly frozenAtMs: number | null;
-  /** Which moment of how many. */
-  readonly place: string;
+  /** Position of the displayed moment in the history, such as "12/40". */
+  readonly position: string;
   readonly isReplay: boolean;
   readonly readOnly: boolean;
 }
 
-/** The first line: name, health, who is up, who leads, and the time. */
+/** The first line: cluster name, health, nodes up, leader and time. */
 export function headerLine(
   view: ClusterView,
   facts: HeaderFacts,
@@ -28,9 +28,9 @@ export function headerLine(
     ...countParts(view, columns).map((text): Part => ({ text, tone: "plain" })),
   ];
   const clock = clockWord(view, facts);
-  const short = facts.frozenAtMs === null ? "● LIVE" : `${stillWord(facts)} ${facts.place}`;
+  const short = facts.frozenAtMs === null ? "● LIVE" : `${stillWord(facts)} ${facts.position}`;
   const shortest = facts.frozenAtMs === null ? "" : short;
-  // The least important goes first where there is no room for all.
+  // Use the first variant that fits. Each drops less important parts.
   const variants: readonly (readonly [readonly Part[], string])[] = [
     [[{ text: "quorate", tone: "bold" }, ...names, ...state], clock],
     [[...names, ...state], clock],
@@ -96,7 +96,7 @@ function leaderless(view: ClusterView): readonly string[] {
     : [`leader ${view.report.leader.id}`];
 }
 
-/** How many more nodes may be lost: the number that an operator wants first. */
+/** How many more nodes may fail, which is the first thing an operator wants to know. */
 function lossWords(safeLosses: number, long: boolean): string {
   if (!long) {
     return safeLosses === 0 ? "no loss safe" : `${safeLosses} loss${plural(safeLosses)} safe`;
@@ -112,7 +112,7 @@ function plural(number: number): string {
 function clockWord(view: ClusterView, facts: HeaderFacts): string {
   return facts.frozenAtMs === null
     ? `● LIVE ${timeOfDay(view.nowMs, "s")}`
-    : `${stillWord(facts)} ${timeOfDay(facts.frozenAtMs, "s")} ${facts.place}`;
+    : `${stillWord(facts)} ${timeOfDay(facts.frozenAtMs, "s")} ${facts.position}`;
 }
 
 function stillWord({ isReplay }: HeaderFacts): string {

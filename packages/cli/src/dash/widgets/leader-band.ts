@@ -6,14 +6,14 @@ const TITLE = " leaders ";
 const SPAN_COLUMNS = 5;
 const SHOWN_MS = { least: 30_000, most: 600_000 } as const;
 
-/** Who led when, up to now at the right. However short a time without a leader was, it has its `✗`. */
+/** The leadership timeline, with the present at the right. Even the shortest gap gets a `✗`. */
 export function leaderBand(
   { timeline, nowMs }: ClusterView,
   columns: number,
   paint: Paint,
 ): string {
   const { reigns } = timeline;
-  const room = columns - TITLE.length - SPAN_COLUMNS - 1;
+  const available = columns - TITLE.length - SPAN_COLUMNS - 1;
   const shownMs = Math.min(
     SHOWN_MS.most,
     Math.max(SHOWN_MS.least, nowMs - (reigns[0]?.atMs ?? nowMs)),
@@ -22,8 +22,8 @@ export function leaderBand(
   let used = 0;
   for (const { atMs, id, term } of reigns.toReversed()) {
     const width = Math.min(
-      room - used,
-      Math.max(1, Math.round((room * (nowMs - atMs)) / shownMs) - used),
+      available - used,
+      Math.max(1, Math.round((available * (nowMs - atMs)) / shownMs) - used),
     );
     const label = [`${id} T${term} `, `${id}`].find(({ length }) => length <= width) ?? "";
     band =
@@ -32,5 +32,5 @@ export function leaderBand(
         : paint.term(term, label.padEnd(width, "━"), "solid")) + band;
     used += width;
   }
-  return `${TITLE}${paint.tone("dim", fit(`-${span(shownMs)}`, SPAN_COLUMNS))}${" ".repeat(room - used)}${band}`;
+  return `${TITLE}${paint.tone("dim", fit(`-${span(shownMs)}`, SPAN_COLUMNS))}${" ".repeat(available - used)}${band}`;
 }

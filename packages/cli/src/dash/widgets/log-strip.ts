@@ -8,11 +8,11 @@ export interface LogWindow {
   readonly from: number;
   readonly to: number;
   readonly columns: number;
-  /** Entries in a column, which shows the last of them. */
+  /** Entries per column. A column shows the last of its entries. */
   readonly step: number;
 }
 
-/** A log and where it is looked at. */
+/** A log, and the part of it to draw. */
 export interface LogPicture {
   readonly status: NodeStatus;
   readonly scale: LogScale;
@@ -21,23 +21,26 @@ export interface LogPicture {
 
 const SUPERSCRIPTS = ["⁰", "¹", "²", "³", "⁴", "⁵", "⁶", "⁷", "⁸", "⁹"] as const;
 
-/** With more in ten seconds, single entries would rush by unread. */
-const CALM_ENTRIES_MAX = 200;
+/** With more entries than this in ten seconds, individual entries scroll by too fast to read. */
+const READABLE_ENTRIES_MAX = 200;
 
-/** The newest entries of any log: as many as fit, or under load those of about ten seconds. */
+/** The window ends at the newest entry of any log. Under load it covers about ten seconds. */
 export function logWindow({ lastIndex: to, recentEntries }: LogScale, columns: number): LogWindow {
   const step =
-    recentEntries <= CALM_ENTRIES_MAX
+    recentEntries <= READABLE_ENTRIES_MAX
       ? 1
       : Math.max(2, 2 ** Math.floor(Math.log2(recentEntries / columns)));
   return { from: to - step * (Math.min(columns, Math.ceil(to / step)) - 1), to, columns, step };
 }
 
 /**
- * One node's log, a column an entry: the last digit of its term, on the term's colour where the
- * node knows it committed, as a superscript where not; `·` missing, `░` in a snapshot or not reported,
- * `!` another term than the leader's entry there (it will be truncated, Raft §5.3). A stale strip
- * is from before contact was lost, and is dim. Under load each term is a band with its name.
+ * Draws a node's log, one column per entry:
+ * - the last digit of the term, on the term's colour, if the node knows the entry is committed;
+ * - that digit as a superscript otherwise;
+ * - `·` if the entry is missing, `░` if it is compacted or its term was not reported;
+ * - `!` if the leader's entry has a different term, so this one will be truncated (Raft §5.3).
+ *
+ * A stale strip, from before contact was lost, is dimmed. Under load each term is a labelled band.
  */
 export function logStrip(
   { status, scale, window }: LogPicture,
@@ -77,7 +80,7 @@ function asBand(run: Cell): Cell {
 
 interface Cell {
   readonly text: string;
-  /** Null: no entry of the log. */
+  /** Null for a missing, unknown or conflicting entry. */
   readonly term: Term | null;
   readonly fill: "solid" | "open" | "conflict";
 }
@@ -106,18 +109,18 @@ function paintCell(cell: Cell, paint: Paint): string {
     : paint.term(cell.term, cell.text, cell.fill);
 }
 
-/** The term of a node's entry at `index`; null: it has none there, or that is not known. */
+/** The term of a node's entry at `index`; null if it has no such entry or the term is unknown. */
 export function termIn(status: NodeStatus, index: number, { termStarts }: LogScale): Term | null {
   if (index > status.lastLogIndex || index < status.firstLogIndex) return null;
   const reported = reportedTermAt(status, index);
   if (reported !== null) return reported;
-  // What is committed is the same in every log.
+  // Committed entries are the same in every log.
   return index > status.commitIndex
     ? null
     : (termStarts.findLast((known) => known.index <= index)?.term ?? null);
 }
 
-/** Below a strip: `c` the node's commitIndex, `m` match and `n` next as the leader has them. */
+/** The marks below a strip: `c` commitIndex, `m` and `n` the leader's matchIndex and nextIndex. */
 export function logMarks(
   status: NodeStatus,
   progress: { readonly matchIndex: number; readonly nextIndex: number } | null,
@@ -134,4 +137,16 @@ export function logMarks(
     mark(progress.nextIndex, "n");
   }
   return cells.join("");
+}
+
+/** One line that explains the symbols and marks: the longest variant that fits, if any does. */
+export function logLegend({ step }: LogWindow, columns: number, paint: Paint): string[] {
+  const entries = `${step === 1 ? "⁷" : "╌"} uncommitted  ! conflict`;
+  const marks = "c commitIndex  m matchIndex  n nextIndex  * overlap";
+  const variants = [
+    ` ${entries}  · missing  ░ compacted or unknown  ${marks}`,
+    ` ${entries}  ${marks}`,
+  ];
+  const legend = variants.find(({ length }) => length <= columns);
+  return legend === undefined ? [] : [paint.tone("dim", legend)];
 }

@@ -5,7 +5,7 @@ import { logStrip, logWindow } from "./log-strip.ts";
 import type { Paint, Tone } from "./paint.ts";
 import { gauge } from "./sparkline.ts";
 
-/** How much of a row there is room for. */
+/** Selects the columns to show, by terminal size. */
 export type TableDetail = "compact" | "standard" | "wide";
 
 interface Column {
@@ -16,13 +16,15 @@ interface Column {
   readonly text: (row: NodeRow) => string;
 }
 
-/** Rows to show, the leader first where they do not all fit and else sorted, and the selected. */
+/**
+ * The rows to show, and the selected node. Rows are sorted; if not all fit, the leader is first.
+ */
 export interface TableRows {
   readonly rows: readonly NodeRow[];
   readonly selectedId: string | null;
 }
 
-/** The table of nodes: a line of titles and a line a node. */
+/** The node table: a heading line and one line per node. */
 export function nodeTable(
   view: ClusterView,
   { rows, selectedId }: TableRows,
@@ -157,7 +159,7 @@ function numeric(
   });
 }
 
-/** A figure from before contact was lost carries a question mark. */
+/** Marks a value from before contact was lost with a question mark. */
 function known(row: NodeRow, text: string): string {
   return row.isStale && text !== "-" ? `${text}?` : text;
 }
@@ -213,13 +215,13 @@ const WORDS: Readonly<Record<NodeCondition, string>> = {
   preCandidate: "pre",
   candidate: "cand",
   cutOff: "cut off",
-  starting: "starts",
+  starting: "starting",
   down: "down",
   silent: "silent",
   paused: "paused",
   lost: "lost",
   refused: "refused",
-  connecting: "connect",
+  connecting: "connecting",
 };
 
 /** A node's condition as a glyph and a word: "★ LEADER", "✗ down 12s", "◐ cand 2/3". */

@@ -3,13 +3,16 @@ import type { Term } from "@quorate/wire";
 /** How many colours the terminal has; `none` also means no bold and no dim. */
 export type ColourDepth = "none" | "16" | "256";
 
-/** What a piece of text is about. No tone carries a meaning that its glyph or word does not. */
+/** A text style. A tone never carries information that the glyph or word does not. */
 export type Tone = "plain" | "bold" | "dim" | "good" | "warning" | "bad" | "leader";
 
-/** Turns text into text with terminal colours. Painted text must not be painted again. */
+/** Adds terminal colours to text. Painted text must not be painted again. */
 export interface Paint {
   tone(tone: Tone, text: string): string;
-  /** `solid`: on the term's colour, for committed entries; `open`: in it. */
+  /**
+   * `solid` uses the term's colour as the background, for committed entries; `open`, as the
+   * foreground.
+   */
   term(term: Term, text: string, fill: "solid" | "open"): string;
 }
 
@@ -26,7 +29,6 @@ const TONE_CODES: Readonly<Record<Exclude<Tone, "plain">, string>> = {
 const TERM_COLOURS_256 = [166, 74, 214, 175, 227, 36] as const;
 const TERM_COLOURS_16 = [1, 6, 3, 5, 7, 2] as const;
 
-/** The paint of a terminal with `depth`. */
 export function createPaint(depth: ColourDepth): Paint {
   if (depth === "none") return { tone: (_tone, text) => text, term: (_term, text) => text };
   return {
@@ -49,7 +51,7 @@ function termCode(term: Term, fill: "solid" | "open", depth: "16" | "256"): stri
   return fill === "solid" ? `30;4${colour}` : `3${colour}`;
 }
 
-/** The colours that an environment promises: `NO_COLOR`, `COLORTERM` and `TERM` decide. */
+/** Detects the colour depth from `NO_COLOR`, `COLORTERM` and `TERM`. */
 export function colourDepthOf(env: Readonly<Record<string, string | undefined>>): ColourDepth {
   const term = env["TERM"] ?? "";
   if ((env["NO_COLOR"] ?? "") !== "" || term === "dumb") return "none";

@@ -1,8 +1,8 @@
 const BARS = ["▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"] as const;
 
 /**
- * `values` as bars, the newest at the right; a null is a blank, not a zero. The scale ends at
- * `least` or the highest value: small figures stay small.
+ * Draws `values` as bars, the newest at the right. Null is a blank, not a zero. The scale goes up
+ * to at least `least`, so that small values stay small.
  */
 export function sparkline(
   values: readonly (number | null)[],
@@ -19,7 +19,7 @@ export function sparkline(
   return bars.join("").padStart(columns);
 }
 
-/** A part of a whole, 0 to 1, as a bar of `columns`. */
+/** Draws a fraction from 0 to 1 as a bar `columns` wide. */
 export function gauge(part: number, columns: number): string {
   const full = Math.round(Math.min(1, Math.max(0, part)) * columns);
   return "▆".repeat(full) + "·".repeat(columns - full);

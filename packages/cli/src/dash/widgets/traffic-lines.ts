@@ -4,7 +4,7 @@ import type { TrafficSample } from "../traffic.ts";
 import type { Paint } from "./paint.ts";
 import { sparkline } from "./sparkline.ts";
 
-/** Two lines: what is written and read a second, and how long a commit and a sync take. */
+/** Two lines: writes and reads per second, and commit and sync latencies. */
 export function trafficLines(
   view: ClusterView,
   columns: number,
@@ -33,18 +33,18 @@ export function trafficLines(
 type RateKey = "writesPerSecond" | "readsPerSecond";
 type LatencyKey = "commitP99Ms" | "persistP99Ms";
 
-/** A bar reaches the top at this rate, or at the highest shown. */
+/** Minimum full-scale value of the rate sparklines. */
 const RATE_SCALE_LEAST = 10;
 const LATENCY_SCALE_LEAST_MS = 20;
 
 const RATE_COLUMNS = 15;
 const FIGURES_COLUMNS = 29;
 
-/** What is left for the two sparklines. */
+/** Widths of the two sparklines. */
 function barColumns(columns: number): { readonly rate: number; readonly latency: number } {
-  const room = Math.max(0, columns - RATE_COLUMNS - FIGURES_COLUMNS - 6);
-  const rate = Math.min(60, Math.ceil(room / 2));
-  return { rate, latency: Math.min(60, room - rate) };
+  const available = Math.max(0, columns - RATE_COLUMNS - FIGURES_COLUMNS - 6);
+  const rate = Math.min(60, Math.ceil(available / 2));
+  return { rate, latency: Math.min(60, available - rate) };
 }
 
 function rateWord(word: string, rate: number | null): string {

@@ -2,18 +2,24 @@ import { type ClusterReport, reportCluster } from "../cluster/cluster-report.ts"
 import { appendNote, type FeedNote } from "./event-feed.ts";
 import type { NodeLink } from "./node-link.ts";
 import { observationsOf } from "./observations.ts";
-import type { ClusterState } from "./store.ts";
+import type { ClusterState } from "./cluster-state.ts";
 import { extendTimeline } from "./timeline.ts";
 
-/** A cluster without a leader says so in the feed after this long. */
+/** Time without a leader after which the feed reports it. */
 const NO_LEADER_NOTE_MS = 1_000;
 
 /**
- * Judges the cluster again, and reports what no node can report: that there is no leader or no
- * quorum, and when they are back.
+ * Re-evaluates the cluster's health, and adds the events that no single node can report:
+ * partitions, a missing leader, and the loss and recovery of the quorum.
  */
-export function judge(before: ClusterState, changed: ClusterState, atMs: number): ClusterState {
-  const report = hasNews(before, changed) ? reportCluster(observationsOf(changed)) : before.report;
+export function evaluateHealth(
+  before: ClusterState,
+  changed: ClusterState,
+  atMs: number,
+): ClusterState {
+  const report = affectsHealth(before, changed)
+    ? reportCluster(observationsOf(changed))
+    : before.report;
   const undecided = undecidedIn(changed.links, report);
   const timeline =
     report === before.report ? before.timeline : extendTimeline(before.timeline, report, atMs);
@@ -21,20 +27,22 @@ export function judge(before: ClusterState, changed: ClusterState, atMs: number)
     noteCuts({ ...changed, report, undecided, timeline }, before, atMs),
     atMs,
   );
-  if (report.leader !== null || !hasHeard(next)) {
+  if (report.leader !== null || !hasAnyStatus(next)) {
     return { ...next, leaderSeenMs: atMs, noLeaderNoted: false };
   }
   const leaderlessMs = atMs - next.leaderSeenMs;
   const isElecting = report.health === "noLeader" && !next.noLeaderNoted;
   if (leaderlessMs < NO_LEADER_NOTE_MS || !isElecting) return next;
-  const text = `no leader for ${(leaderlessMs / 1000).toFixed(1)} s; writes are waiting`;
+  const text = `has had no leader for ${(leaderlessMs / 1000).toFixed(1)} s; writes are waiting`;
   const noted = withNote(next, atMs, { subject: null, severity: "warning", text });
   return { ...noted, noLeaderNoted: true };
 }
 
-/** Whether the input can change the judgement. Most inputs are events and ticks, and cannot. */
-function hasNews(before: ClusterState, { links, local }: ClusterState): boolean {
-  // Any sign of life shows that a process that was stopped runs again.
+/**
+ * Whether the input can change the health report. Most inputs are events and ticks, which cannot.
+ */
+function affectsHealth(before: ClusterState, { links, local }: ClusterState): boolean {
+  // Any message from a stopped or paused node shows that its process is running again.
   if (local !== before.local || local.some(({ state }) => state !== "running")) return true;
   if (links === before.links) return false;
   const isKnown = (link: NodeLink): boolean => {
@@ -49,12 +57,12 @@ function hasNews(before: ClusterState, { links, local }: ClusterState): boolean 
   return links.size !== before.links.size || ![...links.values()].every(isKnown);
 }
 
-/** Whether any node has ever reported: without that there is no member list. */
-export function hasHeard({ links }: ClusterState): boolean {
+/** Whether any node has ever sent its status. Until then the members are unknown. */
+export function hasAnyStatus({ links }: ClusterState): boolean {
   return [...links.values()].some((link) => link.status !== null);
 }
 
-/** A member that was just named and is not watched yet counts as undecided. */
+/** Counts the voters that are still connecting, including new members that have no stream yet. */
 function undecidedIn(links: ClusterState["links"], { members, nodes }: ClusterReport): number {
   const voteless = new Set(members.filter(({ voter }) => !voter).map(({ id }) => id));
   const open = nodes.filter(({ id, address, answer }) => {
@@ -64,11 +72,13 @@ function undecidedIn(links: ClusterState["links"], { members, nodes }: ClusterRe
   return open.length;
 }
 
-/** Nodes report their ends of a partition one by one, so only its beginning and its end are told. */
+/**
+ * Nodes report their cut links one at a time, so only the start and end of a partition are noted.
+ */
 function noteCuts(state: ClusterState, before: ClusterState, atMs: number): ClusterState {
   const isCut = state.report.cuts.length > 0;
   if (isCut === before.report.cuts.length > 0) return state;
-  const text = isCut ? "lines were cut on purpose" : "no line is cut any more";
+  const text = isCut ? "was partitioned by an injected fault" : "is no longer partitioned";
   return withNote(state, atMs, { subject: null, severity: isCut ? "warning" : "good", text });
 }
 
@@ -76,16 +86,16 @@ function noteQuorum(state: ClusterState, atMs: number): ClusterState {
   const { report, undecided, quorumNoted } = state;
   const { size, together, quorum } = report;
   const hasQuorum = together >= quorum;
-  // While an answer is missing, losses are only a guess. The next verdict decides.
-  if (!hasHeard(state) || undecided > 0 || hasQuorum === quorumNoted) return state;
+  // While a node is still connecting, the count of reachable voters is not final.
+  if (!hasAnyStatus(state) || undecided > 0 || hasQuorum === quorumNoted) return state;
   const next = { ...state, quorumNoted: hasQuorum };
   if (quorumNoted === null && hasQuorum) return next;
-  const where = together < report.up ? "are on one side" : "answer";
+  const where = together < report.up ? "voters on one side" : "voters up";
   const counts = `${together} of ${size} ${where}, ${quorum} needed`;
   return withNote(next, atMs, {
     subject: null,
     severity: hasQuorum ? "good" : "bad",
-    text: hasQuorum ? `quorum is back: ${counts}` : `quorum lost: ${counts}`,
+    text: hasQuorum ? `regained its quorum: ${counts}` : `lost its quorum: ${counts}`,
   });
 }
 

@@ -1,0 +1,27 @@
+import type { ClusterReport } from "../cluster/cluster-report.ts";
+import type { FeedLine } from "./event-feed.ts";
+import type { LocalNode } from "./local-actions.ts";
+import type { NodeLink } from "./node-link.ts";
+import type { Timeline } from "./timeline.ts";
+import type { TrafficSample } from "./traffic.ts";
+
+/**
+ * Everything that the dashboard knows about the cluster. All times are milliseconds on one clock.
+ */
+export interface ClusterState {
+  readonly links: ReadonlyMap<string, NodeLink>;
+  readonly local: readonly LocalNode[];
+  readonly localAtMs: number;
+  readonly feed: readonly FeedLine[];
+  readonly samples: readonly TrafficSample[];
+  readonly timeline: Timeline;
+  /** The health report, derived from the links and the local processes. */
+  readonly report: ClusterReport;
+  /** Number of voters that are still connecting. */
+  readonly undecided: number;
+  /** When a leader was last seen; initially the dashboard's start time. */
+  readonly leaderSeenMs: number;
+  readonly noLeaderNoted: boolean;
+  /** Whether there was a quorum at the last evaluation; null before the first. */
+  readonly quorumNoted: boolean | null;
+}

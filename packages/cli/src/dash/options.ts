@@ -1,0 +1,38 @@
+import type { DashboardOptions } from "./dashboard.ts";
+import type { LocalActions } from "./local-actions.ts";
+
+/** How the dashboard is displayed and what it may do. */
+export interface DashOptions extends Pick<
+  DashboardOptions,
+  "runCommand" | "replay" | "narration" | "greeting"
+> {
+  /** `host:port` of at least one node. The others are discovered from the member list. */
+  readonly endpoints: readonly string[];
+  /** The cluster's display name, such as "demo". */
+  readonly clusterName: string;
+  /** Null if no node of this cluster runs on this machine; then none can be killed or started. */
+  readonly localActions: LocalActions | null;
+  /** Rewrites the `quorate` commands in a text so that they can be pasted into the user's shell. */
+  readonly hint: (text: string) => string;
+  /** Print one frame and exit. */
+  readonly once: boolean;
+  /** With `once`: receives the frame as an SVG, and nothing is printed. */
+  readonly savePicture?: (svg: string) => void;
+  /** Enable clicks and the scroll wheel. Default: false. */
+  readonly mouse?: boolean;
+  /** Print lines of text instead of drawing a screen. */
+  readonly plain: boolean;
+  /** Only ASCII characters. */
+  readonly ascii: boolean;
+  readonly noColor: boolean;
+  /** Frames per second, 1 to 30. */
+  readonly fps: number;
+  /** Disable all keys that change the cluster. */
+  readonly readOnly: boolean;
+  readonly stdin: NodeJS.ReadStream;
+  readonly stdout: NodeJS.WriteStream;
+  readonly stderr: NodeJS.WriteStream;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** Called with the number of each frame while it is drawn. If it throws, the dashboard exits. */
+  readonly onFrame?: (frame: number) => void;
+}
