@@ -371,14 +371,14 @@ test("report: a node with what was committed at first has caught up, despite lat
 
 /** Its process runs, and takes in its data before it listens. */
 function starting(id: string, percent: number, moves: number): NodeObservation {
-  const start = { percent, doing: "takes in its snapshot", moves };
+  const start = { percent, doing: "loading its snapshot", moves };
   return { ...mute(id, null), localState: "running", starting: start };
 }
 
 test("report: a node that takes in its data is starting, not down, and nobody is to start it", () => {
   const report = reportCluster([LEADER, answered("n2"), starting("n3", 43, 9)]);
   const [, , node] = report.nodes;
-  assert.deepEqual([node?.health, node?.note], ["starting", "43 %: takes in its snapshot"]);
+  assert.deepEqual([node?.health, node?.note], ["starting", "43 %: loading its snapshot"]);
   assert.deepEqual(repairCommands(report.nodes), []);
   assert.equal(describeMissing(report.nodes), "n3 is starting");
   const all = reportCluster([starting("n1", 1, 1), starting("n2", 2, 2)]);

@@ -59,7 +59,7 @@ const OWN_BREAKS: readonly Break[] = [
   {
     name: "earlier-terms-are-heard",
     file: "packages/node/src/raft/raft-core.ts",
-    find: "this.#answerEarlierTerm(from, message);",
+    find: "this.#rejectEarlierTerm(from, message);",
     replace: "return true;",
   },
   {

@@ -90,7 +90,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     rule: 64,
     name: "only-the-agreed-address",
     file: "packages/node/src/transport/peer-places.ts",
-    find: "[this.#newest, this.#met, agreed, this.#said, told]",
+    find: "[this.#newest, this.#reached, agreed, this.#advertised, told]",
     replace: "[agreed ?? told]",
   },
 ];

@@ -148,7 +148,7 @@ export function noteOf(
   }
 }
 
-/** `43 %: takes in its snapshot`. */
+/** `43 %: loading its snapshot`. */
 function describeStart({ starting = null }: NodeObservation): string {
   return starting === null ? "" : `${starting.percent} %: ${starting.doing}`;
 }

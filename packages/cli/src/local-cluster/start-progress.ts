@@ -10,7 +10,7 @@ import type { RunFile } from "./run-file.ts";
  */
 export interface StartProgress {
   readonly percent: number;
-  /** `takes in its snapshot`, … */
+  /** `loading its snapshot`, … */
   readonly doing: string;
   /** Another number than before: something has moved since. */
   readonly moves: number;

@@ -39,7 +39,7 @@ test("no key runs a command before it has said the effect, nor read-only, nor in
   const steps = [
     [["t"], /make n1 the leader\? its log is up to date/u, "y", "move-leader -- n1"],
     [["d"], /remove n1 permanently\? then 4\/4 up, 1 may fail/u, "y", "member remove -- n1"],
-    [["H"], /heal\? ends all/u, "y", "heal"],
+    [["H"], /heal\? clears all/u, "y", "heal"],
     [
       ["P", "down", "right"],
       /\{n1 n3 n4 n5\} elects a new leader/u,
@@ -121,6 +121,6 @@ test("what is remembered does not grow over an hour, and an early event stays", 
     if (second > 0 && second % 1800 === 0) sizes.push(serialize(history.moments).length);
   }
   assert.ok((sizes[1] ?? Infinity) < 1.02 * (sizes[0] ?? 0), sizes.join());
-  assert.equal(press().place, "1000/1000");
+  assert.equal(press().position, "1000/1000");
   assert.equal(cluster.state.feed[0]?.text, "the one that matters");
 });

@@ -17,7 +17,7 @@ async function waitFor(
   state: LocalNodeState = "running",
 ): Promise<unknown> {
   const dataDirectory = temporaryFolder(context);
-  const told = { pid: process.pid, percent: 43, doing: "takes in its snapshot", moves: 7 };
+  const told = { pid: process.pid, percent: 43, doing: "loading its snapshot", moves: 7 };
   writeFileSync(join(dataDirectory, "starting.json"), JSON.stringify(told));
   const [port = 0] = await freePorts(1);
   const address = `127.0.0.1:${port}`;

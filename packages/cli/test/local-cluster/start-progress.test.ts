@@ -41,7 +41,7 @@ function runningNode(context: TestContext, id: string, told: string | null): Loc
 }
 
 const at = (percent: number, pid = 77): string =>
-  `${JSON.stringify({ pid, percent, doing: "reads its log", moves: 3 })}   \n`;
+  `${JSON.stringify({ pid, percent, doing: "reading its log", moves: 3 })}   \n`;
 
 test("start progress: it is of the process that runs, and of no other", (context) => {
   const node = runningNode(context, "n1", at(43));

@@ -1,12 +1,12 @@
-/** Nothing was applied for this many times the usual gap: something holds the cluster up. */
+/** The cluster counts as stalled when nothing was applied for this many times the average gap. */
 const HELD_UP_GAPS = 2;
 
-/** After so long it is more likely that the writes have ended. */
+/** After this long, it is more likely that the writes have simply stopped. */
 const HELD_UP_MAX_MS = 60;
 
 /**
- * Tells from the times at which entries are applied whether a busy cluster is held up: by a collection of
- * garbage, a checkpoint or a slow sync. Work that can wait should then leave the processors and the disk to that.
+ * Detects from the timing of applied entries that a busy cluster has stalled, on a garbage
+ * collection, a checkpoint or a slow sync. Background work should then yield the CPU and the disk.
  */
 export class ApplyRhythm {
   readonly #sinceMs: number;
@@ -18,13 +18,16 @@ export class ApplyRhythm {
     this.#lastMs = nowMs;
   }
 
-  /** A turn of the loop has applied entries. */
+  /** Call after each event loop iteration that applied entries. */
   applied(nowMs: number): void {
     this.#turns += 1;
     this.#lastMs = nowMs;
   }
 
-  /** For how many more milliseconds the cluster counts as held up, unless something is applied; 0: it is not. */
+  /**
+   * How much longer the cluster counts as stalled unless an entry is applied; 0 if it is not
+   * stalled.
+   */
   heldUpMs(nowMs: number): number {
     if (this.#turns === 0) return 0;
     const usualGapMs = (this.#lastMs - this.#sinceMs) / this.#turns;

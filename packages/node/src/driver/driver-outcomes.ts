@@ -3,9 +3,10 @@ import type { SnapshotName } from "../ports/snapshot-store.ts";
 import type { ChangeRefusal, PersistBatch, RaftView } from "../raft/index.ts";
 
 /**
- * How a proposal ended. `applied`: committed and applied here, with the state machine's result.
- * `notApplied`: it is in no log that can ever commit it, so it may be retried blindly. `unknown`:
- * it may or may not be applied later.
+ * The outcome of a proposal.
+ * - `applied`: committed and applied on this node, with the state machine's result.
+ * - `notApplied`: it can never be committed, so it is safe to retry.
+ * - `unknown`: it may or may not be applied later.
  */
 export type ProposalOutcome<Result> =
   | {
@@ -32,14 +33,15 @@ export type ProposalOutcome<Result> =
     };
 
 /**
- * How a change of members ended. `applied`: its entry is committed; a joint one is left by itself,
- * whoever leads (Raft §6). `refused`: nothing has happened.
+ * The outcome of a membership change. `applied`: its entry is committed; if that is a joint
+ * configuration, any leader completes the change (Raft §6). `refused`: nothing has changed.
  */
 export type ChangeOutcome = ProposalOutcome<null> | ChangeRefusal;
 
 /**
- * `ready`: the state machine holds every write that was acknowledged before the read was asked
- * for (Diss. §6.4); it has applied `appliedIndex` >= `readIndex`, and what is read later is as good.
+ * `ready`: the state machine contains every write that was acknowledged before the read was
+ * requested (Diss. §6.4). It has applied `appliedIndex` >= `readIndex`, and any later state is
+ * valid too.
  */
 export type ReadOutcome =
   | { readonly kind: "ready"; readonly readIndex: LogIndex; readonly appliedIndex: LogIndex }
@@ -59,35 +61,35 @@ export type TransferOutcome =
       readonly reason: string;
     };
 
-/** What a snapshot took. */
+/** The size and duration of a snapshot operation. */
 export interface SnapshotWork {
   readonly bytes: number;
   readonly durationMs: number;
 }
 
-/** Progress of something that takes a while, in bytes. */
+/** Progress of a long operation, in bytes. */
 export interface ByteProgress {
   readonly bytes: number;
   readonly totalBytes: number;
 }
 
-/** Where a node is with its snapshots. */
+/** The state of a node's snapshots. */
 export interface SnapshotStatus {
-  /** Last index and size of the durable one; 0: there is none. */
+  /** Last index and size of the durable snapshot; 0 if there is none. */
   readonly index: LogIndex;
   readonly bytes: number;
-  /** Index of the one that is being written; null: none is. */
+  /** Index of the snapshot that is being written, or null. */
   readonly takingIndex: LogIndex | null;
-  /** How much of a snapshot each follower has stored that is being sent one. */
+  /** For each follower that is receiving a snapshot, how much it has stored. */
   readonly sending: ReadonlyMap<NodeId, ByteProgress>;
   readonly receiving: (ByteProgress & { readonly from: NodeId; readonly index: LogIndex }) | null;
-  /** A snapshot is being made the state: of a leader, or at start. */
+  /** The snapshot that is being loaded into the state machine, from a leader or at startup. */
   readonly installing: (ByteProgress & { readonly index: LogIndex }) | null;
 }
 
-/** What a driver tells whoever derives events and measures. Called in the driver's turn: be quick. */
+/** Hooks for events and metrics. They run synchronously in the driver, so they must be fast. */
 export interface DriverObserver<Result = unknown> {
-  /** Once for each turn with output: the core after the turn before, and after this one. */
+  /** Called once per step, with the core's state after the previous step and after this one. */
   onStep(before: RaftView, after: RaftView): void;
   onMessageReceived?(from: NodeId, message: RaftMessage): void;
   /** Called before the message is handed to the transport. */
@@ -96,13 +98,13 @@ export interface DriverObserver<Result = unknown> {
   onPersisted?(batch: PersistBatch, durationMs: number): void;
   /** `entry` has been applied; the result is null for a noop or configuration. */
   onApplied?(entry: LogEntry, result: Result | null): void;
-  /** This node's own state is in a durable file, and the log up to there may go (Raft §7). */
+  /** This node's own snapshot is durable, and the log up to it may be compacted (Raft §7). */
   onSnapshotTaken?(name: SnapshotName, work: SnapshotWork): void;
   /** A leader's snapshot has become this node's state. */
   onSnapshotInstalled?(name: SnapshotName, work: SnapshotWork): void;
-  /** A follower begins to be sent a snapshot of `totalBytes`. */
+  /** This node has started sending a snapshot of `totalBytes` to a follower. */
   onSnapshotSending?(to: NodeId, name: SnapshotName, totalBytes: number): void;
-  /** What `from` sent is not what it announced: it is sent again. */
+  /** The snapshot from `from` failed verification, and will be sent again. */
   onSnapshotDamaged?(from: NodeId, name: SnapshotName): void;
   onPeerConnected?(peer: NodeId): void;
   onPeerDown?(peer: NodeId, refused: boolean): void;

@@ -7,8 +7,8 @@ import type { Output, RaftCore, RaftView, SnapshotPoint } from "../raft/index.ts
 import type { DriverObserver, SnapshotStatus, SnapshotWork } from "./driver-outcomes.ts";
 import { SnapshotIntake } from "./snapshot-intake.ts";
 import {
-  INSTALL_PIECE_BYTES,
-  RECOVERY_PIECE_BYTES,
+  INSTALL_CHUNK_BYTES,
+  RECOVERY_CHUNK_BYTES,
   SnapshotRestorer,
 } from "./snapshot-restorer.ts";
 import { SnapshotSender } from "./snapshot-sender.ts";
@@ -21,26 +21,26 @@ export interface DriverSnapshotsOptions {
   readonly stateMachine: StateMachine<unknown>;
   readonly clock: Clock;
   readonly random: Random;
-  /** Bytes of applied entries after which the log is compacted: more where the state is large. */
+  /** Bytes of applied entries that trigger a snapshot. A large state raises this threshold. */
   readonly logBytes: number;
   readonly sendBytesPerSecond: number;
-  readonly pieceMaxBytes: number;
+  readonly chunkMaxBytes: number;
   readonly resendTicks: number;
   readonly observer: Pick<
     DriverObserver,
     "onSnapshotTaken" | "onSnapshotInstalled" | "onSnapshotSending" | "onSnapshotDamaged"
   >;
-  /** Sends beside the other messages. */
+  /** Sends on the snapshot connection. */
   readonly send: (to: NodeId, message: InstallSnapshot) => void;
-  /** Whether chunks are still on their way to `to`. */
+  /** Whether chunks are still in flight to `to`. */
   readonly isDelivering: (to: NodeId) => boolean;
-  /** The core was given something. */
+  /** The core has received an input, so a step is needed. */
   readonly onInput: () => void;
-  /** The state machine's state is that of `point`: entries after it may be applied. */
+  /** The state machine has been restored to `point`, and later entries may be applied. */
   readonly onRestored: (point: SnapshotPoint) => void;
 }
 
-/** The driver's snapshots (Raft §7): those it takes, sends, receives and makes its state. */
+/** Takes, sends, receives and installs the driver's snapshots (Raft §7). */
 export class DriverSnapshots {
   readonly #options: DriverSnapshotsOptions;
   readonly #taker: SnapshotTaker;
@@ -50,7 +50,7 @@ export class DriverSnapshots {
   /** The durable snapshot. */
   #stored: SnapshotPoint;
   #storedBytes: number;
-  /** Received, and to become the state once the switch to it is durable. */
+  /** A received snapshot, to be loaded once the switch to it is durable. */
   #awaited: SnapshotPoint | null = null;
 
   /** `stored`: the snapshot that the recovered log follows. */
@@ -66,7 +66,7 @@ export class DriverSnapshots {
         store,
         clock,
         bytesPerSecond: options.sendBytesPerSecond,
-        pieceMaxBytes: options.pieceMaxBytes,
+        chunkMaxBytes: options.chunkMaxBytes,
         resendTicks: options.resendTicks,
         send: options.send,
         isDelivering: options.isDelivering,
@@ -110,17 +110,19 @@ export class DriverSnapshots {
     };
   }
 
-  /** Makes the stored snapshot the state, when the process starts; `done` may come at once. */
+  /** Loads the stored snapshot at startup. `done` may be called synchronously. */
   recover(done: () => void): void {
     const { lastIncludedIndex } = this.#stored;
     if (lastIncludedIndex === 0) {
       done();
       return;
     }
-    this.#restorer.start(lastIncludedIndex, RECOVERY_PIECE_BYTES, done);
+    this.#restorer.start(lastIncludedIndex, RECOVERY_CHUNK_BYTES, done);
   }
 
-  /** What the core asks for. Entries of the same output are applied only after this. */
+  /**
+   * Handles the snapshot parts of `output`. Call it before applying the entries of the same output.
+   */
   take(output: Output, view: RaftView): void {
     if (output.installed !== null) {
       this.#options.core.pauseApplying(true);
@@ -132,7 +134,7 @@ export class DriverSnapshots {
     for (const ack of output.snapshotAcks) this.#sender.acknowledged(ack);
   }
 
-  /** The core is in this state now. */
+  /** Call with the core's state after each step. */
   observe(view: RaftView): void {
     this.#sender.observe(view);
     this.#intake.committed(view.commitIndex);
@@ -150,7 +152,7 @@ export class DriverSnapshots {
     this.#taker.applied(entry);
   }
 
-  /** A turn of the loop has applied entries, and none is half applied. */
+  /** Call after each batch of applied entries, when no entry is partly applied. */
   appliedAll(): void {
     this.#taker.appliedAll();
     this.#startIfDue();
@@ -158,11 +160,12 @@ export class DriverSnapshots {
 
   tick(): void {
     this.#sender.tick();
-    // One may have become due while the one before was written, or sent, and no write may follow.
+    // A snapshot may have become due while the last one was written or sent, with no write
+    // following.
     this.#startIfDue();
   }
 
-  /** Begins nothing more. What was received so far stays for the next start. */
+  /** Starts nothing new. A partly received snapshot is kept for the next start. */
   stop(): void {
     this.#taker.stop();
     this.#sender.stop();
@@ -183,7 +186,7 @@ export class DriverSnapshots {
 
   #install(point: SnapshotPoint): void {
     const { observer, onRestored } = this.#options;
-    this.#restorer.start(point.lastIncludedIndex, INSTALL_PIECE_BYTES, (name, work) => {
+    this.#restorer.start(point.lastIncludedIndex, INSTALL_CHUNK_BYTES, (name, work) => {
       this.#awaited = null;
       this.#intake.installed();
       onRestored(point);

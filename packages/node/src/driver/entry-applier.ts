@@ -8,19 +8,19 @@ import type { PendingReads } from "./pending-reads.ts";
 export interface EntryApplierOptions<Result> {
   readonly stateMachine: StateMachine<Result>;
   readonly observer: DriverObserver<Result>;
-  /** Commands that wait to be applied. */
+  /** Commands that are waiting to be applied. */
   readonly proposals: PendingProposals<Result>;
-  /** Changes of members that wait to be committed. */
+  /** Membership changes that are waiting to be committed. */
   readonly changes: PendingProposals<null>;
   readonly reads: PendingReads;
 }
 
-/** Gives committed entries to the state machine, and their outcomes to those who wait for them. */
+/** Applies committed entries to the state machine, and resolves the requests that wait for them. */
 export class EntryApplier<Result> {
   readonly #options: EntryApplierOptions<Result>;
   #lastApplied: LogIndex;
 
-  /** The state machine's state is, or is about to be, that of `lastApplied`. */
+  /** The state machine is at `lastApplied`, or is about to be restored to it. */
   constructor(options: EntryApplierOptions<Result>, lastApplied: LogIndex) {
     this.#options = options;
     this.#lastApplied = lastApplied;
@@ -36,22 +36,22 @@ export class EntryApplier<Result> {
     assert(entry.index === this.#lastApplied + 1, `applying ${entry.index} out of order`);
     this.#lastApplied = entry.index;
     if (entry.kind === "command") this.#applyCommand(entry, leaderId);
-    else this.#passOver(entry, leaderId);
+    else this.#skip(entry, leaderId);
   }
 
-  /** A snapshot up to `index` is to take the place of the state and of what was to be applied. */
+  /** A snapshot up to `index` will replace the state and the entries that were not applied yet. */
   overtaken(index: LogIndex, leaderId: NodeId | null): void {
     this.#options.proposals.overtaken(index, leaderId);
     this.#options.changes.overtaken(index, leaderId);
   }
 
-  /** The state machine's state is that of `index`. */
+  /** The state machine has been restored to `index`. */
   restored(index: LogIndex): void {
     this.#lastApplied = index;
     this.answerReads();
   }
 
-  /** Answers the reads whose index is applied. */
+  /** Resolves the reads whose read index has been applied. */
   answerReads(): void {
     this.#options.reads.answer(this.#lastApplied);
   }
@@ -64,8 +64,10 @@ export class EntryApplier<Result> {
     changes.dropped(entry.index, leaderId);
   }
 
-  /** Nothing of the state machine's: the core has long taken in what a configuration says. */
-  #passOver(entry: LogEntry, leaderId: NodeId | null): void {
+  /**
+   * No-ops and configurations bypass the state machine. The core adopts a configuration on append.
+   */
+  #skip(entry: LogEntry, leaderId: NodeId | null): void {
     const { observer, proposals, changes } = this.#options;
     observer.onApplied?.(entry, null);
     proposals.dropped(entry.index, leaderId);

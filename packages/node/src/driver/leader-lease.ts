@@ -1,7 +1,7 @@
 import type { Term } from "@quorate/wire";
 import type { RaftView } from "../raft/index.ts";
 
-/** Of what the voters' loyalty lasts, this much is used: for clocks that do not run alike. */
+/** Fraction of the voters' no-vote period that the lease uses, to allow for clock drift. */
 const DRIFT_MARGIN = 0.9;
 
 interface SentRound {
@@ -10,23 +10,24 @@ interface SentRound {
 }
 
 /**
- * How long a leader may answer reads without asking anybody (Diss. §6.4.1). A round that a quorum
- * has echoed proves that those voters heard this leader after the round began, and for an election
- * timeout from then they vote for nobody else. Timed from before the round was sent, by this node's
- * clock, which goes on while its machine is suspended; it assumes that no member's clock runs more
- * than a tenth faster than another's.
+ * The period in which a leader may serve reads without a round trip (Diss. §6.4.1). A heartbeat
+ * round that a quorum has acknowledged proves that those voters heard from this leader after the
+ * round began, and they vote for no other node for an election timeout after that. The lease is
+ * measured from before the round was sent, on this node's clock, which keeps running while the
+ * machine is suspended. It assumes that no member's clock runs more than 10 % faster than
+ * another's.
  */
 export class LeaderLease {
   readonly #lastsMs: number;
   readonly #stallMs: number;
   #term: Term = 0;
-  /** Rounds that no quorum has echoed yet, oldest first. */
+  /** Rounds that no quorum has acknowledged yet, oldest first. */
   #rounds: SentRound[] = [];
   #newestRound = 0;
   #beganMs = Number.NEGATIVE_INFINITY;
   #lastTickMs: number;
-  /** Whoever was asked to take over may do so at any later time of the term. */
-  #spoiledTerm: Term | null = null;
+  /** A term with a leadership transfer. The target may take over at any later time in that term. */
+  #revokedTerm: Term | null = null;
 
   constructor(times: {
     readonly electionTimeoutMs: number;
@@ -35,21 +36,21 @@ export class LeaderLease {
     readonly nowMs: number;
   }) {
     const { electionTimeoutMs, heartbeatIntervalMs, tickIntervalMs, nowMs } = times;
-    // A voter that reads this leader after a stall of its loop still counts the late ticks of the
-    // stall: a heartbeat's at most, and the next one may be due at once.
-    const loyalMs = electionTimeoutMs - heartbeatIntervalMs - tickIntervalMs;
-    this.#lastsMs = loyalMs * DRIFT_MARGIN;
+    // A voter that reads a heartbeat after its event loop has stalled still counts the stall's late
+    // ticks: at most one heartbeat interval of them, and the next tick may be due at once.
+    const noVoteMs = electionTimeoutMs - heartbeatIntervalMs - tickIntervalMs;
+    this.#lastsMs = noVoteMs * DRIFT_MARGIN;
     this.#stallMs = heartbeatIntervalMs + tickIntervalMs;
     this.#lastTickMs = nowMs;
   }
 
-  /** A tick of the loop, which comes `nowMs`. After a stall nothing of before is relied on. */
+  /** Call on each tick. After a stall, all earlier rounds are discarded. */
   ticked(nowMs: number): void {
     if (nowMs - this.#lastTickMs > this.#stallMs) this.#drop();
     this.#lastTickMs = nowMs;
   }
 
-  /** `view` is what the core is after inputs that were given no earlier than `beforeMs`. */
+  /** `view` is the core's state after inputs that it received no earlier than `beforeMs`. */
   observe(view: RaftView, beforeMs: number): void {
     if (view.role !== "leader" || view.currentTerm !== this.#term) {
       this.#drop();
@@ -57,7 +58,7 @@ export class LeaderLease {
       this.#term = view.currentTerm;
     }
     if (view.role !== "leader") return;
-    if (view.transferTarget !== null) this.spoil(view.currentTerm);
+    if (view.transferTarget !== null) this.revoke(view.currentTerm);
     if (view.round > this.#newestRound) {
       this.#newestRound = view.round;
       this.#rounds.push({ round: view.round, notBeforeMs: beforeMs });
@@ -67,14 +68,16 @@ export class LeaderLease {
     }
   }
 
-  /** No more leases in this term: a voter obeys whom the leader itself has sent (Diss. §4.2.3). */
-  spoil(term: Term): void {
-    this.#spoiledTerm = term;
+  /**
+   * Disables the lease for this term: voters grant a transfer's target their vote (Diss. §4.2.3).
+   */
+  revoke(term: Term): void {
+    this.#revokedTerm = term;
   }
 
   holds(nowMs: number): boolean {
     const isLate = nowMs - this.#lastTickMs > this.#stallMs;
-    return this.#term !== this.#spoiledTerm && !isLate && nowMs < this.#beganMs + this.#lastsMs;
+    return this.#term !== this.#revokedTerm && !isLate && nowMs < this.#beganMs + this.#lastsMs;
   }
 
   #drop(): void {

@@ -7,25 +7,28 @@ type Done<Result> = (outcome: ProposalOutcome<Result>) => void;
 interface PendingProposal<Result> {
   readonly term: Term;
   readonly done: Done<Result>;
-  /** Null while this node leads in `term`; then the tick at which waiting ends. */
+  /**
+   * Null while this node is the leader in `term`; afterwards the tick at which the wait times out.
+   */
   deadlineTick: number | null;
 }
 
 /**
- * Accepted proposals by their index. One is decided by the entry that is applied there: its own
- * term means applied, another's means that it lost its place for ever (State Machine Safety,
- * Raft §5.4.3). When leadership is lost first, it waits a bounded time for that decision.
+ * Accepted proposals, by index. The entry that is applied at that index decides the outcome: the
+ * same term means applied, and a different term means that the proposal can never be committed
+ * (State Machine Safety, Raft §5.4.3). If leadership is lost first, the wait for that outcome is
+ * bounded.
  */
 export class PendingProposals<Result> {
   readonly #byIndex = new SequenceMap<PendingProposal<Result>>();
-  readonly #patienceTicks: number;
-  /** The term of all proposals without a deadline; null where there are none. */
+  readonly #timeoutTicks: number;
+  /** The term of all proposals without a deadline; null if there are none. */
   #ledTerm: Term | null = null;
   #firstDeadlineTick = Number.POSITIVE_INFINITY;
 
-  /** Proposals wait at most `patienceTicks` for their decision after leadership was lost. */
-  constructor(patienceTicks: number) {
-    this.#patienceTicks = patienceTicks;
+  /** After leadership is lost, proposals wait at most `timeoutTicks` for their outcome. */
+  constructor(timeoutTicks: number) {
+    this.#timeoutTicks = timeoutTicks;
   }
 
   get size(): number {
@@ -42,16 +45,19 @@ export class PendingProposals<Result> {
     displaced?.done({ kind: "unknown", code: "leadershipLost", leaderId: null });
   }
 
-  /** Starts the wait of every proposal that was not made in `leaderTerm` (null: not leader). */
+  /**
+   * Starts the timeout of every proposal from a term other than `leaderTerm` (null: not the
+   * leader).
+   */
   noteLeadership(leaderTerm: Term | null, nowTick: number): void {
     if (this.#ledTerm === null || this.#ledTerm === leaderTerm) return;
     this.#ledTerm = null;
-    const deadlineTick = nowTick + this.#patienceTicks;
+    const deadlineTick = nowTick + this.#timeoutTicks;
     for (const pending of this.#byIndex.values()) pending.deadlineTick ??= deadlineTick;
     this.#firstDeadlineTick = Math.min(this.#firstDeadlineTick, deadlineTick);
   }
 
-  /** The command at `entry` was applied: answers the proposal at its index, if there is one. */
+  /** The command at `entry` was applied. Resolves the proposal at its index, if there is one. */
   applied(entry: EntryId, result: Result, leaderId: NodeId | null): void {
     const pending = this.#take(entry.index);
     if (pending === undefined) return;
@@ -62,12 +68,15 @@ export class PendingProposals<Result> {
     }
   }
 
-  /** An entry that nobody proposed took the place for ever: the proposal there is dropped. */
+  /** An entry of another kind was committed at `index`, so the proposal there has been dropped. */
   dropped(index: LogIndex, leaderId: NodeId | null): void {
     this.#take(index)?.done({ kind: "notApplied", code: "proposalDropped", leaderId });
   }
 
-  /** A snapshot took the place of the log up to `index`: what became of proposals there is unknown. */
+  /**
+   * A snapshot replaced the log up to `index`, so the outcome of proposals in that range is
+   * unknown.
+   */
   overtaken(index: LogIndex, leaderId: NodeId | null): void {
     const overtaken = this.#byIndex.entries().filter(([at]) => at <= index);
     for (const [at] of overtaken) this.#byIndex.delete(at);
@@ -76,7 +85,7 @@ export class PendingProposals<Result> {
     }
   }
 
-  /** Gives up those whose wait is over. */
+  /** Resolves the proposals that have timed out as `unknown`. */
   expire(nowTick: number, leaderId: NodeId | null): void {
     if (nowTick < this.#firstDeadlineTick) return;
     this.#firstDeadlineTick = Number.POSITIVE_INFINITY;
@@ -93,7 +102,9 @@ export class PendingProposals<Result> {
     for (const { done } of expired) done({ kind: "unknown", code: "leadershipLost", leaderId });
   }
 
-  /** Answers all: the node stops, and whether others commit them is not known here. */
+  /**
+   * Resolves all proposals as `unknown`: this node is stopping, but others may still commit them.
+   */
   stop(leaderId: NodeId | null): void {
     const all = this.#byIndex.values();
     this.#byIndex.clear();

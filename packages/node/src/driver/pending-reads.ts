@@ -10,17 +10,21 @@ interface ConfirmedRead {
   readonly done: Done;
 }
 
-/** Linearizable reads on their way: first to a confirmed read index, then to its application. */
+/**
+ * Linearizable reads in flight. Each waits for its read index to be confirmed, and then applied.
+ */
 export class PendingReads {
   readonly #unconfirmed = new SequenceMap<Done>();
-  /** Sorted by `readIndex`: the first may be answered first. */
+  /** Sorted by `readIndex`. */
   readonly #confirmed: ConfirmedRead[] = [];
 
   add(requestId: RequestId, done: Done): void {
     this.#unconfirmed.set(requestId, done);
   }
 
-  /** The core confirmed `state.readIndex`; answered by {@link answer}. */
+  /**
+   * The core confirmed `state.readIndex`. {@link answer} resolves the read once that is applied.
+   */
   confirm(state: ReadState): void {
     const done = this.#take(state.requestId);
     if (done === undefined) return;
@@ -29,7 +33,7 @@ export class PendingReads {
     this.#confirmed.splice(offset, 0, { readIndex: state.readIndex, done });
   }
 
-  /** Answers every confirmed read that `appliedIndex` reaches. */
+  /** Resolves every confirmed read whose read index is at most `appliedIndex`. */
   answer(appliedIndex: LogIndex): void {
     let count = 0;
     while ((this.#confirmed[count]?.readIndex ?? Number.POSITIVE_INFINITY) <= appliedIndex) count++;

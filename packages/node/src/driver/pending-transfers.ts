@@ -10,27 +10,27 @@ interface PendingTransfer {
   readonly done: Done;
 }
 
-/** Hand-overs of leadership that were started here and have not ended (Diss. §3.10). */
+/** Leadership transfers that this node started and that are still in progress (Diss. §3.10). */
 export class PendingTransfers {
-  readonly #patienceTicks: number;
+  readonly #timeoutTicks: number;
   #pending: PendingTransfer[] = [];
 
-  /** After leadership was given up, a new leader is waited for at most `patienceTicks`. */
-  constructor(patienceTicks: number) {
-    this.#patienceTicks = patienceTicks;
+  /** Waits at most `timeoutTicks` for a new leader to become known. */
+  constructor(timeoutTicks: number) {
+    this.#timeoutTicks = timeoutTicks;
   }
 
   add(fromTerm: Term, nowTick: number, done: Done): void {
-    this.#pending.push({ fromTerm, deadlineTick: nowTick + this.#patienceTicks, done });
+    this.#pending.push({ fromTerm, deadlineTick: nowTick + this.#timeoutTicks, done });
   }
 
-  /** The core has begun the transfer again. */
+  /** The core has restarted the transfer. */
   renew(nowTick: number): void {
-    const deadlineTick = nowTick + this.#patienceTicks;
+    const deadlineTick = nowTick + this.#timeoutTicks;
     this.#pending = this.#pending.map((transfer) => ({ ...transfer, deadlineTick }));
   }
 
-  /** Answers what `view` decides. */
+  /** Resolves the transfers whose outcome `view` shows. */
   settle(view: RaftView, nowTick: number): void {
     if (this.#pending.length === 0) return;
     const waiting: PendingTransfer[] = [];
@@ -47,7 +47,7 @@ export class PendingTransfers {
   stop(leaderId: NodeId | null): void {
     const all = this.#pending;
     this.#pending = [];
-    const reason = "the node stops";
+    const reason = "the node is stopping";
     for (const { done } of all) done({ kind: "failed", code: "stopping", leaderId, reason });
   }
 }
@@ -67,6 +67,6 @@ function outcomeOf(
     return { kind: "moved", leaderId, term: currentTerm };
   }
   if (nowTick < transfer.deadlineTick) return null;
-  const reason = "leadership was given up, but no new leader is known yet";
+  const reason = "the leader stepped down, but no new leader is known yet";
   return { kind: "failed", code: "noLeader", leaderId, reason };
 }

@@ -33,48 +33,48 @@ import { PendingProposals } from "./pending-proposals.ts";
 import { PendingReads } from "./pending-reads.ts";
 import { PendingTransfers } from "./pending-transfers.ts";
 import { SlowLinks } from "./slow-links.ts";
-import { PIECE_MAX_BYTES } from "./snapshot-transfer.ts";
+import { CHUNK_MAX_BYTES } from "./snapshot-transfer.ts";
 import { TickSource } from "./tick-source.ts";
 
-/** How often a driver that stops looks whether its disk takes anything. */
-const STOP_LOOK_MS = 20;
+/** Interval at which a stopping driver checks whether its disk is stuck. */
+const STOP_POLL_MS = 20;
 
 export type CreateCore = (...given: ConstructorParameters<typeof RaftCore>) => RaftCore;
 
 export interface RaftDriverOptions<Result> {
   readonly config: RaftConfig;
-  /** Milliseconds that a tick of `config` stands for. */
+  /** Duration of one tick of `config`. */
   readonly tickIntervalMs: number;
-  /** Opened by the owner, who also closes it and ends the process when it fails. */
+  /** The owner opens and closes it, and terminates the process if it fails. */
   readonly storage: Storage;
   /** Started by the driver, closed by the owner. */
   readonly transport: Transport;
   readonly clock: Clock;
   readonly random: Random;
-  /** Empty: the stored snapshot and the committed entries of the recovered log make its state. */
+  /** Initially empty. Its state is rebuilt from the stored snapshot and the committed entries. */
   readonly stateMachine: StateMachine<Result>;
-  /** The state machine has the state of the stored snapshot already. Default: it is empty. */
+  /** Whether the state machine has already loaded the stored snapshot. Default: false. */
   readonly isRestored?: boolean;
   /** Opened with `storage`. */
   readonly snapshots: SnapshotStore;
-  /** Bytes of applied entries after which a snapshot takes the place of the log (Raft §7). */
+  /** Bytes of applied entries that trigger a snapshot (Raft §7). */
   readonly snapshotLogBytes: number;
-  /** Snapshots take no more of the network than this, all followers together. */
+  /** Rate limit for sending snapshots, for all followers together. */
   readonly snapshotSendBytesPerSecond: number;
-  /** Bytes of a snapshot in one message at most. Default: {@link PIECE_MAX_BYTES}. */
-  readonly snapshotPieceMaxBytes?: number;
+  /** Maximum bytes of a snapshot per message. Default: {@link CHUNK_MAX_BYTES}. */
+  readonly snapshotChunkMaxBytes?: number;
   readonly observer: DriverObserver<Result>;
-  /** Makes the core: replaced where a checker wants to look into it. */
+  /** Creates the core. Overridden for tracing, and by checkers that inspect it. */
   readonly createCore?: CreateCore;
 }
 
 /**
- * Runs one core on its ports. Inputs go into the core at once; what it asks for in return is done
- * once for each turn of the loop, so that everything which arrived in a turn shares one write to
- * each socket and one sync of the disk. Inputs go on while a batch is being made durable.
+ * Connects a core to its ports. Inputs are passed to the core immediately. Its output is processed
+ * once per event loop iteration, so that everything that arrived in one iteration shares one write
+ * per socket and one disk sync. Inputs continue while a batch is being persisted.
  *
- * Nothing here is asynchronous but the ports, and a broken invariant is thrown out of the port's
- * callback: the process must end.
+ * Only the ports are asynchronous. A violated invariant is thrown from the port's callback, and the
+ * process must then terminate.
  */
 export class RaftDriver<Result> {
   readonly #core: RaftCore;
@@ -97,7 +97,9 @@ export class RaftDriver<Result> {
   #isHalted = false;
   #lastView: RaftView;
   #isRestored: boolean;
-  /** In the order in which the core gave them out. */
+  /**
+   * Messages that wait for a batch to become durable, in the order in which the core produced them.
+   */
   #deferred: DeferredEnvelope[] = [];
   #durableSequence = 0;
   #persistInFlight = false;
@@ -145,9 +147,9 @@ export class RaftDriver<Result> {
   }
 
   /**
-   * Makes the stored snapshot the state machine's state; `done` is called once it is, at once where
-   * there is none. {@link RaftDriver.start} does so by itself: this is for owners who answer reads
-   * only afterwards.
+   * Loads the stored snapshot into the state machine, then calls `done`; immediately if there is no
+   * snapshot. {@link RaftDriver.start} does this too. Call it directly to delay serving reads until
+   * then.
    */
   restore(done: () => void): void {
     if (this.#isRestored) {
@@ -181,9 +183,10 @@ export class RaftDriver<Result> {
   }
 
   /**
-   * Ends the ticks, ignores messages, and answers everything that waits with `stopping`. Resolves
-   * once the batch in flight, if any, is durable, and the last one is on its way; then transport and
-   * storage may be closed. So they may where `isStuck` says that the disk takes nothing for now.
+   * Stops the ticks, ignores further messages, and resolves all pending requests with `stopping`.
+   * The promise resolves once the batch in flight, if any, is durable and the last batch has been
+   * submitted, or once `isStuck` reports that the disk accepts no writes. Transport and storage may
+   * then be closed.
    */
   stop(isStuck: () => boolean = () => false): Promise<void> {
     if (this.#stopped !== null) return this.#stopped;
@@ -203,30 +206,33 @@ export class RaftDriver<Result> {
     return this.#stopped;
   }
 
-  /** As {@link RaftDriver.stop}, after an exception: nothing more of the core's state is stored. */
+  /**
+   * Like {@link RaftDriver.stop}, for use after an exception: no more of the core's state is
+   * stored.
+   */
   halt(isStuck: () => boolean): void {
     this.#isHalted = true;
     void this.stop(isStuck);
   }
 
-  /** False: a batch is in flight, and stays there. */
+  /** Resolves with false if the disk is stuck with a batch in flight. */
   #whenIdle(isStuck: () => boolean): Promise<boolean> {
     if (!this.#persistInFlight) return Promise.resolve(true);
     return new Promise((resolve) => {
       this.#onIdle = () => resolve(true);
-      const look = (): void => {
+      const poll = (): void => {
         if (isStuck()) resolve(false);
-        else if (this.#persistInFlight) this.#clock.after(STOP_LOOK_MS, look);
+        else if (this.#persistInFlight) this.#clock.after(STOP_POLL_MS, poll);
       };
-      look();
+      poll();
     });
   }
 
   /**
-   * Proposes a command; `data` belongs to the log from now on. `done` is called once, possibly
-   * before this returns, and after {@link RaftDriver.stop} always with `stopping`.
+   * Proposes a command, and takes ownership of `data`. `done` is called once, possibly
+   * synchronously. After {@link RaftDriver.stop} it always reports `stopping`.
    *
-   * @throws TypeError when `data` is no Uint8Array.
+   * @throws TypeError if `data` is not a Uint8Array.
    */
   propose(data: Uint8Array, done: (outcome: ProposalOutcome<Result>) => void): void {
     checkPassedBytes("data", data);
@@ -241,14 +247,15 @@ export class RaftDriver<Result> {
       return;
     }
     const { leaderId } = this.#core.view();
-    const unled = proposed.kind === "notLeader" && leaderId === null;
-    done({ kind: "notApplied", code: unled ? "noLeader" : proposed.kind, leaderId });
+    const isLeaderless = proposed.kind === "notLeader" && leaderId === null;
+    done({ kind: "notApplied", code: isLeaderless ? "noLeader" : proposed.kind, leaderId });
   }
 
   /**
-   * Calls `propose` once, when everything that arrives in this turn of the loop was taken in: what it
-   * proposes then shares the turn's write to each socket and to the disk. While earlier entries are neither
-   * durable here nor committed, that is when one of the two ends, or at the next tick (decision 0011).
+   * Calls `propose` once, after all input of this event loop iteration has been received, so that
+   * its proposals share that iteration's socket and disk writes. While earlier entries are neither
+   * locally durable nor committed, the call waits until they are either, or until the next tick
+   * (decision 0011).
    */
   beforeNextBatch(propose: () => void): void {
     this.#beforeNextBatch.push(propose);
@@ -257,8 +264,8 @@ export class RaftDriver<Result> {
   }
 
   /**
-   * Begins a change of members (Raft §6). `done` as above: `applied` once its entry is committed,
-   * and then a joint change goes on by itself.
+   * Starts a membership change (Raft §6). `done` is called as for {@link RaftDriver.propose}, with
+   * `applied` once the entry is committed. A joint change then completes automatically.
    */
   changeMembers(
     target: ConfigurationTarget,
@@ -281,15 +288,18 @@ export class RaftDriver<Result> {
     }
   }
 
-  /** Gives the history its origin, if this node leads and may do so now; else nothing happens. */
+  /**
+   * Proposes the cluster's origin if this node is the leader and may do so now; otherwise does
+   * nothing.
+   */
   mintOrigin(origin: Origin): void {
     if (!this.#stopping && this.#core.mintOrigin(origin).kind === "accepted") this.#scheduleStep();
   }
 
   /**
-   * An applied index at which the state machine may be read linearizably now, before this turn
-   * ends, without asking anybody (Diss. §6.4.1); null: use {@link RaftDriver.readIndex}. Always null
-   * unless `leaseReads` is set, and while this node does not lead.
+   * An applied index at which the state machine may be read linearizably in this event loop
+   * iteration, without a round trip (Diss. §6.4.1). If null, use {@link RaftDriver.readIndex}.
+   * Always null unless `leaseReads` is set and this node is the leader.
    */
   leaseRead(): LogIndex | null {
     if (this.#stopping || this.#lease?.holds(this.#clock.nowMs()) !== true) return null;
@@ -297,7 +307,7 @@ export class RaftDriver<Result> {
     return readIndex !== null && readIndex <= this.lastApplied ? readIndex : null;
   }
 
-  /** Asks for a moment at which the state machine may be read linearizably; `done` as above. */
+  /** Calls `done` once, when the state machine may be read linearizably or the read has failed. */
   readIndex(done: (outcome: ReadOutcome) => void): void {
     if (this.#stopping) {
       done({ kind: "failed", code: "stopping", leaderId: null });
@@ -307,21 +317,23 @@ export class RaftDriver<Result> {
     this.#scheduleStep();
   }
 
-  /** Hands leadership to `target`, or to the best caught-up voter (null); `done` as above. */
+  /**
+   * Transfers leadership to `target`, or if null to the most up-to-date voter. Calls `done` once.
+   */
   transferLeadership(target: NodeId | null, done: (outcome: TransferOutcome) => void): void {
     const { leaderId, currentTerm } = this.#core.view();
     if (this.#stopping) {
-      done({ kind: "failed", code: "stopping", leaderId, reason: "the node stops" });
+      done({ kind: "failed", code: "stopping", leaderId, reason: "the node is stopping" });
       return;
     }
     const result = this.#core.transferLeadership(target);
     if (result.kind === "started") {
-      this.#lease?.spoil(currentTerm);
+      this.#lease?.revoke(currentTerm);
       this.#transfers.add(currentTerm, this.#tickCount, done);
       this.#scheduleStep();
     } else if (result.kind === "notLeader") {
       const code = leaderId === null ? "noLeader" : "notLeader";
-      done({ kind: "failed", code, leaderId, reason: "this node does not lead" });
+      done({ kind: "failed", code, leaderId, reason: "this node is not the leader" });
     } else {
       done({ kind: "failed", code: "transferFailed", leaderId, reason: result.reason });
     }
@@ -331,7 +343,7 @@ export class RaftDriver<Result> {
     return this.#core.view();
   }
 
-  /** What {@link RaftDriver.view} would say of these, without a copy. */
+  /** A subset of {@link RaftDriver.view} that is read without copying. */
   get live(): LiveView {
     return this.#core;
   }
@@ -341,12 +353,11 @@ export class RaftDriver<Result> {
     return this.#applier.lastApplied;
   }
 
-  /** Where this node is with its snapshots. */
   snapshotStatus(): SnapshotStatus {
     return this.#snapshots.status();
   }
 
-  /** The entry of the log at `index`, committed or not; null: the log has none there. */
+  /** The log entry at `index`, committed or not; null if there is none. */
   entryAt(index: LogIndex): LogEntry | null {
     return this.#core.entryAt(index);
   }
@@ -368,7 +379,7 @@ export class RaftDriver<Result> {
         random: options.random,
         logBytes: options.snapshotLogBytes,
         sendBytesPerSecond: options.snapshotSendBytesPerSecond,
-        pieceMaxBytes: options.snapshotPieceMaxBytes ?? PIECE_MAX_BYTES,
+        chunkMaxBytes: options.snapshotChunkMaxBytes ?? CHUNK_MAX_BYTES,
         resendTicks: config.electionTicks,
         observer,
         send: (to, message) => {
@@ -420,18 +431,18 @@ export class RaftDriver<Result> {
   }
 
   #scheduleStep(): void {
-    // Before the state is restored nothing may be applied to it; beginning schedules the first step.
+    // Nothing may be applied before the state is restored. `#begin` schedules the first step.
     if (this.#stepScheduled || this.#stopping || !this.#isRestored) return;
     this.#stepScheduled = true;
     this.#clock.soon(() => {
-      // What is proposed here is part of this step, and needs no other.
+      // These proposals are part of this step, and need not schedule another.
       if (!this.#isBusy()) this.#proposeWaiting();
       this.#stepScheduled = false;
       if (!this.#stopping) this.#step();
     });
   }
 
-  /** A new entry would wait at this disk, and most likely at those of the followers. */
+  /** Whether a new entry would queue at this node's disk, and most likely at the followers' too. */
   #isBusy(): boolean {
     return this.#persistInFlight && this.#core.commitIndex < this.#core.lastLogIndex;
   }
@@ -466,7 +477,7 @@ export class RaftDriver<Result> {
     if (this.#core.hasOutput()) this.#scheduleStep();
   }
 
-  /** Sends what waited for batches that are durable now, in the order of their making. */
+  /** Sends, in order, the deferred messages whose batches are now durable. */
   #sendDurable(): void {
     if (this.#deferred.length === 0) return;
     const waiting: DeferredEnvelope[] = [];

@@ -2,18 +2,20 @@ import type { NodeId } from "@quorate/wire";
 import type { Transport } from "../ports/transport.ts";
 import type { RaftCore, RaftView } from "../raft/index.ts";
 
-/** A leader refuses writes while it hands over, so the wait for one target must end. */
+/** A leader rejects writes during a transfer, so the wait for one target must be bounded. */
 const TRANSFER_ATTEMPTS_MAX = 30;
 
 /** A leadership transfer in progress. */
 interface Transfer {
   readonly target: NodeId;
   readonly attempts: number;
-  /** Entries were on their way to the target during this attempt. */
+  /** Entries were in flight to the target during this attempt. */
   hadEntriesInFlight: boolean;
 }
 
-/** Extends those timeouts of the core that would mistake a link that is busy with bulk data for a failure. */
+/**
+ * Extends the core's timeouts where they would mistake a link busy with bulk data for a failure.
+ */
 export class SlowLinks {
   readonly #core: RaftCore;
   readonly #transport: Pick<Transport, "isCongested" | "isDelivering">;
@@ -43,8 +45,8 @@ export class SlowLinks {
   }
 
   /**
-   * After a tick: the core gives a transfer up after an election timeout (Diss. §3.10), which is too short
-   * for a large entry on a slow link. Returns whether it was begun again.
+   * Call after a tick. The core aborts a transfer after an election timeout (Diss. §3.10), which is
+   * too short for a large entry on a slow link. Returns whether the transfer was restarted.
    */
   resumeTransfer(): boolean {
     const transfer = this.#transfer;
@@ -62,7 +64,7 @@ export class SlowLinks {
     return true;
   }
 
-  /** The peers that this node waits for and has not heard for half an election timeout. */
+  /** The peers that this node depends on and has not heard from for half an election timeout. */
   #overdue(view: RaftView): NodeId[] {
     const isOverdue = (silentTicks: number): boolean => 2 * silentTicks >= this.#electionTicks;
     if (view.role === "leader") {

@@ -3,44 +3,45 @@ import type { SnapshotName, SnapshotReceiver, SnapshotStore } from "../ports/sna
 import type { SnapshotChunk } from "../raft/index.ts";
 import type { ByteProgress } from "./driver-outcomes.ts";
 
-/** Pieces that wait for the disk; a leader sends no more than a few ahead. */
+/** Limit on chunks queued for the disk. A leader has only a few in flight. */
 const QUEUE_MAX_BYTES = 1024 * 1024;
 
 export interface SnapshotIntakeOptions {
   readonly store: SnapshotStore;
-  /** What comes before `nextOffset` is stored. */
+  /** All bytes before `nextOffset` are stored. */
   readonly onStored: (chunk: SnapshotChunk, nextOffset: number) => void;
-  /** All of it is durable and sound. Says whether it is installed. */
+  /** The whole snapshot is durable and verified. Returns whether it will be installed. */
   readonly onReceived: (chunk: SnapshotChunk) => boolean;
-  /** It is not what was announced: it begins again. */
+  /** The snapshot failed verification, and must be received again. */
   readonly onDamaged: (from: NodeId, name: SnapshotName) => void;
 }
 
 interface Incoming {
   readonly file: SnapshotReceiver;
   readonly totalBytes: number;
-  /** The newest piece: names whom to answer. */
+  /** The latest chunk, which identifies the node to reply to. */
   chunk: SnapshotChunk;
   readonly queue: Uint8Array[];
-  /** Where the piece starts that may be queued next. */
+  /** Offset of the next chunk that may be queued. */
   queuedBytes: number;
   storedBytes: number;
-  /** A call of the file has not ended. */
+  /** A file operation is in flight. */
   isCalling: boolean;
   isOver: boolean;
 }
 
 /**
- * Stores the snapshot that the leader sends, one at a time, in order. A piece that starts elsewhere
- * is answered by where it should, which is how a leader finds out what is there already.
+ * Stores the snapshot that the leader sends, one snapshot at a time and in order. The reply to a
+ * chunk at an unexpected offset carries the expected one, which is how a leader learns where to
+ * resume.
  */
 export class SnapshotIntake {
   readonly #options: SnapshotIntakeOptions;
   #incoming: Incoming | null = null;
-  /** Calls of files that were given up and have not ended. */
-  #leaving = 0;
-  /** A received snapshot is being installed: until that is done its file is the only one. */
-  #isHeld = false;
+  /** Operations still in flight on abandoned files. */
+  #abandonedCalls = 0;
+  /** A received snapshot is being installed. No other is accepted until that is done. */
+  #isInstalling = false;
 
   constructor(options: SnapshotIntakeOptions) {
     this.#options = options;
@@ -52,15 +53,15 @@ export class SnapshotIntake {
     return { from: chunk.from, index: chunk.message.lastIncludedIndex, bytes, totalBytes };
   }
 
-  /** A piece of the leader of the current term. What is not taken is sent again. */
+  /** Handles a chunk from the current leader. The leader retransmits chunks that are ignored. */
   take(chunk: SnapshotChunk): void {
     const { message } = chunk;
-    if (this.#isHeld || !isWellFormed(message)) return;
-    if (this.#incoming !== null && !isPieceOf(message, this.#incoming)) {
+    if (this.#isInstalling || !isWellFormed(message)) return;
+    if (this.#incoming !== null && !isChunkOf(message, this.#incoming)) {
       if (!isNewer(message, this.#incoming.chunk.message)) return;
       this.stop();
     }
-    if (this.#leaving > 0) return;
+    if (this.#abandonedCalls > 0) return;
     const incoming = this.#incoming ?? this.#begin(chunk);
     incoming.chunk = chunk;
     const isNext = message.offset === incoming.queuedBytes && message.data.length > 0;
@@ -69,30 +70,30 @@ export class SnapshotIntake {
       incoming.queue.push(message.data);
       incoming.queuedBytes += message.data.length;
     } else if (!incoming.isCalling || incoming.storedBytes === incoming.totalBytes) {
-      // Checking a whole file takes long: its leader must not think that nobody is there.
+      // Verifying a whole file takes long. Keep replying, so that the leader does not give up.
       this.#options.onStored(chunk, incoming.storedBytes);
     }
-    this.#goOn(incoming);
+    this.#advance(incoming);
   }
 
-  /** What is being received ends below what is committed here: it is not needed any more. */
+  /** Abandons the incoming snapshot if this node has already committed all that it covers. */
   committed(commitIndex: LogIndex): void {
     if (this.#incoming === null) return;
     if (this.#incoming.chunk.message.lastIncludedIndex <= commitIndex) this.stop();
   }
 
-  /** What was received is in place: the next one may come. */
+  /** The received snapshot is installed, so the next one may be accepted. */
   installed(): void {
-    this.#isHeld = false;
+    this.#isInstalling = false;
   }
 
-  /** Gives up what is being received. */
+  /** Abandons the incoming snapshot. */
   stop(): void {
     const incoming = this.#incoming;
     if (incoming === null) return;
     this.#incoming = null;
     incoming.isOver = true;
-    if (incoming.isCalling) this.#leaving += 1;
+    if (incoming.isCalling) this.#abandonedCalls += 1;
     else incoming.file.abort();
   }
 
@@ -114,58 +115,59 @@ export class SnapshotIntake {
     return incoming;
   }
 
-  #goOn(incoming: Incoming): void {
+  #advance(incoming: Incoming): void {
     if (incoming.isCalling) return;
-    const piece = incoming.queue.shift();
-    if (piece !== undefined) this.#write(incoming, piece);
+    const data = incoming.queue.shift();
+    if (data !== undefined) this.#write(incoming, data);
     else if (incoming.storedBytes === incoming.totalBytes) this.#finish(incoming);
   }
 
-  #write(incoming: Incoming, piece: Uint8Array): void {
+  #write(incoming: Incoming, data: Uint8Array): void {
     incoming.isCalling = true;
-    incoming.file.write(piece, () => {
-      if (this.#hasLeft(incoming)) return;
-      incoming.storedBytes += piece.length;
+    incoming.file.write(data, () => {
+      if (this.#endCall(incoming)) return;
+      incoming.storedBytes += data.length;
       this.#options.onStored(incoming.chunk, incoming.storedBytes);
-      this.#goOn(incoming);
+      this.#advance(incoming);
     });
   }
 
   #finish(incoming: Incoming): void {
     incoming.isCalling = true;
     incoming.file.finish((isSound) => {
-      if (this.#hasLeft(incoming)) return;
+      if (this.#endCall(incoming)) return;
       const { chunk, file } = incoming;
       this.#incoming = null;
       incoming.isOver = true;
       if (!isSound) {
-        // The leader learns of it when it sends again: at once, it would do so without a pause.
+        // No reply: the leader finds out when it retransmits. Otherwise it would retry without a
+        // pause.
         this.#options.onDamaged(chunk.from, file.name);
       } else if (this.#options.onReceived(chunk)) {
-        this.#isHeld = true;
+        this.#isInstalling = true;
       } else {
         file.abort();
       }
     });
   }
 
-  /** A call has ended. Says whether its file was given up meanwhile. */
-  #hasLeft(incoming: Incoming): boolean {
+  /** Ends a file operation. Returns whether the file was abandoned in the meantime. */
+  #endCall(incoming: Incoming): boolean {
     incoming.isCalling = false;
     if (!incoming.isOver) return false;
-    this.#leaving -= 1;
+    this.#abandonedCalls -= 1;
     incoming.file.abort();
     return true;
   }
 }
 
-/** A piece within its snapshot, which says rightly whether it is the last. */
+/** Whether the chunk lies within its snapshot, and its `done` flag is correct. */
 function isWellFormed({ offset, data, totalBytes, done }: InstallSnapshot): boolean {
   const endsAt = offset + data.length;
   return endsAt <= totalBytes && done === (endsAt === totalBytes);
 }
 
-function isPieceOf(message: InstallSnapshot, { file, totalBytes }: Incoming): boolean {
+function isChunkOf(message: InstallSnapshot, { file, totalBytes }: Incoming): boolean {
   const { name } = file;
   return (
     message.snapshotId === name.snapshotId &&
@@ -175,7 +177,7 @@ function isPieceOf(message: InstallSnapshot, { file, totalBytes }: Incoming): bo
   );
 }
 
-/** A newer leader has its own file, and a leader that has a newer one sends that. */
+/** A snapshot is superseded by one from a later leader, or by one with a higher index. */
 function isNewer(message: InstallSnapshot, than: InstallSnapshot): boolean {
   return message.term > than.term || message.lastIncludedIndex > than.lastIncludedIndex;
 }

@@ -5,11 +5,11 @@ import type { StateMachine, StateRestorer } from "../ports/state-machine.ts";
 import { assert } from "../raft/index.ts";
 import type { ByteProgress, SnapshotWork } from "./driver-outcomes.ts";
 
-/** Given to the state machine in one turn of the loop, while others are served as well. */
-export const INSTALL_PIECE_BYTES: number = 256 * 1024;
+/** Bytes loaded into the state machine per event loop iteration while the node is serving. */
+export const INSTALL_CHUNK_BYTES: number = 256 * 1024;
 
-/** The same at start, when nobody waits for the loop. */
-export const RECOVERY_PIECE_BYTES: number = 1024 * 1024;
+/** The same at startup, when nothing else needs the event loop. */
+export const RECOVERY_CHUNK_BYTES: number = 1024 * 1024;
 
 export interface SnapshotRestorerOptions {
   readonly store: SnapshotStore;
@@ -18,18 +18,20 @@ export interface SnapshotRestorerOptions {
 }
 
 interface Restoring {
-  /** One is filled while the other is taken in. */
+  /** Double buffering: one is read from disk while the other is loaded. */
   readonly buffers: readonly [Uint8Array, Uint8Array];
   readonly reader: SnapshotReader;
   readonly restorer: StateRestorer;
   readonly startedMs: number;
   readonly done: (name: SnapshotName, work: SnapshotWork) => void;
-  /** Taken in so far. */
+  /** Loaded so far. */
   bytes: number;
-  pieces: number;
+  chunks: number;
 }
 
-/** Makes the stored snapshot the state machine's state, a piece a turn (Raft §7). */
+/**
+ * Loads the stored snapshot into the state machine, one chunk per event loop iteration (Raft §7).
+ */
 export class SnapshotRestorer {
   readonly #options: SnapshotRestorerOptions;
   #restoring: Restoring | null = null;
@@ -44,9 +46,11 @@ export class SnapshotRestorer {
     return { index: reader.name.lastIncludedIndex, bytes, totalBytes: reader.totalBytes };
   }
 
-  /** The stored snapshot, which ends at `index`. `done` is called when reads see its state. */
-  start(index: LogIndex, pieceBytes: number, done: Restoring["done"]): void {
-    assert(this.#restoring === null, "two snapshots are restored at once");
+  /**
+   * Loads the stored snapshot, which ends at `index`. `done` is called once reads see its state.
+   */
+  start(index: LogIndex, chunkBytes: number, done: Restoring["done"]): void {
+    assert(this.#restoring === null, "a snapshot is already being restored");
     const { store, stateMachine, clock } = this.#options;
     const reader = store.open();
     assert(
@@ -55,7 +59,7 @@ export class SnapshotRestorer {
     );
     const restorer = stateMachine.restore();
     const startedMs = clock.nowMs();
-    const bufferBytes = Math.min(pieceBytes, reader.totalBytes);
+    const bufferBytes = Math.min(chunkBytes, reader.totalBytes);
     const buffers = [new Uint8Array(bufferBytes), new Uint8Array(bufferBytes)] as const;
     const restoring = {
       buffers,
@@ -64,36 +68,36 @@ export class SnapshotRestorer {
       startedMs,
       done,
       bytes: 0,
-      pieces: 0,
+      chunks: 0,
     };
     this.#restoring = restoring;
-    this.#readPiece(restoring, 0);
+    this.#readChunk(restoring, 0);
   }
 
-  /** Nothing more is restored. The state machine is not to be used again. */
+  /** Stops loading. The state machine must not be used afterwards. */
   stop(): void {
     this.#restoring = null;
   }
 
-  #readPiece(restoring: Restoring, offset: number): void {
-    const { reader, buffers, pieces } = restoring;
-    reader.read(offset, buffers[pieces % 2] ?? buffers[0], (piece) => {
-      // Its own turn: what the sockets have ready comes before the next piece.
+  #readChunk(restoring: Restoring, offset: number): void {
+    const { reader, buffers, chunks } = restoring;
+    reader.read(offset, buffers[chunks % 2] ?? buffers[0], (chunk) => {
+      // Yield, so that data ready on the sockets is handled before the next chunk.
       this.#options.clock.soon(() => {
-        if (this.#restoring === restoring) this.#take(restoring, piece);
+        if (this.#restoring === restoring) this.#take(restoring, chunk);
         else reader.close();
       });
     });
   }
 
-  #take(restoring: Restoring, piece: Uint8Array): void {
+  #take(restoring: Restoring, chunk: Uint8Array): void {
     const { reader, restorer, startedMs, done } = restoring;
-    restoring.bytes += piece.length;
-    restoring.pieces += 1;
-    const isLast = piece.length === 0 || restoring.bytes === reader.totalBytes;
+    restoring.bytes += chunk.length;
+    restoring.chunks += 1;
+    const isLast = chunk.length === 0 || restoring.bytes === reader.totalBytes;
     // The disk fills the other buffer meanwhile.
-    if (!isLast) this.#readPiece(restoring, restoring.bytes);
-    if (piece.length > 0) restorer.write(piece);
+    if (!isLast) this.#readChunk(restoring, restoring.bytes);
+    if (chunk.length > 0) restorer.write(chunk);
     if (!isLast) return;
     reader.close();
     this.#restoring = null;

@@ -9,37 +9,37 @@ export interface SnapshotSenderOptions {
   readonly nodeId: NodeId;
   readonly store: SnapshotStore;
   readonly clock: Clock;
-  /** Sent in one message at most. */
-  readonly pieceMaxBytes: number;
-  /** To all followers together. */
+  /** Maximum bytes per message. */
+  readonly chunkMaxBytes: number;
+  /** Rate limit for all followers together. */
   readonly bytesPerSecond: number;
-  /** Ticks of silence after which a piece is sent again. */
+  /** Ticks without a reply after which a chunk is retransmitted. */
   readonly resendTicks: number;
   readonly send: (to: NodeId, message: InstallSnapshot) => void;
   readonly isDelivering: (to: NodeId) => boolean;
   readonly onSending: (to: NodeId, name: SnapshotName, totalBytes: number) => void;
 }
 
-/** A follower that was sent a snapshot of so many bytes in `term`. */
+/** A follower that was sent a snapshot of `bytes` in `term`. */
 interface Awaited {
   readonly term: Term;
   readonly bytes: number;
-  /** Where the log ended when it had the snapshot. */
+  /** The leader's last index when the follower had received the snapshot. */
   readonly throughIndex: LogIndex;
 }
 
-/** Times for a resend without any answer after which a follower is gone, and nobody waits for it. */
+/** Resend intervals without a reply after which compaction no longer waits for a follower. */
 const SILENT_RESENDS = 10;
 
 /**
- * Streams the newest snapshot to followers that need entries which are in the log no more (Raft §7).
- * Small pieces, few of them on their way, and not more than some bytes a second: a follower that
- * comes back must not be felt by anybody else.
+ * Streams the latest snapshot to followers that need compacted entries (Raft §7). Chunks are small,
+ * few are in flight, and the rate is limited, so that a returning follower does not slow down the
+ * others.
  */
 export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;
   readonly #transfers = new Map<NodeId, SnapshotTransfer>();
-  /** They need a snapshot that is not durable yet. */
+  /** Followers that need a snapshot that is not durable yet. */
   readonly #waiting = new Set<NodeId>();
   /**
    * Followers that have their snapshot, but not yet the log after it. One that is silent for too
@@ -50,22 +50,22 @@ export class SnapshotSender {
   #nextSendMs = 0;
   #pause: Timer | null = null;
 
-  /** `stored` is the durable snapshot, with index 0 where there is none. */
+  /** `stored` is the durable snapshot, with index 0 if there is none. */
   constructor(options: SnapshotSenderOptions, stored: SnapshotPoint) {
     this.#options = options;
     this.#stored = stored;
   }
 
   /**
-   * Size of the largest snapshot that a follower is being sent, or was sent by this leader and has
-   * not the log behind it yet; null: there is none, or only for followers that are silent.
+   * Size of the largest snapshot that this leader is sending, or has sent to a follower that is
+   * still catching up on the log after it. Null if there is none; silent followers do not count.
    */
   get awaitedBytes(): number | null {
-    const patienceTicks = this.#patienceTicks;
+    const timeoutTicks = this.#timeoutTicks;
     const sizes = [...this.#transfers.values()]
       .filter(
         ({ isHeard, isRefused, silentTicks }) =>
-          isHeard && !isRefused && silentTicks < patienceTicks,
+          isHeard && !isRefused && silentTicks < timeoutTicks,
       )
       .map(({ progress }) => progress.totalBytes)
       .concat([...this.#catchingUp.values()].map(({ bytes }) => bytes));
@@ -76,15 +76,15 @@ export class SnapshotSender {
     return new Map([...this.#transfers].map(([id, transfer]) => [id, transfer.progress]));
   }
 
-  /** `peer` needs a snapshot; `view` is of a leader. */
+  /** `peer` needs a snapshot. `view` must be a leader's. */
   request(peer: NodeId, view: RaftView): void {
-    const under = this.#transfers.get(peer);
-    if (under !== undefined && this.#isOfUse(under, view)) {
-      under.isHeard = answers(view, peer);
-      under.restart();
+    const current = this.#transfers.get(peer);
+    if (current !== undefined && this.#isUsable(current, view)) {
+      current.isHeard = isResponsive(view, peer);
+      current.restart();
     } else {
       this.#end(peer);
-      if (isReached(this.#stored.lastIncludedIndex, view)) this.#begin(peer, view);
+      if (logContinuesFrom(this.#stored.lastIncludedIndex, view)) this.#begin(peer, view);
       else this.#waiting.add(peer);
     }
     this.#pump();
@@ -106,8 +106,8 @@ export class SnapshotSender {
   }
 
   /**
-   * Ends what `view` says is over: the follower has it, or this node does not lead any more. What is of
-   * no use gives way to the newest snapshot.
+   * Ends the transfers that `view` shows to be over: the follower has the snapshot, or this node is
+   * no longer the leader. Obsolete transfers restart with the latest snapshot.
    */
   observe(view: RaftView): void {
     if (this.#transfers.size + this.#waiting.size + this.#catchingUp.size === 0) return;
@@ -121,17 +121,17 @@ export class SnapshotSender {
         this.#catchingUp.set(peer, { term, bytes, throughIndex: view.lastLogIndex });
         this.#end(peer);
       } else {
-        transfer.isHeard = answers(view, peer);
+        transfer.isHeard = isResponsive(view, peer);
         // A follower that has the whole snapshot is about to install it, outdated or not.
-        if (!transfer.isStored && !this.#isOfUse(transfer, view)) useless.push(peer);
+        if (!transfer.isStored && !this.#isUsable(transfer, view)) useless.push(peer);
       }
     }
-    // The first had all of the rate, and is not done: the others come before it.
+    // The first transfer had the whole rate and still did not finish, so it goes to the back.
     const [first, ...others] = useless;
     for (const peer of others) this.request(peer, view);
     if (first !== undefined) this.request(first, view);
     for (const [peer, awaited] of this.#catchingUp) {
-      if (!isCatchingUp(view, peer, awaited, this.#patienceTicks)) this.#catchingUp.delete(peer);
+      if (!isCatchingUp(view, peer, awaited, this.#timeoutTicks)) this.#catchingUp.delete(peer);
     }
     for (const peer of this.#waiting) {
       if (!needsSnapshot(view, peer)) this.#waiting.delete(peer);
@@ -155,20 +155,24 @@ export class SnapshotSender {
     this.#pause = null;
   }
 
-  get #patienceTicks(): number {
+  get #timeoutTicks(): number {
     return SILENT_RESENDS * this.#options.resendTicks;
   }
 
-  /** Whether the log goes on from what is sent, and nothing speaks for a newer one. */
-  #isOfUse({ term, lastIncludedIndex, isRefused }: SnapshotTransfer, view: RaftView): boolean {
+  /**
+   * Whether the log still continues from this transfer's snapshot, and no newer one is called for.
+   */
+  #isUsable({ term, lastIncludedIndex, isRefused }: SnapshotTransfer, view: RaftView): boolean {
     const isNewest = lastIncludedIndex === this.#stored.lastIncludedIndex;
     return (
-      term === view.currentTerm && isReached(lastIncludedIndex, view) && (isNewest || !isRefused)
+      term === view.currentTerm &&
+      logContinuesFrom(lastIncludedIndex, view) &&
+      (isNewest || !isRefused)
     );
   }
 
   #begin(to: NodeId, view: RaftView): void {
-    const { nodeId, store, resendTicks, pieceMaxBytes } = this.#options;
+    const { nodeId, store, resendTicks, chunkMaxBytes } = this.#options;
     const reader = store.open();
     if (reader?.name.lastIncludedIndex !== this.#stored.lastIncludedIndex) {
       reader?.close();
@@ -183,10 +187,10 @@ export class SnapshotSender {
       term,
       point,
       reader,
-      pieceMaxBytes,
+      chunkMaxBytes,
       resendTicks,
     });
-    transfer.isHeard = answers(view, to);
+    transfer.isHeard = isResponsive(view, to);
     this.#transfers.set(to, transfer);
   }
 
@@ -197,9 +201,9 @@ export class SnapshotSender {
   }
 
   /**
-   * Sends what may be sent now. The transfer that was requested first goes first, and the others
-   * get the rest of the rate. If they took turns, all would finish late, when the log after their
-   * snapshots may be gone. A transfer that has to repeat a piece makes room for the others.
+   * Sends the next chunk, if one may be sent. The oldest transfer has priority, and the others get
+   * the rest of the rate: with round-robin, all would finish late, when the log after their
+   * snapshots may have been compacted. A transfer that has to retransmit yields to the others.
    */
   #pump(): void {
     const { clock, bytesPerSecond, send, onSending } = this.#options;
@@ -215,7 +219,7 @@ export class SnapshotSender {
       return;
     }
     const nowMs = clock.nowMs();
-    next.readPiece((message) => {
+    next.readChunk((message) => {
       const tookMs = (message.data.length / bytesPerSecond) * 1000;
       this.#nextSendMs = Math.max(nowMs, this.#nextSendMs) + tookMs;
       if (!next.hasBegun) onSending(next.to, message, message.totalBytes);
@@ -237,14 +241,15 @@ function needsSnapshot(view: RaftView, peer: NodeId): boolean {
 }
 
 /**
- * Whether `view` is of the leader of then, and `peer` has not the log of then. What was sent does not
- * count: it may be lost with its connection, and would be sent again.
+ * Whether this node is still the leader of `term`, and `peer` has not yet acknowledged
+ * `throughIndex`. Entries in flight do not count: they may be lost with their connection and have
+ * to be resent.
  */
 function isCatchingUp(
   view: RaftView,
   peer: NodeId,
   { term, throughIndex }: Awaited,
-  patienceTicks: number,
+  timeoutTicks: number,
 ): boolean {
   return (
     term === view.currentTerm &&
@@ -253,16 +258,16 @@ function isCatchingUp(
         id === peer &&
         state !== "snapshot" &&
         matchIndex < throughIndex &&
-        silentTicks < patienceTicks,
+        silentTicks < timeoutTicks,
     )
   );
 }
 
-function answers(view: RaftView, peer: NodeId): boolean {
+function isResponsive(view: RaftView, peer: NodeId): boolean {
   return view.peers.some(({ id, recentlyActive }) => id === peer && recentlyActive);
 }
 
-/** Whether the log goes on from `lastIncludedIndex`; 0: there is no such snapshot. */
-function isReached(lastIncludedIndex: number, view: RaftView): boolean {
+/** Whether the log continues from `lastIncludedIndex`. False for 0, which means no snapshot. */
+function logContinuesFrom(lastIncludedIndex: number, view: RaftView): boolean {
   return lastIncludedIndex > 0 && lastIncludedIndex + 1 >= view.firstLogIndex;
 }

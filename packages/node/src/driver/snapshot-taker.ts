@@ -6,63 +6,66 @@ import type { StateMachine, StateSnapshot } from "../ports/state-machine.ts";
 import { ApplyRhythm } from "./apply-rhythm.ts";
 import type { SnapshotWork } from "./driver-outcomes.ts";
 
-/** Bytes of applied entries after which a snapshot is due, where nobody has asked for another limit. */
+/** Default for the bytes of applied entries that trigger a snapshot. */
 export const SNAPSHOT_LOG_DEFAULT_BYTES: number = 32 * 1024 * 1024;
 
-/** Read from the state machine in one turn of the loop. */
-const PIECE_BYTES = 128 * 1024;
+/** Bytes read from the state machine per event loop iteration. */
+const CHUNK_BYTES = 128 * 1024;
 
 /**
- * Under load pieces are larger, so that a snapshot is written this many times as fast as the log grows:
- * until it ends, neither the log nor old values leave the memory.
+ * Under load, chunks grow so that a snapshot is written this many times as fast as the log grows.
+ * Neither the log nor old values can be freed until it is finished.
  */
 const PACE = 16;
 const PACED_MAX_BYTES = 512 * 1024;
 
-/** From this size on a snapshot pauses while the cluster is held up. A smaller one is soon over. */
+/** Past this size, a snapshot pauses while the cluster is stalled. Smaller ones finish quickly. */
 const PAUSE_FROM_BYTES = 8 * 1024 * 1024;
 
-/** What an entry takes beside its data, about. */
+/** Approximate size of an entry without its data. */
 const ENTRY_OVERHEAD_BYTES = 32;
 
 /**
- * A log that is this many times over its limit, and longer than the snapshot that is being sent, is
- * compacted whatever else is going on.
+ * A log that is this many times over its limit, and larger than the snapshot that is being sent, is
+ * compacted even if a follower still needs it.
  */
 const OVERDUE = 4;
 
 /**
- * Of a large state only a log of this share of it makes a snapshot due: four or five times what was
- * applied is written again, however large the state is (Diss. §5.1.3). Not more: the log is held in
- * memory, and an entry of it takes longer to read at a start than a key of a snapshot.
+ * For a large state, the log must reach this fraction of its size to trigger a snapshot. That
+ * bounds write amplification at four to five (Diss. §5.1.3). It is no higher because the log is
+ * held in memory, and at startup a log entry takes longer to load than a key of a snapshot.
  */
 const STATE_SHARE = 1 / 4;
 
 /**
- * Large values that the state still shares with the log make no snapshot due: it would write them again, and
- * free neither memory nor disk. But a start reads a log more slowly, so that holds only up to this many times
- * the limit. Of a large state that is four times its snapshot, the factor of Diss. §5.1.3.
+ * Large values that the state still shares with the log do not count towards a snapshot, which
+ * would write them again and free neither memory nor disk. But a log loads more slowly at startup,
+ * so this applies only up to this multiple of the limit. For a large state that is four times its
+ * snapshot, the factor of Diss. §5.1.3.
  */
 const BORROWED_MAX = 16;
 
 /**
- * Nor does what long values have added to the state: a snapshot would free no disk. The log has a copy of them in
- * memory, though, so it stays shorter: of a large state, no longer than its snapshot. And only with the default
- * limit: who sets another has counted that memory.
+ * Growth of the state through large values does not count either, because a snapshot would free no
+ * disk space. The log holds a copy of them in memory, though, so the multiple is lower: for a large
+ * state, the log stays smaller than its snapshot. This applies only with the default limit, because
+ * a custom limit is taken as a memory budget.
  */
 const GROWN_MAX = 4;
 
 /**
- * Bytes of applied entries after which a snapshot is due: `logBytes`, or the share of a newest
- * snapshot of `snapshotBytes` where that is more.
+ * Bytes of applied entries that trigger a snapshot: `logBytes`, or a fraction of the latest
+ * snapshot's `snapshotBytes` if that is more.
  */
 export function dueBytes(logBytes: number, snapshotBytes: number): number {
   return Math.max(logBytes, snapshotBytes * STATE_SHARE);
 }
 
 /**
- * Members apply the same bytes, so all would write their snapshots at the same time, and every majority
- * would be slow (Diss. §5.1.3). After a snapshot of this size the next is due up to a fifth sooner, by chance.
+ * All members apply the same bytes, so they would write their snapshots at the same time and slow
+ * down every majority (Diss. §5.1.3). After a snapshot of this size, random jitter lowers the next
+ * threshold by up to a fifth.
  */
 const SPREAD_FROM_BYTES = 64 * 1024 * 1024;
 const SPREAD_PERCENT = 20;
@@ -72,44 +75,47 @@ export interface SnapshotTakerOptions {
   readonly stateMachine: Omit<StateMachine<unknown>, "apply" | "restore">;
   readonly clock: Clock;
   readonly random: Random;
-  /** Bytes of applied entries after which a snapshot is due, of a state that is not large. */
+  /** Bytes of applied entries that trigger a snapshot, unless the state is large. */
   readonly logBytes: number;
-  /** Size of the newest snapshot; 0: there is none. */
+  /** Size of the latest snapshot; 0 if there is none. */
   readonly snapshotBytes: () => number;
   /**
-   * Size of the largest snapshot that is being sent, or whose follower has not the log behind it
-   * yet; null: there is none. Such a follower never gets level when the log is cut sooner than the
-   * snapshot is sent; so the log may grow as long as what is sent, which is reached only where more
-   * is written than sent, or others have to wait for their turn.
+   * Size of the largest snapshot that is being sent, or whose follower is still catching up on the
+   * log after it; null if there is none. Such a follower never catches up if the log is compacted
+   * faster than the snapshot is sent, so the log may grow to that size. It does so only if writes
+   * outpace the transfer, or if the follower has to wait for other transfers.
    */
   readonly awaitedBytes: () => number | null;
-  /** The file is durable. Says whether it is of use. */
+  /** The file is durable. Returns whether the snapshot is still needed. */
   readonly onTaken: (name: SnapshotName, work: SnapshotWork) => boolean;
 }
 
 interface Taking {
-  /** Null: it was read to its end. */
+  /** Null once it has been read completely. */
   snapshot: StateSnapshot | null;
   readonly writer: SnapshotWriter;
   readonly startedMs: number;
   bytes: number;
   readonly rhythm: ApplyRhythm;
-  /** Ends a pause; null: there is none. */
+  /** The timer that ends the current pause, or null. */
   pause: Timer | null;
-  /** A call of the writer has not ended. */
+  /** A writer operation is in flight. */
   isCalling: boolean;
   isOver: boolean;
 }
 
 /**
- * Writes the state machine's state to a file when enough of the log has been applied since the last
- * one (Raft §7). A piece a turn, and the next once the disk took the one before: neither the loop
- * nor the memory feels the size of the state.
+ * Writes a snapshot of the state machine once enough of the log has been applied since the last one
+ * (Raft §7). It writes one chunk per event loop iteration, each after the disk has accepted the
+ * previous one, so neither latency nor memory use depends on the size of the state.
  */
 export class SnapshotTaker {
   readonly #options: SnapshotTakerOptions;
   #appliedBytes = 0;
-  /** What was applied when a snapshot that was due began to wait for the state; null: none waits. */
+  /**
+   * Applied bytes when a due snapshot began to wait for the state to free memory; null if none
+   * waits.
+   */
   #waitedFromBytes: number | null = null;
   #spread = 1;
   #lastApplied: EntryId | null = null;
@@ -119,18 +125,17 @@ export class SnapshotTaker {
     this.#options = options;
   }
 
-  /** Index of the snapshot under way, or null. */
+  /** Index of the snapshot in progress, or null. */
   get takingIndex(): LogIndex | null {
     return this.#taking?.writer.name.lastIncludedIndex ?? null;
   }
 
-  /** `entry` was applied. */
   applied(entry: LogEntry): void {
     this.#appliedBytes += entry.data.length + ENTRY_OVERHEAD_BYTES;
     this.#lastApplied = entry;
   }
 
-  /** A turn of the loop has applied entries. */
+  /** Call after each event loop iteration that applied entries. */
   appliedAll(): void {
     const taking = this.#taking;
     if (taking === null) return;
@@ -138,7 +143,7 @@ export class SnapshotTaker {
     if (taking.pause !== null) this.#schedule(taking);
   }
 
-  /** Begins a snapshot of the state as it is now, if one is due. */
+  /** Starts a snapshot of the current state, if one is due. */
   startIfDue(): void {
     const limitBytes =
       this.#spread * dueBytes(this.#options.logBytes, this.#options.snapshotBytes());
@@ -152,7 +157,7 @@ export class SnapshotTaker {
     if (!this.#waitsForFreeing()) this.#start(this.#lastApplied);
   }
 
-  /** Another state is about to take the place of this one: what is being written is of no use. */
+  /** The state is about to be replaced, so the snapshot in progress is obsolete. */
   restart(): void {
     this.stop();
     this.#appliedBytes = 0;
@@ -160,7 +165,7 @@ export class SnapshotTaker {
     this.#lastApplied = null;
   }
 
-  /** Gives up what is being written. */
+  /** Abandons the snapshot in progress. */
   stop(): void {
     const taking = this.#taking;
     if (taking === null) return;
@@ -172,8 +177,8 @@ export class SnapshotTaker {
   }
 
   /**
-   * Under a heavy load the next snapshot is due when one ends, and the state would never give back what that
-   * one has held. It has until the log is twice as long.
+   * Under heavy load, the next snapshot is due as soon as one ends, and the state could never free
+   * what that one retained. So the snapshot waits, until the log has doubled at most.
    */
   #waitsForFreeing(): boolean {
     if (this.#options.stateMachine.isFreeing !== true) return false;
@@ -181,13 +186,13 @@ export class SnapshotTaker {
     return this.#appliedBytes < 2 * this.#waitedFromBytes;
   }
 
-  /** Applied bytes that make no snapshot due, because it would only write them again. */
+  /** Applied bytes that do not count towards a snapshot, because it would only write them again. */
   #uncountedBytes(limitBytes: number): number {
     const { stateMachine, logBytes } = this.#options;
     const { borrowedBytes = 0, grownBytes = 0 } = stateMachine;
     const borrowed = Math.min(borrowedBytes, (BORROWED_MAX - 1) * limitBytes);
     if (logBytes !== SNAPSHOT_LOG_DEFAULT_BYTES) return borrowed;
-    // Not their sum: a value may be both.
+    // The maximum, not the sum, because a value may count as both.
     return Math.max(borrowed, Math.min(grownBytes, (GROWN_MAX - 1) * limitBytes));
   }
 
@@ -216,16 +221,16 @@ export class SnapshotTaker {
     clock.soon(() => {
       if (taking.isOver) return;
       const pauseMs = taking.bytes < PAUSE_FROM_BYTES ? 0 : taking.rhythm.heldUpMs(clock.nowMs());
-      if (pauseMs === 0) this.#writePiece(taking);
+      if (pauseMs === 0) this.#writeChunk(taking);
       else taking.pause = clock.after(pauseMs, () => this.#schedule(taking));
     });
   }
 
-  #writePiece(taking: Taking): void {
+  #writeChunk(taking: Taking): void {
     const { snapshot, writer } = taking;
     const behindBytes = Math.min(PACE * this.#appliedBytes - taking.bytes, PACED_MAX_BYTES);
-    const piece = snapshot?.read(Math.max(PIECE_BYTES, behindBytes)) ?? null;
-    if (piece === null) {
+    const chunk = snapshot?.read(Math.max(CHUNK_BYTES, behindBytes)) ?? null;
+    if (chunk === null) {
       release(taking);
       this.#call(
         taking,
@@ -233,10 +238,10 @@ export class SnapshotTaker {
         () => this.#finished(taking),
       );
     } else {
-      taking.bytes += piece.length;
+      taking.bytes += chunk.length;
       this.#call(
         taking,
-        (done) => writer.write(piece, done),
+        (done) => writer.write(chunk, done),
         () => this.#schedule(taking),
       );
     }
@@ -258,8 +263,8 @@ export class SnapshotTaker {
     taking.isOver = true;
     const percent = bytes < SPREAD_FROM_BYTES ? 0 : random.below(SPREAD_PERCENT + 1);
     this.#spread = 1 - percent / 100;
-    const isOfUse = onTaken(writer.name, { bytes, durationMs: clock.nowMs() - startedMs });
-    if (!isOfUse) writer.abort();
+    const isNeeded = onTaken(writer.name, { bytes, durationMs: clock.nowMs() - startedMs });
+    if (!isNeeded) writer.abort();
   }
 }
 

@@ -3,38 +3,38 @@ import type { SnapshotReader } from "../ports/snapshot-store.ts";
 import type { SnapshotPoint } from "../raft/index.ts";
 import type { ByteProgress } from "./driver-outcomes.ts";
 
-/** Sent in one message, unless the options say otherwise. */
-export const PIECE_MAX_BYTES: number = 256 * 1024;
+/** Default for the maximum bytes per message. */
+export const CHUNK_MAX_BYTES: number = 256 * 1024;
 
-/** On their way to one follower. */
-const WINDOW_PIECES = 2;
+/** Maximum chunks in flight to one follower. */
+const WINDOW_CHUNKS = 2;
 
 export interface SnapshotTransferOptions {
   readonly to: NodeId;
   readonly leaderId: NodeId;
   readonly term: Term;
   readonly point: SnapshotPoint;
-  /** Belongs to the transfer. */
+  /** Owned by the transfer. */
   readonly reader: SnapshotReader;
-  /** Sent in one message at most. */
-  readonly pieceMaxBytes: number;
-  /** Ticks without a word of the follower after which it is sent again what it has not stored. */
+  /** Maximum bytes per message. */
+  readonly chunkMaxBytes: number;
+  /** Ticks without a reply after which unacknowledged bytes are retransmitted. */
   readonly resendTicks: number;
 }
 
 /**
- * One snapshot on its way to one follower. What the follower has stored it says itself, so that a
- * restart on either side costs what was on its way.
+ * The transfer of one snapshot to one follower. The follower reports its stored offset, so a
+ * restart of either side loses only the chunks in flight.
  */
 export class SnapshotTransfer {
   readonly to: NodeId;
   readonly #options: SnapshotTransferOptions;
   #storedBytes = 0;
   #sentBytes = 0;
-  /** The piece that ends the snapshot was sent. It may be empty. */
+  /** The last chunk, which may be empty, has been sent. */
   #isAllSent = false;
   #silentTicks = 0;
-  /** The most that the follower ever had stored of it. */
+  /** The highest offset that the follower has ever acknowledged. */
   #furthestBytes = 0;
   #setbacks = 0;
   #isHeard = true;
@@ -59,27 +59,29 @@ export class SnapshotTransfer {
     return { bytes: this.#storedBytes, totalBytes: this.#options.reader.totalBytes };
   }
 
-  /** Ticks that the follower left unanswered what it was sent. */
+  /** Ticks that the follower has left chunks unacknowledged. */
   get silentTicks(): number {
     return this.#silentTicks;
   }
 
-  /** Times that the follower was sent something again, since it last had more than ever before. */
+  /** Retransmissions since the follower last acknowledged a new highest offset. */
   get setbacks(): number {
     return this.#setbacks;
   }
 
-  /** The follower has all of it, and checks it. */
+  /** The follower has the whole snapshot and is verifying it. */
   get isStored(): boolean {
     return this.#storedBytes === this.#options.reader.totalBytes;
   }
 
-  /** The follower had all of it and begins again: it may be damaged where it is read. */
+  /**
+   * The follower had the whole snapshot and started over, so the leader's file may be corrupted.
+   */
   get isRefused(): boolean {
     return !this.isStored && this.#furthestBytes === this.#options.reader.totalBytes;
   }
 
-  /** Something of it was sent. */
+  /** At least one chunk has been sent. */
   get hasBegun(): boolean {
     return this.#hasBegun;
   }
@@ -88,20 +90,20 @@ export class SnapshotTransfer {
     return this.#isReading;
   }
 
-  /** Whether {@link readPiece} may be called. */
+  /** Whether {@link readChunk} may be called. */
   get isReady(): boolean {
-    const hasRoom =
-      this.#sentBytes - this.#storedBytes < WINDOW_PIECES * this.#options.pieceMaxBytes;
+    const isWindowOpen =
+      this.#sentBytes - this.#storedBytes < WINDOW_CHUNKS * this.#options.chunkMaxBytes;
     const isIdle = !this.#isClosed && !this.#isReading && !this.#isAllSent;
-    return this.#isHeard && isIdle && hasRoom;
+    return this.#isHeard && isIdle && isWindowOpen;
   }
 
-  /** Reads the next piece; `send` is called once, unless the transfer was closed meanwhile. */
-  readPiece(send: (message: InstallSnapshot) => void): void {
-    const { reader, pieceMaxBytes } = this.#options;
+  /** Reads the next chunk and calls `send` once, unless the transfer is closed in the meantime. */
+  readChunk(send: (message: InstallSnapshot) => void): void {
+    const { reader, chunkMaxBytes } = this.#options;
     const offset = this.#sentBytes;
     this.#isReading = true;
-    reader.read(offset, new Uint8Array(pieceMaxBytes), (data) => {
+    reader.read(offset, new Uint8Array(chunkMaxBytes), (data) => {
       this.#isReading = false;
       if (this.#isClosed) {
         reader.close();
@@ -116,7 +118,7 @@ export class SnapshotTransfer {
     });
   }
 
-  /** The follower has stored what comes before `nextOffset`: less than before, where it restarted. */
+  /** The follower has stored all bytes before `nextOffset`, which may decrease after a restart. */
   acknowledged(snapshotId: string, nextOffset: number): void {
     const { reader } = this.#options;
     if (snapshotId !== reader.name.snapshotId || nextOffset > reader.totalBytes) return;
@@ -125,11 +127,12 @@ export class SnapshotTransfer {
       this.#furthestBytes = nextOffset;
       this.#setbacks = 0;
     }
-    if (nextOffset < this.#storedBytes || nextOffset > this.#sentBytes) this.#goOnFrom(nextOffset);
-    else this.#storedBytes = nextOffset;
+    if (nextOffset < this.#storedBytes || nextOffset > this.#sentBytes) {
+      this.#resumeFrom(nextOffset);
+    } else this.#storedBytes = nextOffset;
   }
 
-  /** Whether the follower answers heartbeats. While it does not, nothing is sent. */
+  /** Whether the follower replies to heartbeats. While it does not, nothing is sent. */
   set isHeard(isHeard: boolean) {
     if (isHeard && !this.#isHeard) this.restart();
     this.#isHeard = isHeard;
@@ -139,9 +142,9 @@ export class SnapshotTransfer {
     return this.#isHeard;
   }
 
-  /** Nothing that is on its way will be answered. */
+  /** Treats the chunks in flight as lost, and resumes from the last acknowledged offset. */
   restart(): void {
-    this.#goOnFrom(this.#storedBytes);
+    this.#resumeFrom(this.#storedBytes);
   }
 
   /** `isDelivering`: the transport is still carrying chunks, so the follower cannot have replied. */
@@ -150,7 +153,7 @@ export class SnapshotTransfer {
       this.#silentTicks = 0;
       return;
     }
-    // Nothing is on its way that could be answered: it waits for its turn.
+    // Nothing is in flight: the transfer is waiting for its share of the rate.
     if (this.#sentBytes === this.#storedBytes && !this.#isAllSent) return;
     this.#silentTicks += 1;
     if (this.#silentTicks % this.#options.resendTicks === 0) this.restart();
@@ -162,7 +165,7 @@ export class SnapshotTransfer {
     if (!this.#isReading) this.#options.reader.close();
   }
 
-  #goOnFrom(offset: number): void {
+  #resumeFrom(offset: number): void {
     if (offset < this.#sentBytes) this.#setbacks += 1;
     this.#storedBytes = offset;
     this.#sentBytes = offset;

@@ -5,20 +5,20 @@ export interface TickSourceOptions {
   /** Milliseconds between ticks. */
   readonly intervalMs: number;
   /**
-   * Ticks given at once after a stall, at most. Time beyond them is forgotten: a paused follower
-   * must not campaign against a leader whose heartbeats it has not read yet, and a paused leader
-   * must not count the pause as its followers' silence.
+   * Maximum ticks delivered at once after a stall. The rest are dropped: a paused follower must not
+   * campaign against a leader whose heartbeats it has not read yet, and a paused leader must not
+   * count the pause as its followers' silence.
    */
   readonly burstMaxTicks: number;
-  /** Ticks until an election would start, or null where none can. */
+  /** Ticks until an election would start, or null if none can. */
   readonly ticksUntilElection: () => number | null;
   readonly tick: () => void;
 }
 
 /**
- * Turns the monotonic clock into ticks with one coarse timer. After a stall of the loop or of the
- * process a timer runs before the messages that wait in the sockets; so before late ticks, and
- * before one that would start an election, the sockets are read first.
+ * Turns the monotonic clock into ticks with one coarse timer. After the event loop or the process
+ * has stalled, timers run before the messages that wait in the sockets. So the sockets are read
+ * first before any late tick, and before a tick that would start an election.
  */
 export class TickSource {
   readonly #options: TickSourceOptions;
@@ -35,7 +35,7 @@ export class TickSource {
     this.#arm();
   }
 
-  /** No tick comes after this. */
+  /** No tick is delivered after this. */
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;
@@ -55,7 +55,8 @@ export class TickSource {
     } else if (due === 1 && !this.#startsElection(due)) {
       this.#deliver();
     } else {
-      // Two turns: what arrived during the stall may be read only in the turn after this one.
+      // Two iterations, because data that arrived during the stall may only be read in the next
+      // one.
       clock.soon(() => {
         clock.soon(() => {
           if (this.#timer !== null) this.#deliver();

@@ -1,18 +1,18 @@
-/** Something that was scheduled and can be taken back. */
+/** A scheduled call that can be cancelled. */
 export interface Timer {
-  /** After this the function is not called any more. Harmless when repeated. */
+  /** Prevents the call, if it has not happened yet. Idempotent. */
   cancel(): void;
 }
 
-/** Monotonic time and the loop's turns. No wall clock: it decides nothing (Diss. §6.4.1). */
+/** Monotonic time and scheduling. No decision depends on the wall clock (Diss. §6.4.1). */
 export interface Clock {
   /**
-   * Milliseconds since some fixed moment, never falling; with fractions. Time goes on while the
-   * process is stopped and while the machine is suspended.
+   * Fractional milliseconds since an arbitrary fixed point. Never decreases, and keeps advancing
+   * while the process is stopped or the machine is suspended.
    */
   nowMs(): number;
   /** Calls `fn` once, no sooner than `delayMs` from now. */
   after(delayMs: number, fn: () => void): Timer;
-  /** Calls `fn` once, after what the sockets have ready now has been read. */
+  /** Calls `fn` once, after the data that is currently ready on the sockets has been read. */
   soon(fn: () => void): void;
 }

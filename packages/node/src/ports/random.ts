@@ -1,2 +1,5 @@
-/** Dice: defined beside the core, which may import nothing from outside its folder. */
+/**
+ * The random source is defined in the core's folder, because the core may not import from outside
+ * it.
+ */
 export type { Random } from "../raft/index.ts";

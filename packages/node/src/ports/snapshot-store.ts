@@ -1,8 +1,8 @@
 import type { LogIndex, Term } from "@quorate/wire";
 
 /**
- * Names a snapshot's bytes: two servers' snapshots of one index hold the same state, perhaps in
- * other bytes. Equal ids mean equal bytes, so a receiver can go on with another sender of them.
+ * Identifies a snapshot's bytes. Two servers' snapshots at one index hold the same state, but their
+ * bytes may differ. Equal ids mean equal bytes, so a receiver can resume from a different sender.
  */
 export interface SnapshotName {
   readonly lastIncludedIndex: LogIndex;
@@ -10,54 +10,68 @@ export interface SnapshotName {
   readonly snapshotId: string;
 }
 
-/** A snapshot file that is being written. Calls wait for the `done` of the one before. */
+/** A snapshot file that is being written. Each call must wait for the previous call's `done`. */
 export interface SnapshotWriter {
-  /** Its `snapshotId` is empty before the `done` of {@link finish}: it depends on the bytes. */
+  /** `snapshotId` depends on the bytes, so it is empty until {@link finish} completes. */
   readonly name: SnapshotName;
-  /** Appends bytes, off the loop. They are the caller's again, to overwrite, from `done` on. */
+  /**
+   * Appends bytes without blocking the event loop. The caller may reuse `chunk` once `done` is
+   * called.
+   */
   write(chunk: Uint8Array, done: () => void): void;
-  /** Everything is written: makes file and folder durable. Only then may a batch switch to it. */
+  /** Syncs the complete file and its directory. Only then may a batch switch to the snapshot. */
   finish(done: () => void): void;
-  /** Gives the file up. */
+  /** Discards the file. */
   abort(): void;
 }
 
-/** A snapshot that a leader sends, in pieces. Calls wait for the `done` of the one before. */
+/**
+ * A snapshot that arrives from a leader in chunks. Each call must wait for the previous call's
+ * `done`.
+ */
 export interface SnapshotReceiver {
   readonly name: SnapshotName;
-  /** Bytes that are stored: a piece that starts elsewhere is not written. Survives a restart. */
+  /**
+   * Number of bytes stored, which survives a restart. A chunk at any other offset is not written.
+   */
   readonly nextOffset: number;
   write(chunk: Uint8Array, done: () => void): void;
-  /** All bytes are there: makes them durable and checks them. Not sound: the file is gone. */
+  /** Syncs and verifies the complete file. A corrupted file is deleted. */
   finish(done: (isSound: boolean) => void): void;
-  /** Stops. What is stored stays for a receiver of the same bytes, until others are received. */
+  /**
+   * Stops receiving. The stored bytes are kept for resuming, until a different snapshot is
+   * received.
+   */
   abort(): void;
 }
 
-/** A durable snapshot. Stays readable until it is closed, also when a newer one replaces it. */
+/** A durable snapshot. It stays readable until it is closed, even if a newer one replaces it. */
 export interface SnapshotReader {
   readonly name: SnapshotName;
   readonly totalBytes: number;
   /**
-   * Fills `into` from `offset` on; `done` gets the part of it that was filled, nothing at the end.
-   * Nobody else may use `into` before that.
+   * Reads from `offset` into `into`. `done` receives the filled part, which is empty at the end of
+   * the file. `into` must not be used until then.
    */
   read(offset: number, into: Uint8Array, done: (chunk: Uint8Array) => void): void;
   close(): void;
 }
 
 /**
- * Snapshot files (Raft §7). A file counts from the moment that the storage's batch with the switch
- * to its point is durable; what is older, or was never switched to, is removed.
+ * Snapshot files (Raft §7). A file becomes valid when the storage batch that switches to it is
+ * durable. Older files, and files that were never switched to, are deleted.
  *
- * To ensure correctness an implementation never blocks the loop for a disk, bounds what it holds
- * in memory, and reports a failed write or sync as the storage does: once, to the owner, for good.
- * Having no space is not a failure: `done` comes when there is some again.
+ * An implementation must not block the event loop on the disk, and must bound its memory. It
+ * reports a failed write or sync as the storage does: once, to its owner, as a permanent failure.
+ * Running out of space is not a failure: `done` is called once space is available again.
  */
 export interface SnapshotStore {
   create(lastIncludedIndex: LogIndex, lastIncludedTerm: Term): SnapshotWriter;
-  /** Resumes what is there of the same bytes, or starts anew and removes what is there of others. */
+  /**
+   * Resumes a partial file of the same snapshot, or starts a new one and deletes other partial
+   * files.
+   */
   receive(name: SnapshotName, totalBytes: number): SnapshotReceiver;
-  /** The snapshot that the stored state begins with; null: there is none. */
+  /** Opens the snapshot that the stored state starts from; null if there is none. */
   open(): SnapshotReader | null;
 }

@@ -1,53 +1,61 @@
 import type { LogEntry } from "@quorate/wire";
 
-/** The state as it was at one moment, to be read in pieces while newer entries are applied. */
+/** A point-in-time view of the state, which is read in chunks while newer entries are applied. */
 export interface StateSnapshot {
   /**
-   * The next piece of about `maxBytes`, or null at the end. Bounded work. The piece is of the
-   * snapshot's memory, and holds until the next one is read.
+   * Returns the next chunk of about `maxBytes`, or null at the end, in bounded time. The chunk
+   * belongs to the snapshot and is valid until the next read.
    */
   read(maxBytes: number): Uint8Array | null;
-  /** Ends the snapshot, read to its end or not: changes need no longer be kept apart from it. */
+  /**
+   * Releases the view, whether or not it was fully read, so that it need no longer be preserved.
+   */
   release(): void;
 }
 
-/** Takes in a snapshot in pieces; the state of before stays in force until {@link finish}. */
+/** Loads a snapshot in chunks. The previous state stays in effect until {@link finish}. */
 export interface StateRestorer {
-  /** The next piece, cut anywhere. Bounded work for a piece of bounded size. Keeps no view of it. */
+  /**
+   * Loads the next chunk, which may be split at any byte. Takes bounded time for a chunk of bounded
+   * size, and keeps no reference to it.
+   */
   write(chunk: Uint8Array): void;
   /**
-   * Makes the new state the state, in one step.
+   * Atomically replaces the state with the loaded one.
    *
-   * @throws where the pieces are not a whole snapshot: the state is as before.
+   * @throws if the chunks are not a complete snapshot. The state is then unchanged.
    */
   finish(): void;
 }
 
 /**
- * What the log drives. `apply` is synchronous, total and deterministic (Raft §2, §5.3): no clock,
- * no dice, no locale, no map order, no I/O; bad input is part of the result and never an exception.
- * An exception ends the process.
+ * The replicated state machine. `apply` must be synchronous, total and deterministic (Raft §2,
+ * §5.3): no clock, randomness, locale, dependence on map order, or I/O. Invalid input must produce
+ * a result, never an exception. An exception terminates the process.
  */
 export interface StateMachine<Result> {
   /**
-   * Applies a committed `command` entry. Called once for each, in the order of their indexes.
-   * `entry.data` may share memory with a frame or a disk page: copy what is kept.
+   * Applies a committed `command` entry. Called once per entry, in index order. `entry.data` may
+   * share memory with a frame or a disk page, so copy anything that is kept.
    */
   apply(entry: LogEntry): Result;
-  /** Everything that `apply` depends on, as of the last applied entry. At most one at a time; O(1). */
+  /**
+   * Captures everything that `apply` depends on, as of the last applied entry, in O(1). At most one
+   * snapshot is open at a time.
+   */
   snapshot(): StateSnapshot;
   /**
-   * Bytes that the state shares with entries which were applied since the last snapshot began: a snapshot
-   * would free none of them. Absent: it shares nothing.
+   * Bytes that the state shares with entries applied since the last snapshot began. Taking a
+   * snapshot would not free them. Absent: none.
    */
   readonly borrowedBytes?: number;
   /**
-   * Bytes by which the state has grown since the last snapshot began or was taken in, of values so long that
-   * `apply` costs little more than a copy: a snapshot would only write them again. Absent: none.
+   * Bytes of large values that were added since the last snapshot began or was loaded. Replaying
+   * them costs little more than a copy, so a snapshot would only write them again. Absent: none.
    */
   readonly grownBytes?: number;
-  /** It is giving back memory in steps, and could not go on during a snapshot. Absent: it never is. */
+  /** Whether it is freeing memory incrementally, which a snapshot would suspend. Absent: never. */
   readonly isFreeing?: boolean;
-  /** Begins to take in a snapshot of another server of this state machine, or an earlier one. */
+  /** Starts loading a snapshot that this state machine wrote, on this server or another. */
   restore(): StateRestorer;
 }

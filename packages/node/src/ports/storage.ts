@@ -1,24 +1,27 @@
 import type { PersistBatch, RecoveredState } from "../raft/index.ts";
 
 /**
- * Stable storage for Raft Figure 2's persistent state.
+ * Stable storage for the persistent state of Raft Figure 2.
  *
- * To ensure correctness an implementation
- * 1. makes a batch durable as a whole or not at all: it would survive a power cut when `done` is called;
- * 2. makes batches durable in the order of their calls;
- * 3. replaces the log from `entries[0].index` on by `entries`, in the same atomic step;
- * 4. calls `done` exactly once, never before `persist` returned;
- * 5. after a failed write or sync calls `done` of no batch again: it reports the error once to the
- *    `onFailure` it was opened with, and whoever owns it ends the process. A sync is never retried.
- *    Having no room is no failure where nothing of the batch was written: it waits for some.
+ * An implementation must:
+ * 1. write each batch atomically, so that it would survive a power cut by the time `done` is
+ *   called;
+ * 2. make batches durable in the order of the calls;
+ * 3. replace the log from `entries[0].index` onwards with `entries`, in the same atomic step;
+ * 4. call `done` exactly once, and never before `persist` has returned;
+ * 5. after a failed write or sync, call no further `done` and report the error once to its
+ *   `onFailure`. The owner then terminates the process; a sync is never retried. Running out of
+ *   space is not a failure if nothing of the batch was written: the batch waits for space.
  */
 export interface Storage {
-  /** What the disk held when it was opened. */
+  /** The state that was on disk when the storage was opened. */
   readonly recovered: RecoveredState;
-  /** `batch` belongs to the storage from now on and is not changed by the caller. */
+  /** Takes ownership of `batch`. The caller must not modify it afterwards. */
   persist(batch: PersistBatch, done: () => void): void;
-  /** Bytes that the stored state takes. */
+  /** Size of the stored state. */
   sizeBytes(): number;
-  /** Makes earlier batches durable, then releases the directory. Nothing is called afterwards. */
+  /**
+   * Makes earlier batches durable, then releases the directory. No callback is called afterwards.
+   */
   close(): Promise<void>;
 }

@@ -1,38 +1,48 @@
 import type { NodeId, RaftMessage } from "@quorate/wire";
 
-/** What a transport tells its node. Called from its own turn of the loop, never from within `send`. */
+/**
+ * Notifications from a transport to its node. They are asynchronous, never called from within
+ * `send`.
+ */
 export interface TransportHandlers {
-  /** `from` has been proven by the connection's hello; `message` has been checked for its form only. */
+  /**
+   * `from` was established by the connection's handshake. `message` is only known to be
+   * well-formed.
+   */
   onMessage(from: NodeId, message: RaftMessage): void;
-  /** All messages that arrived in this turn of the loop have been handed over. */
+  /** All messages that arrived in this event loop iteration have been delivered. */
   onBatchEnd(): void;
   onPeerConnected(peer: NodeId): void;
   /**
-   * The connection to `peer` is gone. `refused`: a new one was refused at once, so the peer's
-   * process is not there any more; otherwise nothing is known about it.
+   * The connection to `peer` was lost. If `refused`, reconnecting was refused immediately, so the
+   * peer's process has exited. Otherwise its state is unknown.
    */
   onPeerDown(peer: NodeId, refused: boolean): void;
 }
 
 /**
- * Carries messages between servers. It may lose, repeat, delay and reorder them (Raft §2): a
- * reconnect does all four. It never blocks and never grows: what does not fit a peer's bounded
- * queue is dropped.
+ * Carries messages between servers. It may lose, duplicate, delay and reorder them (Raft §2); a
+ * reconnect can do all four. It never blocks, and its memory is bounded: a message that does not
+ * fit in a peer's queue is dropped.
  */
 export interface Transport {
   start(handlers: TransportHandlers): void;
   /** Fire and forget. */
   send(to: NodeId, message: RaftMessage): void;
-  /** Fire and forget, beside the other messages: however big, it never holds one of them up. */
+  /**
+   * Fire and forget, on a separate channel: however large it is, it never delays other messages.
+   */
   sendBulk(to: NodeId, message: RaftMessage): void;
-  /** Whether bulk data is known to be still on its way to `to`: a reply to it cannot be expected yet. */
+  /** Whether bulk data is known to be in flight to `to`, so that no reply can be expected yet. */
   isDelivering?(to: NodeId): boolean;
   /**
-   * Whether bulk data saturates a slow link that messages from or to `peer` use. Its silence then says
-   * little: a router drops packets, and TCP takes several round trips to send them again.
+   * Whether bulk data saturates a slow link used by messages to or from `peer`. Silence then proves
+   * little: a router drops packets, and TCP needs several round trips to retransmit them.
    */
   isCongested?(peer: NodeId): boolean;
-  /** Hands what was sent in this turn to the network now, so that it leaves before a disk write. */
+  /**
+   * Writes the buffered messages to the network now, so that they leave before a disk write starts.
+   */
   flush(): void;
   close(): Promise<void>;
 }

@@ -24,8 +24,9 @@ export function handleAppendEntries(state: RaftState, from: NodeId, request: App
 }
 
 /**
- * Entries follow each other and `prevLogIndex`, their terms do not fall and are not to come, they
- * do not contradict the start of the log, which is committed, and configurations can be read.
+ * Whether the entries are contiguous after `prevLogIndex`, their terms neither decrease nor exceed
+ * the request's, they agree with the committed start of the log, and their configurations can be
+ * decoded.
  */
 function isWellFormed(state: RaftState, request: AppendEntries): boolean {
   const { beforeFirst } = state.log;
@@ -40,15 +41,15 @@ function isWellFormed(state: RaftState, request: AppendEntries): boolean {
   return term <= request.term;
 }
 
-/** The consistency check. What a snapshot has replaced is committed, and so the same everywhere. */
+/** The consistency check. Compacted entries are committed, and therefore the same everywhere. */
 function agreesBefore(state: RaftState, request: AppendEntries): boolean {
   if (request.prevLogIndex < state.log.firstIndex - 1) return true;
   return state.log.termAt(request.prevLogIndex) === request.prevLogTerm;
 }
 
 /**
- * Appends what is not there yet. Only an entry of another term at the same index makes the log's
- * end go: a shorter or older request must not cut what a newer one brought (Raft §5.3).
+ * Appends the entries that are not in the log yet. The log is truncated only at a conflicting
+ * entry: a shorter or older request must not remove what a newer one added (Raft §5.3).
  */
 function storeNewEntries(state: RaftState, request: AppendEntries): void {
   const { log } = state;
@@ -65,8 +66,8 @@ function storeNewEntries(state: RaftState, request: AppendEntries): void {
 }
 
 /**
- * A heartbeat is answered at once, for what is durable already: it must not wait for a disk. An
- * append is answered when its entries are durable.
+ * A heartbeat is acknowledged at once, up to what is already durable, so that it never waits for
+ * the disk. An append is acknowledged once its entries are durable.
  */
 function acknowledge(
   state: RaftState,
@@ -91,7 +92,10 @@ function acknowledge(
   state.sendWhenDurable(from, reply, matchIndex);
 }
 
-/** Says where the logs may meet, so that the leader skips a whole term at a time (Raft §5.3). */
+/**
+ * A rejection with a hint of where the logs may match, so that the leader skips a whole term (Raft
+ * §5.3).
+ */
 function rejection(state: RaftState, request: AppendEntries): AppendEntriesReply {
   const { log } = state;
   const isShort = request.prevLogIndex > log.lastIndex;

@@ -1,9 +1,9 @@
-/** A broken promise of our own code. The process ends: nothing may be promised on a state that is wrong. */
+/** A violated internal invariant. The process exits, because it must not act on corrupt state. */
 export class InvariantError extends Error {
   override readonly name = "InvariantError";
 }
 
-/** Ends the step with an {@link InvariantError} unless `condition` holds. Stays on in production. */
+/** Throws an {@link InvariantError} unless `condition` holds. Also enabled in production. */
 export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new InvariantError(message);
 }

@@ -1,15 +1,15 @@
 import type { Configuration, LogEntry, LogIndex, Origin } from "@quorate/wire";
 import { assert } from "./assert.ts";
 
-/** Turns configurations into entries' data and back; the core knows no encoding. */
+/** Converts between configurations and entry data. The core knows no encoding. */
 export interface ConfigurationCodec {
   encode(configuration: Configuration): Uint8Array;
-  /** @throws where `data` is not a configuration: the sender is broken. */
+  /** @throws if `data` is not a configuration, which means that the sender is faulty. */
   decode(data: Uint8Array): Configuration;
 }
 
 interface Placed {
-  /** Index of the entry that brought it; 0: the bootstrap. */
+  /** Index of its entry; 0 for the bootstrap configuration. */
   readonly index: LogIndex;
   readonly configuration: Configuration;
 }
@@ -17,14 +17,14 @@ interface Placed {
 export type ConfigurationsImage = readonly [base: Placed, placed: Placed[], proven: Origin | null];
 
 /**
- * The configurations in the log. A server uses the latest one in its log, committed or not
- * (Raft §6); when that entry is cut, the one before it is in force again.
+ * The configurations in the log. A server uses the latest one, committed or not (Raft §6). If that
+ * entry is truncated, the previous one takes effect again.
  */
 export class ConfigurationLog {
   readonly #codec: ConfigurationCodec;
   #base: Placed;
   #placed: Placed[] = [];
-  /** Stays true when the entries that prove it are cut. */
+  /** Remains valid if the entries that proved it are truncated. */
   #provenOrigin: Origin | null = null;
 
   constructor(codec: ConfigurationCodec, base: Placed, entries: readonly LogEntry[]) {
@@ -38,15 +38,14 @@ export class ConfigurationLog {
     return this.#last.configuration;
   }
 
-  /** Names the configuration in force: the index of its entry. */
+  /** Index of the current configuration's entry. */
   get currentIndex(): LogIndex {
     return this.#last.index;
   }
 
   /**
-   * The origin of this history, as far as is known here that `commitIndex` is committed; null: not
-   * known, or there is none. A later change of members proves it committed as well: a leader begins
-   * none before.
+   * The cluster's origin if it is known to be committed, given `commitIndex`; otherwise null. A
+   * later membership change also proves it committed, because a leader starts none before that.
    */
   originAt(commitIndex: LogIndex): Origin | null {
     return this.at(commitIndex).configuration.origin ?? this.#provenOrigin;
@@ -58,13 +57,13 @@ export class ConfigurationLog {
     return this.#placed.findLast((placed) => placed.index <= index) ?? this.#base;
   }
 
-  /** Those that may be in force in the cluster, as far as is known here that `index` is committed. */
+  /** The configurations that may be in force in the cluster, given that `index` is committed. */
   since(index: LogIndex): Configuration[] {
     const later = this.#placed.filter((placed) => placed.index > index);
     return [this.at(index), ...later].map(({ configuration }) => configuration);
   }
 
-  /** Takes note of a new last entry of the log. */
+  /** Call for each entry that is appended to the log. */
   appended(entry: LogEntry): void {
     if (entry.kind !== "configuration" || entry.index <= this.#base.index) return;
     const configuration = this.#codec.decode(entry.data);
@@ -72,7 +71,7 @@ export class ConfigurationLog {
     this.#placed.push({ index: entry.index, configuration });
   }
 
-  /** Whether `entry` is no configuration, or one that can be decoded. */
+  /** False for a configuration entry that cannot be decoded. */
   canRead(entry: LogEntry): boolean {
     if (entry.kind !== "configuration") return true;
     try {
@@ -83,7 +82,7 @@ export class ConfigurationLog {
     }
   }
 
-  /** Whether an entry for `configuration` can be read by whoever receives it. */
+  /** Whether `configuration` can be encoded and decoded again. */
   canHold(configuration: Configuration): boolean {
     try {
       this.#codec.decode(this.#codec.encode(configuration));
@@ -98,12 +97,12 @@ export class ConfigurationLog {
     return this.#codec.encode(configuration);
   }
 
-  /** The log was cut from `index` on. */
+  /** The log was truncated from `index` onwards. */
   cutFrom(index: LogIndex): void {
     this.#placed = this.#placed.filter((placed) => placed.index < index);
   }
 
-  /** A snapshot at `lastIncludedIndex` holds `base`; what came before it needs no keeping. */
+  /** A snapshot at `lastIncludedIndex` contains `base`, so earlier configurations are dropped. */
   startAt(base: Placed, lastIncludedIndex: LogIndex): void {
     this.#base = base;
     this.#placed = this.#placed.filter((placed) => placed.index > lastIncludedIndex);

@@ -6,11 +6,11 @@ import { Progress, type ProgressImage } from "./progress.ts";
 import type { ForwardedRead, LeaderState, RaftState } from "./raft-state.ts";
 
 /**
- * All that a core knows beside its entries, as data that JSON can hold. It shares objects with the core:
- * write it down before the next input.
+ * A core's entire state except its entries, as JSON-serializable data. It shares objects with the
+ * core, so serialize it before the next input.
  */
 export interface CoreImage {
-  /** Every field that is plain data, also those that this type does not name. */
+  /** Every plain-data field, including those that this type does not list. */
   readonly plain: Pick<
     RaftState,
     "config" | "currentTerm" | "votedFor" | "commitIndex" | "snapshot" | "voteFloor"

@@ -15,15 +15,15 @@ type Handler<Type extends RaftMessage["type"]> = (
 ) => void;
 type HandlerTable = { readonly [R in Role]: { readonly [T in RaftMessage["type"]]: Handler<T> } };
 
-/** An answer to a question that this role does not ask any more, or a message for another role. */
+/** For a reply that this role no longer waits for, or a message meant for another role. */
 function ignore(): void {}
 
 /**
- * What each role does with each message of its own term: the term rule of Raft §5.1 runs before.
- * A new role or message without its cells does not compile.
+ * The handler for each role and message type in the current term. The term rule of Raft §5.1 has
+ * already run. A new role or message type does not compile until it has all its handlers.
  *
- * An AppendEntries that reaches a leader in its own term would be of a second leader of the term:
- * Election Safety excludes it, so it is a forgery and is ignored.
+ * An AppendEntries that reaches a leader in its own term would come from a second leader of that
+ * term. Election Safety rules that out, so it is forged and is ignored.
  */
 const HANDLERS: HandlerTable = {
   follower: {
@@ -80,7 +80,7 @@ const HANDLERS: HandlerTable = {
   },
 };
 
-/** Hands a message of the current term to the function for it. */
+/** Passes a message of the current term to its handler. */
 export function dispatch(state: RaftState, from: NodeId, message: RaftMessage): void {
   // The table pairs each type with its handler; TypeScript cannot follow the pair through a union.
   const handler = HANDLERS[state.role][message.type] as Handler<RaftMessage["type"]>;

@@ -4,17 +4,22 @@ import { allVoters, hasQuorum, isVoter } from "./quorum.ts";
 import type { RaftState } from "./raft-state.ts";
 import { abortReads, becomeFollower, becomeLeader, resetElectionTimer } from "./raft-state.ts";
 
-/** Elections in a hurry that follow the loss of a leader's process before the usual timeouts hold. */
+/**
+ * Elections with short timeouts after the leader's process exits, before the usual timeouts apply.
+ */
 const HURRIED_ELECTIONS = 3;
 
-/** One tick of a server that does not lead: without a leader for too long, it tries to become one. */
+/** One tick of a non-leader: it starts a pre-vote when the election timer expires. */
 export function tickElection(state: RaftState): void {
   state.electionElapsedTicks += 1;
   state.leaderSilenceTicks += 1;
   if (state.electionElapsedTicks >= state.electionTimeoutTicks) startPreVote(state);
 }
 
-/** Holds a follower one tick short of giving its leader up. A longer wait is always safe (Raft §5.6). */
+/**
+ * Holds a follower one tick short of timing out its leader. Waiting longer is always safe (Raft
+ * §5.6).
+ */
 export function excuseLeader(state: RaftState, peer: NodeId): void {
   if (state.leaderId !== peer || state.leaderSilenceTicks !== state.config.electionTicks - 1) {
     return;
@@ -24,8 +29,8 @@ export function excuseLeader(state: RaftState, peer: NodeId): void {
 }
 
 /**
- * Asks around whether an election could be won, before it disturbs anybody (Diss. §9.6). Only a
- * server that {@link RaftState.mayCampaign | may campaign} asks.
+ * Checks whether an election could be won, without disrupting the cluster (Diss. §9.6). Only a
+ * server that {@link RaftState.mayCampaign | may campaign} does so.
  */
 function startPreVote(state: RaftState): void {
   if (state.hurriedElections > 0) state.hurriedElections -= 1;
@@ -59,11 +64,11 @@ export function handlePreVoteReply(state: RaftState, from: NodeId, reply: PreVot
 }
 
 /**
- * Increments `currentTerm`, votes for itself and asks for votes (Raft §5.2). The requests leave,
- * and the own vote counts, once the vote is durable.
+ * Increments `currentTerm`, votes for itself and requests votes (Raft §5.2). The requests are sent,
+ * and its own vote counts, once that vote is durable.
  */
 function startElection(state: RaftState, isTransfer: boolean): void {
-  assert(state.mayCampaign, "a server campaigns that must not");
+  assert(state.mayCampaign, "a server that may not campaign started an election");
   abortReads(state);
   state.currentTerm += 1;
   state.votedFor = state.nodeId;
@@ -94,7 +99,9 @@ export function handleRequestVoteReply(
   decideElection(state);
 }
 
-/** A persist has ended: if it held this candidate's own vote, the vote counts now (Raft §5.2). */
+/**
+ * Call after a batch is persisted: a candidate's own vote counts once it is durable (Raft §5.2).
+ */
 export function countOwnVote(state: RaftState): void {
   if (state.role !== "candidate" || state.votes.has(state.nodeId)) return;
   const { durable } = state.persistence;
@@ -104,37 +111,38 @@ export function countOwnVote(state: RaftState): void {
   decideElection(state);
 }
 
-/** The leader hands over: campaign at once, without PreVote (Diss. §3.10). */
+/** Leadership transfer: campaigns at once, without PreVote (Diss. §3.10). */
 export function handleTimeoutNow(state: RaftState, from: NodeId, message: TimeoutNow): void {
   if (message.leaderId !== from || !state.mayCampaign) return;
   startElection(state, true);
 }
 
 /**
- * The process of `peer` is gone. Whoever followed it need not wait for the timeout: the voters
- * start PreVote in an order, the first at once and the others after a jitter, so that they rarely split the vote.
+ * The process of `peer` has exited, so its followers need not wait for the election timeout. Voters
+ * start PreVote in a fixed order, the first at once and the others after staggered, jittered
+ * delays, so that they rarely split the vote.
  */
 export function hurryElection(state: RaftState, peer: NodeId): void {
   if (state.role !== "follower" || state.leaderId !== peer || !state.mayCampaign) return;
-  // A promise of loyalty is kept also to a leader that is gone: its lease may still be used.
+  // Voters must wait out the timeout even for a dead leader, because its lease may still be in use.
   if (state.config.leaseReads) return;
   becomeFollower(state, null);
   state.leaderSilenceTicks = state.config.electionTicks;
   state.hurriedElections = HURRIED_ELECTIONS;
-  const place = allVoters(state.configuration)
+  const rank = allVoters(state.configuration)
     .filter((id) => id !== peer)
     .indexOf(state.nodeId);
-  if (place > 0) {
+  if (rank > 0) {
     state.electionElapsedTicks = 0;
-    state.electionTimeoutTicks = 1 + 2 * place + state.random.below(2);
+    state.electionTimeoutTicks = 1 + 2 * rank + state.random.below(2);
   } else {
     askAtOnce(state);
   }
 }
 
 /**
- * The first in the order has nobody to keep clear of, and every write waits for it. Others may not have
- * noticed the loss yet, and refuse: so it asks again at the next tick.
+ * The first voter in the order has no rival to avoid, and every write is waiting for it. The others
+ * may refuse because they have not noticed the failure yet, so it retries at the next tick.
  */
 function askAtOnce(state: RaftState): void {
   startPreVote(state);
@@ -145,13 +153,13 @@ function askAtOnce(state: RaftState): void {
 
 function countVote(state: RaftState, from: NodeId, granted: boolean): void {
   if (!isVoter(state.configuration, from)) return;
-  // A vote stands; a refusal may be a late one of an earlier round of the same term.
+  // A granted vote stands: a refusal may be a late reply from an earlier round of the same term.
   state.votes.set(from, granted || state.votes.get(from) === true);
 }
 
 function decidePreVote(state: RaftState): void {
   if (hasQuorum(state.configuration, (id) => state.votes.get(id) === true)) {
-    // Its disk may have begun to hang since it asked.
+    // Its disk may have stalled since it sent the requests.
     if (state.mayCampaign) startElection(state, false);
     else stopCampaign(state);
   } else if (isLost(state)) {
@@ -169,12 +177,12 @@ function decideElection(state: RaftState): void {
   }
 }
 
-/** Whether those that may still answer cannot make a majority any more. */
+/** Whether a majority is impossible, even if all outstanding replies grant their vote. */
 function isLost(state: RaftState): boolean {
   return !hasQuorum(state.configuration, (id) => state.votes.get(id) !== false);
 }
 
-/** The timer that was drawn for the campaign goes on: the next try is not sooner for its failure. */
+/** The campaign's timer keeps running, so that a failed campaign does not retry any sooner. */
 function stopCampaign(state: RaftState): void {
   state.role = "follower";
   state.votes.clear();

@@ -12,9 +12,9 @@ import { becomeFollower, heardLeader, mayLead } from "./raft-state.ts";
 const TRAILING_MAX_BYTES: number = 16 * 1024 * 1024;
 
 /**
- * Receiver side of InstallSnapshot (Raft Figure 13). The bytes go through to the driver, which
- * stores them and says how far it is. A follower that has the last included entry already keeps its
- * log and needs no bytes: by Log Matching it has everything before it, too.
+ * Receiver side of InstallSnapshot (Raft Figure 13). Chunks are passed to the driver, which stores
+ * them and reports its offset. A follower that already has the last included entry keeps its log
+ * and needs no chunks: by Log Matching it has all earlier entries too.
  */
 export function handleInstallSnapshot(
   state: RaftState,
@@ -28,7 +28,7 @@ export function handleInstallSnapshot(
   else state.outbox.snapshotChunks.push({ from, message });
 }
 
-/** Its configuration need not name this server: one that is added may be sent an older snapshot. */
+/** The configuration need not include this server: a new member may be sent an older snapshot. */
 function isWellFormed(message: InstallSnapshot): boolean {
   return (
     message.lastIncludedTerm <= message.term &&
@@ -37,7 +37,7 @@ function isWellFormed(message: InstallSnapshot): boolean {
   );
 }
 
-/** The pieces before `nextOffset` are stored: ask the leader for the next one. */
+/** The bytes before `nextOffset` are stored: asks the leader for the next chunk. */
 export function acknowledgeChunk(
   state: RaftState,
   { from, message, nextOffset }: { from: NodeId; message: InstallSnapshot; nextOffset: number },
@@ -47,9 +47,9 @@ export function acknowledgeChunk(
 }
 
 /**
- * The last piece is stored and the whole is sound: the snapshot takes the place of log and state
- * (Raft §7). Says whether it did; otherwise the log has it all, and the file is not needed. A term
- * that has passed meanwhile does no harm: what a snapshot holds is committed.
+ * The whole snapshot is stored and verified, and replaces the log and the state (Raft §7). Returns
+ * false if the log already covers it, so that the file is not needed. The term may have changed in
+ * the meantime, which is harmless because a snapshot contains only committed entries.
  */
 export function installSnapshot(state: RaftState, from: NodeId, message: InstallSnapshot): boolean {
   if (state.role === "leader") return false;
@@ -60,7 +60,7 @@ export function installSnapshot(state: RaftState, from: NodeId, message: Install
   const { lastIncludedIndex, lastIncludedTerm, configuration, configurationIndex } = message;
   const beforeFirst = { index: lastIncludedIndex, term: lastIncludedTerm };
   const point = { lastIncludedIndex, lastIncludedTerm, configuration, configurationIndex };
-  // Votes were asked for with the log that goes.
+  // Its vote requests described the log that is now discarded.
   if (state.role !== "follower") becomeFollower(state, null);
   state.outbox.dropAcknowledgements(1, state.persistence.handedSequence);
   state.log.startAfter(beforeFirst);
@@ -78,17 +78,17 @@ export function installSnapshot(state: RaftState, from: NodeId, message: Install
 }
 
 /**
- * The state machine's state at `index` is in a durable file: the log up to there may go, but for
- * a window that spares followers a little behind a snapshot. What this server's own disk
- * does not hold yet stays.
+ * The state at `index` is in a durable snapshot, so the log up to there is compacted. It keeps
+ * trailing entries, so that slightly lagging followers need no snapshot, and entries that are not
+ * yet durable on this server.
  */
 export function compactLog(state: RaftState, index: LogIndex): SnapshotPoint | null {
   if (index <= state.snapshot.lastIncludedIndex) return null;
-  assert(index <= state.lastApplied, `a snapshot at ${index} of a state that is not there yet`);
+  assert(index <= state.lastApplied, `a snapshot at ${index}, which has not been applied`);
   const term = state.log.termAt(index);
   assert(term !== null, `a snapshot at ${index}, which is not in the log`);
   const { configuration, index: configurationIndex } = state.configurations.at(index);
-  // Added later than this, it never saw the members at that point, which the bootstrap named.
+  // This server joined after `index`, and never saw the bootstrap configuration in force there.
   if (configuration.voters.length === 0) return null;
   const point = {
     lastIncludedIndex: index,
@@ -109,7 +109,7 @@ export function compactLog(state: RaftState, index: LogIndex): SnapshotPoint | n
   return point;
 }
 
-/** Leader side: how far a follower is with the snapshot that is sent to it. */
+/** Leader side: a follower reports its progress with a snapshot. */
 export function handleInstallSnapshotReply(
   state: RaftState,
   from: NodeId,
@@ -117,7 +117,7 @@ export function handleInstallSnapshotReply(
 ): void {
   const progress = state.leader?.progress.get(from);
   if (progress === undefined || reply.lastIncludedIndex > state.log.lastIndex) return;
-  // It refuses a piece that this server sent when it led before: that is no answer to this reign.
+  // This rejects a chunk that this server sent as the leader of an earlier term.
   if (reply.lastIncludedIndex === 0) return;
   progress.heard();
   if (reply.installed) {
@@ -137,7 +137,9 @@ function hasAlready(state: RaftState, message: InstallSnapshot): boolean {
   );
 }
 
-/** The log has everything up to the last included entry, which is committed: says so, once durable. */
+/**
+ * The log covers the last included entry, which is committed. Acknowledges that once it is durable.
+ */
 function acknowledgeInstalled(state: RaftState, from: NodeId, message: InstallSnapshot): void {
   const { lastIncludedIndex, totalBytes } = message;
   state.commitIndex = Math.max(state.commitIndex, lastIncludedIndex);

@@ -2,12 +2,12 @@ import { assert } from "./assert.ts";
 import { isVoter } from "./quorum.ts";
 import type { PeerView, RaftCore, RaftView } from "./raft-core.ts";
 
-/** How many entries at the log's end are looked at after a step. */
+/** Number of entries at the end of the log that are checked after a step. */
 const TAIL_ENTRIES = 16;
 
 /**
- * What holds of any state of a server, between two steps. Throws an InvariantError. `view`: the
- * core's as it is now, where the caller has it.
+ * Checks the invariants that hold between any two steps, and throws an InvariantError otherwise.
+ * Pass `view` if the core's current view is at hand.
  */
 export function checkState(core: RaftCore, view: RaftView = core.view()): void {
   checkOrder(view);
@@ -17,7 +17,7 @@ export function checkState(core: RaftCore, view: RaftView = core.view()): void {
   checkTail(core, view);
 }
 
-/** What holds between two states of one process, the one before the other. */
+/** Checks the invariants that relate an earlier and a later state of one process. */
 export function checkTransition(before: RaftView, after: RaftView): void {
   assert(after.currentTerm >= before.currentTerm, "currentTerm fell (Raft §5.1)");
   assert(after.commitIndex >= before.commitIndex, "commitIndex fell (Raft Figure 2)");
@@ -46,7 +46,7 @@ function checkSameTerm(before: RaftView, after: RaftView): void {
   assert(isKept, "a leader went back to earlier members (Raft §6)");
   for (const peer of after.peers) {
     const matchBefore = before.peers.find(({ id }) => id === peer.id)?.matchIndex ?? 0;
-    // 0: the follower's disk lost its log, and says so.
+    // 0 means that the follower has reported the loss of its log.
     const isSound = peer.matchIndex >= matchBefore || peer.matchIndex === 0;
     assert(isSound, `matchIndex of ${peer.id} fell within a term`);
   }

@@ -10,7 +10,7 @@ import { becomeFollower } from "./raft-state.ts";
 import { confirmReads, tickWaitingReads } from "./read-index.ts";
 import { sendHeartbeat } from "./replication.ts";
 
-/** One tick of a leader: heartbeats, the check of its quorum, and what has a time limit. */
+/** One tick of a leader: the quorum check, timeouts and heartbeats. */
 export function tickLeader(state: RaftState, leader: LeaderState): void {
   for (const progress of leader.progress.values()) progress.silentTicks += 1;
   if (!hearsQuorum(state, leader)) {
@@ -25,28 +25,31 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
   const isHeartbeatDue = leader.heartbeatElapsedTicks >= state.config.heartbeatTicks;
   if (isHeartbeatDue) {
     leader.heartbeatElapsedTicks = 0;
-    // A lease is renewed by rounds even when nobody reads.
+    // Heartbeat rounds renew the lease even without reads.
     if (state.config.leaseReads) leader.round += 1;
-    // A single voter has nobody to wait for.
+    // A single voter is its own quorum.
     confirmReads(state, leader);
   }
   for (const progress of leader.progress.values()) {
     progress.confirmedLastReads = false;
-    if (isHeartbeatDue || lacksNews(state, leader, progress)) {
+    if (isHeartbeatDue || needsUpdate(state, leader, progress)) {
       sendHeartbeat(state, leader, progress);
     }
   }
 }
 
-/** A commit that no append carried reaches every follower within a tick, and so does a round that reads wait for. */
-function lacksNews(state: RaftState, leader: LeaderState, progress: Progress): boolean {
+/**
+ * Whether the follower lacks the latest commit index, or a round that reads wait for. Both reach it
+ * within a tick.
+ */
+function needsUpdate(state: RaftState, leader: LeaderState, progress: Progress): boolean {
   const awaitedRound = leader.roundInFlight?.round ?? 0;
   return progress.sentCommit < state.commitIndex || progress.sentRound < awaitedRound;
 }
 
 /**
- * The disk of a leader that goes on without it would be missed by nobody until it is too late:
- * hand over to somebody with a good one, or stop. Says whether this server still leads.
+ * A stalled disk on the leader would go unnoticed until it is too late, so the leader transfers
+ * leadership or steps down. Returns whether this server is still the leader.
  */
 function yieldLeadership(state: RaftState, leader: LeaderState): boolean {
   if (leader.transfer !== null) return true;
@@ -59,8 +62,8 @@ function yieldLeadership(state: RaftState, leader: LeaderState): boolean {
 }
 
 /**
- * A follower's process is gone, and what was on the way to it with it. Without a majority that may
- * still answer the leader stops at once, instead of taking proposals that it cannot commit.
+ * A follower's process has exited, and the messages in flight to it are lost. If no majority
+ * remains, the leader steps down at once instead of accepting proposals that it cannot commit.
  */
 export function loseFollower(state: RaftState, leader: LeaderState, id: NodeId): void {
   const progress = leader.progress.get(id);
@@ -70,13 +73,16 @@ export function loseFollower(state: RaftState, leader: LeaderState, id: NodeId):
   if (!hearsQuorum(state, leader)) becomeFollower(state, null);
 }
 
-/** Holds a follower one tick short of counting as silent. Reads and leases rest on rounds, not on this. */
+/**
+ * Holds a follower one tick short of counting as silent. Reads and leases rely on rounds, not on
+ * this.
+ */
 export function excuseFollower(state: RaftState, leader: LeaderState, id: NodeId): void {
   const progress = leader.progress.get(id);
   if (progress?.silentTicks === state.config.electionTicks - 1) progress.silentTicks -= 1;
 }
 
-/** Leader side of AppendEntries: moves nextIndex and matchIndex, and what is committed. */
+/** Leader side of AppendEntries: updates nextIndex, matchIndex and commitIndex. */
 export function handleAppendEntriesReply(
   state: RaftState,
   from: NodeId,
@@ -103,9 +109,9 @@ export function handleAppendEntriesReply(
 }
 
 /**
- * A rejection of what the follower once had stored: a late one, or one of a server whose disk lost
- * it and that needs it again. A round that begins now tells: what is sent from here on can only be
- * rejected by a log that is not there any more.
+ * Handles a rejection of entries that the follower has already acknowledged. Either the reply is
+ * late, or the follower's disk has lost them. A new round distinguishes the two: only a follower
+ * that has lost its log can reject messages that are sent from now on.
  */
 function doubtMatch(
   state: RaftState,
@@ -122,9 +128,9 @@ function doubtMatch(
 }
 
 /**
- * Commits up to the highest entry of the current term that a quorum holds durably, this server
- * only as far as its own disk. Entries of earlier terms are committed with it, never by being
- * counted (Raft §5.4.2).
+ * Commits up to the highest entry of the current term that is durable on a quorum. This server
+ * counts only up to its own durable index. Entries of earlier terms are committed with that entry,
+ * never by counting replicas (Raft §5.4.2).
  */
 export function advanceCommitIndex(state: RaftState): void {
   const { leader } = state;
@@ -144,7 +150,10 @@ function matchIndexOf(state: RaftState, leader: LeaderState, id: NodeId): LogInd
   return leader.progress.get(id)?.matchIndex ?? 0;
 }
 
-/** Whether a quorum answered within an election timeout: without it, others may lead (Diss. §6.2). */
+/**
+ * Whether a quorum replied within an election timeout. If not, another server may lead (Diss.
+ * §6.2).
+ */
 function hearsQuorum(state: RaftState, leader: LeaderState): boolean {
   const { configuration, config, nodeId } = state;
   return hasQuorum(
@@ -154,9 +163,10 @@ function hearsQuorum(state: RaftState, leader: LeaderState): boolean {
 }
 
 /**
- * Whether a reply can be an answer to what this leader sent. A follower that is already in this
- * term refuses a request of an earlier term with this term's number. If the sender was elected
- * again, it gets a refusal that belongs to none of its current rounds. Such a refusal has no hint.
+ * Whether `reply` can belong to a request that this leader sent in this term. A follower that is
+ * already in this term rejects a request of an earlier term with this term's number. If the sender
+ * was re-elected, it gets a rejection that belongs to none of its current rounds. Such a rejection
+ * has no hint.
  */
 function isPossible(state: RaftState, leader: LeaderState, reply: AppendEntriesReply): boolean {
   const { lastIndex } = state.log;
@@ -166,16 +176,16 @@ function isPossible(state: RaftState, leader: LeaderState, reply: AppendEntriesR
   );
 }
 
-/** A rejection of something other than what was sent last. */
+/** Whether the rejection refers to something other than the latest probe. */
 function isStaleRejection(progress: Progress, reply: AppendEntriesReply): boolean {
-  // What it lacks is known, and nothing that it could reject is sent meanwhile.
+  // The follower is known to need a snapshot, and is sent nothing that it could reject.
   if (progress.state === "snapshot") return true;
   return progress.state === "probe" && reply.prevLogIndex !== progress.nextIndex - 1;
 }
 
 /**
- * Where to look next (Raft §5.3). Where the leader has the follower's term, behind its last entry
- * of it; otherwise before the follower's first. Each answer skips a term of one or the other.
+ * The next index to probe (Raft §5.3): after the leader's last entry of the conflicting term if it
+ * has one, otherwise the follower's first entry of that term. Each reply skips a term of one log.
  */
 function nextIndexAfterRejection(state: RaftState, reply: AppendEntriesReply): LogIndex {
   const { conflictTerm, conflictIndex, prevLogIndex } = reply;

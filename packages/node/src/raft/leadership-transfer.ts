@@ -1,26 +1,33 @@
 import type { NodeId } from "@quorate/wire";
 import type { LeaderState, RaftState } from "./raft-state.ts";
 
-/** What became of the wish to hand leadership over. `started` tells nothing of its end. */
+/**
+ * The result of requesting a leadership transfer. `started` does not imply that it will succeed.
+ */
 export type TransferResult =
   | { readonly kind: "started"; readonly target: NodeId }
   | { readonly kind: "notLeader"; readonly leaderId: NodeId | null }
   | { readonly kind: "refused"; readonly reason: string };
 
 /**
- * Stops taking proposals, brings `target` up to date and asks it to campaign (Diss. §3.10). Given
- * up after one election timeout, and on any change of role.
+ * Stops accepting proposals, brings `target` up to date and asks it to campaign (Diss. §3.10). The
+ * transfer is aborted after one election timeout, and on any change of role.
  */
 export function startTransfer(state: RaftState, target: NodeId | null): TransferResult {
   const { leader } = state;
   if (leader === null) return { kind: "notLeader", leaderId: state.leaderId };
   if (leader.transfer !== null) {
-    return { kind: "refused", reason: `a transfer to ${leader.transfer.target} is under way` };
+    return {
+      kind: "refused",
+      reason: `a transfer to ${leader.transfer.target} is already in progress`,
+    };
   }
   const chosen = target ?? bestTarget(state, leader);
-  if (chosen === null) return { kind: "refused", reason: "no other voter was heard from lately" };
-  if (chosen === state.nodeId) return { kind: "refused", reason: `${chosen} leads already` };
-  // Not one that a change removes: it would have to hand over at once.
+  if (chosen === null) return { kind: "refused", reason: "no other voter has replied recently" };
+  if (chosen === state.nodeId) {
+    return { kind: "refused", reason: `${chosen} is already the leader` };
+  }
+  // Outgoing voters are excluded: they would have to transfer leadership again at once.
   if (!state.configuration.voters.includes(chosen)) {
     return { kind: "refused", reason: `${chosen} is not a voter of this cluster` };
   }
@@ -41,7 +48,7 @@ export function continueTransfer(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * A leader that is a member no more asks the voter with the longest log to take over, so that the
+ * A leader that has been removed asks the voter with the longest log to take over, so that the
  * cluster need not wait for an election timeout (Diss. §4.2.2).
  */
 export function handOverOnRetirement(state: RaftState, leader: LeaderState): void {
@@ -51,7 +58,7 @@ export function handOverOnRetirement(state: RaftState, leader: LeaderState): voi
   state.send(target, { type: "TimeoutNow", term, leaderId });
 }
 
-/** Gives the transfer up when it takes longer than an election: the leader serves on. */
+/** Aborts the transfer after an election timeout. The leader then accepts proposals again. */
 export function tickTransfer(state: RaftState, leader: LeaderState): void {
   const { transfer } = leader;
   if (transfer === null) return;
@@ -63,9 +70,9 @@ export function tickTransfer(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * The voter with the longest matching log among those that were heard from. Of those that could win an
- * election now, one that did not take over when it was asked comes last: its disk may hang, or its log
- * was damaged.
+ * The recently active voter with the longest matching log. Among those that could win an election
+ * now, voters that failed an earlier transfer come last: their disk may be stalled or their log
+ * damaged.
  */
 function bestTarget(state: RaftState, leader: LeaderState): NodeId | null {
   const heard = [...leader.progress.values()]

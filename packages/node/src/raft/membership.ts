@@ -5,13 +5,15 @@ import { allMembers, isVoter, majorityOf } from "./quorum.ts";
 import type { LeaderState, RaftState } from "./raft-state.ts";
 import { becomeFollower } from "./raft-state.ts";
 
-/** Rounds of catching up after which a staging learner is given up (Diss. §4.2.1). */
+/** Catch-up rounds after which the promotion of a staging learner is abandoned (Diss. §4.2.1). */
 const CATCH_UP_ROUNDS_MAX = 10;
 
-/** Election timeouts of silence after which a staging learner is given up: a typo in its port? */
+/**
+ * Election timeouts of silence after which its promotion is abandoned: its address may be wrong.
+ */
 const CATCH_UP_SILENCE_ELECTIONS = 20;
 
-/** What the members shall be; the rest of a {@link Configuration} follows from what they were. */
+/** The desired members. The rest of a {@link Configuration} follows from the current one. */
 export interface ConfigurationTarget {
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
@@ -19,35 +21,41 @@ export interface ConfigurationTarget {
   readonly addresses: readonly MemberAddress[];
 }
 
-/** Why a change of members was not begun. Nothing has happened. */
+/** Why a membership change was not started. Nothing has changed. */
 export interface ChangeRefusal {
   readonly kind: "refused";
   /**
-   * `changeInProgress`: one at a time. `notReady`: nothing of this leader's term is committed yet,
-   * or voters that count have not answered it yet.
-   * `conflict`: the configuration is not the expected one. `quorumAtRisk`: too few of the new
-   * voters answer. `invalid`: it breaks a rule of configurations.
+   * One of:
+   * - `changeInProgress`: only one change may run at a time.
+   * - `notReady`: this leader has committed nothing in its term, or voters that are needed have not
+   *   replied to it yet.
+   * - `conflict`: the configuration is not the expected one.
+   * - `quorumAtRisk`: too few of the new voters are reachable.
+   * - `invalid`: the new configuration would be invalid.
    */
   readonly code: "changeInProgress" | "notReady" | "conflict" | "quorumAtRisk" | "invalid";
   readonly reason: string;
 }
 
-/** `accepted`: in this leader's log and in force, not committed; joint changes go on by themselves. */
+/**
+ * `accepted`: in this leader's log and in force, but not committed. A joint change completes
+ * automatically.
+ */
 export type ChangeResult =
   | { readonly kind: "accepted"; readonly index: LogIndex; readonly term: Term }
   | { readonly kind: "notLeader"; readonly leaderId: NodeId | null }
   | ChangeRefusal;
 
 export interface ChangeOptions {
-  /** Index of the configuration that the change was thought of for; null: whichever it is. */
+  /** Index of the configuration that the change expects; null for any. */
   readonly expectedIndex: LogIndex | null;
-  /** Begin even though too few of the new voters answer. */
+  /** Start even if too few of the new voters are reachable. */
   readonly force: boolean;
 }
 
 /**
- * Begins a change of members (Raft §6, Diss. ch. 4): by joint consensus where the voters change,
- * by a plain entry where they do not. In force from the moment that it is in the log.
+ * Starts a membership change (Raft §6, Diss. ch. 4): with joint consensus if the voters change, and
+ * with a single entry otherwise. It takes effect as soon as it is in the log.
  */
 export function changeMembers(
   state: RaftState,
@@ -71,9 +79,9 @@ export function changeMembers(
 }
 
 /**
- * Gives the history its origin, once and for all: a plain entry that changes no member. Only when
- * every member can read it (docs/internals/decisions/0009-a-history-has-an-origin.md); `founders` are all of
- * them, each with its data directory.
+ * Sets the cluster's origin permanently, with a configuration entry that changes no member. Every
+ * member must be able to read it (docs/internals/decisions/0009-a-history-has-an-origin.md), so
+ * `founders` must list all members, each with its data directory.
  */
 export function mintOrigin(state: RaftState, origin: Origin): ChangeResult {
   const { leader, configuration } = state;
@@ -82,15 +90,15 @@ export function mintOrigin(state: RaftState, origin: Origin): ChangeResult {
   if (refusal !== null) return refusal;
   const founders = origin.founders.map(({ id }) => id);
   if (configuration.origin !== undefined || !sameIds(founders, allMembers(configuration))) {
-    const reason = "the history has an origin, or not every member is known to read one";
+    const reason = "the cluster already has an origin, or not every member is known to support one";
     return { kind: "refused", code: "invalid", reason };
   }
   return { kind: "accepted", ...appendConfiguration(state, leader, { ...configuration, origin }) };
 }
 
 /**
- * Goes on with what is committed: leaves the joint configuration, whoever began it, and retires a
- * leader that is not a member of the new one (Raft §6).
+ * Acts on a committed configuration: leaves a joint one, whichever leader started it, and retires a
+ * leader that is not in the new one (Raft §6).
  */
 export function settleConfiguration(state: RaftState): void {
   const { leader, configuration, configurations } = state;
@@ -103,7 +111,7 @@ export function settleConfiguration(state: RaftState): void {
   }
 }
 
-/** One tick for members that are to come, and for those that have gone. */
+/** One tick for staging learners and removed members. */
 export function tickMembers(state: RaftState, leader: LeaderState): void {
   for (const progress of leader.progress.values()) {
     if (progress.departedTicks !== null) tickDeparted(state, leader, progress);
@@ -112,12 +120,12 @@ export function tickMembers(state: RaftState, leader: LeaderState): void {
   }
 }
 
-/** Makes a leader's followers those of the configuration in force, sorted. */
+/** Updates the leader's progress map to match the current configuration, sorted by id. */
 function followMembers(state: RaftState, leader: LeaderState): void {
   const members = new Set(state.peers());
   for (const progress of leader.progress.values()) {
     if (members.has(progress.id)) progress.departedTicks = null;
-    // It is told that it is out before it is forgotten; by itself it could not learn it.
+    // Keep replicating until it learns of its removal, which it cannot find out otherwise.
     else progress.departedTicks ??= 0;
   }
   for (const id of members) {
@@ -133,20 +141,21 @@ function refuseForState(
 ): ChangeRefusal | null {
   const { currentIndex } = state.configurations;
   if (expectedIndex !== null && expectedIndex !== currentIndex) {
-    const reason = `the members are those of entry ${currentIndex}, not of ${expectedIndex}`;
+    const reason = `the current configuration is entry ${currentIndex}, not the expected ${expectedIndex}`;
     return { kind: "refused", code: "conflict", reason };
   }
   if (state.commitIndex < leader.noopIndex) {
-    // The bug of 2015: without an entry of its own term, an unknown change may still be under way.
-    const reason = `term ${state.currentTerm} has committed nothing yet`;
+    // The bug of 2015: until an entry of this term is committed, an unknown change may be in
+    // progress.
+    const reason = `the leader has not committed an entry in term ${state.currentTerm} yet`;
     return { kind: "refused", code: "notReady", reason };
   }
   if (currentIndex > state.commitIndex || state.configuration.votersOutgoing.length > 0) {
-    const reason = `the change of entry ${currentIndex} is under way`;
+    const reason = `the change in entry ${currentIndex} is still in progress`;
     return { kind: "refused", code: "changeInProgress", reason };
   }
   if (leader.transfer !== null) {
-    const reason = `leadership is being handed to ${leader.transfer.target}`;
+    const reason = `leadership is being transferred to ${leader.transfer.target}`;
     return { kind: "refused", code: "changeInProgress", reason };
   }
   return null;
@@ -160,17 +169,21 @@ function refuseForTarget(
   const back = members.find((id) => current.retired.includes(id));
   const demoted = target.learners.find((id) => current.voters.includes(id));
   const reasons = [
-    target.voters.length === 0 ? "a cluster needs a voter" : null,
-    new Set(members).size < members.length ? "a member is named twice" : null,
-    target.staging.some((id) => !target.learners.includes(id)) ? "only learners catch up" : null,
-    back === undefined ? null : `${back} was a member before, and an id is used once`,
-    demoted === undefined ? null : `${demoted} votes: remove it, and add a new member`,
+    target.voters.length === 0 ? "a cluster needs at least one voter" : null,
+    new Set(members).size < members.length ? "a member is listed twice" : null,
+    target.staging.some((id) => !target.learners.includes(id))
+      ? "only learners can be staged for promotion"
+      : null,
+    back === undefined ? null : `${back} was a member before, and an id cannot be reused`,
+    demoted === undefined
+      ? null
+      : `${demoted} is a voter and cannot become a learner; remove it and add a new member`,
   ];
   const reason = reasons.find((one) => one !== null);
   return reason === undefined ? null : { kind: "refused", code: "invalid", reason };
 }
 
-/** The new voters must be able to go on: whoever cannot be heard now counts as lost. */
+/** The new voters must be able to form a quorum. Voters that are silent now count as failed. */
 function refuseForQuorum(
   state: RaftState,
   leader: LeaderState,
@@ -188,12 +201,12 @@ function refuseForQuorum(
   if (live >= needed) return null;
   const awaited = silent.filter(isExpected);
   if (live + awaited.length >= needed) {
-    // A leader this young cannot know who is lost.
-    const reason = `${awaited.join(", ")} has not answered this leader yet`;
+    // A leader this new cannot know yet which voters have failed.
+    const reason = `${awaited.join(", ")} has not replied to this leader yet`;
     return { kind: "refused", code: "notReady", reason };
   }
   const reason =
-    `of the ${target.voters.length} new voters ${live} answer, ${needed} are needed; ` +
+    `only ${live} of the ${target.voters.length} new voters are reachable, and ${needed} are needed; ` +
     `silent: ${silent.join(", ")}`;
   return { kind: "refused", code: "quorumAtRisk", reason };
 }
@@ -202,12 +215,12 @@ function enterJoint(current: Configuration, target: ConfigurationTarget): Config
   return follow(current, target, current.voters);
 }
 
-/** The members of `target` alone. */
+/** The configuration of `target` alone, not joint. */
 function settled(current: Configuration, target: ConfigurationTarget): Configuration {
   return follow(current, target, []);
 }
 
-/** Whoever was a member and is not any more is retired, learners included. */
+/** Builds the next configuration. Members that it drops are retired, including learners. */
 function follow(
   current: Configuration,
   target: ConfigurationTarget,
@@ -228,7 +241,7 @@ function follow(
   };
 }
 
-/** A removed founder never comes back, so nobody needs to know its data directory. */
+/** A removed founder never returns, so its data directory need not be remembered. */
 function withFoundersIn({ id, founders }: Origin, members: ReadonlySet<NodeId>): Origin {
   return { id, founders: founders.filter((founder) => members.has(founder.id)) };
 }
@@ -245,8 +258,9 @@ function appendConfiguration(
 }
 
 /**
- * A round ends when the learner has what the leader had at its start; the last one was short. While
- * it is close and waits for another change to end, rounds do not count against it.
+ * A round ends when the learner has all that the leader had at its start. The learner is promoted
+ * after a round that took at most an election timeout. While it keeps up and only waits for another
+ * change to finish, rounds do not count against it.
  */
 function tickStaging(state: RaftState, progress: Progress): void {
   const { catchUp } = progress;
@@ -266,7 +280,7 @@ function tickStaging(state: RaftState, progress: Progress): void {
   }
 }
 
-/** Refused while another change is under way; the next round ends soon. */
+/** Refused while another change is in progress; the next round retries soon. */
 function promote(state: RaftState, id: NodeId): void {
   const { voters, learners, staging, addresses } = state.configuration;
   const target = {
@@ -278,7 +292,7 @@ function promote(state: RaftState, id: NodeId): void {
   changeMembers(state, target, { expectedIndex: null, force: false });
 }
 
-/** It stays a learner; making it a voter is for whoever finds out why it was slow or silent. */
+/** It stays a learner. An operator can promote it after finding out why it was slow or silent. */
 function unstage(state: RaftState, id: NodeId): void {
   const { voters, learners, staging, addresses } = state.configuration;
   const target = {
@@ -293,9 +307,11 @@ function unstage(state: RaftState, id: NodeId): void {
 function tickDeparted(state: RaftState, leader: LeaderState, progress: Progress): void {
   const { currentIndex } = state.configurations;
   progress.departedTicks = (progress.departedTicks ?? 0) + 1;
-  const wasTold = progress.matchIndex >= currentIndex && progress.sentCommit >= currentIndex;
+  const isInformed = progress.matchIndex >= currentIndex && progress.sentCommit >= currentIndex;
   const isOver = progress.departedTicks >= 4 * state.config.electionTicks;
-  if (state.commitIndex >= currentIndex && (wasTold || isOver)) leader.progress.delete(progress.id);
+  if (state.commitIndex >= currentIndex && (isInformed || isOver)) {
+    leader.progress.delete(progress.id);
+  }
 }
 
 function sameIds(a: readonly NodeId[], b: readonly NodeId[]): boolean {

@@ -8,7 +8,7 @@ import type {
   SnapshotPoint,
 } from "./output.ts";
 
-/** Collects what a group of steps asks for, until the driver takes it. */
+/** Collects the effects of a group of inputs until the driver takes them. */
 export class Outbox {
   messages: Envelope[] = [];
   readStates: ReadState[] = [];
@@ -33,7 +33,7 @@ export class Outbox {
     );
   }
 
-  /** What was collected is handed out: start over. See {@link takeDeferred} for the rest. */
+  /** Resets everything but the deferred messages, which {@link takeDeferred} handles. */
   clear(): void {
     this.messages = [];
     this.readStates = [];
@@ -44,7 +44,10 @@ export class Outbox {
     this.snapshotAcks = [];
   }
 
-  /** Takes the messages whose batch is handed out. Until it is, what they promise may be cut. */
+  /**
+   * Takes the messages whose batch is handed out. Until then, what they acknowledge may be
+   * truncated.
+   */
   takeDeferred(handedSequence: number): DeferredEnvelope[] {
     const taken = this.deferred.filter(({ afterSequence }) => afterSequence <= handedSequence);
     if (taken.length > 0) {
@@ -54,8 +57,8 @@ export class Outbox {
   }
 
   /**
-   * The log was cut from `index` on. Acknowledgements of what was there, and is in no batch up to
-   * `handedSequence`, would promise entries that no disk will ever see.
+   * The log was truncated from `index` onwards. Drops the acknowledgements of truncated entries
+   * that are in no batch up to `handedSequence`, because those entries will never reach the disk.
    */
   dropAcknowledgements(index: LogIndex, handedSequence: number): void {
     this.deferred = this.deferred.filter(
@@ -73,8 +76,8 @@ export class Outbox {
 }
 
 /**
- * Adds `later` to messages that wait for the disk, in the place of those that say nothing beside it:
- * a disk may take nothing for hours, while every heartbeat wants an answer.
+ * Adds `later` to the messages that wait for the disk, and removes those that it supersedes. A disk
+ * may stall for hours, while every heartbeat produces a reply.
  */
 export function addWaiting(waiting: DeferredEnvelope[], later: DeferredEnvelope): void {
   for (let at = waiting.length - 1; at >= 0; at -= 1) {
@@ -84,10 +87,10 @@ export function addWaiting(waiting: DeferredEnvelope[], later: DeferredEnvelope)
   waiting.push(later);
 }
 
-/** Acknowledgements of appends are cumulative; a refusal that is repeated is one. */
+/** Acknowledgements of appends are cumulative, and identical rejections are redundant. */
 function isCoveredBy(earlier: DeferredEnvelope, later: DeferredEnvelope): boolean {
   if (earlier.to !== later.to) return false;
-  // The receiver is beyond that term, or about to be.
+  // The receiver has left that term, or is about to.
   if (earlier.message.term < later.message.term) return true;
   return (
     earlier.afterSequence === later.afterSequence &&
@@ -95,11 +98,11 @@ function isCoveredBy(earlier: DeferredEnvelope, later: DeferredEnvelope): boolea
     later.message.type === "AppendEntriesReply" &&
     earlier.message.term === later.message.term &&
     earlier.message.round <= later.message.round &&
-    saysNoMore(earlier.message, later.message)
+    isImpliedBy(earlier.message, later.message)
   );
 }
 
-function saysNoMore(earlier: AppendEntriesReply, later: AppendEntriesReply): boolean {
+function isImpliedBy(earlier: AppendEntriesReply, later: AppendEntriesReply): boolean {
   if (earlier.success) return later.success && earlier.matchIndex <= later.matchIndex;
   return (
     !later.success &&

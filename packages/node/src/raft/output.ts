@@ -34,9 +34,10 @@ export interface RecoveredState {
    */
   readonly entries: readonly LogEntry[];
   /**
-   * The end of the log before damage cut it; null: it is whole. Until the log is at least as up to
-   * date again this server may have forgotten what it acknowledged, so it votes only for logs that
-   * are, and does not campaign (Raft §5.4.1 speaks of the log that it had).
+   * The end of the log before corruption truncated it; null if it is intact. Until the log is at
+   * least as up to date again, this server may have lost entries that it acknowledged. So it votes
+   * only for logs that reach this point, and does not campaign (Raft §5.4.1 refers to the log that
+   * it had).
    */
   readonly voteFloor: EntryId | null;
 }
@@ -46,17 +47,17 @@ export interface SnapshotPoint {
   readonly lastIncludedIndex: LogIndex;
   readonly lastIncludedTerm: Term;
   readonly configuration: Configuration;
-  /** Index of the entry that brought `configuration`; 0: it is the one of the bootstrap. */
+  /** Index of the entry of `configuration`; 0 for the bootstrap configuration. */
   readonly configurationIndex: LogIndex;
 }
 
-/** A snapshot takes the place of the start of the log, in the same atomic step as a batch. */
+/** Replaces the start of the log with a snapshot, atomically with the rest of a batch. */
 export interface SnapshotSwitch {
   /** Its file is complete and durable. */
   readonly point: SnapshotPoint;
-  /** Entries up to here leave the log; those after it stay, as a window for slow followers. */
+  /** Entries up to here are deleted. Later ones are kept for slow followers. */
   readonly beforeFirst: EntryId;
-  /** False: the log disagrees with the snapshot or ends before it, and goes as a whole. */
+  /** False if the log conflicts with the snapshot or ends before it, and is discarded entirely. */
   readonly keepsLog: boolean;
 }
 
@@ -70,11 +71,11 @@ export interface PersistBatch {
   readonly entries: readonly LogEntry[];
   /** Absent: no snapshot was taken or received. */
   readonly snapshot?: SnapshotSwitch;
-  /** The log is as up to date as the vote floor: forget the floor. */
+  /** The log has caught up with the vote floor, so the floor is removed. */
   readonly clearsVoteFloor?: true;
 }
 
-/** A piece of a snapshot that this follower takes: store it, then say so. */
+/** A snapshot chunk that the driver must store and then acknowledge to the core. */
 export interface SnapshotChunk {
   readonly from: NodeId;
   readonly message: InstallSnapshot;
@@ -94,7 +95,9 @@ export interface Envelope {
 
 /** A message that promises something which is not durable yet. */
 export interface DeferredEnvelope extends Envelope {
-  /** May leave only after the batch of this sequence is durable: in flight, or in this output. */
+  /**
+   * Send only after the batch with this sequence is durable. It is in flight, or in this output.
+   */
   readonly afterSequence: number;
 }
 
@@ -106,7 +109,7 @@ export interface ReadState {
 
 /** Everything that a step of the core asks of its driver: see README.md for the duties. */
 export interface Output {
-  /** May leave at once, before anything in this output is persisted (Diss. §10.2.1). */
+  /** May be sent at once, before anything in this output is persisted (Diss. §10.2.1). */
   readonly messages: readonly Envelope[];
   readonly messagesAfterPersist: readonly DeferredEnvelope[];
   /** Make this durable, then call `persisted(sequence)`. */
@@ -114,14 +117,14 @@ export interface Output {
   /** Apply in order, once. More may wait: see `hasOutput`. */
   readonly committedEntries: readonly LogEntry[];
   readonly readStates: readonly ReadState[];
-  /** Reads that will get no answer: the leader changed, is not known or is stuck. Ask again. */
+  /** Reads to retry, because the leader has changed, is unknown or is stuck. */
   readonly abortedReads: readonly RequestId[];
   /** Make the received snapshot the state machine's state before anything else is applied. */
   readonly installed: SnapshotPoint | null;
-  /** Pieces to store; then `snapshotChunkStored`, or `snapshotReceived` for the last. */
+  /** Chunks to store. Then call `snapshotChunkStored`, or `snapshotReceived` for the last one. */
   readonly snapshotChunks: readonly SnapshotChunk[];
-  /** Followers that need entries which the log has no more: stream them the newest snapshot. */
+  /** Followers that need compacted entries, and must be sent the latest snapshot. */
   readonly snapshotsToSend: readonly NodeId[];
-  /** What followers have stored of it. */
+  /** The offsets that those followers have acknowledged. */
   readonly snapshotAcks: readonly SnapshotAck[];
 }

@@ -4,15 +4,15 @@ import type { HardState, PersistBatch, SnapshotSwitch } from "./output.ts";
 import type { RaftLog } from "./raft-log.ts";
 
 /**
- * For so many ticks the stored commit point may be behind; then it is written, with a batch that is
- * due or by itself. A server that is started alone knows only by it what was committed.
+ * Ticks by which the stored commit index may lag. After that it is written, with the next batch or
+ * by itself. It is the only way for a server that restarts alone to know what was committed.
  */
 const COMMIT_POINT_LAG_TICKS = 10;
 
 interface InFlightBatch {
   readonly sequence: number;
   readonly hardState: HardState | null;
-  /** Falls when the log is cut while the batch is on its way: what it stored above is replaced. */
+  /** Decreases if the log is truncated while the batch is in flight. */
   lastIndex: LogIndex;
 }
 
@@ -30,9 +30,9 @@ export interface PersistenceImage {
 }
 
 /**
- * Keeps account of what is durable. One batch is in flight at most; all that changes meanwhile is
- * the next one (group commit). Batches are named by sequence, not by (term, index), so that an
- * entry that was cut and written again by another leader is never mistaken for the first.
+ * Tracks what is durable. At most one batch is in flight, and all changes in the meantime form the
+ * next one (group commit). Batches are identified by sequence, not by (term, index), so that an
+ * entry that was truncated and written again by another leader is never mistaken for the first.
  */
 export class Persistence {
   /** The log up to here is durable as it stands in memory. */
@@ -60,13 +60,13 @@ export class Persistence {
     return this.#nextSequence - 1;
   }
 
-  /** One tick of waiting: for the batch in flight, and with a commit point that is not stored. */
+  /** Ages the batch in flight, and a commit index that is not stored yet. */
   tick(commitIndex: LogIndex): void {
     if (this.#inFlight !== null) this.#inFlightTicks += 1;
     if (commitIndex > this.#handedHardState.commitIndex) this.#commitPointLagTicks += 1;
   }
 
-  /** Ticks that the disk has been at the batch in flight. */
+  /** Ticks for which the current batch has been in flight. */
   get inFlightTicks(): number {
     return this.#inFlightTicks;
   }
@@ -77,18 +77,18 @@ export class Persistence {
     this.#snapshot = { ...snapshot, keepsLog: !dropsLog };
   }
 
-  /** The log went as a whole: what follows `lastIncludedIndex` is all new. */
+  /** The whole log was discarded, so everything after `lastIncludedIndex` is new. */
   logStartedAfter(lastIncludedIndex: LogIndex): void {
     this.logChangedFrom(1);
     this.#firstUnhandedIndex = lastIncludedIndex + 1;
   }
 
-  /** The next batch forgets the vote floor. */
+  /** The next batch removes the vote floor. */
   clearVoteFloor(): void {
     this.#clearsVoteFloor = true;
   }
 
-  /** The log was changed from `index` on: what was durable there is not what it holds now. */
+  /** The log was changed from `index` onwards, so it is no longer durable from there. */
   logChangedFrom(index: LogIndex): void {
     this.durableIndex = Math.min(this.durableIndex, index - 1);
     this.#firstUnhandedIndex = Math.min(this.#firstUnhandedIndex, index);
@@ -98,8 +98,8 @@ export class Persistence {
   }
 
   /**
-   * The batch that must be durable before a message may leave that promises `hardState` and the
-   * log up to `index`; 0: all of it is durable already.
+   * The batch that must be durable before sending a message that promises `hardState` and the log
+   * up to `index`; 0 if both are already durable.
    */
   sequenceFor(hardState: HardState, index: LogIndex): number {
     return Math.max(this.#sequenceForHardState(hardState), this.#sequenceForIndex(index));
@@ -144,7 +144,9 @@ export class Persistence {
     return batch;
   }
 
-  /** As {@link take}, for a server that stops: the commit point is written however fresh it is. */
+  /**
+   * Like {@link take}, at shutdown: writes the commit index without waiting for its lag to expire.
+   */
   takeLast(hardState: HardState, log: RaftLog): PersistBatch | null {
     const isBehind = hardState.commitIndex > this.#handedHardState.commitIndex;
     if (isBehind) this.#commitPointLagTicks = COMMIT_POINT_LAG_TICKS;

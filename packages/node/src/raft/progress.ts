@@ -6,7 +6,7 @@ interface InFlight {
   readonly bytes: number;
 }
 
-/** Catching up of a learner that is to vote, in rounds (Diss. §4.2.1). */
+/** The catch-up rounds of a learner that is staged for promotion (Diss. §4.2.1). */
 interface CatchUp {
   /** The round ends when the follower has this entry. */
   readonly targetIndex: LogIndex;
@@ -15,17 +15,16 @@ interface CatchUp {
 }
 
 export interface ProgressImage {
-  /** Every public field, also those that this type does not name. */
+  /** Every public field, including those that this type does not list. */
   readonly plain: Pick<Progress, "id" | "nextIndex">;
   readonly inFlight: readonly InFlight[];
 }
 
 /**
- * What a leader knows of one follower (Raft Figure 2, volatile state on leaders).
- *
- * `probe`: where the logs meet is not known; one AppendEntries at a time finds out.
- * `replicate`: they meet; AppendEntries are pipelined within a window (Diss. §10.2.2).
- * `snapshot`: it needs entries that are in the log no more; a snapshot is on its way (Raft §7).
+ * What a leader knows about one follower (Raft Figure 2, volatile state on leaders).
+ * - `probe`: the match point is unknown, and is searched for with one AppendEntries at a time.
+ * - `replicate`: the logs match, and AppendEntries are pipelined within a window (Diss. §10.2.2).
+ * - `snapshot`: the follower needs compacted entries, and is being sent a snapshot (Raft §7).
  */
 export class Progress {
   readonly id: NodeId;
@@ -34,26 +33,31 @@ export class Progress {
   /** Next index to send. Invariant: matchIndex < nextIndex. */
   nextIndex: LogIndex;
   state: "probe" | "replicate" | "snapshot" = "probe";
-  /** In `probe`: entries are out; more go once an answer, if only to a heartbeat, says where. */
+  /**
+   * In `probe`: entries are in flight. No more are sent until a reply, even to a heartbeat,
+   * arrives.
+   */
   probeSent = false;
-  /** Ticks since the follower last answered what it was sent, or since it is sent anything. */
+  /** Ticks since the follower last replied, or since replication to it began. */
   silentTicks = 0;
-  /** Whether it ever answered. */
+  /** Whether it has ever replied to this leader. */
   hasAnswered = false;
   /** A rejection of this round or a later one proves that the follower lost what it stored. */
   doubtedFromRound: number | null = null;
   /** Highest confirmation round that the follower echoed (Diss. §6.4). */
   ackedRound = 0;
-  /** Highest confirmation round sent without entries: that answer waits for no disk. */
+  /**
+   * Highest confirmation round sent without entries, so that the reply does not wait for a disk.
+   */
   sentRound = 0;
-  /** It was among those whose echo confirmed the last reads, and no tick has come since. */
+  /** Whether it was in the quorum that confirmed the last reads, with no tick since. */
   confirmedLastReads = false;
   /** Highest `leaderCommit` sent. */
   sentCommit: LogIndex = 0;
   catchUp: CatchUp = { targetIndex: 0, rounds: 0, elapsedTicks: 0 };
-  /** How often it was to take over the leadership, and did not. */
+  /** Number of leadership transfers to it that timed out. */
   vainTransfers = 0;
-  /** Ticks since it is no member any more; null: it is one. */
+  /** Ticks since it was removed; null for a member. */
   departedTicks: number | null = null;
   #inFlight: InFlight[] = [];
   #inFlightBytes = 0;
@@ -82,13 +86,13 @@ export class Progress {
     return this.#inFlightBytes;
   }
 
-  /** The follower answered. */
+  /** The follower has replied. */
   heard(): void {
     this.silentTicks = 0;
     this.hasAnswered = true;
   }
 
-  /** Whether the follower answered within the last `ticks`. */
+  /** Whether the follower replied within the last `ticks`. */
   wasHeardWithin(ticks: number): boolean {
     return this.silentTicks < ticks;
   }
@@ -105,7 +109,7 @@ export class Progress {
     this.#inFlightBytes += bytes;
   }
 
-  /** The entries that it needs next are gone: nothing but heartbeats until the snapshot is there. */
+  /** The entries that it needs are compacted. It gets only heartbeats until it has the snapshot. */
   awaitSnapshot(): void {
     this.probeFrom(this.matchIndex + 1);
     this.state = "snapshot";
@@ -118,17 +122,17 @@ export class Progress {
     else this.nextIndex = Math.max(this.nextIndex, this.matchIndex + 1);
   }
 
-  /** A round of catching up begins: it ends when the follower has `targetIndex`. */
+  /** Starts a catch-up round, which ends when the follower has `targetIndex`. */
   startCatchUpRound(targetIndex: LogIndex): void {
     this.catchUp = { targetIndex, rounds: this.catchUp.rounds + 1, elapsedTicks: 0 };
   }
 
-  /** It is not to catch up any more, or not yet. */
+  /** Resets the catch-up rounds. */
   endCatchUp(): void {
     this.catchUp = { targetIndex: 0, rounds: 0, elapsedTicks: 0 };
   }
 
-  /** The follower's disk lost what it had stored: all is to be found out anew. */
+  /** The follower has lost entries that it had stored, so probing starts from scratch. */
   lostItsLog(nextIndex: LogIndex): void {
     this.matchIndex = 0;
     this.doubtedFromRound = null;
@@ -147,7 +151,7 @@ export class Progress {
     this.#release();
   }
 
-  /** The logs differ before `nextIndex`: look for the place where they meet, one step at a time. */
+  /** The logs differ before `nextIndex`: probes for the match point, one message at a time. */
   probeFrom(nextIndex: LogIndex): void {
     this.nextIndex = Math.max(this.matchIndex + 1, nextIndex);
     this.state = "probe";
@@ -156,7 +160,9 @@ export class Progress {
     this.#inFlightBytes = 0;
   }
 
-  /** What it stores now it may have rejected rightly before, in the rounds of a doubt as well. */
+  /**
+   * Clears any doubt: the follower may have rightly rejected these entries before it stored them.
+   */
   #raiseMatch(index: LogIndex): void {
     if (index <= this.matchIndex) return;
     this.matchIndex = index;

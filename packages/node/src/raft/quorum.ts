@@ -16,12 +16,12 @@ export function allVoters(configuration: Configuration): readonly NodeId[] {
   return [...new Set([...configuration.voters, ...configuration.votersOutgoing])].sort();
 }
 
-/** Everybody who receives the log, sorted, each once. */
+/** All voters and learners, sorted, each once. */
 export function allMembers(configuration: Configuration): readonly NodeId[] {
   return [...new Set([...allVoters(configuration), ...configuration.learners])].sort();
 }
 
-/** Whether those that `holds` is true of are a majority: of each half while joint (Raft §6). */
+/** Whether `holds` is true for a majority of the voters; of each half while joint (Raft §6). */
 export function hasQuorum(configuration: Configuration, holds: (id: NodeId) => boolean): boolean {
   return (
     hasMajority(configuration.voters, holds) &&

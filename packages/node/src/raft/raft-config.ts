@@ -1,10 +1,10 @@
 import type { NodeId } from "@quorate/wire";
 import { assert } from "./assert.ts";
 
-/** Numbers that shape one node's behaviour. All members of a cluster should agree on the ticks. */
+/** The settings of one node's core. All members of a cluster should use the same tick counts. */
 export interface RaftConfig {
   readonly nodeId: NodeId;
-  /** A leader sends a heartbeat every this many ticks. */
+  /** Ticks between a leader's heartbeats. */
   readonly heartbeatTicks: number;
   /**
    * Shortest election timeout, in ticks; each timeout is drawn from [this, 2 x this).
@@ -14,18 +14,18 @@ export interface RaftConfig {
   readonly electionTicks: number;
   /** Entries in one AppendEntries stop at this many bytes; one entry always fits. */
   readonly appendEntriesMaxBytes: number;
-  /** AppendEntries with entries in flight to one follower at most. */
+  /** Maximum number of AppendEntries with entries in flight to one follower. */
   readonly inFlightMaxMessages: number;
-  /** Bytes of entries in flight to one follower at most; one message always fits. */
+  /** Maximum bytes of entries in flight to one follower; one message always fits. */
   readonly inFlightMaxBytes: number;
   /** Bytes of uncommitted entries at which a leader refuses proposals; one always fits. */
   readonly uncommittedMaxBytes: number;
   /** Entries that stay in the log below a snapshot, for followers that are a little behind. */
   readonly trailingEntries: number;
   /**
-   * Reads may be answered without a round for a while after one (Diss. §6.4.1). Voters then keep
-   * their loyalty to a leader for the whole election timeout, whatever they learn, and elections
-   * are not hurried. All members must agree on it.
+   * Serve reads without a confirmation round for a while after the last one (Diss. §6.4.1). Voters
+   * then refuse other candidates for a whole election timeout after hearing from the leader, even
+   * if they know that it has failed. All members must agree on this setting.
    */
   readonly leaseReads: boolean;
   /** Bytes of committed entries handed out for applying at a time; one entry always fits. */
@@ -45,7 +45,7 @@ export const RAFT_DEFAULTS: Omit<RaftConfig, "nodeId"> = {
   leaseReads: false,
 };
 
-/** Ends with an InvariantError on a configuration that the daemon's own checks let through. */
+/** Throws an InvariantError for invalid settings that the daemon's own validation has missed. */
 export function assertRaftConfig(config: RaftConfig): void {
   for (const [name, value] of Object.entries(config)) {
     if (typeof value === "number") {

@@ -40,7 +40,7 @@ import { hearsLeader } from "./request-vote.ts";
 
 export type { TransferResult } from "./leadership-transfer.ts";
 
-/** What became of a proposal. `accepted` means: in this leader's log, not committed yet. */
+/** The result of a proposal. `accepted`: in this leader's log, but not committed yet. */
 export type ProposeResult =
   | { readonly kind: "accepted"; readonly index: LogIndex; readonly term: Term }
   | { readonly kind: "notLeader"; readonly leaderId: NodeId | null }
@@ -55,13 +55,13 @@ export interface PeerView {
   readonly state: "probe" | "replicate" | "snapshot";
   readonly inFlightMessages: number;
   readonly inFlightBytes: number;
-  /** Ticks since it answered, or since it is sent anything. */
+  /** Ticks since it last replied, or since replication to it began. */
   readonly silentTicks: number;
   /** Whether that is less than an election timeout. */
   readonly recentlyActive: boolean;
-  /** Rounds of catching up that a staging learner has had. */
+  /** Catch-up rounds of a staging learner so far. */
   readonly catchUpRounds: number;
-  /** It is a member no more, and is being told so. */
+  /** It has been removed, and is only replicated to so that it learns of that. */
   readonly isDeparting: boolean;
 }
 
@@ -79,13 +79,13 @@ export interface RaftView {
   readonly lastLogTerm: Term;
   readonly durableIndex: LogIndex;
   readonly configuration: Configuration;
-  /** Names the configuration: the index of its entry. */
+  /** Index of the configuration's entry. */
   readonly configurationIndex: LogIndex;
-  /** Of the history of this log, as far as it is known to be committed; null: it has none yet. */
+  /** The cluster's origin, once it is known to be committed; otherwise null. */
   readonly origin: Origin | null;
   /** Last index of the newest snapshot; 0: there is none. */
   readonly snapshotIndex: LogIndex;
-  /** Whether the disk has been at one batch for longer than an election may take. */
+  /** Whether one batch has been in flight to the disk for at least an election timeout. */
   readonly isStalled: boolean;
   /** See {@link RecoveredState}. */
   readonly voteFloor: EntryId | null;
@@ -101,7 +101,10 @@ export interface RaftView {
   readonly peers: readonly PeerView[];
 }
 
-/** What is asked for with each request, and read where it is: it changes with the core's next input. */
+/**
+ * The fields that every request needs, read without copying. They change with the core's next
+ * input.
+ */
 export type LiveView = Pick<
   RaftView,
   | "role"
@@ -114,9 +117,10 @@ export type LiveView = Pick<
 >;
 
 /**
- * One server's consensus, as a machine without clock, disk or network: inputs are method calls,
- * all effects are data in {@link Output}. Equal inputs and equal dice give equal outputs. The
- * driver's duties are in README.md. After an InvariantError the object must not be used again.
+ * One server's consensus state machine, without clock, disk or network. Inputs are method calls,
+ * and all effects are data in {@link Output}. The same inputs and random numbers give the same
+ * outputs. README.md lists the driver's duties. After an InvariantError the object must not be used
+ * again.
  */
 export class RaftCore implements LiveView {
   readonly #state: RaftState;
@@ -141,16 +145,22 @@ export class RaftCore implements LiveView {
     else tickLeader(state, state.leader);
   }
 
-  /** A message of `from`, whose identity the transport has proven. Any message is bearable. */
+  /**
+   * Handles a message from `from`, whose identity the transport has established. Any message is
+   * safe.
+   */
   receive(from: NodeId, message: RaftMessage): void {
     const state = this.#state;
     if (from === state.nodeId) return;
-    // A PreVote asks about a term that nobody is in yet: it moves no term (Diss. §9.6).
-    if (message.type !== "PreVote" && !this.#meetTerm(from, message)) return;
+    // A PreVote refers to a future term, so it does not change ours (Diss. §9.6).
+    if (message.type !== "PreVote" && !this.#applyTermRule(from, message)) return;
     dispatch(state, from, message);
   }
 
-  /** Asks for a command to be committed; the answer says where it stands if it ever is. */
+  /**
+   * Proposes a command. If accepted, the result has the index and term at which it may be
+   * committed.
+   */
   propose(data: Uint8Array): ProposeResult {
     const state = this.#state;
     const { leader } = state;
@@ -162,19 +172,20 @@ export class RaftCore implements LiveView {
     return { kind: "accepted", index: entry.index, term: entry.term };
   }
 
-  /** Begins a change of members (Raft §6); it goes on by itself, whoever leads. */
+  /** Starts a membership change (Raft §6), which any leader will complete. */
   changeMembers(target: ConfigurationTarget, options: ChangeOptions): ChangeResult {
     return changeMembers(this.#state, target, options);
   }
 
-  /** Gives the history its origin, once: every member must be able to read it. */
+  /** Sets the cluster's origin, once. Every member must be able to read it. */
   mintOrigin(origin: Origin): ChangeResult {
     return mintOrigin(this.#state, origin);
   }
 
   /**
-   * Where a read may be answered without a round, if the driver knows by its clock that the lease
-   * of the last confirmed round still runs (Diss. §6.4.1); null: it may not.
+   * The index at which a read may be served without a round, provided that the driver's clock shows
+   * the lease of the last confirmed round to be valid (Diss. §6.4.1). Null if lease reads are not
+   * possible.
    */
   leaseReadIndex(): LogIndex | null {
     const { leader, commitIndex } = this.#state;
@@ -183,32 +194,34 @@ export class RaftCore implements LiveView {
   }
 
   /**
-   * The state at `index` is in a durable file: compacts the log. Null: the file is of no use, as it
-   * is not newer than the last, or from before this server knew the members.
+   * Compacts the log, now that the state at `index` is in a durable snapshot. Returns null if the
+   * snapshot is unusable: not newer than the last one, or from before this server knew the members.
    */
   snapshotTaken(index: LogIndex): SnapshotPoint | null {
     return compactLog(this.#state, index);
   }
 
-  /** The bytes before `nextOffset` of the snapshot that `chunk` is a piece of are stored. */
+  /** The bytes before `nextOffset` of `chunk`'s snapshot are stored. */
   snapshotChunkStored(chunk: SnapshotChunk, nextOffset: number): void {
     acknowledgeChunk(this.#state, { ...chunk, nextOffset });
   }
 
-  /** The snapshot whose last piece is `chunk` is whole and durable. Says whether it is installed. */
+  /**
+   * The snapshot that ends with `chunk` is complete and durable. Returns whether it is installed.
+   */
   snapshotReceived({ from, message }: SnapshotChunk): boolean {
     return installSnapshot(this.#state, from, message);
   }
 
   /**
-   * While the state machine takes in a snapshot nothing is given out to be applied: call it before
-   * the output after the one with `installed` is taken.
+   * Withholds committed entries while the state machine loads a snapshot. Call it after the output
+   * with `installed`, before taking the next output.
    */
   pauseApplying(isPaused: boolean): void {
     this.#state.applyingIsPaused = isPaused;
   }
 
-  /** Asks for a linearizable read; an output answers it by this id, at once or later, or aborts it. */
+  /** Requests a linearizable read. A current or later output confirms or aborts it by this id. */
   readIndex(): RequestId {
     return requestRead(this.#state);
   }
@@ -225,7 +238,10 @@ export class RaftCore implements LiveView {
     else loseFollower(state, state.leader, peer);
   }
 
-  /** The link to `peer` is congested: the next tick does not make its silence an election timeout long. */
+  /**
+   * The link to `peer` is congested, so its silence must not reach an election timeout at the next
+   * tick.
+   */
   peerDelayed(peer: NodeId): void {
     const state = this.#state;
     if (state.leader === null) excuseLeader(state, peer);
@@ -275,8 +291,9 @@ export class RaftCore implements LiveView {
   }
 
   /**
-   * What a server that stops in order has yet to write, once nothing is in flight: it says what is
-   * committed, so that the next start has it without asking anybody. Null: all of it is stored.
+   * The final batch of a graceful shutdown, once nothing is in flight. It stores the commit index,
+   * so that the next start knows it without contacting a peer. Null if everything is already
+   * stored.
    */
   takeLastBatch(): PersistBatch | null {
     const state = this.#state;
@@ -346,12 +363,12 @@ export class RaftCore implements LiveView {
     };
   }
 
-  /** All its state but the entries and an output that was not taken yet. */
+  /** Its entire state, except the entries and any output that has not been taken. */
   image(): CoreImage {
     return imageOf(this.#state);
   }
 
-  /** For a replay: goes on from the image of a core that had the same entries. */
+  /** For a replay: resumes from the image of a core that had the same entries. */
   load(image: CoreImage): void {
     loadImage(this.#state, image);
   }
@@ -372,19 +389,21 @@ export class RaftCore implements LiveView {
   }
 
   /**
-   * The rule for all servers of Raft §5.1, once for every message: a later term makes anyone a
-   * follower of it, an earlier one is refused. Says whether the message goes on to its handler.
+   * The rule for all servers of Raft §5.1, applied to every message: a later term makes this server
+   * a follower in that term, and an earlier one is rejected. Returns whether to dispatch the
+   * message.
    */
-  #meetTerm(from: NodeId, message: Exclude<RaftMessage, { type: "PreVote" }>): boolean {
+  #applyTermRule(from: NodeId, message: Exclude<RaftMessage, { type: "PreVote" }>): boolean {
     const state = this.#state;
     if (message.term < state.currentTerm) {
       // A voter that is still in an earlier term may grant a pre-vote: `preVoteTerm` says which.
       if (message.type === "PreVoteReply") return true;
-      this.#answerEarlierTerm(from, message);
+      this.#rejectEarlierTerm(from, message);
       return false;
     }
     if (message.term === state.currentTerm) return true;
-    // While a leader is heard, an election that it did not ask for moves no term (Diss. §4.2.3).
+    // While the leader is heard from, a vote request that it did not initiate is ignored (Diss.
+    // §4.2.3).
     if (message.type === "RequestVote" && !message.leadershipTransfer && hearsLeader(state)) {
       return false;
     }
@@ -393,8 +412,10 @@ export class RaftCore implements LiveView {
     return true;
   }
 
-  /** Requests of an earlier term are refused with ours, which frees their sender; answers are void. */
-  #answerEarlierTerm(from: NodeId, message: Exclude<RaftMessage, { type: "PreVote" }>): void {
+  /**
+   * Rejects a request of an earlier term with ours, which updates its sender. Replies are dropped.
+   */
+  #rejectEarlierTerm(from: NodeId, message: Exclude<RaftMessage, { type: "PreVote" }>): void {
     const state = this.#state;
     const { currentTerm: term } = state;
     if (message.type === "RequestVote") {
@@ -421,7 +442,7 @@ export class RaftCore implements LiveView {
     }
   }
 
-  /** What a leader sends for the whole group of inputs at once. */
+  /** Builds a leader's messages once for the whole group of inputs. */
   #prepare(): void {
     const state = this.#state;
     if (state.leader === null) return;
@@ -431,7 +452,7 @@ export class RaftCore implements LiveView {
 
   #takeCommitted(): LogEntry[] {
     const state = this.#state;
-    // A snapshot in this output comes first; the driver pauses while it takes it in.
+    // A snapshot in this output comes first. The driver pauses applying while it loads it.
     const isBlocked = state.applyingIsPaused || state.outbox.installed !== null;
     if (isBlocked || state.lastApplied === state.commitIndex) return [];
     const fromIndex = state.lastApplied + 1;
@@ -465,9 +486,9 @@ export class RaftCore implements LiveView {
 }
 
 /**
- * An answer of a server that is told that it was removed. Whatever term it is in, it must not
- * depose the leader that tells it (Diss. §4.2.3); should its removal be undone, requests of later
- * leaders say so.
+ * Whether this is a reply from a removed server. Whatever its term, it must not depose the leader
+ * that is informing it (Diss. §4.2.3). If its removal is rolled back, a later leader's requests
+ * will show that.
  */
 function isOfDeparted(state: RaftState, from: NodeId, { type }: RaftMessage): boolean {
   if (type !== "AppendEntriesReply" && type !== "InstallSnapshotReply") return false;

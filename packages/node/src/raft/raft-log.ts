@@ -1,7 +1,7 @@
 import type { EntryId, LogEntry, LogIndex, Term, TermRun } from "@quorate/wire";
 import { assert } from "./assert.ts";
 
-/** What an entry is taken to weigh beside its data, when bytes are counted. */
+/** Assumed size of an entry without its data. */
 const ENTRY_OVERHEAD_BYTES = 32;
 
 /** Bytes that an entry counts for in windows and batches. */
@@ -22,7 +22,7 @@ export class RaftLog {
   #entries: LogEntry[] = [];
   #beforeFirst: EntryId;
 
-  /** `entries` follow `beforeFirst`, the last entry that is in the log no more (0@0: none was). */
+  /** `entries` follow `beforeFirst`, the last compacted entry (0@0 if there is none). */
   constructor(beforeFirst: EntryId, entries: readonly LogEntry[]) {
     this.#beforeFirst = beforeFirst;
     this.replaceFrom(entries);
@@ -74,7 +74,7 @@ export class RaftLog {
     for (const entry of entries) this.append(entry);
   }
 
-  /** Forgets the entries up to `index`: a snapshot has them (Raft §7). */
+  /** Drops the entries up to `index`, which a snapshot covers (Raft §7). */
   compactTo(index: LogIndex): void {
     const term = this.termAt(index);
     assert(term !== null, `compacting to ${index}, which is not in the log`);
@@ -82,7 +82,9 @@ export class RaftLog {
     this.#beforeFirst = { index, term };
   }
 
-  /** Forgets everything: the log starts after `beforeFirst`, which a snapshot holds (Raft §7). */
+  /**
+   * Drops all entries. The log then starts after `beforeFirst`, which a snapshot covers (Raft §7).
+   */
   startAfter(beforeFirst: EntryId): void {
     this.#entries = [];
     this.#beforeFirst = beforeFirst;
@@ -107,8 +109,8 @@ export class RaftLog {
   }
 
   /**
-   * The index up to which the log may be compacted behind a snapshot at `index`, so that `maxEntries`
-   * entries up to there stay, or as many of them as have `maxBytes`.
+   * The index up to which the log may be compacted for a snapshot at `index`, so that at most
+   * `maxEntries` entries and `maxBytes` up to the snapshot are kept.
    */
   trailingFrom(index: LogIndex, maxEntries: number, maxBytes: number): LogIndex {
     const oldest = Math.max(index - maxEntries, this.#beforeFirst.index);

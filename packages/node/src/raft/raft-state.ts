@@ -21,7 +21,7 @@ import { isAsUpToDate, RaftLog } from "./raft-log.ts";
 import type { RaftConfig } from "./raft-config.ts";
 import type { Random } from "./random.ts";
 
-/** A read that a leader has taken in (Diss. §6.4). */
+/** A read that a leader has accepted (Diss. §6.4). */
 export interface PendingRead {
   readonly requestId: RequestId;
   /** The follower that asked, or null: this node's own. */
@@ -35,9 +35,9 @@ export interface ReadRound {
   readonly reads: readonly PendingRead[];
 }
 
-/** What only a leader has; made anew at each election (Raft Figure 2). */
+/** State that only a leader has, reinitialized after each election (Raft Figure 2). */
 export interface LeaderState {
-  /** Everybody who is sent the log, sorted by id. */
+  /** Every server that is sent the log, sorted by id. */
   progress: Map<NodeId, Progress>;
   /** The index of this term's no-op: nothing is read or handed over before it is committed. */
   readonly noopIndex: LogIndex;
@@ -52,9 +52,12 @@ export interface LeaderState {
   noopWaitTicks: number;
   transfer: { readonly target: NodeId; elapsedTicks: number; timeoutNowSent: boolean } | null;
   uncommittedBytes: number;
-  /** False once a TimeoutNow went out: it may arrive late, and voters' loyalty ends with it. */
+  /**
+   * False once a TimeoutNow was sent: it may arrive late, and voters grant its election at any
+   * time.
+   */
   mayLease: boolean;
-  /** The disk stalled, and handing over was tried. */
+  /** Whether a transfer was already attempted because the disk stalled. */
   triedToYield: boolean;
 }
 
@@ -86,23 +89,25 @@ export class RaftState {
   commitIndex: LogIndex;
   /** Highest index handed out for applying. Invariant: lastApplied <= commitIndex. */
   lastApplied: LogIndex;
-  /** The state machine takes in a snapshot. */
+  /** True while the state machine loads a snapshot. */
   applyingIsPaused = false;
   role: Role = "follower";
   /** The leader of `currentTerm`, once it was heard. */
   leaderId: NodeId | null = null;
   electionElapsedTicks = 0;
   electionTimeoutTicks: number;
-  /** Ticks since the leader of `currentTerm` was heard; voters are loyal to it for a while. */
+  /**
+   * Ticks since the leader of `currentTerm` was heard from. Voters refuse others while this is low.
+   */
   leaderSilenceTicks: number;
   /** Elections that are still tried with short timeouts, because the leader is known to be gone. */
   hurriedElections = 0;
   forwardedReads: Map<RequestId, ForwardedRead> = new Map();
   nextReadId: RequestId;
 
-  // Volatile state on candidates and pre-candidates: who answered, and how.
+  // Volatile state on candidates and pre-candidates: each voter's reply.
   votes: Map<NodeId, boolean> = new Map();
-  /** The leader asked for this election: voters need not wait for its silence (Diss. §3.10). */
+  /** The leader requested this election, so voters need not wait for its silence (Diss. §3.10). */
   campaignIsTransfer = false;
 
   // Volatile state on leaders.
@@ -141,7 +146,8 @@ export class RaftState {
     );
     this.lastApplied = snapshot.lastIncludedIndex;
     this.persistence = new Persistence(recovered.hardState, this.log.lastIndex);
-    // With leases a restarted voter may have promised its loyalty just before it went down.
+    // With leases, the leader's lease may rely on a reply that this voter sent just before it
+    // restarted.
     this.leaderSilenceTicks = config.leaseReads ? 0 : config.electionTicks;
     this.electionTimeoutTicks = drawElectionTimeout(this);
     this.nextReadId = random.below(2 ** 48);
@@ -156,16 +162,16 @@ export class RaftState {
     return this.configurations.current;
   }
 
-  /** Whether the disk has been at one batch for longer than an election may take. */
+  /** Whether one batch has been in flight to the disk for at least an election timeout. */
   get isStalled(): boolean {
     return this.persistence.inFlightTicks >= this.config.electionTicks;
   }
 
   /**
-   * Whether this server may try to lead. A voter may; so may one that a change removes, until it
-   * knows that the change is committed (Diss. §4.2.2). Not one whose disk hangs, whose log was
-   * damaged, or in the last term that there is: only a forgery leads there, and the next one could
-   * not be told.
+   * Whether this server may campaign. Voters may, including one that is being removed, until it
+   * knows that the change is committed (Diss. §4.2.2). It may not with a stalled disk, with a
+   * damaged log, or in the highest safe term, which only a forged message can reach and which
+   * cannot be incremented.
    */
   get mayCampaign(): boolean {
     if (this.isStalled || this.voteFloor !== null) return false;
@@ -219,7 +225,7 @@ export class RaftState {
     this.liftVoteFloor();
   }
 
-  /** The log is as up to date as the one that damage cut: this server votes like any other again. */
+  /** Removes the vote floor once the log is as up to date as it was before the damage. */
   liftVoteFloor(): void {
     const { voteFloor, log } = this;
     if (voteFloor === null) return;
@@ -230,7 +236,7 @@ export class RaftState {
   }
 }
 
-/** Takes over `term` as a follower: a new term has no vote and no leader yet (Raft §5.1). */
+/** Enters `term` as a follower, with no vote and no leader yet (Raft §5.1). */
 export function adoptTerm(state: RaftState, term: Term): void {
   assert(term > state.currentTerm, `term ${term} does not follow term ${state.currentTerm}`);
   state.currentTerm = term;
@@ -238,7 +244,7 @@ export function adoptTerm(state: RaftState, term: Term): void {
   becomeFollower(state, null);
 }
 
-/** Follows `leaderId`, or nobody yet, in `currentTerm`. The vote of the term stays (Raft §5.2). */
+/** Follows `leaderId` (null: none yet) in `currentTerm`. The term's vote is kept (Raft §5.2). */
 export function becomeFollower(state: RaftState, leaderId: NodeId | null): void {
   const wasFollower = state.role === "follower";
   state.role = "follower";
@@ -250,7 +256,7 @@ export function becomeFollower(state: RaftState, leaderId: NodeId | null): void 
   if (!wasFollower) resetElectionTimer(state);
 }
 
-/** Starts over with a leader's state: nothing is known of the followers (Raft §5.3). */
+/** Initializes a leader's state, with nothing known about the followers (Raft §5.3). */
 export function becomeLeader(state: RaftState): void {
   assert(state.role === "candidate", `a ${state.role} won an election`);
   const progress = new Map<NodeId, Progress>();
@@ -277,27 +283,29 @@ export function becomeLeader(state: RaftState): void {
 }
 
 /**
- * Whether `from`, who says that `leaderId` leads this term, can be that leader: it speaks for
- * itself, and nobody else has led the term. A second leader of a term is a forgery (Raft §5.2).
+ * Whether `from` can be the leader that its message names: it names itself, and no other server has
+ * led this term. A second leader of a term would be a forgery (Raft §5.2).
  */
 export function mayLead(state: RaftState, from: NodeId, leaderId: NodeId): boolean {
   return leaderId === from && (state.leaderId === null || state.leaderId === from);
 }
 
-/** The leader of this term was heard: no election for a while. */
+/** Resets the election timer after a message from the leader of this term. */
 export function heardLeader(state: RaftState): void {
   state.leaderSilenceTicks = 0;
   state.hurriedElections = 0;
   resetElectionTimer(state);
 }
 
-/** Begins a new wait for the leader, of a length drawn anew (Raft §5.2). */
+/** Restarts the election timer with a new random timeout (Raft §5.2). */
 export function resetElectionTimer(state: RaftState): void {
   state.electionElapsedTicks = 0;
   state.electionTimeoutTicks = drawElectionTimeout(state);
 }
 
-/** Reads in flight cannot be trusted across a change of leader or term: their askers ask again. */
+/**
+ * Aborts the reads in flight, which are not valid across a change of leader or term. Callers retry.
+ */
 export function abortReads(state: RaftState): void {
   for (const requestId of state.forwardedReads.keys()) state.outbox.abortedReads.push(requestId);
   state.forwardedReads.clear();

@@ -11,7 +11,9 @@ import { abortReads } from "./raft-state.ts";
  */
 const FORWARDED_READ_ELECTIONS = 3;
 
-/** Takes in a read of this server's own clients: at the leader, or by way of it (Diss. §6.4). */
+/**
+ * Starts a read for this server's clients, and forwards it to the leader if necessary (Diss. §6.4).
+ */
 export function requestRead(state: RaftState): RequestId {
   const requestId = state.nextReadId;
   state.nextReadId += 1;
@@ -26,7 +28,7 @@ export function requestRead(state: RaftState): RequestId {
   return requestId;
 }
 
-/** Gives up reads whose request or answer was lost. */
+/** Aborts forwarded reads whose request or reply was lost. */
 export function tickForwardedReads(state: RaftState): void {
   for (const [requestId, read] of state.forwardedReads) {
     read.elapsedTicks += 1;
@@ -37,9 +39,9 @@ export function tickForwardedReads(state: RaftState): void {
 }
 
 /**
- * Gives up reads that wait for a no-op which no majority's disks take: while heartbeats are answered
- * the leader stays, and nothing else would end their wait or bound their number. Followers have
- * given up by themselves what they forwarded.
+ * Aborts reads that wait for a no-op that no majority can persist. The leader stays in office as
+ * long as heartbeats are acknowledged, so nothing else would end their wait or bound their number.
+ * Followers time out their forwarded reads themselves.
  */
 export function tickWaitingReads(state: RaftState, leader: LeaderState): void {
   const waits = state.commitIndex < leader.noopIndex && leader.waitingReads.length > 0;
@@ -54,7 +56,7 @@ export function handleReadIndex(state: RaftState, from: NodeId, request: ReadInd
   state.leader.waitingReads.push({ requestId: request.requestId, from });
 }
 
-/** Whoever is not the leader says so; the asker tries again. */
+/** A non-leader rejects the request, and its sender retries. */
 export function refuseReadIndex(state: RaftState, from: NodeId, request: ReadIndex): void {
   const { requestId } = request;
   const { currentTerm: term } = state;
@@ -69,9 +71,9 @@ export function handleReadIndexReply(state: RaftState, from: NodeId, reply: Read
 }
 
 /**
- * Starts one confirmation round for all reads that wait: the commit index is taken first, then
- * leadership is confirmed by messages that are sent afterwards. Before an entry of its own term is
- * committed a leader does not know what is, so reads wait for that (Diss. §6.4).
+ * Starts one confirmation round for all waiting reads. The commit index is taken first, and
+ * leadership is then confirmed by messages sent afterwards. A leader does not know the true commit
+ * index until an entry of its own term is committed, so reads wait for that (Diss. §6.4).
  */
 export function startReadRound(state: RaftState, leader: LeaderState): void {
   if (leader.roundInFlight !== null || leader.waitingReads.length === 0) return;
@@ -85,8 +87,9 @@ export function startReadRound(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * Where one round follows another, the quorum that was quickest is asked again: more echoes would come too late
- * to count. The others are asked at the next tick if the round still waits then (decision 0016).
+ * In back-to-back rounds, only the quorum that replied fastest is asked again, because further
+ * replies would come too late to matter. The others are asked at the next tick if the round is
+ * still open (decision 0016).
  */
 function sendRound(state: RaftState, leader: LeaderState, reads: readonly PendingRead[]): void {
   const knowsQuickest = hasQuorum(
@@ -94,7 +97,7 @@ function sendRound(state: RaftState, leader: LeaderState, reads: readonly Pendin
     (id) => id === state.nodeId || leader.progress.get(id)?.confirmedLastReads === true,
   );
   for (const progress of leader.progress.values()) {
-    // A follower cannot answer its read before it knows that the index is committed.
+    // A follower cannot serve its read until it knows that the index is committed.
     const needsCommit =
       progress.sentCommit < state.commitIndex && reads.some(({ from }) => from === progress.id);
     if (!knowsQuickest || progress.confirmedLastReads || needsCommit) {

@@ -8,7 +8,7 @@ import type { LeaderState, RaftState } from "./raft-state.ts";
 export function replicate(state: RaftState, leader: LeaderState): void {
   for (const progress of leader.progress.values()) {
     followLogStart(state, progress);
-    while (hasRoom(state, progress) && progress.nextIndex <= state.log.lastIndex) {
+    while (isWindowOpen(state, progress) && progress.nextIndex <= state.log.lastIndex) {
       sendNextEntries(state, leader, progress);
     }
   }
@@ -24,21 +24,21 @@ function followLogStart(state: RaftState, progress: Progress): void {
     return;
   }
   progress.awaitSnapshot();
-  // One that has gone needs no state: it is told that it is out if the log can tell it.
+  // A removed server needs no snapshot. It learns of its removal only if the log still allows it.
   if (progress.departedTicks === null) state.outbox.snapshotsToSend.push(progress.id);
 }
 
 /**
- * Asserts leadership and keeps a follower from campaigning (Raft §5.2). It has no entries, so its
- * answer waits for no disk: a follower whose disk stalls is still heard, and confirms reads. The
- * answer also ends the wait for a probe that was lost, and in a full window it is what shows that
- * the messages before it were lost.
+ * Asserts leadership and keeps a follower from campaigning (Raft §5.2). It has no entries, so the
+ * reply does not wait for a disk: a follower with a stalled disk stays active and confirms reads.
+ * The reply also ends the wait for a lost probe, and with a full window it reveals that earlier
+ * messages were lost.
  */
 export function sendHeartbeat(state: RaftState, leader: LeaderState, progress: Progress): void {
   sendAppend(state, leader, progress, []);
 }
 
-function hasRoom(state: RaftState, progress: Progress): boolean {
+function isWindowOpen(state: RaftState, progress: Progress): boolean {
   if (progress.state === "snapshot") return false;
   if (progress.state === "probe") return !progress.probeSent;
   return (
@@ -56,8 +56,9 @@ function sendNextEntries(state: RaftState, leader: LeaderState, progress: Progre
 }
 
 /**
- * Sends `entries`, which follow `nextIndex - 1`, or none: then only the commit index and the round.
- * Where what comes before is in the log no more, the message is one that any log agrees with.
+ * Sends `entries`, which follow `nextIndex - 1`. Without entries it carries only the commit index
+ * and the round. If the preceding entry is compacted, the message uses index 0, which matches any
+ * log.
  */
 function sendAppend(
   state: RaftState,
@@ -84,6 +85,7 @@ function sendAppend(
   };
   progress.sentCommit = state.commitIndex;
   if (entries.length === 0) progress.sentRound = leader.round;
-  // Before its own disk has the entries: it counts itself only afterwards (Diss. §10.2.1).
+  // Sent before the leader's own disk has the entries; it counts itself only afterwards (Diss.
+  // §10.2.1).
   state.send(progress.id, request);
 }

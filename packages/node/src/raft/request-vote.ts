@@ -4,25 +4,24 @@ import type { RaftState } from "./raft-state.ts";
 import { becomeFollower, resetElectionTimer } from "./raft-state.ts";
 
 /**
- * Whether this voter hears a leader, and so disregards whoever wants to replace it
- * (Diss. §4.2.3): for the shortest election timeout after the leader's last message. A leader
- * hears itself: the check of its quorum ends that when nobody else does.
+ * Whether this voter has heard from a leader within the minimum election timeout, and therefore
+ * ignores candidates (Diss. §4.2.3). Always true on the leader, until its quorum check fails.
  */
 export function hearsLeader(state: RaftState): boolean {
   if (state.role === "leader") return true;
-  // With leases the loyalty was promised for the whole time, whatever is learned meanwhile.
+  // With leases this holds for the whole timeout, even if the leader is no longer known.
   const isLoyal = state.leaderId !== null || state.config.leaseReads;
   return isLoyal && state.leaderSilenceTicks < state.config.electionTicks;
 }
 
-/** Says what a RequestVote would be answered, and changes nothing (Diss. §9.6). */
+/** Replies as it would to a RequestVote, without changing any state (Diss. §9.6). */
 export function handlePreVote(state: RaftState, from: NodeId, request: PreVote): void {
   const voteGranted =
     request.candidateId === from &&
     request.term > state.currentTerm &&
     !hearsLeader(state) &&
     isUpToDate(state, request);
-  // The term in the answer frees a candidate that is behind; nothing durable is promised.
+  // The reply's term updates a candidate that is behind. Nothing durable is promised.
   state.send(from, {
     type: "PreVoteReply",
     term: state.currentTerm,
@@ -32,8 +31,8 @@ export function handlePreVote(state: RaftState, from: NodeId, request: PreVote):
 }
 
 /**
- * Grants one vote a term, first come first served, to a candidate whose log is at least as up to
- * date (Raft §5.2, §5.4.1). The answer leaves once the vote is durable. `request.term` is
+ * Grants one vote per term, first come first served, to a candidate whose log is at least as up to
+ * date (Raft §5.2, §5.4.1). The reply is sent once the vote is durable. `request.term` is
  * `currentTerm` here.
  */
 export function handleRequestVote(state: RaftState, from: NodeId, request: RequestVote): void {
@@ -47,8 +46,8 @@ export function handleRequestVote(state: RaftState, from: NodeId, request: Reque
 }
 
 /**
- * Whether a lease may rest on this voter, in whatever term: it may have learned this one from an
- * answer that overtook the request (Diss. §6.4.1).
+ * Whether a lease may rely on this voter, in any term: it may have learned of the new term from a
+ * reply that overtook the request (Diss. §6.4.1).
  */
 function isPromised(state: RaftState, { leadershipTransfer }: RequestVote): boolean {
   return state.config.leaseReads && !leadershipTransfer && hearsLeader(state);
@@ -56,7 +55,7 @@ function isPromised(state: RaftState, { leadershipTransfer }: RequestVote): bool
 
 function grantVote(state: RaftState, candidateId: NodeId): void {
   state.votedFor = candidateId;
-  // A pre-candidate that gives its vote away waits for the one it gave it to.
+  // A pre-candidate that grants its vote ends its own campaign.
   if (state.role === "preCandidate") becomeFollower(state, null);
   state.hurriedElections = 0;
   resetElectionTimer(state);

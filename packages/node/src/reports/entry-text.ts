@@ -9,7 +9,7 @@ const SHOWN_MAX_BYTES = 40;
 const TEXT_MAX_UNITS = 240;
 const LISTED_MAX = 6;
 
-/** What an entry says, in a line for people. */
+/** Summarizes a log entry in one human-readable line. */
 export function describeEntry({ index, term, kind, data }: LogEntry): DescribedEntry {
   const as = (word: string, text: string): DescribedEntry => ({
     index,
@@ -39,11 +39,11 @@ function commandText(command: DecodedCommand): string {
     case "txn":
       return `txn: ${stepsText(command.transaction.success)}`;
     case "openSession":
-      return "a client opens a session";
+      return "open a client session";
     case "keepSession":
-      return `session ${command.sessionId} goes on`;
+      return `keep session ${command.sessionId} alive`;
     case "closeSession":
-      return `session ${command.sessionId} ends`;
+      return `close session ${command.sessionId}`;
     case "compact":
       return `compact before revision ${command.revision}`;
     case "leaseGrant":
@@ -53,21 +53,21 @@ function commandText(command: DecodedCommand): string {
     case "leaseKeepAlive":
       return `keep leases alive: ${command.leaseIds.slice(0, LISTED_MAX).join(" ")}`;
     case "maintain":
-      return "upkeep: end leases, compare states";
+      return "maintenance: expire leases, compact, compare state hashes";
     case "upgrade":
-      return `all members know level ${command.level} of the store`;
+      return `upgrade the store to feature level ${command.level}`;
     case "beginEpoch":
-      return "the leader marks its term for clients";
+      return "begin an epoch (a random id for this leader's term)";
     case "application":
       return `apply ${shown(command.command)}`;
     case "invalid":
-      return `no command: ${command.reason}`;
+      return `invalid command: ${command.reason}`;
   }
 }
 
 function stepsText(steps: readonly (KeyChange | Operation)[]): string {
   const listed = steps.slice(0, LISTED_MAX).map(stepText).join(", ");
-  return steps.length === 1 ? listed : `${steps.length} steps ${listed}`;
+  return steps.length === 1 ? listed : `${steps.length} operations: ${listed}`;
 }
 
 function stepText(step: KeyChange | Operation): string {

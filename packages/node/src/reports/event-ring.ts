@@ -1,18 +1,18 @@
 import type { NodeEvent } from "@quorate/wire";
 
-/** What a reader of the ring gets: the events after its place, and how many were overwritten. */
+/** The events after a reader's position, and how many of them were already overwritten. */
 export interface EventsSince {
   readonly events: readonly NodeEvent[];
   readonly lost: number;
 }
 
-/** The newest events of a process, each with its number: 1, 2, 3, … */
+/** A ring buffer of a process's most recent events, numbered from 1. */
 export class EventRing {
   readonly #events: NodeEvent[] = [];
   readonly #capacity: number;
   #newestSequence = 0;
 
-  /** @param capacity - how many events it remembers, at least 1 */
+  /** @param capacity - how many events to keep, at least 1 */
   constructor(capacity = 4096) {
     this.#capacity = capacity;
   }
@@ -22,7 +22,7 @@ export class EventRing {
     return this.#newestSequence;
   }
 
-  /** Number of the event before the newest `count` that it remembers. */
+  /** Sequence number just before the newest `count` events that are still buffered. */
   sequenceBefore(count: number): number {
     return this.#newestSequence - Math.min(count, this.#newestSequence, this.#capacity);
   }

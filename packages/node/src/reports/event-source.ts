@@ -15,21 +15,21 @@ import { memberEvents } from "./member-events.ts";
 export interface EventSourceOptions {
   readonly nodeId: NodeId;
   readonly clock: Clock;
-  /** The node's state now. */
+  /** The node's current Raft state. */
   readonly view: () => RaftView;
   readonly emit: (draft: EventDraft) => void;
-  /** A write to disk that takes longer is told. Milliseconds. */
+  /** A disk write that takes longer than this is reported. */
   readonly persistSlowMs: number;
   /** Last entry on disk when the process started. */
   readonly recoveredLastIndex: LogIndex;
 }
 
-/** At most one event of a kind that comes in floods each this many milliseconds. */
+/** Minimum interval between two events of a high-frequency kind: commits and slow writes. */
 const FOLD_MS = 1000;
 
 /**
- * Tells what happened on a node, from its state before and after each step and from the messages
- * in between. It sees everything and changes nothing.
+ * Derives a node's events from its state before and after each step, and from the messages it
+ * exchanges. It only observes.
  */
 export class EventSource implements DriverObserver {
   readonly #options: EventSourceOptions;
@@ -40,9 +40,9 @@ export class EventSource implements DriverObserver {
   #campaignBeganMs = 0;
   #ledSinceMs = 0;
   #lastIndexOnDisk: LogIndex;
-  #commitToldMs = Number.NEGATIVE_INFINITY;
+  #commitReportedMs = Number.NEGATIVE_INFINITY;
   #commitFold: { first: LogIndex; last: LogIndex; timer: Timer } | null = null;
-  #slowToldMs = Number.NEGATIVE_INFINITY;
+  #slowReportedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: EventSourceOptions) {
     this.#options = options;
@@ -89,8 +89,9 @@ export class EventSource implements DriverObserver {
     const request = this.#voteRequests.get(to);
     if (request === undefined) return;
     const reason = refusalReason(request, this.#options.view());
-    const what = message.type === "PreVoteReply" ? ` a pre-vote of term ${request.term}` : "";
-    this.#emit("voteRefused", "warning", `refused ${to}${what}: ${reason}`, {
+    const what = message.type === "PreVoteReply" ? "pre-vote" : "vote";
+    const text = `refused ${to} a ${what} for term ${request.term}: ${reason}`;
+    this.#emit("voteRefused", "warning", text, {
       candidateId: to,
       term: request.term,
       preVote: message.type === "PreVoteReply",
@@ -112,9 +113,9 @@ export class EventSource implements DriverObserver {
       this.#lastIndexOnDisk = last.index;
     }
     const nowMs = this.#options.clock.nowMs();
-    if (durationMs <= this.#options.persistSlowMs || nowMs - this.#slowToldMs < FOLD_MS) return;
-    this.#slowToldMs = nowMs;
-    const text = `needed ${formatDuration(durationMs)} to make ${batch.entries.length} entries durable`;
+    if (durationMs <= this.#options.persistSlowMs || nowMs - this.#slowReportedMs < FOLD_MS) return;
+    this.#slowReportedMs = nowMs;
+    const text = `had a slow disk write: ${formatDuration(durationMs)} for ${batch.entries.length} entries`;
     this.#emit("persistSlow", "warning", text, {
       durationMs: Math.round(durationMs),
       entries: batch.entries.length,
@@ -128,16 +129,16 @@ export class EventSource implements DriverObserver {
   onPeerDown(peer: NodeId, refused: boolean): void {
     if (refused) {
       this.#goneLeader = peer;
-      const text = `found ${peer}'s process gone (connection refused)`;
+      const text = `detected that ${peer} is down (connection refused)`;
       this.#emit("peerRefused", "bad", text, { peer });
     } else {
       this.#emit("peerDisconnected", "warning", `lost the connection to ${peer}`, { peer });
     }
   }
 
-  /** Tells a commit that was held back to be folded with later ones, and ends the timers. */
+  /** Emits the pending commit event, if any, and cancels its timer. */
   stop(): void {
-    this.#tellCommits();
+    this.#flushCommits();
   }
 
   #roleChanged(before: RaftView, after: RaftView): void {
@@ -161,7 +162,7 @@ export class EventSource implements DriverObserver {
       case "follower":
         if (before.role !== "leader") {
           const details = { from: before.role, to: after.role, term: after.currentTerm };
-          this.#emit("roleChanged", "info", "ended its campaign; a follower again", details);
+          this.#emit("roleChanged", "info", "ended its campaign and became a follower", details);
         }
         break;
     }
@@ -173,7 +174,7 @@ export class EventSource implements DriverObserver {
     const why = campaignText(leaderId, silenceMs, leaderId === this.#goneLeader);
     this.#goneLeader = null;
     const term = after.currentTerm + 1;
-    this.#emit("roleChanged", "warning", `${why}; asked for pre-votes of term ${term}`, {
+    this.#emit("roleChanged", "warning", `${why}; requested pre-votes for term ${term}`, {
       from: before.role,
       to: after.role,
       leaderId,
@@ -185,7 +186,7 @@ export class EventSource implements DriverObserver {
   #candidate(after: RaftView): void {
     this.#voters.clear();
     this.#voters.add(this.#options.nodeId);
-    this.#emit("electionStarted", "warning", `became candidate of term ${after.currentTerm}`, {
+    this.#emit("electionStarted", "warning", `became a candidate in term ${after.currentTerm}`, {
       term: after.currentTerm,
       lastLogIndex: after.lastLogIndex,
       lastLogTerm: after.lastLogTerm,
@@ -200,7 +201,7 @@ export class EventSource implements DriverObserver {
     const durationMs = nowMs - this.#campaignBeganMs;
     const text =
       `leads term ${after.currentTerm} with ${voters.length} of ${total} votes ` +
-      `(${voters.join(" ")}), ${formatDuration(durationMs)}`;
+      `(${voters.join(" ")}), elected in ${formatDuration(durationMs)}`;
     this.#emit("electionWon", "good", text, {
       term: after.currentTerm,
       votes: voters.length,
@@ -244,7 +245,7 @@ export class EventSource implements DriverObserver {
       return true;
     }
     if (after.role !== "follower" || before.role === "leader") return false;
-    this.#emit("leaderChanged", "warning", `knows no leader of term ${currentTerm}`, details);
+    this.#emit("leaderChanged", "warning", `has no known leader in term ${currentTerm}`, details);
     return true;
   }
 
@@ -254,22 +255,24 @@ export class EventSource implements DriverObserver {
     if (was !== null) {
       const stillLeads = after.role === "leader";
       const text = stillLeads
-        ? `gave up handing leadership to ${was}`
-        : `handed leadership to ${was}`;
+        ? `aborted the leadership transfer to ${was}`
+        : `transferred leadership to ${was}`;
       this.#emit("transferEnded", stillLeads ? "warning" : "good", text, {
         target: was,
         moved: !stillLeads,
       });
     }
     if (is !== null) {
-      this.#emit("transferStarted", "info", `began to hand leadership to ${is}`, { target: is });
+      this.#emit("transferStarted", "info", `started transferring leadership to ${is}`, {
+        target: is,
+      });
     }
   }
 
   #truncated(first: LogIndex, last: LogIndex, newTerm: number): void {
     const { leaderId } = this.#options.view();
-    const whose = leaderId === null ? "the log" : `leader ${leaderId}`;
-    const text = `dropped ${first === last ? "entry " : ""}${formatRange(first, last)}: ${whose} has term ${newTerm} there`;
+    const whose = leaderId === null ? "the leader" : `leader ${leaderId}`;
+    const text = `truncated ${first === last ? "entry " : ""}${formatRange(first, last)}: conflict with term ${newTerm} in the log of ${whose}`;
     this.#emit("entriesTruncated", "warning", text, {
       firstIndex: first,
       lastIndex: last,
@@ -285,18 +288,18 @@ export class EventSource implements DriverObserver {
       this.#commitFold.last = last;
       return;
     }
-    const waitMs = this.#commitToldMs + FOLD_MS - clock.nowMs();
-    const timer = clock.after(Math.max(0, waitMs), () => this.#tellCommits());
+    const waitMs = this.#commitReportedMs + FOLD_MS - clock.nowMs();
+    const timer = clock.after(Math.max(0, waitMs), () => this.#flushCommits());
     this.#commitFold = { first, last, timer };
-    if (waitMs <= 0) this.#tellCommits();
+    if (waitMs <= 0) this.#flushCommits();
   }
 
-  #tellCommits(): void {
+  #flushCommits(): void {
     const fold = this.#commitFold;
     if (fold === null) return;
     fold.timer.cancel();
     this.#commitFold = null;
-    this.#commitToldMs = this.#options.clock.nowMs();
+    this.#commitReportedMs = this.#options.clock.nowMs();
     const details = { firstIndex: fold.first, lastIndex: fold.last };
     this.#emit("committed", "info", `committed ${formatRange(fold.first, fold.last)}`, details);
   }

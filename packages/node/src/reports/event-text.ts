@@ -9,11 +9,11 @@ import type {
 } from "@quorate/wire";
 import { isVoter, type RaftView } from "../raft/index.ts";
 
-/** An event before it has its number and its times. */
+/** An event before it is given a sequence number and timestamps. */
 export interface EventDraft {
   readonly kind: NodeEventKind;
   readonly severity: EventSeverity;
-  /** A sentence without its subject, in the past tense. */
+  /** A sentence whose subject, the node, is omitted. */
   readonly text: string;
   readonly details: Readonly<Record<string, string | number | boolean | null>>;
 }
@@ -33,42 +33,42 @@ export function formatRange(first: LogIndex, last: LogIndex): string {
   return first === last ? String(first) : `${first}–${last} (${last - first + 1} entries)`;
 }
 
-/** Why a campaign began: the silence or the death of a leader, or that none is known. */
+/** Why a campaign began: the leader is silent or down, or no leader is known. */
 export function campaignText(
   leaderId: NodeId | null,
   silenceMs: number | null,
   leaderGone: boolean,
 ): string {
-  if (leaderId === null) return "knew no leader";
-  if (leaderGone) return `found ${leaderId}'s process gone`;
+  if (leaderId === null) return "had no known leader";
+  if (leaderGone) return `detected that leader ${leaderId} is down`;
   if (silenceMs === null) return `never heard from ${leaderId}`;
   return `heard nothing from ${leaderId} for ${formatDuration(silenceMs)}`;
 }
 
-/** Why a leader stopped leading although it saw no later term. */
+/** Why a leader stepped down although it saw no higher term. */
 export function reasonToStepDown(nodeId: NodeId, { isStalled, configuration }: RaftView): string {
-  if (isStalled) return "its disk takes nothing";
-  return isVoter(configuration, nodeId) ? "heard from no majority" : "it is no voter any more";
+  if (isStalled) return "its disk is stalled or full";
+  return isVoter(configuration, nodeId)
+    ? "lost contact with the majority"
+    : "it is no longer a voter";
 }
 
-/** Why this node refused a vote, told from its own log, vote and leader (Raft §5.2, §5.4.1). */
+/** Why this node refused a vote, inferred from its own log, vote and leader (Raft §5.2, §5.4.1). */
 export function refusalReason(request: RequestVote | PreVote, mine: RaftView): string {
-  if (request.term < mine.currentTerm) {
-    return `its term ${request.term} is behind my ${mine.currentTerm}`;
-  }
+  if (request.term < mine.currentTerm) return `the current term is already ${mine.currentTerm}`;
   const behind =
     request.lastLogTerm < mine.lastLogTerm ||
     (request.lastLogTerm === mine.lastLogTerm && request.lastLogIndex < mine.lastLogIndex);
   if (behind) {
     const its = position(request.lastLogIndex, request.lastLogTerm);
-    return `its log ends at ${its}, mine at ${position(mine.lastLogIndex, mine.lastLogTerm)}`;
+    return `its log ends at ${its}, behind this node's ${position(mine.lastLogIndex, mine.lastLogTerm)}`;
   }
   const votedElsewhere = mine.votedFor !== null && mine.votedFor !== request.candidateId;
   if (votedElsewhere && request.term === mine.currentTerm) {
-    return `had voted for ${mine.votedFor} in term ${mine.currentTerm}`;
+    return `had voted for ${mine.votedFor} already`;
   }
   if (mine.leaderId !== null) return `${mine.leaderId} leads term ${mine.currentTerm}`;
-  return `a leader was heard less than an election timeout ago`;
+  return "heard from a leader less than an election timeout ago";
 }
 
 function position(index: LogIndex, term: Term): string {

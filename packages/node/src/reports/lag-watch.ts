@@ -1,13 +1,15 @@
 import type { LogIndex, NodeId } from "@quorate/wire";
 import type { PeerView, RaftView } from "../raft/index.ts";
 
-/** A follower may take this long, or three election timeouts, to store what is committed. */
+/**
+ * A follower may take this long, or three election timeouts if longer, to store a committed entry.
+ */
 const LAG_LIMIT_MIN_MS = 1000;
 const LAG_LIMIT_ELECTIONS = 3;
 
 /**
- * It may take this many times longer for an entry that is not committed. The other followers have not
- * stored that entry either, so it is probably a large one on a slow network.
+ * Multiplier of that limit for an uncommitted entry. The other followers have not stored it either,
+ * so it is probably a large entry on a slow network.
  */
 const UNCOMMITTED_FACTOR = 10;
 
@@ -23,7 +25,7 @@ interface Follower {
   roundStartMs: number;
   wasLastRoundLate: boolean;
   matchIndex: LogIndex;
-  /** When `matchIndex` last grew, or was the end of the leader's log. */
+  /** When `matchIndex` last advanced, or was at the end of the leader's log. */
   progressMs: number;
   isLagging: boolean;
 }
@@ -45,7 +47,7 @@ export class LagWatch {
     this.#limitMs = Math.max(LAG_LIMIT_MIN_MS, LAG_LIMIT_ELECTIONS * options.electionTimeoutMs);
   }
 
-  /** Always false on a node that does not lead. */
+  /** Always false on a node that is not the leader. */
   isLagging(id: NodeId): boolean {
     return this.#followers.get(id)?.isLagging ?? false;
   }

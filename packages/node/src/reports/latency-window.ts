@@ -1,7 +1,9 @@
-/** To sort a full window takes longer than the rest of a status: its order may be this old. */
+/**
+ * How long the sorted copy is cached. Sorting a full window costs more than the rest of a status.
+ */
 const SORTED_MAX_AGE_MS = 500;
 
-/** The newest durations of some kind, for percentiles that forget the past. */
+/** A sliding window of the most recent durations, for computing percentiles. */
 export class LatencyWindow {
   readonly #samples: Float64Array;
   #count = 0;
@@ -9,7 +11,7 @@ export class LatencyWindow {
   #sortedCount = 0;
   #sortedMs = Number.NEGATIVE_INFINITY;
 
-  /** @param capacity - how many durations it remembers, at least 1 */
+  /** @param capacity - how many durations to keep, at least 1 */
   constructor(capacity = 1000) {
     this.#samples = new Float64Array(capacity);
   }
@@ -19,7 +21,7 @@ export class LatencyWindow {
     this.#count += 1;
   }
 
-  /** The nearest-rank percentiles, in the order asked for; null before the first duration. */
+  /** The nearest-rank percentiles, in the order requested; nulls if the window is empty. */
   percentiles(percents: readonly number[], nowMs: number): (number | null)[] {
     const filled = Math.min(this.#count, this.#samples.length);
     if (filled === 0) return percents.map(() => null);
@@ -36,7 +38,7 @@ export class LatencyWindow {
   }
 }
 
-/** Milliseconds to the microsecond: what is below is noise, and costs bytes on the wire. */
+/** Rounds to the microsecond. More digits are noise, and cost bytes on the wire. */
 export function roundMs(durationMs: number): number {
   return Math.round(durationMs * 1000) / 1000;
 }

@@ -3,24 +3,26 @@ import { dirname } from "node:path";
 import type { DestinationStream } from "pino";
 import { makeFolders } from "../storage/directory/make-folders.ts";
 
-/** As much of a beginning or an end tells one part of a log from another: each line has its time. */
+/** Bytes compared at each end to recognize a copy of a log. Timestamps make them distinctive. */
 const MARK_BYTES = 256;
 
-/** After a part could not be put aside the next try comes when so much more was written. */
-const RETRY_PART = 0.125;
+/** A failed rotation is retried once the file has grown by this fraction. */
+const RETRY_GROWTH = 0.125;
 
 export interface LogFileOptions {
   readonly path: string;
-  /** A file that is longer moves to `<path>.1`, in whole lines, in the place of what is there. */
+  /**
+   * A file that reaches this size is rotated to `<path>.1` at a line boundary, replacing that file.
+   */
   readonly maxBytes: number | null;
 }
 
 /**
- * Appends lines to a file, each whole and at once, and drops what cannot be written: a full disk takes
- * lines, never the node.
+ * Appends lines to a file synchronously. Lines that cannot be written are dropped, so a full disk
+ * never stops the node.
  *
- * A part that is full is copied and then cut, not renamed: the process's standard error, where the
- * runtime writes its last words, goes to the same file by a descriptor of its own.
+ * Rotation copies and truncates instead of renaming, because the process's standard error, where
+ * the runtime reports fatal errors, has its own descriptor for the same file.
  */
 export class LogFile implements DestinationStream {
   readonly #options: LogFileOptions;
@@ -29,25 +31,25 @@ export class LogFile implements DestinationStream {
   #isClosed = false;
   #sizeBytes = 0;
   #rotateAtBytes: number = Number.POSITIVE_INFINITY;
-  /** What the process wrote first: how it was started. */
+  /** The first line logged, which records how the process was started. */
   #firstLine: string | null = null;
 
-  /** @throws the system's error where the file cannot be opened. */
+  /** @throws the system error if the file cannot be opened. */
   constructor(options: LogFileOptions) {
     this.#options = options;
     makeFolders(dirname(options.path), 0o777);
-    forgetUncut(options.path);
+    removeInterruptedRotation(options.path);
     this.#descriptor = this.#open();
   }
 
   write(line: string): void {
     if (this.#isClosed) return;
     this.#firstLine ??= line;
-    if (this.#sizeBytes >= this.#rotateAtBytes) this.#beginPart();
+    if (this.#sizeBytes >= this.#rotateAtBytes) this.#startNewFile();
     this.#sizeBytes += this.#lines.write(this.#descriptor, line);
   }
 
-  /** The file was moved, or removed: what follows goes to a new one of its name. Says whether it does. */
+  /** Reopens the path after the file was moved or removed. Returns whether that succeeded. */
   reopen(): boolean {
     try {
       const before = this.#descriptor;
@@ -55,12 +57,12 @@ export class LogFile implements DestinationStream {
       fs.closeSync(before);
       return true;
     } catch {
-      // What is open still takes lines.
+      // Keep writing to the old descriptor.
       return false;
     }
   }
 
-  /** Later lines are dropped: the descriptor's number may belong to another file by then. */
+  /** Later lines are dropped, because the descriptor number may have been reused by then. */
   close(): void {
     this.#isClosed = true;
     fs.closeSync(this.#descriptor);
@@ -74,20 +76,25 @@ export class LogFile implements DestinationStream {
     return descriptor;
   }
 
-  /** Whoever moved the file has put it aside, be it under the very name that {@link #rotate} gives. */
-  #beginPart(): void {
+  /** If an external tool has moved the file, even to `<path>.1`, it is reopened and not rotated. */
+  #startNewFile(): void {
     if (isSameFile(this.#options.path, this.#descriptor)) this.#rotate();
     else if (!this.reopen()) this.#tryLater();
   }
 
-  /** Each part says how its node was started: the line has its old time, and the present as `again`. */
-  #beginning(): string {
+  /**
+   * Every file starts with the process's first line. `again` is the time at which it was repeated.
+   */
+  #header(): string {
     const line = this.#firstLine;
     const again = JSON.stringify(new Date().toISOString());
     return line?.startsWith("{") === true ? `{"again":${again},${line.slice(1)}` : "";
   }
 
-  /** A crash after the copy has its name leaves every line twice: see {@link forgetUncut}. */
+  /**
+   * A crash between the rename and the truncation duplicates every line: see
+   * {@link removeInterruptedRotation}.
+   */
   #rotate(): void {
     const { path, maxBytes } = this.#options;
     const unfinished = `${path}.1.unfinished`;
@@ -96,18 +103,18 @@ export class LogFile implements DestinationStream {
       fs.renameSync(unfinished, `${path}.1`);
       fs.ftruncateSync(this.#descriptor, 0);
       this.#rotateAtBytes = maxBytes ?? Number.POSITIVE_INFINITY;
-      this.#sizeBytes = this.#lines.write(this.#descriptor, this.#beginning());
+      this.#sizeBytes = this.#lines.write(this.#descriptor, this.#header());
     } catch {
       this.#tryLater();
     }
   }
 
   #tryLater(): void {
-    this.#rotateAtBytes = this.#sizeBytes * (1 + RETRY_PART);
+    this.#rotateAtBytes = this.#sizeBytes * (1 + RETRY_GROWTH);
   }
 }
 
-/** Whether `path` names the file that is open, or cannot be asked. */
+/** Whether `path` still names the open file. True if that cannot be determined. */
 function isSameFile(path: string, descriptor: number): boolean {
   try {
     const named = fs.statSync(path, { throwIfNoEntry: false });
@@ -126,7 +133,7 @@ export class StandardOutput implements DestinationStream {
     this.#lines.write(1, line);
   }
 
-  /** Whoever reads it decides where it goes. */
+  /** Standard output cannot be reopened. */
   reopen(): boolean {
     return false;
   }
@@ -136,26 +143,26 @@ export class StandardOutput implements DestinationStream {
   }
 }
 
-/** A pipe that its reader empties slowly gets so long, in steps. */
+/** How long a write waits for a full pipe, and its polling interval. */
 const FULL_PIPE_WAIT_MS = 50;
 const FULL_PIPE_STEP_MS = 5;
 
-/** Writes whole lines to a descriptor, and begins anew where one was cut short. */
+/** Writes lines to a descriptor. After a partial write, the next line starts with a newline. */
 class LineWriter {
-  #isCut = false;
-  /** Its reader took nothing for as long as a line waits: the next ones do not wait, too. */
+  #isPartial = false;
+  /** The last write timed out on a full pipe, so writes do not wait until one succeeds again. */
   #isStuck = false;
 
   /** Returns how many bytes were written. */
   write(descriptor: number, line: string): number {
-    const bytes = Buffer.from(this.#isCut ? `\n${line}` : line);
+    const bytes = Buffer.from(this.#isPartial ? `\n${line}` : line);
     let written = 0;
     for (let waitedMs = 0; written < bytes.length;) {
       try {
         written += fs.writeSync(descriptor, bytes, written);
         this.#isStuck = false;
       } catch (error) {
-        // Where could it be told?
+        // There is nowhere to report this error.
         if ((error as NodeJS.ErrnoException).code !== "EAGAIN") break;
         this.#isStuck ||= waitedMs >= FULL_PIPE_WAIT_MS;
         if (this.#isStuck) break;
@@ -163,13 +170,13 @@ class LineWriter {
         waitedMs += FULL_PIPE_STEP_MS;
       }
     }
-    if (written > 0) this.#isCut = written < bytes.length;
+    if (written > 0) this.#isPartial = written < bytes.length;
     return written;
   }
 }
 
-/** Removes a part that was put aside and not cut from the log: the log still has all of it. */
-function forgetUncut(path: string): void {
+/** Removes `<path>.1` if the log was not truncated after the copy and still contains all of it. */
+function removeInterruptedRotation(path: string): void {
   const aside = `${path}.1`;
   try {
     const asideBytes = fs.statSync(aside).size;
@@ -180,7 +187,7 @@ function forgetUncut(path: string): void {
     );
     if (isSame) fs.rmSync(aside);
   } catch {
-    // One of them is not there.
+    // One of the files does not exist.
   }
 }
 

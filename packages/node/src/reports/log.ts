@@ -3,15 +3,15 @@ import { pino, stdTimeFunctions } from "pino";
 import type { NodeConfig } from "../config/node-config.ts";
 import { LogFile, StandardOutput } from "./log-file.ts";
 
-/** What the parts of a node tell their log. */
+/** The logging interface used by a node's components. */
 export type Log = Pick<Logger, "debug" | "info" | "warn">;
 
 /**
- * The daemon's log: one JSON line an event, to standard output or to a file that is appended to.
- * Lines are written before the call returns, so that the reason of an end is always in it. (Pino's own
- * destination waits for ever on a full disk when it is to write the last line of a process.)
+ * The daemon's logger: one JSON line per event, to standard output or appended to a file. Writes
+ * are synchronous, so the reason for an exit is always logged. (Pino's own destination hangs on a
+ * full disk when it flushes a process's last line.)
  *
- * @throws the system's error where the file cannot be opened.
+ * @throws the system error if the file cannot be opened.
  */
 export function createLogger(
   config: Pick<NodeConfig, "nodeId" | "logLevel" | "logFile">,
@@ -29,7 +29,7 @@ export function createLogger(
   );
 }
 
-/** Where the lines go. @throws as {@link createLogger} does. */
+/** Opens the log file, or standard output. @throws as {@link createLogger} does. */
 export function openDestination({
   logFile: path,
   logMaxBytes: maxBytes = null,
@@ -37,7 +37,7 @@ export function openDestination({
   return path === null ? new StandardOutput() : new LogFile({ path, maxBytes });
 }
 
-/** The log of a server that is embedded without one. */
+/** The logger of an embedded server that was given none. */
 export function silentLogger(): Logger {
   return pino({ level: "silent" });
 }

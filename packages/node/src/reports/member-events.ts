@@ -3,11 +3,11 @@ import type { RaftView } from "../raft/index.ts";
 import type { EventDraft } from "./event-text.ts";
 import { isRetired } from "./node-status.ts";
 
-/** What became of the members between two steps, as `nodeId` sees it (Raft §6). */
+/** The membership events between two steps, as seen by `nodeId` (Raft §6). */
 export function memberEvents(nodeId: NodeId, before: RaftView, after: RaftView): EventDraft[] {
   const events: EventDraft[] = [];
   const hasChanged = before.configurationIndex !== after.configurationIndex;
-  if (hasChanged && !isOriginAlone(before.configuration, after.configuration)) {
+  if (hasChanged && !onlyAddsOrigin(before.configuration, after.configuration)) {
     events.push(membersChanged(before, after), ...promotions(before, after));
   }
   if (isRetired(after, nodeId) && !isRetired(before, nodeId)) {
@@ -16,32 +16,32 @@ export function memberEvents(nodeId: NodeId, before: RaftView, after: RaftView):
   return events;
 }
 
-/** An entry that brings the origin of the history changes no member. */
-function isOriginAlone(before: Configuration, after: Configuration): boolean {
+/** Whether the new configuration only adds the cluster's origin, and changes no member. */
+function onlyAddsOrigin(before: Configuration, after: Configuration): boolean {
   const getsOrigin = before.origin === undefined && after.origin !== undefined;
   return getsOrigin && memberText(before) === memberText(after);
 }
 
-/** This node is a member no more, since the configuration of entry `index`, or later. */
+/** This node was removed from the cluster, at or before the configuration in entry `index`. */
 export function retiredEvent(index: number): EventDraft {
   return {
     kind: "retired",
     severity: "warning",
-    text: "was removed from the cluster for good: stop it, and delete its data",
+    text: "was permanently removed from the cluster; stop it and delete its data",
     details: { index },
   };
 }
 
 /**
- * A member was met at `address`, and does not answer at `expected`, its address in the configuration.
- * Null: it calls, and answers nowhere.
+ * A member is not reachable at `expected`, its configured address. `address` is where it was found;
+ * null if it connects to this node but cannot be reached at any address.
  */
 export function elsewhereEvent(peer: NodeId, address: string | null, expected: string): EventDraft {
   const text =
     address === null
-      ? `is called by ${peer}, which does not answer at ${expected}: ` +
-        `start ${peer} with --advertise HOST:PORT, where others reach it`
-      : `met ${peer} at ${address}, and not at ${expected}, where the members expect it: ` +
+      ? `receives connections from ${peer}, but cannot reach it at ${expected}; ` +
+        `start ${peer} with --advertise HOST:PORT, using an address that its peers can reach`
+      : `found ${peer} at ${address} instead of its configured address ${expected}; to correct it, run: ` +
         `quorate member update ${peer} ${address}`;
   const details = { peer, address, expected };
   return { kind: "peerConnected", severity: "warning", text, details };
@@ -54,11 +54,11 @@ function membersChanged(before: RaftView, after: RaftView): EventDraft {
     const old = before.configuration.addresses.find((member) => member.id === id);
     return old === undefined || old.address === address ? [] : [`; ${id} is now at ${address}`];
   });
-  const what = isUndone ? "went back to" : "took over";
+  const what = isUndone ? "reverted to" : "adopted";
   return {
     kind: "membersChanged",
     severity: isUndone ? "warning" : "info",
-    text: `${what} the members of entry ${index}: ${memberText(configuration)}${moves.join("")}`,
+    text: `${what} the configuration in entry ${index}: ${memberText(configuration)}${moves.join("")}`,
     details: {
       index,
       previousIndex: before.configurationIndex,
@@ -70,10 +70,12 @@ function membersChanged(before: RaftView, after: RaftView): EventDraft {
   };
 }
 
-/** `n1 n2 n3 to n1 n2 n4, n5 without a vote`. */
+/**
+ * `n1 n2 n3`, or `n1 n2 n3 to n1 n2 n4, non-voting n5` for a joint configuration with a learner.
+ */
 export function memberText({ voters, votersOutgoing, learners }: Configuration): string {
   const from = votersOutgoing.length === 0 ? "" : `${votersOutgoing.join(" ")} to `;
-  const learning = learners.length === 0 ? "" : `, ${learners.join(" ")} without a vote`;
+  const learning = learners.length === 0 ? "" : `, non-voting ${learners.join(" ")}`;
   return `${from}${voters.join(" ")}${learning}`;
 }
 
@@ -83,7 +85,7 @@ function promotions(before: RaftView, after: RaftView): EventDraft[] {
     .map((id) => ({
       kind: "promoted",
       severity: "good",
-      text: `counts ${id} among the voters: it has caught up`,
+      text: `now counts ${id} as a voter: it has caught up`,
       details: { id, index: after.configurationIndex },
     }));
 }

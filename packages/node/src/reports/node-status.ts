@@ -15,7 +15,7 @@ import type { PeerContact } from "../transport/tcp-transport.ts";
 import type { ByteProgress, SnapshotStatus } from "../driver/driver-outcomes.ts";
 import { roundMs } from "./latency-window.ts";
 
-/** Longest text in a message, in UTF-16 code units. */
+/** Maximum length of a string in a protocol message, in UTF-16 code units. */
 const REFUSAL_MAX_UNITS = 512;
 
 /** The parts of a status that do not change while a process runs. */
@@ -33,7 +33,7 @@ export type NodeIdentity = Pick<
   | "heartbeatIntervalMs"
 >;
 
-/** What is counted and measured outside of the core. */
+/** Counters and gauges from outside the core. */
 export type NodeGauges = Pick<
   NodeStatus,
   | "uptimeMs"
@@ -62,9 +62,9 @@ export interface StatusSources {
   readonly storageState: StorageState;
   readonly storageShortage: string | null;
   readonly retired: boolean;
-  /** Open in the store. */
+  /** Number of open client sessions. */
   readonly sessions: number;
-  /** Of the store at `lastApplied`. */
+  /** Hash of the store at `lastApplied`. */
   readonly stateHash: string;
   readonly applicationHash: string | null;
   readonly differsFrom: NodeId | null;
@@ -81,7 +81,7 @@ export interface StatusSources {
   readonly isLagging: (id: NodeId) => boolean;
 }
 
-/** Puts together what a node reports about itself. */
+/** Builds the status that a node reports about itself. */
 export function assembleStatus(sources: StatusSources): NodeStatus {
   const { identity, view, gauges } = sources;
   return {
@@ -123,7 +123,7 @@ export function assembleStatus(sources: StatusSources): NodeStatus {
   };
 }
 
-/** A committed configuration says that `nodeId` is a member no more. It may never be one again. */
+/** Whether a committed configuration has removed `nodeId`. Removal is permanent. */
 export function isRetired(view: LiveView, nodeId: NodeId): boolean {
   const { configuration, configurationIndex, commitIndex } = view;
   return configurationIndex <= commitIndex && configuration.retired.includes(nodeId);
@@ -187,7 +187,7 @@ function replicationStatus(
   return { ...replication, snapshotOffset, snapshotBytes, catchUpRounds };
 }
 
-/** Of a peer as anyone but the leader knows it. */
+/** Only the leader knows a peer's replication progress. */
 const UNKNOWN_REPLICATION = {
   matchIndex: null,
   nextIndex: null,

@@ -3,7 +3,7 @@ import type { SnapshotName } from "../ports/snapshot-store.ts";
 import type { PersistBatch, RaftView } from "../raft/index.ts";
 import type { DriverObserver, SnapshotWork } from "../driver/driver-outcomes.ts";
 
-/** Tells several observers, in their order. */
+/** Forwards each notification to several observers, in order. */
 export class Observers<Result> implements Required<DriverObserver<Result>> {
   readonly #observers: readonly DriverObserver<Result>[];
 

@@ -1,49 +1,52 @@
 import type { HelloRefused, NodeId } from "@quorate/wire";
 import type { EventDraft } from "./event-text.ts";
 
-/** Callers of whom it is remembered what was said. */
-const CALLERS_MAX = 64;
+/** Maximum number of peers whose last rejection is remembered. */
+const PEERS_MAX = 64;
 
-/** Only people can lift these. A caller that is no member yet, say, may be one in a moment. */
-const LASTING: readonly HelloRefused["code"][] = [
+/**
+ * Rejections that only an operator can resolve. Others may be transient: a peer that is not a
+ * member yet may be one in a moment.
+ */
+const PERMANENT: readonly HelloRefused["code"][] = [
   "otherHistory",
   "wrongCluster",
   "protocolVersion",
 ];
 
-/** Tells people who does not talk to whom, and what repairs it. */
+/** Reports rejected peer handshakes, with their remedy. */
 export class RefusalEvents {
   readonly #emit: (event: EventDraft) => void;
-  /** What was said last of whoever called; the oldest first. */
-  readonly #said = new Map<string, string>();
+  /** The last rejection reported for each connecting peer, oldest first. */
+  readonly #reported = new Map<string, string>();
 
   constructor(emit: (event: EventDraft) => void) {
     this.#emit = emit;
   }
 
-  /** `peer`, which this node called, does not want it. */
+  /** This node connected to `peer`, which rejected it. */
   refusedBy(peer: NodeId, refusal: HelloRefused): void {
-    this.#tell(peer, `was refused by ${peer}`, refusal);
+    this.#report(peer, `was refused by ${peer}`, refusal);
   }
 
-  /** This node called `peer`, and does not want who answered. */
+  /** This node connected to `peer`, and rejected the server that replied. */
   refusesAnswerOf(peer: NodeId, refusal: HelloRefused): void {
-    this.#tell(peer, `sends nothing to ${peer}`, refusal);
+    this.#report(peer, `refused the handshake reply of ${peer}`, refusal);
   }
 
-  /** `peer` called, and is not let in. It calls again and again, and is told of once. */
+  /** `peer` connected and was rejected. It keeps retrying, so each reason is reported once. */
   refusesCallOf(peer: NodeId, refusal: HelloRefused): void {
-    if (!LASTING.includes(refusal.code) || this.#said.get(peer) === refusal.message) return;
-    this.#said.delete(peer);
-    this.#said.set(peer, refusal.message);
-    for (const oldest of this.#said.keys()) {
-      if (this.#said.size <= CALLERS_MAX) break;
-      this.#said.delete(oldest);
+    if (!PERMANENT.includes(refusal.code) || this.#reported.get(peer) === refusal.message) return;
+    this.#reported.delete(peer);
+    this.#reported.set(peer, refusal.message);
+    for (const oldest of this.#reported.keys()) {
+      if (this.#reported.size <= PEERS_MAX) break;
+      this.#reported.delete(oldest);
     }
-    this.#tell(peer, `does not let ${peer} in`, refusal);
+    this.#report(peer, `refused a connection from ${peer}`, refusal);
   }
 
-  #tell(peer: NodeId, what: string, { code, message, remedy }: HelloRefused): void {
+  #report(peer: NodeId, what: string, { code, message, remedy }: HelloRefused): void {
     this.#emit({
       kind: "peerRefused",
       severity: "bad",

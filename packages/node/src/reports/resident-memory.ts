@@ -1,9 +1,9 @@
 import type { Clock } from "../ports/clock.ts";
 
-/** Reading it costs a system call and a parse: a value this old is as good. */
+/** How long a reading is cached. Each one costs a system call and parsing. */
 const MAX_AGE_MS = 500;
 
-/** Bytes of memory that the process occupies, read at most twice a second. */
+/** The process's resident set size in bytes, read at most twice a second. */
 export class ResidentMemory {
   readonly #clock: Clock;
   #bytes = 0;
@@ -20,7 +20,7 @@ export class ResidentMemory {
       try {
         this.#bytes = process.memoryUsage.rss();
       } catch {
-        // The system tells it in a file: without a free descriptor the last figure has to do.
+        // Reading it opens a file. Without a free descriptor, keep the last value.
       }
     }
     return this.#bytes;

@@ -1,10 +1,12 @@
 import type { NodeStatus } from "@quorate/wire";
 import type { Clock } from "../ports/clock.ts";
 
-/** Gives a status that is younger than `maxAgeMs`; with 0 a new one. */
+/** Returns a status that is younger than `maxAgeMs`; a new one for 0. */
 export type SharedStatus = (maxAgeMs: number) => NodeStatus;
 
-/** To put a status together is most of what a dashboard costs a node: several streams share one. */
+/**
+ * Caches the status for all streams, because building it is most of a dashboard's cost to a node.
+ */
 export function shareStatus(assemble: () => NodeStatus, clock: Clock): SharedStatus {
   let last: { readonly status: NodeStatus; readonly atMs: number } | null = null;
   return (maxAgeMs) => {

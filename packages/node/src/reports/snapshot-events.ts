@@ -18,7 +18,7 @@ export function snapshotInstalled(name: SnapshotName, work: SnapshotWork): Event
   return {
     kind: "snapshotInstalled",
     severity: "good",
-    text: `took over the leader's snapshot at ${at(name)}, ${cost(work)}`,
+    text: `installed the leader's snapshot at ${at(name)}, ${cost(work)}`,
     details: detailsOf(name, work),
   };
 }
@@ -27,7 +27,7 @@ export function snapshotSending(to: NodeId, name: SnapshotName, totalBytes: numb
   return {
     kind: "snapshotSending",
     severity: "info",
-    text: `began to send ${to} the snapshot at ${at(name)}, ${formatBytes(totalBytes, "binary")}`,
+    text: `started sending ${to} the snapshot at ${at(name)}, ${formatBytes(totalBytes, "binary")}`,
     details: { to, index: name.lastIncludedIndex, term: name.lastIncludedTerm, bytes: totalBytes },
   };
 }
@@ -36,7 +36,7 @@ export function snapshotDamaged(from: NodeId, name: SnapshotName): EventDraft {
   return {
     kind: "snapshotDamaged",
     severity: "bad",
-    text: `received a damaged snapshot from ${from} at ${at(name)}; asked for it again`,
+    text: `received a damaged snapshot from ${from} at ${at(name)}; requested it again`,
     details: { from, index: name.lastIncludedIndex, term: name.lastIncludedTerm },
   };
 }

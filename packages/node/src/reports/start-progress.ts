@@ -3,37 +3,39 @@ import { join } from "node:path";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { DATABASE_FILE, SNAPSHOTS_FOLDER } from "../storage/log/schema.ts";
 
-/** Beside the database, while a start takes longer than {@link INTERVAL_MS}. */
+/** Exists in the data directory during a startup that takes longer than {@link INTERVAL_MS}. */
 export const START_PROGRESS_FILE = "starting.json";
 
-/** A start that is over sooner writes nothing. */
+/** Interval between updates. A shorter startup writes no file. */
 const INTERVAL_MS = 250;
 
-/** Room for every text: a shorter one covers the one before. */
+/** Every update is padded to this size, so that it overwrites the previous one completely. */
 const TEXT_BYTES = 127;
 
-/** What the timer itself takes of the processor between two calls: more is work. */
+/** CPU time per interval that the timer itself may use. Anything above it counts as progress. */
 const IDLE_CPU_MS = 5;
 
-/** What this process has used by now: all its threads, and those reads that reached a disk. */
-interface Effort {
+/**
+ * Resource usage of this process so far: CPU time of all threads, and reads that reached a disk.
+ */
+interface ResourceUsage {
   readonly cpuMs: number;
   readonly diskReads: number;
 }
 
-function effortOfProcess(): Effort {
+function processUsage(): ResourceUsage {
   const { userCPUTime, systemCPUTime, fsRead } = process.resourceUsage();
   return { cpuMs: (userCPUTime + systemCPUTime) / 1000, diskReads: fsRead };
 }
 
-/** What a start reads side by side, and how long a byte of it takes next to the other. */
+/** The parts that are loaded concurrently at startup, with their relative cost per byte. */
 const COSTS = { log: 1, snapshot: 1 } as const;
 
 type StartPart = keyof typeof COSTS;
 
 const WORDS: Readonly<Record<StartPart, string>> = {
-  log: "reads its log",
-  snapshot: "takes in its snapshot",
+  log: "reading its log",
+  snapshot: "loading its snapshot",
 };
 
 const PARTS = ["log", "snapshot"] as const satisfies readonly StartPart[];
@@ -42,9 +44,10 @@ const PARTS = ["log", "snapshot"] as const satisfies readonly StartPart[];
 type Bytes = Readonly<Record<StartPart, number>>;
 
 /**
- * Tells whoever waits for this node how far its start is. It does not listen yet, and its starter
- * may be gone: so it is a small file in the data directory, written again whenever something moved,
- * never synced. A start that stands still (a paused process, a disk that hangs) leaves it as it is.
+ * Reports startup progress to any command that waits for this node. The node does not listen yet
+ * and its parent process may have exited, so progress goes to a small file in the data directory.
+ * The file is rewritten whenever there is progress, and never synced. If startup stalls (a paused
+ * process, a hung disk), the file stops changing.
  */
 export class StartProgress {
   readonly #directory: string;
@@ -53,29 +56,32 @@ export class StartProgress {
   readonly #read: Record<StartPart, number> = { log: 0, snapshot: 0 };
   #totals: Bytes | null = null;
   #percent = 0;
-  /** Times that something had moved: a change of it is a sign of life where no byte is counted. */
+  /** Counts the updates, which shows progress even in phases that count no bytes. */
   #moves = 0;
   #lastSeen = "0,0";
-  readonly #effort: () => Effort;
-  #lastEffort: Effort;
+  readonly #usage: () => ResourceUsage;
+  #lastUsage: ResourceUsage;
   #hasWritten = false;
   #timer: Timer;
 
-  constructor(directory: string, clock: Clock, effort: () => Effort = effortOfProcess) {
+  constructor(directory: string, clock: Clock, usage: () => ResourceUsage = processUsage) {
     this.#directory = directory;
     this.#clock = clock;
     this.#path = join(directory, START_PROGRESS_FILE);
-    this.#effort = effort;
-    this.#lastEffort = effort();
+    this.#usage = usage;
+    this.#lastUsage = usage();
     this.#timer = this.#schedule();
   }
 
-  /** So many bytes of `part` are read by now; Infinity: all, however many that were. */
+  /** Records that `bytes` of `part` have been read. Infinity means all of it. */
   reached(part: StartPart, bytes: number): void {
     this.#read[part] = Math.max(this.#read[part], bytes);
   }
 
-  /** The start is over. `isOpen`: the directory is this process's, so an older file is of no use. */
+  /**
+   * Ends the reports and removes the file. With `isOpen`, this process owns the directory, so a
+   * file left by an earlier process is removed too.
+   */
   end(isOpen: boolean): void {
     this.#timer.cancel();
     if (isOpen || this.#hasWritten) attempt(() => rmSync(this.#path, { force: true }), undefined);
@@ -88,16 +94,16 @@ export class StartProgress {
     });
   }
 
-  /** Whether bytes were read, or the process worked or got something from its disk. */
+  /** Whether the process has loaded bytes, used the CPU or read from disk since the last call. */
   #hasMoved(): boolean {
     const { log, snapshot } = this.#read;
     const seen = [log, snapshot].join();
-    const effort = this.#effort();
+    const usage = this.#usage();
     const isWorking =
-      effort.cpuMs - this.#lastEffort.cpuMs > IDLE_CPU_MS ||
-      effort.diskReads > this.#lastEffort.diskReads;
+      usage.cpuMs - this.#lastUsage.cpuMs > IDLE_CPU_MS ||
+      usage.diskReads > this.#lastUsage.diskReads;
     const hasMoved = isWorking || seen !== this.#lastSeen;
-    this.#lastEffort = effort;
+    this.#lastUsage = usage;
     this.#lastSeen = seen;
     return hasMoved;
   }
@@ -113,14 +119,14 @@ export class StartProgress {
       doing: WORDS[part],
       moves: this.#moves,
     };
-    // Without room, or without a directory yet, nobody is told.
+    // Fails silently if the disk is full or the directory does not exist yet.
     const isWritten = attempt(() => this.#replace(JSON.stringify(fields)), false);
     this.#hasWritten ||= isWritten;
   }
 
-  /** Never cut before it is written: whoever reads meanwhile would find nothing. */
+  /** Overwrites without truncating, so that a concurrent reader never sees an empty file. */
   #replace(text: string): boolean {
-    // By its name each time: it may have been removed by a process that was then refused.
+    // Opened by name each time, because another process that failed to start may have removed it.
     const file = openSync(this.#path, constants.O_WRONLY | constants.O_CREAT, 0o600);
     try {
       writeSync(file, `${text.padEnd(TEXT_BYTES)}\n`, 0);
@@ -139,7 +145,7 @@ export class StartProgress {
   }
 }
 
-/** At most 99: it is over when the node answers. */
+/** At most 99: startup is complete only when the node replies. */
 function percentOf(read: Bytes, totals: Bytes): number {
   let done = 0;
   let all = 0;

@@ -3,8 +3,8 @@ import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { EventDraft } from "./event-text.ts";
 
-/** With this part of its bytes used, the store is said to be nearly full. */
-const WARNING_PART = 0.8;
+/** Fraction of the quota at which the store is reported as nearly full. */
+const WARNING_FRACTION = 0.8;
 
 export interface StoreWatchOptions {
   readonly store: Pick<KvStateMachine, "usedBytes">;
@@ -13,12 +13,12 @@ export interface StoreWatchOptions {
   readonly emit: (draft: EventDraft) => void;
 }
 
-/** Tells when the store fills up, and when its state is not that of the leader. */
+/** Emits events when the store fills up, and when its state differs from the leader's. */
 export class StoreWatch {
   readonly #options: StoreWatchOptions;
-  /** The leader whose state was another one at the last check that could be compared; null: none. */
+  /** The leader whose state hash differed at the last comparable check; null if none did. */
   differsFrom: NodeId | null = null;
-  #toldLevel = 0;
+  #reportedLevel = 0;
 
   constructor(options: StoreWatchOptions) {
     this.#options = options;
@@ -26,7 +26,7 @@ export class StoreWatch {
 
   onApplied({ index }: LogEntry, result: KvResult | null): void {
     if (result?.kind !== "maintained") return;
-    this.#tellLevel();
+    this.#reportLevel();
     if (result.isConfirmed === true) this.#clear(index);
     const leaderId = this.#options.leaderId();
     if (result.difference === null || leaderId === null || this.differsFrom === leaderId) return;
@@ -36,20 +36,20 @@ export class StoreWatch {
       kind: "snapshotDamaged",
       severity: "bad",
       text:
-        `has another state than ${leaderId} at entry ${result.difference.index} of the log: replace ` +
-        "whichever of the two the other members differ from",
+        `has diverged from ${leaderId}: their states differ at entry ${result.difference.index}; replace ` +
+        "whichever of the two disagrees with the other members",
       details: { index, leaderId, stateHash },
     });
   }
 
-  /** A leader's whole state has taken the place of this one. */
+  /** A snapshot from the leader has replaced this node's state. */
   replaced(): void {
     this.differsFrom = null;
   }
 
   /**
-   * A leader passes its own check, so this also clears the alarm of a wrong member that has come to
-   * lead. The same entry raises the alarm on the others, and they name it.
+   * A leader passes its own check, so this also clears the alarm of a diverged member that has
+   * become the leader. The same entry raises the alarm on the other members, and they name it.
    */
   #clear(index: number): void {
     if (this.differsFrom === null) return;
@@ -57,22 +57,22 @@ export class StoreWatch {
     this.#options.emit({
       kind: "snapshotDamaged",
       severity: "good",
-      text: `its state matches the leader's check in entry ${index} of the log`,
+      text: `matches the leader's state again, as checked by entry ${index}`,
       details: { index },
     });
   }
 
-  #tellLevel(): void {
+  #reportLevel(): void {
     const { store, maxBytes, emit } = this.#options;
     const { usedBytes } = store;
-    const level = usedBytes >= maxBytes ? 2 : usedBytes >= WARNING_PART * maxBytes ? 1 : 0;
-    if (level === this.#toldLevel) return;
-    this.#toldLevel = level;
+    const level = usedBytes >= maxBytes ? 2 : usedBytes >= WARNING_FRACTION * maxBytes ? 1 : 0;
+    if (level === this.#reportedLevel) return;
+    this.#reportedLevel = level;
     const used = `${usedBytes} of ${maxBytes} bytes (--store-max-bytes)`;
     const texts = [
-      `its store has room again: ${used}`,
-      `its store is nearly full: ${used}; then puts are refused`,
-      `its store is full: ${used}; puts are refused until keys are deleted or compacted`,
+      `has free space in its store again: ${used}`,
+      `has a nearly full store: ${used}; puts will be refused once it is full`,
+      `has a full store: ${used}; puts are refused until keys are deleted or compacted`,
     ] as const;
     emit({
       kind: "persistSlow",

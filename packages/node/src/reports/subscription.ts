@@ -5,7 +5,7 @@ import type { EventRing } from "./event-ring.ts";
 import type { SharedStatus } from "./shared-status.ts";
 import type { TelemetryListener } from "./telemetry.ts";
 
-/** Where a stream's messages go, and how much waits there to be read. */
+/** The destination of a stream's messages, and the bytes queued there. */
 export interface StreamSink {
   send(message: StreamMessage): void;
   readonly queuedBytes: number;
@@ -20,19 +20,19 @@ export interface SubscriptionOptions {
   readonly status: SharedStatus;
 }
 
-/** A sign of life goes out after this long without another message. */
+/** Interval between keep-alive ticks on an idle stream. */
 const TICK_MS = 500;
 
-/** With more than this unread nothing is sent but the next state, once it has been read. */
+/** Backpressure: nothing is sent while more than this is queued. */
 const CONGESTED_BYTES = 256 * 1024;
 
-/** Events in one message. */
+/** Maximum number of events per message. */
 const EVENTS_MAX_COUNT = 256;
 
 /**
- * One subscriber's stream. It holds no messages: a place in the ring of events and the state that
- * was sent last are all it needs, so a subscriber that does not read costs nothing more. What
- * the ring has overwritten by then is told as a gap, followed by a whole state.
+ * One subscriber's stream. It buffers no messages, only a position in the event ring and the last
+ * status sent, so a subscriber that does not read costs no more memory. Events that the ring has
+ * overwritten in the meantime are reported as a gap, followed by a full status.
  */
 export class Subscription implements TelemetryListener {
   readonly #options: SubscriptionOptions;
@@ -59,13 +59,13 @@ export class Subscription implements TelemetryListener {
       : events.sequenceBefore(request.eventBacklogMax);
   }
 
-  /** Sends the whole state, then what comes. */
+  /** Sends the full status, then updates. */
   start(): void {
     this.#pump();
     this.#armTick();
   }
 
-  /** The sink has been read: what waited for that goes now. */
+  /** Resumes sending after the sink has drained. */
   onDrain(): void {
     this.#pump();
   }
@@ -131,7 +131,8 @@ export class Subscription implements TelemetryListener {
   }
 
   #sendDelta(before: NodeStatus): void {
-    // What a shared status lacks comes with the next: each tick of the node counts as a change.
+    // A change that the cached status misses arrives with the next delta, because every tick of the
+    // node counts as a change.
     const changed = changedFields(before, this.#takeStatus(this.#stateIntervalMs / 2));
     if (Object.keys(changed).length === 0) return;
     this.#send({ type: "StreamDelta", requestId: this.#requestId, changed });
@@ -175,7 +176,7 @@ export class Subscription implements TelemetryListener {
   }
 }
 
-/** The fields of `after` that are not as they were in `before`. */
+/** The fields of `after` that differ from `before`. */
 function changedFields(before: NodeStatus, after: NodeStatus): Partial<NodeStatus> {
   const changed: Record<string, unknown> = {};
   for (const name of Object.keys(after) as (keyof NodeStatus)[]) {

@@ -16,13 +16,13 @@ import {
   snapshotTaken,
 } from "./snapshot-events.ts";
 
-/** Is told that there is something new, and fetches it when it can. */
+/** Is notified of changes, and fetches them when it is ready. */
 export interface TelemetryListener {
   onStateChanged(): void;
   onEvents(): void;
 }
 
-/** The parts of a status that are counted here. Writes are those applied, reads those answered. */
+/** The status fields that are counted here: writes when applied, reads when served. */
 export type TelemetryCounters = Pick<
   NodeStatus,
   | "subscribers"
@@ -39,21 +39,21 @@ export interface TelemetryOptions {
   readonly nodeId: NodeId;
   readonly clock: Clock;
   readonly log: Log;
-  /** Wall clock in ms since 1970, for people. */
+  /** Wall clock in ms since the Unix epoch, for display only. */
   readonly wallMs: () => number;
   readonly view: () => RaftView;
-  /** A write to disk that takes longer is an event. Milliseconds. */
+  /** A disk write that takes longer than this is reported. */
   readonly persistSlowMs: number;
   readonly recoveredLastIndex: number;
 }
 
 /**
- * What a node knows about its own work: events, counters, latencies. It watches the driver and
- * costs next to nothing while nobody listens; no listener can make the driver wait.
+ * A node's events, counters and latencies. It observes the driver and costs almost nothing without
+ * listeners. No listener can block the driver.
  */
 export class Telemetry implements DriverObserver<KvResult> {
   readonly events: EventRing = new EventRing();
-  /** Makes events of what the driver does: it watches the driver, too. */
+  /** Derives events from the driver's steps. It is a separate observer of the driver. */
   readonly source: EventSource;
   #readsServed = 0;
   #requestsFailed = 0;
@@ -79,7 +79,7 @@ export class Telemetry implements DriverObserver<KvResult> {
     this.#listeners.delete(listener);
   }
 
-  /** Tells an event that does not come from the driver: to the log, the ring and the listeners. */
+  /** Publishes an event to the ring, the log and the listeners. */
   emit(draft: EventDraft): NodeEvent {
     const { log, clock, view, wallMs } = this.#options;
     const event = this.events.append({
@@ -109,7 +109,7 @@ export class Telemetry implements DriverObserver<KvResult> {
     this.#commitMs.add(durationMs);
   }
 
-  /** What was counted and measured since the process started. */
+  /** Totals since the process started, and recent latencies. */
   counters(): TelemetryCounters {
     const nowMs = this.#options.clock.nowMs();
     const [persistP50Ms = null, persistP99Ms = null] = this.#persistMs.percentiles([50, 99], nowMs);
@@ -156,7 +156,7 @@ export class Telemetry implements DriverObserver<KvResult> {
     this.emit(snapshotDamaged(from, name));
   }
 
-  /** Tells what was held back to be folded, and ends the timers. */
+  /** Emits pending events and cancels the timers. */
   stop(): void {
     this.source.stop();
   }

@@ -17,7 +17,7 @@ import type { NodeIdentity } from "../reports/node-status.ts";
 import type { Shortage } from "../storage/index.ts";
 import type { NodeTrace } from "../trace/node-trace.ts";
 import type { PeerStart } from "../transport/peer-admission.ts";
-import type { PeerLinkLimits } from "../transport/peer-link.ts";
+import type { PeerLinkLimits } from "../transport/link-limits.ts";
 import type { FailureBoundary } from "./failure-boundary.ts";
 
 /** A peer's refusal of a connection from this node. */
@@ -75,7 +75,7 @@ export interface NodeAssemblyOptions {
   readonly snapshotLogBytes: number;
   readonly snapshotSendBytesPerSecond: number;
   /** Default: the driver's. */
-  readonly snapshotPieceMaxBytes?: number;
+  readonly snapshotChunkMaxBytes?: number;
   /** How long an idle client session lasts. Default: ten minutes. */
   readonly sessionTtlMs?: number;
   /** Default: {@link STORE_LIMITS}. */

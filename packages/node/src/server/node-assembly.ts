@@ -248,7 +248,7 @@ export class NodeAssembly {
   }
 
   #createDriver(): RaftDriver<KvResult> {
-    const { directory, observers = [], createCore, snapshotPieceMaxBytes } = this.#options;
+    const { directory, observers = [], createCore, snapshotChunkMaxBytes } = this.#options;
     const ports = {
       storage: this.#aimed?.disk ?? directory,
       transport: this.#aimed?.gates.around(this.transport) ?? this.transport,
@@ -290,7 +290,7 @@ export class NodeAssembly {
         },
         ...observers,
       ]),
-      ...(snapshotPieceMaxBytes === undefined ? {} : { snapshotPieceMaxBytes }),
+      ...(snapshotChunkMaxBytes === undefined ? {} : { snapshotChunkMaxBytes }),
       ...(createCore === undefined ? {} : { createCore }),
     });
   }

@@ -4,7 +4,7 @@ import type { CoreImage, RaftCore } from "../raft/index.ts";
 import { assert } from "../raft/index.ts";
 import { contentOf, entryOf } from "./trace-rows.ts";
 
-/** A checkpoint as a recording has it. */
+/** A checkpoint as it is stored in a recording. */
 export interface SavedCheckpoint {
   readonly image: CoreImage;
   readonly terms: readonly TermRun[];
@@ -13,7 +13,7 @@ export interface SavedCheckpoint {
   readonly configurations: readonly (readonly [LogIndex, string])[];
 }
 
-/** A core at one moment: where a replay can begin. It keeps no entry alive. */
+/** The state of a core at one moment, from which a replay can start. It retains no log entries. */
 export class Checkpoint {
   readonly #image: string;
   readonly #terms: readonly TermRun[];
@@ -22,7 +22,10 @@ export class Checkpoint {
   readonly #contents: Int32Array;
   readonly #configurations: (readonly [LogIndex, string])[] = [];
 
-  /** What was committed at the checkpoint `before` is copied from there: a log may have millions of entries. */
+  /**
+   * Entries that were committed at the checkpoint `before` are copied from it, because a log may
+   * have millions.
+   */
   constructor(core: RaftCore, before: Checkpoint | null) {
     const { firstLogIndex: first, lastLogIndex, commitIndex } = core.view();
     this.#image = JSON.stringify(core.image());
@@ -61,7 +64,7 @@ export class Checkpoint {
   }
 }
 
-/** The log of a checkpoint, with blanks for its commands. */
+/** The log of a checkpoint, with zero bytes in place of its commands. */
 export function entriesOf(saved: SavedCheckpoint): LogEntry[] {
   const contents = inflateSync(Buffer.from(saved.contents, "base64"));
   const configurations = new Map(saved.configurations);

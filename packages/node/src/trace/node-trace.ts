@@ -10,16 +10,16 @@ export interface TraceLine {
   readonly kind: "trace";
   readonly version: number;
   readonly nodeId: NodeId;
-  /** Absent: the rows follow those of this node's line before. */
+  /** If absent, the rows continue this node's previous line. */
   readonly checkpoint?: SavedCheckpoint;
   readonly rows: readonly Row[];
 }
 
-/** To be raised when rows or the core's image change their meaning. */
+/** Increment when the meaning of the rows or of the core's image changes. */
 export const TRACE_VERSION = 1;
 
 interface Segment {
-  /** Cells of all segments before it. */
+  /** Number of cells in all earlier segments. */
   readonly start: number;
   readonly checkpoint: Checkpoint;
   readonly cells: Cells;
@@ -29,7 +29,7 @@ export interface NodeTraceOptions {
   readonly nodeId: NodeId;
   readonly bootId: string;
   readonly wallMs: () => number;
-  /** Default: 1 MB of them. */
+  /** Cells per segment. Default: 1 MB worth. */
   readonly segmentCells?: number;
   /** Default: {@link SENT_ENTRIES_MAX}. */
   readonly sentEntriesMax?: number;
@@ -37,13 +37,17 @@ export interface NodeTraceOptions {
 
 const SEGMENTS_MAX = 4;
 const SEGMENT_CELLS = 128 * 1024;
-/** A page takes a millisecond or two to make. */
+/** A page of this size takes one or two milliseconds to build. */
 const PAGE_CELLS = 16 * 1024;
-/** The checkpoint of a longer log may not fit into a frame, and packing it would hold up the heartbeats. */
+/**
+ * The checkpoint of a longer log may not fit in a frame, and compressing it would delay heartbeats.
+ */
 const SENT_ENTRIES_MAX = 1_000_000;
 const TICKS_BETWEEN_TIMES = 10;
 
-/** The newest of what one core was told and did, in memory. The oldest segment makes room for the next. */
+/**
+ * An in-memory ring of a core's most recent inputs and outputs. A new segment evicts the oldest.
+ */
 export class NodeTrace implements TraceSink {
   cells: Cells = [];
   readonly #options: NodeTraceOptions;
@@ -56,10 +60,10 @@ export class NodeTrace implements TraceSink {
     this.#segmentCells = options.segmentCells ?? SEGMENT_CELLS;
   }
 
-  /** Makes the one core that this is the trace of. */
+  /** Creates the core that this trace records. Call it once. */
   createCore(...given: ConstructorParameters<typeof RaftCore>): RaftCore {
     const core = new TracedCore(this, ...given);
-    core.tellState();
+    core.recordState();
     this.#beginSegment(core);
     return core;
   }
@@ -75,21 +79,24 @@ export class NodeTrace implements TraceSink {
     this.#ticks += 1;
   }
 
-  /** Why {@link page} is too large to be sent to a client; null: it is not. */
+  /** Why {@link page} is too large to send to a client, or null if it can be sent. */
   whyNotSent(bootId: string | null, position: number): string | null {
     const { sentEntriesMax = SENT_ENTRIES_MAX } = this.#options;
     const isKnown = bootId === this.#options.bootId && this.#segmentAt(position) !== undefined;
     const entries = this.#segments[0]?.checkpoint.entryCount ?? 0;
     return isKnown || entries <= sentEntriesMax
       ? null
-      : `its trace begins with a log of ${entries} entries, and ${sentEntriesMax} can be sent: try again after its next snapshot`;
+      : `its trace begins with a log of ${entries} entries, but at most ${sentEntriesMax} can be sent; try again after its next snapshot`;
   }
 
-  /** What follows `position` of the process `bootId`; where that is not known, the oldest. */
+  /**
+   * The page after `position` of the process `bootId`, or the oldest page if that position is
+   * unknown.
+   */
   page(bootId: string | null, position: number): TracePage {
     const known = bootId === this.#options.bootId ? this.#segmentAt(position) : undefined;
     const segment = known ?? this.#segments[0];
-    assert(segment !== undefined, "a trace is read before it has a core");
+    assert(segment !== undefined, "the trace was read before its core was created");
     const { start, checkpoint, cells } = segment;
     const from = known === undefined ? 0 : position - start;
     let to = Math.min(from + PAGE_CELLS, cells.length);
@@ -110,7 +117,7 @@ export class NodeTrace implements TraceSink {
     };
   }
 
-  /** All that it remembers, as lines of a recording. */
+  /** The whole trace, as lines of a recording. */
   whole(): Uint8Array {
     let page = this.page(null, 0);
     const lines = [page.line];
@@ -140,7 +147,7 @@ export class NodeTrace implements TraceSink {
   }
 }
 
-/** A page never parts an input from what came of it. */
+/** A page never separates an input from its effects. */
 function beginsInput(cells: Cells, at: number): boolean {
   return cells[at - 1] === END && !isEffect(cells[at]);
 }

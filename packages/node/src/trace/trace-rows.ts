@@ -1,17 +1,18 @@
 /*
- * A trace is rows of cells; docs/guides/recording.md lists them. What a busy node does all the time is written as
- * numbers, so that it allocates nothing and keeps no message alive. What is rare is one cell of JSON.
+ * A trace consists of rows of cells, listed in docs/guides/recording.md. Frequent operations are
+ * written as plain values, so that tracing allocates nothing and retains no message. Rare ones are
+ * one cell of JSON.
  */
 import type { LogEntry, RaftMessage } from "@quorate/wire";
 
 export type Cell = string | number | boolean | null;
 export type Row = readonly Cell[];
 
-/** Rows, one after the other, each followed by {@link END}. */
+/** Consecutive rows, each followed by {@link END}. */
 export type Cells = (Cell | undefined)[];
 export const END = undefined;
 
-/** Rows that tell what came of the input before them. */
+/** Kinds of rows that record the effects of the preceding input. */
 const EFFECTS: ReadonlySet<unknown> = new Set([
   "dice",
   "result",
@@ -38,8 +39,9 @@ export function rowsOf(cells: Cells): Row[] {
 }
 
 /**
- * What the core can tell of an entry's content: a command's length, -1 less a no-op's, or a configuration
- * in base64. It never reads a command, so no key or value is in a trace.
+ * All that the core can observe of an entry's content: a command's length, -1 minus a no-op's
+ * length, or a configuration in base64. The core never reads a command, so a trace contains no keys
+ * or values.
  */
 export function contentOf({ kind, data }: LogEntry): number | string {
   if (kind === "configuration") return Buffer.from(data).toString("base64");
@@ -48,7 +50,7 @@ export function contentOf({ kind, data }: LogEntry): number | string {
 
 let zeros = new Uint8Array(0);
 
-/** Stands for bytes of which the trace has only the length. */
+/** A placeholder for bytes of which the trace has only the length. */
 export function blankBytes(length: number): Uint8Array {
   if (length > zeros.length) zeros = new Uint8Array(2 * length);
   return zeros.subarray(0, length);
@@ -63,13 +65,13 @@ export function entryOf(index: number, term: number, content: number | string): 
     : { index, term, kind: "command", data: blankBytes(content) };
 }
 
-/** Ends the row. */
+/** Writes the entries and ends the row. */
 export function writeEntries(cells: Cells, entries: readonly LogEntry[]): void {
   for (const entry of entries) cells.push(entry.index, entry.term, contentOf(entry));
   cells.push(END);
 }
 
-/** Ends the row. */
+/** Writes the message and ends the row. */
 export function writeMessage(cells: Cells, message: RaftMessage): void {
   if (message.type === "AppendEntries") {
     const { type, term, leaderId, prevLogIndex, prevLogTerm, leaderCommit, round } = message;

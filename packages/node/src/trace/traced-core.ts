@@ -16,25 +16,25 @@ import { type Cells, END, writeEntries, writeMessage } from "./trace-rows.ts";
 /** Where a core's rows go. */
 export interface TraceSink {
   readonly cells: Cells;
-  /** The core has nothing to give out: a replay could begin here. */
+  /** The core has no pending output, so a replay could start here. */
   atRest(core: RaftCore): void;
   beforeTick(): void;
 }
 
-/** A core that writes down each input, each roll of its dice and each output, in their order. */
+/** A core that records every input, random number and output, in order. */
 export class TracedCore extends RaftCore {
   readonly #sink: TraceSink;
-  #toldRole: Role = "follower";
-  #toldTerm: Term = 0;
+  #recordedRole: Role = "follower";
+  #recordedTerm: Term = 0;
 
   constructor(
     sink: TraceSink,
     ...[config, recovered, random, codec]: ConstructorParameters<typeof RaftCore>
   ) {
     const below = (exclusiveMax: number): number => {
-      const rolled = random.below(exclusiveMax);
-      sink.cells.push("dice", rolled, END);
-      return rolled;
+      const drawn = random.below(exclusiveMax);
+      sink.cells.push("dice", drawn, END);
+      return drawn;
     };
     super(config, recovered, { below }, codec);
     this.#sink = sink;
@@ -116,7 +116,7 @@ export class TracedCore extends RaftCore {
     super.pauseApplying(isPaused);
   }
 
-  /** An input too: a leader makes its messages when it is asked. */
+  /** This counts as an input, because a leader builds its messages when it is polled. */
   override hasOutput(): boolean {
     this.#sink.cells.push("hasOutput", END);
     const has = super.hasOutput();
@@ -139,17 +139,17 @@ export class TracedCore extends RaftCore {
     return batch;
   }
 
-  /** Writes role and term, if they are not those that were written last. */
-  tellState(): void {
+  /** Records the role and term if they have changed. */
+  recordState(): void {
     const { role, currentTerm } = this;
-    if (role === this.#toldRole && currentTerm === this.#toldTerm) return;
-    this.#toldRole = role;
-    this.#toldTerm = currentTerm;
+    if (role === this.#recordedRole && currentTerm === this.#recordedTerm) return;
+    this.#recordedRole = role;
+    this.#recordedTerm = currentTerm;
     this.#sink.cells.push("state", role, currentTerm, END);
   }
 
   #rest(): void {
-    this.tellState();
+    this.recordState();
     this.#sink.atRest(this);
   }
 

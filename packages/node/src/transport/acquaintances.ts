@@ -1,51 +1,53 @@
 import type { Founder, Hello, HelloRefused, Incarnation, NodeId } from "@quorate/wire";
 
-/** A hello has room for so many, however long their names are. */
+/** This many fit in a Hello, even with ids of the maximum length. */
 const ACQUAINTANCES_MAX = 24;
 
 /**
- * Who is who in a cluster that begins. Its members know each other by names and addresses only; where
- * an address is wrong, one of another new cluster may answer under the right name. Each pair alone
- * finds nothing odd in that, but majorities that are made of such pairs need not meet (Raft §5.2). So
- * until their history has an origin members tell each other whom they know, by their data directories,
- * and two that know different servers by one name have nothing to do with each other.
+ * The data directory (incarnation) behind each node id, while a cluster is bootstrapping.
+ *
+ * At first, members know each other only by id and address. If an address is wrong, a node of
+ * another new cluster may reply under the expected id. No single pair of nodes can detect this, but
+ * majorities formed from such pairs need not overlap (Raft §5.2). So until the cluster has an
+ * origin, members exchange the incarnations they know, and two nodes that know different
+ * incarnations for one id reject each other.
  */
 export class Acquaintances {
   readonly #self: NodeId;
   readonly #known: Map<NodeId, Incarnation>;
   readonly #onNew: () => void;
 
-  /** `onNew`: somebody was met, or heard of, whom the others may not know yet. */
+  /** `onNew` is called when a node is added, which the other members may not know yet. */
   constructor(self: Founder, onNew: () => void) {
     this.#self = self.id;
     this.#known = new Map([[self.id, self.incarnation]]);
     this.#onNew = onNew;
   }
 
-  /** For the hello. */
+  /** The list to send in a Hello. */
   get all(): readonly Founder[] {
     return [...this.#known]
       .toSorted(([a], [b]) => (a < b ? -1 : 1))
       .map(([id, incarnation]) => ({ id, incarnation }));
   }
 
-  /** Why the sender of `hello` belongs to another new cluster, or null. */
+  /** Rejects a sender that belongs to another new cluster; otherwise returns null. */
   refuse(hello: Hello): HelloRefused | null {
     const { from, acquaintances = [] } = hello;
     const other = acquaintances.find(({ id, incarnation }) => this.#isAnother(id, incarnation));
     if (other === undefined) return null;
-    const correction = `correct the addresses in --initial-cluster, here and at ${from}: they lead to both`;
-    // One of the two might as well be a member that was wiped since.
-    const isWiped = `if they are right, ${other.id} has lost its data: quorate member replace ${other.id}`;
+    const correction = `correct the addresses in --initial-cluster, here and on ${from}: they mix nodes of two clusters`;
+    // If the conflict is about one of these two nodes, that node may instead have been wiped.
+    const isWiped = `if they are correct, ${other.id} has lost its data: quorate member replace ${other.id}`;
     return {
       type: "HelloRefused",
       code: "otherHistory",
-      message: `${from} belongs to another cluster: the ${other.id} that it knows is not the one here`,
+      message: `${from} belongs to another cluster: it knows a different node named ${other.id}`,
       remedy: [from, this.#self].includes(other.id) ? `${correction}; ${isWiped}` : correction,
     };
   }
 
-  /** The sender of `hello` belongs to this cluster. */
+  /** Adds the nodes known to the sender of `hello`, which belongs to this cluster. */
   learn({ acquaintances = [] }: Hello): void {
     const before = this.#known.size;
     for (const { id, incarnation } of acquaintances) {

@@ -7,7 +7,9 @@ import type { Connection } from "@quorate/wire/net";
 const STALL_ROUND_TRIPS = 12;
 const STALL_MAX_MS = 1500;
 
-/** Whether bulk data crossed `connection` so recently that a silence may be TCP recovering from a loss. */
+/**
+ * Whether `connection` carried bulk data so recently that silence may be TCP recovering from loss.
+ */
 export function mayStall({ bulkProgress }: Connection, nowMs: number): boolean {
   const { atMs, roundTripMs } = bulkProgress;
   return nowMs - atMs < Math.min(STALL_MAX_MS, STALL_ROUND_TRIPS * roundTripMs);

@@ -1,23 +1,23 @@
 import type { HelloRefused } from "@quorate/wire";
 import type { Random } from "../ports/random.ts";
-import type { PeerLinkLimits } from "./peer-link.ts";
+import type { PeerLinkLimits } from "./link-limits.ts";
 
-/** What a round of attempts came to, in which no place answered. */
+/** The result of a round in which every address failed. */
 export interface RoundEnd {
-  /** Until the next round. */
+  /** Delay before the next round. */
   readonly pauseMs: number;
-  /** Why the peer does not want this node; null: it did not say so. */
+  /** The handshake rejection in this round, if there was one. */
   readonly refusal: HelloRefused | null;
 }
 
-/** How the places where a peer may be have failed, one after the other, and how long to wait then. */
+/** Tracks the failures in one round of dials over a peer's addresses, and computes the backoff. */
 export class DialRounds {
   readonly #limits: PeerLinkLimits;
   readonly #random: Random;
-  /** Rounds since the peer showed a sign of life. */
+  /** Failed rounds since the peer was last seen alive. */
   #count = 0;
-  /** Some place failed in a way that may pass by itself. */
-  #mayPass = false;
+  /** Whether a failure in this round may be transient. */
+  #isTransient = false;
   #refusal: HelloRefused | null = null;
 
   constructor(limits: PeerLinkLimits, random: Random) {
@@ -25,35 +25,35 @@ export class DialRounds {
     this.#random = random;
   }
 
-  /** One place has failed, with `refusal` or without an answer (null). */
+  /** Records a failed dial: rejected with `refusal`, or without a reply (null). */
   failed(refusal: HelloRefused | null): void {
-    this.#mayPass ||= refusal === null || refusal.code === "tooManyConnections";
-    // Somebody else at one of the places says less than the peer itself.
-    const says = refusal !== null && (this.#refusal === null || refusal.code !== "wrongNode");
-    if (says) this.#refusal = refusal;
+    this.#isTransient ||= refusal === null || refusal.code === "tooManyConnections";
+    // A rejection by the peer itself is more informative than one by another node at its address.
+    const isBetter = refusal !== null && (this.#refusal === null || refusal.code !== "wrongNode");
+    if (isBetter) this.#refusal = refusal;
   }
 
-  /** Every place has failed. */
+  /** Ends the round, after every address has failed. */
   end(): RoundEnd {
     this.#count += 1;
-    const pauseMs = this.#mayPass ? this.#backoffMs() : this.#limits.refusedPauseMs;
+    const pauseMs = this.#isTransient ? this.#backoffMs() : this.#limits.refusedPauseMs;
     const refusal = this.#refusal;
-    this.#forget();
+    this.#clearRound();
     return { pauseMs, refusal };
   }
 
-  /** The peer showed a sign of life. */
+  /** Resets the backoff, because the peer was seen alive. */
   restart(): void {
     this.#count = 0;
-    this.#forget();
+    this.#clearRound();
   }
 
-  #forget(): void {
-    this.#mayPass = false;
+  #clearRound(): void {
+    this.#isTransient = false;
     this.#refusal = null;
   }
 
-  /** Twice the last pause, of which a random half at most is taken off. */
+  /** Exponential backoff, reduced by a random jitter of up to half. */
   #backoffMs(): number {
     const { backoffMinMs, backoffMaxMs } = this.#limits;
     const doublings = Math.min(this.#count - 1, 20);

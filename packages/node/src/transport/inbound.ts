@@ -2,13 +2,13 @@ import type { Hello, NodeId } from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
 import { ConnectionError } from "@quorate/wire/net";
 
-/** Listed by the hello of a connection that carries snapshots. */
+/** Listed in the Hello of a connection that carries snapshots. */
 export const BULK_CAPABILITY = "bulk";
 
-/** The connections that peers dialed: of each peer one for messages and one for snapshots. */
+/** The connections that peers dialed: per peer, one for messages and one for snapshots. */
 export class Inbound {
   readonly #connections = new Map<string, Connection>();
-  readonly #asked = new WeakSet<Connection>();
+  readonly #seen = new WeakSet<Connection>();
 
   /** Replaces an older connection of the same peer and kind. */
   add(connection: Connection): void {
@@ -31,7 +31,7 @@ export class Inbound {
     return this.#connections.values();
   }
 
-  /** What `id` said when it called, or null. */
+  /** The Hello of an inbound connection from `id`, or null. */
   helloOf(id: NodeId): Hello | null {
     return this.of(id)[0]?.remoteHello ?? null;
   }
@@ -40,14 +40,14 @@ export class Inbound {
     return this.of(id).length > 0;
   }
 
-  /** Whether `id` has a connection of which this was not asked before. */
-  isNews(id: NodeId): boolean {
-    const fresh = this.of(id).filter((connection) => !this.#asked.has(connection));
-    for (const connection of fresh) this.#asked.add(connection);
+  /** Whether `id` has opened a connection since the last call of this method. */
+  hasNewConnection(id: NodeId): boolean {
+    const fresh = this.of(id).filter((connection) => !this.#seen.has(connection));
+    for (const connection of fresh) this.#seen.add(connection);
     return fresh.length > 0;
   }
 
-  /** Ends the connections of `id`. */
+  /** Closes the connections from `id`. */
   end(id: NodeId, why: string): void {
     for (const connection of this.of(id)) end(connection, why);
   }
@@ -57,7 +57,7 @@ export class Inbound {
     this.#connections.clear();
   }
 
-  /** The connections of `id`. */
+  /** The connections from `id`. */
   of(id: NodeId): Connection[] {
     return [...this.#connections.values()].filter(({ remoteHello }) => remoteHello.from === id);
   }

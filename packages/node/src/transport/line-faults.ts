@@ -4,23 +4,23 @@ import type { Random } from "../ports/random.ts";
 
 type Direction = LinkFault["direction"];
 
-/** Parts of a whole that a rate is drawn in. */
+/** Resolution of the random numbers for drop rates and jitter. */
 const GRAIN = 1_000_000;
 
-/** What a slow line still holds, in the order in which it was sent. */
+/** The delayed messages of one link, in the order in which they were sent. */
 interface Queue {
   readonly waiting: { dueMs: number; readonly pass: () => void }[];
   timer: Timer | null;
   isPassing: boolean;
 }
 
-/** What is done to messages before they go out and after they came in, line by line. */
+/** Injected faults: drops and delays outgoing and incoming messages, per peer and direction. */
 export class LineFaults {
   readonly #clock: Clock;
   readonly #random: Random;
   #rules: readonly LinkFault[] = [];
-  readonly #byLine = new Map<string, LinkFault & { readonly jitterMs?: number }>();
-  /** Of the lines on which something waits. */
+  readonly #byLink = new Map<string, LinkFault & { readonly jitterMs?: number }>();
+  /** Only for links that have delayed messages. */
   readonly #queues = new Map<string, Queue>();
 
   constructor(clock: Clock, random: Random) {
@@ -32,43 +32,43 @@ export class LineFaults {
     return this.#rules;
   }
 
-  /** Whether every message passes at once, as it always does outside of trials. */
+  /** Whether every message passes immediately, as it does without fault injection. */
   get areNone(): boolean {
     return this.#rules.length === 0 && this.#queues.size === 0;
   }
 
-  /** These instead of all before them. What waited under those goes with {@link release}. */
+  /** Replaces all rules. Messages delayed by the old rules are delivered by {@link release}. */
   set(rules: readonly LinkFault[]): void {
     this.#rules = rules;
-    this.#byLine.clear();
-    for (const rule of rules) this.#byLine.set(keyOf(rule.peer, rule.direction), rule);
+    this.#byLink.clear();
+    for (const rule of rules) this.#byLink.set(keyOf(rule.peer, rule.direction), rule);
     const nowMs = this.#clock.nowMs();
     for (const { waiting } of this.#queues.values()) {
       for (const message of waiting) message.dueMs = nowMs;
     }
   }
 
-  /** What waited when the rules changed passes, or is lost where the line is cut now. */
+  /** Delivers the messages delayed by the old rules, or drops them if their link is now cut. */
   release(): void {
     const nowMs = this.#clock.nowMs();
     for (const [line, queue] of this.#queues) this.#passUntil(line, queue, nowMs);
   }
 
-  /** Forgets what waits. */
+  /** Discards all delayed messages. */
   stop(): void {
     for (const { timer } of this.#queues.values()) timer?.cancel();
     this.#queues.clear();
   }
 
-  /** Whether nothing at all passes in that direction: not even signs of life. */
+  /** Whether everything in that direction is dropped, including keep-alives. */
   isCut(peer: NodeId, direction: Direction): boolean {
-    return this.#byLine.get(keyOf(peer, direction))?.dropRate === 1;
+    return this.#byLink.get(keyOf(peer, direction))?.dropRate === 1;
   }
 
-  /** Calls `pass` now, later or never. Messages of one line keep their order. */
+  /** Calls `pass` now, later or never. Messages on one link keep their order. */
   apply(peer: NodeId, direction: Direction, pass: () => void): void {
     const line = keyOf(peer, direction);
-    const { dropRate = 0, delayMs = 0, jitterMs = 0 } = this.#byLine.get(line) ?? {};
+    const { dropRate = 0, delayMs = 0, jitterMs = 0 } = this.#byLink.get(line) ?? {};
     if (dropRate > 0 && this.#random.below(GRAIN) < dropRate * GRAIN) return;
     const queue = this.#queues.get(line);
     const offMs = jitterMs === 0 ? 0 : jitterMs * ((2 * this.#random.below(GRAIN)) / GRAIN - 1);
@@ -92,12 +92,13 @@ export class LineFaults {
     const { dueMs } = first;
     queue.timer = this.#clock.after(Math.max(0, dueMs - this.#clock.nowMs()), () => {
       queue.timer = null;
-      // All that is due by now: with a timer for each, a busy line would fall ever further behind.
+      // Deliver all that are due. With one timer per message, a busy link would fall further and
+      // further behind.
       this.#passUntil(line, queue, Math.max(dueMs, this.#clock.nowMs()));
     });
   }
 
-  /** The rule is asked once more: whatever passes may set others. */
+  /** The rule is checked for each message, because delivering one may change the rules. */
   #passUntil(line: string, queue: Queue, untilMs: number): void {
     if (queue.isPassing) return;
     queue.timer?.cancel();
@@ -106,7 +107,7 @@ export class LineFaults {
     for (let first = queue.waiting[0]; first !== undefined; first = queue.waiting[0]) {
       if (first.dueMs > untilMs) break;
       queue.waiting.shift();
-      if (this.#byLine.get(line)?.dropRate !== 1) first.pass();
+      if (this.#byLink.get(line)?.dropRate !== 1) first.pass();
     }
     queue.isPassing = false;
     if (this.#queues.get(line) === queue) this.#schedule(line, queue);

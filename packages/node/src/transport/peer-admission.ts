@@ -4,50 +4,50 @@ import type { Acquaintances } from "./acquaintances.ts";
 import type { OwnHistory } from "./same-history.ts";
 import { refuseHistory } from "./same-history.ts";
 
-/** The start of a data directory that a peer was last let in with. */
+/** Identifies the data directory and process start with which a peer was last admitted. */
 export interface PeerStart {
   readonly incarnation: string;
   readonly bootNumber: number;
   readonly bootId: string;
 }
 
-/** The members as a node knows them, for telling who may call it. */
+/** A node's view of the membership, which decides who may connect. */
 export interface KnownMembers extends Omit<OwnHistory, "clusterId" | "nodeId" | "joined"> {
   readonly configurationIndex: LogIndex;
 }
 
-/** The node that answers hellos, and the peers that it knows. */
+/** The node that admits connections, and what it knows about its peers. */
 export interface AdmissionRules {
   readonly clusterId: ClusterId;
   readonly nodeId: NodeId;
   members(): KnownMembers;
   /**
-   * Null: it was never let in. What is remembered under the name of this node itself is the history that
-   * it joined: its origin in the place of an incarnation.
+   * Null if `id` was never admitted. The record under this node's own id holds the origin of the
+   * cluster that it joined, in the `incarnation` field.
    */
   peerStart(id: NodeId): PeerStart | null;
-  /** Whom this node knows, while its cluster begins; null: it does not any more. */
+  /** The nodes known during bootstrap; null afterwards. */
   acquaintances(): Acquaintances | null;
-  /** Fulfilled once it is durable: only then may the peer be answered. */
+  /** Resolves once the record is durable. The peer must not get a reply before that. */
   rememberPeer(id: NodeId, start: PeerStart): Promise<void>;
 }
 
 /**
- * Checks the first frame of every connection: that it was meant for this cluster and node, and
- * that a peer is a member with the data directory that it has always had. A wiped, restored or
- * copied directory under an old name could vote twice in a term (Diss. §3.8): each start of a
- * directory has a number, and a peer with a smaller one than before has forgotten something.
+ * Validates the Hello of every connection: it must be meant for this cluster and node, and a peer
+ * must be a member with its original data directory. A wiped, restored or copied directory under an
+ * existing id could vote twice in a term (Diss. §3.8). Starts of a directory are numbered, so a
+ * peer whose boot number goes backwards has lost state.
  */
 export class Admission {
   readonly #rules: AdmissionRules;
-  /** Let in, once that is durable: what is asked meanwhile is judged by it. */
+  /** Admissions that are not durable yet. Handshakes in the meantime are checked against them. */
   readonly #pending = new Map<NodeId, PendingStart>();
 
   constructor(rules: AdmissionRules) {
     this.#rules = rules;
   }
 
-  /** Why `hello` is refused, or null: it is welcome, and what it says of a peer is durable. */
+  /** Returns a rejection, or null once `hello` is accepted and the peer's record is durable. */
   check(hello: Hello): HelloRefused | null | Promise<null> {
     const refusal = this.#checkTarget(hello);
     if (refusal !== null || hello.role !== "peer") return refusal;
@@ -57,22 +57,23 @@ export class Admission {
   }
 
   /**
-   * The origin of the history that this node joined. Its first entries may be from before that was in the
-   * log: by them alone nobody could tell it from a server with data of its own. Null: it began with others.
+   * The origin of the cluster that this node joined; null for a founding member. Its first entries
+   * may predate the origin's entry, and alone would not distinguish it from a separately
+   * bootstrapped server.
    */
   get joined(): OriginId | null {
     return this.#lastStartOf(this.#rules.nodeId)?.incarnation ?? null;
   }
 
-  /** The log is empty, and the peer that called with this hello sends the first entries. */
+  /** Records the origin of the peer that sends the first entries to this node's empty log. */
   join({ origin, bootId }: Hello): void {
     if (origin === undefined) return;
     void this.#remember(this.#rules.nodeId, { incarnation: origin, bootNumber: 0, bootId });
   }
 
   /**
-   * Why nothing may be sent to the node that answered a call of this one with `hello`, or null. It
-   * checks this node in the same way; but a release that cannot would let it in.
+   * Validates the Hello that a dialed node replied with. That node checks this one in the same way,
+   * but an older version would accept it without the check.
    */
   checkAnswer(hello: Hello): HelloRefused | null {
     const refusal = this.#checkHistory(hello);
@@ -86,7 +87,7 @@ export class Admission {
       return refuse(
         "protocolVersion",
         `${nodeId} speaks protocol version ${PROTOCOL_VERSION}, not ${hello.protocolVersion}`,
-        "run the same release of Quorate on both sides",
+        "run the same version of Quorate on both sides",
       );
     }
     if (hello.clusterId !== clusterId && (hello.clusterId !== null || hello.role === "peer")) {
@@ -117,9 +118,9 @@ export class Admission {
   #checkHistory(hello: Hello): HelloRefused | null {
     const { clusterId, nodeId } = this.#rules;
     const before = this.#rules.peerStart(hello.from);
-    const wasLetIn = before !== null && before.incarnation === hello.incarnation;
+    const wasAdmitted = before !== null && before.incarnation === hello.incarnation;
     const own = { clusterId, nodeId, joined: this.joined, ...this.#rules.members() };
-    return this.#rules.acquaintances()?.refuse(hello) ?? refuseHistory(own, hello, wasLetIn);
+    return this.#rules.acquaintances()?.refuse(hello) ?? refuseHistory(own, hello, wasAdmitted);
   }
 
   #checkMember(hello: Hello): HelloRefused | null {
@@ -128,8 +129,8 @@ export class Admission {
     if (from === nodeId) {
       return refuse(
         "wrongNode",
-        `${from} has the name of the node that it called`,
-        "give every node a name of its own",
+        `${from} connected to a node with the same id`,
+        "give every node a unique id",
       );
     }
     const known = this.#rules.members();
@@ -137,12 +138,12 @@ export class Admission {
     if (known.isCommitted && retired.includes(from)) {
       return refuse(
         "retired",
-        `${from} was removed from cluster ${clusterId}, and an id is used once`,
-        `stop it; to have it back, give it a new name and an empty directory, and add it`,
+        `${from} was removed from cluster ${clusterId}, and its id cannot be reused`,
+        `stop it; to bring it back, add it with a new id and an empty data directory`,
       );
     }
     const otherHistory = this.#checkHistory(hello);
-    // A peer that shows another history is told so: being added would not help it.
+    // Prefer this rejection for a peer that shows another history: adding it would not help.
     const isShown = hello.origin !== undefined || hello.acquaintances !== undefined;
     if (otherHistory !== null && isShown) return otherHistory;
     return this.#checkKnown(hello) ?? otherHistory;
@@ -152,14 +153,14 @@ export class Admission {
     const { clusterId } = this.#rules;
     const known = this.#rules.members();
     const { voters, votersOutgoing, learners, retired } = known.configuration;
-    // Whoever waits to be added knows nobody, and hears of the members from them.
+    // A node that is waiting to be added knows no members, and learns of them when they connect.
     if (voters.length === 0) return null;
     if ([...voters, ...votersOutgoing, ...learners, ...retired].includes(from)) return null;
-    // A node that is behind hears of new members from them: the leader may be one.
+    // A lagging node must accept members that it does not know yet: one of them may be the leader.
     if ((configurationIndex ?? 0) > known.configurationIndex) return null;
     return refuse(
       "notMember",
-      `${from} is no member of cluster ${clusterId}`,
+      `${from} is not a member of cluster ${clusterId}`,
       `add it: quorate member add ${from} HOST:PORT`,
     );
   }
@@ -170,7 +171,7 @@ export class Admission {
     bootNumber,
     bootId,
   }: Hello): HelloRefused | Promise<null> | null {
-    if (incarnation === null) return lostData(from, "it names no data directory");
+    if (incarnation === null) return lostData(from, "its handshake identifies no data directory");
     const start: PeerStart = { incarnation, bootNumber: bootNumber ?? 0, bootId };
     const before = this.#lastStartOf(from);
     // A node that joined while a founder was down knows that founder only from the log.
@@ -178,15 +179,15 @@ export class Admission {
     if (founder !== undefined && founder.incarnation !== incarnation) return otherDirectory(from);
     if (before !== null) {
       if (before.incarnation !== incarnation) return otherDirectory(from);
-      // A release that knows no boot numbers sends none, with a new boot id each time.
+      // A version without boot numbers sends none, and a new boot id after each start.
       const isUnnumbered = bootNumber === null && before.bootNumber === 0;
       if (start.bootNumber === before.bootNumber && (isUnnumbered || bootId === before.bootId)) {
-        // It calls again and again while a disk is full: that is one write all the same.
+        // While the disk is full, the peer keeps reconnecting. All attempts share one write.
         return this.#pending.get(from)?.durable ?? null;
       }
       if (start.bootNumber <= before.bootNumber) {
-        const seen = `start ${before.bootNumber} of its data directory was seen before`;
-        return lostData(from, `${seen}, and this is start ${start.bootNumber}`);
+        const seen = `its data directory was already seen with boot number ${before.bootNumber}`;
+        return lostData(from, `${seen}, and now has ${start.bootNumber}`);
       }
     }
     return this.#remember(from, start);
@@ -212,15 +213,15 @@ interface PendingStart {
 }
 
 function otherDirectory(id: NodeId): HelloRefused {
-  return lostData(id, "its data directory is not the one that it had");
+  return lostData(id, "it has a different data directory than before");
 }
 
 function lostData(id: NodeId, what: string): HelloRefused {
   return refuse(
     "wrongIncarnation",
-    `${id} has lost its data, or was restored from an older copy, or copied: ${what}`,
-    `replace it by a node with a new name: quorate member replace ${id} ` +
-      "(a local cluster: quorate remove-node " +
+    `${id} has lost its data, was restored from an older copy, or is a copy: ${what}`,
+    `replace it with a node that has a new id: quorate member replace ${id} ` +
+      "(in a local cluster: quorate remove-node " +
       `${id} && quorate add-node)`,
   );
 }

@@ -4,64 +4,48 @@ import { ConnectionError, dial } from "@quorate/wire/net";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import { DialRounds } from "./dial-rounds.ts";
+import type { PeerLinkLimits } from "./link-limits.ts";
 import type { PeerStart } from "./peer-admission.ts";
 import { PeerOutbox } from "./peer-outbox.ts";
 import type { PeerPlaces } from "./peer-places.ts";
 import { isSameServer } from "./same-server.ts";
 
-/** How a {@link PeerLink} dials, waits and gives up. Durations in milliseconds, sizes in bytes. */
-export interface PeerLinkLimits {
-  readonly connectTimeoutMs: number;
-  readonly backoffMinMs: number;
-  readonly backoffMaxMs: number;
-  /** A ping at this interval shows the round trip; silence for `silenceMs` ends the connection. */
-  readonly pingIntervalMs: number;
-  readonly silenceMs: number;
-  /**
-   * After a refusal that only a person can lift; and while connected elsewhere, between two looks
-   * whether the peer answers where the members expect it.
-   */
-  readonly refusedPauseMs: number;
-  /** For so long a member that was removed stays connected, to be told that it was. */
-  readonly farewellMs: number;
-  /** What waits for the peer at most; messages beyond are dropped. */
-  readonly queueMaxBytes: number;
-}
-
-/** What a {@link PeerLink} tells its transport. */
+/** Notifications from a {@link PeerLink} to its transport. */
 export interface PeerLinkEvents {
   /** `connection` carries this node's messages from now on. */
   onConnected(connection: Connection): void;
-  /** `refused`: nobody listens there any more. Told once for each loss, then once when refused. */
+  /**
+   * Called once per lost connection, and again with `refused` if the peer's port is then closed.
+   */
   onDown(refused: boolean): void;
-  /** The peer was looked for wherever it may be, and not met. Told each time. */
+  /** Called after each round in which every address of the peer failed. */
   onMissed(): void;
-  /** A dial failed without a refusal, in a way that it has not since the last connection. */
+  /** A dial failed without a rejection. Each distinct error is reported once per outage. */
   onUnreachable(error: ConnectionError): void;
   /**
-   * The peer does not want this node, or `byPeer` is false: this node wants nothing of the peer. Told
-   * once until something else happens.
+   * The peer rejected this node, or, if `byPeer` is false, this node rejected the peer. Repeats of
+   * the same rejection are not reported.
    */
   onRefused(refusal: HelloRefused, byPeer: boolean): void;
 }
 
-/** What is lost on a line that was cut, so that a failure can be tried out. */
+/** The directions of a link that an injected fault has cut. */
 export interface LostDirections {
   readonly sending: boolean;
   readonly receiving: boolean;
 }
 
 export interface PeerLinkOptions {
-  /** Of the line to the peer, now. */
+  /** The directions of this link that are currently cut. */
   readonly lost: () => LostDirections;
   readonly peer: NodeId;
   /** Shared by all links to the peer. */
   readonly places: PeerPlaces;
-  /** What this node says first, each time. */
+  /** Builds the Hello for each new connection. */
   readonly hello: () => Hello;
-  /** How the peer was let in last; null: it has not called. */
+  /** The start with which the peer was last admitted; null if it has never connected. */
   readonly start: () => PeerStart | null;
-  /** Why nothing may be sent to whoever answered, or null. */
+  /** Validates the Hello that the dialed node replied with. */
   readonly judge: (answer: Hello) => HelloRefused | null;
   readonly limits: PeerLinkLimits;
   readonly clock: Clock;
@@ -70,38 +54,38 @@ export interface PeerLinkOptions {
   readonly stack: NetworkStack;
 }
 
-/** Dials after a loss that go without a pause: a dying process may accept once more before it is gone. */
+/** Redials without backoff after a lost connection: a dying process may still accept one. */
 const QUICK_REDIALS = 3;
 
-/** Messages that wait for a connection: as many as a snapshot transfer has in flight. */
+/** Messages held until the connection is up: as many as a snapshot transfer has in flight. */
 const HELD_MAX = 2;
 
 /** Distinct dial failures that are remembered as reported. */
 const REPORTED_MAX = 16;
 
 /**
- * The connection that carries this node's messages to one peer. It is dialed for ever: at once
- * after a loss, then with pauses that double and are drawn at random, so that a cluster's nodes
- * do not knock in step. Before each pause every place is tried where the peer may be. A connection
- * that works is never given up for an address: the link moves when the peer has answered there.
+ * The connection that carries this node's messages to one peer. It reconnects indefinitely: at once
+ * after a loss, then with exponential backoff and jitter, so that nodes do not retry in lockstep.
+ * Every known address is tried before each backoff. A working connection is kept until the peer has
+ * completed a handshake at a preferred address.
  */
 export class PeerLink {
   readonly #options: PeerLinkOptions;
   #connection: Connection | null = null;
-  /** With a connection: a look at the place where the members expect the peer. */
+  /** The dial in progress. While connected, this is a probe of the configured address. */
   #attempt: Dialing | null = null;
   #pause: Timer | null = null;
   readonly #rounds: DialRounds;
   #quickRedials = 0;
-  /** The peer was connected, and does not know yet that it is so again. */
-  #isGreetingAgain = false;
-  /** The connection was lost, and the peer has not been found refusing or alive since. */
+  /** The link is reconnecting only to repeat its handshake, so no events are emitted for it. */
+  #isRepeatingHandshake = false;
+  /** The connection was lost, and no dial has succeeded or found the port closed since. */
   #lossOpen = false;
-  /** The newest answer of the peer, where it was a refusal. */
+  /** The latest handshake rejection, until a connection succeeds. */
   #refusal: HelloRefused | null = null;
-  /** The last one that was this node's, of whoever answered. */
+  /** The latest rejection that came from this node. */
   #ownRefusal: HelloRefused | null = null;
-  /** What waits for the attempt in progress. */
+  /** Messages that wait for the dial in progress. */
   #held: RaftMessage[] = [];
   readonly #outbox = new PeerOutbox();
   readonly #reported = new Set<string>();
@@ -120,17 +104,17 @@ export class PeerLink {
     return this.#connection;
   }
 
-  /** Where it is connected, as `host:port`; null: it is not. */
+  /** The connected `host:port`, or null. */
   get address(): string | null {
     return this.#connection?.remoteAddress ?? null;
   }
 
-  /** What the peer said first on the connection that there is now, or null. */
+  /** The peer's Hello on the current connection, or null. */
   get answer(): Hello | null {
     return this.#connection?.remoteHello ?? null;
   }
 
-  /** Whether bulk data is on its way, or waits for the connection that is being made. */
+  /** Whether bulk data is in flight, or is waiting for the dial in progress. */
   get isDelivering(): boolean {
     return this.#connection?.isDelivering ?? this.#held.length > 0;
   }
@@ -144,55 +128,58 @@ export class PeerLink {
     this.#dial();
   }
 
-  /** The peer showed a sign of life: an attempt that waits for its turn is made now. */
+  /** Ends the backoff and dials now, because the peer was seen alive. */
   wake(): void {
     if (this.#pause === null) return;
     this.#rounds.restart();
     this.dialNow();
   }
 
-  /** The peer may be elsewhere than was thought: what goes on is given up for another attempt. */
+  /**
+   * Cancels the current dial or backoff and dials again, because the peer's address may have
+   * changed.
+   */
   dialNow(): void {
     this.#stopTrying();
     this.#dial();
   }
 
   /**
-   * Says its hello once more, because there is more to say. Nobody is told: what is lost meanwhile is
-   * sent again.
+   * Reconnects to send an updated Hello, without notifying the transport. Raft retransmits any
+   * messages that are lost in between.
    */
   greetAgain(): void {
     const connection = this.#connection;
     if (connection === null && this.#attempt === null) return;
     this.#connection = null;
-    this.#isGreetingAgain ||= connection !== null;
+    this.#isRepeatingHandshake ||= connection !== null;
     connection?.close();
     this.dialNow();
   }
 
   /**
-   * The peer was let in, and `isNewPlace`: it named one where nobody has looked. A connection to an
-   * earlier process of it leads nowhere.
+   * Called when an inbound connection from the peer was admitted. `isNewAddress`: it advertised an
+   * address that has not been tried. A connection to an earlier process of the peer is closed.
    */
-  met(isNewPlace: boolean): void {
+  onAdmitted(isNewAddress: boolean): void {
     const connection = this.#connection;
-    if (connection === null && isNewPlace) this.dialNow();
+    if (connection === null && isNewAddress) this.dialNow();
     else if (connection === null || this.#isPeer(connection)) this.wake();
-    else connection.destroy(outlived(connection, "closed"));
+    else connection.destroy(stalePeerError(connection, "closed"));
   }
 
-  /** Why the peer does not want this node; null: it does, as far as is known. */
+  /** The latest handshake rejection, or null. */
   get refusal(): HelloRefused | null {
     return this.#refusal;
   }
 
-  /** As {@link send}, but the newest messages wait for the connection: it was opened to carry them. */
+  /** Like {@link send}, but without a connection the newest messages are held until it is up. */
   sendFirst(message: RaftMessage): void {
     if (this.#connection === null) this.#held = [...this.#held, message].slice(-HELD_MAX);
     else this.send(message);
   }
 
-  /** Dropped where there is no connection or its queue is full: Raft sends again. */
+  /** Drops the message if there is no connection or its queue is full. Raft retransmits. */
   send(message: RaftMessage): void {
     const connection = this.#connection;
     if (connection === null) return;
@@ -208,13 +195,13 @@ export class PeerLink {
     this.#connection?.lose(lost);
   }
 
-  /** The answer to its hello is judged by `judge` once more. */
+  /** Validates the peer's Hello again, and closes the connection if it is now rejected. */
   recheck(judge: (answer: Hello) => HelloRefused | null): void {
     const connection = this.#connection;
     if (connection === null || judge(connection.remoteHello) === null) return;
     connection.destroy(
       new ConnectionError("closed", connection.remoteAddress, {
-        message: `${this.#options.peer} turned out to be of another history`,
+        message: `${this.#options.peer} turned out to belong to a different cluster history`,
       }),
     );
   }
@@ -249,10 +236,10 @@ export class PeerLink {
       hello: hello(),
       connectTimeoutMs: limits.connectTimeoutMs,
       keepAlive: { intervalMs: limits.pingIntervalMs, silenceMs: limits.silenceMs },
-      // A slow peer loses messages here (`send`), not its connection.
+      // For a slow peer, `send` drops messages instead of closing the connection.
       queueMaxBytes: Infinity,
       handlers: {
-        // A peer answers on the connection that it dialed: nothing is expected on this one.
+        // A peer replies on the connection that it dialed, so nothing is expected on this one.
         onMessage: () => undefined,
         onBatchEnd: () => undefined,
         onClose: () => {
@@ -281,27 +268,27 @@ export class PeerLink {
     if (refusal !== null) {
       connection.close();
       this.#ownRefusal = refusal;
-      this.#failed(unwanted(connection, refusal), connection.remoteAddress);
+      this.#failed(rejectionError(connection, refusal), connection.remoteAddress);
       return;
     }
     if (!this.#isPeer(connection)) {
       connection.close();
-      this.#failed(outlived(connection, "protocol"), connection.remoteAddress);
+      this.#failed(stalePeerError(connection, "protocol"), connection.remoteAddress);
       return;
     }
     const before = this.#connection;
     this.#attempt = null;
     this.#connection = connection;
-    // The peer ignores what is still on its way there: Raft sends it again.
+    // The peer ignores messages still in flight on the old connection. Raft retransmits them.
     before?.close();
     connection.lose(lost());
-    places.meet(connection.remoteAddress);
+    places.markReached(connection.remoteAddress);
     this.#rounds.restart();
     this.#lossOpen = false;
     this.#refusal = null;
     this.#reported.clear();
-    if (!this.#isGreetingAgain) events.onConnected(connection);
-    this.#isGreetingAgain = false;
+    if (!this.#isRepeatingHandshake) events.onConnected(connection);
+    this.#isRepeatingHandshake = false;
     for (const message of this.#held.splice(0)) this.send(message);
     if (places.wanted !== this.address) this.#redialAfter(limits.refusedPauseMs);
   }
@@ -317,8 +304,8 @@ export class PeerLink {
   #failed(error: ConnectionError, address: string): void {
     const { limits, places, events } = this.#options;
     this.#attempt = null;
-    if (this.#isGreetingAgain) {
-      this.#isGreetingAgain = false;
+    if (this.#isRepeatingHandshake) {
+      this.#isRepeatingHandshake = false;
       this.#lossOpen = true;
       events.onDown(false);
     }
@@ -326,7 +313,7 @@ export class PeerLink {
       this.#redialAfter(limits.refusedPauseMs);
       return;
     }
-    if (error.kind === "refused" && this.#lossOpen && places.isHome(address)) {
+    if (error.kind === "refused" && this.#lossOpen && places.isPrimary(address)) {
       this.#lossOpen = false;
       events.onDown(true);
     }
@@ -338,7 +325,7 @@ export class PeerLink {
     }
     this.#report(error);
     this.#rounds.failed(error.refusal);
-    if (!places.miss(address)) {
+    if (!places.markFailed(address)) {
       this.#dial();
       return;
     }
@@ -356,12 +343,12 @@ export class PeerLink {
     this.#options.events.onUnreachable(error);
   }
 
-  /** Not an earlier process of the peer, or a copy. */
+  /** False for an earlier process of the peer, or a copy of it. */
   #isPeer({ remoteHello }: Connection): boolean {
     return isSameServer(remoteHello, this.#options.start());
   }
 
-  /** A cut line carries no answer: an attempt on it only takes its time. */
+  /** A handshake needs both directions, so a dial on a cut link could only time out. */
   #isCut(): boolean {
     const { sending, receiving } = this.#options.lost();
     return sending || receiving;
@@ -384,14 +371,16 @@ export class PeerLink {
   }
 }
 
-/** This node wants nothing of whoever answered. */
-function unwanted({ remoteAddress }: Connection, refusal: HelloRefused): ConnectionError {
+/** The error for a dialed node that this node rejects. */
+function rejectionError({ remoteAddress }: Connection, refusal: HelloRefused): ConnectionError {
   const { message } = refusal;
   return new ConnectionError("helloRefused", remoteAddress, { message, refusal });
 }
 
-/** Its process is gone, or it is a copy: the peer itself calls from another. */
-function outlived({ remoteAddress }: Connection, kind: ConnectionErrorKind): ConnectionError {
-  const message = "an earlier process of the peer, or a copy, answers there";
+/**
+ * The error for a connection to a dead process or a copy: the peer connects from another process.
+ */
+function stalePeerError({ remoteAddress }: Connection, kind: ConnectionErrorKind): ConnectionError {
+  const message = "this address belongs to an earlier process of the peer, or to a copy";
   return new ConnectionError(kind, remoteAddress, { message });
 }

@@ -19,13 +19,13 @@ export class PeerOutbox {
   #queuedBytes = 0;
 
   send(connection: Connection, message: RaftMessage): void {
-    this.#forgetSent(connection.backlogBytes);
+    this.#dropSent(connection.backlogBytes);
     if (this.#isSupersededBy(message)) {
       connection.discardBacklog();
-      this.#forgetSent(0);
+      this.#dropSent(0);
     }
     if (message.type === "AppendEntries") this.#sendAppend(connection, message);
-    // Copied, because a snapshot's buffer is used again.
+    // Copied, because the snapshot's buffer is reused.
     else if (message.type === "InstallSnapshot") connection.send(message);
     else connection.sendUrgent(message);
   }
@@ -46,7 +46,7 @@ export class PeerOutbox {
     this.#queuedBytes += frameBytes;
   }
 
-  /** Queued entries are useless in a later term, and when the leader goes back to send them again. */
+  /** Queued entries are obsolete in a later term, or once the leader rewinds to retransmit them. */
   #isSupersededBy(message: RaftMessage): boolean {
     const last = this.#queued.at(-1);
     if (last === undefined) return false;
@@ -54,7 +54,7 @@ export class PeerOutbox {
     return message.type === "AppendEntries" && message.prevLogIndex < last.lastIndex;
   }
 
-  #forgetSent(backlogBytes: number): void {
+  #dropSent(backlogBytes: number): void {
     for (let first = this.#queued[0]; first !== undefined; first = this.#queued[0]) {
       if (this.#queuedBytes - first.frameBytes < backlogBytes) return;
       this.#queuedBytes -= first.frameBytes;

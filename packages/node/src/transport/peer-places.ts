@@ -1,25 +1,28 @@
-/** What is known from others of where a peer is reached: `host:port`, or null. */
+/** The addresses (`host:port`) that this node has been given for a peer. */
 export interface PeerAddresses {
-  /** By the members, in their configuration. */
+  /** From the cluster's configuration. */
   readonly agreed: string | null;
-  /** By whoever started this node. */
+  /** From this node's startup options. */
   readonly told: string | null;
 }
 
 /**
- * Where one peer may be reached. The members have agreed on an address, the peer names one when it
- * calls, and this node was told one when it was started. Each may be wrong: a typo that was agreed
- * on, a machine that has moved, a container that knows only its inner network. So all are tried,
- * first what was heard or proven last: a wrong address costs time, and never the peer.
+ * The candidate addresses of one peer: the one in the cluster's configuration, the one that the
+ * peer advertises when it connects, and the one in this node's startup options. Any of them may be
+ * wrong: a typo in the configuration, a machine that has moved, a container that knows only its
+ * internal network. So all are tried, starting with the most recently learned or verified. A wrong
+ * address then costs time, but does not make the peer unreachable.
  */
 export class PeerPlaces {
   #known: PeerAddresses;
-  #said: string | null = null;
-  /** Where it was met last: its hello proved it. */
-  #met: string | null = null;
-  /** What was heard or proven last. */
+  #advertised: string | null = null;
+  /** Where the peer last completed a handshake. */
+  #reached: string | null = null;
+  /** The most recently learned or verified address. */
   #newest: string | null;
-  /** Failed since anything new was heard. */
+  /**
+   * Addresses that have failed in this round. Learning or verifying an address starts a new round.
+   */
   readonly #failed = new Set<string>();
 
   constructor(known: PeerAddresses) {
@@ -27,61 +30,63 @@ export class PeerPlaces {
     this.#newest = known.agreed;
   }
 
-  /** Where it ought to be reached; null: nobody has named a place. */
+  /** The address at which the peer should be reachable; null if none is known. */
   get wanted(): string | null {
-    return this.#known.agreed ?? this.#said ?? this.#known.told;
+    return this.#known.agreed ?? this.#advertised ?? this.#known.told;
   }
 
-  /** Where to try now; null: nobody has named a place. */
+  /** The address to dial next; null if none is known. */
   get next(): string | null {
     const all = this.#all();
     return all.find((address) => !this.#failed.has(address)) ?? all[0] ?? null;
   }
 
-  /** Whether a port that is closed at `address` tells that the peer's process is gone. */
-  isHome(address: string): boolean {
-    return address === (this.#met ?? this.wanted);
+  /** Whether a closed port at `address` means that the peer's process has exited. */
+  isPrimary(address: string): boolean {
+    return address === (this.#reached ?? this.wanted);
   }
 
-  /** Says whether the members have agreed on another address than before. */
+  /** Returns whether the address in the configuration has changed. */
   learn(known: PeerAddresses): boolean {
-    const isNews = known.agreed !== this.#known.agreed;
+    const isNew = known.agreed !== this.#known.agreed;
     this.#known = known;
-    if (isNews) this.#heard(known.agreed);
-    return isNews;
+    if (isNew) this.#tryFirst(known.agreed);
+    return isNew;
   }
 
-  /** The peer calls, and says that it is reached at `address`. Says whether that is a new place. */
-  say(address: string): boolean {
-    if (address === this.#said) return false;
-    const isNews = !this.#all().includes(address);
-    this.#said = address;
-    this.#heard(address);
-    return isNews;
+  /** Records the address that the peer advertises. Returns whether it is a new candidate. */
+  markAdvertised(address: string): boolean {
+    if (address === this.#advertised) return false;
+    const isNew = !this.#all().includes(address);
+    this.#advertised = address;
+    this.#tryFirst(address);
+    return isNew;
   }
 
-  /** It answered there by its hello. */
-  meet(address: string): void {
-    this.#met = address;
-    this.#heard(address);
+  /** Records a successful handshake at `address`. */
+  markReached(address: string): void {
+    this.#reached = address;
+    this.#tryFirst(address);
   }
 
-  /** It did not answer there. Says whether every place has failed by now: all are open again then. */
-  miss(address: string): boolean {
+  /**
+   * Records a failed dial. Returns whether every address has now failed, which starts a new round.
+   */
+  markFailed(address: string): boolean {
     this.#failed.add(address);
     if (this.#all().some((one) => !this.#failed.has(one))) return false;
     this.#failed.clear();
     return true;
   }
 
-  #heard(address: string | null): void {
+  #tryFirst(address: string | null): void {
     this.#newest = address;
     this.#failed.clear();
   }
 
   #all(): string[] {
     const { agreed, told } = this.#known;
-    const all = [this.#newest, this.#met, agreed, this.#said, told];
+    const all = [this.#newest, this.#reached, agreed, this.#advertised, told];
     return [...new Set(all.filter((address) => address !== null))];
   }
 }

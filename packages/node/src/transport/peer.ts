@@ -11,11 +11,11 @@ export interface PeerOptions extends Omit<PeerLinkOptions, "peer" | "hello" | "p
   readonly helloTo: (peer: NodeId, bulk: boolean) => Hello;
 }
 
-/** Of snapshots: pieces are sent one after the other, so that more than a few never wait. */
+/** Queue limit of the snapshot connection. Only a few chunks are ever in flight. */
 const BULK_QUEUE_MAX_BYTES = 4 * 1024 * 1024;
 
-/** Nobody depends on the connection for snapshots: the other one tells how the peer is. */
-const UNHEARD: PeerLinkEvents = {
+/** The snapshot connection emits no events: the message connection reports the peer's state. */
+const NO_EVENTS: PeerLinkEvents = {
   onConnected: () => undefined,
   onDown: () => undefined,
   onMissed: () => undefined,
@@ -24,17 +24,17 @@ const UNHEARD: PeerLinkEvents = {
 };
 
 /**
- * This node's connections to one peer: one for messages, and from the first snapshot on one for
+ * This node's connections to one peer: one for messages and, from the first snapshot on, one for
  * snapshots, so that a heartbeat never queues behind their bytes.
  */
 export class Peer {
-  /** For messages. What it tells of the peer holds for both. */
+  /** The link for messages. Its state stands for both. */
   readonly link: PeerLink;
-  /** All that there are. */
+  /** The message link, and the snapshot link once it exists. */
   readonly links: PeerLink[];
   readonly #options: PeerOptions;
   readonly #places: PeerPlaces;
-  /** How it was let in last; null: it has not called. */
+  /** The start with which the peer was last admitted; null if it has never connected. */
   #start: PeerStart | null = null;
   #bulk: PeerLink | null = null;
   #isClosed = false;
@@ -46,26 +46,26 @@ export class Peer {
     this.links = [this.link];
   }
 
-  /** Where it ought to be reached; null: nobody has named a place. */
+  /** The address at which the peer should be reachable; null if none is known. */
   get wanted(): string | null {
     return this.#places.wanted;
   }
 
-  /** Others know this of where the peer is. */
+  /** Updates the peer's addresses, and redials if the configured one has changed. */
   learn(addresses: PeerAddresses): void {
     if (!this.#places.learn(addresses)) return;
     for (const link of this.links) link.dialNow();
   }
 
-  /** The peer was let in with `hello`. */
-  met(hello: Hello): void {
+  /** Called when an inbound connection from the peer was admitted with `hello`. */
+  onAdmitted(hello: Hello): void {
     const { advertiseAddress, incarnation, bootNumber, bootId } = hello;
     this.#start = { incarnation: incarnation ?? "", bootNumber: bootNumber ?? 0, bootId };
-    const isNews = advertiseAddress !== null && this.#places.say(advertiseAddress);
-    for (const link of this.links) link.met(isNews);
+    const isNew = advertiseAddress !== null && this.#places.markAdvertised(advertiseAddress);
+    for (const link of this.links) link.onAdmitted(isNew);
   }
 
-  /** On the connection for snapshots, which is opened for the first of them. */
+  /** Sends on the snapshot connection, which is opened on first use. */
   sendBulk(message: RaftMessage): void {
     if (this.#isClosed) return;
     if (this.#bulk === null) {
@@ -91,7 +91,7 @@ export class Peer {
       start: () => this.#start,
       hello: () => helloTo(id, bulk),
       limits: bulk ? { ...limits, queueMaxBytes: bulkMaxBytes } : limits,
-      events: bulk ? UNHEARD : events,
+      events: bulk ? NO_EVENTS : events,
     });
   }
 }

@@ -10,48 +10,52 @@ import type {
 } from "@quorate/wire";
 import { HISTORY_CAPABILITY, ORIGIN_CAPABILITY } from "@quorate/wire";
 
-/** What a node knows of its own log, for telling whether another one's is of the same history. */
+/** What a node knows about its own log, to decide whether a peer's log has the same history. */
 export interface OwnHistory {
   readonly clusterId: ClusterId;
   readonly nodeId: NodeId;
   readonly configuration: Configuration;
-  /** Whether the configuration is committed: otherwise nobody is gone for good by it. */
+  /** Whether the configuration is committed. Until then its removals are not final. */
   readonly isCommitted: boolean;
-  /** Null: the history has none that is known to be committed. */
+  /** Null until an origin is known to be committed. */
   readonly origin: Origin | null;
-  /** Of the history whose member sent the first entries; null: that had none, or the log began here. */
+  /**
+   * The origin of the cluster that this node joined; null if it had none, or for a founding member.
+   */
   readonly joined: OriginId | null;
-  /** The log has no entries, and no snapshot stands for any. */
+  /** The node has no log entries and no snapshot. */
   readonly isEmpty: boolean;
-  /** False: damage has cut the end of the log, and it is not back yet. */
+  /** False while entries that were lost to corruption have not been replicated again. */
   readonly isWhole: boolean;
-  /** Of its store. Absent: below 3. */
+  /** The store's feature level. Absent: below 3. */
   readonly level?: number;
 }
 
 /**
- * Why the sender of `hello` may not exchange messages with this node, or null. Two logs that began
- * apart may agree in index and term and hold other entries, so that Raft's own check (§5.3) lets
- * them grow together. Both sides of a connection ask this of each other, and one objection is
- * enough: a node that has an origin requires the peer to show the same one, or to have no data that
- * could be of another history.
+ * Rejects a peer whose log may have a different history; otherwise returns null. Two separately
+ * bootstrapped logs can have different entries with the same index and term, so Raft's consistency
+ * check (§5.3) would merge them. Both ends of a connection run this check, and either can reject: a
+ * node that has an origin requires the peer to show the same one, or to have no data that could
+ * come from another history.
  *
- * `wasLetIn`: this node has let in the sender's data directory before.
+ * `wasAdmitted`: this node has admitted the sender's data directory before.
  */
 export function refuseHistory(
   own: OwnHistory,
   hello: Hello,
-  wasLetIn: boolean,
+  wasAdmitted: boolean,
 ): HelloRefused | null {
   const shown = own.origin?.id ?? own.joined;
   if (shown !== null && hello.origin !== undefined) {
-    return hello.origin === shown ? refuseRelease(own, hello) : otherHistory(own, hello);
+    return hello.origin === shown ? refuseVersion(own, hello) : otherHistory(own, hello);
   }
-  return own.isEmpty ? null : (refuseUnnamed(own, hello, wasLetIn) ?? refuseRelease(own, hello));
+  return own.isEmpty
+    ? null
+    : (refuseWithoutOrigin(own, hello, wasAdmitted) ?? refuseVersion(own, hello));
 }
 
-/** A release without the store's level would skip commands in the log, and its state would diverge. */
-function refuseRelease(
+/** A version that lacks the store's feature level would skip commands in the log, and diverge. */
+function refuseVersion(
   { nodeId, level = 1 }: Pick<OwnHistory, "nodeId" | "level">,
   hello: Hello,
 ): HelloRefused | null {
@@ -61,64 +65,68 @@ function refuseRelease(
   return {
     type: "HelloRefused",
     code: "protocolVersion",
-    message: `${hello.from} runs an earlier release, which cannot apply the log of ${nodeId}`,
-    remedy: `start ${hello.from} with the release of the other members; its data stays`,
+    message: `${hello.from} runs an older version, which cannot apply the log of ${nodeId}`,
+    remedy: `upgrade ${hello.from} to the version of the other members; it keeps its data`,
   };
 }
 
-/** As {@link refuseHistory}, where one of the two shows no origin. */
-function refuseUnnamed(own: OwnHistory, hello: Hello, wasLetIn: boolean): HelloRefused | null {
+/** The case of {@link refuseHistory} in which one of the two nodes has no origin. */
+function refuseWithoutOrigin(
+  own: OwnHistory,
+  hello: Hello,
+  wasAdmitted: boolean,
+): HelloRefused | null {
   const { origin } = own;
   const canRead = hello.capabilities.includes(ORIGIN_CAPABILITY);
   const { retired } = own.configuration;
-  // A removed server is still called until it has been told of its removal.
+  // A removed server is still dialed until it has learned of its removal.
   const isKnown = [...membersIn(own.configuration), ...retired].includes(hello.from);
   if (origin !== null && isKnown && !canRead) return tooOld(own, hello);
   const isOfThis =
     origin === null
       ? hello.isEmpty === true || !knowsAllEver(own) || isKnown
-      : canRead && (hello.isEmpty === true || (isKnown && isBehind(origin, hello, wasLetIn)));
+      : canRead && (hello.isEmpty === true || (isKnown && isBehind(origin, hello, wasAdmitted)));
   return isOfThis ? null : otherHistory(own, hello);
 }
 
 /**
- * Why the server that answered with `hello` cannot become a member of this cluster, as the end of a
- * sentence that names its address; null: nothing speaks against it. Stricter than
- * {@link refuseHistory}: it has to be of this history, or to have no data.
+ * Why the server that replied with `hello` cannot be added to this cluster, or null if it can. The
+ * reason completes a sentence that starts with the server's address. Stricter than
+ * {@link refuseHistory}: the server must have this cluster's origin, or no data.
  */
 export function refuseNewcomer(own: Omit<OwnHistory, "joined">, hello: Hello): string | null {
   const { clusterId, configuration, origin } = own;
   const { from, softwareVersion } = hello;
-  // One that only gets another address is judged by its data directory.
+  // An existing member that only changes its address is validated by its data directory.
   if (membersIn(configuration).includes(from)) return null;
   const isOfHistory = origin !== null && hello.origin === origin.id;
   if (!isOfHistory && (hello.isEmpty !== true || hello.origin !== undefined)) {
     return (
-      `is ${from} with data of its own: it was bootstrapped apart, also as ${clusterId}, and its ` +
+      `is ${from} with data of its own: it was bootstrapped separately, also as ${clusterId}, and its ` +
       "data cannot be merged; start it with --join and a new, empty data directory, then add it"
     );
   }
   const canReadOrigin = origin === null || hello.capabilities.includes(ORIGIN_CAPABILITY);
-  if (canReadOrigin && refuseRelease(own, hello) === null) return null;
+  if (canReadOrigin && refuseVersion(own, hello) === null) return null;
   return (
-    `is ${from} of release ${softwareVersion}, which the members do not talk to any more; start it ` +
-    "with their release, then add it"
+    `is ${from} running version ${softwareVersion}, which is too old for this cluster; upgrade it ` +
+    "to the version of the members, then add it"
   );
 }
 
 /**
- * Whether there never was a member that this node has not heard of, nor will be: it is the only one,
- * and nobody changes the members without it.
+ * Whether this node knows every past and future member: it is the only member, so the membership
+ * cannot change without it.
  */
 function knowsAllEver({ nodeId, configuration, isCommitted, isWhole }: OwnHistory): boolean {
   const [only, ...others] = membersIn(configuration);
   return isWhole && isCommitted && only === nodeId && others.length === 0;
 }
 
-/** Whether it has entries from before the history was named, and not got to the one that names it. */
-function isBehind(origin: Origin, { from, incarnation }: Hello, wasLetIn: boolean): boolean {
+/** Whether a peer without an origin is a member that has not yet received the origin's entry. */
+function isBehind(origin: Origin, { from, incarnation }: Hello, wasAdmitted: boolean): boolean {
   const founder = origin.founders.find(({ id }) => id === from);
-  return founder === undefined ? wasLetIn : founder.incarnation === incarnation;
+  return founder === undefined ? wasAdmitted : founder.incarnation === incarnation;
 }
 
 function membersIn({ voters, votersOutgoing, learners }: Configuration): NodeId[] {
@@ -129,13 +137,13 @@ function otherHistory({ clusterId, nodeId }: OwnHistory, hello: Hello): HelloRef
   const canRead = hello.capabilities.includes(ORIGIN_CAPABILITY);
   return {
     type: "HelloRefused",
-    // The first release knows no other word for it, and closes on one that it does not know.
+    // Version 0.1 does not know `otherHistory`, and closes the connection on an unknown code.
     code: canRead ? "otherHistory" : "wrongCluster",
     message:
-      `${nodeId} and ${hello.from} have data of two clusters, which were bootstrapped apart, ` +
+      `${nodeId} and ${hello.from} have data of two clusters that were bootstrapped separately, ` +
       `both as ${clusterId}`,
     remedy:
-      "one of them keeps its data; the other, to join it, starts with --join and a new, empty " +
+      "keep the data of one; to join it, start the other with --join and a new, empty " +
       "data directory",
   };
 }
@@ -144,7 +152,7 @@ function tooOld({ nodeId }: OwnHistory, { from, softwareVersion }: Hello): Hello
   return {
     type: "HelloRefused",
     code: "protocolVersion",
-    message: `${from} runs release ${softwareVersion}, which cannot show ${nodeId} whose data it has`,
-    remedy: `start ${from} with the release of the other members; its data stays`,
+    message: `${from} runs version ${softwareVersion}, which cannot prove to ${nodeId} that its data belongs to this cluster`,
+    remedy: `upgrade ${from} to the version of the other members; it keeps its data`,
   };
 }

@@ -2,13 +2,13 @@ import type { Hello } from "@quorate/wire";
 import type { PeerStart } from "./peer-admission.ts";
 
 /**
- * Whether `hello` is of the data directory that a node is known by, and not of an older state or a
- * copy of it. A later start of it is the same server. Null: nobody knows it yet, so it may be.
+ * Whether `hello` comes from the known data directory, at the same or a later start, and not from
+ * an older state or a copy of it. True if nothing is known yet.
  */
 export function isSameServer(hello: Hello, known: PeerStart | null): boolean {
   if (known === null) return true;
   if (hello.incarnation !== known.incarnation) return false;
-  // A release that knows no boot numbers sends none, with a new boot id each time.
+  // A version without boot numbers sends none, and a new boot id after each start.
   if (hello.bootNumber === null) return known.bootNumber === 0;
   if (hello.bootNumber !== known.bootNumber) return hello.bootNumber > known.bootNumber;
   return hello.bootId === known.bootId;

@@ -16,45 +16,47 @@ import { assert } from "../raft/index.ts";
 import { mayStall } from "./congestion.ts";
 import { Inbound } from "./inbound.ts";
 import { LineFaults } from "./line-faults.ts";
-import type { LostDirections, PeerLink, PeerLinkLimits } from "./peer-link.ts";
+import type { PeerLinkLimits } from "./link-limits.ts";
+import type { LostDirections, PeerLink } from "./peer-link.ts";
 import { Peer } from "./peer.ts";
 import type { PeerAddresses } from "./peer-places.ts";
 
-/** Another member, and where it is reached: `host:port`. */
+/** Another member and its configured `host:port`. */
 export interface PeerAddress {
   readonly id: NodeId;
   readonly address: string;
-  /** Where this node was told that it is, when it was started. Absent: nowhere. */
+  /** Its address in this node's startup options, if any. */
   readonly told?: string | null;
 }
 
 export interface TcpTransportOptions {
-  /** Every other member that is known at the start. */
+  /** The other members that are known at startup. */
   readonly peers: readonly PeerAddress[];
-  /** What this node says first to a peer, each time; `bulk`: on a connection for snapshots. */
+  /** Builds the Hello for each new connection. `bulk`: the connection carries snapshots. */
   readonly helloTo: (peer: NodeId, bulk: boolean) => Hello;
   readonly limits: PeerLinkLimits;
   readonly clock: Clock;
   readonly random: Random;
-  /** Why nothing may be sent to the node that answered a call, or null. Default: null. */
+  /** Validates the Hello that a dialed node replied with. By default, all are accepted. */
   readonly judge?: (answer: Hello) => HelloRefused | null;
   /**
-   * A peer does not want this node: wrong cluster, wrong data directory, no member. `byPeer` false:
-   * this node does not want the peer.
+   * A peer rejected this node: wrong cluster, wrong data directory, or not a member. If `byPeer` is
+   * false, this node rejected the peer.
    */
   readonly onRefused: (peer: NodeId, refusal: HelloRefused, byPeer: boolean) => void;
   /**
-   * A peer was met at `address`, and not where the members expect it: `expected` is wrong. Null: it
-   * calls, and is met nowhere; told once for each call.
+   * A peer was reached at `address` instead of `expected`, its configured address. Null: it
+   * connects to this node but cannot be reached at any address; reported once per inbound
+   * connection.
    */
   readonly onElsewhere?: (peer: NodeId, address: string | null, expected: string) => void;
   /** A dial failed. Each distinct failure is reported once until the peer is connected again. */
   readonly onUnreachable?: (peer: NodeId, error: ConnectionError) => void;
-  /** Default: the machine's own. */
+  /** Default: the operating system's network. */
   readonly stack?: NetworkStack;
 }
 
-/** Defaults of {@link PeerLinkLimits}: pauses of 20 ms to 1 s, pings each second. */
+/** Default {@link PeerLinkLimits}: backoff from 20 ms to 1 s, and one ping per second. */
 export const PEER_LINK_DEFAULTS: PeerLinkLimits = {
   connectTimeoutMs: 1000,
   backoffMinMs: 20,
@@ -70,18 +72,20 @@ export const PEER_LINK_DEFAULTS: PeerLinkLimits = {
 export interface PeerContact {
   readonly connected: boolean;
   readonly roundTripMs: number | null;
-  /** Milliseconds since a message of the peer came in, or null: never. */
+  /** Milliseconds since the last message from the peer; null if there has been none. */
   readonly lastContactMs: number | null;
-  /** Where it is connected, as `host:port`; null: it is not. */
+  /** The connected `host:port`, or null. */
   readonly address: string | null;
-  /** Why it refuses this node, and what helps, for people; null: it does not. */
+  /**
+   * The latest handshake rejection and its remedy, as human-readable text; null if there is none.
+   */
   readonly refusal: string | null;
 }
 
 /**
  * The Transport port over TCP. Each node dials every peer, and messages travel only on the
- * connection that their sender dialed; who listens hands the other ones to
- * {@link TcpTransport.accept}. Snapshots have connections of their own.
+ * connection that their sender dialed. The listener passes inbound connections to
+ * {@link TcpTransport.accept}. Snapshots use separate connections.
  */
 export class TcpTransport implements Transport {
   readonly #options: TcpTransportOptions;
@@ -89,7 +93,7 @@ export class TcpTransport implements Transport {
   readonly #inbound = new Inbound();
   readonly #faults: LineFaults;
   readonly #lastContactMs = new Map<NodeId, number>();
-  /** As {@link setPeers} was told last. */
+  /** The members from the last {@link setPeers}. */
   #members: ReadonlySet<NodeId>;
   #handlers: TransportHandlers | null = null;
   #batchEndScheduled = false;
@@ -103,39 +107,39 @@ export class TcpTransport implements Transport {
   }
 
   start(handlers: TransportHandlers): void {
-    assert(this.#handlers === null, "a transport is started once");
+    assert(this.#handlers === null, "the transport is already started");
     this.#handlers = handlers;
     for (const { link } of this.#peers.values()) link.start();
   }
 
   /**
-   * The other members are these from now on. New ones and new addresses are dialed at once; a
-   * connection that works is kept until the peer answers at its new address. A former member stays
-   * connected for a few seconds, to be told so, and is dropped then. Nobody else is dropped: a
-   * leader may be one whom this node has not heard of yet.
+   * Sets the other members. New members and addresses are dialed at once, but a working connection
+   * is kept until the peer replies at its new address. A removed member stays connected for a few
+   * seconds, to learn of its removal. Other peers are not dropped, because the leader may be a
+   * member that this node does not know yet.
    */
   setPeers(peers: readonly PeerAddress[], retired: readonly NodeId[]): void {
     const before = this.#members;
     this.#members = new Set(peers.map(({ id }) => id));
     for (const peer of peers) {
       const known = this.#peers.get(peer.id);
-      if (known === undefined) this.#meet(peer.id, addressesOf(peer));
+      if (known === undefined) this.#startPeer(peer.id, addressesOf(peer));
       else known.learn(addressesOf(peer));
     }
     for (const id of retired) {
-      if (before.has(id) || this.#peers.has(id)) this.#bidFarewell(id);
+      if (before.has(id) || this.#peers.has(id)) this.#dropAfterGrace(id);
     }
   }
 
-  /** What {@link setFaults} was told last. */
+  /** The rules from the last {@link setFaults}. */
   get faults(): readonly LinkFault[] {
     return this.#faults.rules;
   }
 
   /**
-   * From now on the lines to peers fail like this, and like nothing before. A line that is cut in
-   * either direction carries no new connection, and those that there are fall silent. One that is
-   * cut no more is dialed at once; what waited on a slow line passes now.
+   * Replaces the injected link faults. A link that is cut in either direction allows no new
+   * connections, and its existing ones go silent. A healed link is dialed at once, and delayed
+   * messages are delivered now.
    */
   setFaults(rules: readonly LinkFault[]): void {
     const cut = new Set([...this.#peers.keys()].filter((id) => this.isCutOff(id)));
@@ -151,7 +155,7 @@ export class TcpTransport implements Transport {
     this.#faults.release();
   }
 
-  /** Whether no connection to or from `peer` can come about. */
+  /** Whether an injected fault prevents connections to and from `peer`. */
   isCutOff(peer: NodeId): boolean {
     const { sending, receiving } = this.#lostWith(peer);
     return sending || receiving;
@@ -162,7 +166,7 @@ export class TcpTransport implements Transport {
     else this.#faults.apply(to, "to", () => this.#peers.get(to)?.link.send(message));
   }
 
-  /** Queued up to a bound beside the other messages; beyond it, dropped. */
+  /** Uses a separate bounded queue, and drops the message if that is full. */
   sendBulk(to: NodeId, message: RaftMessage): void {
     if (this.#faults.areNone) this.#peers.get(to)?.sendBulk(message);
     else this.#faults.apply(to, "to", () => this.#peers.get(to)?.sendBulk(message));
@@ -172,7 +176,7 @@ export class TcpTransport implements Transport {
     return this.#peers.get(to)?.links.some((link) => link.isDelivering) === true;
   }
 
-  /** What this node sends to any peer counts: all of it usually leaves by one uplink. */
+  /** Outbound traffic to any peer counts, because it usually shares one uplink. */
   isCongested(peer: NodeId): boolean {
     const nowMs = (this.#options.stack ?? systemStack).nowMs();
     const outbound = this.#links().map(({ connection }) => connection);
@@ -187,7 +191,7 @@ export class TcpTransport implements Transport {
     }
   }
 
-  /** Ends every connection; what was sent before is still written. */
+  /** Closes every connection, after writing what has already been sent. */
   close(): Promise<void> {
     this.#closed = true;
     this.#faults.stop();
@@ -197,21 +201,23 @@ export class TcpTransport implements Transport {
   }
 
   /**
-   * Takes over a connection that a peer dialed and whose hello was accepted. It replaces an older
-   * one of that peer and kind: what still comes in on the old one is ignored. Where the peer says
-   * that it is reached is tried as well as where others say so.
+   * Takes over an inbound connection whose Hello was accepted. It replaces an older connection of
+   * the same peer and kind, whose remaining messages are ignored. The peer's advertised address
+   * becomes a candidate for dialing.
    */
   accept(connection: Connection): ConnectionHandlers {
     const { remoteHello } = connection;
     const id = remoteHello.from;
     this.#inbound.add(connection);
     this.#loseOn(connection);
-    if (!this.#closed) (this.#peers.get(id) ?? this.#meet(id, NOWHERE)).met(remoteHello);
+    if (!this.#closed) {
+      (this.#peers.get(id) ?? this.#startPeer(id, NO_ADDRESSES)).onAdmitted(remoteHello);
+    }
     return {
       onMessage: (message) => {
         if (this.#inbound.isCurrent(connection)) this.#receive(id, connection, message);
       },
-      // One batch a turn, whatever number of peers wrote: see #scheduleBatchEnd.
+      // One batch per event loop iteration, for all peers together: see #scheduleBatchEnd.
       onBatchEnd: () => undefined,
       onClose: () => {
         this.#inbound.remove(connection);
@@ -221,8 +227,8 @@ export class TcpTransport implements Transport {
   }
 
   /**
-   * What this node knows of its history has changed: connections to and from those whom `judge` would
-   * not let in any more end.
+   * Validates all connections again after this node has learned more about its history, and closes
+   * those that are now rejected.
    */
   recheck(judge: (hello: Hello) => HelloRefused | null): void {
     for (const link of this.#links()) link.recheck(judge);
@@ -232,17 +238,17 @@ export class TcpTransport implements Transport {
     }
   }
 
-  /** Every peer hears the hello of this node once more. */
+  /** Reconnects to every peer, to send an updated Hello. */
   greetAgain(): void {
     for (const link of this.#links()) link.greetAgain();
   }
 
-  /** What `id` answered when it was called last; null: there is no connection to it. */
+  /** The Hello of `id` on the outbound connection; null if there is none. */
   answerOf(id: NodeId): Hello | null {
     return this.#peers.get(id)?.link.answer ?? null;
   }
 
-  /** What `id` said when it called last; null: it is not connected. */
+  /** The Hello of `id` on an inbound connection; null if there is none. */
   callOf(id: NodeId): Hello | null {
     return this.#inbound.helloOf(id);
   }
@@ -273,7 +279,7 @@ export class TcpTransport implements Transport {
     connection.lose(this.#lostWith(connection.remoteHello.from));
   }
 
-  #meet(id: NodeId, addresses: PeerAddresses): Peer {
+  #startPeer(id: NodeId, addresses: PeerAddresses): Peer {
     const peer = this.#addPeer(id, addresses);
     if (this.#handlers !== null) peer.link.start();
     return peer;
@@ -300,7 +306,9 @@ export class TcpTransport implements Transport {
         onDown: (refused) => this.#handlers?.onPeerDown(id, refused),
         onMissed: () => {
           const { wanted } = peer;
-          if (wanted !== null && this.#inbound.isNews(id)) onElsewhere?.(id, null, wanted);
+          if (wanted !== null && this.#inbound.hasNewConnection(id)) {
+            onElsewhere?.(id, null, wanted);
+          }
         },
         onUnreachable: (error) => this.#options.onUnreachable?.(id, error),
         onRefused: (refusal, byPeer) => onRefused(id, refusal, byPeer),
@@ -311,12 +319,12 @@ export class TcpTransport implements Transport {
     return peer;
   }
 
-  #bidFarewell(id: NodeId): void {
+  #dropAfterGrace(id: NodeId): void {
     const { clock, limits } = this.#options;
     clock.after(limits.farewellMs, () => {
       if (this.#closed || this.#members.has(id)) return;
       this.#drop(id);
-      this.#inbound.end(id, `${id} is no member any more`);
+      this.#inbound.end(id, `${id} is no longer a member`);
     });
   }
 
@@ -332,16 +340,16 @@ export class TcpTransport implements Transport {
     if (!isRaftMessage(message)) {
       connection.destroy(
         new ConnectionError("protocol", connection.remoteAddress, {
-          message: `${id} sent ${message.type} as a peer`,
+          message: `${id} sent ${message.type}, which is not a Raft message, on a peer connection`,
         }),
       );
       return;
     }
-    if (this.#faults.areNone) this.#handOver(id, message, handlers);
-    else this.#faults.apply(id, "from", () => this.#handOver(id, message, handlers));
+    if (this.#faults.areNone) this.#deliver(id, message, handlers);
+    else this.#faults.apply(id, "from", () => this.#deliver(id, message, handlers));
   }
 
-  #handOver(id: NodeId, message: RaftMessage, handlers: TransportHandlers): void {
+  #deliver(id: NodeId, message: RaftMessage, handlers: TransportHandlers): void {
     if (this.#closed) return;
     this.#lastContactMs.set(id, this.#options.clock.nowMs());
     handlers.onMessage(id, message);
@@ -358,7 +366,7 @@ export class TcpTransport implements Transport {
   }
 }
 
-const NOWHERE: PeerAddresses = { agreed: null, told: null };
+const NO_ADDRESSES: PeerAddresses = { agreed: null, told: null };
 
 function addressesOf({ address, told = null }: PeerAddress): PeerAddresses {
   return { agreed: address, told };

@@ -46,7 +46,7 @@ test("RaftDriver: a change is refused with its reason, or by a server that does 
   const other = cluster.ids.find((id) => id !== leader) ?? "";
   cluster.life(other).driver.changeMembers(target([leader]), options, done);
   assert.deepEqual(outcomes, [
-    { kind: "refused", code: "invalid", reason: "a cluster needs a voter" },
+    { kind: "refused", code: "invalid", reason: "a cluster needs at least one voter" },
     { kind: "notApplied", code: "notLeader", leaderId: leader },
   ]);
 });

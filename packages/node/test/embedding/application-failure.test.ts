@@ -147,6 +147,6 @@ test("application: a state that differs from the leader's shows in the status an
   assert.notEqual(wrong.status().applicationHash, right.status().applicationHash);
   await send(right, 1);
   await until("the alarm", () => wrong.status().differsFrom !== null);
-  assert.match(readFileSync(logFile(wrong.id), "utf8"), /has another state than/u);
+  assert.match(readFileSync(logFile(wrong.id), "utf8"), /has diverged from/u);
   assert.equal(right.status().differsFrom, null);
 });

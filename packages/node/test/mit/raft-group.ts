@@ -8,7 +8,7 @@ import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { STORE_LIMITS } from "../../src/kv/store-limits.ts";
 import { RAFT_DEFAULTS } from "../../src/raft/index.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
-import { PIECE_MAX_BYTES } from "../../src/driver/snapshot-transfer.ts";
+import { CHUNK_MAX_BYTES } from "../../src/driver/snapshot-transfer.ts";
 import { SimCluster } from "../../src/sim/machine/sim-cluster.ts";
 import type { NetworkFaults } from "../../src/sim/network/sim-network.ts";
 import { CALM_NETWORK } from "../../src/sim/network/sim-network.ts";
@@ -71,7 +71,7 @@ function planOf(
       logBytes: snapshotLogBytes,
       sendBytesPerSecond: 10_000_000,
       // As the course's InstallSnapshot: one message has room for all of it.
-      pieceMaxBytes: PIECE_MAX_BYTES,
+      pieceMaxBytes: CHUNK_MAX_BYTES,
     },
     changeGapMeanUs: null,
     store: hasHousekeeping ? { userCount: 0, limits: STORE_LIMITS } : null,

@@ -206,7 +206,8 @@ test("Quorum at risk: a silent server counts as lost; the reason has the arithme
     server.stored("n2");
     server.tick();
   }
-  const reason = "quorumAtRisk: of the 2 new voters 1 answer, 2 are needed; silent: n3";
+  const reason =
+    "quorumAtRisk: only 1 of the 2 new voters are reachable, and 2 are needed; silent: n3";
   assert.equal(refusal(ask(server, { voters: ["n1", "n3"] })), reason);
   assert.equal(ask(server, { voters: ["n1", "n2"] }).kind, "accepted");
 });
@@ -215,11 +216,14 @@ test("Quorum at risk: a silent server counts as lost; the reason has the arithme
 test("Quorum at risk: a voter that is new and has never answered counts as lost; force overrides", () => {
   const server = new ServerUnderTest({ voters: ["n1"] }).lead();
   const target = { voters: ["n1", "n2"] };
-  assert.match(refusal(ask(server, target)), /of the 2 new voters 1 answer, 2 are needed/u);
+  assert.match(
+    refusal(ask(server, target)),
+    /only 1 of the 2 new voters are reachable, and 2 are needed/u,
+  );
   server.change({ voters: ["n1"], learners: ["n2"] });
   server.persistAll();
   // It was asked a moment ago: nobody can know yet.
-  const early = "notReady: n2 has not answered this leader yet";
+  const early = "notReady: n2 has not replied to this leader yet";
   assert.equal(refusal(ask(server, target)), early);
   for (let ticks = 0; ticks < TICKS.electionTicks; ticks += 1) server.tick();
   assert.match(refusal(ask(server, target)), /^quorumAtRisk: .*silent: n2/u);

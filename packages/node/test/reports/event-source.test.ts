@@ -89,9 +89,9 @@ test("events: a won election tells the silence, the campaign and who voted (§5.
   scene.source.onMessageReceived("n3", granted);
   scene.step({ role: "leader", leaderId: "n1" });
   assert.deepEqual(scene.texts(), [
-    "roleChanged: heard nothing from n2 for 287 ms; asked for pre-votes of term 8",
-    "electionStarted: became candidate of term 8",
-    "electionWon: leads term 8 with 2 of 3 votes (n1 n3), 14 ms",
+    "roleChanged: heard nothing from n2 for 287 ms; requested pre-votes for term 8",
+    "electionStarted: became a candidate in term 8",
+    "electionWon: leads term 8 with 2 of 3 votes (n1 n3), elected in 14 ms",
   ]);
   scene.clock.pass(41_000);
   scene.step({ role: "follower", currentTerm: 9, votedFor: null, leaderId: null });
@@ -108,8 +108,8 @@ test("events: a leader whose process is gone is named as that", () => {
   scene.step({ role: "preCandidate", leaderId: null });
   assert.deepEqual(scene.texts(), [
     "peerDisconnected: lost the connection to n2",
-    "peerRefused: found n2's process gone (connection refused)",
-    "roleChanged: found n2's process gone; asked for pre-votes of term 8",
+    "peerRefused: detected that n2 is down (connection refused)",
+    "roleChanged: detected that leader n2 is down; requested pre-votes for term 8",
   ]);
 });
 
@@ -119,7 +119,7 @@ test("events: a vote and a new leader are told with their term", () => {
   scene.step({ leaderId: "n3" });
   assert.deepEqual(scene.texts(), [
     "voteGranted: voted for n3 in term 8",
-    "leaderChanged: knows no leader of term 8",
+    "leaderChanged: has no known leader in term 8",
     "leaderChanged: follows n3 in term 8",
   ]);
 });
@@ -133,10 +133,10 @@ test("events: a refused vote says why (§5.2, §5.4.1)", () => {
   scene.view = FOLLOWER;
   scene.askVote(1045, 7, 7);
   assert.deepEqual(scene.texts(), [
-    "voteRefused: refused n3: its log ends at 1042@7, mine at 1045@7",
-    "voteRefused: refused n3: its term 6 is behind my 7",
-    "voteRefused: refused n3: had voted for n2 in term 7",
-    "voteRefused: refused n3: n2 leads term 7",
+    "voteRefused: refused n3 a vote for term 7: its log ends at 1042@7, behind this node's 1045@7",
+    "voteRefused: refused n3 a vote for term 6: the current term is already 7",
+    "voteRefused: refused n3 a vote for term 7: had voted for n2 already",
+    "voteRefused: refused n3 a vote for term 7: n2 leads term 7",
   ]);
 });
 
@@ -163,7 +163,7 @@ test("events: entries that a leader replaced are told with what took their place
     1,
   );
   assert.deepEqual(scene.texts(), [
-    "entriesTruncated: dropped 1043–1045 (3 entries): leader n3 has term 8 there",
+    "entriesTruncated: truncated 1043–1045 (3 entries): conflict with term 8 in the log of leader n3",
   ]);
 });
 
@@ -174,8 +174,8 @@ test("events: a slow disk is told, at most once a second", () => {
   scene.clock.pass(1000);
   scene.source.onPersisted(batch, 4100);
   assert.deepEqual(scene.texts(), [
-    "persistSlow: needed 340 ms to make 0 entries durable",
-    "persistSlow: needed 4.1 s to make 0 entries durable",
+    "persistSlow: had a slow disk write: 340 ms for 0 entries",
+    "persistSlow: had a slow disk write: 4.1 s for 0 entries",
   ]);
 });
 
@@ -189,10 +189,10 @@ test("events: a transfer is told at its beginning and with its end (Diss. §3.10
   assert.deepEqual(
     scene.texts().filter((text) => text.startsWith("transfer")),
     [
-      "transferStarted: began to hand leadership to n3",
-      "transferEnded: gave up handing leadership to n3",
-      "transferStarted: began to hand leadership to n2",
-      "transferEnded: handed leadership to n2",
+      "transferStarted: started transferring leadership to n3",
+      "transferEnded: aborted the leadership transfer to n3",
+      "transferStarted: started transferring leadership to n2",
+      "transferEnded: transferred leadership to n2",
     ],
   );
 });
@@ -207,10 +207,10 @@ test("events: members are told with their entry, and who was promoted (§6)", ()
   scene.step({ configuration: joint, configurationIndex: 1060 });
   scene.step({ configuration: learning, configurationIndex: 1050 });
   assert.deepEqual(scene.texts(), [
-    "membersChanged: took over the members of entry 1050: n1 n2 n3, n4 without a vote",
-    "membersChanged: took over the members of entry 1060: n1 n2 n3 to n1 n2 n3 n4",
-    "promoted: counts n4 among the voters: it has caught up",
-    "membersChanged: went back to the members of entry 1050: n1 n2 n3, n4 without a vote",
+    "membersChanged: adopted the configuration in entry 1050: n1 n2 n3, non-voting n4",
+    "membersChanged: adopted the configuration in entry 1060: n1 n2 n3 to n1 n2 n3 n4",
+    "promoted: now counts n4 as a voter: it has caught up",
+    "membersChanged: reverted to the configuration in entry 1050: n1 n2 n3, non-voting n4",
   ]);
 });
 
@@ -221,7 +221,7 @@ test("events: a node says that it is retired once its removal is committed", () 
   scene.texts();
   scene.step({ commitIndex: 1046 });
   assert.deepEqual(scene.texts(), [
-    "retired: was removed from the cluster for good: stop it, and delete its data",
+    "retired: was permanently removed from the cluster; stop it and delete its data",
     "committed: committed 1041–1046 (6 entries)",
   ]);
 });

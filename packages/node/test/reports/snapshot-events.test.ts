@@ -18,8 +18,8 @@ test("snapshot events: say where it ends, how large it is and how long it took",
     ],
     [
       "took a snapshot at 1040@7, 64 MiB in 1.2 s",
-      "began to send n3 the snapshot at 1040@7, 64 MiB",
-      "took over the leader's snapshot at 1040@7, 64 MiB in 1.2 s",
+      "started sending n3 the snapshot at 1040@7, 64 MiB",
+      "installed the leader's snapshot at 1040@7, 64 MiB in 1.2 s",
     ],
   );
 });

@@ -50,12 +50,12 @@ test("StartProgress: says what it does and how far it is, and takes the note awa
   scene.progress.reached("log", 500);
   scene.clock.pass(300);
   const first = scene.told();
-  assert.deepEqual([first.pid, first.doing], [process.pid, "reads its log"]);
+  assert.deepEqual([first.pid, first.doing], [process.pid, "reading its log"]);
   scene.progress.reached("log", Infinity);
   scene.progress.reached("snapshot", 5000);
   scene.clock.pass(300);
   const second = scene.told();
-  assert.equal(second.doing, "takes in its snapshot");
+  assert.equal(second.doing, "loading its snapshot");
   assert.ok(second.percent > first.percent && second.percent < 80, `${second.percent} %`);
   scene.progress.end(true);
   assert.equal(existsSync(scene.path), false);

@@ -112,7 +112,7 @@ test("a server that was added before it was started, and then comes with a past,
 
   const again = await place.start(await place.config("n2", null, Number(address.split(":")[1])));
   const refusal = await refusalOf(one.server, "n2");
-  assert.match(refusal, /n. and n. have data of two clusters.*starts with --join/u);
+  assert.match(refusal, /n. and n. have data of two clusters.*start the other with --join/u);
   const client = place.clientOf(again);
   await client.put("later", "1");
   assert.equal(await valueOf(client), "red");

@@ -265,7 +265,7 @@ test("identity: a node that was restored from an older copy of its directory is 
     refusalsOf(old).length === 2 ? true : undefined,
   );
   for (const refusal of refusalsOf(old)) {
-    assert.match(refusal, /or was restored from an older copy/u);
+    assert.match(refusal, /has lost its data, was restored from an older copy/u);
   }
 });
 

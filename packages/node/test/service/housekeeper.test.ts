@@ -266,7 +266,7 @@ test("StoreWatch: a member whose state is another one than the leader's says so,
   }
   assert.equal(watch.differsFrom, "n1");
   assert.equal(told.length, 1);
-  assert.match(told[0] ?? "", /has another state than n1 at entry/u);
+  assert.match(told[0] ?? "", /has diverged from n1: their states differ at entry/u);
 });
 
 test("StoreWatch: the alarm names the latest leader, and only an equal check clears it", () => {

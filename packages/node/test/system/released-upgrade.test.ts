@@ -123,7 +123,10 @@ testWith(
 
     const { id, address } = await cluster.launchJoining();
     const added = today.changeMembers({ kind: "add", id, address, asLearner: false });
-    await assert.rejects(added, /members do not talk to any more; start it with their release/u);
+    await assert.rejects(
+      added,
+      /too old for this cluster; upgrade it to the version of the members/u,
+    );
   },
 );
 

@@ -87,7 +87,7 @@ class TwoHistories {
 const COLOURS = { n1: "blue", n2: "red" };
 
 const saysApart = ({ msg }: LogLine): boolean =>
-  typeof msg === "string" && /have data of two clusters.*starts with --join/u.test(msg);
+  typeof msg === "string" && /have data of two clusters.*start the other with --join/u.test(msg);
 
 test("members may come and go in the middle of an upgrade", { skip }, async (t) => {
   const cluster = await Daemons.start(t, { size: 3, program: FIRST });

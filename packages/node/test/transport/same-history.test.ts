@@ -75,7 +75,7 @@ test("history: a release that cannot show its own is told so in words that it kn
   const old = { capabilities: [] };
   const refusal = refuseHistory(NAMED, peer("n2", old), true);
   assert.equal(refusal?.code, "protocolVersion");
-  assert.match(refusal.remedy, /start n2 with the release of the other members/u);
+  assert.match(refusal.remedy, /upgrade n2 to the version of the other members/u);
   assert.equal(codeOf(NAMED, peer("n7", old)), "wrongCluster");
 });
 
@@ -106,5 +106,8 @@ test("history: a newcomer has no data, or those of this history", () => {
     }
   }
   const old = peer("n7", { isEmpty: true, capabilities: [] });
-  assert.match(refuseNewcomer(NAMED, old) ?? "", /start it with their release, then add it/u);
+  assert.match(
+    refuseNewcomer(NAMED, old) ?? "",
+    /upgrade it to the version of the members, then add it/u,
+  );
 });

@@ -7,7 +7,7 @@ import type { Listener } from "@quorate/wire/net";
 import { listen } from "@quorate/wire/net";
 import type { TransportHandlers } from "../../src/ports/transport.ts";
 import { systemRandom } from "../../src/server/system-random.ts";
-import type { PeerLinkLimits } from "../../src/transport/peer-link.ts";
+import type { PeerLinkLimits } from "../../src/transport/link-limits.ts";
 import { PEER_LINK_DEFAULTS, TcpTransport } from "../../src/transport/tcp-transport.ts";
 import { freePorts } from "../harness/free-ports.ts";
 import { eventually } from "../harness/eventually.ts";

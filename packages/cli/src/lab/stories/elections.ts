@@ -120,7 +120,7 @@ export const slowLink: Story = {
       jitterMs: 0,
     });
     await stage.letCampaign("n3");
-    await stage.quote("n3", "roleChanged", `pre-votes of term ${term + 1}`);
+    await stage.quote("n3", "roleChanged", `pre-votes for term ${term + 1}`);
     await stage.quote("n2", "voteRefused", "n1 leads");
     stage.say("Meanwhile a client writes x=2.");
     await client.put("x", "2");

@@ -154,7 +154,7 @@ export const removedServer: Story = {
     await stage.cutOff("n4");
     await stage.letCampaign("n4");
     await client.changeMembers({ kind: "remove", id: "n4" });
-    await stage.quote("n4", "roleChanged", `pre-votes of term ${term + 1}`);
+    await stage.quote("n4", "roleChanged", `pre-votes for term ${term + 1}`);
     await untilVoters(stage, "n1", "n1 n2 n3");
     stage.check("n4 still counts itself among the voters", votersAt(stage, "n4") === "n1 n2 n3 n4");
     await stage.show();

@@ -24,7 +24,7 @@ export class CoreReplay {
       { encode: encodeConfiguration, decode: decodeConfiguration },
     );
     this.core.load(checkpoint.image);
-    this.core.tellState();
+    this.core.recordState();
   }
 
   /** Gives it `input` with the dice among `recorded`. Returns what comes of that today. */

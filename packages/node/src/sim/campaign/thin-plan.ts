@@ -1,6 +1,6 @@
 import { configurationOf } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
-import { PIECE_MAX_BYTES } from "../../driver/snapshot-transfer.ts";
+import { CHUNK_MAX_BYTES } from "../../driver/snapshot-transfer.ts";
 import { SESSION_TTL_DEFAULT_MS } from "../../kv/commands/kv-command.ts";
 import { STORE_LIMITS } from "../../kv/store-limits.ts";
 import { RAFT_DEFAULTS } from "../../raft/index.ts";
@@ -37,7 +37,7 @@ export function thinPlanOf(plan: SimulationPlan, random: SeededRandom): Simulati
     snapshots: {
       ...plan.snapshots,
       logBytes: 100_000,
-      pieceMaxBytes: PIECE_MAX_BYTES,
+      pieceMaxBytes: CHUNK_MAX_BYTES,
       sendBytesPerSecond: 64 * 1024 * 1024,
     },
     changeGapMeanUs: null,

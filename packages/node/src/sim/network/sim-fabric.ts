@@ -109,7 +109,7 @@ export function messageFabric(ingredients: NodeIngredients, network: SimNetwork)
     stateMachine: ingredients.machine,
     snapshots: directory.snapshots,
     snapshotLogBytes: snapshots.logBytes,
-    snapshotPieceMaxBytes: snapshots.pieceMaxBytes,
+    snapshotChunkMaxBytes: snapshots.pieceMaxBytes,
     snapshotSendBytesPerSecond: snapshots.sendBytesPerSecond,
     createCore: ingredients.createCore,
     observer: new Observers<KvResult>([
@@ -192,7 +192,7 @@ export function streamFabric(
     raft: config,
     tickIntervalMs: ingredients.tickIntervalMs,
     snapshotLogBytes: snapshots.logBytes,
-    snapshotPieceMaxBytes: snapshots.pieceMaxBytes,
+    snapshotChunkMaxBytes: snapshots.pieceMaxBytes,
     snapshotSendBytesPerSecond: snapshots.sendBytesPerSecond,
     sessionTtlMs: ingredients.sessionTtlMs,
     storeLimits: ingredients.storeLimits ?? STORE_LIMITS,
