@@ -59,7 +59,7 @@ test("while the members change, the old voters count too (Raft §6)", () => {
   const whole = reportOf({ n1: { members }, n2: { members }, n3: { members }, n4: { members } });
   assert.equal(whole.lossesSafe, 1);
   const { verdict } = whyNotCommitted({ report: whole, events: new Map() }, 1046);
-  assert.match(verdict, /a majority of the old and of the new/u);
+  assert.match(verdict, /a majority of both the old and the new voters/u);
   const weak = withoutNode(whole, "n3");
   assert.equal(describeMargin(weak), "3/3 up, 2/3 of the old voters; no more loss is safe");
   const stopped = withoutNode(weak, "n2");

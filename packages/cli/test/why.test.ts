@@ -33,7 +33,7 @@ test("why not-committed: too few copies, no such entry, or an earlier term", () 
   const replaced = { commitIndex: 1047, logTail: [{ term: 8, count: 2 }] };
   assert.match(
     whyNotCommitted(evidenceOf({ n1: replaced, n3: replaced }), 1046).verdict,
-    /of n2 will never be committed/u,
+    /on n2 will never be committed/u,
   );
   const early = { commitIndex: 1000 };
   assert.match(
@@ -118,7 +118,7 @@ test("doctor: each broken rule of timing gets its advice, and no other does", ()
   assert.equal(advised({ clock: { aheadMs: 3000, errorMs: 2500 } }), "");
   assert.match(
     advised({ roundTripMs: 80 }),
-    /^broadcastTime: .*lines.*--election-timeout-ms 900$/u,
+    /^broadcastTime: .*links.*--election-timeout-ms 900$/u,
   );
   assert.match(advised({ loopDelayMaxMs: 200 }), /^pauses: .*$/u);
   const twelve = (term: (at: number) => number) => ({

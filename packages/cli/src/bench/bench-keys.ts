@@ -3,12 +3,12 @@ import type { QuorateClient } from "@quorate/wire/client";
 import { deleteInParts } from "../commands/keys/delete-in-parts.ts";
 import { CommandError } from "../shell/errors.ts";
 
-/** The keys of a run: numbers behind a prefix, all of the same length. */
+/** The keys of a run: a prefix followed by a zero-padded number. */
 export class BenchKeys {
   readonly #prefix: string;
   readonly #digits: number;
 
-  /** @throws CommandError `usage` where `keyBytes` have no room for the numbers below `count`. */
+  /** @throws CommandError `usage` if `keyBytes` is too small for `count` distinct keys. */
   constructor(prefix: string, keyBytes: number, count: number) {
     this.#prefix = prefix;
     this.#digits = keyBytes - Buffer.byteLength(prefix);
@@ -24,15 +24,22 @@ export class BenchKeys {
     return this.#prefix + String(number).padStart(this.#digits, "0");
   }
 
-  /** @throws CommandError `conditionFalse` where somebody has keys there: they would be deleted. */
+  /**
+   * @throws CommandError `conditionFalse` if keys exist under the prefix: the run would delete
+   *   them.
+   */
   async refuseOthers(client: QuorateClient): Promise<void> {
     const { count } = await client.list({ prefix: this.#prefix }, { countOnly: true });
     if (count === 0) return;
     const shown = JSON.stringify(this.#prefix);
-    throw new CommandError("conditionFalse", `there are ${count} keys that begin with ${shown}`, {
-      why: ["the keys of a benchmark are deleted at its end"],
-      try: ["--prefix other/", `quorate del ${shown} --prefix   (if they are of no use)`],
-    });
+    throw new CommandError(
+      "conditionFalse",
+      `there are already ${count} keys that begin with ${shown}`,
+      {
+        why: ["a benchmark deletes every key under its prefix when it finishes"],
+        try: ["--prefix other/", `quorate del ${shown} --prefix   (if you do not need them)`],
+      },
+    );
   }
 
   async remove(client: QuorateClient): Promise<void> {

@@ -1,11 +1,11 @@
 import type { QuorateClient } from "@quorate/wire/client";
 import { connect } from "../connect.ts";
 
-/** Clients of one cluster, each with connections of its own. */
+/** Clients of one cluster, each with its own connections. */
 export class ClientPool {
   readonly #clients: readonly QuorateClient[];
 
-  /** `isSpread`: each client begins with another node, as reads may go to any. */
+  /** With `isSpread`, each client starts at a different node, since any node can serve reads. */
   constructor(endpoints: readonly string[], { connections, timeoutMs, isSpread }: PoolOptions) {
     this.#clients = Array.from({ length: connections }, (_, at) => {
       const first = isSpread ? at % endpoints.length : 0;
@@ -14,10 +14,10 @@ export class ClientPool {
     });
   }
 
-  /** The client that the `number`-th of all users shares with others. */
+  /** The client for worker `number`, assigned round-robin. */
   of(number: number): QuorateClient {
     const client = this.#clients[number % this.#clients.length];
-    if (client === undefined) throw new RangeError("a pool has a client at least");
+    if (client === undefined) throw new RangeError("a pool needs at least one client");
     return client;
   }
 

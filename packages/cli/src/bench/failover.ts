@@ -12,27 +12,27 @@ import type { LocalCluster } from "../local-cluster/local-cluster.ts";
 import type { NotedProcess } from "../local-cluster/process-identity.ts";
 import type { Latencies } from "./latencies.ts";
 
-/** What happens to the node: its process ends at once, freezes, or is asked to end. */
+/** The signal that kills, pauses or gracefully stops the node. */
 export type FailoverSignal = "SIGKILL" | "SIGSTOP" | "SIGTERM";
 
 export interface FailoverPlan {
   readonly rounds: number;
-  /** `cut`: what it and the other nodes send to each other is lost, and no connection closes. */
+  /** `cut` drops all messages between the node and its peers, without closing any connection. */
   readonly kind: FailoverSignal | "cut";
   readonly victim: "leader" | "follower";
   readonly key: string;
   readonly signal: AbortSignal;
 }
 
-/** Writes before each signal, so that the client is at work when the leader fails. */
+/** Warm-up writes before each fault, so that the client is active when the node fails. */
 const WRITES_BEFORE = 20;
 const CLIENT_TIMEOUT_MS = 30_000;
-/** So long a cluster may take to be whole again. */
-const WHOLE_TIMEOUT_MS = 60_000;
+/** How long the cluster may take to recover fully. */
+const RECOVERY_TIMEOUT_MS = 60_000;
 
 /**
- * Takes a node away again and again. Adds to `gaps` how long each time the next write took, from the
- * fault to its answer.
+ * Fails a node repeatedly. For each round, adds to `gaps` the time from the fault to the reply to
+ * the next write.
  */
 export async function measureFailover(
   context: CommandContext,
@@ -41,7 +41,7 @@ export async function measureFailover(
   gaps: Latencies,
 ): Promise<void> {
   while (gaps.count < plan.rounds) {
-    const { leader, nodes } = await whenWhole(cluster, plan.signal);
+    const { leader, nodes } = await whenRecovered(cluster, plan.signal);
     const victim = nodes.find(({ id }) => (id === leader) === (plan.victim === "leader"));
     if (victim === undefined) continue;
     const peers = nodes.filter((node) => node !== victim).map(({ id }) => id);
@@ -72,7 +72,7 @@ export async function measureFailover(
 
 type Undo = () => Promise<unknown>;
 
-/** The cut ends by itself, should this command be killed. */
+/** The partition expires by itself if this command is killed. */
 async function cutOff(
   client: QuorateClient,
   address: string,
@@ -85,7 +85,7 @@ async function cutOff(
   return () => client.setFaults(address, [], CLIENT_TIMEOUT_MS);
 }
 
-/** Null: its process is gone already. */
+/** Returns null if the node's process has already exited. */
 function sendSignal(
   context: CommandContext,
   cluster: LocalCluster,
@@ -97,58 +97,62 @@ function sendSignal(
 }
 
 /**
- * The leader and all nodes, once every member follows it and has what it has. They are watched no longer than
- * that: their reports would take the processors from the election that is measured.
+ * Waits until there is a leader and every node has caught up with it. Stops watching afterwards,
+ * because status reports would take CPU from the election being measured.
  */
-async function whenWhole(
+async function whenRecovered(
   cluster: LocalCluster,
   signal: AbortSignal,
 ): Promise<{ leader: NodeId; nodes: ClusterReport["nodes"] }> {
-  const look = (report: ClusterReport): NodeId | null => {
+  const recoveredLeader = (report: ClusterReport): NodeId | null => {
     const { leader, nodes } = report;
-    const isWhole = nodes.every(
+    const isCaughtUp = nodes.every(
       (node) => node.role !== null && (node.commitIndex ?? 0) >= (leader?.commitIndex ?? 0),
     );
-    // A node that was just away may not count yet. Fewer than three never bear a loss.
+    // A node that just returned may not count yet. Fewer than three nodes never tolerate a failure.
     const isSettled = nodes.length < 3 || (report.lossesSafe ?? 0) > 0;
-    return isWhole && isSettled ? (leader?.id ?? null) : null;
+    return isCaughtUp && isSettled ? (leader?.id ?? null) : null;
   };
   const watch = new ClusterWatch(targetOf(cluster));
   let leader: NodeId | null;
   try {
-    leader = await watch.until(look, WHOLE_TIMEOUT_MS, signal);
+    leader = await watch.until(recoveredLeader, RECOVERY_TIMEOUT_MS, signal);
     const { nodes } = watch.report();
     if (leader !== null && nodes.length >= 3) return { leader, nodes };
   } finally {
     await watch.close();
   }
   if (leader !== null) {
-    throw new CommandError("failed", "without its leader this cluster has no majority", {
-      try: ["quorate up -n 3 --name three", "quorate add-node"],
-    });
+    throw new CommandError(
+      "failed",
+      "this cluster would have no majority without its leader: the benchmark needs at least 3 nodes",
+      {
+        try: ["quorate up -n 3 --name three", "quorate add-node"],
+      },
+    );
   }
-  throw new CommandError("checkFailed", "the cluster did not become whole again", {
+  throw new CommandError("checkFailed", "the cluster did not fully recover", {
     try: ["quorate status", "quorate start"],
   });
 }
 
-interface TakenAway {
+interface FailedNode {
   readonly id: NodeId;
   readonly noted: NotedProcess;
   readonly kind: FailoverSignal;
 }
 
-/** Also after Ctrl-C: no node stays away because of this command. */
+/** Also runs after Ctrl-C, so that this command never leaves a node down. */
 async function bringBack(
   context: CommandContext,
   cluster: LocalCluster,
-  { id, noted, kind }: TakenAway,
+  { id, noted, kind }: FailedNode,
 ): Promise<void> {
   if (kind === "SIGSTOP") {
     cluster.signal(id, "SIGCONT");
     return;
   }
-  await cluster.waitUntilGone(noted, WHOLE_TIMEOUT_MS);
+  await cluster.waitUntilGone(noted, RECOVERY_TIMEOUT_MS);
   cluster.noteExit(id, noted, `${kind} by quorate bench`);
   const held = await lock(context, cluster.name, null);
   try {

@@ -5,25 +5,27 @@ import { RequestError } from "@quorate/wire/client";
 import { Latencies } from "./latencies.ts";
 
 export interface LoadPlan {
-  /** Requests that are under way at a time, at most. */
+  /** Maximum number of requests in flight. */
   readonly clients: number;
   readonly total: number;
-  /** Requests begin at this rate, whether earlier ones are answered or not; null: as soon as they can. */
+  /**
+   * Requests are due at this rate regardless of earlier replies. Null means as fast as possible.
+   */
   readonly ratePerSecond: number | null;
   readonly signal: AbortSignal;
 }
 
 export interface LoadResult {
-  /** Those that were answered. */
+  /** Latencies of the successful requests. */
   readonly latencies: Latencies;
   readonly failed: number;
   readonly firstFailure: RequestError | null;
   readonly tookMs: number;
-  /** Processor time that this process took for it. */
+  /** CPU time that this process used for the run. */
   readonly processorUs: number;
 }
 
-/** Makes requests one after the other on behalf of each client, and counts what becomes of them. */
+/** Sends requests sequentially for each client, and records their outcomes. */
 export class Load {
   readonly #plan: LoadPlan;
   readonly #latencies = new Latencies();
@@ -35,12 +37,12 @@ export class Load {
     this.#plan = plan;
   }
 
-  /** Requests that are answered by now, or failed. */
+  /** The number of requests that have succeeded or failed so far. */
   get done(): number {
     return this.#latencies.count + this.#failed;
   }
 
-  /** Calls `request` with the number of the request, from 0 on, and that of its client. */
+  /** Calls `request` with the request number, starting at 0, and the client number. */
   async run(request: (number: number, client: number) => Promise<unknown>): Promise<LoadResult> {
     const { clients, total } = this.#plan;
     const before = process.cpuUsage();
@@ -79,8 +81,8 @@ export class Load {
   }
 
   /**
-   * When the request ought to begin. Its time counts from then on: one that had to wait for its turn is as
-   * late for its user as one that took long.
+   * Waits until the request is due, and returns that time. Latency is measured from then, so that
+   * it includes time spent queued (avoiding coordinated omission).
    */
   async #whenDue(number: number, beganMs: number): Promise<number> {
     const { ratePerSecond, signal } = this.#plan;

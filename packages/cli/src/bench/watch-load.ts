@@ -10,14 +10,11 @@ export interface WatchPlan extends LoadPlan {
 }
 
 export interface WatchResult extends LoadResult {
-  /** From the begin of a put until a watcher has the change. */
+  /** Time from the start of a put until a watcher receives the event. */
   readonly deliveries: Latencies;
 }
 
-/**
- * Puts one key again and again while watchers wait for its changes. Ends when each of them has every
- * change.
- */
+/** Puts one key repeatedly while watchers watch it. Finishes when every watcher has every event. */
 export async function loadWatches(pool: ClientPool, plan: WatchPlan): Promise<WatchResult> {
   const { watchers, key, valueBytes, total, signal } = plan;
   const deliveries = new Latencies();

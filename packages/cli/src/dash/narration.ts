@@ -1,4 +1,4 @@
-import type { Audience, Passage } from "../lab/story.ts";
+import type { Audience, Passage } from "../lab/audience.ts";
 
 /** How long each scene is shown when the story advances automatically. */
 const SCENE_MS = 2000;

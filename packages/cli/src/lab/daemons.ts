@@ -13,27 +13,27 @@ import { daemonProgram } from "../local-cluster/node-process.ts";
 import { firstTakenPort } from "../local-cluster/ports.ts";
 import { runLabProgram } from "./lab-program.ts";
 
-/** The nodes that a story begins with: n1, n2, … */
+/** The nodes that a story starts with: n1, n2, … */
 export interface Cast {
   readonly voters: number;
-  /** Further nodes that run, and wait to be added. */
+  /** Extra nodes that run and wait to be added to the cluster. */
   readonly spares?: number;
-  /** The term of each entry of each log. Entry 1 is committed. */
+  /** Initial logs, given as the term of each entry. Entry 1 is committed. */
   readonly prepared?: { readonly currentTerm: Term; readonly logs: readonly (readonly Term[])[] };
-  /** Takes ten minutes to notice that it is alone, so that one can look at it meanwhile. */
-  readonly patient?: NodeId;
+  /** Gets a ten-minute election timeout, so that it stays leader while it is partitioned. */
+  readonly longTimeoutNode?: NodeId;
   readonly flags?: readonly string[];
 }
 
 const HOST = "127.0.0.1";
-/** Below the ports that systems give to outgoing connections. */
+/** Below the ephemeral port range. */
 const PORTS = { first: 20_000, blocks: 100, inBlock: 10 } as const;
 const CLAIM_TRIES = 50;
-/** Longer than usual: a busy machine must not cause an election that the story does not tell of. */
+/** Longer than the default, so that a busy machine causes no unscripted election. */
 const ELECTION_TIMEOUT_MS = 750;
-const PATIENT_TIMEOUT_MS = 600_000;
+const LONG_ELECTION_TIMEOUT_MS = 600_000;
 
-/** Ends a daemon when the lab is gone, also by `kill -9`. */
+/** Kills a daemon when the lab process exits, even by `kill -9`. */
 const LIFELINE = `data:text/javascript,
   const end = () => process.kill(process.pid, "SIGKILL");
   if (process.getBuiltinModule("worker_threads").isMainThread) {
@@ -41,7 +41,10 @@ const LIFELINE = `data:text/javascript,
     process.on("disconnect", end).channel.unref();
   }`;
 
-/** The processes of one story, with ports and a folder of their own. No local cluster is touched. */
+/**
+ * The node processes of one story, with their own ports and directory. Local clusters are
+ * unaffected.
+ */
 export class Daemons {
   readonly #folder = onFile(tmpdir(), "written", () => mkdtempSync(join(tmpdir(), "quorate-lab-")));
   readonly #claim: Server;
@@ -49,10 +52,13 @@ export class Daemons {
   readonly #running = new Map<NodeId, ChildProcess>();
   #cast: Cast = { voters: 0 };
   #clusterId = "";
-  /** What daemons wrote on stderr last: why one did not start. */
+  /** The latest stderr output of any daemon, to explain a failed start. */
   lastError = "";
 
-  /** Holds the first port of a block, so that no other lab takes those of a node that is down. */
+  /**
+   * Reserves a block of ports by binding the first, so that no other lab takes a stopped node's
+   * port.
+   */
   static async reserve(): Promise<Daemons> {
     for (let tries = 0; tries < CLAIM_TRIES; tries += 1) {
       const port = PORTS.first + PORTS.inBlock * randomInt(PORTS.blocks);
@@ -67,7 +73,7 @@ export class Daemons {
     }
     throw new CommandError(
       "localConflict",
-      `the lab finds no free ports on ${HOST} from ${PORTS.first} on`,
+      `the lab found no free ports on ${HOST} at or above ${PORTS.first}`,
     );
   }
 
@@ -89,7 +95,7 @@ export class Daemons {
     return `${HOST}:${this.#basePort + Number(id.slice(1))}`;
   }
 
-  /** Ends all that run, and readies a new cluster. */
+  /** Kills all running nodes and prepares a new cluster. */
   async recast(cast: Cast): Promise<void> {
     await Promise.all(this.up.map((id) => this.kill(id)));
     this.#cast = cast;
@@ -109,18 +115,21 @@ export class Daemons {
   }
 
   start(id: NodeId): void {
-    const { voters, patient, flags = [] } = this.#cast;
+    const { voters, longTimeoutNode, flags = [] } = this.#cast;
     const founders = this.ids.slice(0, voters);
     const known = [...new Set([...founders, id])].map((one) => `${one}=${this.addressOf(one)}`);
     const args = [
       ["--import", LIFELINE, ...daemonProgram()],
       ["--name", id, "--data-dir", this.#directoryOf(id)],
       ["--cluster-id", this.#clusterId, "--initial-cluster", known.join(","), "--allow-faults"],
-      ["--election-timeout-ms", String(id === patient ? PATIENT_TIMEOUT_MS : ELECTION_TIMEOUT_MS)],
+      [
+        "--election-timeout-ms",
+        String(id === longTimeoutNode ? LONG_ELECTION_TIMEOUT_MS : ELECTION_TIMEOUT_MS),
+      ],
       ["--tick-ms", "25", "--log-level", "silent", ...flags],
       existsSync(this.#directoryOf(id)) ? [] : [founders.includes(id) ? "--bootstrap" : "--join"],
     ].flat();
-    // Detached: Ctrl-C is for the lab, which ends them.
+    // Detached, so that Ctrl-C reaches only the lab, which then kills the nodes.
     const child = spawn(process.execPath, args, {
       detached: true,
       stdio: ["ignore", "ignore", "pipe", "ipc"],
@@ -133,7 +142,7 @@ export class Daemons {
     if (child.pid !== undefined) this.#running.set(id, child);
   }
 
-  /** SIGKILL. Resolves when the process is gone. */
+  /** Sends SIGKILL, and resolves once the process has exited. */
   async kill(id: NodeId): Promise<void> {
     const child = this.#running.get(id);
     if (child === undefined) return;

@@ -9,19 +9,19 @@ import { cutsBetween, rulesAt } from "../cluster/line-cuts.ts";
 import type { Cast, Daemons } from "./daemons.ts";
 import type { NodePicture } from "./log-picture.ts";
 
-/** What is not told: it drops all such messages that the node sends. */
+/** By default, a gate drops every message of that type that the node sends. */
 export type GateChoices = Partial<Gate> & Pick<Gate, "message">;
 
 export type SeenNode = NodeStatus & { readonly entries: readonly DescribedEntry[] };
 
-/** For a step that takes a second or two. */
-const PATIENCE_MS = 30_000;
-const LOOK_INTERVAL_MS = 40;
+/** Timeout for a step that normally takes a second or two. */
+const STEP_TIMEOUT_MS = 30_000;
+const POLL_INTERVAL_MS = 40;
 const ENTRIES_SEEN = 16;
 
 /**
- * A story's cluster, as it is watched and steered. Nothing in it is left to chance: a gate stops the
- * campaigns of every node until the story lets it try.
+ * Observes and controls a story's cluster. Elections are scripted: a gate drops each node's
+ * pre-votes until the story lets that node campaign.
  */
 export class LabCluster {
   readonly daemons: Daemons;
@@ -34,7 +34,7 @@ export class LabCluster {
     this.#signal = signal;
   }
 
-  /** Those that run, as they were at the last look. */
+  /** The running nodes, as of the last refresh. */
   get nodes(): SeenNode[] {
     return this.daemons.up.map((id) => this.node(id));
   }
@@ -44,22 +44,22 @@ export class LabCluster {
     return ids.map((id) => ({ ...this.node(id), isUp: up.includes(id) }));
   }
 
-  /** For questions to one node. */
+  /** The client used for requests to a specific node. */
   get observer(): QuorateClient {
     return this.#clients[0] ?? this.client("n1");
   }
 
   node(id: NodeId): SeenNode {
     const seen = this.#seen.get(id);
-    if (seen === undefined) throw new Error(`${id} was never seen`);
+    if (seen === undefined) throw new Error(`${id} has not reported its status yet`);
     return seen;
   }
 
-  /** A new client that begins at `id`. */
+  /** Creates a client whose first endpoint is `id`. */
   client(id: NodeId, sessions = true): QuorateClient {
     const client = connect({
       endpoints: [this.daemons.addressOf(id)],
-      timeoutMs: PATIENCE_MS,
+      timeoutMs: STEP_TIMEOUT_MS,
       clientName: "quorate-lab",
       sessions,
     });
@@ -67,36 +67,36 @@ export class LabCluster {
     return client;
   }
 
-  /** A new cluster without a leader. */
+  /** Starts a new cluster, without a leader. */
   async begin(cast: Cast): Promise<void> {
-    // On a very busy machine a node may campaign before its gate is set. Then all begins anew.
-    await this.poll("all nodes wait for the story", async () => {
+    // On a very busy machine a node may campaign before its gate is set. If so, start over.
+    await this.poll("all nodes start without an election", async () => {
       await this.close();
       await this.daemons.recast(cast);
       await Promise.all(this.daemons.ids.map((id) => this.start(id)));
-      await this.look();
+      await this.refresh();
       return this.nodes.every(
         ({ currentTerm }) => currentTerm === (cast.prepared?.currentTerm ?? 0),
       );
     });
   }
 
-  /** With the data that it has. */
+  /** Starts a node with its existing data. */
   async start(id: NodeId): Promise<void> {
     this.daemons.start(id);
     await this.poll(`${id} starts`, async () => {
       await this.gate(id, { message: "PreVote" });
-      await this.#lookAt(id);
+      await this.#refreshNode(id);
       return true;
     });
   }
 
   async kill(id: NodeId): Promise<void> {
-    await this.#lookAt(id);
+    await this.#refreshNode(id);
     await this.daemons.kill(id);
   }
 
-  /** Resolves with what ends the fault. */
+  /** Injects a fault. Resolves with a function that removes it. */
   async aim(id: NodeId, fault: AimedFault): Promise<() => Promise<void>> {
     const node = this.observer.inspect(this.daemons.addressOf(id));
     await node.aim(fault, FAULTS_TTL_MAX_MS);
@@ -118,7 +118,7 @@ export class LabCluster {
     await this.until(`${id} is elected`, () => this.node(id).role === "leader");
   }
 
-  /** Cuts these nodes off from all others; with none, all lines are whole. */
+  /** Partitions these nodes from all others. With no arguments, heals the partition. */
   async cutOff(...side: readonly NodeId[]): Promise<void> {
     const { daemons } = this;
     const cuts = cutsBetween([side, daemons.ids.filter((id) => !side.includes(id))]);
@@ -129,9 +129,12 @@ export class LabCluster {
     );
   }
 
-  /** Until these nodes have applied all that `leader` has, and it knows that they have stored it. Default: its members that run. */
-  level(leader: NodeId, ids?: readonly NodeId[]): Promise<void> {
-    return this.until(`all have the log of ${leader}`, () => {
+  /**
+   * Waits until `ids` (default: all running members) have applied the whole log of `leader`, and
+   * the leader knows that they have stored it.
+   */
+  untilCaughtUp(leader: NodeId, ids?: readonly NodeId[]): Promise<void> {
+    return this.until(`the nodes catch up with ${leader}`, () => {
       const { lastLogIndex, members, peers } = this.node(leader);
       const meant = ids ?? members.map(({ id }) => id);
       return this.nodes.every(
@@ -143,22 +146,25 @@ export class LabCluster {
     });
   }
 
-  /** Looks at all nodes until `holds`. */
+  /** Polls all nodes until `holds` returns true. */
   until(what: string, holds: () => boolean): Promise<void> {
     return this.poll(what, async () => {
-      await Promise.all(this.daemons.up.map((id) => this.#lookAt(id)));
+      await Promise.all(this.daemons.up.map((id) => this.#refreshNode(id)));
       return holds();
     });
   }
 
-  look(): Promise<void> {
-    return this.until("all nodes answer", () => true);
+  refresh(): Promise<void> {
+    return this.until("all nodes reply", () => true);
   }
 
-  /** Tries until `attempt` says yes. A node that does not answer may be starting or dying. */
+  /**
+   * Retries until `attempt` returns true, ignoring request errors: a node may be starting or
+   * exiting.
+   */
   async poll(what: string, attempt: () => Promise<boolean>): Promise<void> {
     let refusal = "";
-    for (const endMs = performance.now() + PATIENCE_MS; performance.now() < endMs;) {
+    for (const endMs = performance.now() + STEP_TIMEOUT_MS; performance.now() < endMs;) {
       this.#signal.throwIfAborted();
       try {
         if (await attempt()) return;
@@ -166,10 +172,10 @@ export class LabCluster {
         if (!(error instanceof RequestError)) throw error;
         refusal = error.message;
       }
-      await sleep(LOOK_INTERVAL_MS);
+      await sleep(POLL_INTERVAL_MS);
     }
     const why = [this.daemons.lastError, refusal].filter((text) => text !== "");
-    throw new CommandError("checkFailed", `waited in vain until ${what}`, { why });
+    throw new CommandError("checkFailed", `timed out waiting until ${what}`, { why });
   }
 
   async close(): Promise<void> {
@@ -178,7 +184,7 @@ export class LabCluster {
     await Promise.all(clients.map((client) => client.close()));
   }
 
-  async #lookAt(id: NodeId): Promise<void> {
+  async #refreshNode(id: NodeId): Promise<void> {
     const address = this.daemons.addressOf(id);
     const status = await this.observer.status(address);
     const entries = await this.observer.inspect(address).log(ENTRIES_SEEN, status.lastLogIndex);

@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 
 import { CommandError } from "../shell/errors.ts";
 
-/** Has `@quorate/node` do a job that needs its core or its storage, in a process of its own. */
+/** Runs a job that needs the core or storage of `@quorate/node` in a child process. */
 export function runLabProgram<Result>(
   job: "prepare" | "simulate" | "export-test",
   ...args: readonly string[]

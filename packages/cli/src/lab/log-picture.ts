@@ -1,31 +1,31 @@
 import type { DescribedEntry, NodeStatus } from "@quorate/wire";
 
-/** One node at a moment of a story. Of one that is down: as it was seen last. */
+/** One node at one point in a story. For a node that is down, its last known state. */
 export interface NodePicture extends Pick<
   NodeStatus,
   "nodeId" | "role" | "currentTerm" | "leaderId" | "commitIndex"
 > {
-  /** The simulator tells neither. */
+  /** Simulated nodes report neither `members` nor `retired`. */
   readonly members?: NodeStatus["members"];
   readonly retired?: boolean;
   readonly isUp: boolean;
   readonly entries: readonly DescribedEntry[];
 }
 
-/** What a picture may hold, and what a newcomer is told of it. */
+/** Patterns that can appear in a picture, and their explanations for a newcomer. */
 const LEGEND: readonly (readonly [sign: RegExp, meaning: string])[] = [
   [
     /entry: +\d/u,
-    "Each row is the end of a node's log, the numbered list of writes that all must agree on. A leader commits an entry of its own term once it hears that a majority has stored it: then it is safe for ever, and each node applies it to its keys. An entry in (parentheses) is not committed as far as that node knows, and may never be.",
+    "Each row shows the end of one node's log: the numbered list of writes that all nodes must agree on. A leader commits an entry of its own term once it knows that a majority has stored it. A committed entry is permanent, and every node applies it to its keys. An entry in (parentheses) is not committed as far as that node knows, and may never be.",
   ],
-  [/term \d+ +\(?\d+[ )]/u, "A bare number is the term in which the entry was made."],
-  [/\d:\S/u, "An entry such as 1:… was made in term 1, and shows its content."],
-  [/:no-op/u, "A no-op is the empty entry with which a leader begins its term."],
-  [/:members/u, "A members entry lists who belongs, and who votes."],
-  [/:\*/u, "A * is bookkeeping."],
+  [/term \d+ +\(?\d+[ )]/u, "A bare number is the term in which the entry was created."],
+  [/\d:\S/u, "An entry such as 1:… shows its term, 1, followed by its content."],
+  [/:no-op/u, "A no-op is the empty entry that a leader appends at the start of its term."],
+  [/:members/u, "A members entry is a configuration: it lists the members and which of them vote."],
+  [/:\*/u, "A * is an internal bookkeeping entry."],
 ];
 
-/** The sentences that explain what is drawn in `picture`. */
+/** The legend sentences that apply to `picture`. */
 export function legendOf(picture: string): string[] {
   return LEGEND.filter(([sign]) => sign.test(picture)).map(([, meaning]) => meaning);
 }
@@ -33,7 +33,7 @@ export function legendOf(picture: string): string[] {
 const COLUMNS_MAX = 76;
 const LABEL_MAX_UNITS = 8;
 
-/** The logs below each other: as many of the newest entries as fit. */
+/** Draws one row per log, with as many of the newest entries as fit. */
 export function logLines(nodes: readonly NodePicture[]): string[] {
   const heads = aligned(["entry:".padStart(19), ...nodes.map(headOf)]);
   const indexes = new Set(nodes.flatMap(({ entries }) => entries.map(({ index }) => index)));
@@ -72,7 +72,7 @@ function cellOf({ entries, commitIndex }: NodePicture, index: number): string {
 }
 
 function labelOf({ kind, text }: DescribedEntry): string {
-  // A prepared entry says nothing but its term, as in the paper's figures.
+  // A prepared entry shows only its term, as in the paper's figures.
   if (text.startsWith("put log=")) return "";
   if (text.startsWith("put ")) return `:${text.slice(4, 4 + LABEL_MAX_UNITS)}`;
   return { noop: ":no-op", joint: ":old+new", members: ":members" }[kind] ?? ":*";

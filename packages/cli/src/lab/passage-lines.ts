@@ -1,5 +1,5 @@
 import { wrapWords } from "../dash/screens/sentences.ts";
-import type { Passage } from "./story.ts";
+import type { Passage } from "./audience.ts";
 
 const MARKS: Readonly<Record<Passage["kind"], string>> = {
   title: "",
@@ -11,7 +11,7 @@ const MARKS: Readonly<Record<Passage["kind"], string>> = {
   check: "✓ ",
 };
 
-/** A passage as plain lines. All but logs are wrapped to `columns`. */
+/** Formats a passage as plain lines. Everything except logs is wrapped to `columns`. */
 export function passageLines({ kind, text }: Passage, columns: number): string[] {
   const mark = MARKS[kind];
   const lines =

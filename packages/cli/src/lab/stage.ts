@@ -2,13 +2,24 @@ import type { NodeEventKind, NodeId } from "@quorate/wire";
 
 import { CommandError } from "../shell/errors.ts";
 import { pastEvents } from "../cluster/past-events.ts";
+import type { Audience } from "./audience.ts";
 import type { Daemons } from "./daemons.ts";
 import { LabCluster } from "./lab-cluster.ts";
 import { runLabProgram } from "./lab-program.ts";
 import { legendOf, logLines, type NodePicture } from "./log-picture.ts";
-import type { Audience, Story } from "./story.ts";
 
-/** A story's cluster, and the means to tell of it. Logs, quotes and checks are what the nodes report. */
+/** A scenario from the Raft paper, run on real nodes. */
+export interface Story {
+  readonly name: string;
+  readonly title: string;
+  /** The Raft rule that the story demonstrates. */
+  readonly rule: string;
+  /** Further reading, usually a section of the paper or the dissertation. */
+  readonly read: string;
+  play(stage: Stage): Promise<void>;
+}
+
+/** A story's cluster and its narration. Logs, quotes and checks come from what the nodes report. */
 export class Stage extends LabCluster {
   readonly #audience: Audience;
   readonly #explained = new Set<string>();
@@ -18,7 +29,7 @@ export class Stage extends LabCluster {
     this.#audience = audience;
   }
 
-  /** @throws CommandError `checkFailed` where the outcome is not the paper's. */
+  /** @throws CommandError `checkFailed` if the outcome differs from the paper's. */
   async perform(story: Story): Promise<void> {
     this.#audience.hear({ kind: "title", text: `${story.name}: ${story.title}` });
     try {
@@ -34,7 +45,7 @@ export class Stage extends LabCluster {
     this.#audience.hear({ kind: "text", text });
   }
 
-  /** Draws every log as of the last look, or `pictures`; then the audience may take its time. */
+  /** Draws `pictures` (default: every log as of the last refresh), then pauses for the audience. */
   async show(
     pictures: readonly NodePicture[] = this.pictures,
     kind: "logs" | "simulated" = "logs",
@@ -45,16 +56,17 @@ export class Stage extends LabCluster {
     await this.#audience.pause();
   }
 
-  /** Tells those of these sentences that this story has not told yet. */
+  /** Adds legend sentences, skipping those that this story has already shown. */
   explain(...sentences: readonly string[]): void {
-    const untold = sentences.filter((sentence) => !this.#explained.has(sentence));
-    for (const sentence of untold) this.#explained.add(sentence);
-    if (untold.length > 0) this.#audience.hear({ kind: "legend", text: untold.join(" ") });
+    const unexplained = sentences.filter((sentence) => !this.#explained.has(sentence));
+    for (const sentence of unexplained) this.#explained.add(sentence);
+    if (unexplained.length > 0)
+      this.#audience.hear({ kind: "legend", text: unexplained.join(" ") });
   }
 
-  /** Waits until `id` has told of such an event, and repeats its words. */
+  /** Waits until `id` reports an event of this kind whose text contains `part`, and quotes it. */
   quote(id: NodeId, kind: NodeEventKind, part = ""): Promise<void> {
-    return this.poll(`${id} tells of ${kind} ${part}`, async () => {
+    return this.poll(`${id} reports ${kind} ${part}`, async () => {
       const events = await pastEvents(this.observer, this.daemons.addressOf(id));
       const event = events.findLast((one) => one.kind === kind && one.text.includes(part));
       if (event !== undefined) this.#audience.hear({ kind: "quote", text: `${id} ${event.text}` });
@@ -64,14 +76,14 @@ export class Stage extends LabCluster {
 
   check(claim: string, holds: boolean): void {
     if (!holds) {
-      throw new CommandError("checkFailed", `it does not hold that ${claim}`, {
+      throw new CommandError("checkFailed", `check failed: ${claim}`, {
         why: [logLines(this.pictures).join("\n")],
       });
     }
     this.#audience.hear({ kind: "check", text: claim });
   }
 
-  /** The two moments of a story in the simulator, where a rule can be left out. */
+  /** Runs a story in the simulator, which can disable a Raft rule. Returns its two scenes. */
   simulate(
     name: string,
     rule: "with-rule" | "without-rule",

@@ -5,9 +5,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { CommandContext } from "../shell/context.ts";
 import type { Tone } from "../output/colors.ts";
 import { passageLines } from "./passage-lines.ts";
-import type { Audience, Passage } from "./story.ts";
+import type { Audience, Passage } from "./audience.ts";
 
-/** When a story goes on: at once, when there was time to read or at Enter, or only at Enter. */
+/** When a story continues: immediately, after a reading delay or Enter, or only after Enter. */
 export type Pace = "fast" | "reading" | "step";
 
 const COLUMNS = 79;
@@ -18,7 +18,7 @@ const TONES: Readonly<Partial<Record<Passage["kind"], Tone>>> = {
   check: "good",
 };
 
-/** How long people look at a scene, in ms. */
+/** How long each scene is shown at the `reading` pace. */
 const READING_MS = 20_000;
 
 /** Prints a story as it is played. */
@@ -56,7 +56,7 @@ export class TerminalAudience implements Audience {
     printer.line(
       printer.paint(
         "dim",
-        `  Enter goes on${isTimed ? `, or wait ${READING_MS / 1000} s` : ""}; Ctrl-C ends.`,
+        `  Press Enter to continue${isTimed ? ` (or wait ${READING_MS / 1000} s)` : ""}, Ctrl-C to quit.`,
       ),
     );
     this.#signal.throwIfAborted();

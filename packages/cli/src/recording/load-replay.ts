@@ -7,16 +7,16 @@ import { refuseBeyond } from "./run-summary.ts";
 export interface Replay {
   readonly clusterName: string;
   readonly history: History;
-  /** Where it opens. */
+  /** The moment at which the replay opens. */
   readonly first: Moment;
-  /** What of it was left out; null: nothing. */
+  /** Says which part was loaded, or null if all of it was. */
   readonly warning: string | null;
 }
 
-/** About 100 MB of them. */
+/** About 100 MB in memory. */
 const MOMENTS_MAX = 5000;
 
-/** The moments around `wantedMs` after the start; with Infinity, those up to the end. */
+/** Loads the moments around `wantedMs` after the start, or the last ones if it is Infinity. */
 export async function loadReplay(
   recording: AsyncIterable<Recorded>,
   wantedMs: number,

@@ -10,16 +10,19 @@ import { fileFailure, onFile } from "../local-cluster/file-failure.ts";
 import { RECORDING_VERSION } from "./recording-file.ts";
 
 const POLL_MS = 250;
-/** More than a node remembers: one that writes faster than it is read does not hold up the end. */
+/** More pages than a node retains. Keeps a node that outpaces the reader from delaying shutdown. */
 const LAST_PAGES_MAX = 64;
 
-/** Writes what a dashboard would hear, and the nodes' traces. Whatever ends it, the file can be read. */
+/**
+ * Records the dashboard's inputs and the nodes' traces. The file stays readable however recording
+ * ends.
+ */
 export class Recorder {
   bytes = 0;
   events = 0;
-  /** How often a node had forgotten a part of its trace before it was read. */
+  /** How many times a node evicted part of its trace before it was read. */
   gaps = 0;
-  /** Nodes that answered, but gave no trace, and why. */
+  /** The nodes that rejected the trace request, with the reason. */
   readonly refusals: Map<string, string> = new Map();
   readonly #client: QuorateClient;
   readonly #path: string;
@@ -44,7 +47,7 @@ export class Recorder {
       const { report, address } = input;
       if (report.kind === "events") this.events += report.events.length;
       if (report.kind !== "state") return;
-      // One reader a node, at whichever of its addresses was heard last.
+      // One reader per node, using the address that it last reported from.
       this.#addresses.set(report.status.nodeId, address);
       const id = report.status.nodeId;
       if (!traces.has(id)) traces.set(id, this.#follow(id, signal));
@@ -80,7 +83,7 @@ export class Recorder {
     }
   }
 
-  /** Null: the node is down, of the first release, or refuses. */
+  /** Returns null if the node is down, runs 0.1, or rejects the request. */
   async #readPage(id: string, last: TracePage | null): Promise<TracePage | null> {
     try {
       const page = await this.#client.inspect(this.#addresses.get(id) ?? "").trace(last);

@@ -11,7 +11,7 @@ export const RECORDING_VERSION = 1;
 
 const LINE_MAX_UNITS = 16 * 1024 * 1024;
 
-/** The cluster after one line of a recording. */
+/** The cluster's state after one line of a recording. */
 export interface Recorded extends Moment {
   readonly clusterName: string;
   /** When the recording began. */
@@ -28,27 +28,28 @@ interface Line {
 }
 
 /**
- * What a dashboard would have known, line by line. The last line may be cut: its writer may have been killed.
+ * Yields the dashboard's state after each line. The last line may be truncated, if the recorder was
+ * killed.
  *
- * @throws CommandError where the file is no recording, or is damaged.
+ * @throws CommandError if the file is not a recording, or is damaged.
  */
-export async function* readRecording(pieces: Input, name: string): AsyncGenerator<Recorded> {
+export async function* readRecording(chunks: Input, name: string): AsyncGenerator<Recorded> {
   let last: Recorded | null = null;
   let damage: CommandError | null = null;
   let number = 0;
-  for await (const text of decodeLines(pieces, LINE_MAX_UNITS)) {
+  for await (const text of decodeLines(chunks, LINE_MAX_UNITS)) {
     number += 1;
     if (text.trim() === "") continue;
     if (damage !== null) throw damage;
     if (last === null) {
-      last = beginning(text, name);
+      last = readHeader(text, name);
     } else if (!text.startsWith('{"kind":"trace"')) {
       try {
         last = after(last, JSON.parse(text) as Line);
       } catch (error) {
         const why = [
           error instanceof Error ? error.message : "",
-          "the lines before it are a whole recording",
+          "the lines before it are a valid recording on their own",
         ];
         damage = new CommandError("failed", `line ${number} of ${name} is damaged`, { why });
       }
@@ -56,14 +57,16 @@ export async function* readRecording(pieces: Input, name: string): AsyncGenerato
     }
   }
   if ((last?.cluster.timeline.stints.length ?? 0) === 0) {
-    throw new CommandError("failed", `${name} holds nothing of any node`, { try: [HOW] });
+    throw new CommandError("failed", `${name} contains no data from any node`, {
+      try: [RECORD_COMMAND],
+    });
   }
 }
 
-const HOW = "quorate record -o run.jsonl";
+const RECORD_COMMAND = "quorate record -o run.jsonl";
 
-function beginning(text: string, name: string): Recorded {
-  let why = "it does not begin as one";
+function readHeader(text: string, name: string): Recorded {
+  let why = "it does not start with a recording header";
   try {
     const { kind, version, clusterName, atMs } = JSON.parse(text) as Line;
     if (kind === "recording" && version === RECORDING_VERSION && Number.isFinite(atMs)) {
@@ -76,32 +79,34 @@ function beginning(text: string, name: string): Recorded {
       };
     }
     if (kind === "recording") {
-      why = `it has version ${String(version)}, and this Quorate reads ${RECORDING_VERSION}`;
+      why = `it has version ${String(version)}, but this Quorate reads version ${RECORDING_VERSION}`;
     }
-    if (kind === "trace") why = "it holds only a trace, which record --from turns into a test";
+    if (kind === "trace") why = "it contains only a trace, which record --from turns into a test";
   } catch {
-    // It is no JSON: said below.
+    // Not JSON: reported below.
   }
-  throw new CommandError("failed", `${name} is no recording that can be shown`, {
+  throw new CommandError("failed", `${name} is not a recording that can be displayed`, {
     why: [why],
-    try: [HOW],
+    try: [RECORD_COMMAND],
   });
 }
 
 function after(last: Recorded, { kind, atMs, input: unchecked }: Line): Recorded {
   if (kind !== "input") return last;
-  if (!Number.isFinite(atMs) || atMs < last.atMs) throw new Error("its time is wrong");
+  if (!Number.isFinite(atMs) || atMs < last.atMs)
+    throw new Error("its timestamp is invalid or out of order");
   const input = checkedInput(unchecked);
   return { ...last, atMs, input, cluster: reduce(last.cluster, input, atMs) };
 }
 
-/** A file may come from anybody, and screens rely on what the wire's checks guarantee. */
+/** The file is untrusted, and the screens rely on the guarantees of the wire decoder. */
 function checkedInput(input: DashInput): DashInput {
   switch (input.kind) {
     case "clock":
       return input;
     case "watch":
-      if (input.nodeId !== null && !isIdentifier(input.nodeId)) throw new Error("it names no node");
+      if (input.nodeId !== null && !isIdentifier(input.nodeId))
+        throw new Error("its node id is invalid");
       return { ...input, address: visibleText(input.address) };
     case "forget":
       return { ...input, address: visibleText(input.address) };

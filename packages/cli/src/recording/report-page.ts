@@ -12,12 +12,12 @@ const CHART = { left: 64, width: 880, right: 28, row: 26, height: 120 } as const
 const LOG_COLUMNS = 112;
 const AXIS_PARTS = 6;
 
-/** Okabe and Ito's, which the colour-blind can tell apart. */
+/** From the Okabe-Ito palette, which is safe for colour-blind readers. */
 const ROLE_COLOURS = {
   leader: "#009e73",
   follower: "#b9d9ee",
-  "asks for votes": "#e69f00",
-  "no answer": "#555c66",
+  campaigning: "#e69f00",
+  unreachable: "#555c66",
 } as const;
 
 const STYLE = `body{font:15px/1.45 system-ui,sans-serif;max-width:972px;margin:24px auto;padding:0 16px;color:#1d232b;background:#fff}
@@ -25,7 +25,7 @@ h1{font-size:24px;margin:0;overflow-wrap:anywhere}h2{font-size:17px;margin:22px 
 svg{max-width:100%;height:auto}.chart{font-size:12px}table{border-collapse:collapse}
 td{padding:2px 16px 2px 0;border-top:1px solid #e3e7ec;vertical-align:top}td:first-child{white-space:nowrap}summary{cursor:pointer;margin:20px 0 4px}`;
 
-/** One page that needs no other file and runs no script. All text of nodes and users is escaped. */
+/** Renders a self-contained page without scripts. All text from nodes and users is escaped. */
 export function reportPage(run: RunSummary): string {
   const { clusterName, startMs, atMs, cluster } = run.last;
   const title = escapeMarkup(`Quorate: ${clusterName}`);
@@ -37,12 +37,12 @@ export function reportPage(run: RunSummary): string {
 <meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">
 <title>${title}</title><style>${STYLE}</style></head><body>
 <h1>${title}</h1>
-<p>${formatDuration(atMs - startMs)} from ${new Date(startMs).toUTCString()}. At the end ${cluster.report.up} of ${cluster.report.size} voters answered.</p>
+<p>${formatDuration(atMs - startMs)}, starting ${new Date(startMs).toUTCString()}. At the end, ${cluster.report.up} of ${cluster.report.size} voters were reachable.</p>
 <h2>Roles over time</h2>
 ${legend(ROLE_COLOURS)}${rolesChart(run)}
 <h2>Commit latency</h2>
 ${legend({ "p50 of the leader's last 1,000 writes, in ms": "#0072b2", p99: "#d55e00" })}${lineChart(run, { p50Ms: "#0072b2", p99Ms: "#d55e00" })}
-<h2>Writes a second</h2>
+<h2>Writes per second</h2>
 ${lineChart(run, { writesPerSecond: "#009e73" })}
 <h2>Elections: ${run.elections.length}</h2>
 ${eventTable(run.elections, startMs)}
@@ -86,8 +86,8 @@ function rolesChart(run: RunSummary): string {
         role === "leader" || role === "follower"
           ? role
           : term === null
-            ? "no answer"
-            : "asks for votes";
+            ? "unreachable"
+            : "campaigning";
       const words = escapeMarkup(term === null ? role : `${role} T${term}`);
       const label =
         width > 7 * words.length + 4
@@ -100,14 +100,14 @@ function rolesChart(run: RunSummary): string {
   return chart(run, nodes.length * CHART.row, marks);
 }
 
-/** Where nothing is known, a line has a gap. */
+/** Missing samples leave a gap in the line. */
 function lineChart(run: RunSummary, colours: Partial<Record<keyof Sample, string>>): string {
   const { samples } = run;
   const names = Object.keys(colours) as (keyof Sample)[];
   const top = Math.ceil(
     samples.reduce((most, sample) => Math.max(most, ...names.map((name) => sample[name] ?? 0)), 0),
   );
-  if (top === 0) return "<p>Nothing was written.</p>";
+  if (top === 0) return "<p>No writes were recorded.</p>";
   const lines = names.map((name) => {
     const steps = samples.map(({ atMs, [name]: value }, at) => {
       if (value === null) return "";

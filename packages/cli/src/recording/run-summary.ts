@@ -14,7 +14,7 @@ export interface Sample {
   readonly writesPerSecond: number | null;
 }
 
-/** What a report shows of a recording. */
+/** The data that a report shows. */
 export interface RunSummary {
   readonly last: Recorded;
   readonly stints: readonly Stint[];
@@ -27,13 +27,15 @@ export interface RunSummary {
   readonly moments: readonly Moment[];
 }
 
-/** Without chosen moments: shortly after each of the first leaders came, and the end. */
+/**
+ * By default, the logs are drawn this long after each of the first few elections, and at the end.
+ */
 const AFTER_ELECTION_MS = 1000;
 const MOMENTS_MAX = 6;
-/** A page with more is of no use, and a day of samples is about as many. */
+/** About a day of samples. A page with more would be unusable. */
 const MARKS_MAX = 200_000;
 
-/** `chosenMs`: times since the start at which the logs are drawn. */
+/** `chosenMs` are the times, relative to the start, at which to draw the logs. */
 export async function summarize(
   recording: AsyncIterable<Recorded>,
   chosenMs: readonly number[],
@@ -77,7 +79,9 @@ function isDue(
 function refuseTooMany(marks: number): void {
   if (marks <= MARKS_MAX) return;
   throw new CommandError("failed", "the recording is too long for one page", {
-    why: ["a report takes about a day; the first lines of a recording are one too"],
+    why: [
+      "a report covers about a day at most; the first lines of a recording are a valid recording, so you can truncate a copy",
+    ],
   });
 }
 
@@ -92,7 +96,7 @@ function finished(
   return { ...found, last, moments: hasAll ? found.moments : [...found.moments, last] };
 }
 
-/** @throws CommandError `usage` where `--at` names a time after the `last` line. */
+/** @throws CommandError `usage` if `--at` is later than the last line of the recording. */
 export function refuseBeyond({ atMs, startMs }: Recorded, wantedMs: number): void {
   if (wantedMs <= atMs - startMs) return;
   throw new CommandError(

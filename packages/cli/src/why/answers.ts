@@ -5,38 +5,38 @@ import { reportedTermAt } from "../cluster/log-tail.ts";
 import { leaderStatus } from "../cluster/member-progress.ts";
 import { safeLosses, votingGroups } from "../cluster/safe-losses.ts";
 import { type Cause, type Evidence, obstacles, slowParts, statusesIn } from "./causes.ts";
-import { countElections, electionsIn, tellsOfLeader } from "./elections.ts";
+import { countElections, electionsIn, announcesLeader } from "./elections.ts";
 
 export interface Answer {
-  /** Whether what was asked about is so. */
+  /** Whether the problem that was asked about exists. */
   readonly isSo: boolean;
   readonly verdict: string;
-  /** In the order in which to act. */
+  /** In the order in which to fix them. */
   readonly causes: readonly Cause[];
-  /** What the nodes themselves said. */
+  /** Supporting details reported by the nodes. */
   readonly facts: readonly string[];
 }
 
-const OF_ELECTIONS: readonly NodeEventKind[] = [
+const ELECTION_EVENTS: readonly NodeEventKind[] = [
   "roleChanged",
   "electionStarted",
   "voteGranted",
   "voteRefused",
   "steppedDown",
 ];
-const FACTS_A_NODE = 3;
+const FACTS_PER_NODE = 3;
 const RECENT_MS = 60_000;
-/** So many elections within {@link RECENT_MS} are no longer a failover. */
-const RESTLESS_ELECTIONS = 3;
+/** This many elections within {@link RECENT_MS} indicate instability rather than a failover. */
+const UNSTABLE_ELECTIONS = 3;
 
-/** What each node has decided since it last had a leader. */
+/** Each node's election events since it last knew of a leader. */
 function lastDecisions({ report, events }: Evidence): string[] {
   return statusesIn(report).flatMap(({ nodeId, votesGranted }) => {
     const all = events.get(nodeId) ?? [];
-    const led = all.findLastIndex(tellsOfLeader);
-    const decided = all.slice(led + 1).filter(({ kind }) => OF_ELECTIONS.includes(kind));
+    const led = all.findLastIndex(announcesLeader);
+    const decided = all.slice(led + 1).filter(({ kind }) => ELECTION_EVENTS.includes(kind));
     const texts = [...new Set(decided.map(({ text }) => text).toReversed())]
-      .slice(0, FACTS_A_NODE)
+      .slice(0, FACTS_PER_NODE)
       .toReversed();
     const votes =
       votesGranted === null
@@ -48,15 +48,17 @@ function lastDecisions({ report, events }: Evidence): string[] {
 
 const ELECTING: Cause = {
   code: "electing",
-  text: "nothing is in the way that the nodes know of: an election is under way",
-  remedy: "quorate status --wait leader; if none comes: quorate doctor",
+  text: "the nodes report no problem: an election is in progress",
+  remedy: "quorate status --wait leader; if that times out: quorate doctor",
 };
 
-/** Events are read after the wait for a silent node, when the leader's status may be out of date. */
+/**
+ * Events are fetched after waiting for unresponsive nodes, so they can be newer than the statuses.
+ */
 function leaderIn({ report, events }: Evidence): NodeStatus | null {
   const last = events
     .get(report.leader?.id ?? "")
-    ?.findLast((one) => one.kind === "steppedDown" || tellsOfLeader(one));
+    ?.findLast((one) => one.kind === "steppedDown" || announcesLeader(one));
   return last?.kind === "steppedDown" ? null : leaderStatus(report);
 }
 
@@ -74,14 +76,16 @@ export function whyNoLeader(evidence: Evidence): Answer {
     };
   }
   const { nodeId: id, currentTerm: term } = leader;
-  const astray = statusesIn(report)
+  const divergent = statusesIn(report)
     .filter(({ leaderId }) => leaderId !== id)
     .map(({ nodeId }) => nodeId);
-  const doomed = canWrite(leader) ? "" : " It cannot store its next write, and stops leading then.";
-  const but = astray.length === 0 ? "" : ` It is not followed by ${astray.join(", ")}.`;
+  const doomed = canWrite(leader)
+    ? ""
+    : " It cannot write to its disk, and will step down at the next write.";
+  const but = divergent.length === 0 ? "" : ` Not following it: ${divergent.join(", ")}.`;
   return {
     isSo: false,
-    verdict: `There is a leader: ${id}, of term ${term}.${but}${doomed}`,
+    verdict: `There is a leader: ${id}, in term ${term}.${but}${doomed}`,
     causes,
     facts,
   };
@@ -99,23 +103,23 @@ export function whyNotCommitted(evidence: Evidence, index: LogIndex): Answer {
   const witness = statuses.find(({ commitIndex }) => commitIndex >= index);
   if (witness !== undefined) {
     const term = reportedTermAt(witness, index);
-    const astray = statuses
+    const divergent = statuses
       .filter((status) => term !== null && (reportedTermAt(status, index) ?? term) !== term)
       .map(({ nodeId }) => nodeId);
-    if (astray.length > 0) {
-      const verdict = `The entry ${index} of ${astray.join(", ")} will never be committed: another one is, of term ${term}, and will replace it.`;
+    if (divergent.length > 0) {
+      const verdict = `Entry ${index} on ${divergent.join(", ")} will never be committed: a different entry, from term ${term}, is committed at that index and will replace it.`;
       return { isSo: true, verdict, causes, facts };
     }
     const isKnown = statuses.every(({ commitIndex }) => commitIndex >= index);
-    const verdict = `${isKnown ? "Entry" : "An entry"} ${index} is committed${isKnown ? "" : ", but not every node knows it, or has that one"}.`;
+    const verdict = `${isKnown ? "Entry" : "An entry"} ${index} is committed${isKnown ? "" : ", but some nodes do not know that yet, or have a different one"}.`;
     return { isSo: false, verdict, causes: isKnown ? [] : causes, facts };
   }
   if (leader === null) {
-    const verdict = `No node that answers knows entry ${index} to be committed, and there is no leader to commit it.`;
+    const verdict = `No reachable node has committed entry ${index}, and there is no leader to commit it.`;
     return { ...whyNoLeader(evidence), verdict, facts };
   }
   if (leader.lastLogIndex < index) {
-    const verdict = `The leader ${leader.nodeId} has no entry ${index}: its log ends at ${leader.lastLogIndex}. What another node has there will be replaced.`;
+    const verdict = `The leader ${leader.nodeId} has no entry ${index}: its log ends at ${leader.lastLogIndex}. Any entry that another node has at that index will be replaced.`;
     return { isSo: true, verdict, causes: [], facts };
   }
   return {
@@ -133,17 +137,17 @@ function countCopies(leader: NodeStatus, index: LogIndex, quorum: number): strin
   const holders = members
     .filter(({ id, voter }) => voter && storedAt(id) >= index)
     .map(({ id }) => id);
-  const counted = `The leader ${nodeId} knows entry ${index} to be stored by ${holders.length === 0 ? "nobody" : holders.join(", ")}`;
+  const counted = `The leader ${nodeId} knows that entry ${index} is stored by ${holders.length === 0 ? "no voter" : holders.join(", ")}`;
   const groups = votingGroups(members);
   if (safeLosses(groups, holders) >= 0) {
-    return `${counted}, but it is of an earlier term: it waits for an entry of this one (Raft §5.4.2).`;
+    return `${counted}, but it is from an earlier term: it commits only with an entry of the current term (Raft §5.4.2).`;
   }
   return groups.length > 1
-    ? `${counted}, but the members change: it takes a majority of the old and of the new (Raft §6).`
-    : `${counted}: ${holders.length} of the ${quorum} voters that it takes.`;
+    ? `${counted}, but a membership change is in progress: it needs a majority of both the old and the new voters (Raft §6).`
+    : `${counted}: ${holders.length} of the ${quorum} voters needed.`;
 }
 
-/** A disk that was made full or failing shows it only at the next write. */
+/** An injected full or failing disk shows in `storageState` only after the next write. */
 function canWrite({ storageState, aimedFaults = [] }: NodeStatus): boolean {
   return (
     storageState === "ok" &&
@@ -157,13 +161,13 @@ export function whyReadOnly(evidence: Evidence): Answer {
   if (leader === null) {
     return {
       ...whyNoLeader(evidence),
-      verdict: "Only stale reads are answered: there is no leader.",
+      verdict: "Only stale reads are served: there is no leader.",
     };
   }
   const { nodeId, storeBytes = 0, storeMaxBytes = 0 } = leader;
   const causes = obstacles(report);
   const facts = [
-    `${nodeId} leads, and its store has ${storeBytes} of at most ${storeMaxBytes} bytes`,
+    `${nodeId} is the leader, and its store uses ${storeBytes} of at most ${storeMaxBytes} bytes`,
   ];
   if (storeMaxBytes > 0 && storeBytes >= storeMaxBytes) {
     const full = {
@@ -173,7 +177,7 @@ export function whyReadOnly(evidence: Evidence): Answer {
     };
     return {
       isSo: true,
-      verdict: "Puts are refused: the store is full.",
+      verdict: "Puts are rejected: the store is full.",
       causes: [full, ...causes],
       facts,
     };
@@ -185,8 +189,8 @@ export function whyReadOnly(evidence: Evidence): Answer {
   return {
     isSo,
     verdict: isSo
-      ? "Writes wait or are refused: too few nodes can store them."
-      : `It is not read-only: ${nodeId} takes writes.`,
+      ? "Writes block or are rejected: too few nodes can store them."
+      : `The cluster is not read-only: ${nodeId} accepts writes.`,
     causes,
     facts,
   };
@@ -196,45 +200,45 @@ export function whySlow(evidence: Evidence, nowMs: number): Answer {
   const { report, events } = evidence;
   const leader = leaderIn(evidence);
   if (leader === null) {
-    return { ...whyNoLeader(evidence), verdict: "Requests wait: there is no leader." };
+    return { ...whyNoLeader(evidence), verdict: "Requests are blocked: there is no leader." };
   }
   const recent = [...events].flatMap(([id, all]) =>
     all.filter(({ wallMs }) => nowMs - wallMs < RECENT_MS).map((event) => ({ id, ...event })),
   );
   const elections = countElections(electionsIn([...events.values()].flat(), nowMs), RECENT_MS);
-  const restless = {
+  const unstable = {
     code: "elections",
-    text: `there were ${elections} elections in the last minute, and writes wait during each`,
+    text: `there were ${elections} elections in the last minute, and each one blocks writes`,
     remedy: "quorate doctor",
   };
   const sent = leader.peers
     .filter(({ replication, connected }) => connected && replication === "snapshot")
     .map(({ id }) => ({
       code: "snapshot",
-      text: `${id} is sent a snapshot, and helps with no commit meanwhile`,
-      remedy: "wait; quorate member list shows how far it is",
+      text: `${id} is receiving a snapshot, and cannot acknowledge entries until it finishes`,
+      remedy: "wait; quorate member list shows its progress",
     }));
   const causes = [
     ...obstacles(report),
-    ...(elections >= RESTLESS_ELECTIONS ? [restless] : []),
+    ...(elections >= UNSTABLE_ELECTIONS ? [unstable] : []),
     ...slowParts(report),
     ...sent,
   ];
   const { commitP50Ms, commitP99Ms, nodeId } = leader;
   const took =
     commitP50Ms === null
-      ? `${nodeId} has taken no write yet.`
+      ? `${nodeId} has not committed a write yet.`
       : `At ${nodeId} a write takes ${formatDuration(commitP50Ms)} (p99 ${formatDuration(commitP99Ms ?? 0)}).`;
   return {
     isSo: causes.length > 0,
     verdict:
       causes.length > 0
         ? took
-        : `${took} No disk or line is slow; quorate doctor also measures the processors.`,
+        : `${took} No disk or link is slow; quorate doctor also checks for CPU stalls.`,
     causes,
     facts: recent
       .filter(({ kind }) => kind === "persistSlow")
-      .slice(-FACTS_A_NODE)
+      .slice(-FACTS_PER_NODE)
       .map(({ id, text }) => `${id} ${text}`),
   };
 }

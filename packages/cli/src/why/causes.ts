@@ -1,4 +1,4 @@
-/* What can stand in a cluster's way. Each function finds one kind of it in what the nodes report. */
+/* Causes of cluster problems. Each function detects one kind in the nodes' reports. */
 import type { AimedFault, NodeEvent, NodeId, NodeStatus } from "@quorate/wire";
 import { describeFault } from "@quorate/wire";
 
@@ -9,21 +9,21 @@ import { describeCuts } from "../cluster/line-cuts.ts";
 import { statusOf } from "../cluster/node-health.ts";
 import { safeLosses, votingGroups } from "../cluster/safe-losses.ts";
 
-/** What the nodes say now, and what they decided last. */
+/** The nodes' current statuses and recent events. */
 export interface Evidence {
   readonly report: ClusterReport;
   readonly events: ReadonlyMap<NodeId, readonly NodeEvent[]>;
 }
 
 export interface Cause {
-  /** For scripts. */
+  /** A stable identifier for scripts. */
   readonly code: string;
   readonly text: string;
   /** What to do about it. */
   readonly remedy: string;
 }
 
-/** A node that is younger may not have been called yet. */
+/** Peers may not have connected yet to a node that started more recently than this. */
 const SETTLED_MS = 3000;
 
 export function statusesIn({ nodes }: ClusterReport): NodeStatus[] {
@@ -42,21 +42,21 @@ function missingNodes(report: ClusterReport): Cause[] {
   const ofOld =
     old === undefined
       ? ""
-      : `. The members change, so it also takes a majority of ${old.join(" ")}`;
+      : `. A membership change is in progress, so a majority of ${old.join(" ")} is also needed`;
   return [
     {
       code: "nodesDown",
-      text: `${missing}: ${up} of ${size} voters answer, and a majority is ${quorum}${ofOld}`,
+      text: `${missing}: ${up} of ${size} voters are reachable, and a majority is ${quorum}${ofOld}`,
       remedy:
         commands.length > 0
           ? commands.join(" && ")
-          : "start them again with their data, or mend the way to them",
+          : "restart them with their data, or restore the network path to them",
     },
   ];
 }
 
-/** Lines that were cut on purpose, and those between running nodes that carry no connection. */
-function brokenLines(report: ClusterReport): Cause[] {
+/** Injected partitions, and pairs of running nodes that have no connection. */
+function brokenLinks(report: ClusterReport): Cause[] {
   const { cuts } = report;
   const statuses = statusesIn(report);
   const ids = statuses.map(({ nodeId }) => nodeId);
@@ -65,13 +65,13 @@ function brokenLines(report: ClusterReport): Cause[] {
   const oneWay = cuts.filter(({ from, to }) => !isCut(to, from));
   const causes = [...Map.groupBy(oneWay, ({ from }) => from)].map(([from, lines]) => ({
     code: "oneWayCut",
-    text: `a one-way cut: what ${from} sends does not reach ${lines.map(({ to }) => to).join(", ")}; a vote or a copy needs both ways`,
+    text: `a one-way partition: messages from ${from} do not reach ${lines.map(({ to }) => to).join(", ")}; elections and replication need both directions`,
     remedy: "quorate heal",
   }));
   if (oneWay.length < cuts.length) {
     causes.push({
       code: "partition",
-      text: `the network is cut: ${describeCuts(ids, cuts)}; ${report.together} voters are together, and a majority is ${report.quorum}`,
+      text: `the network is partitioned: ${describeCuts(ids, cuts)}; ${report.together} voters can reach each other, and a majority is ${report.quorum}`,
       remedy: "quorate heal",
     });
   }
@@ -88,7 +88,7 @@ function brokenLines(report: ClusterReport): Cause[] {
     if (unheard.length === 0) continue;
     causes.push({
       code: "noConnection",
-      text: `${nodeId} has no connection to ${unheard.map(({ id }) => id).join(", ")}, which answered this command`,
+      text: `${nodeId} has no connection to ${unheard.map(({ id }) => id).join(", ")}, which this command can reach`,
       remedy: "check firewalls, and the addresses in quorate member list",
     });
   }
@@ -98,14 +98,18 @@ function brokenLines(report: ClusterReport): Cause[] {
 function refusedNodes({ nodes }: ClusterReport): Cause[] {
   return nodes
     .filter(({ health }) => health === "refused")
-    .map(({ id, note }) => ({ code: "refused", text: `the others refuse ${id}`, remedy: note }));
+    .map(({ id, note }) => ({
+      code: "refused",
+      text: `the other nodes reject connections from ${id}`,
+      remedy: note,
+    }));
 }
 
 function stuckDisks(report: ClusterReport): Cause[] {
   const stuck = statusesIn(report).filter(({ storageState }) => storageState !== "ok");
   const byTrouble = Map.groupBy(
     stuck,
-    ({ storageShortage }) => storageShortage ?? "the disk hangs",
+    ({ storageShortage }) => storageShortage ?? "the disk is stalled",
   );
   return [...byTrouble].map(([trouble, nodes]) => {
     const isFull = nodes[0]?.storageState === "full";
@@ -118,32 +122,32 @@ function stuckDisks(report: ClusterReport): Cause[] {
       text: `${nodes.map(({ nodeId }) => nodeId).join(", ")} cannot write: ${trouble}. A vote or an entry counts only once it is stored`,
       remedy: isAimed
         ? "quorate heal"
-        : `${isFull ? "make room for" : "look at the disk of"} ${where}; the nodes go on by themselves`,
+        : `${isFull ? "free disk space for" : "check the disk of"} ${where}; the nodes resume automatically`,
     };
   });
 }
 
-/** Those that do not show as a cut line or a stuck disk. */
+/** Injected faults that are not already reported as a partition or a stuck disk. */
 function otherAimedFaults(report: ClusterReport): Cause[] {
   return statusesIn(report).flatMap(({ nodeId, storageState, aimedFaults: faults = [] }) => {
-    const isToldElsewhere = (fault: AimedFault): boolean =>
+    const isReportedElsewhere = (fault: AimedFault): boolean =>
       fault.kind === "disk" ? storageState !== "ok" : fault.kind === "link" && fault.dropRate === 1;
     return faults
-      .filter((fault) => !isToldElsewhere(fault))
+      .filter((fault) => !isReportedElsewhere(fault))
       .map((fault) => ({
         code: "aimedFault",
-        text: `${nodeId} ${describeFault(fault)}, on purpose`,
+        text: `${nodeId} ${describeFault(fault)} (injected fault)`,
         remedy: "quorate heal",
       }));
   });
 }
 
-/** A sync or a round trip of more than this is worth a word, in ms. */
+/** A sync or round trip longer than this is reported as slow. */
 const SLOW_MS = 10;
-/** The same for the slowest hundredth of syncs. */
+/** The same threshold for the p99 of syncs. */
 const SLOW_TAIL_MS = 50;
 
-/** Disks and lines, the slowest first. */
+/** Slow disks and links, slowest first. */
 export function slowParts(report: ClusterReport): Cause[] {
   const found = statusesIn(report).flatMap(
     ({ nodeId, role, peers, persistP50Ms, persistP99Ms, dataDirectory, aimedFaults = [] }) => {
@@ -151,16 +155,16 @@ export function slowParts(report: ClusterReport): Cause[] {
       const disk = {
         tookMs: worstMs > SLOW_TAIL_MS ? worstMs : usualMs,
         code: "slowDisk",
-        text: `the disk of ${nodeId} took ${formatDuration(usualMs)} for each of its last syncs (p99 ${formatDuration(worstMs)})`,
+        text: `the disk of ${nodeId} took ${formatDuration(usualMs)} per recent sync (p99 ${formatDuration(worstMs)})`,
         remedy: aimedFaults.some(({ kind }) => kind === "disk")
           ? "quorate heal"
-          : `quorate doctor measures it now; if it is still slow, give ${dataDirectory} a faster disk, or one of its own`,
+          : `quorate doctor measures it now; if it is still slow, move ${dataDirectory} to a faster or dedicated disk`,
       };
       const lines = (role === "leader" ? peers : []).map(({ id, roundTripMs, connected }) => ({
         tookMs: connected ? (roundTripMs ?? 0) : 0,
         code: "slowLine",
         text: `a round trip from ${nodeId} to ${id} takes ${formatDuration(roundTripMs ?? 0)}`,
-        remedy: "quorate doctor tells a slow network from a busy processor",
+        remedy: "quorate doctor distinguishes a slow network from a busy CPU",
       }));
       return [disk, ...lines];
     },
@@ -168,10 +172,13 @@ export function slowParts(report: ClusterReport): Cause[] {
   return found.filter(({ tookMs }) => tookMs > SLOW_MS).toSorted((a, b) => b.tookMs - a.tookMs);
 }
 
-/** All that can cost a majority. What costs it alone comes first, then what one command undoes. */
+/**
+ * Everything that can cost the cluster its quorum. Missing nodes come first if they alone explain
+ * the loss, and otherwise after the causes that are quicker to fix.
+ */
 export function obstacles(report: ClusterReport): Cause[] {
   const others = [
-    ...brokenLines(report),
+    ...brokenLinks(report),
     ...stuckDisks(report),
     ...otherAimedFaults(report),
     ...refusedNodes(report),

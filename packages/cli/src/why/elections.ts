@@ -1,28 +1,32 @@
 import type { NodeEvent, Term } from "@quorate/wire";
 
-/** A term that had a leader, and how long ago a node first heard of that. */
+/** A term that had a leader, and how long ago a node learned of that leader. */
 export interface Election {
   readonly term: Term;
   readonly agoMs: number;
 }
 
 /**
- * The elections that one node's events tell of; `nowMs` is by its clock. Those of others count too: a winner
- * that crashed has forgotten its own.
+ * The elections in one node's events; `nowMs` is on that node's clock. Elections won by other nodes
+ * count too, because a winner that crashed has lost its own events.
  */
 export function electionsIn(events: readonly NodeEvent[], nowMs: number): Election[] {
-  return events.filter(tellsOfLeader).map(({ details, wallMs }) => ({
+  return events.filter(announcesLeader).map(({ details, wallMs }) => ({
     term: Number(details["term"]),
     agoMs: nowMs - wallMs,
   }));
 }
 
-export function tellsOfLeader({ kind, details }: NodeEvent): boolean {
+export function announcesLeader({ kind, details }: NodeEvent): boolean {
   return kind === "electionWon" || (kind === "leaderChanged" && details["leaderId"] !== null);
 }
 
-/** How many were within the last `spanMs`. A node that hears late of an older one adds none. */
+/**
+ * Counts the elections within the last `spanMs`. An older one that a node learned of late is
+ * excluded.
+ */
 export function countElections(elections: readonly Election[], spanMs: number): number {
   const byTerm = Map.groupBy(elections, ({ term }) => term);
-  return [...byTerm.values()].filter((told) => told.every(({ agoMs }) => agoMs < spanMs)).length;
+  return [...byTerm.values()].filter((reports) => reports.every(({ agoMs }) => agoMs < spanMs))
+    .length;
 }

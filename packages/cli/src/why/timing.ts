@@ -3,12 +3,12 @@ import type { Measurement, NodeId, NodeStatus } from "@quorate/wire";
 import { formatDuration } from "../shell/durations.ts";
 import { countElections, type Election } from "./elections.ts";
 
-/** What was measured of one node, in ms. Null: it could not be. */
+/** Measurements of one node, in ms. Null means that a value could not be measured. */
 export interface NodeTiming extends Omit<Measurement, "wallMs"> {
   readonly status: NodeStatus;
   /** To the slowest of its peers. */
   readonly roundTripMs: number | null;
-  /** By how much its clock is ahead of this machine's, and how exact that is. */
+  /** How far its clock is ahead of this machine's, and the error bound. */
   readonly clock: { readonly aheadMs: number; readonly errorMs: number } | null;
   readonly elections: readonly Election[];
   /** How far back its events reach. */
@@ -18,18 +18,18 @@ export interface NodeTiming extends Omit<Measurement, "wallMs"> {
 export interface TimingCheck {
   readonly name: "broadcastTime" | "pauses" | "mtbf" | "settings" | "clocks";
   readonly text: string;
-  /** Null: it holds. */
+  /** Null if the check passes. */
   readonly advice: string | null;
 }
 
-/** "Much less" is an order of magnitude (Raft §5.6). */
+/** "Much less than" means one order of magnitude (Raft §5.6). */
 const MUCH = 10;
-/** And between failures, two. */
+/** For the time between failures, two orders of magnitude. */
 const FAR = 100;
 const CLOCKS_APART_MAX_MS = 1000;
 const RECENT_MS = 600_000;
 
-/** Holds the timings of at least one node against broadcastTime ≪ electionTimeout ≪ MTBF (Raft §5.6). */
+/** Checks broadcastTime ≪ electionTimeout ≪ MTBF (Raft §5.6). `nodes` must not be empty. */
 export function checkTiming(nodes: readonly NodeTiming[]): TimingCheck[] {
   const timeoutMs = Math.min(...nodes.map(({ status }) => status.electionTimeoutMs));
   return [
@@ -55,10 +55,11 @@ function raiseTo(timeoutMs: number): string {
 
 function checkBroadcast(nodes: readonly NodeTiming[], timeoutMs: number): TimingCheck {
   const [diskOf, syncMs] = worst(nodes, (node) => node.syncP50Ms);
-  const [lineOf, tripMs] = worst(nodes, (node) => node.roundTripMs);
+  const [linkOf, tripMs] = worst(nodes, (node) => node.roundTripMs);
   const broadcastMs = syncMs + tripMs;
   const holds = MUCH * broadcastMs <= timeoutMs;
-  const part = syncMs > tripMs ? `give ${diskOf} a faster disk` : `give ${lineOf} faster lines`;
+  const part =
+    syncMs > tripMs ? `give ${diskOf} a faster disk` : `give ${linkOf} faster network links`;
   return {
     name: "broadcastTime",
     text: `broadcastTime ${formatDuration(broadcastMs)} (a round trip and a sync) ${holds ? "≪" : "is over a tenth of"} electionTimeout ${formatDuration(timeoutMs)}`,
@@ -72,15 +73,18 @@ function checkPauses(nodes: readonly NodeTiming[], timeoutMs: number): TimingChe
   );
   return {
     name: "pauses",
-    text: `the longest pause of a loop or a disk was ${formatDuration(pauseMs)}, at ${id}`,
+    text: `the longest event loop or disk stall was ${formatDuration(pauseMs)}, at ${id}`,
     advice:
       2 * pauseMs <= timeoutMs
         ? null
-        : `that comes close to an election: take other work off its machine, or ${raiseTo(3 * pauseMs)}`,
+        : `this risks an election: move other work off that machine, or ${raiseTo(3 * pauseMs)}`,
   };
 }
 
-/** The time between elections stands for that between failures: it is what the nodes can know of them. */
+/**
+ * Uses the time between elections as MTBF, because elections are the failures that nodes can
+ * observe.
+ */
 function checkFailures(nodes: readonly NodeTiming[], timeoutMs: number): TimingCheck {
   const watchedMs = Math.min(RECENT_MS, worst(nodes, ({ rememberedMs }) => rememberedMs)[1]);
   const elections = countElections(
@@ -91,7 +95,7 @@ function checkFailures(nodes: readonly NodeTiming[], timeoutMs: number): TimingC
   return {
     name: "mtbf",
     text: `electionTimeout ${holds ? "≪" : "is close to"} the time between failures: ${elections} ${elections === 1 ? "election" : "elections"} in the last ${formatDuration(watchedMs)}`,
-    advice: holds ? null : "unless you caused them, see in quorate dash why leaders step down",
+    advice: holds ? null : "unless you caused them, use quorate dash to see why leaders step down",
   };
 }
 
@@ -122,7 +126,7 @@ function checkClocks(nodes: readonly NodeTiming[]): TimingCheck {
     name: "clocks",
     text:
       clocks.length === 0
-        ? "no node told its clock"
+        ? "no node reported its clock"
         : `the clocks are ${formatDuration(apartMs)} apart`,
     advice:
       apartMs <= CLOCKS_APART_MAX_MS

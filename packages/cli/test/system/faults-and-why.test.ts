@@ -103,7 +103,7 @@ test("aimed faults, why and doctor: on one cluster of five", async (t) => {
   await t.test("why no-leader: a one-way cut", async () => {
     await quorate.succeed("partition", "n3", "--one-way");
     await says(
-      /^✗ There is no leader\.\n1\. a one-way cut: what n3 sends does not reach n1, n2.*\n.*heal/u,
+      /^✗ There is no leader\.\n1\. a one-way partition: messages from n3 do not reach n1, n2.*\n.*heal/u,
       "why",
       "no-leader",
     );

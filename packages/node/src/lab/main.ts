@@ -1,6 +1,6 @@
 /**
- * What the `quorate` command needs of this package beside the daemon. It is started with a job and its
- * arguments, and prints the result as JSON, or the reason of its failure on stderr.
+ * Helper program for the `quorate` command. Takes a job name and its arguments, and prints the
+ * result as JSON, or the error on stderr.
  */
 import { type PreparedLogs, prepareLogs } from "./prepare-logs.ts";
 import { exportTest } from "./replay/export-test.ts";

@@ -3,7 +3,7 @@ import { configurationOf } from "@quorate/wire";
 import { bootstrapDirectory, openStorage } from "../storage/index.ts";
 import { preparedEntry } from "../sim/stepped/cluster-start.ts";
 
-/** A cluster as a figure of the paper draws it. */
+/** A cluster's initial state, as in a figure of the paper. */
 export interface PreparedLogs {
   readonly clusterId: string;
   readonly currentTerm: Term;
@@ -11,14 +11,14 @@ export interface PreparedLogs {
   readonly nodes: readonly {
     readonly id: NodeId;
     readonly address: string;
-    /** New or empty. */
+    /** Must be missing or empty. */
     readonly directory: string;
     /** The term of each entry. */
     readonly log: readonly Term[];
   }[];
 }
 
-/** Makes the data directories. They are durable on return. */
+/** Creates the data directories. They are durable on return. */
 export async function prepareLogs({
   clusterId,
   currentTerm,

@@ -11,7 +11,7 @@ import type { ClusterStart } from "../sim/stepped/cluster-start.ts";
 import { Cluster } from "../sim/stepped/cluster.ts";
 import { TICKS } from "../sim/stepped/inputs.ts";
 
-/** All nodes at one moment. The command tells the story of it, and judges. */
+/** The state of all nodes at one moment. The CLI narrates and checks it. */
 type Scene = (Pick<NodeStatus, "nodeId" | "role" | "currentTerm" | "leaderId" | "commitIndex"> & {
   readonly isUp: boolean;
   readonly entries: readonly DescribedEntry[];
@@ -20,7 +20,7 @@ type Scene = (Pick<NodeStatus, "nodeId" | "role" | "currentTerm" | "leaderId" | 
 interface SimulatedStory {
   readonly start: ClusterStart;
   readonly withoutRule: typeof RaftCore;
-  /** Yields at the moments that matter. */
+  /** Yields at each scene. */
   play(cluster: Cluster): Generator<void>;
 }
 
@@ -33,7 +33,7 @@ const STORIES: Readonly<Record<string, SimulatedStory>> = {
     withoutRule: WithoutCommitRule,
     *play(cluster) {
       cluster.crash("n5");
-      // Only heartbeats arrive, and none that tells of a commit.
+      // Deliver only heartbeats that carry no commit index.
       cluster.holds = ({ from, message }) =>
         from === "n1" &&
         message.type === "AppendEntries" &&
@@ -85,12 +85,13 @@ const STORIES: Readonly<Record<string, SimulatedStory>> = {
   },
 };
 
-/** Plays a story on simulated servers: with Raft as it is, or without the rule that the story is about. */
+/** Runs a story on simulated servers, with or without the Raft rule that it demonstrates. */
 export function simulateStory(name: string, hasRule: boolean): Scene[] {
   const story = STORIES[name];
   if (story === undefined) throw new Error(`there is no simulated story "${name}"`);
   const coreClass = hasRule ? RaftCore : story.withoutRule;
-  // The checkers would end the run at the first wrong step, before its damage can be seen.
+  // The invariant checkers would stop the run at the first violation, before its effects are
+  // visible.
   const cluster = new Cluster({ ...story.start, coreClass, isChecked: hasRule });
   return Array.from(story.play(cluster), () => cluster.ids.map((id) => pictureOf(cluster, id)));
 }

@@ -1,8 +1,7 @@
 import type { CommandContext } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { Daemons } from "../../lab/daemons.ts";
-import { Stage } from "../../lab/stage.ts";
-import type { Story } from "../../lab/story.ts";
+import { Stage, type Story } from "../../lab/stage.ts";
 import { dashDefaults } from "../cluster/dash-defaults.ts";
 
 /** Tells a story below the dashboard of its nodes, which stays until the user leaves. */

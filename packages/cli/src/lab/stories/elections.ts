@@ -1,4 +1,4 @@
-import type { Story } from "../story.ts";
+import type { Story } from "../stage.ts";
 import {
   checkSameState,
   handOver,
@@ -6,21 +6,21 @@ import {
   leadersIn,
   loseElection,
   nextIndex,
-  openCalmly,
+  startIdleCluster,
   readX,
   winElection,
-  writeInVain,
+  writeWithoutCommit,
 } from "./scenes.ts";
 
 export const splitVote: Story = {
   name: "split-vote",
-  title: "two candidates, and nobody wins",
-  rule: "A node has one vote a term, so a tie elects nobody. Each waits a random time before it tries again, so a tie rarely repeats.",
+  title: "two candidates tie, and neither wins",
+  rule: "Each node votes at most once per term, so a tie elects no leader. Election timeouts are randomized, so the next election rarely ties again.",
   read: "Raft §5.2",
   async play(stage) {
     await stage.begin({ voters: 4 });
     stage.say(
-      "4 nodes start without a leader; it takes 3 votes to become one. Terms number the elections. n1 and n2 time out together: both become candidates of term 1, and vote for themselves.",
+      "4 nodes start without a leader, and a candidate needs 3 votes to win. Each election starts a new, numbered term. n1 and n2 time out at the same moment: both become candidates in term 1 and vote for themselves.",
     );
     const opens = [];
     for (const [id, peer] of [
@@ -31,10 +31,10 @@ export const splitVote: Story = {
       opens.push(await stage.gate(id, { action: "hold", message: "RequestVote" }));
       await stage.gate(id, { message: "PreVote", term: 2 });
     }
-    await stage.until("both are candidates", () =>
+    await stage.until("n1 and n2 are candidates", () =>
       ["n1", "n2"].every((id) => stage.node(id).votedFor === id),
     );
-    stage.say("The request of n1 reaches n3 first, and that of n2 reaches n4 first.");
+    stage.say("n1's vote request reaches n3 first, and n2's reaches n4 first.");
     const late = [
       await stage.gate("n1", { action: "hold", message: "RequestVote", peer: "n4" }),
       await stage.gate("n2", { action: "hold", message: "RequestVote", peer: "n3" }),
@@ -43,25 +43,27 @@ export const splitVote: Story = {
     for (const id of ["n3", "n4"]) await stage.quote(id, "voteGranted");
     for (const open of late) await open();
     for (const id of ["n3", "n4"]) await stage.quote(id, "voteRefused", "had voted");
-    await stage.look();
+    await stage.refresh();
     stage.check(
-      "the votes are 2 to 2: term 1 has no leader, and all logs are still empty",
+      "the vote is split 2 to 2: term 1 has no leader, and all logs are still empty",
       stage.nodes.map(({ votedFor }) => votedFor).join(" ") === "n1 n2 n1 n2" &&
         leadersIn(stage.nodes) === "",
     );
     await stage.show();
 
     stage.say(
-      "Both candidates give up. Nothing can be written without a leader. Each node now waits a random time. Whoever wakes first asks alone, in a new term.",
+      "Neither candidate can win, and without a leader the cluster accepts no writes. Each node now waits for a random election timeout. The first to time out usually campaigns alone, in a new term.",
     );
     await stage.letCampaign(...stage.daemons.ids);
-    await stage.until("one leads", () => stage.daemons.ids.includes(leadersIn(stage.nodes)));
+    await stage.until("a leader is elected", () =>
+      stage.daemons.ids.includes(leadersIn(stage.nodes)),
+    );
     const winner = leadersIn(stage.nodes);
     await stage.quote(winner, "electionWon");
-    await stage.level(winner);
+    await stage.untilCaughtUp(winner);
     await stage.show();
     stage.check(
-      `all follow ${winner} in a later term`,
+      `all nodes recognize ${winner} as leader, in a later term`,
       stage.nodes.every(({ leaderId, currentTerm }) => leaderId === winner && currentTerm > 1),
     );
   },
@@ -69,28 +71,28 @@ export const splitVote: Story = {
 
 export const outdatedCandidate: Story = {
   name: "outdated-candidate",
-  title: "the first to ask is not the one to win",
-  rule: "A node votes only for a log that is at least as up to date as its own. A committed entry is on a majority, so every winner has it. An uncommitted entry gives way where the new leader has another.",
+  title: "a candidate with an outdated log cannot win",
+  rule: "A node votes only for a candidate whose log is at least as up to date as its own. A committed entry is stored on a majority, so every election winner has it. An uncommitted entry is overwritten if it conflicts with the new leader's log.",
   read: "Raft §5.4.1",
   async play(stage) {
-    const client = await openCalmly(stage, { voters: 5 });
+    const client = await startIdleCluster(stage, { voters: 5 });
     await stage.gate("n1", { message: "AppendEntries", peer: "n5", index: await nextIndex(stage) });
     await client.put("x", "2");
-    await stage.level("n1", ["n2", "n3", "n4"]);
+    await stage.untilCaughtUp("n1", ["n2", "n3", "n4"]);
     stage.say(
-      "x=2 is committed, but never reaches n5. Then x=3 gets into the log of n1 alone, and n1 dies.",
+      "x=2 is committed, but never reaches n5. Then n1 appends x=3 to its own log, and crashes before it can replicate it.",
     );
     await stage.gate("n1", { message: "AppendEntries", index: await nextIndex(stage) });
-    await writeInVain(stage, "3");
+    await writeWithoutCommit(stage, "3");
     await stage.kill("n1");
     await stage.show();
     await loseElection(stage, "n5", ["n2", "n3", "n4"]);
-    stage.say("n2 has all that was committed, and asks next.");
+    stage.say("n2 has every committed entry, and campaigns next.");
     await winElection(stage, "n2");
-    stage.say("Only now does n1 return, with its longer log.");
+    stage.say("n1 now restarts. Its log still contains the uncommitted x=3.");
     await stage.start("n1");
     await stage.quote("n1", "entriesTruncated");
-    await stage.level("n2");
+    await stage.untilCaughtUp("n2");
     await stage.show();
     stage.check(
       "x=2 is in every log, and x=3 in none",
@@ -102,16 +104,16 @@ export const outdatedCandidate: Story = {
 
 export const slowLink: Story = {
   name: "slow-link",
-  title: "a follower with a bad line disturbs nobody",
-  rule: "PreVote: a node that times out begins a new term only once a majority has said that it would vote for it, and nobody says so while it hears a leader. Only a handover skips the question.",
+  title: "a follower on a slow link does not disrupt the leader",
+  rule: "PreVote: a node that times out starts a new term only after a majority has said that it would vote for it. A node that still hears from a leader says no. Only a leadership transfer skips the pre-vote.",
   read: "§9.6 and §4.2.3 of the dissertation",
   async play(stage) {
-    const client = await openCalmly(stage, { voters: 3 });
+    const client = await startIdleCluster(stage, { voters: 3 });
     const term = stage.node("n1").currentTerm;
     stage.say(
-      "Messages from n1 to n3 now take a minute. n3 takes n1 for dead, and asks whether the others would vote for it (a pre-vote).",
+      "Messages from n1 to n3 are now delayed by a minute. n3 misses the heartbeats, suspects that n1 has failed, and asks the others whether they would vote for it (a pre-vote).",
     );
-    const mend = await stage.aim("n1", {
+    const heal = await stage.aim("n1", {
       kind: "link",
       peer: "n3",
       direction: "to",
@@ -124,28 +126,28 @@ export const slowLink: Story = {
     await stage.quote("n2", "voteRefused", "n1 leads");
     stage.say("Meanwhile a client writes x=2.");
     await client.put("x", "2");
-    await stage.level("n1", ["n2"]);
+    await stage.untilCaughtUp("n1", ["n2"]);
     stage.check(
-      `n1 still leads term ${term}, and has committed x=2 with n2`,
+      `n1 is still leader in term ${term}, and has committed x=2 with n2`,
       leadersIn(stage.nodes) === "n1" &&
         stage.nodes.every(({ currentTerm }) => currentTerm === term),
     );
     await stage.show();
-    stage.say("The line is mended. n3 catches up, and we hand it the leadership.");
-    await mend();
+    stage.say("The link recovers. n3 catches up, and we transfer leadership to it.");
+    await heal();
     await handOver(stage, "n1", "n3");
     await stage.show();
-    stage.check("n3 leads, and nothing is lost: x is 2", (await readX(stage, "n3")) === "2");
+    stage.check("n3 is leader, and nothing was lost: x is 2", (await readX(stage, "n3")) === "2");
 
     const [alone, back] = await stage.simulate("slow-link", "without-rule");
     stage.say(
-      "Now on simulated nodes WITHOUT that question (PreVote). n3 is cut off both ways, and raises its term at every timeout:",
+      "Now we use simulated nodes WITHOUT PreVote. n3 is partitioned in both directions, and increments its term at every election timeout:",
     );
     await stage.show(alone, "simulated");
-    stage.say("When the line is back, n1 sees that higher term and must step down:");
+    stage.say("When the partition heals, n1 sees the higher term and must step down:");
     await stage.show(back, "simulated");
     stage.check(
-      "the damage: a healthy leader is deposed, and writes wait for an election",
+      "without the rule, a healthy leader is deposed and writes must wait for an election",
       leadersIn(alone) === "n1" && leadersIn(back) === "",
     );
   },

@@ -1,4 +1,4 @@
-import type { Story } from "../story.ts";
+import type { Story } from "../stage.ts";
 import { outdatedCandidate, slowLink, splitVote } from "./elections.ts";
 import { figure7, figure8 } from "./figures.ts";
 import { CHANGE_CRASHES, jointConsensus } from "./joint-changes.ts";
@@ -7,7 +7,7 @@ import { learner, naiveChange, removedServer, removeLeader } from "./members.ts"
 import { evenCluster, minority, splitBrain, staleRead } from "./partitions.ts";
 import { compaction, farBehind } from "./snapshots.ts";
 
-/** In the order in which they build on each other. */
+/** In teaching order: later stories build on earlier ones. */
 export const STORIES: readonly Story[] = [
   splitVote,
   ...LEADER_CRASHES,

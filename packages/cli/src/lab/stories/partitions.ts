@@ -1,51 +1,54 @@
-import type { Stage } from "../stage.ts";
-import type { Story } from "../story.ts";
+import type { Stage, Story } from "../stage.ts";
 import {
   checkSameState,
   handOver,
   holds,
-  IN_VAIN,
+  SHORT_TIMEOUT,
   leadersIn,
-  openCalmly,
+  startIdleCluster,
   outcomeOf,
   readX,
   winElection,
-  writeInVain,
+  writeWithoutCommit,
 } from "./scenes.ts";
 
-const PATIENCE =
-  "(A leader that hears no majority soon steps down by itself. n1 was given ten minutes for that, so that we can look.)";
+const LONG_TIMEOUT_NOTE =
+  "(A leader that loses contact with a majority normally steps down quickly. We gave n1 a ten-minute timeout so that you can watch.)";
 
-/** From n1 as the leader of five, through two leaders, to one log. */
+/** Partitions a five-node cluster led by n1 so that it has two leaders, then heals it. */
 async function splitAndHeal(stage: Stage): Promise<void> {
   stage.say(
-    `The network splits: {n1 n2} | {n3 n4 n5}. A client writes x=old to n1, which reaches only 2 of 5. ${PATIENCE}`,
+    `The network is partitioned: {n1 n2} | {n3 n4 n5}. A client writes x=old to n1, which can store it on only 2 of 5 nodes. ${LONG_TIMEOUT_NOTE}`,
   );
   await stage.cutOff("n1", "n2");
-  await writeInVain(stage, "old");
-  stage.say("The other three hear no leader, and elect n3. Another client writes x=new there.");
+  await writeWithoutCommit(stage, "old");
+  stage.say(
+    "The other three nodes stop receiving heartbeats and elect n3. Another client writes x=new to n3.",
+  );
   await winElection(stage, "n3");
   await stage.client("n3").put("x", "new");
-  await stage.level("n3", ["n4", "n5"]);
+  await stage.untilCaughtUp("n3", ["n4", "n5"]);
   const n1 = stage.node("n1");
   stage.check(
-    "a split brain: n1 and n3 both call themselves leader, in different terms",
+    "split brain: n1 and n3 both believe they are leader, in different terms",
     leadersIn(stage.nodes) === "n1 n3" && n1.currentTerm < stage.node("n3").currentTerm,
   );
   stage.check(
-    "only n3 commits: at n1, x=old has no effect",
+    "only n3 can commit: n1 has not applied x=old",
     (await readX(stage, "n1", "stale")) !== "old",
   );
   await stage.show();
 
-  stage.say("The network heals. n1 sees the higher term, and its side takes the log of n3.");
+  stage.say(
+    "The partition heals. n1 sees the higher term and steps down, and n1 and n2 adopt n3's log.",
+  );
   await stage.cutOff();
   await stage.quote("n1", "steppedDown");
   await stage.quote("n1", "entriesTruncated");
-  await stage.level("n3");
+  await stage.untilCaughtUp("n3");
   await stage.show();
   stage.check(
-    "the logs are repaired: x=new is in all, and x=old in none",
+    "the logs are repaired: x=new is in every log, and x=old in none",
     stage.nodes.every((node) => holds(node, "x=new") && !holds(node, "x=old")),
   );
   checkSameState(stage);
@@ -53,35 +56,35 @@ async function splitAndHeal(stage: Stage): Promise<void> {
 
 export const splitBrain: Story = {
   name: "split-brain",
-  title: "two leaders, and only one of them counts",
-  rule: "Nothing is committed without a majority, and only one side can have one. Whoever sees a higher term becomes a follower.",
+  title: "two leaders, but only one can commit",
+  rule: "Committing takes a majority, and at most one side of a partition has one. Any node that sees a higher term becomes a follower.",
   read: "Raft §5.1 and §5.3",
   async play(stage) {
-    await openCalmly(stage, { voters: 5, patient: "n1" });
+    await startIdleCluster(stage, { voters: 5, longTimeoutNode: "n1" });
     await splitAndHeal(stage);
   },
 };
 
 export const tour: Story = {
   name: "tour",
-  title: "a failover, a split brain and a repaired log, on five real nodes of its own",
+  title: "failover, split brain and log repair on a temporary five-node cluster",
   rule: splitBrain.rule,
-  read: "quorate lab list has more stories. In quorate dash you can break your own cluster.",
+  read: "quorate lab list shows more stories, and quorate dash lets you break your own cluster.",
   async play(stage) {
-    const client = await openCalmly(stage, { voters: 5, patient: "n1" }, "n5");
-    stage.say("The leader puts each write into its log, and the followers copy it.");
-    await stage.show();
-    stage.say("We end the leader with kill -9. n4 notices, and asks the others for their votes.");
-    await stage.kill("n5");
-    await winElection(stage, "n4");
-    stage.check("a failover: n4 leads, and x is still 1", (await readX(stage, "n4")) === "1");
-    await client.put("x", "2");
-    stage.say("The client finds n4 by itself, and writes x=2.");
-    await stage.level("n4");
+    const client = await startIdleCluster(stage, { voters: 5, longTimeoutNode: "n1" }, "n5");
+    stage.say("The leader appends each write to its log and replicates it to the followers.");
     await stage.show();
     stage.say(
-      "n5 starts again and catches up. We hand the leadership to n1, which begins a new term.",
+      "We kill the leader with kill -9. n4 notices, and asks the other nodes for their votes.",
     );
+    await stage.kill("n5");
+    await winElection(stage, "n4");
+    stage.check("failover: n4 is leader, and x is still 1", (await readX(stage, "n4")) === "1");
+    await client.put("x", "2");
+    stage.say("The client finds the new leader automatically and writes x=2.");
+    await stage.untilCaughtUp("n4");
+    await stage.show();
+    stage.say("n5 restarts and catches up. We transfer leadership to n1, which starts a new term.");
     await stage.start("n5");
     await handOver(stage, "n4", "n1");
     await splitAndHeal(stage);
@@ -90,105 +93,107 @@ export const tour: Story = {
 
 export const staleRead: Story = {
   name: "stale-read",
-  title: "a deposed leader must not answer from memory",
-  rule: "Before it answers a read, a leader has a majority confirm that it still leads. A new one first commits its no-op, to know all that is committed. A follower asks its leader.",
+  title: "a deposed leader must not serve stale reads",
+  rule: "Before it serves a read, a leader confirms with a majority that it is still leader. A new leader first commits its no-op, to learn which entries are committed. A follower gets the read index from its leader.",
   read: "Raft §8, and §6.4 of the dissertation",
   async play(stage) {
-    await openCalmly(stage, { voters: 3, patient: "n1" });
-    stage.say(`n1 is cut off. The others elect n2, and commit x=2. ${PATIENCE}`);
+    await startIdleCluster(stage, { voters: 3, longTimeoutNode: "n1" });
+    stage.say(
+      `n1 is partitioned. The other two nodes elect n2 and commit x=2. ${LONG_TIMEOUT_NOTE}`,
+    );
     await stage.cutOff("n1");
     await winElection(stage, "n2");
     await stage.client("n2").put("x", "2");
-    await stage.level("n2", ["n3"]);
+    await stage.untilCaughtUp("n2", ["n3"]);
     stage.check("n1 does not know that it was deposed", leadersIn(stage.nodes) === "n1 n2");
     await stage.show();
     stage.say(
-      "A new client asks n1 for x. Reads are linearizable: they must show every write that was acknowledged before.",
+      "A new client reads x from n1. Reads are linearizable by default: they must reflect every write that was acknowledged before they started.",
     );
     const read = stage
       .client("n1")
-      .get("x", { ...IN_VAIN, endpoint: stage.daemons.addressOf("n1") });
+      .get("x", { ...SHORT_TIMEOUT, endpoint: stage.daemons.addressOf("n1") });
     stage.check(
-      "n1 gives no answer: no majority confirms that it leads",
+      "n1 does not serve the read: no majority confirms that it is leader",
       (await outcomeOf(read)) === "notApplied",
     );
     stage.check(
-      "its memory still says 1: a read that accepts old (stale) data gets that",
+      "n1's local state still has x=1, which a read that explicitly allows stale data returns",
       (await readX(stage, "n1", "stale")) === "1",
     );
-    stage.say("The network heals.");
+    stage.say("The partition heals.");
     await stage.cutOff();
-    await stage.level("n2");
+    await stage.untilCaughtUp("n2");
     await stage.show();
-    stage.check("now n1 answers, and says 2", (await readX(stage, "n1")) === "2");
+    stage.check("n1 now serves the read, and returns 2", (await readX(stage, "n1")) === "2");
   },
 };
 
 export const evenCluster: Story = {
   name: "even-cluster",
   title: "half is not a majority",
-  rule: "A majority is more than half, so two majorities always share a node. If half were enough, both sides could elect a leader and commit different writes. An even size bears no more losses than the odd size below it.",
+  rule: "A majority is more than half, so any two majorities share a node. If half were enough, both sides could elect a leader and commit different writes. A cluster of even size tolerates no more failures than one with a node fewer.",
   read: "quorate status --plan, for your cluster; Raft §2 and §5.2",
   async play(stage) {
-    await openCalmly(stage, { voters: 2 });
+    await startIdleCluster(stage, { voters: 2 });
     stage.say(
-      "The line between them breaks. Both are alive, and both try to lead. Neither can tell a dead partner from a cut line. Each first asks whether it would win, and begins no new term without a yes.",
+      "The link between the two nodes fails. Both are running, and both try to become leader. Neither can distinguish a crashed peer from a broken link. Each first asks whether it would win (a pre-vote), and starts no new term unless it would.",
     );
     await stage.cutOff("n1");
     await stage.letCampaign("n2");
     await stage.quote("n1", "steppedDown");
-    await stage.until("both ask for votes", () =>
+    await stage.until("both nodes request pre-votes", () =>
       stage.nodes.every(({ role }) => role === "preCandidate"),
     );
     stage.check(
-      "each has 1 vote of the 2 that it needs: neither leads",
+      "each node has 1 of the 2 votes that it needs, so neither is leader",
       stage.nodes.every(({ votesGranted }) => votesGranted === 1),
     );
     await stage.show();
-    stage.say("The line is mended.");
+    stage.say("The link recovers.");
     await stage.gate("n2", { message: "PreVote" });
     await stage.cutOff();
     await winElection(stage, "n1");
-    await stage.level("n1");
+    await stage.untilCaughtUp("n1");
     await stage.show();
     stage.check("x is still 1", (await readX(stage, "n2")) === "1");
     stage.say(
-      "How many nodes may be lost? Of 1 or 2: none. Of 3 or 4: one. Of 5 or 6: two. Of 7: three.",
+      "How many failures does a cluster tolerate? With 1 or 2 nodes, none. With 3 or 4, one. With 5 or 6, two. With 7, three.",
     );
   },
 };
 
 export const minority: Story = {
   name: "minority",
-  title: "a minority would rather refuse than be wrong",
-  rule: "Writes and fresh reads need a majority. A node alone cannot know whether the others are dead, or go on without it.",
+  title: "a minority rejects requests to stay consistent",
+  rule: "Writes and linearizable reads need a majority. An isolated node cannot know whether the others have crashed or are continuing without it.",
   read: "Raft §2 and §8",
   async play(stage) {
-    await openCalmly(stage, { voters: 3 });
-    stage.say("n2 and n3 are killed. n1 is 1 of 3.");
+    await startIdleCluster(stage, { voters: 3 });
+    stage.say("We kill n2 and n3. Only n1 is left: 1 of 3 nodes.");
     for (const id of ["n2", "n3"]) await stage.kill(id);
     await stage.quote("n1", "steppedDown");
-    await stage.look();
+    await stage.refresh();
     await stage.show();
     stage.say("A client asks n1 to write x=2, and then to read x.");
     const client = stage.client("n1");
     stage.check(
-      'the write x=2 is refused as "not applied": it is safe to try again',
-      (await outcomeOf(client.put("x", "2", IN_VAIN))) === "notApplied",
+      'the write fails as "not applied", so it is safe to retry',
+      (await outcomeOf(client.put("x", "2", SHORT_TIMEOUT))) === "notApplied",
     );
     stage.check(
-      "an ordinary read, which must show the latest write, is refused too",
-      (await outcomeOf(client.get("x", IN_VAIN))) === "notApplied",
+      "a default (linearizable) read, which must reflect the latest write, also fails",
+      (await outcomeOf(client.get("x", SHORT_TIMEOUT))) === "notApplied",
     );
     stage.check(
-      "a read that accepts old (stale) data is answered: x was 1",
+      "a read that allows stale data succeeds, and returns 1",
       (await readX(stage, "n1", "stale")) === "1",
     );
-    stage.say("n2 starts again: 2 of 3 are a majority.");
+    stage.say("n2 restarts, and 2 of 3 nodes are a majority.");
     await stage.start("n2");
     await winElection(stage, "n1");
-    stage.check("now x=2 is written", (await outcomeOf(client.put("x", "2"))) === "done");
-    await stage.level("n1");
+    stage.check("the write x=2 now succeeds", (await outcomeOf(client.put("x", "2"))) === "done");
+    await stage.untilCaughtUp("n1");
     await stage.show();
   },
 };

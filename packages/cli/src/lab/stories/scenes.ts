@@ -1,4 +1,4 @@
-/* What several stories have in common. */
+/* Steps shared by several stories. */
 import type { LogIndex, MembersChange, NodeId } from "@quorate/wire";
 import { type QuorateClient, RequestError } from "@quorate/wire/client";
 
@@ -6,37 +6,39 @@ import type { Cast } from "../daemons.ts";
 import type { NodePicture } from "../log-picture.ts";
 import type { Stage } from "../stage.ts";
 
-/** How long a client waits for what the story knows will not come. */
-export const IN_VAIN = { timeoutMs: 700 } as const;
+/** Short timeout for a request that the story expects to fail. */
+export const SHORT_TIMEOUT = { timeoutMs: 700 } as const;
 
-/** For a request that stays open while somebody reads. */
-export const UNHURRIED = { timeoutMs: 86_400_000 } as const;
+/** Long timeout for a request that stays in flight while the user reads. */
+export const LONG_TIMEOUT = { timeoutMs: 86_400_000 } as const;
 
-export const NEWER =
-  "Of two logs, the newer one ends in a later term, or in the same term at a higher index.";
+export const UP_TO_DATE =
+  "One log is more up to date than another if its last entry has a higher term, or the same term and a higher index.";
 
-/** `leader` leads, x is 1, and the log stands still. Resolves with the client that wrote it. */
-export async function openCalmly(
+/**
+ * Starts an idle cluster in which `leader` leads and x is 1. Resolves with the client that wrote x.
+ */
+export async function startIdleCluster(
   stage: Stage,
   cast: Cast,
   leader: NodeId = "n1",
 ): Promise<QuorateClient> {
   await stage.begin(cast);
-  const first = leader === cast.patient ? "n2" : leader;
+  const first = leader === cast.longTimeoutNode ? "n2" : leader;
   await stage.elect(first);
-  await stage.until("the cluster is founded", () =>
+  await stage.until("the cluster is initialized", () =>
     stage.node(first).entries.some(({ kind }) => kind === "upgrade"),
   );
   if (first !== leader) await handOver(stage, first, leader);
   const client = stage.client(leader);
   await client.put("x", "1");
-  // A leader follows writes with one entry of its own. Gates aim at indexes, so that must be over.
-  await stage.poll("the log stands still", async () => {
-    await stage.level(leader);
+  // The leader appends a maintenance entry after writes. Gates match on indexes, so wait for it.
+  await stage.poll("the log stops growing", async () => {
+    await stage.untilCaughtUp(leader);
     return stage.node(leader).entries.at(-1)?.kind === "maintain";
   });
   stage.say(
-    `${cast.voters} nodes vote; any ${Math.floor(cast.voters / 2) + 1} are a majority. ${leader} is the leader of term ${stage.node(leader).currentTerm} (terms number the elections), and a client has written x=1.`,
+    `The cluster has ${cast.voters} voters, so a majority is ${Math.floor(cast.voters / 2) + 1}. ${leader} is the leader in term ${stage.node(leader).currentTerm} (each election starts a new term), and a client has written x=1.`,
   );
   return client;
 }
@@ -44,14 +46,14 @@ export async function openCalmly(
 export async function handOver(stage: Stage, from: NodeId, to: NodeId): Promise<void> {
   const client = stage.client(from);
   await stage.poll(`${to} takes over`, async () => {
-    await stage.look();
+    await stage.refresh();
     return stage.node(to).role === "leader" || (await client.moveLeader(to)).leaderId === to;
   });
   await stage.gate(from, { message: "PreVote" });
-  await stage.level(to);
+  await stage.untilCaughtUp(to);
 }
 
-/** What a client is told: `done`, `notApplied` or `unknown`. */
+/** The outcome that the client sees: `done`, `notApplied` or `unknown`. */
 export function outcomeOf(request: Promise<unknown>): Promise<string> {
   return request.then(
     () => "done",
@@ -59,18 +61,18 @@ export function outcomeOf(request: Promise<unknown>): Promise<string> {
   );
 }
 
-/** Has n1 append a write that it cannot commit. Its client gives up then, and does not try elsewhere. */
-export async function writeInVain(stage: Stage, value: string): Promise<void> {
-  const patience = new AbortController();
-  const told = outcomeOf(stage.client("n1", false).put("x", value, { signal: patience.signal }));
+/** Makes n1 append a write that it cannot commit. The client then gives up without retrying. */
+export async function writeWithoutCommit(stage: Stage, value: string): Promise<void> {
+  const giveUp = new AbortController();
+  const outcome = outcomeOf(stage.client("n1", false).put("x", value, { signal: giveUp.signal }));
   await stage.until("n1 has stored the write", () => {
     const n1 = stage.node("n1");
     return holds(n1, `x=${value}`) && n1.durableIndex === n1.lastLogIndex;
   });
-  patience.abort();
+  giveUp.abort();
   stage.check(
-    `the client of x=${value} was never told "done": its outcome is unknown`,
-    (await told) === "unknown",
+    `the write x=${value} was never acknowledged: its client does not know the outcome`,
+    (await outcome) === "unknown",
   );
 }
 
@@ -100,9 +102,9 @@ export function votersAt(stage: Stage, id: NodeId): string {
     .join(" ");
 }
 
-/** Where n1's next entry will stand. */
+/** The index of n1's next entry. */
 export async function nextIndex(stage: Stage): Promise<LogIndex> {
-  await stage.look();
+  await stage.refresh();
   return stage.node("n1").lastLogIndex + 1;
 }
 
@@ -131,7 +133,7 @@ export async function readX(
   return found?.text();
 }
 
-/** `id` has campaigned, and is refused by `voters` for its old log. */
+/** Lets `id` campaign, and shows `voters` rejecting it because its log is out of date. */
 export async function loseElection(
   stage: Stage,
   id: NodeId,
@@ -139,35 +141,42 @@ export async function loseElection(
 ): Promise<void> {
   await stage.letCampaign(id);
   stage.say(
-    `${id} times out and asks the others whether they would vote for it (a pre-vote). Each compares the last entries, written index@term.`,
+    `${id} times out and asks the others whether they would vote for it (a pre-vote). Each compares its own last entry with that of ${id}, shown as index@term.`,
   );
-  stage.explain(NEWER);
+  stage.explain(UP_TO_DATE);
   for (const voter of voters) await stage.quote(voter, "voteRefused", "its log ends");
   await stage.gate(id, { message: "PreVote" });
-  await stage.look();
-  stage.check(`${id} is not elected: too many have a newer log`, leadersIn(stage.nodes) === "");
+  await stage.refresh();
+  stage.check(
+    `${id} is not elected: too many voters have a more up-to-date log`,
+    leadersIn(stage.nodes) === "",
+  );
 }
 
 export async function winElection(stage: Stage, id: NodeId): Promise<void> {
   await stage.elect(id);
   await stage.quote(id, "electionWon");
-  stage.say(`${id} has won: its log is at least as new as those of its voters.`);
-  stage.explain(NEWER);
+  stage.say(
+    `${id} wins: its log is at least as up to date as that of every node that voted for it.`,
+  );
+  stage.explain(UP_TO_DATE);
 }
 
 export function adding(stage: Stage, id: NodeId, asLearner: boolean): MembersChange {
   return { kind: "add", id, address: stage.daemons.addressOf(id), asLearner };
 }
 
-/** The voters at `leader` are these, and all have committed that. */
+/**
+ * Waits until `leader` has exactly these voters and the running members have applied that change.
+ */
 export async function untilVoters(stage: Stage, leader: NodeId, voters: string): Promise<void> {
   await stage.until(`the voters are ${voters}`, () => votersAt(stage, leader) === voters);
-  await stage.level(leader);
+  await stage.untilCaughtUp(leader);
 }
 
 export function checkSameState(stage: Stage): void {
   stage.check(
-    "all nodes that run have the same keys and values",
+    "all running nodes have the same keys and values",
     new Set(stage.nodes.map(({ stateHash }) => stateHash)).size === 1,
   );
 }

@@ -1,51 +1,50 @@
 import type { QuorateClient } from "@quorate/wire/client";
 
-import type { Stage } from "../stage.ts";
-import type { Story } from "../story.ts";
-import { checkSameState, openCalmly, readX, votersAt } from "./scenes.ts";
+import type { Stage, Story } from "../stage.ts";
+import { checkSameState, startIdleCluster, readX, votersAt } from "./scenes.ts";
 
 const SHORT_LOG = ["--snapshot-log-bytes", "32768", "--trailing-entries", "2"];
 const FILLING = ".".repeat(4000);
-const PIECE_BYTES = 256 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 
-/** Writes further keys until `isEnough`. */
+/** Writes new keys until `isEnough` returns true. */
 async function fill(stage: Stage, client: QuorateClient, isEnough: () => boolean): Promise<void> {
   await stage.poll("snapshots are taken", async () => {
     const { keyCount } = stage.node("n1");
     for (let at = 0; at < 10; at += 1) await client.put(`k${keyCount + at}`, FILLING);
-    await stage.level("n1");
+    await stage.untilCaughtUp("n1");
     return isEnough();
   });
 }
 
 export const compaction: Story = {
   name: "compaction",
-  title: "a snapshot takes the place of the log",
-  rule: "Each node snapshots what it has applied, on its own. The snapshot keeps the index and term of its last entry, and the members, so that the log can go on from there.",
+  title: "a snapshot replaces the start of the log",
+  rule: "Each node snapshots its applied state independently. The snapshot records the index and term of its last entry, and the configuration, so that the log can continue from there.",
   read: "Raft §7 and Figure 12",
   async play(stage) {
-    const client = await openCalmly(stage, { voters: 3, flags: SHORT_LOG });
+    const client = await startIdleCluster(stage, { voters: 3, flags: SHORT_LOG });
     await stage.show();
     stage.say(
-      "A log cannot grow for ever. These nodes save all keys and values as a snapshot after every 32 KiB of log, and keep only the last two entries that it covers. We write more keys. A snapshot is named by its last entry, as index@term.",
+      "A log cannot grow forever. After every 32 KiB of log, these nodes save all keys and values in a snapshot, and discard all but the last two entries that it covers. We write more keys. A snapshot is identified by its last entry, as index@term.",
     );
     await fill(stage, client, () => stage.nodes.every(({ firstLogIndex }) => firstLogIndex > 8));
     for (const id of stage.daemons.ids) await stage.quote(id, "snapshotTaken");
     stage.say(
-      `The log of n1 now begins at entry ${stage.node("n1").firstLogIndex}. The entry x=1 is in no log any more.`,
+      `n1's log now starts at entry ${stage.node("n1").firstLogIndex}. The entry for x=1 is no longer in any log.`,
     );
     await stage.show();
     const first = stage.node("n3").snapshotIndex;
-    stage.say("We write on, and a newer snapshot replaces the older.");
+    stage.say("We keep writing, and a newer snapshot replaces the old one.");
     await fill(stage, client, () => stage.node("n3").snapshotIndex > first);
     await stage.quote("n3", "snapshotTaken");
-    stage.say("n3 is killed, and starts from its snapshot and the rest of its log.");
+    stage.say("We kill n3. It restarts from its snapshot and the log entries after it.");
     await stage.kill("n3");
     await stage.start("n3");
-    await stage.level("n1");
+    await stage.untilCaughtUp("n1");
     await stage.show();
     stage.check(
-      "n3 still knows that x is 1, and who the members are",
+      "n3 has recovered both x=1 and the configuration",
       (await readX(stage, "n3", "stale")) === "1" && votersAt(stage, "n3") === "n1 n2 n3",
     );
     checkSameState(stage);
@@ -54,37 +53,37 @@ export const compaction: Story = {
 
 export const farBehind: Story = {
   name: "far-behind",
-  title: "a follower needs entries that are gone",
-  rule: "InstallSnapshot: the leader sends its snapshot in pieces, each with its place in the file, the last marked as done. The follower keeps only entries that follow the snapshot and agree with it.",
+  title: "a follower needs entries that the leader has compacted",
+  rule: "InstallSnapshot: the leader sends its snapshot in chunks, each with its offset in the file, and marks the last one as done. The follower keeps only those log entries that follow the snapshot and are consistent with it.",
   read: "Raft §7 and Figure 13",
   async play(stage) {
-    const client = await openCalmly(stage, { voters: 3, flags: SHORT_LOG });
+    const client = await startIdleCluster(stage, { voters: 3, flags: SHORT_LOG });
     stage.say(
-      "n3 is killed. The others write on, save all keys as snapshots, and delete all but the last two entries that those replace.",
+      "We kill n3. The other nodes keep accepting writes, take snapshots, and discard all but the last two entries that each snapshot covers.",
     );
     await stage.kill("n3");
-    await fill(stage, client, () => stage.node("n1").snapshotBytes > 2 * PIECE_BYTES);
+    await fill(stage, client, () => stage.node("n1").snapshotBytes > 2 * CHUNK_BYTES);
     const needed = stage.node("n3").lastLogIndex + 1;
     const { firstLogIndex } = stage.node("n1");
     stage.check(
-      `n3 needs entry ${needed}, but the leader's log begins at ${firstLogIndex}`,
+      `n3 needs entry ${needed}, but the leader's log starts at ${firstLogIndex}`,
       needed < firstLogIndex,
     );
     await stage.show();
     stage.say(
-      "n3 starts again. n1 sends it the snapshot instead, in pieces of at most 256 KiB. A snapshot is named by its last entry, as index@term.",
+      "n3 restarts. n1 no longer has the entries, so it sends its snapshot, in chunks of at most 256 KiB. A snapshot is identified by its last entry, as index@term.",
     );
     await stage.start("n3");
     await stage.quote("n1", "snapshotSending");
     await stage.quote("n3", "snapshotInstalled");
     await client.put("x", "2");
-    await stage.level("n1");
+    await stage.untilCaughtUp("n1");
     stage.say(
-      `n3 has all up to entry ${stage.node("n3").snapshotIndex} in that snapshot. Later entries, such as x=2, reach it in the usual way.`,
+      `The snapshot gives n3 everything up to entry ${stage.node("n3").snapshotIndex}. Later entries, such as x=2, are replicated as usual.`,
     );
     await stage.show();
     stage.check(
-      "n3 has given up its old log for the snapshot",
+      "n3 has replaced its old log with the snapshot",
       stage.node("n3").firstLogIndex > needed,
     );
     checkSameState(stage);

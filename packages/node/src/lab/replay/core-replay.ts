@@ -5,12 +5,12 @@ import { entriesOf, type SavedCheckpoint } from "../../trace/checkpoint.ts";
 import { blankBytes, type Cells, messageOf, type Row, rowsOf } from "../../trace/trace-rows.ts";
 import { TracedCore } from "../../trace/traced-core.ts";
 
-/** Today's core in the state of a checkpoint, to be given the inputs that followed. */
+/** The current Raft core, restored from a checkpoint to replay the inputs that followed it. */
 export class CoreReplay {
   readonly core: TracedCore;
   readonly config: RaftConfig;
   readonly #cells: Cells = [];
-  #dice: number[] = [];
+  #randomValues: number[] = [];
 
   constructor(checkpoint: SavedCheckpoint) {
     const { plain, beforeFirst } = checkpoint.image;
@@ -20,16 +20,20 @@ export class CoreReplay {
       { cells: this.#cells, atRest: () => undefined, beforeTick: () => undefined },
       config,
       { hardState: plain, snapshot, voteFloor, beforeFirst, entries: entriesOf(checkpoint) },
-      { below: () => this.#dice.shift() ?? 0 },
+      { below: () => this.#randomValues.shift() ?? 0 },
       { encode: encodeConfiguration, decode: decodeConfiguration },
     );
     this.core.load(checkpoint.image);
     this.core.recordState();
   }
 
-  /** Gives it `input` with the dice among `recorded`. Returns what comes of that today. */
+  /**
+   * Feeds `input` to the core, using the random values in `recorded`. Returns the core's effects.
+   */
   step(input: Row, recorded: readonly Row[]): Row[] {
-    this.#dice = recorded.filter(([kind]) => kind === "dice").map(([, rolled]) => Number(rolled));
+    this.#randomValues = recorded
+      .filter(([kind]) => kind === "dice")
+      .map(([, rolled]) => Number(rolled));
     this.#cells.length = 0;
     give(this.core, input);
     return rowsOf(this.#cells).slice(1);

@@ -6,7 +6,10 @@ import { createGzip } from "node:zlib";
 import { readTraces } from "./trace-file.ts";
 import { type ReplayVerdict, TraceReplay } from "./trace-replay.ts";
 
-/** Writes a test of the traces in `recording` to `testPath`, and the traces to `tracePath` beside it. */
+/**
+ * Writes a test that replays the traces in `recording` to `testPath`, and the traces to
+ * `tracePath`.
+ */
 export async function exportTest(
   recording: string,
   testPath: string,
@@ -15,13 +18,13 @@ export async function exportTest(
   const replay = new TraceReplay();
   async function* lines(): AsyncGenerator<string> {
     for await (const line of readTraces(recording)) {
-      // First, because the replay takes the checkpoint's objects for its own.
+      // Serialize first, because the replay takes ownership of the checkpoint's objects.
       yield `${JSON.stringify(line)}\n`;
       replay.take(line);
     }
-    if (replay.verdict.inputs === 0) throw new Error(`${recording} holds no trace`);
+    if (replay.verdict.inputs === 0) throw new Error(`${recording} contains no trace`);
   }
-  // An incident that is there already stays until the new one is whole.
+  // Keep any existing trace file until the new one is complete.
   const unfinished = `${tracePath}.${process.pid}.part`;
   try {
     await pipeline(lines, createGzip(), createWriteStream(unfinished, { flush: true }));
@@ -29,12 +32,15 @@ export async function exportTest(
   } finally {
     rmSync(unfinished, { force: true });
   }
-  writeFileSync(testPath, testText(replay.verdict, doorFrom(testPath), basename(tracePath)));
+  writeFileSync(
+    testPath,
+    testText(replay.verdict, importSpecifierFor(testPath), basename(tracePath)),
+  );
   return replay.verdict;
 }
 
-/** By a package's name where the test will find one, so that it can be committed. */
-function doorFrom(testPath: string): string {
+/** Prefers a package name that resolves from the test, so that the test can be committed. */
+function importSpecifierFor(testPath: string): string {
   const isFound = (name: string): boolean => {
     try {
       createRequire(resolve(testPath)).resolve(name);
@@ -46,15 +52,21 @@ function doorFrom(testPath: string): string {
   return ["@quorate/node/replay", "quorate/replay"].find(isFound) ?? import.meta.resolve("#replay");
 }
 
-/** The outputs of a core with a bug are nothing to demand of its successor. */
-function testText({ broken, differs }: ReplayVerdict, door: string, traceName: string): string {
+/** The test requires identical outputs only if the replay matched and broke no rule. */
+function testText(
+  { broken, differs }: ReplayVerdict,
+  specifier: string,
+  traceName: string,
+): string {
   const sameOutputs = broken === null && differs === null;
-  const claim = sameOutputs ? "answers as it did, and breaks no rule" : "breaks no rule";
+  const claim = sameOutputs
+    ? "gives the same outputs and breaks no Raft rule"
+    : "breaks no Raft rule";
   return `import { join } from "node:path";
 import { test } from "node:test";
-import { assertReplay } from ${JSON.stringify(door)};
+import { assertReplay } from ${JSON.stringify(specifier)};
 
-test("given what the nodes recorded, the core ${claim}", async () => {
+test("given the recorded inputs, the core ${claim}", async () => {
   const trace = join(import.meta.dirname, ${JSON.stringify(traceName)});
   await assertReplay(trace, { sameOutputs: ${sameOutputs} });
 });

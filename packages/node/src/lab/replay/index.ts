@@ -1,10 +1,11 @@
-/** What the tests run that `quorate record --as-test` writes. */
+/** Runtime support for the tests that `quorate record --as-test` generates. */
 import { readTraces } from "./trace-file.ts";
 import { TraceReplay } from "./trace-replay.ts";
 
 /**
- * Gives today's core the inputs that nodes recorded in the file at `path`. Rejects where it breaks a rule of
- * Raft or throws; with `sameOutputs` also where any output is not the recorded one.
+ * Replays the inputs recorded in the file at `path` against the current Raft core. Rejects if the
+ * core breaks a Raft rule or throws. With `sameOutputs`, also rejects if any output differs from
+ * the recorded one.
  */
 export async function assertReplay(
   path: string,
@@ -13,7 +14,7 @@ export async function assertReplay(
   const replay = new TraceReplay();
   for await (const line of readTraces(path)) replay.take(line);
   const { inputs, broken, differs } = replay.verdict;
-  if (inputs === 0) throw new Error(`${path} holds no trace`);
+  if (inputs === 0) throw new Error(`${path} contains no trace`);
   if (broken !== null) throw new Error(`the core breaks a rule: ${broken}`);
-  if (sameOutputs && differs !== null) throw new Error(`the core answers otherwise: ${differs}`);
+  if (sameOutputs && differs !== null) throw new Error(`the core's output differs: ${differs}`);
 }

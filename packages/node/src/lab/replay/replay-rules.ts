@@ -10,11 +10,11 @@ import { checkPreVoteStep } from "../../sim/checkers/steps/vote-rules.ts";
 import { messageOf, type Row } from "../../trace/trace-rows.ts";
 import type { CoreReplay } from "./core-replay.ts";
 
-/** Those rules of the simulator that need nothing of what happened before a trace began. */
+/** The simulator's invariants that can be checked without knowing what preceded the trace. */
 export class ReplayRules {
   readonly #leaders = new Map<Term, NodeId>();
 
-  /** As {@link CoreReplay.step}. @throws where the core breaks a rule. */
+  /** Like {@link CoreReplay.step}, but throws if the core breaks a rule. */
   step(replay: CoreReplay, input: Row, recorded: readonly Row[]): Row[] {
     const { core, config } = replay;
     const termAt: TermAt = (index) => core.termAt(index);
@@ -74,7 +74,8 @@ function checkCommit(
   );
   requireRule(
     termAt(index) === after.currentTerm,
-    () => `${node} committed entry ${index}, of an earlier term, by counting (Raft §5.4.2)`,
+    () =>
+      `${node} committed entry ${index} from an earlier term by counting replicas (Raft §5.4.2)`,
   );
 }
 
@@ -83,7 +84,7 @@ function checkMessage(step: Step, from: NodeId, message: RaftMessage, termAt: Te
   if (message.type === "AppendEntries") checkAppendEntriesStep(step, from, message);
   if (message.type === "PreVote") checkPreVoteStep(step, message);
   if (message.type === "AppendEntriesReply") {
-    // A trace does not tell what happened to other disks.
+    // A trace does not show whether other nodes lost data.
     checkReplyStep(step, from, message, { world: { hasLostEntries: () => true }, termAt });
   }
   const isNewVote = after.votedFor !== before.votedFor || after.currentTerm !== before.currentTerm;
@@ -93,7 +94,7 @@ function checkMessage(step: Step, from: NodeId, message: RaftMessage, termAt: Te
         { index: message.lastLogIndex, term: message.lastLogTerm },
         { index: before.lastLogIndex, term: before.lastLogTerm },
       ),
-      () => `${node} voted for ${from}, whose log is older than its own (Raft §5.4.1)`,
+      () => `${node} voted for ${from}, whose log is less up to date than its own (Raft §5.4.1)`,
     );
   }
 }

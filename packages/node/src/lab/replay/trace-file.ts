@@ -6,16 +6,18 @@ import type { TraceLine } from "../../trace/node-trace.ts";
 
 const LINE_MAX_UNITS = 16 * 1024 * 1024;
 
-/** The pages of traces in a recording. Its last line may be cut: its writer may have been killed. */
+/**
+ * Reads the trace pages of a recording. The last line may be truncated, if the recorder was killed.
+ */
 export async function* readTraces(path: string): AsyncGenerator<TraceLine> {
   const file = createReadStream(path);
-  // A failure of either reaches whoever reads the last stream.
+  // An error in either stream surfaces when the last one is read.
   const bytes = path.endsWith(".gz") ? pipeline(file, createGunzip(), () => undefined) : file;
   let number = 0;
   let isCut = false;
   for await (const text of decodeLines(bytes, LINE_MAX_UNITS)) {
     if (text.trim() === "") continue;
-    if (isCut) throw new Error(`line ${number} of ${path} is not of a recording`);
+    if (isCut) throw new Error(`line ${number} of ${path} is not a valid line of a recording`);
     number += 1;
     const line = parse(text);
     isCut = line === null;

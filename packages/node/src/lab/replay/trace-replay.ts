@@ -4,12 +4,12 @@ import { isEffect, type Row } from "../../trace/trace-rows.ts";
 import { CoreReplay } from "./core-replay.ts";
 import { ReplayRules } from "./replay-rules.ts";
 
-/** What today's core makes of recorded traces. */
+/** The result of replaying recorded traces against the current core. */
 export interface ReplayVerdict {
   inputs: number;
-  /** The first rule that it broke, or the first exception; null: none. */
+  /** The first rule violation or exception, or null. */
   broken: string | null;
-  /** The first input to which it answered otherwise than the recorded core; null: none. */
+  /** The first input whose output differed from the recorded one, or null. */
   differs: string | null;
 }
 
@@ -21,11 +21,11 @@ export class TraceReplay {
   readonly #rules = new ReplayRules();
   readonly #cores = new Map<NodeId, CoreReplay>();
 
-  /** @throws Error for a trace of another version. */
+  /** @throws Error if the trace has an unsupported version. */
   take({ version, nodeId, checkpoint, rows }: TraceLine): void {
     if (version !== TRACE_VERSION) {
       throw new Error(
-        `the trace has version ${version}, and this Quorate replays ${TRACE_VERSION}`,
+        `the trace has version ${version}, but this Quorate replays version ${TRACE_VERSION}`,
       );
     }
     if (checkpoint !== undefined) this.#cores.set(nodeId, new CoreReplay(checkpoint));
@@ -35,7 +35,7 @@ export class TraceReplay {
       if (isEffect(input[0]) || input[0] === "time") continue;
       let end = at + 1;
       while (isEffect(rows[end]?.[0])) end += 1;
-      // Once a core has gone another way, the recorded inputs answer what it never said.
+      // Once a core diverges, the remaining inputs are replies to messages that it never sent.
       if (!this.#step(replay, input, rows.slice(at + 1, end))) this.#cores.delete(nodeId);
     }
   }
@@ -45,9 +45,9 @@ export class TraceReplay {
     const place = (): string => `${replay.config.nodeId} at ${shown(input)}`;
     verdict.inputs += 1;
     try {
-      const today = this.#rules.step(replay, input, recorded);
-      if (JSON.stringify(today) === JSON.stringify(recorded)) return true;
-      verdict.differs ??= `${place()}: recorded ${shown(recorded)}, today ${shown(today)}`;
+      const replayed = this.#rules.step(replay, input, recorded);
+      if (JSON.stringify(replayed) === JSON.stringify(recorded)) return true;
+      verdict.differs ??= `${place()}: recorded ${shown(recorded)}, replayed ${shown(replayed)}`;
     } catch (error) {
       verdict.broken ??= `${place()}: ${error instanceof Error ? error.message : String(error)}`;
     }
