@@ -66,7 +66,7 @@ test("while the members change, the old voters count too (Raft §6)", () => {
   assert.equal(stopped.health, "noQuorum");
   assert.match(
     whyNoLeader({ report: stopped, events: new Map() }).causes[0]?.text ?? "",
-    /also takes a majority of n1 n2 n3/u,
+    /a majority of n1 n2 n3 is also needed/u,
   );
 });
 

@@ -60,8 +60,9 @@ export class Stage extends LabCluster {
   explain(...sentences: readonly string[]): void {
     const unexplained = sentences.filter((sentence) => !this.#explained.has(sentence));
     for (const sentence of unexplained) this.#explained.add(sentence);
-    if (unexplained.length > 0)
+    if (unexplained.length > 0) {
       this.#audience.hear({ kind: "legend", text: unexplained.join(" ") });
+    }
   }
 
   /** Waits until `id` reports an event of this kind whose text contains `part`, and quotes it. */

@@ -3,7 +3,7 @@ import { dirname } from "node:path";
 import type { NodeId } from "@quorate/wire";
 
 import { connect } from "../connect.ts";
-import { greet } from "./greeting.ts";
+import { handshake } from "./handshake.ts";
 import type { LocalCluster, LocalNodeReport } from "./local-cluster.ts";
 import { wasStartedIn } from "./process-folder.ts";
 import { observeProcess } from "./process-identity.ts";
@@ -16,25 +16,28 @@ export interface LaunchedNode {
   readonly adopted: boolean;
 }
 
-const GREETING_TIMEOUT_MS = 300;
+const HANDSHAKE_TIMEOUT_MS = 300;
 
 /**
- * A process of this very node that runs without a note, because the command that started it was
- * killed before it could write `run.json`. It is recognised by the cluster id and node id in its
+ * Finds a process of this node that is running without a `run.json`, because the command that
+ * started it was killed before writing one. It is identified by the cluster id and node id in its
  * hello.
  */
-async function findUnnoted(cluster: LocalCluster, node: LocalNodeReport): Promise<RunFile | null> {
+async function findUnrecorded(
+  cluster: LocalCluster,
+  node: LocalNodeReport,
+): Promise<RunFile | null> {
   const { clusterId } = cluster.file;
   const target = { address: node.address, clusterId, nodeId: node.id };
-  const hello = await greet(target, GREETING_TIMEOUT_MS).catch(() => null);
+  const hello = await handshake(target, HANDSHAKE_TIMEOUT_MS).catch(() => null);
   if (hello === null || hello.from !== node.id || hello.clusterId !== clusterId) return null;
-  const client = connect({ endpoints: [node.address], timeoutMs: GREETING_TIMEOUT_MS });
+  const client = connect({ endpoints: [node.address], timeoutMs: HANDSHAKE_TIMEOUT_MS });
   const status = await client.status(node.address).catch(() => null);
   await client.close();
   const observed = status === null ? null : observeProcess(status.pid);
   if (status === null || observed === null) return null;
-  // The same cluster may run from another folder: this may be a copy whose original is not known
-  // here.
+  // The same cluster may be running from another folder: this one may be a copy of an unknown
+  // original.
   if (wasStartedIn(status.pid, dirname(node.dataDirectory)) === false) return null;
   return {
     pid: status.pid,
@@ -48,17 +51,18 @@ async function findUnnoted(cluster: LocalCluster, node: LocalNodeReport): Promis
 }
 
 /**
- * Finds running processes of `nodes` that seem to be down only because their `run.json` is missing,
- * and writes it. The caller holds the cluster's lock.
+ * Finds running processes of `nodes` that appear to be down only because their `run.json` is
+ * missing, and writes that file. The caller must hold the cluster's lock.
  *
- * @throws CommandError `localConflict` for a copy of a cluster: whoever answers is the original.
+ * @throws CommandError `localConflict` for a copy of a cluster: any node that replies belongs to
+ *   the original.
  */
-export async function adoptUnnoted(
+export async function adoptUnrecorded(
   cluster: LocalCluster,
   nodes: readonly LocalNodeReport[],
 ): Promise<LaunchedNode[]> {
   cluster.claim();
-  const found = await Promise.all(nodes.map((node) => findUnnoted(cluster, node)));
+  const found = await Promise.all(nodes.map((node) => findUnrecorded(cluster, node)));
   const adopted: LaunchedNode[] = [];
   nodes.forEach(({ id }, offset) => {
     const run = found[offset] ?? null;

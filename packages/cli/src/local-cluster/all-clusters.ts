@@ -4,14 +4,14 @@ import { CommandError } from "../shell/errors.ts";
 import { LocalCluster } from "./local-cluster.ts";
 import { listClusterNames } from "./state-directory.ts";
 
-/** A folder of a cluster that cannot be read, and why. */
+/** A cluster folder that cannot be read, with the error. */
 export interface UnreadableCluster {
   readonly name: string;
   readonly folder: string;
   readonly error: CommandError;
 }
 
-/** Every local cluster of a user. One that cannot be read disturbs no other. */
+/** All of a user's local clusters. An unreadable one does not affect the others. */
 export interface AllClusters {
   readonly clusters: readonly LocalCluster[];
   readonly unreadable: readonly UnreadableCluster[];

@@ -12,13 +12,13 @@ import { FORMAT_VERSION } from "./stored-cluster.ts";
 
 export type { ClusterFile, LocalNode };
 
-/** A cluster as it is found: what its file says, and whether the folder is the one it is about. */
+/** A cluster's description, and whether its folder is the original or a copy. */
 export interface FoundCluster {
   readonly file: ClusterFile;
   readonly place: ClusterPlace;
 }
 
-/** Finds a cluster by its name; null where there is none. */
+/** Finds a cluster by name. Returns null if it does not exist. */
 export function findCluster(stateRoot: string, name: string): FoundCluster | null {
   const stored = readDescription(join(stateRoot, name), name);
   if (stored === null) return null;
@@ -27,12 +27,15 @@ export function findCluster(stateRoot: string, name: string): FoundCluster | nul
   return { file: { ...file, directory }, place };
 }
 
-/** What `cluster.json` says, with the folder where the nodes are now; null where there is none. */
+/**
+ * Reads `cluster.json`, with `directory` resolved to the nodes' current location. Null if there is
+ * no such cluster.
+ */
 export function readClusterFile(stateRoot: string, name: string): ClusterFile | null {
   return findCluster(stateRoot, name)?.file ?? null;
 }
 
-/** Writes `cluster.json` durably, and with it that this folder is the cluster's. */
+/** Writes `cluster.json` durably, recording this folder as the cluster's home. */
 export function writeClusterFile(stateRoot: string, cluster: ClusterFile): void {
   const folder = join(stateRoot, cluster.name);
   makePrivateDirectory(folder);
@@ -44,10 +47,10 @@ export function writeClusterFile(stateRoot: string, cluster: ClusterFile): void 
   );
 }
 
-/** Refuses names that cannot be a folder's. */
+/** Rejects names that are not safe as folder names. */
 export function checkClusterName(name: string): string {
   if (isIdentifier(name)) return name;
-  throw new CommandError("usage", `"${name}" cannot be the name of a cluster`, {
+  throw new CommandError("usage", `"${name}" is not a valid cluster name`, {
     why: ["a name has 1 to 64 letters, digits, dots, dashes and underscores"],
     try: ["quorate up --name demo"],
   });

@@ -17,9 +17,9 @@ import type { NotedProcess } from "./process-identity.ts";
 import { ownNameOf } from "./own-name.ts";
 import { makePrivateDirectory } from "./state-directory.ts";
 
-/** Held while a command changes which processes of a cluster run: one such command at a time. */
+/** Ensures that only one command at a time starts or stops a cluster's processes. */
 export interface ClusterLock {
-  /** Safe to call twice: when a command only waits from then on, and when it ends. */
+  /** Idempotent, so that a command can release early and again when it exits. */
   release(): void;
 }
 
@@ -27,16 +27,17 @@ const RETRY_INTERVAL_MS = 25;
 
 interface Generation {
   readonly number: number;
-  /** Null: released. */
+  /** Null if released. */
   readonly holder: NotedProcess | null;
 }
 
 /*
- * A lock is a file `<name>.<generation>` whose highest generation rules; its text is the holder's
- * process, or empty once released. Taking it makes the next generation, which only one process can
- * (link(2) fails where the name exists), and then removes the older ones. The highest is never
- * removed, so a taker that acts on an old listing finds a higher one afterwards and steps back.
- * A holder that died is told by its pid and start time: nothing is left to clean by hand.
+ * The lock is the file `<name>.<generation>` with the highest generation. It contains the holder's
+ * process identity, or is empty once released. A process acquires it by creating the next
+ * generation, which only one can do (link(2) fails if the name exists), and then removes the older
+ * ones. The highest is never removed, so a process that acted on a stale listing finds a higher one
+ * afterwards and backs off. A dead holder is detected by its pid and start time, so no manual
+ * cleanup is needed.
  */
 function generationsOf(directory: string, name: string): number[] {
   const prefix = `${name}.`;
@@ -52,19 +53,19 @@ function highestGeneration(directory: string, name: string): Generation {
     if (number === undefined) return { number: 0, holder: null };
     try {
       const path = join(directory, `${name}.${number}`);
-      // Its size tells that it is released, even to a user who may not read it because a command
-      // ran under sudo.
+      // Check the size first: this works even if the file is unreadable because a command ran under
+      // sudo.
       if (statSync(path).size === 0) return { number, holder: null };
       return { number, holder: holderIn(readFileSync(path, "utf8")) };
     } catch (error) {
-      // A newer generation removed this one between the listing and the reading.
+      // A newer generation removed this one between the listing and the read.
       if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
     }
   }
 }
 
 /**
- * The text is written before the lock gets its name. So a text that is cut short is from before a
+ * The contents are written before the file is linked into place, so a truncated file must predate a
  * power cut.
  */
 function holderIn(text: string): NotedProcess | null {
@@ -93,9 +94,9 @@ function tryToLink(written: string, path: string): boolean {
 }
 
 function tryToTake(directory: string, name: string, self: NotedProcess): ClusterLock | null {
-  const ruling = highestGeneration(directory, name);
-  if (isHeld(ruling)) return null;
-  const number = ruling.number + 1;
+  const current = highestGeneration(directory, name);
+  if (isHeld(current)) return null;
+  const number = current.number + 1;
   const path = join(directory, `${name}.${number}`);
   const written = join(directory, `${name}.by-${self.pid}`);
   writeFileSync(written, JSON.stringify(self), { mode: 0o644 });
@@ -113,9 +114,7 @@ function tryToTake(directory: string, name: string, self: NotedProcess): Cluster
   return { release: () => release(path) };
 }
 
-/**
- * Does not create the file again: the next holder may have removed it, or the folder may be gone.
- */
+/** Does not recreate the file: the next holder may have removed it, or the folder may be gone. */
 function release(path: string): void {
   onFileIfThere(path, "released", () => truncateSync(path));
 }
@@ -131,18 +130,18 @@ interface LockRequest {
 }
 
 /**
- * Takes the lock of a cluster, after waiting for whoever holds it.
+ * Acquires a cluster's lock, waiting for the current holder if there is one.
  *
- * @throws CommandError `localConflict` when it is still held after `waitMs`.
+ * @throws CommandError `localConflict` if it is still held after `waitMs`.
  */
 export async function lockCluster(request: LockRequest): Promise<ClusterLock> {
   const directory = join(request.stateRoot, ".locks");
-  // One cluster, one lock, also where a link gives it a second name.
+  // Resolve symlinks, so that a cluster with two names still has one lock.
   const clusterName = ownNameOf(request.stateRoot, request.clusterName);
   makePrivateDirectory(directory);
   const startTime = observeProcess(process.pid)?.startTime ?? "";
   const deadline = performance.now() + request.waitMs;
-  let toldHolder = false;
+  let hasReportedHolder = false;
   for (;;) {
     const self = { pid: process.pid, startTime };
     const lock = onFile(directory, "locked", () => tryToTake(directory, clusterName, self));
@@ -150,11 +149,11 @@ export async function lockCluster(request: LockRequest): Promise<ClusterLock> {
     request.signal?.throwIfAborted();
     const { holder } = highestGeneration(directory, clusterName);
     if (performance.now() > deadline) throw lockedError(clusterName, holder);
-    if (!toldHolder && holder !== null) {
-      toldHolder = true;
+    if (!hasReportedHolder && holder !== null) {
+      hasReportedHolder = true;
       request.onWait(holder.pid);
     }
-    // A file system does not announce a release, so this looks again and again.
+    // The file system sends no notification of a release, so poll.
     await sleep(RETRY_INTERVAL_MS);
   }
 }
@@ -162,7 +161,7 @@ export async function lockCluster(request: LockRequest): Promise<ClusterLock> {
 function lockedError(clusterName: string, holder: NotedProcess | null): CommandError {
   const who = holder === null ? "another command" : `another command (pid ${holder.pid})`;
   return new CommandError("localConflict", `${who} is changing cluster "${clusterName}"`, {
-    why: ["one command at a time starts and stops the nodes of a cluster"],
-    try: ["wait for it to end and repeat", "quorate ps -a"],
+    why: ["only one command at a time can start or stop a cluster's nodes"],
+    try: ["wait for it to finish, then retry", "quorate ps -a"],
   });
 }

@@ -9,34 +9,35 @@ import { readDescription } from "./rebuild-description.ts";
 import type { StoredCluster } from "./stored-cluster.ts";
 
 /**
- * Whether a cluster's folder is the cluster, or a copy of it. `own`: it is, wherever it was moved to
- * or restored; `original` is null. `copy`: the cluster is in the folder `original`. `unclear`: that one
- * has the same cluster in it, and nothing tells which of them is the copy.
+ * Whether a cluster's folder is the original or a copy.
+ * - `own`: the original, even if it was moved or restored. `original` is null.
+ * - `copy`: the original is in the folder `original`.
+ * - `unclear`: `original` holds the same cluster, and there is no evidence of which is the copy.
  */
 export interface ClusterPlace {
   readonly kind: "own" | "copy" | "unclear";
   readonly original: string | null;
-  /** Whether the nodes are in the cluster's own folder, and not where `up --dir` put them. */
+  /** Whether the nodes are in the cluster's own folder, rather than one chosen with `up --dir`. */
   readonly hasDataInside: boolean;
-  /** Whether `cluster.json` says that it is here. If not, it was moved, or an older version wrote it. */
-  readonly isNoted: boolean;
   /**
-   * Whether the place that the file names could be examined. If not, the cluster may still be
-   * there.
+   * Whether `cluster.json` records this location. If not, it was moved or written by an older
+   * version.
    */
+  readonly isRecorded: boolean;
+  /** Whether the recorded location could be examined. If not, the original may still be there. */
   readonly isSure: boolean;
 }
 
-/** The place of a cluster that is being made. */
+/** The place of a cluster that is being created. */
 export const NEW_PLACE: ClusterPlace = {
   kind: "own",
   original: null,
   hasDataInside: true,
-  isNoted: true,
+  isRecorded: true,
   isSure: true,
 };
 
-/** A cluster's folder that takes part in the question of who is the original. */
+/** A cluster folder that might be the original. */
 interface Candidate {
   readonly folder: string;
   readonly stored: StoredCluster;
@@ -45,14 +46,14 @@ interface Candidate {
 }
 
 /**
- * A mark of a folder that survives a rename, and that no copy has. Null: there is no such folder.
+ * A folder fingerprint that survives a rename but not a copy. Null if the folder does not exist.
  */
 export function markOf(folder: string): string | null {
-  const found = onFileIfThere(folder, "looked at", () => statSync(folder, { bigint: true }));
+  const found = onFileIfThere(folder, "accessed", () => statSync(folder, { bigint: true }));
   return found === null ? null : `${found.ino}-${found.birthtimeNs}`;
 }
 
-/** Whether two paths lead to one folder, through links too. */
+/** Whether two paths resolve to the same folder, following symlinks. */
 export function isSameFolder(one: string, other: string): boolean {
   if (one === other) return true;
   try {
@@ -64,7 +65,7 @@ export function isSameFolder(one: string, other: string): boolean {
   }
 }
 
-/** Whether something is there that may be looked at. */
+/** Whether the path exists and is accessible. */
 function isThere(path: string): boolean {
   try {
     return statSync(path, { throwIfNoEntry: false }) !== undefined;
@@ -74,19 +75,19 @@ function isThere(path: string): boolean {
   }
 }
 
-/** The name that a cluster was made under is in its id: `demo-0f3a…`. */
+/** The name that a cluster was created with, taken from its id: `demo-0f3a…`. */
 export function firstNameOf(stored: StoredCluster): string {
   return stored.clusterId.replace(/-[0-9a-f]{12}$/u, "");
 }
 
-/** Whether the folder has a `cluster.json` of that cluster, and not only its nodes. */
+/** Whether the folder has that cluster's `cluster.json`, and not just its nodes. */
 function existsAsCluster(folder: string, clusterId: ClusterId): boolean {
   return isThere(join(folder, "cluster.json")) && descriptionAt(folder)?.clusterId === clusterId;
 }
 
 /**
- * Whether the data was inside the cluster's folder, by a file of the first release, which does not
- * name that folder.
+ * Infers whether the data was inside the cluster's folder, for a file written by 0.1, which does
+ * not record that folder.
  */
 function wasDataInside(folder: string, stored: StoredCluster): boolean {
   const { directory } = stored;
@@ -96,8 +97,8 @@ function wasDataInside(folder: string, stored: StoredCluster): boolean {
   return isUsualPlace && basename(directory) === firstNameOf(stored) && !isThere(directory);
 }
 
-/** Null: nothing is there. `unknown`: what is there cannot be read. */
-function lookAt(folder: string): StoredCluster | "unknown" | null {
+/** Returns null if there is no cluster, and `unknown` if the folder cannot be read. */
+function tryReadDescription(folder: string): StoredCluster | "unknown" | null {
   try {
     return readDescription(folder, basename(folder));
   } catch (error) {
@@ -106,9 +107,9 @@ function lookAt(folder: string): StoredCluster | "unknown" | null {
   }
 }
 
-/** Null: there is no cluster that can be read. */
+/** Returns null if there is no readable cluster. */
 function descriptionAt(folder: string): StoredCluster | null {
-  const found = lookAt(folder);
+  const found = tryReadDescription(folder);
   return found === "unknown" ? null : found;
 }
 
@@ -125,7 +126,7 @@ function candidateAt(stateRoot: string, folder: string, stored: StoredCluster): 
   return { folder, stored, home: stored.home?.path ?? assumed };
 }
 
-/** Other folders beside this one with the same cluster in them. */
+/** The other folders in the state root that hold the same cluster. */
 function siblingsOf(stateRoot: string, self: Candidate): Candidate[] {
   const names = onFileIfThere(stateRoot, "read", () => readdirSync(stateRoot)) ?? [];
   return names.flatMap((name) => {
@@ -137,7 +138,7 @@ function siblingsOf(stateRoot: string, self: Candidate): Candidate[] {
   });
 }
 
-/** The one that was there first, by the strongest evidence that any of them has; null: none has. */
+/** Picks the original by the strongest available evidence. Null if there is none. */
 function originalOf(candidates: readonly Candidate[]): Candidate | null {
   const isAtHome = ({ folder, home }: Candidate): boolean => isSameFolder(folder, home);
   const wasRenamed = ({ folder, stored }: Candidate): boolean =>
@@ -150,12 +151,12 @@ function originalOf(candidates: readonly Candidate[]): Candidate | null {
   return null;
 }
 
-type Judgement = Pick<ClusterPlace, "kind" | "original" | "isSure">;
+type Classification = Pick<ClusterPlace, "kind" | "original" | "isSure">;
 
-function judge(stateRoot: string, self: Candidate): Judgement {
-  const own: Judgement = { kind: "own", original: null, isSure: true };
+function classify(stateRoot: string, self: Candidate): Classification {
+  const own: Classification = { kind: "own", original: null, isSure: true };
   if (isSameFolder(self.folder, self.home)) return own;
-  const atHome = lookAt(self.home);
+  const atHome = tryReadDescription(self.home);
   if (atHome !== "unknown" && atHome?.clusterId === self.stored.clusterId) {
     return { ...own, kind: "copy", original: self.home };
   }
@@ -167,14 +168,17 @@ function judge(stateRoot: string, self: Candidate): Judgement {
   return original === self ? own : { ...own, kind: "copy", original: original.folder };
 }
 
-/** Where the data is that `up --dir` put elsewhere: there, or moved together with the folder. */
+/**
+ * Locates data placed by `up --dir`: at the recorded path, or moved along with the cluster's
+ * folder.
+ */
 function outsideDirectory({ folder, stored, home }: Candidate): string {
   const moved = resolve(folder, relative(home, stored.directory));
   const isThereStill = isThere(join(stored.directory, "nodes"));
   return !isThereStill && isThere(join(moved, "nodes")) ? moved : stored.directory;
 }
 
-/** Finds out where a cluster is now, and whether it is the cluster that its file tells of. */
+/** Determines where a cluster's data is now, and whether this folder is the original. */
 export function findPlace(
   stateRoot: string,
   stored: StoredCluster,
@@ -183,28 +187,30 @@ export function findPlace(
   const self = candidateAt(stateRoot, folder, stored);
   const hasDataInside = isInside(folder, stored);
   const directory = hasDataInside ? folder : outsideDirectory(self);
-  const isNoted = directory === stored.directory && stored.home?.path === folder;
-  return { directory, place: { ...judge(stateRoot, self), hasDataInside, isNoted } };
+  const isRecorded = directory === stored.directory && stored.home?.path === folder;
+  return { directory, place: { ...classify(stateRoot, self), hasDataInside, isRecorded } };
 }
 
-/** Why a copy is not started or changed, with both folders. Nothing has to be deleted to go on. */
+/**
+ * The error for starting or changing a copy. It names both folders, and never advises deleting one.
+ */
 export function copyError(stateRoot: string, name: string, place: ClusterPlace): CommandError {
   const folder = join(stateRoot, name);
   const original = place.original ?? "";
   const isNeighbour = dirname(original) === stateRoot;
   const what =
     place.kind === "copy"
-      ? `"${name}" is a copy: the cluster itself is in ${original}`
-      : `${folder} and ${original} hold the same cluster, and nothing tells which is the copy`;
+      ? `"${name}" is a copy: the original is in ${original}`
+      : `${folder} and ${original} hold the same cluster, and it is unclear which is the copy`;
   const moved = place.kind === "copy" ? original : "the copy";
   return new CommandError("localConflict", what, {
     why: [
       `the copy is in ${folder}: both have the same id, nodes and ports`,
-      "if both were started, they would be two clusters that take each other for one",
+      "running both would create two clusters whose nodes mistake each other for peers",
     ],
     try: [
       ...(isNeighbour && place.kind === "copy" ? [`quorate up --name ${basename(original)}`] : []),
-      `to go on with this one, move ${moved} out of ${dirname(original)}`,
+      `to use this one instead, move ${moved} out of ${dirname(original)}`,
     ],
   });
 }

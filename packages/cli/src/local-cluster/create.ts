@@ -8,15 +8,17 @@ import { openAllClusters } from "./all-clusters.ts";
 import type { ClusterFile, LocalNode } from "./cluster-file.ts";
 import { addressOf, writeClusterFile } from "./cluster-file.ts";
 import { firstNameOf, isSameFolder, NEW_PLACE } from "./cluster-place.ts";
-import { greet } from "./greeting.ts";
+import { handshake } from "./handshake.ts";
 import { DamagedFileError } from "./json-file.ts";
 import { LocalCluster } from "./local-cluster.ts";
 import { directoryArgument, makeNodesFolder } from "./new-directory.ts";
-import { belongingOf, nodeFolder } from "./node-folder.ts";
+import { ownershipOf, nodeFolder } from "./node-folder.ts";
 import { findFreeBasePort, findPortOwner, firstTakenPort } from "./ports.ts";
 import { readDescription } from "./rebuild-description.ts";
 
-/** What `up` was asked for. Null: whatever the cluster has, or the default for a new one. */
+/**
+ * The options given to `up`. Null means the cluster's existing value, or the default for a new one.
+ */
 export interface RequestedShape {
   readonly nodeCount: number | null;
   readonly basePort: number | null;
@@ -27,19 +29,19 @@ export const LOCAL_HOST = "127.0.0.1";
 const NODE_COUNT_DEFAULT = 3;
 const BASE_PORT_DEFAULT = 7_001;
 const PORT_MAX = 65_535;
-const GREETING_TIMEOUT_MS = 300;
+const HANDSHAKE_TIMEOUT_MS = 300;
 
 /** The program that listens on a port. */
 interface Occupant {
   readonly description: string;
-  /** Null: it is no node of Quorate, or does not say of which cluster. */
+  /** Null if it is not a Quorate node, or does not report a cluster id. */
   readonly clusterId: ClusterId | null;
 }
 
 async function occupantOf(port: number): Promise<Occupant> {
   const owner = findPortOwner(port);
   const target = { address: `${LOCAL_HOST}:${port}`, clusterId: null, nodeId: null };
-  const hello = await greet(target, GREETING_TIMEOUT_MS).catch(() => null);
+  const hello = await handshake(target, HANDSHAKE_TIMEOUT_MS).catch(() => null);
   const program = owner === null ? "another program" : `${owner.program} (pid ${owner.pid})`;
   const clusterId = hello?.clusterId ?? null;
   const node = hello === null ? "" : `: node ${hello.from} of Quorate cluster ${clusterId ?? "-"}`;
@@ -47,10 +49,10 @@ async function occupantOf(port: number): Promise<Occupant> {
 }
 
 /**
- * Commands that help with a taken port. The ports of a cluster that has run are fixed. So either
- * the other program ends, or a new cluster is made beside this one.
+ * Remedies for a port conflict. An existing cluster's ports are fixed, so the user must either stop
+ * the other program or create a second cluster.
  */
-async function waysPast(
+async function portConflictRemedies(
   occupant: Occupant,
   ports: readonly number[],
   existing: LocalCluster | null,
@@ -62,15 +64,15 @@ async function waysPast(
   const other = clusters.find(({ file }) => file.clusterId === occupant.clusterId);
   return [
     other === undefined
-      ? "end that program, then repeat this command"
+      ? "stop that program, then repeat this command"
       : `quorate down --name ${other.name}   (then repeat this command)`,
     ...elsewhere.map((port) => `quorate up --name ${existing.name}2 ${port}   (a new cluster)`),
   ];
 }
 
 /**
- * @param existing The cluster that has these nodes; null: it is being made.
- * @throws CommandError `localConflict` where a node's port is taken. Nothing was started.
+ * @param existing The cluster that has these nodes, or null if it is being created.
+ * @throws CommandError `localConflict` if a node's port is in use. Nothing was started.
  */
 export async function checkPorts(
   nodes: readonly LocalNode[],
@@ -82,15 +84,19 @@ export async function checkPorts(
   const occupant = await occupantOf(taken);
   throw new CommandError("localConflict", `port ${taken} is taken by ${occupant.description}`, {
     why: ["nothing was started"],
-    try: await waysPast(occupant, ports, existing),
+    try: await portConflictRemedies(occupant, ports, existing),
   });
 }
 
 function newNodes(nodeCount: number, basePort: number): LocalNode[] {
   if (basePort + nodeCount - 1 > PORT_MAX) {
-    throw new CommandError("usage", `${nodeCount} ports from ${basePort} on end beyond 65535`, {
-      try: [`quorate up -n ${nodeCount} --base-port ${BASE_PORT_DEFAULT}`],
-    });
+    throw new CommandError(
+      "usage",
+      `${nodeCount} ports starting at ${basePort} would exceed 65535`,
+      {
+        try: [`quorate up -n ${nodeCount} --base-port ${BASE_PORT_DEFAULT}`],
+      },
+    );
   }
   return Array.from({ length: nodeCount }, (_unused, offset) => ({
     id: `n${offset + 1}`,
@@ -101,9 +107,9 @@ function newNodes(nodeCount: number, basePort: number): LocalNode[] {
 }
 
 /**
- * Makes the folder of a new cluster, with ports fixed for its life and a cluster id of its own.
+ * Creates the folder of a new cluster, with permanent ports and a unique cluster id.
  *
- * @throws CommandError `localConflict` where a port is taken.
+ * @throws CommandError `localConflict` if a port is in use.
  */
 export async function createCluster(
   stateRoot: string,
@@ -137,21 +143,21 @@ export async function createCluster(
 }
 
 /**
- * A cluster whose `cluster.json` is lost, found again by its nodes in `directory`. Null: there are
- * none, or those of a cluster that was made under another name.
+ * Recovers a cluster whose `cluster.json` is lost from its nodes in `directory`. Returns null if
+ * there are none, or if they belong to a cluster created under another name.
  */
 function findAgain(stateRoot: string, name: string, directory: string): LocalCluster | null {
   const stored = readDescription(directory, name);
   if (stored === null || firstNameOf(stored) !== name) return null;
   const { home: _home, ...file } = stored;
-  const place = { ...NEW_PLACE, hasDataInside: false, isNoted: false };
+  const place = { ...NEW_PLACE, hasDataInside: false, isRecorded: false };
   return new LocalCluster(stateRoot, { ...file, directory }, place);
 }
 
 /**
- * The cluster that `up` is to bring back; null: a new one is to be made. The caller holds its lock.
+ * The cluster that `up` should restart, or null to create one. The caller must hold its lock.
  *
- * @throws CommandError `localConflict` where it has another shape than asked for, or is a copy.
+ * @throws CommandError `localConflict` if it conflicts with the requested options, or is a copy.
  */
 export function openForUp(
   stateRoot: string,
@@ -172,7 +178,7 @@ export function openForUp(
   return cluster;
 }
 
-/** @throws CommandError `localConflict` where the cluster has another shape than asked for. */
+/** @throws CommandError `localConflict` if the cluster conflicts with the requested options. */
 export function checkShape(cluster: LocalCluster, shape: RequestedShape): void {
   cluster.refuseCopy();
   const directory = shape.directory === null ? null : directoryArgument(shape.directory);
@@ -181,20 +187,26 @@ export function checkShape(cluster: LocalCluster, shape: RequestedShape): void {
   const differences = shapeDifferences(file, shape, directory);
   if (differences.length === 0) return;
   const nodeCount = shape.nodeCount ?? file.nodes.length;
-  throw new CommandError("localConflict", `cluster "${name}" exists in another shape`, {
-    why: differences,
-    try: [
-      `quorate up --name ${name}   (as it is)`,
-      ...(nodeCount > file.nodes.length ? [`quorate add-node --name ${name}   (one more)`] : []),
-      `quorate up --name ${name}2 -n ${nodeCount} --base-port ${(file.nodes[0]?.port ?? 0) + 100}`,
-    ],
-  });
+  throw new CommandError(
+    "localConflict",
+    `cluster "${name}" already exists with different settings`,
+    {
+      why: differences,
+      try: [
+        `quorate up --name ${name}   (start it unchanged)`,
+        ...(nodeCount > file.nodes.length
+          ? [`quorate add-node --name ${name}   (add a node)`]
+          : []),
+        `quorate up --name ${name}2 -n ${nodeCount} --base-port ${(file.nodes[0]?.port ?? 0) + 100}`,
+      ],
+    },
+  );
 }
 
-/** Whether the nodes are in `directory` now, and not where the cluster's file says. */
+/** Whether the nodes have moved from the recorded directory to `directory`. */
 function wasMovedTo({ file }: LocalCluster, directory: string): boolean {
   const isHere = (folder: string): boolean =>
-    file.nodes.some(({ id }) => belongingOf(nodeFolder(folder, id), file.clusterId) === "ours");
+    file.nodes.some(({ id }) => ownershipOf(nodeFolder(folder, id), file.clusterId) === "ours");
   return !isSameFolder(directory, file.directory) && !isHere(file.directory) && isHere(directory);
 }
 

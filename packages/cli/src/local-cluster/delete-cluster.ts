@@ -5,16 +5,17 @@ import type { NodeId } from "@quorate/wire";
 
 import type { ClusterPlace } from "./cluster-place.ts";
 import { onFile, onFileIfThere } from "./file-failure.ts";
-import type { Belonging } from "./node-folder.ts";
+import type { Ownership } from "./node-folder.ts";
 import { DamagedFileError } from "./json-file.ts";
 import { isDataEmpty } from "./node-data.ts";
-import { belongingOf, namesIn, nodeFolder } from "./node-folder.ts";
+import { ownershipOf, namesIn, nodeFolder } from "./node-folder.ts";
 import { readDescription } from "./rebuild-description.ts";
 import { realPathOf, removeIfEmpty } from "./state-directory.ts";
 import type { ClusterFile } from "./stored-cluster.ts";
 
 /**
- * What this program puts into a cluster's folder besides the nodes. `cluster.json` is deleted last.
+ * What this program creates in a cluster's folder, besides the nodes. `cluster.json` is deleted
+ * last.
  */
 const OWN_NAMES = /^(?:verify|cluster\.json\.\d+\.tmp)$/u;
 
@@ -22,7 +23,7 @@ function remove(path: string): void {
   onFile(path, "deleted", () => rmSync(path, { recursive: true, force: true }));
 }
 
-/** What this program puts into a folder. Files with other names belong to somebody else. */
+/** The names that this program creates in a folder. All other files are left alone. */
 interface OwnFiles {
   readonly names: RegExp;
   readonly folders: ReadonlyMap<string, OwnFiles>;
@@ -35,16 +36,16 @@ const DATA_FILES: OwnFiles = {
   folders: new Map([["snapshots", SNAPSHOT_FILES]]),
 };
 
-/** A node runs in its folder, so the system may leave files about a crash there. */
+/** This is the node's working directory, so it may contain crash dumps. */
 const NODE_FILES: OwnFiles = {
   names: /^(?:run\.json.*|node\.log.*|core(?:\.\d+)?|report\..+\.json)$/u,
   folders: new Map([["data", DATA_FILES]]),
 };
 
 /**
- * Deletes what is `own` in a folder, and the folder if nothing else is in it. Returns the paths of
- * what stays. A person may have moved it to another disk, with a link to it. The link is always
- * deleted, and is followed if `followsLinks`. Everything else at its target stays.
+ * Deletes the `own` files in a folder, and the folder if it is then empty. Returns the paths that
+ * remain. The user may have moved the folder to another disk and left a symlink. The link is always
+ * deleted, and is followed only if `followsLinks`. Other files at its target are kept.
  */
 function removeOwn(path: string, own: OwnFiles, followsLinks: boolean): string[] {
   const wasLink = isLink(path);
@@ -63,49 +64,46 @@ function removeOwn(path: string, own: OwnFiles, followsLinks: boolean): string[]
   return [];
 }
 
-/** Whether links are the cluster's own: those of a copy lead to the data of the original. */
+/** Whether symlinks may be followed. Those of a copy point to the original's data. */
 function ownsLinks({ kind, isSure }: ClusterPlace): boolean {
   return kind === "own" && isSure;
 }
 
 function isLink(path: string): boolean {
-  return onFileIfThere(path, "looked at", () => lstatSync(path).isSymbolicLink()) === true;
+  return onFileIfThere(path, "accessed", () => lstatSync(path).isSymbolicLink()) === true;
 }
 
-/**
- * Whether a node's folder may be deleted: its files name this cluster, or nothing in it names
- * another one.
- */
-function mayDelete(place: ClusterPlace, folder: string, belonging: Belonging): boolean {
-  if (belonging !== "unknown") return belonging === "ours";
+/** Whether a node's folder may be deleted: its files name this cluster, or none names another. */
+function mayDelete(place: ClusterPlace, folder: string, ownership: Ownership): boolean {
+  if (ownership !== "unknown") return ownership === "ours";
   return place.hasDataInside || isDataEmpty(join(folder, "data"));
 }
 
 /**
- * Deletes what a node wrote, unless it is another cluster's. Returns the paths of what is left in its
- * folder, or of the folder.
+ * Deletes a node's files, unless they belong to another cluster. Returns the paths that remain in
+ * its folder, or the folder itself.
  */
 export function deleteNode(cluster: ClusterFile, place: ClusterPlace, id: NodeId): string[] {
   const folder = nodeFolder(cluster.directory, id);
-  const belonging = belongingOf(folder, cluster.clusterId);
-  if (!mayDelete(place, folder, belonging)) return [folder];
+  const ownership = ownershipOf(folder, cluster.clusterId);
+  if (!mayDelete(place, folder, ownership)) return [folder];
   if (!ownsLinks(place) && isLink(dirname(folder))) return [folder];
-  return removeOwn(folder, NODE_FILES, belonging === "ours" && ownsLinks(place));
+  return removeOwn(folder, NODE_FILES, ownership === "ours" && ownsLinks(place));
 }
 
 /**
- * Deletes a cluster whose processes are gone. A crash in the middle leaves one that can be deleted
- * again: its own file goes last. Data outside the cluster's folder belongs to the original, not to a
- * copy of its description, and stays where it cannot be seen which of them this is. Returns the paths
- * of what was there and is not provably the cluster's.
+ * Deletes a cluster whose processes have exited. `cluster.json` goes last, so an interrupted
+ * deletion can be repeated. Data outside the cluster's folder belongs to the original, so it is
+ * kept unless this is certainly the original. Returns the paths that were kept because they are not
+ * provably the cluster's.
  *
- * @throws CommandError `failed` where something cannot be read, before anything is deleted.
+ * @throws CommandError `failed` if something cannot be read, before anything is deleted.
  */
 export function deleteCluster(folder: string, cluster: ClusterFile, place: ClusterPlace): string[] {
   const { directory, clusterId } = cluster;
   const hasData = place.hasDataInside || (place.kind === "own" && place.isSure);
   const ids = hasData ? [...cluster.nodes.map(({ id }) => id), ...cluster.removedIds] : [];
-  for (const id of ids) belongingOf(nodeFolder(directory, id), clusterId);
+  for (const id of ids) ownershipOf(nodeFolder(directory, id), clusterId);
   const nodes = join(directory, "nodes");
   if (hasData && !ownsLinks(place) && isLink(nodes)) remove(nodes);
   const kept = ids.flatMap((id) => deleteNode(cluster, place, id));
@@ -122,14 +120,14 @@ export function deleteCluster(folder: string, cluster: ClusterFile, place: Clust
   return [...kept, ...others.map((name) => join(folder, name))];
 }
 
-/** Removes an empty folder, and the link that led to it. */
+/** Removes an empty folder, and the symlink that pointed to it. */
 function removeFolder(folder: string): void {
   const real = realPathOf(folder);
   if (real === null || !removeIfEmpty(real)) return;
   if (isLink(folder)) remove(folder);
 }
 
-/** Whether a cluster's folder has a damaged `cluster.json` and no node that could tell more. */
+/** Whether a cluster's folder has a damaged `cluster.json` and no nodes to rebuild it from. */
 export function isOnlyDescription(stateRoot: string, name: string): boolean {
   const folder = join(stateRoot, name);
   if (namesIn(join(folder, "nodes")).length > 0) return false;
@@ -142,7 +140,7 @@ export function isOnlyDescription(stateRoot: string, name: string): boolean {
   }
 }
 
-/** Deletes a description that has no nodes beside it: no data goes with it. */
+/** Deletes the description of a cluster that has no nodes in its folder. No data is deleted. */
 export function deleteDescription(folder: string): void {
   remove(join(folder, "cluster.json"));
   removeIfEmpty(join(folder, "nodes"));

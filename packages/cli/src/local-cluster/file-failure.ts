@@ -5,13 +5,15 @@ import { dirname } from "node:path";
 import { CommandError } from "../shell/errors.ts";
 import { quoteForShell } from "../cluster/way-in.ts";
 
-/** The `code` of an error of the operating system; null for any other. */
+/** The `code` of an operating system error, or null for any other error. */
 export function systemCode(error: unknown): string | null {
   if (!(error instanceof Error) || !("code" in error) || !("syscall" in error)) return null;
   return typeof error.code === "string" ? error.code : null;
 }
 
-/** Whether the error says that there is nothing of that name: a file in its path is no folder. */
+/**
+ * Whether the error means that the path does not exist, including when a parent is not a folder.
+ */
 export function isAbsence(error: unknown): boolean {
   return ["ENOENT", "ENOTDIR"].includes(systemCode(error) ?? "");
 }
@@ -22,61 +24,64 @@ interface Explanation {
 }
 
 function explain(path: string, code: string): Explanation | null {
-  const look = [`ls -ld ${quoteForShell(path)}`];
+  const inspect = [`ls -ld ${quoteForShell(path)}`];
   switch (code) {
     case "EACCES":
     case "EPERM":
-      return explainRights(path);
+      return explainPermissions(path);
     case "EROFS":
-      return { why: "its file system is mounted for reading only", try: ["mount"] };
+      return { why: "its file system is mounted read-only", try: ["mount"] };
     case "ELOOP":
-      return { why: "links lead in a circle there", try: look };
+      return { why: "the path contains a symlink loop", try: inspect };
     case "ENOTDIR":
       return { why: `${nearestOwned(path)?.path ?? path} is a file, not a folder`, try: [] };
     case "ENOENT":
-      return { why: "is its disk mounted, and do links lead where they should?", try: look };
+      return {
+        why: "check that its disk is mounted, and that no symlink in the path is broken",
+        try: inspect,
+      };
     case "ESTALE":
     case "ENOTCONN":
     case "EHOSTDOWN":
-      return { why: "its network mount has lost the server: mount it again", try: ["mount"] };
+      return { why: "its network mount lost contact with the server: remount it", try: ["mount"] };
     case "EIO":
-      return { why: "the disk does not read or write there", try: ["dmesg | tail"] };
+      return { why: "the disk reported an I/O error", try: ["dmesg | tail"] };
     case "ENOSPC":
     case "EDQUOT":
-      return { why: "there is no room left for it", try: [`df -h ${quoteForShell(path)}`] };
+      return {
+        why: "the disk is full, or a quota is exceeded",
+        try: [`df -h ${quoteForShell(path)}`],
+      };
     default:
       return null;
   }
 }
 
-/** Mostly a cluster that was once started with sudo. */
-function explainRights(path: string): Explanation {
+/** The usual cause is a cluster that was once started with sudo. */
+function explainPermissions(path: string): Explanation {
   const user = process.geteuid?.() ?? null;
   const owned = nearestOwned(path);
-  const look = [`ls -ld ${quoteForShell(owned?.path ?? path)}`];
+  const inspect = [`ls -ld ${quoteForShell(owned?.path ?? path)}`];
   if (user === null || owned === null || owned.owner === user) {
-    return { why: "this user may not do that there", try: look };
+    return { why: "this user does not have permission", try: inspect };
   }
   const { owner } = owned;
   return {
-    why: `${owned.path} belongs to user ${owner}, and this is user ${user}: go on as user ${owner}`,
-    try: mayBeGiven(owned.path, user)
+    why: `${owned.path} belongs to user ${owner}, but you are user ${user}: run the command as user ${owner}`,
+    try: maySuggestChown(owned.path, user)
       ? [`sudo chown -R ${user} ${quoteForShell(owned.path)}`]
-      : look,
+      : inspect,
   };
 }
 
-/**
- * Whether a folder is this program's, or in the user's own home. Only for these is `chown`
- * suggested.
- */
-function mayBeGiven(path: string, user: number): boolean {
+/** `chown` is suggested only for this program's folders and those in the user's home. */
+function maySuggestChown(path: string, user: number): boolean {
   if (/\/quorate(?:\/|$)/u.test(path)) return true;
   const { homedir } = userInfo();
   return path.startsWith(`${homedir}/`) && nearestOwned(homedir)?.owner === user;
 }
 
-/** The nearest of `path` and what is above it that may be looked at. */
+/** The nearest accessible path among `path` and its ancestors, with its owner. */
 function nearestOwned(path: string): { readonly path: string; readonly owner: number } | null {
   for (let at = path; ; at = dirname(at)) {
     try {
@@ -88,16 +93,17 @@ function nearestOwned(path: string): { readonly path: string; readonly owner: nu
   }
 }
 
-/** What the system could not reach: often a file below the folder that was asked for. */
+/** The path that failed, which is often a file inside the requested folder. */
 function pathIn(error: Error): string | null {
   return "path" in error && typeof error.path === "string" ? error.path : null;
 }
 
 /**
- * What an error of the operating system means for `path`, by its true cause. What cannot be reached
- * is there all the same: nothing that is advised deletes anything. Any other error is returned as it is.
+ * Turns an operating system error on `path` into a `CommandError` that explains its cause. An
+ * inaccessible path may still hold data, so no remedy deletes anything. Other errors are returned
+ * unchanged.
  *
- * @param doing completes "<path> cannot be …": `read`, `written`, …
+ * @param doing Completes "<path> cannot be …": `read`, `written`, …
  */
 export function fileFailure(path: string, doing: string, error: unknown): unknown {
   const code = systemCode(error);
@@ -110,7 +116,7 @@ export function fileFailure(path: string, doing: string, error: unknown): unknow
   });
 }
 
-/** Does `work` on `path`. @throws CommandError as {@link fileFailure} makes it. */
+/** Runs `work`, converting its errors with {@link fileFailure}. */
 export function onFile<Result>(path: string, doing: string, work: () => Result): Result {
   try {
     return work();
@@ -119,7 +125,7 @@ export function onFile<Result>(path: string, doing: string, work: () => Result):
   }
 }
 
-/** As {@link onFile}; null where there is nothing of that name. */
+/** Like {@link onFile}, but returns null if the path does not exist. */
 export function onFileIfThere<Result>(
   path: string,
   doing: string,

@@ -7,14 +7,14 @@ import { LOCAL_HOST } from "./create.ts";
 import type { LocalCluster } from "./local-cluster.ts";
 import { findFreePort } from "./ports.ts";
 
-/** Whether a node of this name is, or ever was, in the cluster: as far as this machine knows. */
+/** Whether this id is or was used in the cluster, as far as this machine knows. */
 function isUsed(cluster: LocalCluster, id: NodeId): boolean {
   const { nodes, removedIds } = cluster.file;
   const isNamed = nodes.some((node) => node.id === id) || removedIds.includes(id);
   return isNamed || cluster.hasTracesOf(id);
 }
 
-/** The first of n1, n2, … that no node ever had. */
+/** The first of n1, n2, … that was never used. */
 export function nextFreeId(cluster: LocalCluster, reserved: readonly NodeId[] = []): NodeId {
   for (let number = 1; ; number += 1) {
     const id = `n${number}`;
@@ -24,7 +24,7 @@ export function nextFreeId(cluster: LocalCluster, reserved: readonly NodeId[] = 
 
 function checkNewId(cluster: LocalCluster, id: NodeId): void {
   if (!isIdentifier(id)) {
-    throw new CommandError("usage", `"${id}" cannot be the name of a node`, {
+    throw new CommandError("usage", `"${id}" is not a valid node name`, {
       why: ["a name has 1 to 64 letters, digits, dots, dashes and underscores"],
       try: [`quorate add-node ${nextFreeId(cluster)}`],
     });
@@ -32,24 +32,23 @@ function checkNewId(cluster: LocalCluster, id: NodeId): void {
   if (cluster.file.nodes.some((node) => node.id === id)) {
     throw new CommandError(
       "localConflict",
-      `cluster "${cluster.name}" has a node "${id}" already`,
+      `cluster "${cluster.name}" already has a node "${id}"`,
       {
         try: [`quorate start ${id}`, `quorate add-node ${nextFreeId(cluster)}`],
       },
     );
   }
   if (!isUsed(cluster, id)) return;
-  throw new CommandError("localConflict", `there was a node "${id}" before`, {
-    why: ["a name is used once: others may remember what the old node of that name has promised"],
+  throw new CommandError("localConflict", `the node name "${id}" was used before`, {
+    why: ["names cannot be reused: peers may remember the old node's votes and acknowledgements"],
     try: [`quorate add-node ${nextFreeId(cluster)}`],
   });
 }
 
 /**
- * A node that the cluster does not have yet: with a name that none ever had, and the first free
- * port above those of the others.
+ * Describes a new node, with an unused id and the first free port above those of the others.
  *
- * @throws CommandError `localConflict` where the name was used, or no port is free.
+ * @throws CommandError `localConflict` if the id was used before, or no port is free.
  */
 export async function newNode(cluster: LocalCluster, id: NodeId | null): Promise<LocalNode> {
   if (id !== null) checkNewId(cluster, id);

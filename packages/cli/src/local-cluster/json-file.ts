@@ -5,7 +5,7 @@ import { isIdentifier } from "@quorate/wire";
 import { CommandError } from "../shell/errors.ts";
 import { onFileIfThere } from "./file-failure.ts";
 
-/** Reads fields of a JSON object and says in one sentence what is wrong with them. */
+/** Reads and validates the fields of a JSON object. */
 export class JsonFields {
   readonly #path: string;
   readonly #fields: Readonly<Record<string, unknown>>;
@@ -22,21 +22,23 @@ export class JsonFields {
 
   string(name: string): string {
     const value = this.#fields[name];
-    if (typeof value !== "string") throw damaged(this.#path, `${name} is not a text`);
+    if (typeof value !== "string") throw damaged(this.#path, `${name} is not a string`);
     return value;
   }
 
   /** The path of a file or folder. */
   path(name: string): string {
     const value = this.string(name);
-    if (value === "" || value.includes("\0")) throw damaged(this.#path, `${name} is no path`);
+    if (value === "" || value.includes("\0")) {
+      throw damaged(this.#path, `${name} is not a valid path`);
+    }
     return value;
   }
 
-  /** The id of a node or cluster. It becomes the name of a folder, so it may lead to no other. */
+  /** A node or cluster id. It is used as a folder name, so it must not allow path traversal. */
   identifier(name: string): string {
     const value = this.string(name);
-    if (!isIdentifier(value)) throw damaged(this.#path, `${name} is no id`);
+    if (!isIdentifier(value)) throw damaged(this.#path, `${name} is not a valid id`);
     return value;
   }
 
@@ -47,7 +49,7 @@ export class JsonFields {
   integer(name: string): number {
     const value = this.#fields[name];
     if (typeof value !== "number" || !Number.isSafeInteger(value)) {
-      throw damaged(this.#path, `${name} is not a whole number`);
+      throw damaged(this.#path, `${name} is not an integer`);
     }
     return value;
   }
@@ -78,21 +80,21 @@ export class JsonFields {
   }
 }
 
-/** A file of this program with other content than it writes. */
+/** One of this program's files has invalid contents. */
 export class DamagedFileError extends CommandError {}
 
 function damaged(path: string, fault: string): DamagedFileError {
   return new DamagedFileError("failed", `${path} is damaged: ${fault}`, {
-    why: ["it was changed by hand, cut short by a power cut, or written by another version"],
+    why: ["it was edited by hand, truncated by a power cut, or written by another version"],
     try: ["quorate ps -a"],
   });
 }
 
 /**
- * The fields of a JSON file; null where there is no such file.
+ * Reads the fields of a JSON file. Returns null if the file does not exist.
  *
- * @throws DamagedFileError where it is empty, cut short or no JSON object, CommandError `failed`
- * where it cannot be read.
+ * @throws DamagedFileError if it is empty, truncated or not a JSON object.
+ * @throws CommandError `failed` if it cannot be read.
  */
 export function readJsonFields(path: string): JsonFields | null {
   const text = onFileIfThere(path, "read", () => readFileSync(path, "utf8"));

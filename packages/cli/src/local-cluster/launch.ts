@@ -2,7 +2,7 @@ import type { NodeId } from "@quorate/wire";
 
 import { CommandError } from "../shell/errors.ts";
 import type { LaunchedNode } from "./adoption.ts";
-import { adoptUnnoted } from "./adoption.ts";
+import { adoptUnrecorded } from "./adoption.ts";
 import { checkPorts } from "./create.ts";
 import type { LocalCluster } from "./local-cluster.ts";
 import { UnfinishedStart } from "./readiness.ts";
@@ -10,42 +10,39 @@ import { describeStarts } from "./start-progress.ts";
 
 export type { LaunchedNode };
 
-/** A start that has made no progress for this long stands still. A busy machine needs seconds. */
-const STILL_MS = 30_000;
+/**
+ * A start that makes no progress for this long has stalled. A busy machine can need several
+ * seconds.
+ */
+const STALL_TIMEOUT_MS = 30_000;
 
 export interface LaunchOptions {
-  /**
-   * How long the nodes may take to answer, even if they make progress. Absent or null: as long as
-   * they need.
-   */
+  /** Overall timeout, even for nodes that make progress. Default: none. */
   readonly longestMs?: number | null;
-  /** Whether to leave a node alone once it reports a long start. Absent: this waits for it. */
+  /** Whether to stop waiting for a node once it reports a slow start. Default: false. */
   readonly leavesSlow?: boolean;
   readonly signal: AbortSignal | null;
-  /** What the exits of a launch that failed are noted with. */
+  /** The exit reason recorded for nodes that are killed because the launch failed. */
   readonly reason: string;
-  /**
-   * Whether the nodes are new and have no data. Then, if one fails, all that were started are ended
-   * again.
-   */
+  /** Whether the nodes are new and have no data. If so, one failure kills all that were started. */
   readonly areNew?: boolean;
-  /** Called once all processes run. What follows is only waiting, and needs no lock. */
+  /** Called once all processes are running. The rest is only waiting, and needs no lock. */
   readonly onSpawned?: () => void;
 }
 
 /**
- * Starts nodes that are down, side by side; resolves when all of them answer. A start that makes
- * progress is waited for. When one does not get there, or `signal` aborts, the others go on, unless
- * they are new. The caller holds the cluster's lock until `onSpawned` is called.
+ * Starts stopped nodes in parallel, and resolves when all of them reply. Keeps waiting as long as
+ * they make progress. If one fails or `signal` aborts, the others keep running, unless they are
+ * new. The caller must hold the cluster's lock until `onSpawned` is called.
  *
- * @throws CommandError that says what became of the others.
+ * @throws CommandError that also reports the state of the other nodes.
  */
 export async function launchNodes(
   cluster: LocalCluster,
   ids: readonly NodeId[],
   options: LaunchOptions,
 ): Promise<LaunchedNode[]> {
-  const adopted = await adoptUnnoted(
+  const adopted = await adoptUnrecorded(
     cluster,
     ids.map((id) => cluster.node(id)),
   );
@@ -56,13 +53,18 @@ export async function launchNodes(
   const { longestMs = null, leavesSlow = false, signal } = options;
   const over = new AbortController();
   const signals = signal === null ? [over.signal] : [over.signal, signal];
-  const wait = { stillMs: STILL_MS, longestMs, leavesSlow, signal: AbortSignal.any(signals) };
+  const wait = {
+    stillMs: STALL_TIMEOUT_MS,
+    longestMs,
+    leavesSlow,
+    signal: AbortSignal.any(signals),
+  };
   const launches = toStart.map(async (id) => ({
     id,
     run: await cluster.start(id, wait),
     adopted: false,
   }));
-  if (!hasMoreToNote(cluster, toStart)) options.onSpawned?.();
+  if (!mustUpdateClusterFile(cluster, toStart)) options.onSpawned?.();
   try {
     return [...adopted, ...(await Promise.all(launches))];
   } catch (error) {
@@ -74,12 +76,12 @@ export async function launchNodes(
   }
 }
 
-/** Whether the cluster's own file is written once these nodes answer: only with its lock. */
-function hasMoreToNote({ file }: LocalCluster, started: readonly NodeId[]): boolean {
+/** Whether `cluster.json` must be updated once these nodes reply, which requires the lock. */
+function mustUpdateClusterFile({ file }: LocalCluster, started: readonly NodeId[]): boolean {
   return !file.bootstrapped || file.nodes.some((node) => node.joining && started.includes(node.id));
 }
 
-/** The error, with what becomes of the other nodes that were started: they are not ended. */
+/** Adds to the error which of the other started nodes are still running. */
 export function withOthers(
   cluster: LocalCluster,
   started: readonly NodeId[],
@@ -93,15 +95,15 @@ export function withOthers(
   if (others.length === 0) return error;
   const names = others.map(({ id }) => id).join(", ");
   const starts = describeStarts(others);
-  const goOn = `${names} ${others.length === 1 ? "goes" : "go"} on`;
+  const stillRunning = `${names} ${others.length === 1 ? "is" : "are"} still running`;
   return new CommandError(error.code, error.message, {
-    why: [...error.why.slice(0, 2), starts === "" ? goOn : `${goOn} ${starts}`],
+    why: [...error.why.slice(0, 2), starts === "" ? stillRunning : `${stillRunning} (${starts})`],
     try: error.remedies.length > 0 ? error.remedies : ["quorate status", "quorate down"],
     cause: error,
   });
 }
 
-/** Kills what a launch started. */
+/** Kills the processes that a launch started. */
 export async function rollBack(
   cluster: LocalCluster,
   ids: readonly NodeId[],

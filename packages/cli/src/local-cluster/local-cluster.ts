@@ -25,17 +25,17 @@ import { realPathOf } from "./state-directory.ts";
 export type { LocalNodeReport, LocalNodeState };
 
 const EXIT_POLL_MS = 10;
-/** SIGKILL ends a process at once, unless the kernel holds it in a disk operation. */
+/** SIGKILL is immediate, unless the process is blocked in disk I/O in the kernel. */
 const KILL_WAIT_MS = 10_000;
 
 /**
- * A cluster of processes on this machine. Nothing is remembered between calls: every one reads
- * the files and asks the operating system, so several commands may work side by side.
+ * A cluster of processes on this machine. Process state is never cached: each call reads the files
+ * and queries the operating system, so several commands can run concurrently.
  */
 export class LocalCluster {
   #file: ClusterFile;
   #place: ClusterPlace;
-  /** The name of a link to its folder by which it was opened; null: by its own name. */
+  /** The symlink through which the cluster was opened, or null if it was opened by its own name. */
   #link: string | null = null;
   readonly #stateRoot: string;
 
@@ -46,9 +46,9 @@ export class LocalCluster {
   }
 
   /**
-   * The cluster of that name; null where there is none. Under its own name, also through a link.
+   * Opens a cluster, resolving a symlink to the cluster's own name. Null if it does not exist.
    *
-   * @throws CommandError `failed` where it cannot be read.
+   * @throws CommandError `failed` if it cannot be read.
    */
   static open(stateRoot: string, name: string): LocalCluster | null {
     const ownName = ownNameOf(stateRoot, name);
@@ -71,40 +71,40 @@ export class LocalCluster {
     return this.#stateRoot;
   }
 
-  /** Whether this folder is the cluster, or a copy of it. */
+  /** Whether this folder is the original cluster or a copy. */
   get place(): ClusterPlace {
     return this.#place;
   }
 
   /**
-   * Before anything of the cluster is started or changed: notes where it is now, if it was moved, and
-   * which processes run, if that is lost. The caller holds the cluster's lock.
+   * Call before starting or changing anything. Records the cluster's new location if it was moved,
+   * and restores missing `run.json` files. The caller must hold the cluster's lock.
    *
-   * @throws CommandError `localConflict` for a copy: its processes would be a second history of the
-   * same cluster.
+   * @throws CommandError `localConflict` for a copy, whose processes would fork the cluster's
+   *   history.
    */
   claim(): void {
     this.refuseCopy();
-    if (!this.#place.isNoted) this.#write({});
-    for (const { id } of this.#file.nodes) this.#noteAgain(id);
+    if (!this.#place.isRecorded) this.#write({});
+    for (const { id } of this.#file.nodes) this.#restoreRunFile(id);
   }
 
-  /** Writes the missing note of a process that was found, so that its end can be recorded later. */
-  #noteAgain(id: NodeId): void {
+  /** Writes the missing `run.json` of a running process, so that its exit can be recorded later. */
+  #restoreRunFile(id: NodeId): void {
     const { run, state } = this.node(id);
     if (run === null || state === "down" || readRunFile(this.#directoryOf(id)) !== null) return;
     this.adopt(id, run);
   }
 
-  /** @throws CommandError `localConflict` for a copy, with the folders of both. */
+  /** @throws CommandError `localConflict` for a copy, naming both folders. */
   refuseCopy(): void {
     if (this.#place.kind !== "own") throw copyError(this.#stateRoot, this.name, this.#place);
   }
 
   /**
-   * Checked before anything is deleted: somebody who removes a link means only the link.
+   * Checked before anything is deleted, because a user who removes a symlink means only the link.
    *
-   * @throws CommandError `usage` where the cluster was opened through one.
+   * @throws CommandError `usage` if the cluster was opened through a symlink.
    */
   refuseLink(): void {
     if (this.#link === null) return;
@@ -118,17 +118,18 @@ export class LocalCluster {
     return this.file.nodes.map((node) => this.node(node.id));
   }
 
-  /** @throws CommandError `notFound` for a name that is no node's. */
+  /** @throws CommandError `notFound` for an unknown node. */
   node(id: NodeId): LocalNodeReport {
     return reportNode(this.#file, this.#place, this.#nodeOf(id));
   }
 
   /**
-   * Starts a node that is down, with its old data and port; resolves when it answers a hello, or was
-   * left to its work as `wait` says: then nobody knows its `bootId` yet.
+   * Starts a stopped node with its existing data and port. Resolves when it completes a handshake,
+   * or when `wait` allows leaving it to start in the background, in which case its `bootId` is
+   * still null.
    *
-   * @throws UnfinishedStart when it does not get there, and runs.
-   * @throws CommandError `failed` with the log's last lines when its process ends.
+   * @throws UnfinishedStart if the process is running but does not become ready.
+   * @throws CommandError `failed`, with the end of its log, if the process exits.
    */
   async start(id: NodeId, wait: StartWait): Promise<RunFile> {
     this.claim();
@@ -140,41 +141,41 @@ export class LocalCluster {
     const hello = await awaitReady(starting, wait).finally(stopWatching);
     if (hello === null) return run;
     const known = { ...run, bootId: hello.bootId, softwareVersion: hello.softwareVersion };
-    // Another command may have ended it by now, and noted that.
+    // Another command may have stopped it by now, and recorded the exit.
     if (readRunFile(directory)?.lastExit === null) writeRunFile(directory, known);
     if (node.joining) this.#write({ nodes: this.#nodesWith({ ...node, joining: false }) });
     return known;
   }
 
-  /** Takes a running process for the node's: one that was started and never noted. */
+  /** Records a running process that was started without a `run.json` as the node's process. */
   adopt(id: NodeId, run: RunFile): void {
     writeRunFile(this.#directoryOf(id), run);
   }
 
   /**
-   * Signals the node's process, after a look at its pid and start time.
-   * Returns the process that was signalled; null where it was not running: nobody was signalled.
+   * Signals the node's process after verifying its pid and start time. Returns the process, or null
+   * if it was not running.
    */
   signal(id: NodeId, signal: NodeJS.Signals): NotedProcess | null {
-    this.#noteAgain(id);
+    this.#restoreRunFile(id);
     const { run, state } = this.node(id);
     if (run === null || state === "down" || !signalProcess(run, signal)) return null;
     return run;
   }
 
-  /** Resolves with true when the process is gone, with false after `timeoutMs`. */
+  /** Resolves with true once the process has exited, or with false after `timeoutMs`. */
   async waitUntilGone(noted: NotedProcess, timeoutMs: number): Promise<boolean> {
     const deadline = performance.now() + timeoutMs;
     for (;;) {
       const state = stateOfProcess(noted);
       if (state === "gone" || state === "recycled") return true;
       if (performance.now() > deadline) return false;
-      // Only a parent is notified when a process ends, so this looks again and again.
+      // Only the parent is notified when a process exits, so poll.
       await sleep(EXIT_POLL_MS);
     }
   }
 
-  /** SIGKILL; resolves when the process is gone. Null where none was running. */
+  /** Sends SIGKILL and waits for the exit. Returns null if the node was not running. */
   async kill(id: NodeId, reason: string): Promise<NotedProcess | null> {
     const noted = this.signal(id, "SIGKILL");
     if (noted === null) return null;
@@ -184,8 +185,8 @@ export class LocalCluster {
   }
 
   /**
-   * SIGTERM, and SIGKILL for what still runs after `graceMs`. Returns how the process ended; null
-   * where none was running. A paused process is resumed: it could not stop gracefully otherwise.
+   * Sends SIGTERM, then SIGKILL after `graceMs`. Returns how the process ended, or null if it was
+   * not running. A paused process is resumed so that it can stop gracefully.
    */
   async stop(id: NodeId, graceMs: number, reason: string): Promise<"stopped" | "killed" | null> {
     const noted = this.signal(id, "SIGTERM");
@@ -201,7 +202,7 @@ export class LocalCluster {
     return "killed";
   }
 
-  /** Writes down why the process ended, unless another one was started meanwhile. */
+  /** Records why the process exited, unless another one has been started since. */
   noteExit(id: NodeId, noted: NotedProcess, reason: string): void {
     const directory = this.#directoryOf(id);
     const run = readRunFile(directory);
@@ -209,7 +210,7 @@ export class LocalCluster {
     writeRunFile(directory, { ...run, lastExit: { at: new Date().toISOString(), reason } });
   }
 
-  /** Notes that every node has run once: none is bootstrapped from an empty folder any more. */
+  /** Records that every node has run once, so none is bootstrapped from an empty folder again. */
   noteBootstrapped(): void {
     this.#write({ bootstrapped: true });
   }
@@ -222,15 +223,15 @@ export class LocalCluster {
     this.#place = found.place;
   }
 
-  /** Takes up a node that is to join. The caller holds the cluster's lock. */
+  /** Adds a node that will join. The caller must hold the cluster's lock. */
   addNode(node: LocalNode): void {
     this.#write({ nodes: this.#nodesWith(node) });
   }
 
   /**
-   * Forgets a node whose process is gone; its name is never used again if it `wasMember`. Its logs
-   * and its data stay unless `purge` is set, and where they are not this cluster's. Returns the paths
-   * of what stays. The caller holds the cluster's lock.
+   * Removes a stopped node. If it `wasMember`, its name is never reused. Its logs and data are
+   * deleted only if `purge` is set and they belong to this cluster. Returns the paths that remain.
+   * The caller must hold the cluster's lock.
    */
   removeNode(id: NodeId, how: { readonly wasMember: boolean; readonly purge: boolean }): string[] {
     const removedIds = how.wasMember ? [...this.#file.removedIds, id] : this.#file.removedIds;
@@ -242,7 +243,7 @@ export class LocalCluster {
     return kept;
   }
 
-  /** Whether something of a node of that name is on the disk: its logs or its data. */
+  /** Whether a folder of a node with this name exists on disk. */
   hasTracesOf(id: NodeId): boolean {
     return realPathOf(this.#directoryOf(id)) !== null;
   }
@@ -260,33 +261,39 @@ export class LocalCluster {
     writeClusterFile(this.#stateRoot, file);
     this.#file = file;
     const hasDataInside = file.directory === join(this.#stateRoot, this.name);
-    this.#place = { ...this.#place, hasDataInside, isNoted: true };
+    this.#place = { ...this.#place, hasDataInside, isRecorded: true };
   }
 
-  /** Notes that the folder `nodes` of this cluster is in `directory` now. Holds the cluster's lock. */
+  /**
+   * Records that the cluster's `nodes` folder is now in `directory`. Requires the cluster's lock.
+   */
   noteDirectory(directory: string): void {
     this.#write({ directory });
   }
 
   /**
-   * Deletes logs, data and the cluster's own file: what is provably this cluster's, and of a copy the
-   * copy alone. Returns the paths of what was left. Its processes must be gone.
+   * Deletes the logs, data and `cluster.json` that provably belong to this cluster; for a copy,
+   * only the copy. Returns the paths that remain. All its processes must have exited.
    */
   delete(): string[] {
     this.refuseLink();
     const left = this.nodes().filter((node) => node.state !== "down");
     if (left.length > 0) {
-      throw new CommandError("failed", `${left.map(({ id }) => id).join(", ")} still run`, {
-        try: [`quorate down --name ${this.name}`],
-      });
+      throw new CommandError(
+        "failed",
+        `some nodes are still running: ${left.map(({ id }) => id).join(", ")}`,
+        {
+          try: [`quorate down --name ${this.name}`],
+        },
+      );
     }
     return deleteCluster(join(this.#stateRoot, this.name), this.#file, this.#place);
   }
 
   async #expectGone(id: NodeId, noted: NotedProcess): Promise<void> {
     if (await this.waitUntilGone(noted, KILL_WAIT_MS)) return;
-    throw new CommandError("failed", `${id} (pid ${noted.pid}) survives SIGKILL`, {
-      why: ["the kernel holds it, in a disk operation most likely"],
+    throw new CommandError("failed", `${id} (pid ${noted.pid}) did not exit after SIGKILL`, {
+      why: ["it is blocked in the kernel, most likely on disk I/O"],
       try: [`ps -o pid,stat,wchan -p ${noted.pid}`],
     });
   }

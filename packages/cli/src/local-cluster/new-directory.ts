@@ -7,12 +7,12 @@ import { holdsNode } from "./node-data.ts";
 import { namesIn } from "./node-folder.ts";
 import { makePrivateDirectory, realPathOf, removeIfEmpty } from "./state-directory.ts";
 
-/** The folder that `--dir` names, as an absolute path. @throws CommandError `usage`. */
+/** Resolves the `--dir` argument to an absolute path. @throws CommandError `usage`. */
 export function directoryArgument(text: string): string {
-  // Control characters: a path is shown in tables, one line a node.
+  // Reject control characters, because paths are shown in tables with one line per node.
   if (text.trim() !== "" && !/\p{Cc}/u.test(text)) return resolve(text);
-  throw new CommandError("usage", `--dir: ${JSON.stringify(text)} is no name for a folder`, {
-    why: ["it is empty, or has characters that cannot be shown"],
+  throw new CommandError("usage", `--dir: ${JSON.stringify(text)} is not a valid folder name`, {
+    why: ["it is empty, or contains control characters"],
     try: ["quorate up --dir ./cluster"],
   });
 }
@@ -20,11 +20,11 @@ export function directoryArgument(text: string): string {
 function refuse(directory: string, why: string): never {
   throw new CommandError("localConflict", `${directory} cannot hold the nodes of a new cluster`, {
     why: [why, "nothing was started"],
-    try: ["quorate up --dir <an empty folder of its own>", "quorate ps -a"],
+    try: ["quorate up --dir <a new or empty folder>", "quorate ps -a"],
   });
 }
 
-/** The nearest folder above `path` that exists, by its real path. */
+/** The real path of `path`, or of its nearest existing ancestor. */
 function realAncestorOf(path: string): string {
   const real = realPathOf(path);
   return real ?? (dirname(path) === path ? path : realAncestorOf(dirname(path)));
@@ -35,15 +35,17 @@ function isWithin(path: string, folder: string): boolean {
   return way === "" || !(way === ".." || way.startsWith("../"));
 }
 
-/** Refuses a folder that is another cluster's, a node's, or where clusters are kept. */
+/** Rejects a folder that belongs to another cluster or to a node, or is in the state root. */
 function refuseTaken(stateRoot: string, own: string, directory: string): void {
   const real = realAncestorOf(directory);
   const nodes = join(directory, "nodes");
   const first = namesIn(nodes).find((name) => holdsNode(join(nodes, name)));
-  if (first !== undefined) refuse(directory, `nodes/${first} of another cluster is there`);
+  if (first !== undefined) {
+    refuse(directory, `it already contains nodes/${first}, from another cluster`);
+  }
   const isOwn = isWithin(directory, own);
   if (!isOwn && isWithin(real, realPathOf(stateRoot) ?? stateRoot)) {
-    refuse(directory, `in ${stateRoot} each cluster has a folder of its own`);
+    refuse(directory, `it is inside ${stateRoot}, which is reserved for one folder per cluster`);
   }
   for (let folder = real; folder !== dirname(folder); folder = dirname(folder)) {
     const isNode = ["run.json", "raft.db"].some((name) => realPathOf(join(folder, name)) !== null);
@@ -52,10 +54,10 @@ function refuseTaken(stateRoot: string, own: string, directory: string): void {
 }
 
 /**
- * Makes the folder `nodes` of a new cluster in `directory`, where nothing of another one is.
- * Returns what takes back all that was made.
+ * Creates a new cluster's `nodes` folder in `directory`, which must not be in use by another
+ * cluster. Returns a function that undoes this.
  *
- * @throws CommandError `localConflict` or `failed`; nothing is left behind.
+ * @throws CommandError `localConflict` or `failed`, leaving nothing behind.
  */
 export function makeNodesFolder(stateRoot: string, own: string, directory: string): () => void {
   refuseTaken(stateRoot, own, directory);

@@ -6,27 +6,27 @@ import { realPathOf } from "./state-directory.ts";
 import type { ClusterFile, LocalNode } from "./stored-cluster.ts";
 
 /**
- * Names that may be there without any data: from a new volume, a process that ended, or a bootstrap
- * that was cut short.
+ * Names that do not count as data: left by a new volume, an exited process or an interrupted
+ * bootstrap.
  */
 const WITHOUT_DATA = /^(?:lost\+found|lock|raft\.db\.bootstrap-.*)$/u;
 
 /**
  * Whether the node has never written anything durable.
  *
- * @throws CommandError `failed` where that cannot be seen: what may not be read is not empty.
+ * @throws CommandError `failed` if the directory is unreadable, which must not count as empty.
  */
 export function isDataEmpty(dataDirectory: string): boolean {
   return namesIn(dataDirectory).every((name) => WITHOUT_DATA.test(name));
 }
 
-/** Whether a node was started in this folder, or its data is there. @throws CommandError `failed`. */
+/** Whether a node was started in this folder, or has data there. @throws CommandError `failed`. */
 export function holdsNode(folder: string): boolean {
   const wasStarted = namesIn(folder).some((name) => name === "run.json" || name === "node.log");
   return wasStarted || !isDataEmpty(join(folder, "data"));
 }
 
-/** Whether a node that has run has nothing left of what it wrote. @throws CommandError `failed`. */
+/** Whether a node that has run before has lost all its data. @throws CommandError `failed`. */
 export function isDataLost(cluster: ClusterFile, node: LocalNode, dataDirectory: string): boolean {
   return cluster.bootstrapped && !node.joining && isDataEmpty(dataDirectory);
 }
@@ -36,8 +36,8 @@ function hasData(cluster: ClusterFile, node: LocalNode): boolean {
 }
 
 /**
- * Refuses to start a node whose data was deleted after it had run: it may have voted and
- * acknowledged entries that it would not know of any more (Raft §5.2, §5.4).
+ * Refuses to start a node whose data was deleted after it had run: it would have forgotten its
+ * votes and the entries that it acknowledged (Raft §5.2, §5.4).
  */
 export function checkDataIsThere(
   cluster: ClusterFile,
@@ -48,8 +48,8 @@ export function checkDataIsThere(
   if (!cluster.nodes.some((member) => hasData(cluster, member))) throw allGone(cluster);
   throw new CommandError("failed", `the data of ${node.id} is gone: ${dataDirectory} is empty`, {
     why: [
-      "a node that forgot its votes and its log must not come back under its old name",
-      "the others can go on without it: replace it by a new node that they send everything to",
+      "a node that has lost its votes and its log must not rejoin under its old name",
+      "the other nodes can continue without it: replace it with a new node, which will catch up from them",
     ],
     try: [`quorate member replace ${node.id}`],
   });
@@ -58,7 +58,7 @@ export function checkDataIsThere(
 /** If the data of every node is gone, it was probably moved, or its disk is not mounted. */
 function allGone(cluster: ClusterFile): CommandError {
   const { name, directory } = cluster;
-  const what = realPathOf(directory) === null ? "is not there" : "holds none of its nodes";
+  const what = realPathOf(directory) === null ? "does not exist" : "contains none of its nodes";
   return new CommandError("failed", `the data of cluster "${name}" is gone: ${directory} ${what}`, {
     why: ["it was moved or deleted, or its disk is not mounted"],
     try: [`quorate up --name ${name} --dir <folder>   (where its folder "nodes" is now)`],

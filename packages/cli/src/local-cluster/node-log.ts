@@ -12,35 +12,34 @@ import { join } from "node:path";
 import { onFileIfThere } from "./file-failure.ts";
 
 /**
- * A node's log has two parts of this size at most: at this length `node.log` takes the place of
- * `node.log.1`, while the node runs and when it starts.
+ * Maximum size of each of a log's two files. At this size `node.log` is rotated to `node.log.1`,
+ * both at startup and while the node runs.
  */
 export const LOG_PART_MAX_BYTES: number = 8 * 1024 * 1024;
 
 const NEWLINE = 0x0a;
 
-/** Read at a time, so that a log of any size takes little memory. */
+/** Read size, so that a log of any size takes little memory. */
 const CHUNK_BYTES = 256 * 1024;
 
-/**
- * Each line contains its time, so this many bytes at the beginning tell one part of a log from the
- * next.
- */
+/** Every line has a timestamp, so this many leading bytes identify a log file across rotations. */
 const HEAD_BYTES = 256;
 
-/** Begins a part that continues the log of a running node: with a copy of the first line. */
+/**
+ * Marks the copy of the first line that a running node writes at the top of a file after rotation.
+ */
 const REPEATED = '{"again":';
 
 export function nodeLogPath(nodeDirectory: string): string {
   return join(nodeDirectory, "node.log");
 }
 
-/** The part of a log before the one at `path`. */
+/** The path of the rotated file. */
 function olderPart(path: string): string {
   return `${path}.1`;
 }
 
-/** Opens the log for a starting node to append to; one that grew too long becomes `node.log.1`. */
+/** Opens the log for a starting node to append to, rotating it first if it is too large. */
 export function openNodeLog(nodeDirectory: string): number {
   const path = nodeLogPath(nodeDirectory);
   if (existsSync(path) && statSync(path).size > LOG_PART_MAX_BYTES) {
@@ -49,7 +48,7 @@ export function openNodeLog(nodeDirectory: string): number {
   return openSync(path, "a", 0o600);
 }
 
-/** An open part of a log; what is not there is empty, what may not be read is an error. */
+/** One open log file. A missing file reads as empty; an unreadable one is an error. */
 class LogPart {
   readonly #descriptor: number | null;
 
@@ -61,7 +60,7 @@ class LogPart {
     return this.#descriptor === null ? 0 : fstatSync(this.#descriptor).size;
   }
 
-  /** As many bytes as there are at `position`, `length` at most. */
+  /** Reads up to `length` bytes at `position`. */
   read(position: number, length: number): Buffer {
     if (this.#descriptor === null) return Buffer.alloc(0);
     const bytes = Buffer.alloc(length);
@@ -78,10 +77,10 @@ export function readLogTail(path: string, count: number): string[] {
   return new LogFollower(path).newest(count);
 }
 
-/** Reads a log, which is kept in parts, up to its end and what is appended from then on. */
+/** Tails a log across rotations. */
 export class LogFollower {
   readonly #path: string;
-  /** Of the part that is being read, and how far it is read: the end of a whole line. */
+  /** The leading bytes of the current file, and the offset after the last complete line read. */
   #head: Buffer;
   #offset: number;
 
@@ -96,15 +95,15 @@ export class LogFollower {
     }
   }
 
-  /** The newest `count` whole lines of those that are read already, oldest first. */
+  /** The last `count` complete lines before the current offset, oldest first. */
   newest(count: number): string[] {
     const part = new LogPart(this.#path);
     const older = new LogPart(olderPart(this.#path));
     try {
-      const isThere = isBeginning(this.#head, part.read(0, HEAD_BYTES));
+      const isThere = isPrefix(this.#head, part.read(0, HEAD_BYTES));
       const olderHead = older.read(0, HEAD_BYTES);
-      // While a part is being renamed, it may be there twice.
-      const isTwice = olderHead.length > 0 && isBeginning(this.#head, olderHead);
+      // During a rotation, the same file may be seen under both names.
+      const isTwice = olderHead.length > 0 && isPrefix(this.#head, olderHead);
       if (!isThere) return isTwice ? newestLines(older, this.#offset, count) : [];
       const lines = newestLines(part, this.#offset, count);
       if (isTwice || lines.length >= count) return lines;
@@ -115,12 +114,12 @@ export class LogFollower {
     }
   }
 
-  /** Gives every whole line that is new to `onLine`. */
+  /** Calls `onLine` for each new complete line. */
   readNew(onLine: (line: string) => void): void {
     const part = new LogPart(this.#path);
     try {
       const head = part.read(0, HEAD_BYTES);
-      if (!isBeginning(this.#head, head)) {
+      if (!isPrefix(this.#head, head)) {
         this.#readRestOfOlder(onLine);
         this.#offset = 0;
       }
@@ -132,14 +131,13 @@ export class LogFollower {
   }
 
   /**
-   * The part that was being read has been renamed. If that was replaced as well, the rest of it is
-   * lost.
+   * Finishes the file that was rotated away. If it was rotated twice, its remaining lines are lost.
    */
   #readRestOfOlder(onLine: (line: string) => void): void {
     const older = new LogPart(olderPart(this.#path));
     try {
-      const isIt = isBeginning(this.#head, older.read(0, HEAD_BYTES));
-      if (!isIt) onLine("… lines are missing: the log went on faster than it was read");
+      const isIt = isPrefix(this.#head, older.read(0, HEAD_BYTES));
+      if (!isIt) onLine("… lines are missing: the log was rotated faster than it could be read");
       readLines(older, isIt ? this.#offset : 0, onLine);
     } finally {
       older.close();
@@ -147,12 +145,12 @@ export class LogFollower {
   }
 }
 
-/** Whether a part that began with `before` may begin with `now`: it has grown at most. */
-function isBeginning(before: Buffer, now: Buffer): boolean {
+/** Whether `before` is a prefix of `now`, meaning that this is the same file, possibly grown. */
+function isPrefix(before: Buffer, now: Buffer): boolean {
   return now.subarray(0, before.length).equals(before);
 }
 
-/** Returns where to read on: the end of the last whole line. */
+/** Returns the offset after the last complete line. */
 function readLines(part: LogPart, from: number, onLine: (line: string) => void): number {
   let rest = Buffer.alloc(0);
   for (let position = from; ;) {
@@ -168,12 +166,12 @@ function readLines(part: LogPart, from: number, onLine: (line: string) => void):
   }
 }
 
-/** The last `count` whole lines before `end`: read from there backwards, and no more than it takes. */
+/** The last `count` complete lines before `end`, reading backwards only as far as needed. */
 function newestLines(part: LogPart, end: number, count: number): string[] {
   if (count === 0) return [];
   const chunks: Buffer[] = [];
   let newlines = 0;
-  // One more line end than lines: it ends the line before the first.
+  // One extra newline is needed: it ends the line before the first.
   for (let start = end; start > 0 && newlines <= count + 1;) {
     const length = Math.min(CHUNK_BYTES, start);
     start -= length;
@@ -207,7 +205,7 @@ function failureIn(line: string): string | null {
   }
 }
 
-/** What the newest start in these lines of a log says that went wrong; else its last lines. */
+/** The errors logged since the latest start in `lines`, or the last lines if there are none. */
 export function failuresIn(lines: readonly string[]): string[] {
   const start = lines.findLastIndex((line) => line.includes('"msg":"starting"'));
   const newest = lines.slice(start + 1);

@@ -23,9 +23,9 @@ import { makePrivateDirectory } from "./state-directory.ts";
 /** A node's process that this command has just started. */
 export interface SpawnedNode {
   readonly run: RunFile;
-  /** Rejects with what the log says when the process ends; never resolves. */
+  /** Rejects with the logged errors when the process exits. Never resolves. */
   readonly exited: Promise<never>;
-  /** The start is over: a later end is no failure of it, and its log need not be read. */
+  /** Call once the start is over, so that a later exit is not reported as a failed start. */
   readonly stopWatching: () => void;
 }
 
@@ -36,13 +36,13 @@ export interface SpawnedNode {
 const CONFLICT_EXIT_CODE = 9;
 
 /**
- * What Node.js is given to run the daemon, as `bin/quorated.js` does. A daemon's heap is small: V8's four
- * helper threads take the processors from its loop, which waits twice as long for them as for one.
- * And a young generation above 8 MiB takes memory without making it faster.
+ * Node.js flags for the daemon, as in `bin/quorated.js`. The daemon's heap is small, so V8's four
+ * default helper threads only compete with its event loop, which waits twice as long for them as
+ * for one. A young generation above 8 MiB costs memory without improving speed.
  */
 export const NODE_FLAGS = ["--v8-pool-size=1", "--max-semi-space-size=8"] as const;
 
-/** The arguments of Node.js before the daemon's own. */
+/** The Node.js arguments that precede the daemon's own. */
 export function daemonProgram(): string[] {
   return [...NODE_FLAGS, fileURLToPath(import.meta.resolve("#quorated"))];
 }
@@ -56,7 +56,7 @@ function daemonArguments(cluster: ClusterFile, node: LocalNode, dataDirectory: s
     ["--initial-cluster", members.join(",")],
     ["--log-file", nodeLogPath(dirname(dataDirectory))],
     ["--log-max-bytes", String(LOG_PART_MAX_BYTES)],
-    // A cluster on one machine is for trying things out, so its lines may be cut.
+    // A local cluster is for experiments, so fault injection is enabled.
     ["--allow-faults"],
   ].flat();
   if (!isDataEmpty(dataDirectory)) return flags;
@@ -64,8 +64,8 @@ function daemonArguments(cluster: ClusterFile, node: LocalNode, dataDirectory: s
 }
 
 /**
- * Starts `quorated` in a session of its own, so that neither the end of this command nor a Ctrl-C
- * reaches it, with its output in the node's log, and notes pid and start time in `run.json`.
+ * Starts `quorated` in its own session, so that it survives this command's exit and Ctrl-C. Sends
+ * its output to the node's log, and records its pid and start time in `run.json`.
  */
 export function spawnNode(
   cluster: ClusterFile,
@@ -118,7 +118,7 @@ function rejectAtExit(child: ChildProcess, node: LocalNode, nodeDirectory: strin
   const exited = new Promise<never>((_resolve, reject) => {
     child.once("error", reject);
     child.once("exit", (code, signal) => {
-      const ending = signal === null ? `ended with code ${code ?? 0}` : `was ended by ${signal}`;
+      const ending = signal === null ? `exited with code ${code ?? 0}` : `was killed by ${signal}`;
       const reason = code === CONFLICT_EXIT_CODE ? "localConflict" : "failed";
       reject(
         new CommandError(reason, `${node.id} ${ending} while starting`, {

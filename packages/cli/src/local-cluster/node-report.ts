@@ -14,10 +14,10 @@ import type { RunFile } from "./run-file.ts";
 import { readRunFile } from "./run-file.ts";
 import type { ClusterFile, LocalNode } from "./stored-cluster.ts";
 
-/** `down`: no process of ours runs for the node. `paused`: stopped by SIGSTOP. */
+/** `down`: the node has no running process. `paused`: stopped by SIGSTOP. */
 export type LocalNodeState = "running" | "paused" | "down";
 
-/** A node of a local cluster, as the files and the operating system tell of it now. */
+/** The current state of a local node, according to its files and the operating system. */
 export interface LocalNodeReport {
   readonly id: NodeId;
   readonly address: string;
@@ -27,11 +27,11 @@ export interface LocalNodeReport {
   readonly pid: number | null;
   /** The process that was started last, running or not; null before the first start. */
   readonly run: RunFile | null;
-  /** Whether the pid of the last process belongs to another program by now. */
+  /** Whether the last process's pid has been reused by another program. */
   readonly pidRecycled: boolean;
-  /** Its data was deleted after it had run: under this name it must not come back (Raft §5.2). */
+  /** Its data was deleted after it had run, so it must not restart under this name (Raft §5.2). */
   readonly dataLost: boolean;
-  /** Why nothing is known of it, or why it cannot run here; null: there is no such reason. */
+  /** Why its state is unknown or it cannot run here, or null. */
   readonly trouble: string | null;
   readonly dataDirectory: string;
   readonly logPath: string;
@@ -42,8 +42,8 @@ function describeCopy({ kind, original }: ClusterPlace): string {
   return kind === "copy" ? `a copy of ${other}` : `the same as ${other}`;
 }
 
-/** The process that runs in the node's folder, where `run.json` is lost. */
-function findUnnoted(cluster: ClusterFile, folder: string, address: string): RunFile | null {
+/** Finds the process running in the node's folder when `run.json` is missing. */
+function findUnrecorded(cluster: ClusterFile, folder: string, address: string): RunFile | null {
   return namesIn(folder).length === 0 ? null : findProcessIn(folder, cluster.clusterId, address);
 }
 
@@ -62,7 +62,7 @@ function reportProcess(run: RunFile | null, place: ClusterPlace, folder: string)
   return isHere ? { state, pid: run.pid, run, pidRecycled: false } : { ...NO_PROCESS, run };
 }
 
-/** Reads a node's files and asks the system for its process. What cannot be read is `trouble`. */
+/** Reads a node's files and looks up its process. Read errors are reported in `trouble`. */
 export function reportNode(
   cluster: ClusterFile,
   place: ClusterPlace,
@@ -74,7 +74,7 @@ export function reportNode(
   const known = { id: node.id, address, port: node.port, dataDirectory };
   const report = { ...known, logPath: nodeLogPath(folder) };
   try {
-    const run = readRunFile(folder) ?? findUnnoted(cluster, folder, address);
+    const run = readRunFile(folder) ?? findUnrecorded(cluster, folder, address);
     const dataLost = isDataLost(cluster, node, dataDirectory);
     const trouble = place.kind === "own" ? null : describeCopy(place);
     return { ...report, ...reportProcess(run, place, folder), dataLost, trouble };

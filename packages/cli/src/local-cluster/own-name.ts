@@ -6,9 +6,9 @@ import { systemCode } from "./file-failure.ts";
 import { readStoredCluster } from "./stored-cluster.ts";
 
 /**
- * The name of the cluster to whose folder the link `name` leads: that of the folder, where it is in
- * `stateRoot` too. Of several links to one folder elsewhere, as `cp -a` of such a link makes them,
- * the one under which the cluster was written.
+ * Resolves a name that may be a symlink to the cluster's own name. If the target is in `stateRoot`,
+ * that is the target's name. If several links point to one folder elsewhere (as after `cp -a` of a
+ * link), it is the name that `cluster.json` was written under.
  */
 export function ownNameOf(stateRoot: string, name: string): string {
   const folder = join(stateRoot, name);

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { createServer } from "node:net";
 
-/** Whether nothing listens on the port. Finds out by listening on it for a moment. */
+/** Tests whether a port is free by briefly listening on it. */
 function isPortFree(host: string, port: number): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const probe = createServer();
@@ -24,7 +24,7 @@ export async function firstTakenPort(
 
 const PORT_MAX = 65_535;
 
-/** The first base port from `fromPort` on, in steps of 100, with `count` free ports after it. */
+/** The first base port at or above `fromPort`, in steps of 100, that starts `count` free ports. */
 export async function findFreeBasePort(
   host: string,
   count: number,
@@ -37,10 +37,10 @@ export async function findFreeBasePort(
   return null;
 }
 
-/** The first free port from `fromPort` on; null: there is none. */
+/** The first free port at or above `fromPort`, or null. */
 export async function findFreePort(host: string, fromPort: number): Promise<number | null> {
   for (let port = fromPort; port <= PORT_MAX; port += 1) {
-    // One after the other, because the first is nearly always free.
+    // Sequential, because the first is nearly always free.
     if (await isPortFree(host, port)) return port;
   }
   return null;
@@ -70,7 +70,8 @@ function listeningInodes(port: number): Set<string> {
 
 function readLines(path: string): string[] {
   try {
-    // Not read as text: Node.js 26.10 was seen to abort on that, with much input of unknown size.
+    // Read as a buffer: Node.js 26.10 was seen to abort when reading a large file of unknown size
+    // as text.
     return readFileSync(path).toString().split("\n");
   } catch {
     return [];
@@ -91,7 +92,9 @@ function holdsSocket(pid: string, sockets: ReadonlySet<string>): boolean {
   }
 }
 
-/** Who listens on the port; null where the system does not tell (another user's, not Linux). */
+/**
+ * The process listening on the port. Null if it is unknown (another user's process, or not Linux).
+ */
 export function findPortOwner(port: number): PortOwner | null {
   if (process.platform !== "linux") return null;
   const sockets = listeningInodes(port);

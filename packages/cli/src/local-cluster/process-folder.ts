@@ -9,8 +9,8 @@ import { observeProcess } from "./process-identity.ts";
 import type { RunFile } from "./run-file.ts";
 
 /**
- * What the system says about a process. Null: it says nothing, or the process is gone or another
- * user's.
+ * Runs a query against `/proc`. Returns null if this is not Linux, or the process has exited or
+ * belongs to another user.
  */
 function askSystem<Answer>(question: () => Answer): Answer | null {
   if (process.platform !== "linux") return null;
@@ -23,8 +23,8 @@ function askSystem<Answer>(question: () => Answer): Answer | null {
 }
 
 /**
- * Whether a node's process was started in this folder: each has its node's as working directory,
- * also after that was renamed. Null: the system does not tell, or that folder was deleted.
+ * Whether a node's process was started in this folder, judging by its working directory, which
+ * follows a rename. Null if that cannot be determined, or the directory was deleted.
  */
 export function wasStartedIn(pid: number, folder: string): boolean | null {
   return askSystem(() => {
@@ -35,7 +35,7 @@ export function wasStartedIn(pid: number, folder: string): boolean | null {
   });
 }
 
-/** Whether the process is `quorated` for this node, by the flags that it was started with. */
+/** Whether the process is this node's `quorated`, according to its command line. */
 function isNodeOf(pid: number, id: string, clusterId: ClusterId): boolean {
   const flags = askSystem(() => readFileSync(`/proc/${pid}/cmdline`, "utf8"))?.split("\0") ?? [];
   const valueOf = (flag: string): string | undefined => flags[flags.indexOf(flag) + 1];
@@ -44,7 +44,7 @@ function isNodeOf(pid: number, id: string, clusterId: ClusterId): boolean {
 
 const TICKS_PER_SECOND = 100;
 
-/** The system counts a process's start in ticks since the boot. */
+/** Converts a process start time, in ticks since boot, to a timestamp. */
 function startedAt(startTime: string): string {
   const ticks = Number(startTime.split("/").at(-1));
   const sinceBootMs = (ticks * 1_000) / TICKS_PER_SECOND;
@@ -52,8 +52,7 @@ function startedAt(startTime: string): string {
 }
 
 /**
- * The process that runs in a node's folder although its `run.json` is lost. Null: there is none, or
- * the system does not say.
+ * Finds the process running in a node's folder without using `run.json`. Null if none can be found.
  */
 export function findProcessIn(
   folder: string,

@@ -1,14 +1,14 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 
-/** What the operating system says about a process that exists. */
+/** What the operating system reports about a live process. */
 export interface ProcessObservation {
   /**
-   * When the process started, in the system's own words: with the pid it names one process for
-   * ever, while a pid alone is given to another program later.
+   * The start time, in the system's own format. Pids are reused, but a pid and a start time
+   * together identify a process permanently.
    */
   readonly startTime: string;
-  /** Stopped by a signal (SIGSTOP): it answers nobody, and keeps its sockets and its locks. */
+  /** Stopped by SIGSTOP: it does not respond, but keeps its sockets and locks. */
   readonly paused: boolean;
 }
 
@@ -28,7 +28,7 @@ function observeLinux(pid: number): ProcessObservation | null {
   const state = fields[0];
   const startTicks = fields[19];
   if (startTicks === undefined || state === "Z" || state === "X") return null;
-  // Ticks count from the boot: the boot's id keeps them apart from those before a reboot.
+  // Ticks count from boot, so include the boot id to distinguish processes across reboots.
   const systemBoot = readOrNull("/proc/sys/kernel/random/boot_id")?.trim() ?? "";
   return { startTime: `${systemBoot}/${startTicks}`, paused: state === "T" || state === "t" };
 }
@@ -49,18 +49,18 @@ function observeWithPs(pid: number): ProcessObservation | null {
   return { startTime: startTime.join(" "), paused: state.startsWith("T") };
 }
 
-/** Looks at a process; null where there is none (a zombie is none: it runs nothing any more). */
+/** Returns null if the process does not exist or is a zombie. */
 export function observeProcess(pid: number): ProcessObservation | null {
   return process.platform === "linux" ? observeLinux(pid) : observeWithPs(pid);
 }
 
-/** A process as it was noted when it started. */
+/** The identity of a process, as recorded when it started. */
 export interface NotedProcess {
   readonly pid: number;
   readonly startTime: string;
 }
 
-/** Whether the noted process still has its pid, and in which state it is. */
+/** The state of a recorded process. `recycled` means that another process now has its pid. */
 export type ProcessState = "running" | "paused" | "gone" | "recycled";
 
 export function stateOfProcess(noted: NotedProcess): ProcessState {
@@ -71,8 +71,8 @@ export function stateOfProcess(noted: NotedProcess): ProcessState {
 }
 
 /**
- * Sends a signal to the noted process, if it still is that process.
- * Returns false, and signals nobody, where it is gone or its pid belongs to another program.
+ * Signals the recorded process. Returns false, without signalling, if it has exited or its pid was
+ * reused.
  */
 export function signalProcess(noted: NotedProcess, signal: NodeJS.Signals): boolean {
   const state = stateOfProcess(noted);

@@ -22,7 +22,7 @@ interface LoggedStart {
   readonly members: readonly Omit<LocalNode, "joining">[];
 }
 
-/** The newest and the oldest part of a log; empty where there is none. */
+/** The start and the end of a log, or an empty string if it does not exist. */
 function endsOfLog(path: string): string {
   const ends = onFileIfThere(path, "read", () => {
     const file = openSync(path, "r");
@@ -41,7 +41,7 @@ function endsOfLog(path: string): string {
 
 function memberFrom(path: string, fields: JsonFields): Omit<LocalNode, "joining"> {
   const address = parseAddress(fields.string("address"));
-  if (address === null) throw new DamagedFileError("failed", `${path} names no address`);
+  if (address === null) throw new DamagedFileError("failed", `${path} contains an invalid address`);
   return { id: fields.identifier("id"), host: address.host, port: address.port };
 }
 
@@ -57,7 +57,7 @@ function startIn(path: string, line: string): LoggedStart | null {
       members: config.objects("initialCluster").map((fields) => memberFrom(path, fields)),
     };
   } catch (error) {
-    // A line that was cut short, or that another version wrote otherwise.
+    // A truncated line, or one in another version's format.
     if (error instanceof SyntaxError || error instanceof DamagedFileError) return null;
     throw error;
   }
@@ -70,14 +70,14 @@ function startsIn(path: string): LoggedStart[] {
   return lines.map((line) => startIn(path, line)).filter((start) => start !== null);
 }
 
-/** Whether the last thing in the node's log is its removal from the cluster. */
+/** Whether the node's last recorded exit was its removal from the cluster. */
 function wasRemoved(nodeDirectory: string): boolean {
   return readRunFile(nodeDirectory)?.lastExit?.reason.endsWith("quorate remove-node") === true;
 }
 
 /**
- * What the nodes in a cluster's folder tell of it, for one whose `cluster.json` is lost: each start
- * of a node wrote the whole cluster to its log. Null: there are no nodes, or they do not tell.
+ * Rebuilds a lost `cluster.json` from the nodes' logs, where each start records the whole cluster.
+ * Returns null if no log has such a record.
  */
 function rebuildDescription(folder: string, name: string): StoredCluster | null {
   const nodes = join(folder, "nodes");
@@ -96,17 +96,17 @@ function rebuildDescription(folder: string, name: string): StoredCluster | null 
     directory: newest.dataDirectory.replace(/\/nodes\/[^/]+\/data$/u, ""),
     nodes: members.map((member) => ({ ...member, joining: false })),
     removedIds,
-    // If one node has data, the cluster has run, and no node may begin with an empty log.
+    // If any node has data, the cluster has run, and no node may start with an empty log.
     bootstrapped: ids.some((id) => namesIn(join(nodes, id, "data")).length > 0),
     home: null,
   };
 }
 
 /**
- * What is stored in a cluster's folder; where that is lost to a power cut or a wrong hand, what the
- * nodes beside it tell. Null where there is no cluster.
+ * Reads `cluster.json`, or rebuilds it from the nodes' logs if it is missing or damaged. Returns
+ * null if there is no cluster.
  *
- * @throws CommandError `failed` where it can neither be read nor be found out.
+ * @throws CommandError `failed` if it can be neither read nor rebuilt.
  */
 export function readDescription(folder: string, name: string): StoredCluster | null {
   try {
@@ -119,17 +119,17 @@ export function readDescription(folder: string, name: string): StoredCluster | n
   }
 }
 
-/** The data stays where it is, and only has to be found again. */
+/** The error for a description that cannot be rebuilt. The data itself is untouched. */
 function lostError(folder: string, name: string, damage: DamagedFileError): DamagedFileError {
   const hasNodes = namesIn(join(folder, "nodes")).length > 0;
   const description = join(folder, "cluster.json");
   return new DamagedFileError("failed", damage.message, {
     why: [
       ...damage.why,
-      hasNodes ? "the logs of the nodes beside it do not tell more" : "no nodes are beside it",
+      hasNodes ? "it cannot be rebuilt from the nodes' logs" : "its folder contains no nodes",
     ],
     try: hasNodes
-      ? [`put ${description} back from a backup`]
+      ? [`restore ${description} from a backup`]
       : [
           `quorate up --name ${name} --dir <folder>   (if its nodes are elsewhere)`,
           `quorate down --purge --name ${name}   (there is no data here)`,

@@ -5,29 +5,29 @@ import { DamagedFileError, readJsonFields } from "./json-file.ts";
 import type { NotedProcess } from "./process-identity.ts";
 import { replaceFile } from "./state-directory.ts";
 
-/** How a node's process ended, as far as this command did it. */
+/** How a `quorate` command ended a node's process. */
 export interface LastExit {
   readonly at: string;
   /** `SIGKILL by quorate kill`, `SIGTERM by quorate stop`, … */
   readonly reason: string;
 }
 
-/** What `run.json` says: the process that was started last for a node. */
+/** The contents of `run.json`: the node's most recently started process. */
 export interface RunFile extends NotedProcess {
-  /** From the node's hello; null until it was reached once. */
+  /** From the node's hello; null until the first handshake. */
   readonly bootId: string | null;
   readonly address: string;
   readonly softwareVersion: string | null;
   readonly startedAt: string;
-  /** Null: nobody ended it. If the process is gone, it ended by itself. */
+  /** Null if no command stopped it. If the process is gone anyway, it exited on its own. */
   readonly lastExit: LastExit | null;
 }
 
 /**
- * Null where nothing is noted, or the note is damaged: a process that runs is found without it, and
- * nothing else needs it.
+ * Returns null if the file is missing or damaged: a running process can be found without it, and
+ * nothing else depends on it.
  *
- * @throws CommandError `failed` where the note may not be read.
+ * @throws CommandError `failed` if the file cannot be read.
  */
 export function readRunFile(nodeDirectory: string): RunFile | null {
   try {

@@ -23,7 +23,7 @@ import { ownNameOf } from "./own-name.ts";
 /** Environment variables, as far as a caller wants this code to see them. */
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Where the local clusters of this user live: one folder each (XDG base directories). */
+/** The folder that holds this user's local clusters, one subfolder each (XDG base directories). */
 export function stateRootOf(environment: Environment): string {
   const stateHome = environment["XDG_STATE_HOME"] ?? "";
   const home = environment["HOME"] ?? "";
@@ -32,16 +32,16 @@ export function stateRootOf(environment: Environment): string {
   return join(resolve(home === "" ? userInfo().homedir : home), ".local", "state", "quorate");
 }
 
-/** The real path of what is at `path`; null: nothing is, or a link that leads to nothing. */
+/** Resolves `path`. Returns null if it does not exist or is a dangling symlink. */
 export function realPathOf(path: string): string | null {
-  return onFileIfThere(path, "looked at", () => realpathSync(path));
+  return onFileIfThere(path, "accessed", () => realpathSync(path));
 }
 
 /**
- * Names of the folders in which clusters are, sorted. Of a cluster that has several names in
- * `stateRoot`, because links lead to it, the one that is no link.
+ * The sorted names of all clusters. A cluster that symlinks give several names is listed once,
+ * under its own name.
  *
- * @throws CommandError `failed` where the folder cannot be read: that is not to have no clusters.
+ * @throws CommandError `failed` if `stateRoot` is unreadable, which must not count as empty.
  */
 export function listClusterNames(stateRoot: string): string[] {
   return namesIn(stateRoot)
@@ -59,7 +59,7 @@ function namesIn(stateRoot: string): string[] {
   }
 }
 
-/** Whether something of a cluster is in the folder, or whether that may not be known. */
+/** Whether the folder contains a cluster, or is unreadable and therefore might. */
 function mayHoldCluster(folder: string): boolean {
   try {
     const names = readdirSync(folder);
@@ -74,13 +74,13 @@ function mayHoldCluster(folder: string): boolean {
   }
 }
 
-/** Makes the names in a folder survive a power cut. */
+/** Makes a folder's entries durable. */
 function syncFolder(folder: string): void {
   const descriptor = openSync(folder, "r");
   try {
     fsyncSync(descriptor);
   } catch (error) {
-    // Some file systems cannot sync a folder, and say so. Nothing more can be done there.
+    // Some file systems do not support syncing a folder.
     if (systemCode(error) !== "EINVAL") throw error;
   } finally {
     closeSync(descriptor);
@@ -88,10 +88,10 @@ function syncFolder(folder: string): void {
 }
 
 /**
- * Replaces a file in one step, durably: a reader, and whoever comes after a power cut, sees the old
- * text or the new one, never a part.
+ * Replaces a file atomically and durably. Readers see the old contents or the new, even after a
+ * power cut.
  *
- * @throws CommandError `failed`; the old text is still there.
+ * @throws CommandError `failed`, leaving the old contents in place.
  */
 export function replaceFile(path: string, text: string): void {
   const written = `${path}.${process.pid}.tmp`;
@@ -118,7 +118,7 @@ function giveToOwnerOf(folder: string, made: string): void {
   if (uid !== 0) chownSync(made, uid, gid);
 }
 
-/** The first failure is the one that is reported. */
+/** Ignores system errors, so that the original failure is the one reported. */
 function removeIfThere(path: string): void {
   try {
     rmSync(path, { force: true });
@@ -128,9 +128,9 @@ function removeIfThere(path: string): void {
 }
 
 /**
- * Makes a folder and those above it; returns the first that was missing, whoever made it meanwhile:
- * two commands may begin at once. Not by `recursive` of Node's own mkdir: that tries for ever where a
- * folder exists in which none can be made (/proc).
+ * Creates a folder and its ancestors. Returns the topmost one that was missing, even if a
+ * concurrent command created it. Node's `recursive` option is not used because it loops forever
+ * under a folder in which nothing can be created, such as /proc.
  */
 function makeFolders(path: string): string | null {
   try {
@@ -144,7 +144,7 @@ function makeFolders(path: string): string | null {
   return first;
 }
 
-/** False: it was there. */
+/** Returns false if the folder already existed. */
 function makeUnlessThere(path: string): boolean {
   try {
     makeFolder(path);
@@ -161,13 +161,13 @@ function makeFolder(path: string): void {
 }
 
 /**
- * Makes a folder that only its owner can read, and those above it, durably. Returns the first that
- * was missing; null: none was.
+ * Durably creates a folder and its ancestors, readable only by the owner. Returns the topmost one
+ * that was missing, or null.
  *
  * @throws CommandError `failed`.
  */
 export function makePrivateDirectory(path: string): string | null {
-  return onFile(path, "made", () => {
+  return onFile(path, "created", () => {
     const made = makeFolders(path);
     if (made === null) return null;
     for (let folder = dirname(path); folder.length >= dirname(made).length;) {
@@ -179,7 +179,7 @@ export function makePrivateDirectory(path: string): string | null {
   });
 }
 
-/** Deletes a folder if nothing is in it; false: it stays, with what is there or as a mounted disk. */
+/** Deletes a folder if it is empty. Returns false if it is not empty or is a mount point. */
 export function removeIfEmpty(path: string): boolean {
   try {
     rmdirSync(path);

@@ -93,8 +93,9 @@ function readHeader(text: string, name: string): Recorded {
 
 function after(last: Recorded, { kind, atMs, input: unchecked }: Line): Recorded {
   if (kind !== "input") return last;
-  if (!Number.isFinite(atMs) || atMs < last.atMs)
+  if (!Number.isFinite(atMs) || atMs < last.atMs) {
     throw new Error("its timestamp is invalid or out of order");
+  }
   const input = checkedInput(unchecked);
   return { ...last, atMs, input, cluster: reduce(last.cluster, input, atMs) };
 }
@@ -105,8 +106,9 @@ function checkedInput(input: DashInput): DashInput {
     case "clock":
       return input;
     case "watch":
-      if (input.nodeId !== null && !isIdentifier(input.nodeId))
+      if (input.nodeId !== null && !isIdentifier(input.nodeId)) {
         throw new Error("its node id is invalid");
+      }
       return { ...input, address: visibleText(input.address) };
     case "forget":
       return { ...input, address: visibleText(input.address) };

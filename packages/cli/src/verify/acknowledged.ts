@@ -5,14 +5,14 @@ import type { KeyValue } from "@quorate/wire";
  */
 interface KeyLedger {
   revision: number;
-  /** Null: it deleted the key. */
+  /** Null if that write was a delete. */
   value: string | null;
-  /** Values of writes whose outcome nobody knows. */
+  /** The values of writes whose outcome is unknown. */
   readonly unknownValues: Set<string>;
   hasUnknownDelete: boolean;
 }
 
-/** A key whose final state no longer has what was acknowledged. */
+/** A key whose final state contradicts the acknowledged writes. */
 export interface Loss {
   readonly key: string;
   readonly explanation: string;
@@ -31,7 +31,7 @@ export class Acknowledged {
     return this.#writes;
   }
 
-  /** A write of `value` (null: a delete) was acknowledged at this revision of the store. */
+  /** Records that a write of `value` (null for a delete) was acknowledged at `revision`. */
   acknowledged(key: string, value: string | null, revision: number): void {
     this.#writes += 1;
     const ledger = this.#of(key);
@@ -40,14 +40,14 @@ export class Acknowledged {
     ledger.value = value;
   }
 
-  /** A write of `value` (null: a delete) may take effect, now or later, or never. */
+  /** Records a write of `value` (null for a delete) that may take effect at any time, or never. */
   unknown(key: string, value: string | null): void {
     const ledger = this.#of(key);
     if (value === null) ledger.hasUnknownDelete = true;
     else ledger.unknownValues.add(value);
   }
 
-  /** What is lost where the key ends as `found`; null: nothing. */
+  /** Checks the final state of `key`. Returns null if nothing was lost. */
   lossAt(key: string, found: KeyValue | null): Loss | null {
     const ledger = this.#keys.get(key);
     if (ledger === undefined) return null;
@@ -73,16 +73,18 @@ function lossOf(ledger: KeyLedger, found: KeyValue | null): string | null {
   const { revision, value, unknownValues, hasUnknownDelete } = ledger;
   if (found === null) {
     if (value === null || hasUnknownDelete) return null;
-    return `"${value}" was acknowledged at revision ${revision}, and the key is gone`;
+    return `"${value}" was acknowledged at revision ${revision}, but the key is gone`;
   }
   const text = Buffer.from(found.value).toString("utf8");
-  const is = `the key has "${text}" of revision ${found.modRevision}`;
+  const is = `the key has "${text}" from revision ${found.modRevision}`;
   if (found.modRevision < revision) {
     const what = value === null ? "a delete" : `"${value}"`;
-    return `${what} was acknowledged at revision ${revision}, and ${is}`;
+    return `${what} was acknowledged at revision ${revision}, but ${is}`;
   }
   if (found.modRevision === revision) {
-    return text === value ? null : `revision ${revision} wrote "${value ?? "nothing"}", and ${is}`;
+    return text === value ? null : `revision ${revision} wrote "${value ?? "nothing"}", but ${is}`;
   }
-  return unknownValues.has(text) ? null : `${is}, which nobody has acknowledged or left open`;
+  return unknownValues.has(text)
+    ? null
+    : `${is}, which matches no acknowledged or indeterminate write`;
 }

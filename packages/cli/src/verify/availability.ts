@@ -1,4 +1,4 @@
-/** How long users had to wait for an acknowledged write. Times in ms. */
+/** Tracks how long clients wait for an acknowledged write. Times are in ms. */
 export class Availability {
   readonly #waiting = new Set<{ sinceMs: number; resolve: (tookMs: number) => void }>();
   #lastMs: number;
@@ -19,7 +19,9 @@ export class Availability {
     }
   }
 
-  /** Resolves with how long it took until a write that was called after now is acknowledged. */
+  /**
+   * `served` resolves with the time from `sinceMs` until a write called after it is acknowledged.
+   */
   nextFrom(sinceMs: number): { readonly served: Promise<number>; cancel(): void } {
     const { promise, resolve } = Promise.withResolvers<number>();
     const one = { sinceMs, resolve };

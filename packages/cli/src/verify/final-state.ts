@@ -8,7 +8,7 @@ import type { Operation } from "@quorate/wire/history";
 import type { Acknowledged, Loss } from "./acknowledged.ts";
 import { OperationRunner } from "./operation-runner.ts";
 
-/** How many reads are under way at a time. */
+/** The number of reads in flight. */
 const READERS = 16;
 const RETRY_MS = 50;
 const COMPARE_INTERVAL_MS = 50;
@@ -18,7 +18,7 @@ export interface ReadBackOptions {
   readonly keys: readonly string[];
   readonly acknowledged: Acknowledged;
   readonly record: (operation: Operation) => void;
-  /** A read is given up after this time, in ms. */
+  /** Timeout for the whole read-back. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal | null;
 }
@@ -30,8 +30,8 @@ export interface ReadBack {
 }
 
 /**
- * Reads every key once more, for the history and for a check of its own: whether the newest write
- * that was acknowledged is still there.
+ * Reads every key one last time. The reads are added to the history, and also checked directly
+ * against the newest acknowledged writes.
  */
 export async function readBack(options: ReadBackOptions): Promise<ReadBack> {
   const deadline = performance.now() + options.timeoutMs;
@@ -66,11 +66,11 @@ export async function readBack(options: ReadBackOptions): Promise<ReadBack> {
   return { losses, unread };
 }
 
-/** Whether all nodes have the same state, and which two have not. */
+/** The result of comparing the nodes' states. */
 export type Comparison =
   | { readonly kind: "equal"; readonly lastApplied: number; readonly revision: number }
   | { readonly kind: "diverged"; readonly explanation: string }
-  /** The nodes were never all at the same entry. */
+  /** The nodes never all reached the same applied index. */
   | { readonly kind: "unsettled"; readonly explanation: string };
 
 export interface CompareOptions {
@@ -81,8 +81,8 @@ export interface CompareOptions {
 }
 
 /**
- * Compares the hashes of the nodes' stores where they have applied the same entries (Raft §5.4.3).
- * Waits for those that are behind.
+ * Compares the nodes' state hashes at equal applied indexes (Raft §5.4.3), waiting for lagging
+ * nodes.
  */
 export async function compareNodes(options: CompareOptions): Promise<Comparison> {
   const deadline = performance.now() + options.timeoutMs;
@@ -95,8 +95,8 @@ export async function compareNodes(options: CompareOptions): Promise<Comparison>
       if (explanation !== null) return { kind: "diverged", explanation };
     }
     const [first] = answers;
-    const isLevel = answers.every(({ lastApplied }) => lastApplied === first?.lastApplied);
-    if (first !== undefined && isLevel && answers.length === options.nodes.length) {
+    const isCaughtUp = answers.every(({ lastApplied }) => lastApplied === first?.lastApplied);
+    if (first !== undefined && isCaughtUp && answers.length === options.nodes.length) {
       const { lastApplied, revision } = first;
       return { kind: "equal", lastApplied, revision };
     }
@@ -107,19 +107,19 @@ export async function compareNodes(options: CompareOptions): Promise<Comparison>
   }
 }
 
-/** States that nodes have told of, by the index that they had applied. */
+/** The states that nodes have reported, by applied index. */
 class StatesByIndex {
   readonly #byIndex = new Map<number, NodeStatus>();
 
-  /** How it differs from what another node had at the same index; null: it does not. */
+  /** Describes how `status` differs from an earlier one at the same index. Null if it does not. */
   add(status: NodeStatus): string | null {
     const other = this.#byIndex.get(status.lastApplied);
     this.#byIndex.set(status.lastApplied, status);
     if (other === undefined) return null;
     if (other.stateHash === status.stateHash && other.revision === status.revision) return null;
-    const say = ({ nodeId, stateHash, revision }: NodeStatus): string =>
-      `${nodeId} has ${stateHash} (revision ${revision})`;
-    return `at entry ${status.lastApplied} ${say(other)}, ${say(status)}`;
+    const describe = ({ nodeId, stateHash, revision }: NodeStatus): string =>
+      `${nodeId} has state hash ${stateHash} (revision ${revision})`;
+    return `at entry ${status.lastApplied} ${describe(other)}, ${describe(status)}`;
   }
 }
 
@@ -142,7 +142,7 @@ function describeUneven(
   return nodes
     .map(({ id }, at) => {
       const status = statuses[at] ?? null;
-      return status === null ? `${id} does not answer` : `${id} at entry ${status.lastApplied}`;
+      return status === null ? `${id} is unreachable` : `${id} at entry ${status.lastApplied}`;
     })
     .join(", ");
 }

@@ -7,7 +7,7 @@ import { decodeLines, EncodingError } from "@quorate/wire/text";
 const BUDGET_MS = 120_000;
 const PROGRESS_INTERVAL_MS = 1_000;
 
-/** How far the check of a file is: at most once a second, and when all is read. */
+/** The progress of a check, reported at most once a second and when the file has been read. */
 export type FileCheckProgress =
   | { readonly kind: "reading"; readonly lines: number }
   | { readonly kind: "read"; readonly operations: number }
@@ -19,20 +19,20 @@ export type FileCheckProgress =
     };
 
 export interface FileCheckOptions {
-  /** Lines of JSON in place of a file's. */
+  /** JSON lines to read instead of the file. */
   readonly input?: NodeJS.ReadableStream;
-  /** Of the check without the reading, in ms. Default: two minutes. */
+  /** Time limit for the check, excluding reading. Default: two minutes. */
   readonly budgetMs?: number;
-  /** False: log positions are left aside. Default true. */
+  /** Whether to use the recorded log positions. Default: true. */
   readonly usePositions?: boolean;
   readonly onProgress?: (progress: FileCheckProgress) => void;
-  /** Ends the check at once. */
+  /** Aborts the check immediately. */
   readonly signal?: AbortSignal;
 }
 
-interface Errand {
+interface CheckJob {
   readonly historyCheck: {
-    /** Null: the thread's standard input. */
+    /** Null means the thread's standard input. */
     readonly path: string | null;
     readonly budgetMs: number;
     readonly usePositions: boolean;
@@ -44,20 +44,24 @@ type Report =
   | { readonly kind: "verdict"; readonly verdict: Verdict }
   | { readonly kind: "noHistory"; readonly message: string };
 
-/** The file is no history: its first bad line, as the thread's `HistoryError` told it. */
+/**
+ * The file is not a valid history. The message, from the worker's `HistoryError`, names the bad
+ * line.
+ */
 export class NoHistoryError extends Error {
   override readonly name = "NoHistoryError";
 }
 
 /**
- * Reads a history and checks it, in a thread of its own: signals, clients and progress go on.
+ * Reads and checks a history in a worker thread, so that signals, clients and progress output stay
+ * responsive.
  *
- * @throws NoHistoryError; what reading the file throws; the signal's reason.
+ * @throws NoHistoryError, a read error, or the signal's abort reason.
  */
 export async function checkFile(path: string, options: FileCheckOptions = {}): Promise<Verdict> {
   const { input, signal, onProgress } = options;
   signal?.throwIfAborted();
-  const errand: Errand = {
+  const job: CheckJob = {
     historyCheck: {
       path: input === undefined ? path : null,
       budgetMs: options.budgetMs ?? BUDGET_MS,
@@ -66,7 +70,7 @@ export async function checkFile(path: string, options: FileCheckOptions = {}): P
   };
   const thread = new Worker(new URL(import.meta.resolve("#history-check")), {
     name: "history check",
-    workerData: errand,
+    workerData: job,
     stdin: input !== undefined,
   });
   const { promise, resolve, reject } = Promise.withResolvers<Verdict>();
@@ -89,53 +93,57 @@ export async function checkFile(path: string, options: FileCheckOptions = {}): P
   }
 }
 
-function isErrand(data: unknown): data is Errand {
+function isCheckJob(data: unknown): data is CheckJob {
   return typeof data === "object" && data !== null && "historyCheck" in data;
 }
 
-function tell(report: Report): void {
+function post(report: Report): void {
   parentPort?.postMessage(report);
 }
 
-/** Hands on what is told, at most once in a second. */
+/** Returns a function that posts progress at most once a second. */
 function oncePerSecond(): (progress: () => FileCheckProgress) => void {
-  let toldAt = performance.now();
+  let postedAt = performance.now();
   return (progress) => {
-    if (performance.now() - toldAt < PROGRESS_INTERVAL_MS) return;
-    toldAt = performance.now();
-    tell(progress());
+    if (performance.now() - postedAt < PROGRESS_INTERVAL_MS) return;
+    postedAt = performance.now();
+    post(progress());
   };
 }
 
 async function* counted(lines: AsyncIterable<string>): AsyncGenerator<string> {
-  const tellNow = oncePerSecond();
+  const postThrottled = oncePerSecond();
   let count = 0;
   for await (const line of lines) {
     count += 1;
-    if (count % 1024 === 0) tellNow(() => ({ kind: "reading", lines: count }));
+    if (count % 1024 === 0) postThrottled(() => ({ kind: "reading", lines: count }));
     yield line;
   }
 }
 
-async function runErrand({ path, budgetMs, usePositions }: Errand["historyCheck"]): Promise<void> {
-  // Loaded by the thread that needs it: no other command has to wait for it.
+async function runCheckJob({
+  path,
+  budgetMs,
+  usePositions,
+}: CheckJob["historyCheck"]): Promise<void> {
+  // Imported lazily, so that other commands do not pay for loading it.
   const { checkHistory, HistoryError, parseHistory } = await import("@quorate/wire/history");
   const input = path === null ? process.stdin : createReadStream(path);
-  const tellNow = oncePerSecond();
+  const postThrottled = oncePerSecond();
   try {
     const history = await parseHistory(counted(decodeLines(input)));
-    tell({ kind: "read", operations: history.operations.length });
+    post({ kind: "read", operations: history.operations.length });
     const verdict = checkHistory(history, {
       budgetMs,
       usePositions,
       onProgress: ({ decided, partitions, steps }) =>
-        tellNow(() => ({ kind: "checking", decided, partitions, steps })),
+        postThrottled(() => ({ kind: "checking", decided, partitions, steps })),
     });
-    tell({ kind: "verdict", verdict });
+    post({ kind: "verdict", verdict });
   } catch (error) {
     if (!(error instanceof HistoryError || error instanceof EncodingError)) throw error;
-    tell({ kind: "noHistory", message: error.message });
+    post({ kind: "noHistory", message: error.message });
   }
 }
 
-if (!isMainThread && isErrand(workerData)) await runErrand(workerData.historyCheck);
+if (!isMainThread && isCheckJob(workerData)) await runCheckJob(workerData.historyCheck);

@@ -5,21 +5,21 @@ import { finished } from "node:stream/promises";
 import type { Operation } from "@quorate/wire/history";
 import { HistoryWriter } from "@quorate/wire/history";
 
-/** Lines are handed to the file in pieces of this many characters. */
-const PIECE_CHARACTERS = 64 * 1024;
+/** Lines are written in chunks of about this many characters. */
+const CHUNK_CHARACTERS = 64 * 1024;
 
-/** If more than this waits to be written, recording pauses. */
+/** Backpressure: recording pauses while more than this is buffered. */
 const BACKLOG_MAX_BYTES = 8 * 1024 * 1024;
 
-/** Operations on their way into a file, with a bounded part of them in memory. */
+/** Streams operations to a file, with bounded buffering. */
 export class HistoryFile {
   readonly path: string;
   readonly #stream: WriteStream;
   readonly #writer: HistoryWriter;
-  #piece = "";
+  #chunk = "";
   #failure: Error | null = null;
 
-  /** @param note tells people what the run was. */
+  /** @param note A human-readable description of the run. */
   constructor(path: string, note: string) {
     this.path = path;
     this.#stream = createWriteStream(path, { mode: 0o600 });
@@ -34,29 +34,29 @@ export class HistoryFile {
   }
 
   /**
-   * Resolves when there is room for more.
+   * Resolves once the buffer has capacity for more operations.
    *
-   * @throws the error of the file, once it has one.
+   * @throws the file's write error, if there was one.
    */
   async room(): Promise<void> {
     if (this.#failure !== null) throw this.#failure;
     if (this.#stream.writableLength > BACKLOG_MAX_BYTES) await once(this.#stream, "drain");
   }
 
-  /** Resolves when all of it is in the file. */
+  /** Resolves once everything has been written. */
   async close(): Promise<void> {
-    this.#hand();
+    this.#flush();
     this.#stream.end();
     await finished(this.#stream);
   }
 
   #add(text: string): void {
-    this.#piece += text;
-    if (this.#piece.length >= PIECE_CHARACTERS) this.#hand();
+    this.#chunk += text;
+    if (this.#chunk.length >= CHUNK_CHARACTERS) this.#flush();
   }
 
-  #hand(): void {
-    this.#stream.write(this.#piece);
-    this.#piece = "";
+  #flush(): void {
+    this.#stream.write(this.#chunk);
+    this.#chunk = "";
   }
 }

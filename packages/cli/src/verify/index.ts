@@ -1,6 +1,6 @@
 /**
- * Trying a live cluster: clients that record what they were answered, faults, and the verdict.
- * Used by `quorate verify`, and by the chaos rig of this repository.
+ * Tests a live cluster: a recorded workload, fault injection, and the checks. Used by `quorate
+ * verify` and by this repository's chaos rig.
  */
 export { Acknowledged, type Loss } from "./acknowledged.ts";
 export { Availability } from "./availability.ts";

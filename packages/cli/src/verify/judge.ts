@@ -4,26 +4,28 @@ import type { Comparison, ReadBack } from "./final-state.ts";
 import type { FaultRecord } from "./nemesis.ts";
 import type { WorkloadCounts } from "./workload.ts";
 
-/** All that a run has shown. */
+/** Everything that a run observed. */
 export interface Evidence {
   readonly verdict: Verdict;
   readonly readBack: ReadBack;
   readonly comparison: Comparison;
-  /** Names of the kinds of fault that were asked for. */
+  /** The names of the requested fault kinds. */
   readonly faultsWanted: readonly string[];
   readonly faults: readonly FaultRecord[];
   readonly counts: WorkloadCounts;
   /** How long the workload ran. */
   readonly workloadMs: number;
-  /** With fewer operations of known outcome a second, the run shows too little. */
+  /** A run with fewer successful operations per second is inconclusive. */
   readonly okPerSecondMin: number;
 }
 
 /**
- * - `notLinearizable`, `undecided`: what the checker found, or did not.
- * - `lost`: an acknowledged write is gone. `diverged`: two nodes have applied the same, and differ.
- * - `notServing`, `notLevel`: after all faults were undone.
- * - `faultMissing`: a fault that was asked for never took effect. `tooFew`: operations.
+ * - `notLinearizable`, `undecided`: the checker found a violation, or reached no verdict.
+ * - `lost`: an acknowledged write is gone.
+ * - `diverged`: two nodes have different states at the same applied index.
+ * - `notServing`, `notLevel`: reads failed, or nodes did not catch up, after faults were healed.
+ * - `faultMissing`: a requested fault never took effect.
+ * - `tooFew`: too few operations succeeded.
  */
 export type ProblemCode =
   | "notLinearizable"
@@ -35,15 +37,15 @@ export type ProblemCode =
   | "faultMissing"
   | "tooFew";
 
-/** Why a run is not passed. */
+/** A reason why a run failed. */
 export interface Problem {
   readonly code: ProblemCode;
   readonly text: string;
 }
 
-const LOSSES_TOLD = 5;
+const LOSSES_SHOWN = 5;
 
-/** Everything that speaks against the cluster, or against the run; nothing: it is passed. */
+/** Lists all problems with the cluster or with the run itself. The run passes if there are none. */
 export function judge(evidence: Evidence): Problem[] {
   return [
     ...problemsOfHistory(evidence.verdict),
@@ -67,10 +69,10 @@ function problemsOfHistory(verdict: Verdict): Problem[] {
 
 function problemsOfState({ readBack, comparison }: Evidence): Problem[] {
   const problems = readBack.losses
-    .slice(0, LOSSES_TOLD)
+    .slice(0, LOSSES_SHOWN)
     .map(({ key, explanation }): Problem => ({ code: "lost", text: `${key}: ${explanation}` }));
-  const more = readBack.losses.length - LOSSES_TOLD;
-  if (more > 0) problems.push({ code: "lost", text: `the same of ${more} more keys` });
+  const more = readBack.losses.length - LOSSES_SHOWN;
+  if (more > 0) problems.push({ code: "lost", text: `and likewise for ${more} more keys` });
   const { unread } = readBack;
   if (unread.length > 0) {
     problems.push({
@@ -81,7 +83,10 @@ function problemsOfState({ readBack, comparison }: Evidence): Problem[] {
   if (comparison.kind === "diverged") {
     problems.push({ code: "diverged", text: comparison.explanation });
   } else if (comparison.kind === "unsettled") {
-    problems.push({ code: "notLevel", text: `not level at the end: ${comparison.explanation}` });
+    problems.push({
+      code: "notLevel",
+      text: `the nodes had not all caught up at the end: ${comparison.explanation}`,
+    });
   }
   return problems;
 }
@@ -91,12 +96,17 @@ function problemsOfFaults({ faultsWanted, faults }: Evidence): Problem[] {
     const tried = faults.filter((record) => record.kind === kind);
     if (tried.some(({ event }) => event.kind === "happened")) return [];
     const why = tried.map(({ event }) => (event.kind === "missed" ? event.why : "")).at(-1);
-    const text = `${kind} never happened: ${why ?? "the run was over before"}`;
+    const text = `${kind} never happened: ${why ?? "the run ended first"}`;
     return [{ code: "faultMissing", text }];
   });
   const stuck = faults.flatMap(({ event, heldMs, levelAfterMs }): Problem[] =>
     event.kind === "happened" && heldMs !== null && levelAfterMs === null
-      ? [{ code: "notLevel", text: `not level again after it was healed: ${event.text}` }]
+      ? [
+          {
+            code: "notLevel",
+            text: `the cluster did not recover after this fault was healed: ${event.text}`,
+          },
+        ]
       : [],
   );
   return [...missing, ...stuck];
@@ -105,6 +115,6 @@ function problemsOfFaults({ faultsWanted, faults }: Evidence): Problem[] {
 function problemsOfThroughput({ counts, workloadMs, okPerSecondMin }: Evidence): Problem[] {
   const perSecond = (counts.ok * 1_000) / workloadMs;
   if (perSecond >= okPerSecondMin) return [];
-  const text = `${perSecond.toFixed(1)} operations a second are too few to show anything`;
+  const text = `${perSecond.toFixed(1)} operations per second are too few for a meaningful check`;
   return [{ code: "tooFew", text: `${text}: at least ${okPerSecondMin} are needed` }];
 }

@@ -5,20 +5,22 @@ const WIDE_KEYS = 200;
 const COUNTERS = 2;
 const CHAINS = 2;
 
-/** Uses of the contended keys before others take their place: each stays checkable by search. */
-const USES_OF_AN_AGE = 1500;
+/**
+ * Contended keys are replaced after this many uses, so that each key's history stays searchable.
+ */
+const USES_PER_GENERATION = 1500;
 
-/** Appends to one chain before the next one begins: values stay short. */
+/** Appends per chain before a new chain starts, to keep values short. */
 export const CHAIN_LENGTH_MAX = 40;
 
-/** The part of the reads and writes that goes to the few hot keys. */
+/** The fraction of reads and writes that go to the hot keys. */
 const HOT_PART = 0.6;
 
-/** Which keys a workload uses: a few that all clients fight over, and many that few touch. */
+/** The keys of a workload: a few hot ones that all clients contend for, and many cold ones. */
 export class KeySpace {
   readonly #prefix: string;
   readonly #used = new Set<string>();
-  readonly #chainAges: number[] = Array.from({ length: CHAINS }, () => 0);
+  readonly #chainGenerations: number[] = Array.from({ length: CHAINS }, () => 0);
   #uses = 0;
 
   constructor(prefix: string) {
@@ -32,28 +34,30 @@ export class KeySpace {
 
   register(dice: Dice): string {
     if (!dice.chance(HOT_PART)) return this.#use(`wide-${dice.below(WIDE_KEYS)}`);
-    return this.#use(`hot-${this.#age()}-${dice.below(HOT_KEYS)}`);
+    return this.#use(`hot-${this.#generation()}-${dice.below(HOT_KEYS)}`);
   }
 
   counter(dice: Dice): string {
-    return this.#use(`count-${this.#age()}-${dice.below(COUNTERS)}`);
+    return this.#use(`count-${this.#generation()}-${dice.below(COUNTERS)}`);
   }
 
   chain(dice: Dice): string {
     const number = dice.below(CHAINS);
-    return this.#use(`chain-${number}-${this.#chainAges[number] ?? 0}`);
+    return this.#use(`chain-${number}-${this.#chainGenerations[number] ?? 0}`);
   }
 
-  /** A chain has its length: the next append there goes to a new one. */
+  /** Marks a chain as full, so that the next append starts a new one. */
   chainIsFull(key: string): void {
-    this.#chainAges.forEach((age, number) => {
-      if (key === `${this.#prefix}chain-${number}-${age}`) this.#chainAges[number] = age + 1;
+    this.#chainGenerations.forEach((generation, number) => {
+      if (key === `${this.#prefix}chain-${number}-${generation}`) {
+        this.#chainGenerations[number] = generation + 1;
+      }
     });
   }
 
-  #age(): number {
+  #generation(): number {
     this.#uses += 1;
-    return Math.floor(this.#uses / USES_OF_AN_AGE);
+    return Math.floor(this.#uses / USES_PER_GENERATION);
   }
 
   #use(name: string): string {

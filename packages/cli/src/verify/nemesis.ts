@@ -6,17 +6,17 @@ import type { Dice } from "./dice.ts";
 import type { FaultContext, FaultEvent, FaultKind, FaultTarget } from "./faults/fault-kind.ts";
 import { Rotation } from "./faults/rotation.ts";
 
-/** One fault that was tried, and what came of it. Times in ms. */
+/** One attempted fault and its outcome. Times are in ms. */
 export interface FaultRecord {
   readonly kind: string;
   readonly event: FaultEvent;
   /** Since the run began. */
   readonly atMs: number;
-  /** Until it was healed; null: not yet. */
+  /** How long the fault lasted; null until it is healed. */
   heldMs: number | null;
-  /** From the fault to the next write that was called after it and acknowledged; null: none was. */
+  /** From the fault until a write called after it was acknowledged; null if none was. */
   servedAfterMs: number | null;
-  /** From its healing until all nodes followed one leader and were level; null: not in time. */
+  /** From healing until all nodes followed one leader and had caught up; null on timeout. */
   levelAfterMs: number | null;
 }
 
@@ -25,37 +25,37 @@ export interface NemesisOptions {
   readonly target: FaultTarget;
   readonly dice: Dice;
   readonly availability: Availability;
-  /** Once when a fault shows or is missed, and again when it is healed. */
+  /** Called when a fault takes effect or is missed, and again when it is healed. */
   readonly onRecord: (record: FaultRecord, stage: "tried" | "healed") => void;
 }
 
 /**
- * How long all nodes may take until they are level again: longer than any bug can hide behind. Much
- * data takes its time, and is waited for as long as nodes get any further.
+ * Timeouts for catching up after a fault. A large backlog takes time, so the wait continues while
+ * the nodes make progress.
  */
-const LEVEL_LIMITS = { stillMs: 30_000, longestMs: 600_000 };
+const CATCH_UP_LIMITS = { stillMs: 30_000, longestMs: 600_000 };
 
-/** Some bugs only show in silence, so there are pauses of this length between faults. */
+/** Some bugs appear only in quiet periods, so there is a pause between faults. */
 const QUIET_MS = { min: 200, max: 1_200 };
 
 /** No fault begins if less time than this is left. */
 const SHORTEST_ROUND_MS = 200;
 
-/** A second fault while the first one lasts. */
+/** The probability of injecting a second fault during the first. */
 const OVERLAP_PART = 0.3;
 
 function highestCommit({ nodes }: ClusterReport): number {
   return Math.max(0, ...nodes.map(({ commitIndex }) => commitIndex ?? 0));
 }
 
-/** Whether all members follow one leader and know of everything up to `committed`. */
-function isLevelAt({ health, nodes }: ClusterReport, committed: number): boolean {
+/** Whether all members follow one leader and have committed up to `committed`. */
+function isCaughtUpAt({ health, nodes }: ClusterReport, committed: number): boolean {
   const members = nodes.filter(({ memberRole }) => memberRole !== null);
   const haveIt = members.every(({ commitIndex }) => (commitIndex ?? 0) >= committed);
   return health === "healthy" && haveIt;
 }
 
-/** Does faults to a cluster, by a plan that follows from the dice, and undoes them. */
+/** Injects and heals faults on a schedule determined by the seed. */
 export class Nemesis {
   readonly records: FaultRecord[] = [];
   readonly #options: NemesisOptions;
@@ -67,7 +67,7 @@ export class Nemesis {
     this.#kinds = new Rotation(options.kinds);
   }
 
-  /** Goes on for `durationMs` or until the signal; everything is healed when it returns. */
+  /** Runs for `durationMs` or until `signal` aborts. All faults are healed on return. */
   async run(durationMs: number, signal: AbortSignal): Promise<void> {
     const endMs = performance.now() + durationMs;
     try {
@@ -81,7 +81,7 @@ export class Nemesis {
     }
   }
 
-  /** Undoes every fault, whatever else goes wrong with one of them. */
+  /** Heals every kind of fault, even if healing one of them fails. */
   async heal(): Promise<void> {
     const { kinds, target } = this.#options;
     const results = await Promise.allSettled(kinds.map((kind) => kind.heal(target)));
@@ -89,7 +89,7 @@ export class Nemesis {
     if (failed !== undefined) throw failed.reason;
   }
 
-  /** One fault, at times a second one into it; then all is healed, and level again. */
+  /** Injects one fault, and sometimes an overlapping second, then heals and waits for recovery. */
   async #round(durationMs: number, endMs: number, signal: AbortSignal): Promise<void> {
     const { dice, kinds } = this.#options;
     const longestMs = Math.max(300, durationMs / (3 * kinds.length));
@@ -103,14 +103,14 @@ export class Nemesis {
     }
     await this.#hold(first, longestMs, endMs, signal);
     await this.heal();
-    if (!signal.aborted) await this.#level(records, signal);
+    if (!signal.aborted) await this.#awaitRecovery(records, signal);
   }
 
   async #inject(kind: FaultKind, signal: AbortSignal): Promise<FaultRecord> {
     const { target, dice, availability, onRecord } = this.#options;
     const context: FaultContext = { target, dice, signal };
     const beganMs = performance.now();
-    // A write may be served again before the fault has shown.
+    // A write may succeed again before the fault is confirmed.
     const next = availability.nextFrom(beganMs);
     const event = await kind.inject(context).catch((error: unknown) => {
       next.cancel();
@@ -137,18 +137,23 @@ export class Nemesis {
     return record;
   }
 
-  async #level(records: readonly FaultRecord[], signal: AbortSignal): Promise<void> {
+  async #awaitRecovery(records: readonly FaultRecord[], signal: AbortSignal): Promise<void> {
     const healedMs = performance.now();
     for (const record of records) record.heldMs = healedMs - this.#startedMs - record.atMs;
     const { watch } = this.#options.target;
-    // Writes go on all the time. So a node is level once it has what was committed at the healing.
+    // Writes never stop, so a node has caught up once it has what was committed at the time of
+    // healing.
     const committed = highestCommit(watch.report());
-    const isLevel = await watch
-      .whileMoving((report) => (isLevelAt(report, committed) ? true : null), LEVEL_LIMITS, signal)
+    const isCaughtUp = await watch
+      .whileMoving(
+        (report) => (isCaughtUpAt(report, committed) ? true : null),
+        CATCH_UP_LIMITS,
+        signal,
+      )
       .then(({ found }) => found, ignoreAbort(signal));
     if (signal.aborted) return;
     for (const record of records) {
-      record.levelAfterMs = isLevel === null ? null : performance.now() - healedMs;
+      record.levelAfterMs = isCaughtUp === null ? null : performance.now() - healedMs;
       if (record.event.kind === "happened") this.#options.onRecord(record, "healed");
     }
   }
@@ -163,7 +168,7 @@ export class Nemesis {
     await this.#pause({ min: Math.min(holdMs.min, max), max }, endMs, signal);
   }
 
-  /** Between these, and not beyond the end of the run. */
+  /** Sleeps for a random time in the range, but not past the end of the run. */
   async #pause(
     { min, max }: { readonly min: number; readonly max: number },
     endMs: number,

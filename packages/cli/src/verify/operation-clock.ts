@@ -1,23 +1,22 @@
-/** Around one operation, by the process's clock. */
+/** The start and end of one operation, on the process's clock. */
 export interface OperationTimes {
   readonly callMs: number;
   readonly returnMs: number;
 }
 
-/** The same as a history has it: whole microseconds. */
+/** The same times as stored in a history: whole microseconds. */
 export interface RecordedTimes {
   readonly call: number;
   readonly return: number;
 }
 
-/** The times of one client, which does one operation after the other. */
+/** Timestamps the operations of one sequential client. */
 export class OperationClock {
   #lastReturn = 0;
 
   /**
-   * Calls are recorded earlier and returns later, by the resolution of the clock, so that no order
-   * is invented. A call is never recorded before the same client's last return, which is surely
-   * over.
+   * Rounds calls down and returns up, so that rounding never invents an order. A call is never
+   * recorded before the same client's previous return, which certainly preceded it.
    */
   record({ callMs, returnMs }: OperationTimes): RecordedTimes {
     const call = Math.max(Math.floor(callMs * 1_000), this.#lastReturn);

@@ -5,17 +5,17 @@ import type { KeySpace } from "./key-space.ts";
 import { CHAIN_LENGTH_MAX } from "./key-space.ts";
 import type { OperationOutcome, OperationRunner, ReadResult } from "./operation-runner.ts";
 
-/** What one client chooses its next operation by. */
+/** What a client needs to choose its next operation. */
 export interface Choice {
   readonly dice: Dice;
   readonly keys: KeySpace;
   readonly client: QuorateClient;
 }
 
-type Doing = (runner: OperationRunner, choice: Choice) => Promise<OperationOutcome[]>;
+type Step = (runner: OperationRunner, choice: Choice) => Promise<OperationOutcome[]>;
 
-/** What is done, and how often in a hundred times. */
-const MIX: readonly (readonly [number, Doing])[] = [
+/** Each kind of step, with its percentage. */
+const MIX: readonly (readonly [number, Step])[] = [
   [40, read],
   [30, write],
   [6, remove],
@@ -24,10 +24,12 @@ const MIX: readonly (readonly [number, Doing])[] = [
   [7, append],
 ];
 
-/** The part of the reads that asks one node by name: followers serve fresh reads as well. */
+/**
+ * The fraction of reads that are pinned to one node, since followers also serve linearizable reads.
+ */
 const PINNED_PART = 0.6;
 
-/** The part of the conditional writes whose revision is a stale or made-up one. */
+/** The fraction of conditional writes that use a stale or invented revision. */
 const WRONG_PART = 0.2;
 
 /** Does the next step, which has one or two operations. Returns the outcome of each. */
@@ -36,8 +38,8 @@ export async function doOneOf(
   choice: Choice,
 ): Promise<OperationOutcome[]> {
   let left = choice.dice.below(100);
-  for (const [share, doing] of MIX) {
-    if (left < share) return await doing(runner, choice);
+  for (const [share, step] of MIX) {
+    if (left < share) return await step(runner, choice);
     left -= share;
   }
   return [];
@@ -85,7 +87,7 @@ async function writeOnCondition(
   return [outcome, second];
 }
 
-/** A counter: `7:` and what makes it unique. Every success is one more. */
+/** Increments a counter. Its value is the count, as in `7:`, followed by a unique suffix. */
 async function increment(runner: OperationRunner, choice: Choice): Promise<OperationOutcome[]> {
   const key = choice.keys.counter(choice.dice);
   const { outcome, found } = await getFrom(runner, choice, key);
@@ -95,7 +97,7 @@ async function increment(runner: OperationRunner, choice: Choice): Promise<Opera
   return [outcome, await runner.put(key, value, found?.modRevision ?? 0)];
 }
 
-/** A list that only grows: each value has the whole list, so that a lost append shows for good. */
+/** Appends to a list. Each value holds the whole list, so a lost append stays visible. */
 async function append(runner: OperationRunner, choice: Choice): Promise<OperationOutcome[]> {
   const key = choice.keys.chain(choice.dice);
   const { outcome, found } = await getFrom(runner, choice, key);

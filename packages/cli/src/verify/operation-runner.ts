@@ -11,28 +11,28 @@ import { OperationClock } from "./operation-clock.ts";
 export type OperationOutcome = "ok" | "failed" | "unknown";
 
 export interface OperationRunnerOptions {
-  /** Of the client in the history. */
+  /** The client's name in the history. */
   readonly name: string;
   readonly client: QuorateClient;
   readonly acknowledged: Acknowledged;
   readonly record: (operation: Operation) => void;
-  /** A write took effect: both times in ms. */
+  /** Called when a write is acknowledged, with both times in ms. */
   readonly onAcknowledged: (callMs: number, returnMs: number) => void;
   readonly valueCharacters: number;
 }
 
-/** What a read was answered; null: it was not. */
+/** The result of a read. `found` is null if the key is missing or the read failed. */
 export interface ReadResult {
   readonly outcome: OperationOutcome;
   readonly found: KeyValue | null;
 }
 
-/** A write as it is recorded: keys and values of a workload are text. */
+/** A write as it is recorded. A workload's keys and values are strings. */
 type Write =
   | { kind: "put"; key: string; value: string; ifRevision?: number }
   | { kind: "delete"; key: string; ifRevision?: number };
 
-/** Does one operation after the other, and records each: the times around it, and its outcome. */
+/** Runs operations sequentially, and records the times and outcome of each. */
 export class OperationRunner {
   readonly #options: OperationRunnerOptions;
   /** How many writes of this client have an unknown outcome. It gets a new name after each. */
@@ -44,14 +44,14 @@ export class OperationRunner {
     this.#options = options;
   }
 
-  /** A value that nobody has written before: it begins with `text`. */
+  /** A unique value that starts with `text`. */
   newValue(text = ""): string {
     this.#values += 1;
     const value = `${text}${this.#options.name}.${this.#values}`;
     return value.padEnd(this.#options.valueCharacters, ".");
   }
 
-  /** A linearizable read. Without an answer it is not recorded: it can have had no effect. */
+  /** A linearizable read. A failed read has no effect, so it is not recorded. */
   async get(key: string, options: GetOptions): Promise<ReadResult> {
     const callMs = performance.now();
     const answer = await settle(this.#options.client.get(key, options));
@@ -69,7 +69,7 @@ export class OperationRunner {
     return { outcome: "ok", found };
   }
 
-  /** Only where the key's modRevision is `ifRevision`; null: always. */
+  /** Writes only if the key's modRevision is `ifRevision`, or unconditionally if that is null. */
   async put(key: string, value: string, ifRevision: number | null): Promise<OperationOutcome> {
     const { client, acknowledged } = this.#options;
     const op = { kind: "put", key, value, ...condition(ifRevision) } as const;
@@ -85,7 +85,7 @@ export class OperationRunner {
     return "ok";
   }
 
-  /** As {@link put}, of no value. */
+  /** Deletes the key, with the same condition as {@link put}. */
   async delete(key: string, ifRevision: number | null): Promise<OperationOutcome> {
     const { client, acknowledged } = this.#options;
     const op = { kind: "delete", key, ...condition(ifRevision) } as const;
@@ -104,7 +104,7 @@ export class OperationRunner {
   #failed(times: OperationTimes, op: Write, error: RequestError): OperationOutcome {
     const isDecided = error.code === "conditionFailed" && error.outcome === "notApplied";
     if (isDecided) {
-      // The store itself has found the condition false, at one moment in between.
+      // The store evaluated the condition as false at some point between the call and the return.
       this.#record({
         ...this.#ended(times),
         op,
@@ -123,7 +123,7 @@ export class OperationRunner {
     return "unknown";
   }
 
-  /** The client that called, and when. */
+  /** The client name and times for a history record. */
   #ended(times: OperationTimes): { client: string } & RecordedTimes {
     const client =
       this.#retired === 0 ? this.#options.name : `${this.#options.name}~${this.#retired}`;

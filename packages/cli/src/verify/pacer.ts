@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
-/** A turn that is later than this is skipped, so that no flood follows an outage. */
+/** Turns that are overdue by more than this are skipped, so that no burst follows an outage. */
 const CATCH_UP_MS = 100;
 
 /** Spreads operations evenly over time. */
@@ -8,7 +8,7 @@ export class Pacer {
   readonly #intervalMs: number;
   #nextMs = 0;
 
-  /** `perSecond` 0: nobody ever waits. */
+  /** A `perSecond` of 0 means unlimited. */
   constructor(perSecond: number) {
     this.#intervalMs = perSecond === 0 ? 0 : 1_000 / perSecond;
   }

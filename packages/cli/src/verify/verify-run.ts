@@ -24,9 +24,9 @@ export interface VerifyOptions {
   readonly durationMs: number;
   readonly clients: number;
   readonly seed: number;
-  /** Of all clients; 0: as fast as they go. */
+  /** Total across all clients; 0 means unlimited. */
   readonly ratePerSecond: number;
-  /** Fewer operations a second than this show too little. */
+  /** A run with fewer successful operations per second is inconclusive. */
   readonly okPerSecondMin: number;
   readonly historyPath: string;
   /** Ends the run early; everything is healed first. */
@@ -45,7 +45,7 @@ export interface VerifyProgress {
   readonly counts: WorkloadCounts;
 }
 
-/** What a run has shown, and what speaks against it. */
+/** The results of a run, and the problems that it found. */
 export interface VerifyReport {
   readonly problems: readonly Problem[];
   readonly verdict: Verdict;
@@ -68,10 +68,11 @@ const CLEAN_UP_MS = 10_000;
 const CLEANERS = 16;
 
 /**
- * Works on a cluster while faults are done to it, heals it, reads everything back, compares its
- * nodes, and checks the history. The keys that it used are deleted where nothing was found.
+ * Runs a workload while injecting faults, then heals the cluster, reads every key back, compares
+ * the nodes and checks the history. Deletes the workload's keys if no problem was found.
  *
- * @throws the reason of the signal, and what is no refusal of the cluster; all is healed before.
+ * @throws the signal's abort reason, or any error other than a failed request. Faults are healed
+ *   first.
  */
 export async function verifyCluster(options: VerifyOptions): Promise<VerifyReport> {
   const { target, signal } = options;
@@ -167,7 +168,7 @@ async function waitFor(durationMs: number, signal: AbortSignal): Promise<void> {
   });
 }
 
-/** Leaves the store as it was: what cannot be deleted in time stays. */
+/** Deletes the workload's keys, on a best-effort basis. */
 async function removeKeys(client: QuorateClient, keys: readonly string[]): Promise<void> {
   const deadline = performance.now() + CLEAN_UP_MS;
   const left = [...keys];

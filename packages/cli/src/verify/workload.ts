@@ -11,35 +11,37 @@ import { OperationRunner } from "./operation-runner.ts";
 import { doOneOf } from "./operation-mix.ts";
 
 export interface WorkloadOptions {
-  /** `host:port` of nodes: reads go to each of them by name, too. Others are learned. */
+  /**
+   * `host:port` of the nodes. Some reads are pinned to each of them. Other nodes are discovered.
+   */
   readonly endpoints: readonly string[];
-  /** Clients that work side by side, each with one operation at a time. */
+  /** The number of concurrent clients, each with one operation in flight. */
   readonly clients: number;
   readonly seed: number;
-  /** A prefix of every key, so that older data is not in the way. */
+  /** Prefixed to every key, so that existing data does not interfere. */
   readonly keyPrefix: string;
-  /** Operations a second of all clients; 0: as fast as they go. */
+  /** Operations per second across all clients; 0 means unlimited. */
   readonly ratePerSecond: number;
-  /** Of one operation with all its retries, in ms. */
+  /** Timeout for one operation, including retries. */
   readonly timeoutMs: number;
-  /** Every value has at least so many characters. Default 0: only what makes it unique. */
+  /** Pads every value to at least this length. Default: 0. */
   readonly valueCharacters?: number;
-  /** Told of each operation once its outcome is known. */
+  /** Called with each operation once it has finished. */
   readonly record: (operation: Operation) => void;
-  /** Resolves when more may be recorded. */
+  /** Backpressure: resolves when more operations may be recorded. */
   readonly room?: () => Promise<void>;
-  /** A write took effect: both times by `performance.now()`, in ms. */
+  /** Called when a write is acknowledged. Both times come from `performance.now()`. */
   readonly onAcknowledged?: (callMs: number, returnMs: number) => void;
 }
 
-/** What has come of the operations so far. */
+/** The outcomes of the operations so far. */
 export interface WorkloadCounts {
   readonly operations: number;
-  /** Their outcome is known, and told by the store. */
+  /** Operations for which the store returned a result. */
   readonly ok: number;
-  /** They surely had no effect; reads that were not answered too. */
+  /** Operations that certainly had no effect, including reads that got no reply. */
   readonly failed: number;
-  /** Writes that may have had an effect, or not. */
+  /** Writes that may or may not have taken effect. */
   readonly unknown: number;
 }
 
@@ -47,10 +49,10 @@ export interface WorkloadCounts {
 const FAILURE_PAUSE_MS = 10;
 
 /**
- * Clients that read and write a cluster and record what they asked for and were answered, for a
- * checker. Half of them write in sessions, half without. Values are unique; reads are
- * linearizable, and go to all nodes. A client whose write has an unknown outcome goes on under a
- * new name: that write stays under way for ever.
+ * Clients that read and write a cluster, and record every request and reply for a checker. Half of
+ * them use sessions. Values are unique, and reads are linearizable and go to all nodes. After a
+ * write with an unknown outcome, a client continues under a new name, because that write stays in
+ * flight forever.
  */
 export class Workload {
   readonly acknowledged: Acknowledged = new Acknowledged();
@@ -74,7 +76,9 @@ export class Workload {
     return [...this.keys.used];
   }
 
-  /** Begins. It goes on until {@link stop}, or until something that is no refusal goes wrong. */
+  /**
+   * Starts the clients. They run until {@link stop}, or until an error other than a failed request.
+   */
   start(): void {
     const dice = new Dice(`workload/${this.#options.seed}`);
     const pacer = new Pacer(this.#options.ratePerSecond);
@@ -82,19 +86,19 @@ export class Workload {
       this.#work(number + 1, dice.fork(`client/${number}`), pacer),
     );
     this.#running = Promise.all(workers);
-    // Told by `stop`.
+    // `stop` rethrows the error.
     this.#running.catch(() => this.#stopping.abort());
   }
 
-  /** Aborted when the workload has ended, also by itself. */
+  /** Aborted when the workload is stopped or fails. */
   get signal(): AbortSignal {
     return this.#stopping.signal;
   }
 
   /**
-   * Begins no more operations; resolves when those under way are recorded.
+   * Starts no more operations, and resolves once those in flight are recorded.
    *
-   * @throws what went wrong that is no refusal of the store.
+   * @throws any error other than a failed request.
    */
   async stop(): Promise<void> {
     this.#stopping.abort();

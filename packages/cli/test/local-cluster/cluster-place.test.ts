@@ -40,7 +40,7 @@ for (const [writer, asWritten] of WRITERS) {
     assert.equal(cluster.file.directory, join(moved, "demo"));
     assert.equal(cluster.node("n1").dataLost, false);
     cluster.claim();
-    assert.deepEqual(opened(moved, "demo").place, { ...cluster.place, isNoted: true });
+    assert.deepEqual(opened(moved, "demo").place, { ...cluster.place, isRecorded: true });
   });
 
   test(`a copy beside its original${writer}: cannot be started, and the error names both`, (context) => {

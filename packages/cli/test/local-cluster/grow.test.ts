@@ -58,10 +58,10 @@ test("growing: a name is used once, whether its node was removed or only left it
   mkdirSync(join(cluster.file.directory, "nodes", "n5"), { recursive: true });
   assert.equal(nextFreeId(cluster), "n6");
   for (const id of ["n4", "n5"]) {
-    await assert.rejects(newNode(cluster, id), /there was a node "n\d" before/u);
+    await assert.rejects(newNode(cluster, id), /the node name "n\d" was used before/u);
   }
-  await assert.rejects(newNode(cluster, "n2"), /has a node "n2" already/u);
-  await assert.rejects(newNode(cluster, "a/b"), /cannot be the name of a node/u);
+  await assert.rejects(newNode(cluster, "n2"), /already has a node "n2"/u);
+  await assert.rejects(newNode(cluster, "a/b"), /is not a valid node name/u);
 });
 
 test("growing and shrinking: cluster.json says so, and names the removed for ever", async (context) => {

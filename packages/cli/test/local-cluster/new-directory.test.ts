@@ -27,7 +27,7 @@ async function placeIn(context: TestContext): Promise<Place> {
   };
 }
 
-test("up --dir: a folder that cannot be made leaves nothing behind", async (context) => {
+test("up --dir: a folder that cannot be created leaves nothing behind", async (context) => {
   const { stateRoot, elsewhere, create } = await placeIn(context);
   writeFileSync(join(elsewhere, "file"), "mine");
   symlinkSync("loop", join(elsewhere, "loop"));
@@ -35,13 +35,13 @@ test("up --dir: a folder that cannot be made leaves nothing behind", async (cont
   storeCluster(stateRoot, "other");
   const before = readdirSync(elsewhere);
   const refusals: readonly (readonly [string, RegExp])[] = [
-    [join(elsewhere, "file"), /cannot be made/u],
-    [join(elsewhere, "file", "below"), /cannot be made/u],
+    [join(elsewhere, "file"), /cannot be created/u],
+    [join(elsewhere, "file", "below"), /cannot be created/u],
     [join(elsewhere, "loop", "x"), /cannot be/u],
-    [join(elsewhere, "link"), /cannot be made/u],
-    ["/proc/quorate", /cannot be made/u],
-    ["", /no name for a folder/u],
-    ["two\nlines", /no name for a folder/u],
+    [join(elsewhere, "link"), /cannot be created/u],
+    ["/proc/quorate", /cannot be created/u],
+    ["", /not a valid folder name/u],
+    ["two\nlines", /not a valid folder name/u],
   ];
   for (const [directory, message] of refusals) {
     await assert.rejects(create("demo", directory), message, JSON.stringify(directory));

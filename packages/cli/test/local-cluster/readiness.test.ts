@@ -46,9 +46,9 @@ async function waitFor(
 test("readiness: a start that stands still is named with its place, and was not ended", async (context) => {
   const error = await waitFor(context, { stillMs: 100 });
   assert.ok(error instanceof UnfinishedStart);
-  assert.equal(error.message, "n1 stands still while it starts: it is at 43 %");
-  assert.match(error.why.join("\n"), /nothing has moved for 100 ms: its disk may hang/u);
-  assert.match(error.why.join("\n"), /it was not ended/u);
+  assert.equal(error.message, "n1 stalled while starting: it is at 43 %");
+  assert.match(error.why.join("\n"), /no progress for 100 ms: its disk may be stalled/u);
+  assert.match(error.why.join("\n"), /it was left running/u);
 });
 
 test("readiness: a paused process is told apart from a hanging disk", async (context) => {
@@ -62,7 +62,7 @@ test("readiness: the longest time ends the wait, exit code 8, and not the node",
   const error = await waitFor(context, { longestMs: 100 });
   assert.ok(error instanceof UnfinishedStart);
   assert.equal(error.code, "checkFailed");
-  assert.equal(error.message, "n1 does not answer after 100 ms: it is at 43 %");
+  assert.equal(error.message, "n1 is not ready after 100 ms: it is at 43 %");
 });
 
 test("readiness: a node that says that it takes its time can be left to it", async (context) => {

@@ -22,7 +22,7 @@ test("a copy of a running cluster: no command on it touches the original", async
   assert.match(await quorate.succeed("down", "--name", "copy"), /^No node was running\./u);
   for (const args of [["up"], ["kill", "n1"], ["put", "a", "2"]]) {
     const { stderr } = await quorate.fail(9, ...args, "--name", "copy");
-    assert.match(stderr, /"copy" is a copy: the cluster itself is in .*\/demo\n/u);
+    assert.match(stderr, /"copy" is a copy: the original is in .*\/demo\n/u);
   }
   await quorate.succeed("down", "--purge", "-y", "--name", "copy");
   assert.equal(await quorate.succeed("get", "a"), "1\n");

@@ -63,7 +63,10 @@ async function interruptUp(quorate: LocalQuorate): Promise<string> {
 
 test(`large start: a cluster with ${KEYS} keys comes back, whoever waits for it or does not`, async (context) => {
   const quorate = await largeCluster(context);
-  assert.match(await interruptUp(quorate), /n1.* goe?s? on starting: n1 (?:paused at )?\d+ %/u);
+  assert.match(
+    await interruptUp(quorate),
+    /n1.* (?:is|are) still running \(starting: n1 (?:paused at )?\d+ %/u,
+  );
   const { pid } = quorate.runFile("n1");
 
   assert.match(await quorate.succeed("ps"), /n1\tpaused \(starting, \d+ %\)/u);
@@ -85,8 +88,8 @@ test("large start: a node that cannot start is named, and the others are not end
   writeFileSync(database, "no database, but long enough to be looked at".repeat(100));
   const { stderr } = await quorate.fail(1, "up");
   // Where the others take their time, their progress is told before.
-  assert.match(stderr, /^error: n1 ended with code \d+ while starting$/mu);
-  assert.match(stderr, /n2, n3 go on/u);
+  assert.match(stderr, /^error: n1 exited with code \d+ while starting$/mu);
+  assert.match(stderr, /n2, n3 are still running/u);
   await quorate.succeed("status", "--wait", "leader", "--timeout", "30s");
   assert.equal(quorate.livingProcesses().length, 2);
 });

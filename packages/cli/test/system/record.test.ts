@@ -102,7 +102,7 @@ test("record: a run with faults", async (t) => {
         at("run.test.mjs"),
         withBug(quorate, "leader.heartbeatElapsedTicks += 1", "leader.heartbeatElapsedTicks += 2"),
       ),
-      /answers otherwise/u,
+      /output differs/u,
     );
   });
 

@@ -64,7 +64,10 @@ test("up, kill, start: what they refuse and what they do, on one cluster of thre
 
   await context.test("up: another shape is a conflict, exit 9, and nothing changes", async () => {
     const { stderr } = await quorate.fail(9, "up", "-n", "5");
-    assert.match(stderr, /exists in another shape\n {2}why: {2}it has 3 nodes, not 5/u);
+    assert.match(
+      stderr,
+      /already exists with different settings\n {2}why: {2}it has 3 nodes, not 5/u,
+    );
     assert.match(stderr, /add-node --name demo/u);
     assert.doesNotMatch(stderr, /--fresh/u);
     assert.equal(quorate.livingProcesses().length, 3);
@@ -116,7 +119,7 @@ test("up, kill, start: what they refuse and what they do, on one cluster of thre
       const { stderr } = await quorate.fail(1, "start", "n1");
       assert.match(
         stderr,
-        /^error: n1 ended with code \d+ while starting\n {2}why: {2}.*raft\.db/u,
+        /^error: n1 exited with code \d+ while starting\n {2}why: {2}.*raft\.db/u,
       );
       assert.equal(stderr.trimEnd().split("\n").length, 3);
       assert.equal((await quorate.status()).up, 2);

@@ -98,15 +98,15 @@ test("verdict: a fault that was asked for and never took effect fails, and says 
   const missed = {
     ...KILLED,
     kind: "pause",
-    event: { kind: "missed", shape: "leader", why: "no node leads now" },
+    event: { kind: "missed", shape: "leader", why: "there is currently no leader" },
   } as const;
   const faultsWanted = ["kill", "pause", "partition"];
   const problems = judge({ ...PASSED, faultsWanted, faults: [KILLED, missed] });
   assert.deepEqual(
     problems.map(({ code, text }) => `${code}: ${text}`),
     [
-      "faultMissing: pause never happened: no node leads now",
-      "faultMissing: partition never happened: the run was over before",
+      "faultMissing: pause never happened: there is currently no leader",
+      "faultMissing: partition never happened: the run ended first",
     ],
   );
 });

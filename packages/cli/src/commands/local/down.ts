@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { CommandLine } from "../../shell/command-line.ts";
 import { confirm } from "../../shell/confirm.ts";
 import type { CommandContext } from "../../shell/context.ts";
-import { adoptUnnoted } from "../../local-cluster/adoption.ts";
+import { adoptUnrecorded } from "../../local-cluster/adoption.ts";
 import { deleteDescription, isOnlyDescription } from "../../local-cluster/delete-cluster.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { isDataEmpty } from "../../local-cluster/node-data.ts";
@@ -36,7 +36,7 @@ async function findLostProcesses(cluster: LocalCluster): Promise<void> {
       ({ run, dataDirectory, trouble }) =>
         run === null && trouble === null && !isDataEmpty(dataDirectory),
     );
-  if (lost.length > 0) await adoptUnnoted(cluster, lost);
+  if (lost.length > 0) await adoptUnrecorded(cluster, lost);
 }
 
 /** Stops every node side by side: SIGTERM, after `graceMs` SIGKILL. */

@@ -6,12 +6,12 @@ import type { NodeAddress } from "../../cluster/line-cuts.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import type { Dice } from "../dice.ts";
 
-/** The cluster that faults are done to. */
+/** The cluster into which faults are injected. */
 export interface FaultTarget {
   readonly nodes: readonly NodeAddress[];
-  /** Null: its processes are elsewhere, out of reach of signals. */
+  /** Null if the cluster is not local, so its processes cannot be signalled. */
   readonly cluster: LocalCluster | null;
-  /** Whether every node takes faults of its lines. */
+  /** Whether every node allows injected network faults. */
   readonly allowsCuts: boolean;
   readonly watch: ClusterWatch;
   readonly client: QuorateClient;
@@ -20,40 +20,40 @@ export interface FaultTarget {
 export interface FaultContext {
   readonly target: FaultTarget;
   readonly dice: Dice;
-  /** Aborted when the run is to end at once. Healing goes on all the same. */
+  /** Aborted to end the run early. Healing still completes. */
   readonly signal: AbortSignal;
 }
 
-/** What a fault did. One without proof did nothing that counts. */
+/** The outcome of an injection. A fault counts only if there is proof that it took effect. */
 export type FaultEvent = FaultHappened | FaultMissed;
 
 interface FaultHappened {
   readonly kind: "happened";
-  /** Which of its ways: `leader`, `ring`, … */
+  /** The variant of the fault: `leader`, `ring`, … */
   readonly shape: string;
   readonly nodes: readonly NodeId[];
-  /** For people: `killed n2, the leader`. */
+  /** A description such as `killed n2, the leader`. */
   readonly text: string;
-  /** What the system or the nodes themselves said afterwards. */
+  /** Evidence of the effect, from the operating system or the nodes. */
   readonly proof: string;
 }
 
 interface FaultMissed {
   readonly kind: "missed";
   readonly shape: string;
-  /** Why it could not be done, or what is missing from the proof. */
+  /** Why it could not be injected or confirmed. */
   readonly why: string;
 }
 
 /** A kind of fault, and how it is undone. */
 export interface FaultKind {
   readonly name: string;
-  /** How long one lasts, in ms: drawn between these. */
+  /** The range from which a fault's duration is drawn. */
   readonly holdMs: { readonly min: number; readonly max: number };
-  /** True, or why it cannot be done to this cluster. */
+  /** True, or the reason why this cluster does not support the fault. */
   isPossible(target: FaultTarget): true | string;
-  /** Does one, and waits until it shows. */
+  /** Injects one fault, and waits until it takes effect. */
   inject(context: FaultContext): Promise<FaultEvent>;
-  /** Undoes all that this kind has done and not undone yet; also after a failure half way. */
+  /** Heals all outstanding faults of this kind, including partly injected ones. */
   heal(target: FaultTarget): Promise<void>;
 }

@@ -3,7 +3,7 @@ import type { NodeId } from "@quorate/wire";
 import { lockCluster } from "../../local-cluster/cluster-lock.ts";
 import { launchNodes } from "../../local-cluster/launch.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
-import { chooseVictims, ELSEWHERE } from "./victims.ts";
+import { chooseVictims, NOT_LOCAL } from "./victims.ts";
 import type { VictimShape } from "./victims.ts";
 import type { FaultContext, FaultEvent, FaultKind, FaultTarget } from "./fault-kind.ts";
 import { Rotation } from "./rotation.ts";
@@ -11,7 +11,7 @@ import { Rotation } from "./rotation.ts";
 const LOCK_TIMEOUT_MS = 30_000;
 const REASON = "quorate verify";
 
-/** SIGKILL, of the leader, a follower, a majority or all nodes; healing starts them again. */
+/** Sends SIGKILL to the leader, a follower, a majority or all nodes. Healing restarts them. */
 export class KillFault implements FaultKind {
   readonly name = "kill";
   readonly holdMs = { min: 200, max: 3_000 };
@@ -19,7 +19,7 @@ export class KillFault implements FaultKind {
   readonly #killed = new Set<NodeId>();
 
   isPossible({ cluster }: FaultTarget): true | string {
-    return cluster === null ? ELSEWHERE : true;
+    return cluster === null ? NOT_LOCAL : true;
   }
 
   async inject({ target, dice }: FaultContext): Promise<FaultEvent> {
@@ -28,20 +28,20 @@ export class KillFault implements FaultKind {
     const chosen = chooseVictims(shape, target, dice);
     if (cluster === null || typeof chosen === "string") {
       this.#shapes.putBack(shape);
-      return { kind: "missed", shape, why: typeof chosen === "string" ? chosen : ELSEWHERE };
+      return { kind: "missed", shape, why: typeof chosen === "string" ? chosen : NOT_LOCAL };
     }
     for (const id of chosen.ids) this.#killed.add(id);
     const ended = await Promise.all(chosen.ids.map((id) => cluster.kill(id, REASON)));
     const pids = ended.flatMap((process) => (process === null ? [] : [process.pid]));
     if (pids.length < chosen.ids.length) {
-      return { kind: "missed", shape, why: `of ${chosen.text} some did not run` };
+      return { kind: "missed", shape, why: `not every target was running (${chosen.text})` };
     }
     return {
       kind: "happened",
       shape,
       nodes: chosen.ids,
       text: `killed ${chosen.text}`,
-      proof: `pid ${pids.join(", ")} gone`,
+      proof: `pid ${pids.join(", ")} exited`,
     };
   }
 

@@ -5,9 +5,11 @@ import { cutsBetween, cutsOneWay } from "../../cluster/line-cuts.ts";
 import type { Dice } from "../dice.ts";
 
 /**
- * `halves`: two sides, as even as can be. `leader`: it alone. `oneWay`: what the leader sends is
- * lost, or what it would receive. `bridge`: two sides, and one node that both reach. `ring`: each
- * node reaches its two neighbours, and so another majority than the next (from four nodes on).
+ * - `halves`: two sides of nearly equal size.
+ * - `leader`: the leader is isolated.
+ * - `oneWay`: the leader's outgoing or incoming messages are dropped.
+ * - `bridge`: two sides, and one node that both can reach.
+ * - `ring`: each node reaches only its two neighbours (needs at least four nodes).
  */
 export type PartitionShape = "halves" | "leader" | "oneWay" | "bridge" | "ring";
 
@@ -26,8 +28,8 @@ export interface PartitionedCluster {
 }
 
 /**
- * The lines to cut, lines of the leader among them: what it loses is seen. Null: there are too
- * few nodes for that shape.
+ * The links to cut. They always include some of the leader's, so that the effect is observable.
+ * Returns null if there are too few nodes for the shape.
  */
 export function partitionOf(
   shape: PartitionShape,

@@ -9,17 +9,17 @@ import type { PartitionedCluster, PartitionShape } from "./partition-shapes.ts";
 import { PARTITION_SHAPES, partitionOf } from "./partition-shapes.ts";
 import { Rotation } from "./rotation.ts";
 
-/** A cut ends by itself after this: longer than any is held, shorter than patience is. */
+/** A partition expires by itself after this, which is longer than any is held. */
 const TTL_MS = 60_000;
 const EFFECT_WAIT_MS = 3_000;
 const POLL_MS = 20;
 const HEAL_ATTEMPTS = 20;
 const HEAL_RETRY_MS = 100;
 
-/** Heartbeats that a node has not heard before its contact counts as lost. */
+/** Contact counts as lost after this many missed heartbeats. */
 const HEARTBEATS_MISSED = 3;
 
-/** Lines between nodes, cut by their own doing: in halves, around the leader, one way, … */
+/** Partitions the network by making the nodes drop messages. See {@link PartitionShape}. */
 export class PartitionFault implements FaultKind {
   readonly name = "partition";
   readonly holdMs = { min: 500, max: 5_000 };
@@ -27,7 +27,7 @@ export class PartitionFault implements FaultKind {
   #isCut = false;
 
   isPossible({ allowsCuts, nodes }: FaultTarget): true | string {
-    if (nodes.length < 2) return "one node alone has no lines";
+    if (nodes.length < 2) return "a single node cannot be partitioned";
     return allowsCuts || "not all of its nodes were started with --allow-faults";
   }
 
@@ -36,14 +36,14 @@ export class PartitionFault implements FaultKind {
     const leader = target.watch.report().leader?.id ?? null;
     const ids = target.nodes.map(({ id }) => id);
     if (leader === null || !ids.includes(leader)) {
-      return { kind: "missed", shape: "any", why: "no node leads now" };
+      return { kind: "missed", shape: "any", why: "there is currently no leader" };
     }
     const { shape, cuts } = this.#choose({ leader, ids, dice });
     const missed = (why: string): FaultEvent => ({ kind: "missed", shape, why });
     this.#isCut = true;
     const outcomes = await setCuts(target.client, target.nodes, cuts, TTL_MS);
-    const told = outcomes.filter(({ error }) => error === null).length;
-    if (told === 0) return missed("no node took it");
+    const accepted = outcomes.filter(({ error }) => error === null).length;
+    if (accepted === 0) return missed("no node accepted the fault");
     const proof = await awaitEffect(context, leader, cuts);
     if (proof === null) return missed("no node has reported that it lost contact");
     return {
@@ -55,7 +55,7 @@ export class PartitionFault implements FaultKind {
     };
   }
 
-  /** The next shape that so many nodes can have: an isolated leader always is one. */
+  /** The next shape that is possible with this many nodes. Isolating the leader always is. */
   #choose(cluster: PartitionedCluster): { shape: PartitionShape; cuts: readonly LineCut[] } {
     for (;;) {
       const shape = this.#shapes.next(cluster.dice);
@@ -70,7 +70,7 @@ export class PartitionFault implements FaultKind {
     for (let attempt = 0; attempt < HEAL_ATTEMPTS && left.length > 0; attempt += 1) {
       if (attempt > 0) await sleep(HEAL_RETRY_MS);
       const outcomes = await setCuts(client, left, [], 0);
-      // A process that is gone has no faults any more.
+      // A process that has exited has no faults left to heal.
       left = outcomes.filter(({ error }) => error !== null && error.code !== "unreachable");
     }
     this.#isCut = false;
@@ -78,8 +78,8 @@ export class PartitionFault implements FaultKind {
 }
 
 /**
- * What the nodes report that proves the cut: its rules, and for a line of the leader either some
- * missed heartbeats or a new leader.
+ * Waits for proof of the partition: the nodes report its rules, and one of the leader's links shows
+ * missed heartbeats or a change of leader.
  */
 async function awaitEffect(
   { target, signal }: FaultContext,
@@ -118,15 +118,15 @@ function lostContact(
   cuts: readonly LineCut[],
 ): string | null {
   const old = statuses.find(({ nodeId }) => nodeId === leader);
-  if (old !== undefined && old.role !== "leader") return `${leader} leads no more`;
+  if (old !== undefined && old.role !== "leader") return `${leader} is no longer leader`;
   for (const { from, to } of cuts) {
     if (from !== leader && to !== leader) continue;
     const receiver = statuses.find(({ nodeId }) => nodeId === to);
     if (receiver === undefined) continue;
-    if (from === leader && receiver.leaderId !== leader) return `${to} follows ${leader} no more`;
+    if (from === leader && receiver.leaderId !== leader) return `${to} no longer follows ${leader}`;
     const silentMs = receiver.peers.find(({ id }) => id === from)?.lastContactMs ?? 0;
     if (silentMs > HEARTBEATS_MISSED * receiver.heartbeatIntervalMs) {
-      return `${to} has not heard ${from} for ${Math.round(silentMs)} ms`;
+      return `${to} has not heard from ${from} for ${Math.round(silentMs)} ms`;
     }
   }
   return null;

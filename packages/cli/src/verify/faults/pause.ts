@@ -1,16 +1,16 @@
 import type { NodeId } from "@quorate/wire";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { chooseVictims, ELSEWHERE } from "./victims.ts";
+import { chooseVictims, NOT_LOCAL } from "./victims.ts";
 import type { VictimShape } from "./victims.ts";
 import type { FaultContext, FaultEvent, FaultKind, FaultTarget } from "./fault-kind.ts";
 import { Rotation } from "./rotation.ts";
 
-/** A signal is there at once; a process in a disk operation stops behind it. */
+/** A process that is blocked in disk I/O stops only once that completes. */
 const STOP_WAIT_MS = 2_000;
 const POLL_MS = 5;
 
-/** SIGSTOP, of the leader or a follower: it keeps its connections and is silent. */
+/** Sends SIGSTOP to the leader or a follower, which keeps its connections but stops responding. */
 export class PauseFault implements FaultKind {
   readonly name = "pause";
   readonly holdMs = { min: 100, max: 5_000 };
@@ -19,7 +19,7 @@ export class PauseFault implements FaultKind {
 
   isPossible({ cluster }: FaultTarget): true | string {
     if (process.platform === "win32") return "processes cannot be paused on Windows";
-    return cluster === null ? ELSEWHERE : true;
+    return cluster === null ? NOT_LOCAL : true;
   }
 
   async inject({ target, dice }: FaultContext): Promise<FaultEvent> {
@@ -28,7 +28,7 @@ export class PauseFault implements FaultKind {
     const chosen = chooseVictims(shape, target, dice);
     if (cluster === null || typeof chosen === "string") {
       this.#shapes.putBack(shape);
-      return { kind: "missed", shape, why: typeof chosen === "string" ? chosen : ELSEWHERE };
+      return { kind: "missed", shape, why: typeof chosen === "string" ? chosen : NOT_LOCAL };
     }
     const stopped: string[] = [];
     for (const id of chosen.ids) {
@@ -39,7 +39,7 @@ export class PauseFault implements FaultKind {
         await sleep(POLL_MS);
       }
       if (process === null || cluster.node(id).state !== "paused") {
-        return { kind: "missed", shape, why: `${id} did not stop at SIGSTOP` };
+        return { kind: "missed", shape, why: `${id} did not stop on SIGSTOP` };
       }
       stopped.push(`pid ${process.pid} stopped`);
     }

@@ -1,6 +1,6 @@
 import type { Dice } from "../dice.ts";
 
-/** Items in a random order, all of them before any of them again. */
+/** Yields items in random order, each once before any repeats. */
 export class Rotation<Item> {
   readonly #items: readonly Item[];
   #rest: Item[] = [];
@@ -9,15 +9,15 @@ export class Rotation<Item> {
     this.#items = items;
   }
 
-  /** @throws RangeError where there are none. */
+  /** @throws RangeError if there are no items. */
   next(dice: Dice): Item {
     if (this.#rest.length === 0) this.#rest = dice.shuffle(this.#items);
     const [item] = this.#rest.splice(0, 1);
-    if (item === undefined) throw new RangeError("a rotation of nothing");
+    if (item === undefined) throw new RangeError("a rotation needs at least one item");
     return item;
   }
 
-  /** It was not possible now, so it comes again in this round. */
+  /** Returns an item that could not be used, so that it comes up again in this round. */
   putBack(item: Item): void {
     this.#rest.push(item);
   }

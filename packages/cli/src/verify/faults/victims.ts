@@ -5,17 +5,17 @@ import type { FaultTarget } from "./fault-kind.ts";
 
 export type VictimShape = "leader" | "follower" | "majority" | "all";
 
-/** Why no signal reaches the nodes. */
-export const ELSEWHERE =
-  "its processes were not started on this machine by quorate up: no signal reaches them";
+/** The reason why the nodes cannot be signalled. */
+export const NOT_LOCAL =
+  "its processes were not started on this machine by quorate up, so they cannot be signalled";
 
-/** Which nodes are meant, and how to describe them. */
+/** The nodes that a fault targets, and their description. */
 export interface Victims {
   readonly ids: readonly NodeId[];
   readonly text: string;
 }
 
-/** The nodes that a shape means now, of those that run; or why there are none. */
+/** Picks running nodes that match `shape`, or returns the reason why there are none. */
 export function chooseVictims(
   shape: VictimShape,
   { watch, nodes }: FaultTarget,
@@ -27,19 +27,19 @@ export function chooseVictims(
   const leader = report.leader?.id ?? null;
   switch (shape) {
     case "leader":
-      if (leader === null || !ids.includes(leader)) return "no node leads now";
+      if (leader === null || !ids.includes(leader)) return "there is currently no leader";
       return { ids: [leader], text: `${leader}, the leader` };
     case "follower": {
       const id = dice.pick(ids.filter((one) => one !== leader));
-      return id === undefined ? "no follower runs" : { ids: [id], text: `${id}, a follower` };
+      return id === undefined ? "no follower is running" : { ids: [id], text: `${id}, a follower` };
     }
     case "majority": {
       const count = Math.floor(nodes.length / 2) + 1;
-      if (ids.length < count) return "no majority runs";
+      if (ids.length < count) return "fewer than a majority of nodes are running";
       const some = dice.shuffle(ids).slice(0, count).toSorted();
       return { ids: some, text: `${some.join(", ")}, a majority` };
     }
     case "all":
-      return ids.length < nodes.length ? "not all run" : { ids, text: "all nodes" };
+      return ids.length < nodes.length ? "not all nodes are running" : { ids, text: "all nodes" };
   }
 }

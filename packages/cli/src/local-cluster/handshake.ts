@@ -4,22 +4,22 @@ import type { ClusterId, Hello, NodeId } from "@quorate/wire";
 import { PROTOCOL_VERSION, SOFTWARE_VERSION } from "@quorate/wire";
 import { ConnectionError, dial } from "@quorate/wire/net";
 
-/** Whom to greet. Null: whoever answers. */
-export interface GreetingTarget {
+/** The node to handshake with. Null ids match any cluster or node. */
+export interface HandshakeTarget {
   readonly address: string;
   readonly clusterId: ClusterId | null;
   readonly nodeId: NodeId | null;
 }
 
-/** A paused process keeps its port and accepts the connection, but says nothing. */
+/** A paused process keeps its port and accepts connections, but never replies. */
 const ATTEMPT_MS = 1_000;
 
-/** Between two attempts, more and more: a node that takes in a large state needs the processor. */
+/** Back off between attempts: a node that is loading a large state needs the CPU. */
 const RETRY_MIN_MS = 15;
 const RETRY_MAX_MS = 150;
 const RETRY_GROWTH = 1.05;
 
-function helloTo(target: GreetingTarget): Hello {
+function helloTo(target: HandshakeTarget): Hello {
   return {
     type: "Hello",
     protocolVersion: PROTOCOL_VERSION,
@@ -38,11 +38,11 @@ function helloTo(target: GreetingTarget): Hello {
 }
 
 /**
- * Connects, exchanges hellos and hangs up: proof of who listens there.
+ * Connects, exchanges hellos and disconnects, to identify the listener.
  *
- * @throws ConnectionError when nobody does, when it is somebody else, or when it stays silent.
+ * @throws ConnectionError if nothing listens, another node replies, or the handshake times out.
  */
-export async function greet(target: GreetingTarget, timeoutMs: number): Promise<Hello> {
+export async function handshake(target: HandshakeTarget, timeoutMs: number): Promise<Hello> {
   const connection = await dial({
     address: target.address,
     hello: helloTo(target),
@@ -59,28 +59,27 @@ export async function greet(target: GreetingTarget, timeoutMs: number): Promise<
 }
 
 /**
- * Greets until somebody answers: for a process that has just been started. `mayGoOn` is asked after
- * each attempt; null: it said no.
+ * Retries the handshake with a process that was just started. Calls `shouldContinue` after each
+ * failed attempt, and returns null if that returns false.
  *
- * @throws ConnectionError where somebody answers who does not let this command in.
+ * @throws ConnectionError if the listener rejects the handshake.
  */
-export async function greetUntilReady(
-  target: GreetingTarget,
-  mayGoOn: () => boolean,
+export async function handshakeUntilReady(
+  target: HandshakeTarget,
+  shouldContinue: () => boolean,
   signal: AbortSignal,
 ): Promise<Hello | null> {
   let pauseMs = RETRY_MIN_MS;
   for (;;) {
     signal.throwIfAborted();
     try {
-      // One attempt after the other.
-      return await greet(target, ATTEMPT_MS);
+      return await handshake(target, ATTEMPT_MS);
     } catch (error) {
-      const mayCome = error instanceof ConnectionError && error.kind !== "helloRefused";
-      if (!mayCome) throw error;
+      const isRetryable = error instanceof ConnectionError && error.kind !== "helloRefused";
+      if (!isRetryable) throw error;
     }
-    if (!mayGoOn()) return null;
-    // The system does not announce that a port begins to listen.
+    if (!shouldContinue()) return null;
+    // There is no notification when a port starts listening, so poll.
     await sleep(pauseMs);
     pauseMs = Math.min(RETRY_MAX_MS, pauseMs * RETRY_GROWTH);
   }
