@@ -109,7 +109,7 @@ test("check-history: a line that is no operation is told by its number, exit 1",
   const { code, stderr } = await checkHistory(context, ["-"], `${GOOD}{"client":3}\n`);
   assert.equal(code, 1);
   assert.match(stderr, /stdin is no history/u);
-  assert.match(stderr, /line 3: client: must be text/u);
+  assert.match(stderr, /line 3: client: must be a string/u);
 });
 
 test("check-history: a file that is not there ends with 3", async (context) => {

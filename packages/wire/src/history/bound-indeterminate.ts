@@ -1,24 +1,26 @@
-import type { CompiledHistory, Partition } from "./compile-history.ts";
+import type { CompiledHistory, Partition } from "./compiled-history.ts";
 import type { OperationTable } from "./terms.ts";
 import { ABSENT, PRESENT, TERM_EFFECT, TERM_GUARD, TERM_UNLESS } from "./terms.ts";
 
-/** How the rows of a partition write and see its values. */
+/** How the rows of a partition write and observe its values. */
 interface ValueUse {
-  /** By value: how many rows write it, one more where it was there at the start. */
+  /** By value: the number of rows that write it, plus one if it is an initial value. */
   readonly writers: Int32Array;
-  /** By value: the earliest end of a completed row that saw it; Infinity: none did. */
+  /** By value: the earliest end of a completed row that observed it, or Infinity. */
   readonly seenBy: Float64Array;
-  /** By cell: whether an answer depends on a value not being there, or on some value being there. */
+  /**
+   * By cell: whether a result depends on the key not having a given value, or on having any value.
+   */
   readonly isDelicate: Uint8Array;
   /** By cell: whether a completed row saw that the key is absent. */
   readonly isSeenAbsent: Uint8Array;
 }
 
 /**
- * Indeterminate writes are what makes a search explode: each may be anywhere or nowhere. Most can
- * be bounded without a change of the verdict. One whose value nobody else writes and a completed
- * operation saw did take effect, before that operation returned. One whose value nobody saw, of a
- * key of which nobody learnt anything else that it could explain, may be left out.
+ * Indeterminate writes make the search explode, because each can take effect at any later time or
+ * never. Most can be bounded without changing the verdict. If a completed operation observed a
+ * value that only this write wrote, the write took effect before that operation returned. If its
+ * value was never observed and it can explain no other observation, it can be dropped.
  */
 export function boundIndeterminate(compiled: CompiledHistory, partition: Partition): void {
   const { table } = compiled;
@@ -38,7 +40,7 @@ export function boundIndeterminate(compiled: CompiledHistory, partition: Partiti
     const twin = table.twin[row] ?? -1;
     const isTwinPlaced = twin !== -1 && table.required[twin] === 1;
     if (table.required[row] === 0 && (isTwinPlaced || isUseless(table, row, partition, use))) {
-      // Never placed: no partition's searches take up a row that ends before it begins.
+      // An end before the call marks the row as left out of every search.
       table.end[row] = -Infinity;
     }
   }
@@ -98,7 +100,7 @@ function noteTerm(
     case TERM_GUARD:
       if (value === PRESENT) use.isDelicate[cell] = 1;
       if (value === ABSENT) use.isSeenAbsent[cell] = 1;
-      // What an indeterminate operation saw is no more certain than that it happened.
+      // An observation by an indeterminate operation is as uncertain as the operation itself.
       if (value >= 0 && table.required[row] === 0) use.isDelicate[cell] = 1;
       if (value >= 0 && table.required[row] === 1) {
         use.seenBy[at] = Math.min(use.seenBy[at] ?? Infinity, table.end[row] ?? Infinity);
@@ -109,7 +111,7 @@ function noteTerm(
   }
 }
 
-/** Before when the row has taken effect for sure; Infinity: that is not sure. */
+/** The time by which the row certainly took effect, or Infinity if it may not have. */
 function seenBefore(
   table: OperationTable,
   row: number,
@@ -127,7 +129,7 @@ function seenBefore(
   return before;
 }
 
-/** A transaction's other branch writes the value too where it has a second writer. */
+/** Whether no observation shows that the transaction took its other branch. */
 function isOnlyBranch(
   table: OperationTable,
   row: number,

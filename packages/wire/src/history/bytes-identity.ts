@@ -4,19 +4,21 @@ import type { HistoryBytes } from "./operation.ts";
 /** V8 refuses more entries in one map. */
 const MAP_ENTRIES_MAX: number = 2 ** 23;
 
-/** Equal for equal bytes: text as it is; other bytes in base64 behind half a surrogate pair. */
+/**
+ * A string that is equal for equal bytes: UTF-8 text itself, or else a lone surrogate plus base64.
+ */
 export function bytesIdentity(bytes: HistoryBytes): string {
   if (typeof bytes === "string") return bytes;
   const canonical = historyBytes(Buffer.from(bytes.b64, "base64"));
   return typeof canonical === "string" ? canonical : `\uDC00${canonical.b64}`;
 }
 
-/** In the order of the bytes, which is not the order of JavaScript's text. */
+/** Compares bytewise, which differs from JavaScript's string order. */
 export function compareBytes(left: HistoryBytes, right: HistoryBytes): number {
   return Buffer.compare(bytesOfHistory(left), bytesOfHistory(right));
 }
 
-/** Numbers texts from 0 on in the order in which they come. */
+/** Interns strings, numbering them from 0 in order of first appearance. */
 export class TextNumbers {
   #maps: Map<string, number>[] = [new Map()];
   #count = 0;
@@ -25,7 +27,7 @@ export class TextNumbers {
     return this.#count;
   }
 
-  /** The text's number, a new one for a new text. */
+  /** The string's number, assigning one if it is new. */
   of(text: string): number {
     const known = this.find(text);
     if (known !== -1) return known;
@@ -38,7 +40,7 @@ export class TextNumbers {
     return this.#count++;
   }
 
-  /** The text's number; -1: it has none. */
+  /** The string's number, or -1 if it has none. */
   find(text: string): number {
     for (const map of this.#maps) {
       const known = map.get(text);

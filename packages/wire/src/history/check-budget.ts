@@ -1,6 +1,6 @@
 import type { CheckOptions, UnknownWhy } from "./verdict.ts";
 
-/** What a check may spend, and what it has spent. */
+/** Tracks a check's steps and time against its limits. */
 export class CheckBudget {
   steps = 0;
   readonly #options: CheckOptions;
@@ -20,13 +20,13 @@ export class CheckBudget {
     this.steps += steps;
   }
 
-  /** At most so many steps, and no more than are left. */
+  /** Caps `steps` at the remaining budget, but allows at least one. */
   allow(steps: number): number {
     const { stepsMax = Infinity } = this.#options;
     return Math.max(1, Math.min(steps, stepsMax - this.steps));
   }
 
-  /** What ran out; null: nothing did. */
+  /** The limit that was reached, or null. */
   exhausted(): UnknownWhy | null {
     const { stepsMax = Infinity, budgetMs = Infinity } = this.#options;
     if (this.steps >= stepsMax) return "steps";

@@ -1,5 +1,5 @@
 import { CheckBudget } from "./check-budget.ts";
-import type { CompiledHistory, Partition } from "./compile-history.ts";
+import type { CompiledHistory, Partition } from "./compiled-history.ts";
 import { compileHistory } from "./compile-history.ts";
 import { searchInTurns } from "./contest.ts";
 import { describeOperation } from "./describe-operation.ts";
@@ -15,15 +15,15 @@ import { checkZones } from "./zones.ts";
 
 /** Cheapest first. */
 const TIERS: readonly Tier[] = ["witness", "zones", "search", "justInTime", "watch"];
-const KEYS_TOLD_MAX = 100;
+const KEYS_REPORTED_MAX = 100;
 
 /**
- * Tells whether a linearizable store can have given these answers. Every key, or group of keys
- * that one operation ties together, is decided by the cheapest tier that can; the first that is
- * impossible ends the check. Deterministic, unless `budgetMs` ends it.
+ * Checks whether a linearizable store could have produced this history. Each key, or group of keys
+ * linked by an operation, is decided by the cheapest tier that can decide it. The first violation
+ * ends the check. The result is deterministic unless `budgetMs` expires.
  *
- * Without a budget it may search for a very long time: histories without log positions are
- * exponential in the number of operations that are open at a time.
+ * Without a budget the check can take very long: for a history without log positions, the search is
+ * exponential in the number of concurrent operations.
  */
 export function checkHistory(history: History, options: CheckOptions = {}): Verdict {
   const compiled = compileHistory(history);
@@ -38,7 +38,7 @@ class Check {
   readonly #compiled: CompiledHistory;
   readonly #budget: CheckBudget;
   readonly #decidedBy: Partial<Record<Tier, number>> = {};
-  /** Where the order of positions ceased to make sense, by the first row of the partition. */
+  /** By a partition's first row: the row at which the order of the recorded positions failed. */
   readonly #suspects = new Map<number, number>();
 
   constructor(history: History, compiled: CompiledHistory, options: CheckOptions) {
@@ -85,7 +85,7 @@ class Check {
     return windowViolation(compiled, partition, window, "zones");
   }
 
-  /** By witness or zones. Null: neither could tell. */
+  /** Tries the witness and zones tiers. Returns null if neither can decide. */
   #decideCheaply(partition: Partition, usePositions: boolean): Violation | "order" | null {
     const compiled = this.#compiled;
     const { table } = compiled;
@@ -144,30 +144,30 @@ class Check {
     const { keys, counts } = this.#compiled;
     const cells = undecided.flatMap(({ firstCell, endCell }) => keys.slice(firstCell, endCell));
     const reasons: Readonly<Record<UnknownWhy, string>> = {
-      time: "the time was used up",
-      steps: "the steps were used up",
-      memory: "the searches would need more memory than they may take",
+      time: "the time limit was reached",
+      steps: "the step limit was reached",
+      memory: "the memory limit was reached",
       unconfirmed: "a contradiction was found that the exact search did not confirm in time",
     };
     const groups = `${undecided.length} of ${counts.partitions} groups of keys`;
     return {
       kind: "unknown",
       why,
-      explanation: `${groups} are undecided: ${reasons[why]}.${this.#tellSuspect(undecided)}`,
-      keys: cells.slice(0, KEYS_TOLD_MAX),
+      explanation: `${groups} are undecided: ${reasons[why]}.${this.#describeSuspect(undecided)}`,
+      keys: cells.slice(0, KEYS_REPORTED_MAX),
       counts,
     };
   }
 
-  /** What is worth a look where nothing was proven. */
-  #tellSuspect(undecided: readonly Partition[]): string {
+  /** A hint about where to look, when nothing could be proven. */
+  #describeSuspect(undecided: readonly Partition[]): string {
     const { operations, table } = this.#compiled;
     for (const { firstRow } of undecided) {
       const suspect = this.#suspects.get(firstRow);
       const operation = operations[table.source[suspect ?? -1] ?? -1];
       if (operation === undefined) continue;
       const what = `${operation.client}'s "${describeOperation(operation)}" at ${operation.call}`;
-      return ` The order that the positions tell makes no sense from ${what} on.`;
+      return ` The order given by the recorded positions first fails at ${what}.`;
     }
     return "";
   }

@@ -1,39 +1,12 @@
 import { boundIndeterminate } from "./bound-indeterminate.ts";
+import type { CompiledHistory, Partition } from "./compiled-history.ts";
 import { KeyGroups } from "./key-groups.ts";
-import type { GetAnswer, History, HistoryBytes, Operation, WriteAnswer } from "./operation.ts";
+import type { GetAnswer, History, Operation, WriteAnswer } from "./operation.ts";
 import { RowBuilder } from "./row-builder.ts";
 import { ABSENT, aboveRevision, OperationTable } from "./terms.ts";
 import type { HistoryCounts } from "./verdict.ts";
 
-/** Keys that have to be checked together, and all that happened to them. */
-export interface Partition {
-  readonly firstRow: number;
-  readonly endRow: number;
-  readonly firstCell: number;
-  readonly endCell: number;
-  /** The values of its keys, by number. */
-  readonly firstValue: number;
-  readonly endValue: number;
-}
-
-/** A history as searches need it. */
-export interface CompiledHistory {
-  readonly operations: readonly Operation[];
-  readonly table: OperationTable;
-  readonly partitions: readonly Partition[];
-  /** By cell. */
-  readonly keys: readonly HistoryBytes[];
-  /** What the cells held at the start. */
-  readonly initialValues: Int32Array;
-  readonly initialRevisions: Int32Array;
-  readonly values: number;
-  /** Operations in the order of their calls, all of them. */
-  readonly byCall: readonly number[];
-  readonly counts: HistoryCounts;
-  rankOf(revision: number): number;
-}
-
-/** Whether a checked order has to do with it: watches are held against revisions instead. */
+/** Whether the operation takes part in the order. Watches are checked against revisions instead. */
 function isPlaced(operation: Operation): boolean {
   const { op, outcome } = operation;
   if (op.kind === "watch" || outcome === "fail") return false;
@@ -99,7 +72,7 @@ function orderByCall(operations: readonly Operation[]): number[] {
   }
   if (isSorted) return order;
   const calls = Float64Array.from(operations, (operation) => operation.call);
-  // Sorting is stable: of equal calls the first in the history comes first.
+  // The sort is stable, so equal call times keep their order in the history.
   return order.sort((a, b) => (calls[a] ?? 0) - (calls[b] ?? 0));
 }
 
@@ -119,7 +92,7 @@ function bucketsOf(
   return buckets;
 }
 
-/** One of its cells; -1: it is about no key at all. */
+/** One of the operation's cells, or -1 if it touches no key. */
 function cellOfOperation({ op, ...rest }: Operation, groups: KeyGroups): number {
   switch (op.kind) {
     case "get":
@@ -145,7 +118,7 @@ function cellOfOperation({ op, ...rest }: Operation, groups: KeyGroups): number 
 
 const REVISION_MAX: number = 2 ** 31 - 2;
 
-/** Revisions as they are, or, where they are too great for 32 bits, by their rank. */
+/** Maps revisions to themselves, or to their ranks if any is too large for 32 bits. */
 function rankRevisions(
   operations: readonly Operation[],
   initial: readonly { readonly revision?: number }[],
@@ -183,7 +156,7 @@ function forEachRevision(operation: Operation, see: (revision?: number) => void)
   const { result } = operation;
   if ("revision" in result) see(result.revision);
   if ("results" in result) {
-    for (const told of result.results as readonly (GetAnswer | WriteAnswer)[]) see(told.revision);
+    for (const reply of result.results as readonly (GetAnswer | WriteAnswer)[]) see(reply.revision);
   }
   if ("entries" in result) for (const entry of result.entries) see(entry.revision);
   if ("events" in result) for (const event of result.events) see(event.revision);

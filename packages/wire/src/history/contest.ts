@@ -1,5 +1,5 @@
 import type { CheckBudget } from "./check-budget.ts";
-import type { CompiledHistory, Partition } from "./compile-history.ts";
+import type { CompiledHistory, Partition } from "./compiled-history.ts";
 import { JustInTimeSearch } from "./just-in-time.ts";
 import { MEMO_SLOTS_MAX } from "./memo.ts";
 import type { SearchOutcome } from "./order-search.ts";
@@ -14,19 +14,19 @@ const FIRST_SLICE_STEPS = 10_000;
 const SLICE_STEPS_MAX = 4_000_000;
 const MEMO_SLOTS_MIN: number = 2 ** 18;
 
-/** What the searches found out. */
+/** The outcome of the searches. */
 export interface ContestResult {
   readonly violation: Violation | null;
   /** How many partitions each tier decided. */
   readonly decidedBy: Readonly<Partial<Record<Tier, number>>>;
-  /** Those that are left, and why. */
+  /** The partitions that remain undecided; `why` gives the reason. */
   readonly undecided: readonly Partition[];
   readonly why: UnknownWhy;
 }
 
 /**
- * Decides partitions by search: both kinds in turn, one slice for each partition after the other,
- * and every round longer than the last, so that a hard key hides no easy one.
+ * Decides partitions by search. Both algorithms run on each partition in round-robin slices that
+ * grow every round, so that a hard key cannot hide a violation on an easy one.
  */
 export function searchInTurns(
   compiled: CompiledHistory,
@@ -42,7 +42,7 @@ export function searchInTurns(
     const next: Contender[] = [];
     for (const contender of left) {
       const isOver = budget.exhausted() !== null;
-      const tier = isOver ? null : contender.goOn(slice, budget);
+      const tier = isOver ? null : contender.advance(slice, budget);
       if (contender.violation !== null) {
         return { violation: contender.violation, decidedBy, undecided: [], why: "steps" };
       }
@@ -60,7 +60,7 @@ export function searchInTurns(
   return { violation: null, decidedBy, undecided, why: why ?? "steps" };
 }
 
-/** All that search at a time share the memory of two. */
+/** Concurrent searches share the memory budget of two. */
 function memoSlots(partitions: number): number {
   let slots = MEMO_SLOTS_MAX;
   for (let share = partitions; share > 2 && slots > MEMO_SLOTS_MIN; share /= 2) slots /= 2;
@@ -71,13 +71,13 @@ function memoSlots(partitions: number): number {
 class Contender {
   readonly partition: Partition;
   violation: Violation | null = null;
-  /** Why none of the searches can go on; null: one can. */
+  /** Why neither search can continue, or null if one can. */
   stuck: UnknownWhy | null = null;
   readonly #compiled: CompiledHistory;
   readonly #slots: number;
   #search: OrderSearch | null = null;
   #justInTime: JustInTimeSearch | null = null;
-  readonly #hasRoom = { search: true, justInTime: true };
+  readonly #hasMemory = { search: true, justInTime: true };
 
   constructor(compiled: CompiledHistory, partition: Partition, slots: number) {
     this.#compiled = compiled;
@@ -85,21 +85,21 @@ class Contender {
     this.#slots = slots;
   }
 
-  /** Searches on. The tier that found an order; null: none did. */
-  goOn(slice: number, budget: CheckBudget): Tier | null {
-    if (this.#hasRoom.search) {
+  /** Continues the searches. Returns the tier that found an order, or null. */
+  advance(slice: number, budget: CheckBudget): Tier | null {
+    if (this.#hasMemory.search) {
       this.#search ??= new OrderSearch(this.#problem, { memo: this.#slots });
       const outcome = this.#run(this.#search, slice, budget);
       if (outcome === "order") return "search";
       this.#note(outcome, this.#search, "search");
     }
-    if (this.#hasRoom.justInTime && this.violation === null && this.stuck === null) {
+    if (this.#hasMemory.justInTime && this.violation === null && this.stuck === null) {
       this.#justInTime ??= new JustInTimeSearch(this.#problem);
       const outcome = this.#run(this.#justInTime, slice, budget);
       if (outcome === "order") return "justInTime";
       this.#note(outcome, this.#justInTime, "justInTime");
     }
-    if (!this.#hasRoom.search && !this.#hasRoom.justInTime) this.stuck ??= "memory";
+    if (!this.#hasMemory.search && !this.#hasMemory.justInTime) this.stuck ??= "memory";
     return null;
   }
 
@@ -110,7 +110,7 @@ class Contender {
   ): void {
     if (outcome === "none") this.#confirm(search, tier);
     if (outcome !== "noRoom") return;
-    this.#hasRoom[tier] = false;
+    this.#hasMemory[tier] = false;
     if (tier === "search") this.#search = null;
     else this.#justInTime = null;
   }
@@ -121,7 +121,7 @@ class Contender {
   }
 
   #run(search: OrderSearch | JustInTimeSearch, slice: number, budget: CheckBudget): SearchOutcome {
-    // Looks at the clock often enough to end in time.
+    // Run in short slices, to check the time limit often enough.
     for (let left = slice; left > 0; left -= FIRST_SLICE_STEPS) {
       const before = search.steps;
       const outcome = search.run(budget.allow(Math.min(left, FIRST_SLICE_STEPS)));
@@ -131,7 +131,7 @@ class Contender {
     return "more";
   }
 
-  /** A failed search is believed once a smaller contradiction is proven without any hash. */
+  /** A failed search counts only once a smaller contradiction is proven without hashing. */
   #confirm(search: OrderSearch | JustInTimeSearch, tier: Tier): void {
     const { table } = this.#compiled;
     const { events, rows } = search.problem;

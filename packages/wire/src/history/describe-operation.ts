@@ -14,7 +14,7 @@ import type {
 
 const BYTES_SHOWN = 24;
 
-/** For people: the text, cut short, or how many bytes of what. */
+/** Formats bytes for display: truncated text, or a length and truncated base64. */
 export function describeBytes(bytes: HistoryBytes | null): string {
   if (bytes === null) return "nothing";
   if (typeof bytes === "string") {
@@ -28,7 +28,7 @@ function cut(text: string): string {
   return text.length <= BYTES_SHOWN ? text : `${text.slice(0, BYTES_SHOWN - 1)}…`;
 }
 
-/** What was asked and answered, in a line: `get k → v`. */
+/** Formats an operation and its result on one line: `get k → v`. */
 export function describeOperation(operation: Operation): string {
   const asked = describeAsked(operation);
   if (operation.outcome === "fail") return `${asked} → failed`;
@@ -93,8 +93,10 @@ function describeAnswer(operation: Operation & { readonly outcome: "ok" }): stri
       return describeWrite(result as WriteAnswer);
     case "txn": {
       const { succeeded, results = [], revision } = result as TransactionAnswer;
-      const told = results.map((one) => ("value" in one ? describeGet(one) : describeWrite(one)));
-      return [succeeded ? "true" : "false", ...told, ...revisionOf(revision)].join(", ");
+      const replies = results.map((one) =>
+        "value" in one ? describeGet(one) : describeWrite(one),
+      );
+      return [succeeded ? "true" : "false", ...replies, ...revisionOf(revision)].join(", ");
     }
     case "range": {
       const { entries } = result as RangeAnswer;
@@ -122,6 +124,6 @@ function describeGet({ value, revision }: GetAnswer): string {
 function describeWrite(answer: WriteAnswer): string {
   if (answer.applied === false) return "condition false";
   const existed = answer.created === undefined ? answer.deleted : !answer.created;
-  const presence = existed === undefined ? [] : [existed ? "was there" : "was not there"];
+  const presence = existed === undefined ? [] : [existed ? "existed" : "did not exist"];
   return ["ok", ...presence, ...revisionOf(answer.revision)].join(", ");
 }

@@ -12,10 +12,10 @@ interface Line {
 }
 
 /**
- * Operations as a table with a bar for each, from its call to its return: what overlaps in time
- * may have happened in either order. `✗` marks the culprit, `·` the `beside`, which are shown for
- * what they wrote. Bars keep the order of all calls and returns, not their distances; `▸` never
- * returned. Times are µs from the first call.
+ * Draws operations as a table, each with a bar from its call to its return. Overlapping operations
+ * may have happened in either order. `✗` marks the culprit, and `·` marks the `beside` operations,
+ * which are shown for what they wrote. Bars preserve the order of calls and returns but are not to
+ * scale, and end in `▸` if the operation never returned. Times are in µs since the first call.
  */
 export function drawWindow(
   operations: readonly Operation[],
@@ -77,7 +77,7 @@ function formatTime(time: number | null): string {
   return Number.isInteger(time) ? `${time}` : time.toFixed(1);
 }
 
-/** Where each moment is drawn: in order, evenly. */
+/** Maps each time to a column, evenly spaced and in order. */
 function timeColumns(operations: readonly Operation[]): (time: number) => number {
   const times = operations.flatMap((operation) => [operation.call, endOf(operation)]);
   const moments = [...new Set(times.filter((time) => time !== Infinity))].sort((a, b) => a - b);

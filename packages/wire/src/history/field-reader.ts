@@ -6,7 +6,7 @@ type Fields = Readonly<Record<string, unknown>>;
 
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/u;
 
-/** Reads the fields of one line of a history, and says which of them is wrong. */
+/** Reads and validates the fields of one line of a history. */
 export class FieldReader {
   readonly line: number;
 
@@ -30,7 +30,10 @@ export class FieldReader {
     return value as readonly unknown[];
   }
 
-  /** Refuses what is not in `known`, so that no condition is ever left out by a wrong name. */
+  /**
+   * Rejects fields that are not in `known`, so that a misspelled condition is never silently
+   * ignored.
+   */
   only(fields: Fields, known: readonly string[], place: string): void {
     for (const name of Object.keys(fields)) {
       if (!known.includes(name)) {
@@ -40,7 +43,7 @@ export class FieldReader {
   }
 
   text(value: unknown, field: string): string {
-    if (typeof value !== "string") this.fail(field, "must be text");
+    if (typeof value !== "string") this.fail(field, "must be a string");
     return value;
   }
 
@@ -57,18 +60,18 @@ export class FieldReader {
   /** A revision, a log position, a limit. */
   count(value: unknown, field: string): number {
     if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value + 0;
-    this.fail(field, "must be a whole number from 0 to 2^53 - 1");
+    this.fail(field, "must be an integer from 0 to 2^53 - 1");
   }
 
   bytes(value: unknown, field: string): HistoryBytes {
     if (typeof value === "string") {
-      if (!value.isWellFormed()) this.fail(field, 'holds half a surrogate pair: use {"b64": …}');
+      if (!value.isWellFormed()) this.fail(field, 'contains a lone surrogate: use {"b64": …}');
       return value;
     }
     const fields = this.object(value, field);
     const { b64 } = fields as { readonly b64?: unknown };
     if (typeof b64 !== "string" || !BASE64.test(b64) || Object.keys(fields).length !== 1) {
-      this.fail(field, 'must be text or {"b64": …} and nothing else');
+      this.fail(field, 'must be a string or {"b64": …} and nothing else');
     }
     return { b64 };
   }

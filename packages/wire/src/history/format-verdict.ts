@@ -5,14 +5,14 @@ import type { HistoryCounts, Tier, Verdict, Violation } from "./verdict.ts";
 const KEYS_SHOWN = 5;
 
 const TIER_NAMES: Readonly<Record<Tier, string>> = {
-  witness: "the log's own order",
-  zones: "the lifetimes of its values",
-  search: "the search for an order",
-  justInTime: "the search along the returns",
-  watch: "the streams' revisions",
+  witness: "the log order",
+  zones: "value lifetimes",
+  search: "depth-first search",
+  justInTime: "just-in-time linearization",
+  watch: "watch revisions",
 };
 
-/** A verdict in lines for people, with the window drawn where there is one. */
+/** Formats a verdict as human-readable lines, including a diagram of the operations involved. */
 export function formatVerdict(verdict: Verdict): string {
   switch (verdict.kind) {
     case "linearizable":
@@ -39,7 +39,8 @@ export function formatVerdict(verdict: Verdict): string {
 function formatViolation(verdict: Violation): string {
   const { window, writers, culprit } = verdict;
   const what = verdict.problem === "notLinearizable" ? "not linearizable" : verdict.problem;
-  const legend = "· wrote what is read here: it may stand anywhere in time's order, or nowhere";
+  const legend =
+    "· wrote a value that is read here; the violation holds wherever this write is ordered";
   return [
     `${what}: ${describeKeys(verdict.keys)} (shown by ${TIER_NAMES[verdict.tier]})`,
     verdict.explanation,
@@ -60,7 +61,7 @@ function describeCounts(counts: HistoryCounts): string {
   const { operations, completed, failed, indeterminate, watches, keys } = counts;
   const parts = [`${count(completed)} completed`];
   if (failed > 0) parts.push(`${count(failed)} failed`);
-  if (indeterminate > 0) parts.push(`${count(indeterminate)} of unknown end`);
+  if (indeterminate > 0) parts.push(`${count(indeterminate)} with unknown outcome`);
   if (watches > 0) parts.push(plural(watches, "watch stream"));
   return `${plural(operations, "operation")} on ${plural(keys, "key")} (${parts.join(", ")})`;
 }
@@ -81,7 +82,7 @@ function plural(number: number, noun: string): string {
   return `${count(number)} ${noun === "group of keys" ? "groups of keys" : `${noun}s`}`;
 }
 
-/** With a comma every three digits, wherever it runs. */
+/** Adds thousands separators, independently of the locale. */
 function count(number: number): string {
   return String(number).replace(/\B(?=(?:\d{3})+$)/gu, ",");
 }

@@ -1,20 +1,20 @@
 import { QuorateError } from "../protocol/errors.ts";
 
 /**
- * - `notJson`: the line is no JSON object.
- * - `badHeader`: the first line is a header, of another version or with wrong fields.
- * - `badField`: a field is missing, unknown in its place, or outside its type or range.
+ * - `notJson`: the line is not a JSON object.
+ * - `badHeader`: the header has an unsupported version.
+ * - `badField`: a field is missing or unexpected, or has the wrong type or range.
  * - `badTime`: an operation returns before it was called.
  */
 export type HistoryErrorCode = "notJson" | "badHeader" | "badField" | "badTime";
 
-/** A line that is no operation. Nothing of the history may be used. */
+/** A line of a history is invalid, which makes the whole history unusable. */
 export class HistoryError extends QuorateError {
   override readonly name = "HistoryError";
   override readonly code: HistoryErrorCode;
-  /** The line at fault, counted from 1. */
+  /** The number of the invalid line, starting at 1. */
   readonly line: number;
-  /** The field at fault, as `result.value`; null where the fault is in no single field. */
+  /** The invalid field, such as `result.value`, or null if the error is not in a single field. */
   readonly field: string | null;
 
   constructor(

@@ -1,14 +1,14 @@
 import type { HistoryHeader, Operation } from "./operation.ts";
 
-/** An operation as its line, without the line feed. */
+/** Formats an operation as one line of a history, without the line feed. */
 export function formatOperation(operation: Operation): string {
   return JSON.stringify(operation);
 }
 
 /**
- * Writes a history as NDJSON into a sink, a line at a time: the header at once, every operation
- * when it is appended. It buffers nothing and opens nothing: the sink decides where the text goes
- * and what is durable.
+ * Writes a history as NDJSON to a sink, one line at a time: the header on construction, and each
+ * operation when it is appended. It does no buffering or I/O itself, so the destination and
+ * durability are up to the sink.
  */
 export class HistoryWriter {
   readonly #sink: (text: string) => unknown;

@@ -1,6 +1,6 @@
 /**
- * Histories of what clients asked for and were answered, and a checker that tells whether a
- * linearizable store can have given these answers. Their format: docs/internals/testing/histories.md.
+ * Histories of client requests and replies, and a checker that decides whether they are
+ * linearizable. The format is described in docs/internals/testing/histories.md.
  */
 export type * from "./operation.ts";
 export type * from "./verdict.ts";

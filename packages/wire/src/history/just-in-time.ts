@@ -3,12 +3,12 @@ import type { SearchOutcome } from "./order-search.ts";
 import { NO_ROOM, NO_STATE, StateSpace } from "./state-space.ts";
 import { TERM_EFFECT, TERM_GUARD } from "./terms.ts";
 
-/** Open rows that one return may have to choose among. */
+/** Maximum number of open (called but not returned) rows. */
 const OPEN_MAX = 62;
-/** Ways to have placed the rows so far that may be kept at a time. */
+/** Maximum number of partial linearizations kept at a time. */
 const WAYS_MAX = 400_000;
 
-/** A state, and which of the open rows were placed on the way to it: bits of two words. */
+/** A partial linearization: a state, and a two-word bit set of the open rows already placed. */
 interface Way {
   readonly state: number;
   readonly low: number;
@@ -16,27 +16,27 @@ interface Way {
 }
 
 /**
- * Goes along the returns and keeps every way to have placed the rows that have returned (Lowe's
- * just-in-time linearization): what it holds depends on how many rows are open at a time, not on
- * how many there are. It can be continued.
+ * Lowe's just-in-time linearization: visits the returns in order, keeping every way to place the
+ * rows that have returned. Its memory depends on the number of concurrent rows, not on the total.
+ * The search is resumable.
  */
 export class JustInTimeSearch {
   readonly problem: PlacementProblem;
   readonly states: StateSpace;
   steps = 0;
-  /** The return that no way gets past, once the outcome is `none`. */
+  /** If the outcome is `none`, the return that no linearization gets past. */
   furthest = -1;
   #ways: Way[] = [{ state: 0, low: 0, high: 0 }];
   #at = 0;
-  /** The place in each of the {@link OPEN_MAX} bits; -1: free. */
+  /** For each of the {@link OPEN_MAX} bits, the place of its row, or -1 if it is free. */
   readonly #open: Int32Array = new Int32Array(OPEN_MAX).fill(-1);
   readonly #bitOf: Int32Array;
-  /** By value: rows that are not called yet and have to see it, or may write it. */
-  readonly #seersToCome: Int32Array;
+  /** By value: the number of rows not yet called that must observe it, or may write it. */
+  readonly #readersToCome: Int32Array;
   readonly #writersToCome: Int32Array;
   /** By value: rows that write it. */
   readonly #writers: Int32Array;
-  /** The expansion at a return, kept while it is not finished. */
+  /** The expansion at the current return, kept so that it can be resumed. */
   #pending: Way[] | null = null;
   #reached: Way[] = [];
   #seen = new Set<string>();
@@ -46,7 +46,7 @@ export class JustInTimeSearch {
     this.states = new StateSpace(problem);
     this.#bitOf = new Int32Array(problem.rows.length).fill(-1);
     const { firstValue, endValue } = problem.partition;
-    this.#seersToCome = new Int32Array(endValue - firstValue);
+    this.#readersToCome = new Int32Array(endValue - firstValue);
     this.#writersToCome = new Int32Array(endValue - firstValue);
     for (let place = 0; place < problem.rows.length; place++) this.#countToCome(place, 1);
     this.#writers = this.#writersToCome.slice();
@@ -114,7 +114,7 @@ export class JustInTimeSearch {
       if (state === NO_STATE) continue;
       const longer = withBit(way, bit, state);
       if (!this.#isSeen(longer)) pending.push(longer);
-      // A read that is right now is placed now: no other way is needed.
+      // A read that is valid now is placed now, so no alternative needs exploring.
       const { rows, table } = this.problem;
       if (state === way.state && table.readOnly[rows[place] ?? 0] === 1) return true;
       if (this.#seen.size > WAYS_MAX) return false;
@@ -128,7 +128,7 @@ export class JustInTimeSearch {
     const state = this.states.step(way.state, row);
     if (state === NO_ROOM || state === NO_STATE) return state;
     if (!this.#losesNothing(way.state, row)) return NO_STATE;
-    // What need not be placed and changes nothing can as well be left out.
+    // An optional row that changes nothing can be left out.
     return state === way.state && this.problem.required[place] === 0 ? NO_STATE : state;
   }
 
@@ -161,8 +161,9 @@ export class JustInTimeSearch {
       const held = this.states.valueAt(state, table.termCell[term] ?? 0);
       if (held < 0 || held === table.termValue[term]) continue;
       const at = held - partition.firstValue;
-      const isWanted = (this.#seersToCome[at] ?? 0) > 0;
-      // Where it has one writer, that one was placed already: the state holds its value.
+      const isWanted = (this.#readersToCome[at] ?? 0) > 0;
+      // If the value has only one writer, that writer is already placed, since the state holds the
+      // value.
       const isLast = (this.#writersToCome[at] ?? 0) === 0 && (this.#writers[at] ?? 0) <= 1;
       if (isWanted && isLast) return false;
     }
@@ -179,7 +180,7 @@ export class JustInTimeSearch {
       const kind = table.termKind[term];
       if (kind === TERM_EFFECT) this.#writersToCome[at] = (this.#writersToCome[at] ?? 0) + by;
       else if (kind === TERM_GUARD && required[place] === 1) {
-        this.#seersToCome[at] = (this.#seersToCome[at] ?? 0) + by;
+        this.#readersToCome[at] = (this.#readersToCome[at] ?? 0) + by;
       }
     }
   }

@@ -4,27 +4,30 @@ import type { HistoryBytes, Operation, RangeAnswer, RangeOperation } from "./ope
 interface Range {
   readonly from: HistoryBytes;
   readonly to: HistoryBytes | null;
-  /** A key that it returned, which may even lie outside of it; -1: it returned none. */
+  /** A key that the read returned, possibly outside the range; -1 if it returned none. */
   readonly first: number;
 }
 
-/** Which keys have to be looked at together, because one operation is about several of them. */
+/** Groups the keys that must be checked together because an operation spans several of them. */
 export class KeyGroups {
-  /** The cell of each key, by its number: the cells of a group are neighbours, in byte order. */
+  /**
+   * By key number: the key's cell. A group's cells are contiguous, in byte order if there are
+   * ranges.
+   */
   cellOfKey: Int32Array = new Int32Array(0);
   /** By cell. */
   keys: HistoryBytes[] = [];
-  /** First cell of each group, and one more: where the last one ends. */
+  /** The first cell of each group, followed by the end of the last group. */
   firstCell: number[] = [0];
   groupOfCell: Int32Array = new Int32Array(0);
   readonly #numbers = new TextNumbers();
   readonly #found: HistoryBytes[] = [];
   readonly #parent: number[] = [];
   readonly #ranges: Range[] = [];
-  /** Numbers of the keys in the order of their bytes: only where ranges need it. */
+  /** Key numbers in byte order. Computed only if the history has range reads. */
   #sorted: number[] | null = null;
 
-  /** Takes note of the keys of an operation, and that it ties them together. */
+  /** Registers an operation's keys, and joins them into one group. */
   add(operation: Operation): void {
     const { op } = operation;
     switch (op.kind) {
@@ -64,7 +67,7 @@ export class KeyGroups {
     return number;
   }
 
-  /** Gives every key its cell: after all of them were added. */
+  /** Assigns every key its cell. Call after all keys have been added. */
   settle(): void {
     if (this.#ranges.length > 0) this.#joinRanges();
     const order = this.#sorted ?? this.#found.map((_, number) => number);
@@ -91,7 +94,7 @@ export class KeyGroups {
     return this.cellOfKey[this.#numbers.find(bytesIdentity(key))] ?? -1;
   }
 
-  /** The cells of a range, which are neighbours; null: it spans no key of the history. */
+  /** The contiguous cells of a range, or null if it contains no key of the history. */
   cellsOf(from: HistoryBytes, to: HistoryBytes | null): { from: number; to: number } | null {
     const [begin, end] = this.#span(from, to);
     if (begin >= end) return null;

@@ -2,16 +2,16 @@
 export const MEMO_SLOTS_MAX: number = 2 ** 24;
 
 /**
- * What was tried already, each (rows placed, state) only once: as 53 bits of a hash of the rows
- * (Zobrist: one random word for each) and of the state. Two different entries may be taken for
- * one: a search then misses orders, so its failure needs a second look.
+ * The set of (rows placed, state) pairs already tried, stored as 53-bit hashes (Zobrist hashing:
+ * one random word per row). A collision makes the search skip valid orders, so a failed search must
+ * be confirmed.
  */
 export class HashMemo {
   readonly #slotsMax: number;
   #slots = new Float64Array(64);
   #entries = 0;
 
-  /** `slotsMax`: a power of two; half of them are used. */
+  /** `slotsMax` must be a power of two. At most half of the slots are filled. */
   constructor(slotsMax: number) {
     this.#slotsMax = slotsMax;
   }
@@ -20,7 +20,7 @@ export class HashMemo {
     return this.#entries * 2 >= this.#slotsMax;
   }
 
-  /** Adds it. False: it was there already. */
+  /** Adds an entry. Returns false if it was already present. */
   add(state: number, high: number, low: number): boolean {
     const mixed = Math.imul(state + 1, 0x9e3779b1);
     const upper = (high ^ Math.imul(mixed ^ (mixed >>> 15), 0x85ebca6b)) >>> 11;
@@ -55,7 +55,7 @@ export class HashMemo {
 
 const EXACT_ENTRIES_MAX = 1_000_000;
 
-/** The same with everything kept: no two entries are ever taken for one. */
+/** Like {@link HashMemo}, but stores whole entries, so there are no collisions. */
 export class ExactMemo {
   readonly #entries = new Set<string>();
 
@@ -63,7 +63,7 @@ export class ExactMemo {
     return this.#entries.size >= EXACT_ENTRIES_MAX;
   }
 
-  /** Adds it. False: it was there already. `placed`: the same text for the same rows. */
+  /** Adds an entry, or returns false if it was present. `placed` must identify the set of rows. */
   add(state: number, placed: string): boolean {
     const entry = `${state} ${placed}`;
     if (this.#entries.has(entry)) return false;

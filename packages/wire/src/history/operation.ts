@@ -1,6 +1,6 @@
 /**
- * Bytes of a key or a value: text where they are UTF-8, otherwise base64. Made from bytes by
- * `historyBytes`; `{ b64 }` of what is UTF-8 means the same bytes as the text.
+ * The bytes of a key or value: a string if they are valid UTF-8, and otherwise base64. Create one
+ * with `historyBytes`. A `{ b64 }` that encodes valid UTF-8 is equal to the corresponding string.
  */
 export type HistoryBytes = string | { readonly b64: string };
 
@@ -13,9 +13,9 @@ export interface PutOperation {
   readonly kind: "put";
   readonly key: HistoryBytes;
   readonly value: HistoryBytes;
-  /** Only where the key's modRevision is this; 0: only where there is no such key. */
+  /** Applies only if the key's modRevision equals this; 0 means that the key must not exist. */
   readonly ifRevision?: number;
-  /** Only where the key has this value; null: only where there is no such key. */
+  /** Applies only if the key has this value; null means that the key must not exist. */
   readonly expect?: HistoryBytes | null;
 }
 
@@ -26,7 +26,7 @@ export interface DeleteOperation {
   readonly ifRevision?: number;
 }
 
-/** Compare-and-set by value: `expect` null where the key must be absent. */
+/** Compare-and-set by value. An `expect` of null means that the key must not exist. */
 export interface CasOperation {
   readonly kind: "cas";
   readonly key: HistoryBytes;
@@ -34,12 +34,14 @@ export interface CasOperation {
   readonly value: HistoryBytes;
 }
 
-/** True where the key has exactly this value or modRevision; null and 0: where it is absent. */
+/** True if the key has exactly this value or modRevision. Null and 0 match a missing key. */
 export type Compare =
   | { readonly key: HistoryBytes; readonly value: HistoryBytes | null }
   | { readonly key: HistoryBytes; readonly revision: number };
 
-/** One step of a transaction: unconditional, in order, seeing the steps before it. */
+/**
+ * One unconditional step of a transaction. Steps run in order, and see the effects of earlier ones.
+ */
 export type TransactionStep = GetOperation | UnconditionalPut | UnconditionalDelete;
 
 export interface UnconditionalPut {
@@ -53,7 +55,7 @@ export interface UnconditionalDelete {
   readonly key: HistoryBytes;
 }
 
-/** `success` where every compare is true, `failure` where one is not: all at one moment. */
+/** Atomically runs `success` if every compare is true, and `failure` otherwise. */
 export interface TransactionOperation {
   readonly kind: "txn";
   readonly compares: readonly Compare[];
@@ -61,23 +63,23 @@ export interface TransactionOperation {
   readonly failure: readonly TransactionStep[];
 }
 
-/** Reads all keys from `from` on and before `to`, in the order of their bytes, at one moment. */
+/** Atomically reads the keys in [`from`, `to`), in byte order. */
 export interface RangeOperation {
   readonly kind: "range";
   readonly from: HistoryBytes;
-  /** Null: to the last key. */
+  /** Null means no upper bound. */
   readonly to: HistoryBytes | null;
-  /** At most this many keys, the first ones. */
+  /** Returns at most this many keys, from the start of the range. */
   readonly limit?: number;
 }
 
-/** A stream of the changes of the keys of a range. It is an operation once it has ended. */
+/** A stream of changes to the keys in a range. It is recorded as one operation when it ends. */
 export interface WatchOperation {
   readonly kind: "watch";
   readonly from: HistoryBytes;
-  /** Null: to the last key. */
+  /** Null means no upper bound. */
   readonly to: HistoryBytes | null;
-  /** The first revision whose changes it delivers: one above the last one seen, to resume. */
+  /** The first revision to deliver. To resume a watch, use the last revision seen plus one. */
   readonly fromRevision: number;
 }
 
@@ -91,30 +93,30 @@ export type HistoryOperationBody =
   | WatchOperation;
 
 export interface GetAnswer {
-  /** Null: there is no such key. */
+  /** Null if the key does not exist. */
   readonly value: HistoryBytes | null;
-  /** The key's modRevision, not the store's; 0 where there is no such key. */
+  /** The key's modRevision, not the store's revision; 0 if the key does not exist. */
   readonly revision?: number;
 }
 
-/** Of a put, a delete or a cas. */
+/** The result of a put, delete or cas. */
 export interface WriteAnswer {
-  /** False: its condition was false when it was decided, and it changed nothing. Default true. */
+  /** False if the write's condition failed and nothing changed. Default: true. */
   readonly applied?: boolean;
-  /** The store's revision after the write: the key's modRevision where it was changed. */
+  /** The store's revision after the write, which is the key's modRevision if the key changed. */
   readonly revision?: number;
-  /** Of a put: whether the key did not exist before. */
+  /** For a put: whether the key did not exist before. */
   readonly created?: boolean;
-  /** Of a delete: whether the key existed. */
+  /** For a delete: whether the key existed. */
   readonly deleted?: boolean;
 }
 
 export interface TransactionAnswer {
   /** Whether every compare was true. */
   readonly succeeded: boolean;
-  /** One for each step of the branch that was taken, in order. May be left out. */
+  /** One result for each step of the branch that was taken, in order. */
   readonly results?: readonly (GetAnswer | WriteAnswer)[];
-  /** The store's revision after it: the modRevision of every key that it changed. */
+  /** The store's revision after the transaction: the modRevision of every key that it changed. */
   readonly revision?: number;
 }
 
@@ -126,25 +128,25 @@ export interface RangeEntry {
 }
 
 export interface RangeAnswer {
-  /** In the order of the keys' bytes. */
+  /** Sorted bytewise by key. */
   readonly entries: readonly RangeEntry[];
 }
 
 export interface WatchEvent {
   readonly kind: "put" | "delete";
   readonly key: HistoryBytes;
-  /** Of a put. */
+  /** Present for a put. */
   readonly value?: HistoryBytes;
-  /** The store's revision of the change. */
+  /** The revision at which the change happened. */
   readonly revision: number;
 }
 
 export interface WatchAnswer {
-  /** As they were delivered. */
+  /** In the order of delivery. */
   readonly events: readonly WatchEvent[];
   /**
-   * Everything up to this revision was delivered, so the stream's end is known to have no gap
-   * either; left out: only what comes before the last event is held against it.
+   * The stream claims to have delivered everything up to this revision, so its end is also checked
+   * for gaps. If omitted, it is checked only up to its last event.
    */
   readonly throughRevision?: number;
 }
@@ -160,41 +162,41 @@ interface AnswerOf {
 }
 
 interface OperationBase<Body extends HistoryOperationBody> {
-  /** One sequential process: its operations do not overlap, but for those that it gave up. */
+  /** A sequential process: its operations do not overlap, except for those that it abandoned. */
   readonly client: string;
-  /** Before it was sent, in µs of the one monotonic clock of the history. */
+  /** A time before the request was sent, in µs on a monotonic clock shared by the whole history. */
   readonly call: number;
   readonly op: Body;
 }
 
 interface OkOperation<Body extends HistoryOperationBody> extends OperationBase<Body> {
-  /** It took effect, or for a false condition was decided, between call and return. */
+  /** The operation took effect, or its condition was found false, between `call` and `return`. */
   readonly outcome: "ok";
-  /** After the answer was there, in µs, not before `call`. */
+  /** A time after the reply arrived, in µs. Must not be before `call`. */
   readonly return: number;
   readonly result: AnswerOf[Body["kind"]];
   /**
-   * The log position at which it took effect (a write), or whose state it was served from
-   * (a read). Lets the witness tier decide in linear time. A later one within the same
-   * call costs time and not the verdict.
+   * The log position at which a write took effect, or from whose state a read was served. Lets the
+   * witness tier decide in linear time. Recording a later position from within the same call slows
+   * the check but does not change the verdict.
    */
   readonly index?: number;
 }
 
 interface FailedOperation<Body extends HistoryOperationBody> extends OperationBase<Body> {
-  /** It surely has no effect, never had and never will. */
+  /** The operation had no effect, and never will. */
   readonly outcome: "fail";
   readonly return: number;
 }
 
 interface IndeterminateOperation<Body extends HistoryOperationBody> extends OperationBase<Body> {
-  /** Nobody knows: it may have taken effect after `call`, may do so at any later time, or never. */
+  /** The outcome is unknown: the operation may take effect at any time after `call`, or never. */
   readonly outcome: "info";
-  /** When its client gave up: told for people only. */
+  /** When the client gave up. Informational only. */
   readonly return?: number;
 }
 
-/** What one client asked for, and what came of it. */
+/** One client request and its outcome. */
 export type Operation = {
   readonly [Kind in HistoryOperationBody["kind"]]:
     | OkOperation<Extract<HistoryOperationBody, { readonly kind: Kind }>>
@@ -209,16 +211,16 @@ export interface InitialEntry {
   readonly revision?: number;
 }
 
-/** The first line of a file, where there is one. */
+/** The optional first line of a history file. */
 export interface HistoryHeader {
   /** Version of the format: 1. */
   readonly history: 1;
   readonly note?: string;
-  /** What the store held at the start. Default: nothing, and nobody may read anything else. */
+  /** The store's initial contents. Default: empty. */
   readonly initial?: readonly InitialEntry[];
 }
 
-/** A recorded run: operations in any order. */
+/** A recorded run. The operations may be in any order. */
 export interface History {
   readonly header: HistoryHeader;
   readonly operations: readonly Operation[];

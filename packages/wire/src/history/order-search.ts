@@ -4,7 +4,7 @@ import { ValueDemand } from "./placement-problem.ts";
 import { NO_ROOM, NO_STATE, StateSpace } from "./state-space.ts";
 import { ANYTHING, TERM_EFFECT } from "./terms.ts";
 
-/** `more`: the steps that were allowed are used up. `noRoom`: the search cannot go on. */
+/** `more`: the allowed steps are used up. `noRoom`: the search has reached a memory limit. */
 export type SearchOutcome = "order" | "none" | "more" | "noRoom";
 
 interface OrderSearchOptions {
@@ -13,16 +13,16 @@ interface OrderSearchOptions {
 }
 
 /**
- * Looks for an order of all required rows that respects real time and that the state machine
- * allows: Wing & Gong's search, with Lowe's memo of what was tried. It can be continued.
+ * Searches for an order of all required rows that respects real time and is valid for the state
+ * machine: Wing & Gong's algorithm with Lowe's memoization. The search is resumable.
  */
 export class OrderSearch {
   readonly problem: PlacementProblem;
   readonly states: StateSpace;
   steps = 0;
   /**
-   * The furthest event, a return, that the search could not get past; -1: none yet. Everything
-   * before it has an order.
+   * The furthest return event that the search could not get past, or -1. Everything before it has a
+   * valid order.
    */
   furthest = -1;
   readonly #looksAhead: boolean;
@@ -31,18 +31,18 @@ export class OrderSearch {
   readonly #demand: ValueDemand;
   readonly #zobristHigh: Int32Array;
   readonly #zobristLow: Int32Array;
-  /** A doubly linked list of the events that are left; the head is after the last event. */
+  /** A doubly linked list of the remaining events. The head's index follows the last event's. */
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
   readonly #head: number;
-  /** By place: its events. */
+  /** By place: the indexes of the row's call and return events. */
   readonly #callAt: Int32Array;
   readonly #returnAt: Int32Array;
   readonly #isPlaced: Uint8Array;
   readonly #stackPlace: Int32Array;
   readonly #stackState: Int32Array;
   readonly #stackForced: Uint8Array;
-  /** The greatest place among the rows of the stack up to here. */
+  /** By depth: the greatest place on the stack up to that depth. */
   readonly #stackLast: Int32Array;
   #depth = 0;
   #state = 0;
@@ -56,8 +56,8 @@ export class OrderSearch {
   #bestFurthest = -1;
 
   /**
-   * `memo`: `exact`, or how many slots of hashes there may be, a power of two. `looksAhead`: gives
-   * up on an order as soon as a value is lost that is seen later on, rather than when it is seen.
+   * `memo` is `exact`, or the number of hash slots (a power of two). With `looksAhead`, an order is
+   * abandoned as soon as it overwrites a value that a later row reads, rather than at that read.
    */
   constructor(
     problem: PlacementProblem,
@@ -95,7 +95,7 @@ export class OrderSearch {
     this.#at = this.#next[this.#head] ?? 0;
   }
 
-  /** Goes on for at most so many steps. */
+  /** Continues for at most `stepsMax` steps. */
   run(stepsMax: number): SearchOutcome {
     const until = this.steps + stepsMax;
     while (this.#left > 0) {
@@ -110,7 +110,7 @@ export class OrderSearch {
     return "order";
   }
 
-  /** Places the row that is called here, or passes it by. False: there is no room to go on. */
+  /** Places or skips the row called at the current event. Returns false at the memory limit. */
   #advance(place: number): boolean {
     const state = this.#stepTo(place);
     if (state === NO_ROOM || (this.#exact ?? this.#hashed).isFull) return false;
@@ -128,7 +128,7 @@ export class OrderSearch {
     return { rows, state: this.#bestState };
   }
 
-  /** The place of the row whose return was the furthest that stood in the way; -1: none. */
+  /** The place of the row whose return blocked the search furthest along, or -1. */
   culprit(): number {
     const event = this.problem.events[this.furthest];
     return event === undefined ? -1 : ~event;
@@ -138,11 +138,11 @@ export class OrderSearch {
     const { rows, required } = this.problem;
     if (required[place] === 0 && !this.#mayTake(place)) return NO_STATE;
     const state = this.states.step(this.#state, rows[place] ?? 0);
-    // What need not be placed and changes nothing can as well be left out.
+    // An optional row that changes nothing can be left out.
     return state === this.#state && required[place] === 0 ? NO_STATE : state;
   }
 
-  /** Whether a row that need not be placed is worth it. */
+  /** Whether an optional row is worth trying. */
   #mayTake(place: number): boolean {
     const { rows, after, twin, startsAnywhere } = this.problem;
     if (startsAnywhere && this.#isOnAnything(rows[place] ?? 0)) return false;
@@ -153,7 +153,7 @@ export class OrderSearch {
     return !this.#isSpareOnSpare(place);
   }
 
-  /** What nobody sees need not be ended by what nobody sees, if no more is known of it. */
+  /** Overwriting one unobserved value of unknown revision with another gains nothing. */
   #isSpareOnSpare(place: number): boolean {
     const { rows, table, partition, isSpare, isSeen } = this.problem;
     if (isSpare[place] === 0) return false;
@@ -163,7 +163,7 @@ export class OrderSearch {
     return this.states.revisionAt(this.#state, cell) < 0;
   }
 
-  /** Whether a row would only narrow down what may be anything: that helps no other row. */
+  /** Whether a row writes only to cells that may hold anything, which cannot help another row. */
   #isOnAnything(row: number): boolean {
     const { table } = this.problem;
     const end = table.firstTerm[row + 1] ?? 0;
@@ -178,7 +178,8 @@ export class OrderSearch {
     const { rows, required, table } = this.problem;
     const row = rows[place] ?? 0;
     const isRequired = required[place] === 1;
-    // A read that is right now stays right: everything else can go on without it.
+    // A read that is valid now can be placed now without loss, so it is never backtracked on its
+    // own.
     const isForced = isRequired && table.readOnly[row] === 1 && state === this.#state;
     this.#demand.take(row, isRequired);
     if (!isForced) {
@@ -203,7 +204,9 @@ export class OrderSearch {
     return true;
   }
 
-  /** Whether no value is overwritten that a row has yet to see and nobody writes again. */
+  /**
+   * Whether the row overwrites no value that a remaining row must read and none can write again.
+   */
   #losesNothing(row: number): boolean {
     if (!this.#looksAhead) return true;
     const { table } = this.problem;
@@ -221,7 +224,7 @@ export class OrderSearch {
     return this.#exact.add(state, this.#describePlaced(place));
   }
 
-  /** The last row that is placed, and those before it that are not: few, for they are open. */
+  /** Identifies the placed set by its last row and the earlier unplaced rows, which are few. */
   #describePlaced(place: number): string {
     const { events } = this.problem;
     const last = Math.max(place, this.#lastPlaced());
@@ -243,14 +246,14 @@ export class OrderSearch {
     const reach = at === this.#head ? this.problem.events.length : at;
     if (reach < this.#bestFurthest) return;
     if (reach === this.#bestFurthest && this.#depth <= this.#best.length) return;
-    // Copying every longer order of a long search would take longer than the search.
+    // In a large problem, copying each new best order would cost more than the search.
     if (this.problem.rows.length > 4096) return;
     this.#bestFurthest = reach;
     this.#best = this.#stackPlace.slice(0, this.#depth);
     this.#bestState = this.#state;
   }
 
-  /** Takes back the last row that may be taken back. False: there is none. */
+  /** Undoes placements back to the last choice point. Returns false if there is none. */
   #backtrack(): boolean {
     while (this.#depth > 0) {
       this.#depth--;
@@ -299,7 +302,7 @@ export class OrderSearch {
   }
 }
 
-/** The same words for the same seed: equal histories are searched in equal steps. */
+/** Seeded, so that the same history is always searched in the same steps. */
 function randomWords(count: number, seed: number): Int32Array {
   const words = new Int32Array(count);
   let state = seed;

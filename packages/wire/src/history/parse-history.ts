@@ -8,8 +8,8 @@ type Fields = Readonly<Record<string, unknown>>;
 const NO_HEADER: HistoryHeader = { history: 1 };
 
 /**
- * Reads a history from its lines (NDJSON): a header or none, then operations in any order. Empty
- * lines are passed over. Rejects with {@link HistoryError}, which names the line.
+ * Parses a history from NDJSON lines: an optional header, then operations in any order. Skips blank
+ * lines. Rejects with a {@link HistoryError} that names the invalid line.
  */
 export async function parseHistory(
   lines: AsyncIterable<string> | Iterable<string>,
@@ -22,7 +22,7 @@ export async function parseHistory(
     line++;
     if (text === "" || text.trim() === "") continue;
     const read = new FieldReader(line);
-    // Files that were saved on Windows begin with a byte-order mark, which JSON does not know.
+    // Files saved on Windows may start with a byte-order mark, which JSON does not allow.
     const fields = parseLine(read, line === 1 ? text.replace(/^\ufeff/u, "") : text);
     if (isFirst && "history" in fields) header = readHeader(read, fields);
     else operations.push(readOperation(read, fields));
@@ -46,7 +46,7 @@ function parseLine(read: FieldReader, text: string): Fields {
 function readHeader(read: FieldReader, fields: Fields): HistoryHeader {
   read.only(fields, ["history", "note", "initial"], "");
   if (fields["history"] !== 1) {
-    read.fail("history", "only version 1 of the format is known", "badHeader");
+    read.fail("history", "only version 1 of the format is supported", "badHeader");
   }
   const { note, initial } = fields as { readonly note?: unknown; readonly initial?: unknown };
   const entries = initial === undefined ? [] : read.list(initial, "initial");

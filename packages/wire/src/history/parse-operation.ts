@@ -14,7 +14,7 @@ type Fields = Readonly<Record<string, unknown>>;
 
 const OPERATION_FIELDS = ["client", "call", "return", "op", "outcome", "result", "index"];
 
-/** One line's object as an operation. Throws HistoryError. */
+/** Validates one line's object as an operation. Throws HistoryError. */
 export function readOperation(read: FieldReader, fields: Fields): Operation {
   read.only(fields, OPERATION_FIELDS, "");
   const client = read.text(fields["client"], "client");
@@ -25,7 +25,7 @@ export function readOperation(read: FieldReader, fields: Fields): Operation {
     return { client, call, op, outcome, ...giveUp(read, fields) } as Operation;
   }
   const end = read.time(fields["return"], "return");
-  if (end < call) read.fail("return", "lies before the call", "badTime");
+  if (end < call) read.fail("return", "must not be before the call", "badTime");
   if (outcome === "fail") return { client, call, return: end, op, outcome } as Operation;
   if (outcome !== "ok") read.fail("outcome", "must be ok, fail or info");
   const result = readAnswer(read, op, read.object(fields["result"], "result"));
@@ -202,7 +202,7 @@ function stepAnswersOf(
   if (result["results"] === undefined) return {};
   const results = read.list(result["results"], "result.results");
   if (results.length !== steps.length) {
-    read.fail("result.results", `has ${results.length} answers for ${steps.length} steps`);
+    read.fail("result.results", `has ${results.length} results for ${steps.length} steps`);
   }
   return {
     results: results.map((answer, at) => {

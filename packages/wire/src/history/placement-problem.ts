@@ -1,35 +1,38 @@
 import { isLeftOut } from "./bound-indeterminate.ts";
-import type { CompiledHistory, Partition } from "./compile-history.ts";
+import type { CompiledHistory, Partition } from "./compiled-history.ts";
 import type { OperationTable } from "./terms.ts";
 import { ABSENT, aboveRevision, ANYTHING, NO_REVISION, TERM_EFFECT, TERM_GUARD } from "./terms.ts";
 
-/** Rows that need an order, or a part of them, and the state that the order begins with. */
+/** A set of rows to order, and the state that the order starts from. */
 export interface PlacementProblem {
   readonly compiled: CompiledHistory;
   readonly table: OperationTable;
   readonly partition: Partition;
-  /** The rows, by call. Everything below is by their place in this list. */
+  /**
+   * The rows, sorted by call. A row's index in this list is its "place", which indexes the arrays
+   * below.
+   */
   readonly rows: Int32Array;
-  /** 1: it has to be placed, before its end. */
+  /** 1 if the row must be placed, before its end; 0 if it is optional. */
   readonly required: Uint8Array;
-  /** Place whose row must not be placed as well; -1: none. */
+  /** The place of a mutually exclusive row, or -1. */
   readonly twin: Int32Array;
-  /** Place of a row that is as good and is to be taken first; -1: none. */
+  /** The place of an equivalent row that must be placed first, or -1. */
   readonly after: Int32Array;
-  /** 1: it does nothing but end what was there: nobody sees what it writes. */
+  /** 1 if the row's value is never observed, so that it only overwrites the previous one. */
   readonly isSpare: Uint8Array;
-  /** By value of the partition: 1 where what some row sees or asks for depends on it. */
+  /** By value of the partition: 1 if some row's read or condition depends on it. */
   readonly isSeen: Uint8Array;
   /**
    * Calls and returns in the order of time, calls first where they coincide: `place` for a call,
    * `~place` for a return. Only required rows return.
    */
   readonly events: Int32Array;
-  /** Whether the cells hold anything at the start, rather than what the history says. */
+  /** Whether the cells may start with any contents, rather than the history's initial state. */
   readonly startsAnywhere: boolean;
 }
 
-/** One row of a problem that is made by hand. */
+/** One row selected for a problem. */
 export interface ChosenRow {
   readonly row: number;
   readonly required: boolean;
@@ -48,7 +51,7 @@ export function partitionProblem(
   return problemOf(compiled, partition, chosen, false);
 }
 
-/** `chosen`: by call, that is, by row. */
+/** `chosen` must be sorted by call, which is the order of the rows. */
 export function problemOf(
   compiled: CompiledHistory,
   partition: Partition,
@@ -95,7 +98,7 @@ export function startOf(problem: PlacementProblem): {
 
 function twinsOf(table: OperationTable, rows: Int32Array): Int32Array {
   const twins = new Int32Array(rows.length).fill(-1);
-  // Twins are neighbours: they have the same call and the same source.
+  // Twins are adjacent, because they have the same call and the same source.
   for (let place = 1; place < rows.length; place++) {
     if (table.twin[rows[place] ?? 0] === rows[place - 1]) {
       twins[place] = place - 1;
@@ -106,9 +109,8 @@ function twinsOf(table: OperationTable, rows: Int32Array): Int32Array {
 }
 
 /**
- * Rows that need not be placed, ask for nothing and are as good as each other are taken in their
- * order: those that write the same, and those that write what no row sees, for all that they do is
- * to end what was there.
+ * Chains equivalent optional, unconditional writes so that they are tried in one fixed order.
+ * Writes are equivalent if they write the same value, or values that no row observes.
  */
 function chainOf(
   table: OperationTable,
@@ -134,7 +136,7 @@ function chainOf(
   return { after, isSpare };
 }
 
-/** By value of the partition: 1 where what some row sees or asks for depends on it. */
+/** By value of the partition: 1 if some row's read or condition depends on it. */
 function seenValues(
   table: OperationTable,
   { firstValue, endValue }: Partition,
@@ -171,40 +173,40 @@ function eventsOf(table: OperationTable, rows: Int32Array, required: Uint8Array)
 }
 
 /**
- * Counts, for each value of a partition, the rows not placed yet that have to see it, and those
- * that may still write it. A value that somebody has yet to see and nobody can write again must
- * not be overwritten.
+ * Counts, for each value of a partition, the unplaced rows that must observe it and those that may
+ * write it. A value must not be overwritten if it is still to be observed and cannot be written
+ * again.
  */
 export class ValueDemand {
   readonly #table: OperationTable;
   readonly #firstValue: number;
-  readonly #seers: Int32Array;
+  readonly #readers: Int32Array;
   readonly #writers: Int32Array;
 
   constructor(problem: PlacementProblem) {
     const { partition, rows, required, table } = problem;
     this.#table = table;
     this.#firstValue = partition.firstValue;
-    this.#seers = new Int32Array(partition.endValue - partition.firstValue);
+    this.#readers = new Int32Array(partition.endValue - partition.firstValue);
     this.#writers = new Int32Array(partition.endValue - partition.firstValue);
     rows.forEach((row, place) => this.#count(row, required[place] === 1, 1));
   }
 
-  /** A row was placed. */
+  /** Call when a row is placed. */
   take(row: number, isRequired: boolean): void {
     this.#count(row, isRequired, -1);
   }
 
-  /** A row was taken back. */
+  /** Call when a placement is undone. */
   giveBack(row: number, isRequired: boolean): void {
     this.#count(row, isRequired, 1);
   }
 
-  /** Whether a state's value, that a row which was taken has overwritten, is wanted no more. */
+  /** Whether the value may be overwritten: no remaining row needs it, or one can write it again. */
   allowsLoss(value: number): boolean {
     if (value < 0) return true;
     const at = value - this.#firstValue;
-    return (this.#seers[at] ?? 0) === 0 || (this.#writers[at] ?? 0) > 0;
+    return (this.#readers[at] ?? 0) === 0 || (this.#writers[at] ?? 0) > 0;
   }
 
   #count(row: number, isRequired: boolean, by: number): void {
@@ -216,7 +218,7 @@ export class ValueDemand {
       const at = value - this.#firstValue;
       const kind = table.termKind[term];
       if (kind === TERM_EFFECT) this.#writers[at] = (this.#writers[at] ?? 0) + by;
-      else if (kind === TERM_GUARD && isRequired) this.#seers[at] = (this.#seers[at] ?? 0) + by;
+      else if (kind === TERM_GUARD && isRequired) this.#readers[at] = (this.#readers[at] ?? 0) + by;
     }
   }
 }

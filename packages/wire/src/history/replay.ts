@@ -1,9 +1,9 @@
-import type { CompiledHistory, Partition } from "./compile-history.ts";
+import type { CompiledHistory, Partition } from "./compiled-history.ts";
 import type { OperationTable } from "./terms.ts";
 import { TERM_EFFECT, TERM_GUARD, TERM_UNLESS } from "./terms.ts";
 
 export interface ReplayRows {
-  /** In the order that the positions tell. */
+  /** Sorted by their recorded positions. */
   readonly placed: readonly number[];
   /** Reads without a position, by call. */
   readonly reads: readonly number[];
@@ -11,9 +11,9 @@ export interface ReplayRows {
   readonly writes: readonly number[];
 }
 
-/** Rows that are put in before one that needs them, one needing the other, at most. */
+/** Maximum length of a chain of writes inserted to enable one row. */
 const CHAIN_MAX = 3;
-/** Rows that are tried for that, alone and with others before them. */
+/** Maximum number of candidate writes tried alone, and as the end of a chain. */
 const TRIES_MAX = 4096;
 const CHAIN_TRIES_MAX = 16;
 
@@ -22,17 +22,17 @@ interface CellState {
   readonly revisions: Int32Array;
 }
 
-/** Goes through an order, and finds a place in it for the rows whose place nobody told. */
+/** Replays an order, fitting in the rows that have no recorded position. */
 export class Replay {
-  /** The row at which an order that is none was given up. */
+  /** The row at which the replay failed. */
   stuckAt = -1;
   readonly #table: OperationTable;
   readonly #base: number;
   readonly #state: CellState;
   readonly #rows: ReplayRows;
-  /** By place in the order: the earliest end from there on. */
+  /** By index in the order: the earliest end of that row and all later ones. */
   readonly #endsAfter: Float64Array;
-  /** The latest call so far: nothing that ended before it may come now. */
+  /** The latest call so far. A row that ended before it can no longer be placed. */
   #latestCall = -Infinity;
   #nextRead = 0;
   #waiting: number[] = [];
@@ -65,7 +65,7 @@ export class Replay {
     }
   }
 
-  /** Whether every row that has to be placed found its place. */
+  /** Returns whether every required row was placed. */
   run(): boolean {
     const table = this.#table;
     const { placed, reads, writes } = this.#rows;
@@ -80,7 +80,7 @@ export class Replay {
     return isDone && writes.every((row) => table.required[row] === 0 || this.#isPlaced.has(row));
   }
 
-  /** Places a row after everything so far, and before it what it needs. */
+  /** Appends a row, preceded by any writes that it needs. */
   #place(row: number, at: number): boolean {
     const table = this.#table;
     if ((table.end[row] ?? 0) < this.#latestCall) return false;
@@ -108,7 +108,7 @@ export class Replay {
     }
   }
 
-  /** The rows to put in before a row, so that the state suits it; null: none that help. */
+  /** The writes to insert so that the state allows `row`, or null if none help. */
   #neededBy(row: number, state: CellState, at: number, chainMax: number): number[] | null {
     if (this.#after(state, [row]) !== null) return [];
     if (chainMax === 0) return null;
@@ -129,7 +129,7 @@ export class Replay {
     return null;
   }
 
-  /** The state after rows; null: it does not allow them. */
+  /** The state after applying `rows`, or null if they are not allowed. */
   #after({ values, revisions }: CellState, rows: readonly number[]): CellState | null {
     const next = { values: values.slice(), revisions: revisions.slice() };
     for (const row of rows) {
@@ -138,7 +138,10 @@ export class Replay {
     return next;
   }
 
-  /** Writes without a position that may come before the rest, and are about what a row sees. */
+  /**
+   * Writes without a position that may precede the remaining rows and affect a cell that `row`
+   * reads.
+   */
   #candidatesFor(row: number, at: number): number[] {
     const table = this.#table;
     const latest = this.#endsAfter[at] ?? Infinity;
@@ -154,7 +157,7 @@ export class Replay {
     const rows = [...found];
     const wanted = rows.filter((one) => this.#isWanted(one, row));
     const others = rows.filter((one) => !this.#isWanted(one, row));
-    // What somebody sees later on is best left for that.
+    // Try last the writes whose values are observed elsewhere, since they are needed there.
     const free = others.filter((one) => table.required[one] === 0);
     const seen = others.filter((one) => table.required[one] === 1);
     return [...wanted, ...free, ...seen].slice(0, TRIES_MAX);
@@ -181,7 +184,7 @@ export class Replay {
     return cells;
   }
 
-  /** Before the row at `at`, called at `nextCall`: the reads that may come here and are right. */
+  /** Places the reads that are valid before the row at `at`, which was called at `nextCall`. */
   #placeReads(at: number, nextCall: number): boolean {
     this.#awaitReads(this.#endsAfter[at] ?? Infinity);
     if (this.#waiting.length === 0) return true;
@@ -192,7 +195,7 @@ export class Replay {
       const end = table.end[read] ?? 0;
       if (end < this.#latestCall) return false;
       const mayCome = leftEnds >= (table.call[read] ?? 0);
-      // Writes are put in for it only at its last chance.
+      // Insert writes for a read only at its last opportunity.
       const isLast = end < Math.max(this.#latestCall, nextCall);
       const isRight = mayCome && (isLast || this.#after(this.#state, [read]) !== null);
       if (isRight && this.#place(read, at)) continue;
@@ -203,7 +206,7 @@ export class Replay {
     return true;
   }
 
-  /** The reads that may come before what ends at a time, or later, wait for their place. */
+  /** Queues the reads that were called no later than `endsAfter`. */
   #awaitReads(endsAfter: number): void {
     const { reads } = this.#rows;
     for (; this.#nextRead < reads.length; this.#nextRead++) {

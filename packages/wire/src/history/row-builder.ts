@@ -23,7 +23,7 @@ import {
   TERM_UNLESS,
 } from "./terms.ts";
 
-/** What a key must hold: a value, nothing, or whatever; at a revision or not. */
+/** A condition on a key: a value, ABSENT or PRESENT, and optionally a revision. */
 interface Match {
   readonly value: number;
   readonly revision: number;
@@ -34,7 +34,7 @@ export class RowBuilder {
   readonly #table: OperationTable;
   readonly #groups: KeyGroups;
   readonly #rankOf: (revision: number) => number;
-  /** Values are numbered for each key by itself: a number tells the key, too. */
+  /** Values are numbered per key, so a value's number also identifies its key. */
   readonly #values = new TextNumbers();
 
   constructor(table: OperationTable, groups: KeyGroups, rankOf: (revision: number) => number) {
@@ -43,7 +43,7 @@ export class RowBuilder {
     this.#rankOf = rankOf;
   }
 
-  /** How many values there are by now. */
+  /** The number of distinct values so far. */
   get values(): number {
     return this.#values.count;
   }
@@ -126,7 +126,7 @@ export class RowBuilder {
     const revision = this.#rank(answer.revision);
     table.addTerm(TERM_EFFECT, cell, value, revision);
     if (value !== ABSENT || answer.deleted !== undefined) this.#noteRevision(row, answer.revision);
-    // What found nothing to delete is a read that tells the store's revision.
+    // A delete that found no key is a read that reports the store's revision.
     if (answer.deleted === false) table.readOnly[row] = 1;
   }
 
@@ -169,8 +169,8 @@ export class RowBuilder {
     const effects = new Map<number, readonly [value: number, revision: number]>();
     const steps = answer.succeeded ? op.success : op.failure;
     steps.forEach((step, at) => {
-      const told = answer.results?.[at];
-      this.#addStep(step, told, answer.revision, { guards, effects });
+      const reply = answer.results?.[at];
+      this.#addStep(step, reply, answer.revision, { guards, effects });
     });
     if (answer.succeeded) this.#addCompares(op, TERM_GUARD);
     else if (op.compares.length === 0) guards.add(0, IMPOSSIBLE, NO_REVISION);
@@ -186,21 +186,21 @@ export class RowBuilder {
 
   #addStep(
     step: TransactionStep,
-    told: GetAnswer | WriteAnswer | undefined,
+    reply: GetAnswer | WriteAnswer | undefined,
     revision: number | undefined,
     { guards, effects }: BranchTerms,
   ): void {
     const cell = this.#groups.cellOf(step.key);
     const before = effects.get(cell);
     if (step.kind === "get") {
-      if (told === undefined || !("value" in told)) return;
-      const [value, rank] = this.#seen(cell, told);
-      // It sees what a step before it wrote.
+      if (reply === undefined || !("value" in reply)) return;
+      const [value, rank] = this.#seen(cell, reply);
+      // A get observes the writes of earlier steps.
       if (before === undefined) guards.add(cell, value, rank);
       else if (before[0] !== value) guards.add(cell, IMPOSSIBLE, NO_REVISION);
       return;
     }
-    const answer = (told ?? {}) as WriteAnswer;
+    const answer = (reply ?? {}) as WriteAnswer;
     const existed = answer.created === undefined ? answer.deleted : !answer.created;
     if (existed !== undefined) {
       if (before === undefined) guards.add(cell, existed ? PRESENT : ABSENT, NO_REVISION);
@@ -210,7 +210,9 @@ export class RowBuilder {
     effects.set(cell, [value, this.#rank(revision ?? answer.revision)]);
   }
 
-  /** Either branch may have been taken, or none: a row for each that changes something. */
+  /**
+   * Either branch may have run, or neither, so add one optional row for each branch that writes.
+   */
   #addUnknownTransaction(op: TransactionOperation, source: number, call: number): void {
     const rows: number[] = [];
     for (const succeeded of [true, false]) {

@@ -1,35 +1,35 @@
 import { isLeftOut } from "./bound-indeterminate.ts";
-import type { CompiledHistory, Partition } from "./compile-history.ts";
+import type { CompiledHistory, Partition } from "./compiled-history.ts";
 import { OrderSearch } from "./order-search.ts";
 import type { ChosenRow } from "./placement-problem.ts";
 import { problemOf } from "./placement-problem.ts";
 import type { OperationTable } from "./terms.ts";
 import { ABSENT, PRESENT, TERM_EFFECT, TERM_UNLESS } from "./terms.ts";
 
-/** A contradiction as small as it was found. */
+/** The smallest contradiction that was found. */
 export interface Window {
-  /** What has to be placed and cannot be, by call. */
+  /** The required rows that have no valid order, sorted by call. */
   readonly rows: readonly number[];
-  /** Of {@link rows}: the one that the search could not place. */
+  /** The row of {@link rows} that the search could not place. */
   readonly culprit: number;
-  /** The longest order of {@link rows} that fits: what comes before the contradiction. */
+  /** The longest valid order found, which leads up to the contradiction. */
   readonly best: readonly number[];
   /** Whether the contradiction holds whatever the keys held at the start of the window. */
   readonly startsAnywhere: boolean;
 }
 
-/** Steps for one question, and for all of them. */
-const STEPS_A_QUESTION = 100_000;
-const STEPS_FIRST_QUESTION = 5_000_000;
-const STEPS_OF_ALL = 15_000_000;
-const QUESTIONS_MAX = 2_000;
-/** How far back from a suspect a contradiction is looked for. */
+/** Step limits for one search, and for all of them together. */
+const STEPS_PER_SEARCH = 100_000;
+const STEPS_FIRST_SEARCH = 5_000_000;
+const STEPS_TOTAL = 15_000_000;
+const SEARCHES_MAX = 2_000;
+/** How many rows before a suspect are searched for a contradiction. */
 const SUSPECT_ROWS_MAX = 4_096;
-const STEPS_A_SUSPICION = 20_000;
+const STEPS_PER_SUSPECT = 20_000;
 
 /**
- * Where a contradiction is: the time that everything before has an order until, rows that have
- * none, or a row near which there may be a contradiction, or not.
+ * Where to look for a contradiction: the time up to which a valid order exists, rows known to have
+ * no order, or a row that may be near a contradiction.
  */
 export type WindowHint =
   | { readonly furthest: number }
@@ -37,25 +37,25 @@ export type WindowHint =
   | { readonly suspect: number };
 
 /**
- * Shrinks rows of a partition that have no order to few that have none, by questions that are all
- * asked of the exact search. What is left out is never assumed away: rows that ended before the
- * window are covered by a start in which every key may hold anything, reads are dropped, and
- * writes become such as may be placed or not. So a window without an order proves that the whole
- * has none. Null: the search found an order, or no answer in time.
+ * Shrinks a set of rows without a valid order to a small subset that also has none, using only the
+ * exact search. Each reduction only relaxes the problem: rows that ended before the window are
+ * replaced by an arbitrary start state, reads are dropped, and writes become optional. So a window
+ * without an order proves that the whole history has none. Returns null if the search finds an
+ * order or runs out of steps.
  */
 export function smallestWindow(
   compiled: CompiledHistory,
   partition: Partition,
   hint: WindowHint,
 ): Window | null {
-  return new Shrinking(compiled, partition).run(hint);
+  return new Shrinker(compiled, partition).run(hint);
 }
 
-class Shrinking {
+class Shrinker {
   readonly #compiled: CompiledHistory;
   readonly #partition: Partition;
   #steps = 0;
-  #questions = 0;
+  #searches = 0;
   #startsAnywhere = false;
 
   constructor(compiled: CompiledHistory, partition: Partition) {
@@ -74,14 +74,14 @@ class Shrinking {
     return "suspect" in hint ? this.#around(hint.suspect) : this.#fromPrefix(hint.furthest);
   }
 
-  /** The rows shortly before a row ended, whatever was before them. */
+  /** Tries the rows shortly before the suspect's end, from an arbitrary start state. */
   #around(suspect: number): readonly ChosenRow[] | null {
     const prefix = this.#rowsUntil(this.#compiled.table.end[suspect] ?? 0);
-    const shortest = this.#shortestEnd(prefix, SUSPECT_ROWS_MAX, STEPS_A_SUSPICION);
+    const shortest = this.#shortestEnd(prefix, SUSPECT_ROWS_MAX, STEPS_PER_SUSPECT);
     return shortest === prefix ? null : shortest;
   }
 
-  /** The rows as they are: what else there was may be placed or not. */
+  /** Requires the given rows, and makes all other writes optional. */
   #fromRows(rows: readonly number[]): readonly ChosenRow[] | null {
     const wanted = new Set(rows);
     const chosen = this.#rowsUntil(Infinity).filter(
@@ -95,12 +95,12 @@ class Shrinking {
     return this.#fromPrefix(-1);
   }
 
-  /** The shortest beginning of the history without an order, then its shortest end. */
+  /** Finds the shortest prefix of the history without an order, then its shortest such suffix. */
   #fromPrefix(furthest: number): readonly ChosenRow[] | null {
     const ends = this.#endsFrom(furthest);
     let low = 0;
     let high = 0;
-    // Grows fast at first, for the answer is mostly the first one.
+    // Exponential search, because the first candidate is usually the answer.
     while (high < ends.length - 1 && !this.#hasNoOrderUntil(ends[high] ?? 0)) {
       low = high + 1;
       high = Math.min(ends.length - 1, high * 2 + 1);
@@ -125,10 +125,10 @@ class Shrinking {
   }
 
   #hasNoOrderUntil(time: number): boolean {
-    return this.#hasNoOrder(this.#rowsUntil(time), false, STEPS_FIRST_QUESTION);
+    return this.#hasNoOrder(this.#rowsUntil(time), false, STEPS_FIRST_SEARCH);
   }
 
-  /** What was known at a time: what had not ended then may be placed or not. */
+  /** The rows called by `time`. Those that had not ended by then are optional. */
   #rowsUntil(time: number): ChosenRow[] {
     const { table } = this.#compiled;
     const chosen: ChosenRow[] = [];
@@ -141,19 +141,19 @@ class Shrinking {
   }
 
   /**
-   * An operation that is known to have happened only because another saw it proves nothing without
-   * that other operation.
+   * An indeterminate operation is never required here: the read that proves it happened may be
+   * dropped.
    */
   #isCompleted(row: number): boolean {
     const { operations, table } = this.#compiled;
     return operations[table.source[row] ?? -1]?.outcome === "ok";
   }
 
-  /** Leaves out what ended long before, if the rest has no order whatever the keys held. */
+  /** Drops early rows, if the rest has no order from any start state. */
   #shortestEnd(
     prefix: readonly ChosenRow[],
     rowsMax = Infinity,
-    stepsMax = STEPS_A_QUESTION,
+    stepsMax = STEPS_PER_SEARCH,
   ): readonly ChosenRow[] {
     for (let count = 2; count < Math.min(prefix.length, rowsMax); count *= 2) {
       const from = this.#compiled.table.call[prefix.at(-count)?.row ?? 0] ?? 0;
@@ -171,7 +171,7 @@ class Shrinking {
     for (const { row, required } of rows) {
       if (required && (table.end[row] ?? 0) < time) continue;
       const isInside = (table.call[row] ?? 0) >= time;
-      // What was open at that time may have been placed before it.
+      // A row that was open at that time may already have taken effect.
       if (isInside) chosen.push({ row, required });
       else if (table.readOnly[row] === 0) chosen.push({ row, required: false });
     }
@@ -195,7 +195,7 @@ class Shrinking {
     return kept;
   }
 
-  /** The rows with some of them left out, if there is still no order. */
+  /** The rows without those in `left`, or null if they would then have an order. */
   #without(rows: readonly ChosenRow[], left: ReadonlySet<number>): readonly ChosenRow[] | null {
     const { table } = this.#compiled;
     const fewer: ChosenRow[] = [];
@@ -209,9 +209,9 @@ class Shrinking {
   #hasNoOrder(
     rows: readonly ChosenRow[],
     startsAnywhere: boolean,
-    stepsMax = STEPS_A_QUESTION,
+    stepsMax = STEPS_PER_SEARCH,
   ): boolean {
-    if (this.#steps > STEPS_OF_ALL || this.#questions++ > QUESTIONS_MAX) return false;
+    if (this.#steps > STEPS_TOTAL || this.#searches++ > SEARCHES_MAX) return false;
     const search = this.#search(rows, startsAnywhere);
     const outcome = search.run(stepsMax);
     this.#steps += search.steps;
@@ -229,9 +229,9 @@ class Shrinking {
   }
 
   #finish(rows: readonly ChosenRow[]): Window | null {
-    // Without looking ahead it gets stuck where the contradiction comes to light.
+    // Without look-ahead, the search stops at the row that exposes the contradiction.
     const search = this.#search(rows, this.#startsAnywhere, false);
-    if (search.run(STEPS_FIRST_QUESTION) !== "none") return null;
+    if (search.run(STEPS_FIRST_SEARCH) !== "none") return null;
     const required = requiredOf(rows);
     const culprit = search.problem.rows[search.culprit()] ?? required.at(-1) ?? 0;
     const best = search.best().rows;
@@ -244,7 +244,7 @@ function requiredOf(rows: readonly ChosenRow[]): number[] {
 }
 
 /** What the rows of a problem depend on. */
-interface Wishes {
+interface Dependencies {
   readonly seen: ReadonlySet<number>;
   /** By cell of the partition. */
   readonly isDelicate: Uint8Array;
@@ -252,15 +252,15 @@ interface Wishes {
 }
 
 /**
- * Leaves out the writes that need not be placed and that no other row could want: their value is
- * seen by none, and none depends on some value being there or not.
+ * Drops the optional writes that no other row could need: their value is never observed, and no row
+ * depends on the key's presence or on its not having some value.
  */
 function usefulRows(
   { table }: CompiledHistory,
   partition: Partition,
   rows: readonly ChosenRow[],
 ): readonly ChosenRow[] {
-  const { seen, isDelicate, isSeenAbsent } = wishesOf(table, partition, rows);
+  const { seen, isDelicate, isSeenAbsent } = dependenciesOf(table, partition, rows);
   const isWanted = (term: number): boolean => {
     if (table.termKind[term] !== TERM_EFFECT) return false;
     const cell = (table.termCell[term] ?? 0) - partition.firstCell;
@@ -276,11 +276,11 @@ function usefulRows(
   });
 }
 
-function wishesOf(
+function dependenciesOf(
   table: OperationTable,
   { firstCell, endCell }: Partition,
   rows: readonly ChosenRow[],
-): Wishes {
+): Dependencies {
   const seen = new Set<number>();
   const isDelicate = new Uint8Array(endCell - firstCell);
   const isSeenAbsent = new Uint8Array(endCell - firstCell);

@@ -2,14 +2,14 @@ import type { PlacementProblem } from "./placement-problem.ts";
 import { startOf } from "./placement-problem.ts";
 import type { OperationTable } from "./terms.ts";
 
-/** Integers of states that one search may hold: 256 MB. */
+/** Maximum size of one search's state pool, in 32-bit integers: 256 MB. */
 const POOL_MAX: number = 2 ** 26;
 
-/** A state that is not allowed, and: there is no room for one more. */
+/** Results of a step: the row is not allowed, or the pool is full. */
 export const NO_STATE = -1;
 export const NO_ROOM = -2;
 
-/** The states that a search came through, each once: a number stands for it. */
+/** Interns the states that a search visits, identifying each by a number. */
 export class StateSpace {
   readonly #table: OperationTable;
   readonly #base: number;

@@ -1,21 +1,21 @@
 /**
- * What a search knows of an operation: rows of a table, and terms. A row's terms come in the order
- * of {@link TERM_GUARD}, {@link TERM_UNLESS}, {@link TERM_EFFECT}; each is about one key, a cell
- * of the state.
+ * The searches represent each operation as a table row with a list of terms. Each term concerns one
+ * key, which is one cell of the state. A row's terms are ordered by kind: {@link TERM_GUARD},
+ * {@link TERM_UNLESS}, {@link TERM_EFFECT}.
  */
 
 /** The cell must match. */
 export const TERM_GUARD = 0;
-/** Not all terms of this kind may match: the condition that was false. */
+/** A failed condition: at least one of the row's terms of this kind must not match. */
 export const TERM_UNLESS = 1;
-/** The cell becomes this. */
+/** The cell is set to this value. */
 export const TERM_EFFECT = 2;
 
 /** As a value: the key does not exist. Values of the history are numbered from 0. */
 export const ABSENT = -1;
-/** As a guard's value: whichever value, but the key exists. */
+/** As a guard's value: the key exists, with any value. */
 export const PRESENT = -2;
-/** As a cell's value: it may hold anything, or nothing. What is read first settles it. */
+/** As a cell's value: unknown, possibly absent. The first read determines it. */
 export const ANYTHING = -3;
 /** As a guard's value: no state can match. */
 export const IMPOSSIBLE = -4;
@@ -24,8 +24,8 @@ export const IMPOSSIBLE = -4;
 export const NO_REVISION = -1;
 
 /**
- * A cell's revision: known (0 and up), or only that it is above a bound: `-1 - bound`. A cell that
- * is absent has a bound alone: of the key's past.
+ * Encodes a revision known only to be above `bound` as `-1 - bound`; exact revisions are 0 and up.
+ * An absent cell has only a bound, from the key's earlier revisions.
  */
 export function aboveRevision(bound: number): number {
   return -1 - bound;
@@ -35,16 +35,16 @@ function boundOf(revision: number): number {
   return revision >= 0 ? revision : -1 - revision;
 }
 
-/** Typed arrays that grow. All rows of a partition are neighbours, in the order of their calls. */
+/** Growable typed arrays. The rows of a partition are contiguous and sorted by call. */
 export class OperationTable {
   rows = 0;
   terms = 0;
-  /** Which operation of the history it is. */
+  /** The index of the row's operation in the history. */
   source: Int32Array = new Int32Array(1024);
   call: Float64Array = new Float64Array(1024);
-  /** Infinity where the row need not be placed. */
+  /** Infinity if the row is optional. */
   end: Float64Array = new Float64Array(1024);
-  /** 1: it has to be placed. 0: it may be. */
+  /** 1 if the row must be placed, 0 if it is optional. */
   required: Uint8Array = new Uint8Array(1024);
   /** 1: it changes nothing, whatever the state. */
   readOnly: Uint8Array = new Uint8Array(1024);
@@ -54,10 +54,12 @@ export class OperationTable {
   revision: Int32Array = new Int32Array(1024);
   /** First term; the row's terms end where the next row's begin. */
   firstTerm: Int32Array = new Int32Array(1025);
-  /** Cells of a range read: all that exist there have a guard. -1: it is none. */
+  /**
+   * The cells of a range read, or -1 for other rows. Every key that exists there must have a guard.
+   */
   rangeFrom: Int32Array = new Int32Array(1024);
   rangeTo: Int32Array = new Int32Array(1024);
-  /** The other branch of a transaction whose end is not known: at most one is placed. -1: none. */
+  /** The other branch of an indeterminate transaction, or -1. At most one of the two is placed. */
   twin: Int32Array = new Int32Array(1024);
 
   termKind: Uint8Array = new Uint8Array(2048);
@@ -106,8 +108,9 @@ export class OperationTable {
   }
 
   /**
-   * Places a row on a state, whose cells begin at `base`. False: the state does not allow it; the
-   * state is spoilt then. Where the state leaves open what the row saw, that is settled.
+   * Applies a row to a state whose cells start at `base`, narrowing unknown cells to what the row
+   * observed. Returns false if the state does not allow the row, in which case the state is left
+   * invalid.
    */
   apply(row: number, values: Int32Array, revisions: Int32Array, base: number): boolean {
     const end = this.firstTerm[row + 1] ?? 0;
@@ -145,7 +148,7 @@ export class OperationTable {
     return observeRevision(revisions, cell, revision);
   }
 
-  /** Where the state leaves it open, it is not sure. */
+  /** Returns false if the state leaves the match undetermined. */
   #surelyMatches(term: number, values: Int32Array, revisions: Int32Array, base: number): boolean {
     const cell = (this.termCell[term] ?? 0) - base;
     const value = this.termValue[term] ?? 0;
@@ -175,11 +178,11 @@ export class OperationTable {
     const held = values[cell] ?? 0;
     const bound = boundOf(revisions[cell] ?? 0);
     if (value === ABSENT && held === ABSENT) return revision === NO_REVISION || revision >= bound;
-    // A key that may have been absent is no later than before: the revision is the store's.
-    const isTelling = revision !== NO_REVISION && (held !== ANYTHING || value !== ABSENT);
-    if (isTelling && revision <= bound) return false;
+    // Deleting a possibly absent key may change nothing, so the revision may be only the store's.
+    const isKeyRevision = revision !== NO_REVISION && (held !== ANYTHING || value !== ABSENT);
+    if (isKeyRevision && revision <= bound) return false;
     values[cell] = value;
-    if (!isTelling) revisions[cell] = aboveRevision(bound);
+    if (!isKeyRevision) revisions[cell] = aboveRevision(bound);
     else revisions[cell] = value === ABSENT ? aboveRevision(revision) : revision;
     return true;
   }
@@ -208,7 +211,7 @@ export class OperationTable {
   }
 }
 
-/** Whether a cell that exists can be at a revision. It is from then on. */
+/** Checks that an existing cell can be at `revision`, and fixes it at that revision. */
 function observeRevision(revisions: Int32Array, cell: number, revision: number): boolean {
   const known = revisions[cell] ?? 0;
   if (known >= 0) return known === revision;

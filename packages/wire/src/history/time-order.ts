@@ -1,4 +1,4 @@
-import type { CompiledHistory } from "./compile-history.ts";
+import type { CompiledHistory } from "./compiled-history.ts";
 import { describeOperation } from "./describe-operation.ts";
 import { NO_REVISION } from "./terms.ts";
 import type { Tier, Violation, ViolationProblem } from "./verdict.ts";
@@ -7,8 +7,8 @@ import type { PositionOf } from "./witness.ts";
 import { logPosition, orderByPosition } from "./witness.ts";
 
 /**
- * Whether log positions contradict real time, over all keys: an operation that stands behind
- * another one, and had ended before that one began. Null: they do not.
+ * Checks log positions against real time, across all keys: an operation must not be positioned
+ * after one that began only after it had ended. Returns null if none is.
  */
 export function findPositionAgainstTime(compiled: CompiledHistory): Violation | null {
   const rows: number[] = [];
@@ -24,7 +24,7 @@ export function findPositionAgainstTime(compiled: CompiledHistory): Violation | 
   });
 }
 
-/** The same of the store's revisions, which number its changes: of writes alone. */
+/** The same check for the revisions of writes. */
 export function findRevisionAgainstTime(compiled: CompiledHistory): Violation | null {
   const rows: number[] = [];
   const { table } = compiled;
@@ -57,14 +57,14 @@ function findAgainstTime(
   let latestCall = -Infinity;
   for (const row of orderByPosition(table, byCall(compiled, rows), positionOf)) {
     if ((table.end[row] ?? Infinity) < latestCall) {
-      const tell = (one: number): string => {
+      const describe = (one: number): string => {
         const operation = operations[table.source[one] ?? -1];
         if (operation === undefined) return "";
         return `${operation.client}'s "${describeOperation(operation)}"`;
       };
       const explanation =
-        `${tell(row)} had ended at ${table.end[row]}, before ${tell(latest)} began at` +
-        ` ${table.call[latest]}; yet its ${noun} is ${numberOf(compiled, row, noun)}, behind` +
+        `${describe(row)} ended at ${table.end[row]}, before ${describe(latest)} began at` +
+        ` ${table.call[latest]}, yet its ${noun} is ${numberOf(compiled, row, noun)}, which comes after` +
         ` ${numberOf(compiled, latest, noun)}.`;
       return violationOf(compiled, {
         tier,
@@ -82,7 +82,7 @@ function findAgainstTime(
   return null;
 }
 
-/** Rows of one position come in the order of their calls, whichever keys they are about. */
+/** Sorts by call across all keys, which orders the rows that share a position. */
 function byCall({ table }: CompiledHistory, rows: readonly number[]): readonly number[] {
   const isSorted = rows.every(
     (row, at) => at === 0 || (table.call[rows[at - 1] ?? 0] ?? 0) <= (table.call[row] ?? 0),

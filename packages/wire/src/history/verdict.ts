@@ -1,25 +1,28 @@
 import type { HistoryBytes, Operation } from "./operation.ts";
 
 /**
- * Which method decided, cheapest first: `witness` replays the log's own order, `zones` compares
- * the lifetimes of values (Gibbons & Korach), `search` looks for an order (Wing & Gong, Lowe),
- * `justInTime` does so along the returns (Lowe), `watch` holds streams against the revisions.
+ * The method that reached a verdict, cheapest first.
+ * - `witness` replays the operations in log order.
+ * - `zones` compares the lifetimes of values (Gibbons & Korach).
+ * - `search` searches depth-first for an order (Wing & Gong, Lowe).
+ * - `justInTime` searches in the order of returns (Lowe).
+ * - `watch` checks watch streams against the revisions.
  */
 export type Tier = "witness" | "zones" | "search" | "justInTime" | "watch";
 
 export interface HistoryCounts {
   readonly operations: number;
-  /** Those whose outcome is `ok`: what the verdict is about. */
+  /** Operations whose outcome is `ok`. */
   readonly completed: number;
   readonly failed: number;
   readonly indeterminate: number;
   readonly watches: number;
   readonly keys: number;
-  /** Groups of keys that were checked each by itself (locality). */
+  /** Groups of keys that were checked independently (locality). */
   readonly partitions: number;
 }
 
-/** There is an order of all operations that respects real time and explains every answer. */
+/** Some order of all operations respects real time and explains every result. */
 export interface Linearizable {
   readonly kind: "linearizable";
   /** The most expensive tier that was needed. */
@@ -31,12 +34,12 @@ export interface Linearizable {
 }
 
 /**
- * - `notLinearizable`: no order of the operations explains the answers.
- * - `positionAgainstTime`: the log positions contradict real time: an operation that had ended
- *   stands behind one that had not begun. Either they lie or the order is broken.
- * - `revisionAgainstTime`: the same, of the store's revisions.
+ * - `notLinearizable`: no order of the operations explains their results.
+ * - `positionAgainstTime`: the log positions contradict real time: an operation is positioned after
+ *   one that began only after it had ended. Either the positions or the store's ordering is wrong.
+ * - `revisionAgainstTime`: the same, for the store's revisions.
  * - `watchOrder`, `watchGap`, `watchDuplicate`, `watchPhantom`: a stream delivered changes out of
- *   order, left one out, told one twice, or told of one that never was.
+ *   order, skipped one, repeated one, or delivered one that never happened.
  */
 export type ViolationProblem =
   | "notLinearizable"
@@ -47,35 +50,38 @@ export type ViolationProblem =
   | "watchDuplicate"
   | "watchPhantom";
 
-/** The history is impossible for a store that is what it claims to be. */
+/** A correct store could not have produced this history. */
 export interface Violation {
   readonly kind: "violation";
   readonly tier: Tier;
   readonly problem: ViolationProblem;
-  /** The keys that it is about. */
+  /** The keys involved. */
   readonly keys: readonly HistoryBytes[];
   /**
-   * The smallest contradiction that was found, by call time. None of these operations can be left
-   * out, whatever the keys held before the first of them.
+   * The smallest contradiction that was found, sorted by call time. None of these operations can be
+   * left out, whatever the keys held before the first of them.
    */
   readonly window: readonly Operation[];
-  /** Operations outside of the window that wrote what was read in it. */
+  /** Operations outside the window that wrote values read inside it. */
   readonly writers: readonly Operation[];
-  /** The operation of the window that has no place; null where no single one is to blame. */
+  /** The operation in the window that cannot be ordered, or null if no single one is to blame. */
   readonly culprit: Operation | null;
-  /** Why, in sentences for people. */
+  /** A human-readable explanation. */
   readonly explanation: string;
   readonly counts: HistoryCounts;
 }
 
-/** `time`, `steps`, `memory`: what ran out. `unconfirmed`: a contradiction was not confirmed. */
+/**
+ * `time`, `steps`, `memory`: that limit was reached. `unconfirmed`: the exact search could not
+ * confirm a suspected contradiction.
+ */
 export type UnknownWhy = "time" | "steps" | "memory" | "unconfirmed";
 
-/** The budget ended first. This is no success. */
+/** The check reached a limit before a verdict. Do not treat this as a pass. */
 export interface Unknown {
   readonly kind: "unknown";
   readonly why: UnknownWhy;
-  /** In a sentence for people. */
+  /** A human-readable explanation. */
   readonly explanation: string;
   /** The keys that were left undecided, at most 100. */
   readonly keys: readonly HistoryBytes[];
@@ -83,15 +89,14 @@ export interface Unknown {
 }
 
 /**
- * - `empty`: no operation completed, so nothing is shown.
- * - `overlap`: a client had two operations under way: what it recorded is not what happened.
- * - `duplicate`: two operations wrote under one log position, and no revisions tell them apart.
- * - `dirtyStart`: a key was read, before anything had written it, with a value that the header
- *   does not tell of.
+ * - `empty`: no operation completed.
+ * - `overlap`: a client had two operations in flight, so the recording is unreliable.
+ * - `duplicate`: two writes have the same log position, and no revisions distinguish them.
+ * - `dirtyStart`: a key was read before any write to it, with a value that is not in the header.
  */
 export type VoidReason = "empty" | "overlap" | "duplicate" | "dirtyStart";
 
-/** The history proves nothing, whichever way. This is no success. */
+/** The history is unusable and proves nothing either way. Do not treat this as a pass. */
 export interface Void {
   readonly kind: "void";
   readonly reason: VoidReason;
@@ -103,7 +108,7 @@ export interface Void {
 
 export type Verdict = Linearizable | Violation | Unknown | Void;
 
-/** How far a check is. */
+/** The progress of a check. */
 export interface CheckProgress {
   readonly partitions: number;
   readonly decided: number;
@@ -111,14 +116,16 @@ export interface CheckProgress {
 }
 
 export interface CheckOptions {
-  /** Ends with `unknown` after so many ms of the clock. Default: no such limit. */
+  /** Gives up with `unknown` after this many milliseconds. Default: no limit. */
   readonly budgetMs?: number;
-  /** The clock of `budgetMs`, in ms. Default: the process's monotonic clock. */
+  /** The clock for `budgetMs`, in ms. Default: the process's monotonic clock. */
   readonly now?: () => number;
-  /** Ends with `unknown` after so many steps of the searches: the same everywhere. */
+  /**
+   * Gives up with `unknown` after this many search steps. Unlike `budgetMs`, this is deterministic.
+   */
   readonly stepsMax?: number;
-  /** False: log positions are left aside, as if none had been recorded. Default true. */
+  /** If false, recorded log positions are ignored. Default: true. */
   readonly usePositions?: boolean;
-  /** Called now and then. */
+  /** Called each time a partition is decided. */
   readonly onProgress?: (progress: CheckProgress) => void;
 }

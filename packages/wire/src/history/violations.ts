@@ -1,4 +1,4 @@
-import type { CompiledHistory, Partition } from "./compile-history.ts";
+import type { CompiledHistory, Partition } from "./compiled-history.ts";
 import { describeBytes, describeOperation } from "./describe-operation.ts";
 import type { Operation } from "./operation.ts";
 import type { Window } from "./smallest-window.ts";
@@ -6,7 +6,7 @@ import { ABSENT, ANYTHING, aboveRevision, TERM_EFFECT, TERM_GUARD, TERM_UNLESS }
 import type { Tier, Violation, ViolationProblem } from "./verdict.ts";
 import { findRefused } from "./void-history.ts";
 
-/** A violation about some rows. */
+/** Builds a violation from the rows involved. */
 export function violationOf(
   compiled: CompiledHistory,
   parts: {
@@ -38,7 +38,7 @@ export function violationOf(
   };
 }
 
-/** A window without an order, as a violation. */
+/** Builds the violation for a window that has no valid order. */
 export function windowViolation(
   compiled: CompiledHistory,
   partition: Partition,
@@ -60,7 +60,7 @@ function cellsOf({ table }: CompiledHistory, row: number): number[] {
   return kinds.flatMap((kind) => table.termsOf(row, kind)).map((term) => table.termCell[term] ?? 0);
 }
 
-/** Rows outside that wrote what is seen inside, by call. */
+/** The rows outside `rows` that wrote values observed inside, sorted by call. */
 function writersOf(compiled: CompiledHistory, rows: readonly number[]): number[] {
   const { table, partitions } = compiled;
   const valueOf = (term: number): number => table.termValue[term] ?? ABSENT;
@@ -89,21 +89,23 @@ function explainWindow(compiled: CompiledHistory, partition: Partition, window: 
   const who = operation?.client ?? "";
   const shown = describeRow(compiled, culprit);
   if (rows.length === 1) {
-    return `${who}'s ${shown} is impossible by itself: ${whyAlone(compiled, partition, culprit)}.`;
+    return `${who}'s ${shown} is impossible on its own: ${whyAlone(compiled, partition, culprit)}.`;
   }
   const inWindow = best.filter((row) => rows.includes(row));
   const order = inWindow.map((row) => describeRow(compiled, row));
   const before =
-    order.length === 0 ? "nothing can come first" : `this order fits: ${order.join("; ")}`;
+    order.length === 0
+      ? "None of them can come first"
+      : `The longest valid order is: ${order.join("; ")}`;
   const then = stateAfter(compiled, partition, window);
   return [
-    `No order of these ${rows.length} operations respects real time and explains every answer.`,
-    `As far as ${before}${then === "" ? "" : `; then ${then}`};`,
-    `${who}'s ${shown} has no place.`,
+    `No order of these ${rows.length} operations respects real time and explains every result.`,
+    `${before}.${then === "" ? "" : ` At that point ${then}.`}`,
+    `${who}'s ${shown} cannot be ordered.`,
   ].join(" ");
 }
 
-/** What the keys of the operation in question hold after the longest order that fits. */
+/** Describes the culprit's keys after the longest valid order. */
 function stateAfter(compiled: CompiledHistory, partition: Partition, window: Window): string {
   const { table, keys } = compiled;
   const { firstCell, endCell } = partition;
@@ -123,7 +125,7 @@ function stateAfter(compiled: CompiledHistory, partition: Partition, window: Win
   return held.join(", ");
 }
 
-/** A value in words: from an operation that wrote it. */
+/** Describes a value, using an operation that wrote it. */
 function describeValue(
   { table, operations }: CompiledHistory,
   { firstRow, endRow }: Partition,
@@ -140,20 +142,20 @@ function describeValue(
     if (op.kind === "put" || op.kind === "cas") return describeBytes(op.value);
     return `what ${operation.client}'s transaction wrote`;
   }
-  return "what it held at the start";
+  return "its initial value";
 }
 
 function whyAlone(compiled: CompiledHistory, partition: Partition, row: number): string {
   const { table, operations } = compiled;
   const operation = operations[table.source[row] ?? -1];
   const isRead = operation?.op.kind === "get" && operation.outcome === "ok";
-  if (!isRead) return "no state of its keys gives this answer";
+  if (!isRead) return "no state of its keys gives this result";
   const failed = findRefused(compiled, operation);
   if (failed !== null) {
     return `only ${failed.client} wrote that value, and was told that it had no effect`;
   }
-  if (!isWritten(compiled, partition, row)) return "nobody wrote that value";
-  return "it ended before that could have been written, or the revision cannot be that one";
+  if (!isWritten(compiled, partition, row)) return "no operation wrote that value";
+  return "it ended before that value could have been written, or its revision is impossible";
 }
 
 function isWritten({ table }: CompiledHistory, partition: Partition, row: number): boolean {

@@ -1,14 +1,14 @@
-import type { CompiledHistory, Partition } from "./compile-history.ts";
+import type { CompiledHistory, Partition } from "./compiled-history.ts";
 import { describeOperation } from "./describe-operation.ts";
 import type { Operation } from "./operation.ts";
 import { NO_REVISION, TERM_EFFECT, TERM_GUARD } from "./terms.ts";
 import type { Void, VoidReason } from "./verdict.ts";
 
-/** Why a history proves nothing; null: it can be checked. */
+/** Returns why a history is unusable, or null if it can be checked. */
 export function findVoid(compiled: CompiledHistory, usePositions: boolean): Void | null {
   const { counts, operations } = compiled;
   if (counts.completed === 0) {
-    const explanation = `Of ${operations.length} operations none completed: nothing is shown.`;
+    const explanation = `None of the ${operations.length} operations completed, so there is nothing to check.`;
     return voidOf(compiled, "empty", explanation, []);
   }
   return findOverlap(compiled) ?? (usePositions ? findSharedPosition(compiled) : null);
@@ -23,7 +23,10 @@ function voidOf(
   return { kind: "void", reason, explanation, operations, counts: compiled.counts };
 }
 
-/** A client with two operations under way. One that it gave up, and a watch, go on beside others. */
+/**
+ * Finds a client with two operations in flight. Abandoned operations and watches may overlap
+ * others.
+ */
 function findOverlap(compiled: CompiledHistory): Void | null {
   const last = new Map<string, Operation>();
   for (const source of compiled.byCall) {
@@ -34,8 +37,8 @@ function findOverlap(compiled: CompiledHistory): Void | null {
       if (before.return > operation.call) {
         const explanation =
           `Client ${operation.client} called "${describeOperation(operation)}" at ${operation.call}` +
-          ` while its "${describeOperation(before)}" was under way until ${before.return}:` +
-          " a client does one thing at a time, so what was recorded is not what happened.";
+          ` while its "${describeOperation(before)}" was in flight until ${before.return}:` +
+          " a client must run one operation at a time, so the recording is unreliable.";
         return voidOf(compiled, "overlap", explanation, [before, operation]);
       }
     }
@@ -45,13 +48,13 @@ function findOverlap(compiled: CompiledHistory): Void | null {
 }
 
 /**
- * Two writes under one log position: one of them was done twice, or recorded twice. Writes that came
- * together share an entry of the log, and then their revisions tell them apart.
+ * Finds two writes with the same log position, which means that one was applied or recorded twice.
+ * Batched writes legitimately share a log entry, but have distinct revisions.
  */
 function findSharedPosition(compiled: CompiledHistory): Void | null {
   const { table, operations } = compiled;
   const writers = new Map<number, number>();
-  /** By positions that several writes have: their revisions. */
+  /** By shared position: the revisions of its writes. */
   const shared = new Map<number, Set<number>>();
   if (table.rows > 2 ** 23) return null;
   for (let row = 0; row < table.rows; row++) {
@@ -68,15 +71,15 @@ function findSharedPosition(compiled: CompiledHistory): Void | null {
     }
     const both = [other, row].flatMap((one) => operations[table.source[one] ?? -1] ?? []);
     const shown = both.map((one) => `${one.client}'s "${describeOperation(one)}"`).join(" and ");
-    const explanation = `Two writes have the log position ${position}: ${shown}.`;
+    const explanation = `Two writes share log position ${position}: ${shown}.`;
     return voidOf(compiled, "duplicate", explanation, both);
   }
   return null;
 }
 
 /**
- * The first read, by call, of a value that nobody wrote; -1: there is none. A search would find
- * out, too, after trying everything.
+ * The first read, by call, of a value that was never written, or -1. A search would also detect
+ * this, but only after trying every order.
  */
 export function findPhantom(compiled: CompiledHistory, partition: Partition): number {
   const { table, operations } = compiled;
@@ -111,8 +114,8 @@ function writtenValues(compiled: CompiledHistory, partition: Partition): Uint8Ar
 }
 
 /**
- * A value that nobody wrote, read before anything had surely been written there: the store was
- * not empty at the start, and the history does not tell what it held. Null: that is no excuse.
+ * Checks whether a phantom read preceded every completed write to its key. If so, the store was not
+ * empty at the start and the history does not declare its contents. Returns null otherwise.
  */
 export function findDirtyStart(
   compiled: CompiledHistory,
@@ -131,7 +134,7 @@ export function findDirtyStart(
   if (findRefused(compiled, operation) !== null) return null;
   const explanation =
     `${operation.client} read "${describeOperation(operation)}" before anything was written there:` +
-    " the store was not empty at the start. Tell what it held in the header's `initial`.";
+    " the store was not empty at the start. Declare its contents in the header's `initial`.";
   return voidOf(compiled, "dirtyStart", explanation, [operation]);
 }
 

@@ -14,11 +14,11 @@ import type {
 } from "./operation.ts";
 import type { ViolationProblem } from "./verdict.ts";
 
-/** A stream that is not what a stream promises. */
+/** A violation of the guarantees of a watch stream. */
 export interface WatchFault {
   readonly problem: ViolationProblem;
   readonly keys: readonly HistoryBytes[];
-  /** The stream, and the operation that it is held against. */
+  /** The stream, and the operation that contradicts it. */
   readonly operations: readonly Operation[];
   readonly explanation: string;
 }
@@ -26,25 +26,26 @@ export interface WatchFault {
 /** A change that surely happened, and the evidence for it. */
 interface Change {
   readonly key: HistoryBytes;
-  /** Null: a delete. */
+  /** Null for a delete. */
   readonly value: HistoryBytes | null;
   readonly revision: number;
-  readonly told: Operation;
+  readonly source: Operation;
 }
 
 type OkWatch = Extract<Operation, { readonly outcome: "ok"; readonly op: WatchOperation }>;
 
 /**
- * Holds every stream against the store's revisions, which number the changes in their order. With
- * or without log positions, this is what is checked of each stream:
- * - ordered: revisions never fall, and start at `fromRevision`;
- * - unique: no change comes twice;
- * - true: the key lies in the range, some operation wrote that value there, not after the stream
- *   ended, and no answer, and no other stream, tells of another change of that key and revision;
- * - gapless: every change of the range that an answer or another stream tells of, from
- *   `fromRevision` to the stream's last revision (or `throughRevision`), is there. So a stream
- *   that resumes right behind another one has nothing missing between them.
- * A change that nobody else tells of, neither its writer nor another stream, cannot be missed.
+ * Checks every stream against the store's revisions, which number the changes in order. Log
+ * positions are not needed. Each stream must be:
+ * - ordered: revisions start at `fromRevision` and never decrease;
+ * - unique: no change is delivered twice;
+ * - genuine: the key is in the range, an operation called before the stream ended wrote that value,
+ *   and no reply or other stream reports a different change for that key and revision;
+ * - gapless: it has every change in its range that a reply or another stream reports, from
+ *   `fromRevision` to its last revision (or `throughRevision`). So nothing is missing between a
+ *   stream and one that resumes right after it.
+ *
+ * A missed change that no reply or other stream reports cannot be detected.
  */
 export function findWatchFault(history: History): WatchFault | null {
   const streams = history.operations.filter(isOkWatch);
@@ -96,18 +97,18 @@ function faultOf(
   return { problem, keys: [event.key], operations, explanation };
 }
 
-/** What a stream shows to be wrong by itself. */
+/** Finds violations that are evident from the stream alone. */
 function findDisorder(stream: OkWatch): WatchFault | null {
   const { op, client } = stream;
   let last = op.fromRevision;
   let seen = new Set<string>();
   for (const event of eventsOf(stream)) {
-    const what = `${client}'s stream told of ${describeEvent(event)}`;
+    const what = `${client}'s stream delivered ${describeEvent(event)}`;
     if (!isInRange(op, event.key)) {
-      return faultOf("watchPhantom", event, [stream], `${what}, which is outside of its range.`);
+      return faultOf("watchPhantom", event, [stream], `${what}, which is outside its range.`);
     }
     if (event.revision < last) {
-      const limit = last === op.fromRevision ? "asked for what came from" : "had come to";
+      const limit = last === op.fromRevision ? "was asked to start at" : "had reached";
       const explanation = `${what} after it ${limit} revision ${last}.`;
       return faultOf("watchOrder", event, [stream], explanation);
     }
@@ -127,8 +128,8 @@ function findPhantomEvent(
   for (const event of eventsOf(stream)) {
     const call = written.get(writtenKey(event.key, event.kind === "put" ? event.value : null));
     if (call !== undefined && call <= stream.return) continue;
-    const why = call === undefined ? "which nobody did" : "before anybody had begun to";
-    const explanation = `${stream.client}'s stream told of ${describeEvent(event)}, ${why}.`;
+    const why = call === undefined ? "which no client requested" : "before any client requested it";
+    const explanation = `${stream.client}'s stream delivered ${describeEvent(event)}, ${why}.`;
     return faultOf("watchPhantom", event, [stream], explanation);
   }
   return null;
@@ -137,11 +138,11 @@ function findPhantomEvent(
 function writtenKey(key: HistoryBytes, value: HistoryBytes | null | undefined): string {
   const name = bytesIdentity(key);
   const text = value === null || value === undefined ? "" : `=${bytesIdentity(value)}`;
-  // With its length: a key may hold any separator.
+  // Prefix the length, because a key may contain any separator.
   return `${name.length} ${name}${text}`;
 }
 
-/** Every change that anybody may have made, and when it was first asked for. */
+/** Every change that may have been made, with the earliest call that requested it. */
 function writtenValues({ header, operations }: History): ReadonlyMap<string, number> {
   const written = new Map<string, number>();
   const add = (key: HistoryBytes, value: HistoryBytes | null, call: number): void => {
@@ -161,7 +162,7 @@ function writtenValues({ header, operations }: History): ReadonlyMap<string, num
   return written;
 }
 
-/** The changes that answers and streams tell of, by revision and key. */
+/** The changes that replies and streams report, by revision and key. */
 class KnownChanges {
   readonly #changes = new Map<string, Change>();
   #sorted: Change[] | null = null;
@@ -188,7 +189,7 @@ class KnownChanges {
       }
       case "delete": {
         const answer = result as WriteAnswer;
-        // Without the word that the key existed nothing may have been changed.
+        // Unless the reply says that the key existed, the delete may have changed nothing.
         if (answer.deleted === true) this.#note(op.key, null, answer.revision, operation);
         break;
       }
@@ -200,7 +201,7 @@ class KnownChanges {
     }
   }
 
-  /** Adds what a stream tells. Returns where that contradicts what is known. */
+  /** Adds a stream's events. Returns the first that contradicts a known change. */
   addStream(stream: OkWatch): WatchFault | null {
     for (const event of eventsOf(stream)) {
       const value = event.kind === "put" ? (event.value ?? null) : null;
@@ -211,9 +212,9 @@ class KnownChanges {
           ? `delete ${describeBytes(known.key)}`
           : `put ${describeBytes(known.key)} = ${describeBytes(known.value)}`;
       const explanation =
-        `${stream.client}'s stream told of ${describeEvent(event)}, where ${known.told.client}` +
-        ` was told: ${other}.`;
-      return faultOf("watchPhantom", event, [known.told, stream], explanation);
+        `${stream.client}'s stream delivered ${describeEvent(event)}, but ${known.source.client}` +
+        ` observed ${other}.`;
+      return faultOf("watchPhantom", event, [known.source, stream], explanation);
     }
     return null;
   }
@@ -223,21 +224,23 @@ class KnownChanges {
     const events = eventsOf(stream);
     const through = (stream.result as WatchAnswer).throughRevision ?? events.at(-1)?.revision;
     if (through === undefined) return null;
-    const told = new Set(events.map((event) => changeName(event.key, event.revision)));
+    const delivered = new Set(events.map((event) => changeName(event.key, event.revision)));
     this.#sorted ??= [...this.#changes.values()].sort((a, b) => a.revision - b.revision);
     const sorted = this.#sorted;
     for (let at = firstFrom(sorted, op.fromRevision); at < sorted.length; at++) {
       const change = sorted[at];
       if (change === undefined || change.revision > through) break;
-      if (!isInRange(op, change.key) || told.has(changeName(change.key, change.revision))) continue;
+      if (!isInRange(op, change.key) || delivered.has(changeName(change.key, change.revision))) {
+        continue;
+      }
       const what =
         change.value === null
           ? `the delete of ${describeBytes(change.key)}`
           : `${describeBytes(change.key)} = ${describeBytes(change.value)}`;
       const explanation =
-        `${stream.client}'s stream from revision ${op.fromRevision} to ${through} left out ${what}` +
-        ` at revision ${change.revision}, of which ${change.told.client} was told.`;
-      return faultOf("watchGap", change, [change.told, stream], explanation);
+        `${stream.client}'s stream from revision ${op.fromRevision} to ${through} skipped ${what}` +
+        ` at revision ${change.revision}, which ${change.source.client} observed.`;
+      return faultOf("watchGap", change, [change.source, stream], explanation);
     }
     return null;
   }
@@ -250,7 +253,7 @@ class KnownChanges {
       const name = bytesIdentity(step.key);
       if (step.kind === "put") last.set(name, step);
       if (step.kind !== "delete" || last.get(name)?.value === null) continue;
-      // A key that the transaction itself put may be as absent as it was before.
+      // If the transaction itself put the key, the net effect may be no change.
       const wasPutHere = last.delete(name);
       const existed = (results?.[at] as WriteAnswer | undefined)?.deleted === true;
       if (existed && !wasPutHere) last.set(name, { key: step.key, value: null });
@@ -258,18 +261,18 @@ class KnownChanges {
     for (const { key, value } of last.values()) this.#note(key, value, revision, operation);
   }
 
-  /** Returns what was known of the change before. */
+  /** Records a change, or returns the one already known for that key and revision. */
   #note(
     key: HistoryBytes,
     value: HistoryBytes | null,
     revision: number | undefined,
-    told: Operation,
+    source: Operation,
   ): Change | null {
     if (revision === undefined || revision === 0) return null;
     const name = changeName(key, revision);
     const known = this.#changes.get(name);
     if (known !== undefined) return known;
-    this.#changes.set(name, { key, value, revision, told });
+    this.#changes.set(name, { key, value, revision, source });
     return null;
   }
 }

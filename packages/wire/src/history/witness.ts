@@ -1,15 +1,16 @@
 import { isLeftOut } from "./bound-indeterminate.ts";
-import type { CompiledHistory, Partition } from "./compile-history.ts";
+import type { CompiledHistory, Partition } from "./compiled-history.ts";
 import { Replay } from "./replay.ts";
 import type { OperationTable } from "./terms.ts";
 import { NO_REVISION } from "./terms.ts";
 
-/** Where a row stands in an order that somebody told; -1: nobody did. */
+/** A row's recorded position, or -1 if it has none. */
 export type PositionOf = (row: number) => number;
 
 /**
- * `order`: a proof, for the order was exhibited. `none`: no proof of the opposite; `suspect` is the
- * row at which the order ceased to make sense. `untold`: too few positions to say anything.
+ * - `order`: a valid order was found, which is a proof.
+ * - `none`: the recorded order failed at `suspect`, which does not prove a violation.
+ * - `untold`: too few rows have positions.
  */
 export type WitnessOutcome =
   | { readonly kind: "order" }
@@ -17,9 +18,9 @@ export type WitnessOutcome =
   | { readonly kind: "untold" };
 
 /**
- * Replays the order that positions tell, a write before the reads of its state, and says whether
- * it respects real time and explains every answer. Rows without a position find their place where they can: reads in the
- * first gap that suits them, writes right before a row that makes no sense without them.
+ * Replays the rows in the order of their recorded positions, with a write before the reads of its
+ * state, and checks that this respects real time and explains every result. Rows without a position
+ * are fitted in: reads at the first valid point, and writes just before a row that needs them.
  */
 export function checkWitness(
   compiled: CompiledHistory,
@@ -36,7 +37,7 @@ export function checkWitness(
     else if (table.readOnly[row] === 1) reads.push(row);
     else writes.push(row);
   }
-  // Without the positions of most writes it would be a blind guess.
+  // If most writes have no position, the replay would be guesswork.
   if (writes.length > placed.length) return { kind: "untold" };
   const order = orderByPosition(table, placed, positionOf);
   const replay = new Replay(compiled, partition, { placed: order, reads, writes });
@@ -44,8 +45,8 @@ export function checkWitness(
 }
 
 /**
- * Rows by position, then writes before reads: the order that positions tell. Writes of one position are in
- * the order of their revisions, everything else in the order of `rows`.
+ * Sorts rows by position, with writes before reads. Writes that share a position are ordered by
+ * revision, and all other ties keep the order of `rows`.
  */
 export function orderByPosition(
   table: OperationTable,
@@ -59,7 +60,7 @@ export function orderByPosition(
   return sharers === -1 ? order : orderSharers(table, order);
 }
 
-/** Whether two writes that follow each other have one position, and the wrong order. */
+/** Whether two adjacent writes share a position and are out of revision order. */
 function isSharedBy(table: OperationTable, first: number, second: number): boolean {
   const isWrite = table.readOnly[first] === 0 && table.readOnly[second] === 0;
   const [position, next] = [table.position[first] ?? -1, table.position[second] ?? -1];
@@ -92,7 +93,7 @@ function sortByPosition(
     return (last = key);
   });
   if (isSorted) return rows;
-  // Numbers sort much faster than rows by a function: the place goes into the key.
+  // Sorting numbers is much faster than using a comparator, so pack the index into the key.
   const { length } = rows;
   if ((greatest + 1) * length > Number.MAX_SAFE_INTEGER) {
     const places = Array.from(keys, (_, place) => place);
@@ -103,7 +104,7 @@ function sortByPosition(
   return Array.from(packed, (key) => rows[key % length] ?? 0);
 }
 
-/** The revision that a row made or saw, as a position. */
+/** Uses the revision that a row produced or observed as its position. */
 export function revisionPosition(table: OperationTable): PositionOf {
   return (row) => table.revision[row] ?? NO_REVISION;
 }

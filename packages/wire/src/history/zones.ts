@@ -1,15 +1,15 @@
 import { isLeftOut } from "./bound-indeterminate.ts";
-import type { CompiledHistory, Partition } from "./compile-history.ts";
+import type { CompiledHistory, Partition } from "./compiled-history.ts";
 import type { OperationTable } from "./terms.ts";
 import { ABSENT, NO_REVISION, TERM_EFFECT, TERM_GUARD } from "./terms.ts";
 
-/** `order`: proven to have one. `none`: `rows` alone have none. */
+/** `order`: a valid order provably exists. `none`: `rows` alone have no valid order. */
 export type ZonesOutcome =
   | { readonly kind: "order" }
   | { readonly kind: "none"; readonly rows: readonly number[] }
   | { readonly kind: "notApplicable" };
 
-/** All that happened to one value: from when it was surely there, and until when. */
+/** The interval spanned by one value's write and reads. */
 interface Zone {
   /** The earliest end of the write and the reads of it. */
   firstEnd: number;
@@ -20,28 +20,28 @@ interface Zone {
   writer: number;
 }
 
-/** Marks the writer of what the key held at the start. */
+/** The `writer` of the key's initial value. */
 const FROM_THE_START = -2;
-const NOBODY = -1;
+const NO_ROW = -1;
 
 /**
- * Decides a key that knows only reads and unconditional puts of values that no two of them share
- * (Gibbons & Korach, "Testing shared memories", 1997). Every value has a zone, from the first end
- * to the last call of its operations: forward, or, where it would be negative, backward. The
- * history is linearizable exactly if no read ends before its write begins, no two forward zones
- * overlap, and no backward zone lies within a forward one.
+ * Decides a key that has only reads and unconditional puts of unique values (Gibbons & Korach,
+ * "Testing shared memories", 1997). Each value has a zone, from the first end to the last call of
+ * its operations. The zone is forward, or backward if that interval is negative. The history is
+ * linearizable if and only if no read ends before its write begins, no two forward zones overlap,
+ * and no backward zone lies within a forward one.
  */
 export function checkZones(compiled: CompiledHistory, partition: Partition): ZonesOutcome {
   const zones = zonesOf(compiled, partition);
   if (zones === null) return { kind: "notApplicable" };
   const { table } = compiled;
   for (const { writer, firstEnd, firstEndRow, lastCallRow } of zones) {
-    if (writer === NOBODY) return { kind: "none", rows: [lastCallRow] };
+    if (writer === NO_ROW) return { kind: "none", rows: [lastCallRow] };
     if (writer === FROM_THE_START || firstEnd >= (table.call[writer] ?? 0)) continue;
     return { kind: "none", rows: [writer, firstEndRow] };
   }
   const clash = clashOf(zones);
-  if (clash === null) return { kind: tellsRevisions(table, partition) ? "notApplicable" : "order" };
+  if (clash === null) return { kind: hasRevisions(table, partition) ? "notApplicable" : "order" };
   return { kind: "none", rows: clash.flatMap((zone) => rowsOf(zone)) };
 }
 
@@ -49,7 +49,7 @@ function rowsOf({ writer, firstEndRow, lastCallRow }: Zone): number[] {
   return [writer, firstEndRow, lastCallRow].filter((row) => row >= 0);
 }
 
-/** Two values of which each would have to be there before the other. */
+/** Finds two values, each of which would have to precede the other. */
 function clashOf(zones: readonly Zone[]): readonly [Zone, Zone] | null {
   const forward = zones.filter((zone) => zone.firstEnd < zone.lastCall);
   forward.sort((a, b) => a.firstEnd - b.firstEnd);
@@ -66,7 +66,7 @@ function clashOf(zones: readonly Zone[]): readonly [Zone, Zone] | null {
   return null;
 }
 
-/** The forward zone that begins last before a time: the only one that can be around it. */
+/** The last forward zone that starts before `time`: the only one that can contain it. */
 function lastBefore(forward: readonly Zone[], time: number): Zone | undefined {
   let low = 0;
   let high = forward.length;
@@ -78,7 +78,7 @@ function lastBefore(forward: readonly Zone[], time: number): Zone | undefined {
   return forward[low - 1];
 }
 
-/** Null: the key knows something else than reads and puts of values of their own. */
+/** Returns null if the key has anything other than reads and puts of unique values. */
 function zonesOf(compiled: CompiledHistory, partition: Partition): Zone[] | null {
   const { table, initialValues } = compiled;
   const { firstRow, endRow, firstValue, endValue, firstCell, endCell } = partition;
@@ -102,20 +102,20 @@ function zonesOf(compiled: CompiledHistory, partition: Partition): Zone[] | null
 }
 
 function newZone(): Zone {
-  const rows = { firstEndRow: NOBODY, lastCallRow: NOBODY, writer: NOBODY };
+  const rows = { firstEndRow: NO_ROW, lastCallRow: NO_ROW, writer: NO_ROW };
   return { firstEnd: Infinity, lastCall: -Infinity, ...rows };
 }
 
-/** False: the value has a second writer, or it is a delete. */
+/** Adds a row to a zone. Returns false for a second writer of the value, or a delete. */
 function extend(zone: Zone, table: OperationTable, row: number): boolean {
   const term = table.firstTerm[row] ?? 0;
   if (table.termKind[term] === TERM_EFFECT) {
-    if (zone.writer !== NOBODY || (table.termValue[term] ?? 0) < 0) return false;
+    if (zone.writer !== NO_ROW || (table.termValue[term] ?? 0) < 0) return false;
     zone.writer = row;
   }
   const end = table.end[row] ?? 0;
   const call = table.call[row] ?? 0;
-  // Where both end at once, the read: a write that only a read shows to have happened ends so.
+  // On a tie prefer the read: an indeterminate write takes its end from the read that observed it.
   if (end < zone.firstEnd || (end === zone.firstEnd && table.readOnly[row] === 1)) {
     zone.firstEnd = end;
     zone.firstEndRow = row;
@@ -127,8 +127,8 @@ function extend(zone: Zone, table: OperationTable, row: number): boolean {
   return true;
 }
 
-/** Zones know nothing of revisions: they may show that there is no order, never that there is. */
-function tellsRevisions(table: OperationTable, { firstRow, endRow }: Partition): boolean {
+/** Zones ignore revisions, so with revisions they can refute an order but not prove one. */
+function hasRevisions(table: OperationTable, { firstRow, endRow }: Partition): boolean {
   const end = table.firstTerm[endRow] ?? 0;
   for (let term = table.firstTerm[firstRow] ?? 0; term < end; term++) {
     if (table.termRevision[term] !== NO_REVISION) return true;
@@ -136,7 +136,7 @@ function tellsRevisions(table: OperationTable, { firstRow, endRow }: Partition):
   return false;
 }
 
-/** One term, of a value, in a row that has to be placed. */
+/** Whether the row is required and has a single term, which reads or writes a value. */
 function isPlain(table: OperationTable, row: number): boolean {
   const term = table.firstTerm[row] ?? 0;
   if ((table.firstTerm[row + 1] ?? 0) !== term + 1 || table.required[row] !== 1) return false;

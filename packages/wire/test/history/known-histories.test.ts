@@ -338,15 +338,15 @@ const KNOWN: readonly Known[] = [
   },
 ];
 
-const DRAWN = `not linearizable: key x (shown by the lifetimes of its values)
-No order of these 3 operations respects real time and explains every answer. As far as this order fits: put x = old → ok; get x → new; then x holds new; C's get x → old has no place.
+const DRAWN = `not linearizable: key x (shown by value lifetimes)
+No order of these 3 operations respects real time and explains every result. The longest valid order is: put x = old → ok; get x → new. At that point x holds new. C's get x → old cannot be ordered.
 
      client  operation         call  return
   A  A       put x = old → ok     0       5  ├────┤
   ·  A       put x = new → ok     6      90            ├────────────────────────┤
   B  B       get x → new         10      20                 ├────┤
 ✗ C  C       get x → old         30      40                           ├────┤
-· wrote what is read here: it may stand anywhere in time's order, or nowhere`;
+· wrote a value that is read here; the violation holds wherever this write is ordered`;
 
 for (const { name, history, isGood } of KNOWN) {
   test(`${isGood ? "linearizable" : "a violation"}: ${name}`, () => {
@@ -441,7 +441,7 @@ test("positions: an order that contradicts real time is reported as that", () =>
   ] as Operation[];
   const verdict = violation(checkHistory({ header: { history: 1 }, operations }));
   assert.equal(verdict.problem, "positionAgainstTime");
-  assert.match(verdict.explanation, /log position is 5, behind 4/u);
+  assert.match(verdict.explanation, /log position is 5, which comes after 4/u);
   const { kind } = checkHistory({ header: { history: 1 }, operations }, { usePositions: false });
   assert.equal(kind, "linearizable");
 });
@@ -503,5 +503,5 @@ test("unknown: names the operation at which the order of the positions makes no 
   );
   const verdict = checkHistory({ header: { history: 1 }, operations }, { stepsMax: 2 });
   assert.equal(verdict.kind, "unknown", formatVerdict(verdict));
-  assert.match(formatVerdict(verdict), /makes no sense from W0's "cas x: v0 to v1 → ok" at 0 on/u);
+  assert.match(formatVerdict(verdict), /first fails at W0's "cas x: v0 to v1 → ok" at 0\./u);
 });

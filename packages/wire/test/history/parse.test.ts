@@ -153,7 +153,7 @@ test("history: a transaction has an answer for each step of the branch that was 
   const operation = OPERATIONS[4];
   assert.ok(operation?.op.kind === "txn" && operation.outcome === "ok");
   const bad = { ...operation, result: { succeeded: false, results: [{}, {}] } };
-  await assert.rejects(parseHistory([JSON.stringify(bad)]), /2 answers for 1 steps/u);
+  await assert.rejects(parseHistory([JSON.stringify(bad)]), /2 results for 1 steps/u);
 });
 
 test("parseHistory: minus zero is zero, as it is written again", async () => {

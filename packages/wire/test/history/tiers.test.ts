@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import type { Operation } from "@quorate/wire/history";
 
-import type { CompiledHistory, Partition } from "../../src/history/compile-history.ts";
+import type { CompiledHistory, Partition } from "../../src/history/compiled-history.ts";
 import { compileHistory } from "../../src/history/compile-history.ts";
 import { JustInTimeSearch } from "../../src/history/just-in-time.ts";
 import { OrderSearch } from "../../src/history/order-search.ts";
