@@ -3,7 +3,7 @@ import { delimiter, dirname, join } from "node:path";
 
 import { visibleText } from "@quorate/wire/text";
 
-import type { Environment } from "../local-cluster/state-directory.ts";
+import type { Environment } from "../shell/environment.ts";
 import { escapeForShell } from "../shell/shell-word.ts";
 
 const PROGRAM = "quorate";

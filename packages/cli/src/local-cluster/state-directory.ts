@@ -17,11 +17,9 @@ import { dirname, join, resolve } from "node:path";
 
 import { isIdentifier } from "@quorate/wire";
 
+import type { Environment } from "../shell/environment.ts";
 import { fileFailure, isAbsence, onFile, onFileIfThere, systemCode } from "./file-failure.ts";
 import { ownNameOf } from "./own-name.ts";
-
-/** Environment variables, as far as a caller wants this code to see them. */
-export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** The folder that holds this user's local clusters, one subfolder each (XDG base directories). */
 export function stateRootOf(environment: Environment): string {

@@ -5,7 +5,7 @@ import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { CommandError } from "../shell/errors.ts";
-import type { Environment } from "../local-cluster/state-directory.ts";
+import type { Environment } from "../shell/environment.ts";
 import { ProcessFamily } from "./process-family.ts";
 
 /** How often it is looked whether processes have ended. */

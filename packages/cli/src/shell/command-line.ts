@@ -11,7 +11,7 @@ import { environmentValue } from "./environment-value.ts";
 import { exitCodeOf } from "./exit-codes.ts";
 import { Hints } from "./hints.ts";
 import { checkClusterName } from "../local-cluster/cluster-file.ts";
-import type { Environment } from "../local-cluster/state-directory.ts";
+import type { Environment } from "./environment.ts";
 import { stateRootOf } from "../local-cluster/state-directory.ts";
 import type { OutputFormat } from "../output/printer.ts";
 import { OUTPUT_FORMATS, Printer } from "../output/printer.ts";

@@ -1,5 +1,5 @@
 import type { LocalCluster } from "../local-cluster/local-cluster.ts";
-import type { Environment } from "../local-cluster/state-directory.ts";
+import type { Environment } from "./environment.ts";
 import type { OutputFormat, Printer, TextSink } from "../output/printer.ts";
 
 /** Flags that every command takes, checked. */

@@ -1,5 +1,5 @@
 import { CommandError } from "./errors.ts";
-import type { Environment } from "../local-cluster/state-directory.ts";
+import type { Environment } from "./environment.ts";
 
 /**
  * What a variable of the environment says; null where it is not set or blank, as `QUORATE_TIMEOUT=`

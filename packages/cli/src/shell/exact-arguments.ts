@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 
 import { LOST_CHARACTER, textOfBytes } from "@quorate/wire/text";
 
-import type { Environment } from "../local-cluster/state-directory.ts";
+import type { Environment } from "./environment.ts";
 
 /** The character that Node puts in the place of bytes that are no UTF-8. */
 const REPLACEMENT = "\ufffd";

@@ -8,7 +8,7 @@ import { wholeNumberArgument } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { goString } from "../../shell/go-string.ts";
-import type { Environment } from "../../local-cluster/state-directory.ts";
+import type { Environment } from "../../shell/environment.ts";
 import { jsonCount } from "../../output/json.ts";
 import { eventFields } from "../../output/record-json.ts";
 import { RecordText } from "../../output/record-text.ts";
