@@ -44,7 +44,7 @@ async function measureTour(terminal: Tmux): Promise<void> {
     await terminal.shows(new RegExp(`✓ ${seen}`, "u"), TIMEOUT_MS);
     printFigure(seen, `${Math.round((performance.now() - beganMs) / 1000)} s after npm start`);
   }
-  await terminal.shows(/Enter goes back/u);
+  await terminal.shows(/Press Enter to return/u);
   terminal.press("Enter");
   await terminal.shows(/HEALTHY/u);
   terminal.press("q");

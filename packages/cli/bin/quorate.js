@@ -1,13 +1,13 @@
 #!/usr/bin/env node
-// Runs under any Node that knows modules: an old one must be told, not crash in an import.
+// Runs on any Node with ES modules, so that an old one gets a clear error, not a failed import.
 import module from "node:module";
 
 const NODE_MAJOR_MIN = 24;
 
 if (Number(process.versions.node.split(".")[0]) < NODE_MAJOR_MIN) {
   process.stderr.write(
-    `error: quorate needs Node.js ${NODE_MAJOR_MIN} or newer, this is ${process.version}\n` +
-      "  try:  npx quorate …   (from the project's folder: with its own Node.js)\n",
+    `error: quorate needs Node.js ${NODE_MAJOR_MIN} or newer, but this is ${process.version}\n` +
+      "  try:  npx quorate …   (in the project's folder, this uses the bundled Node.js)\n",
   );
   process.exitCode = 1;
 } else {

@@ -7,7 +7,7 @@ import { wayIn } from "./cluster/way-in.ts";
 process.stdout.on("error", endQuietlyOnClosedPipe);
 process.stderr.on("error", endQuietlyOnClosedPipe);
 
-/** `quorate … | head` closes the pipe early: that is no failure of this command. */
+/** `quorate … | head` closes the pipe early, which is not a failure. */
 function endQuietlyOnClosedPipe(error: NodeJS.ErrnoException): void {
   if (error.code !== "EPIPE") throw error;
   process.exit();
@@ -28,6 +28,5 @@ process.exitCode = await runCommandLine(
   addCommandsFor,
 );
 
-// All work is done: only connections to nodes that are paused may still wait for an orderly end.
-// Everything that was printed leaves first.
+// Flush the output, then exit: connections to paused nodes would never finish closing.
 process.stdout.write("", () => process.stderr.write("", () => process.exit()));

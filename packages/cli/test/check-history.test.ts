@@ -108,7 +108,7 @@ test("check-history: without the positions a history is judged by its answers al
 test("check-history: a line that is no operation is told by its number, exit 1", async (context) => {
   const { code, stderr } = await checkHistory(context, ["-"], `${GOOD}{"client":3}\n`);
   assert.equal(code, 1);
-  assert.match(stderr, /stdin is no history/u);
+  assert.match(stderr, /stdin is not a valid history/u);
   assert.match(stderr, /line 3: client: must be a string/u);
 });
 

@@ -17,18 +17,18 @@ const SCRIPTS = [
   ["an orphan", `(${CLINGING} &); sleep 60`, 100],
 ] as const;
 
-for (const isApart of [true, false]) {
+for (const isDetached of [true, false]) {
   for (const [what, script, graceMs] of SCRIPTS) {
-    if (what === "an orphan" && !isApart && process.platform !== "linux") continue;
-    test(`terminate, ${isApart ? "off" : "on"} a terminal: ends ${what}`, async (context) => {
+    if (what === "an orphan" && !isDetached && process.platform !== "linux") continue;
+    test(`terminate, ${isDetached ? "off" : "on"} a terminal: ends ${what}`, async (context) => {
       const file = join(temporaryFolder(context), "pid");
       writeFileSync(file, "");
-      const options = { environment: process.env, input: new Uint8Array(0), isApart };
+      const options = { environment: process.env, input: new Uint8Array(0), isDetached };
       const bystander = await ChildCommand.start(["sleep", "60"], options);
       const command = await ChildCommand.start(["sh", "-c", script], {
         ...options,
         environment: { ...process.env, PID_FILE: file },
-        mark: `PID_FILE=${file}`,
+        marker: `PID_FILE=${file}`,
       });
       await until("the child to start", () => readFileSync(file, "utf8") !== "", 10);
       await command.terminate(graceMs);

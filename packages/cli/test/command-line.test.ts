@@ -55,7 +55,7 @@ test("verify: an unknown fault and a bad figure are usage, told before anything 
   assert.equal(wrong.code, 2);
   assert.match(
     wrong.stderr,
-    /"flood" is no fault\n {2}why: {2}faults: kill, pause, partition; or none/u,
+    /unknown fault "flood"\n {2}why: {2}faults: kill, pause, partition; or none/u,
   );
   assert.equal((await quorate(context, ["verify", "--clients", "0"])).code, 2);
   assert.equal((await quorate(context, ["verify", "--duration", "soon"])).code, 2);
@@ -79,7 +79,7 @@ test("usage: every command has help with examples, exit 0", async (context) => {
 test("usage: help exit-codes prints the table", async (context) => {
   const { code, stdout } = await quorate(context, ["help", "exit-codes"]);
   assert.equal(code, 0);
-  assert.match(stdout, / {4}5 {2}nodes are there.*nothing was applied/u);
+  assert.match(stdout, / {4}5 {2}nodes are running.*nothing was applied/u);
   const json = await quorate(context, ["help", "exit-codes", "-o", "json"]);
   const document = JSON.parse(json.stdout) as { exitCodes: { name: string; code: number }[] };
   assert.equal(document.exitCodes.find(({ name }) => name === "outcomeUnknown")?.code, 6);
@@ -89,7 +89,7 @@ const WRONG: readonly (readonly [readonly string[], RegExp, RegExp])[] = [
   [["sttaus"], /unknown command 'sttaus'/u, /quorate status/u],
   [["get", "k", "--vale-only"], /unknown option '--vale-only'/u, /--value-only/u],
   [["get", "k", "--write-out=fields"], /"fields" is not an output format/u, /-o json/u],
-  [["get", "k", "--command-timeout=0s"], /"0s" leaves no time/u, /500ms/u],
+  [["get", "k", "--command-timeout=0s"], /"0s" is too short/u, /500ms/u],
   [["watch", "-i"], /unknown option '-i'/u, /one command for each key/u],
   [["endpoint", "health"], /unknown command 'endpoint'/u, /quorate status/u],
   [["get"], /missing required argument 'key'/u, /quorate get --help/u],
@@ -99,18 +99,18 @@ const WRONG: readonly (readonly [readonly string[], RegExp, RegExp])[] = [
   [["get", "k", "-o", "xml"], /"xml" is not an output format/u, /-o json/u],
   [["get", "k", "--endpoints", "nowhere"], /--endpoints: "nowhere" is not host:port/u, /7001/u],
   [["up", "-n", "0"], /-n: "0" is not a whole number from 1 to 99/u, /from/u],
-  [["up", "--name", "a/b"], /"a\/b" cannot be the name of a cluster/u, /--name demo/u],
-  [["put", "", "v"], /a key has at least one byte/u, /quorate put/u],
+  [["up", "--name", "a/b"], /"a\/b" is not a valid cluster name/u, /--name demo/u],
+  [["put", "", "v"], /the key must not be empty/u, /quorate put/u],
   [["put", "k", "v", "--if-rev", "0"], /--if-rev: "0" is not a whole number/u, /from 1/u],
-  [["put", "k", "v", "--if-rev", "3", "--if-absent"], /cannot both hold/u, /no revision/u],
+  [["put", "k", "v", "--if-rev", "3", "--if-absent"], /cannot be combined/u, /no revision/u],
   [["put", "k", "v", "--if-rev", "1,000"], /"1,000" is not a whole number/u, /1_000/u],
   [["put", "k", "v", "--if-rev", "9007199254740992"], /from 1 to 9007199254740991/u, /whole/u],
-  [["get", "k", "--timeout", "0s"], /"0s" leaves no time/u, /500ms/u],
+  [["get", "k", "--timeout", "0s"], /"0s" is too short/u, /500ms/u],
   [["get", "k", "--timeout", "1,500ms"], /"1,500ms" is not a duration/u, /thousands/u],
   [["get", "k", "--max-staleness", "5"], /"5" is not a duration/u, /500ms/u],
   [["member", "add", "n4", "nowhere"], /"nowhere" is not host:port/u, /127\.0\.0\.1:7004/u],
   [["member", "remove", "-n4"], /unknown option '-n4'/u, /--help/u],
-  [["member", "promote", "n 4"], /"n 4" cannot be the name of a node/u, /member list/u],
+  [["member", "promote", "n 4"], /"n 4" is not a valid node name/u, /member list/u],
   [["member", "replace", "n3", "n4"], /a new name and its address, or neither/u, /n4 127/u],
   [["member", "replace", "n3", "--dry-run"], /takes only --force/u, /member list/u],
   [
@@ -119,10 +119,10 @@ const WRONG: readonly (readonly [readonly string[], RegExp, RegExp])[] = [
     /from 0/u,
   ],
   [["member", "frobnicate"], /unknown command 'frobnicate'|too many arguments/u, /--help/u],
-  [["kill"], /kill: which node\?/u, /quorate kill leader/u],
+  [["kill"], /kill: no node was given/u, /quorate kill leader/u],
   [["kill", "n1", "-s", "NOPE"], /"NOPE" is not a signal/u, /-s KILL/u],
   [["dash", "-o", "table", "--fps", "0"], /--fps: "0" is not a whole number/u, /from 1 to 30/u],
-  [["help", "nothing"], /there is no help on "nothing"/u, /help exit-codes/u],
+  [["help", "nothing"], /unknown help topic "nothing"/u, /help exit-codes/u],
 ];
 
 for (const [args, what, remedy] of WRONG) {
@@ -171,7 +171,7 @@ test("keys: are told as a shell reads them back, and never as commands to the te
   assert.equal((await quorate(context, [...args, "t\udcfcr"])).code, 4);
   const lost = await quorate(context, [...args, "t\udc00r"]);
   assert.equal(lost.code, 2);
-  assert.match(lost.stderr, /the key "t\ufffdr" came here without some of its bytes/u);
+  assert.match(lost.stderr, /the key "t\ufffdr" lost bytes before it reached this program/u);
   const noKey = await quorate(context, ["get", "--key-base64", "t%r"]);
   assert.match(noKey.stderr, /--key-base64: "t%r" is not base64/u);
   const unknown = await quorate(context, ["\u001b]0;x\u0007"]);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { RequestError } from "@quorate/wire/client";
 
-import { failureOf } from "../src/commands/local/line-request.ts";
+import { failureOf } from "../src/commands/local/observed-cluster.ts";
 import type { CutOutcome } from "../src/cluster/line-cuts.ts";
 import {
   uncutLines,

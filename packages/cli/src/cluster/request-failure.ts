@@ -11,19 +11,18 @@ import type { ExitReason } from "../shell/exit-codes.ts";
 import { observeCluster } from "./observe.ts";
 import { firstSteps } from "./unreachable.ts";
 
-/** A request to the cluster that failed, and what it was. */
 interface FailedRequest {
   readonly error: RequestError;
   readonly target: Target;
-  /** From the sending to the failure. */
+  /** Time from sending the request to its failure. */
   readonly tookMs: number;
   readonly isWrite: boolean;
 }
 
 const DIAGNOSIS_TIMEOUT_MS = 300;
 
-/** Codes of refusals that another attempt or another node would only repeat. */
-const REFUSED_FOR_GOOD: ReadonlySet<string> = new Set([
+/** Rejections that a retry, on this node or another, would only repeat. */
+const PERMANENT_REJECTIONS: ReadonlySet<string> = new Set([
   "tooLarge",
   "invalid",
   "transferFailed",
@@ -42,11 +41,10 @@ const REFUSED_FOR_GOOD: ReadonlySet<string> = new Set([
   "notUpgraded",
 ]);
 
-/** Codes of requests about something that is not there. */
 const NOT_FOUND: ReadonlySet<string> = new Set(["keyNotFound", "leaseNotFound"]);
 
-/** Refusals of what was asked for, whatever state the cluster is in. */
-const ABOUT_THE_REQUEST: ReadonlySet<string> = new Set([
+/** Rejections caused by the request itself, not by the cluster's health. */
+const CAUSED_BY_REQUEST: ReadonlySet<string> = new Set([
   ...NOT_FOUND,
   "tooLarge",
   "invalid",
@@ -58,37 +56,37 @@ const ABOUT_THE_REQUEST: ReadonlySet<string> = new Set([
   "duplicateKey",
 ]);
 
-/** Codes of conditions that the sender set and that do not hold. */
+/** A condition that the client set was false. */
 const CONDITIONS: ReadonlySet<string> = new Set(["conditionFailed", "conflict"]);
 
-/** What to do about a refusal, by its code. */
+/** Suggested next steps, by error code. */
 const REMEDIES: Readonly<Record<string, readonly string[]>> = {
   conditionFailed: ["quorate get <key> -o json"],
   conflict: ["quorate member list"],
   changeInProgress: ["quorate member list", "quorate status"],
   notReady: ["quorate status --wait leader"],
-  quorumAtRisk: ["quorate status", "repeat with --force"],
+  quorumAtRisk: ["quorate status", "retry with --force"],
   tooStale: ["quorate get <key>   (linearizable)"],
   storageFull: ["quorate status", "df -h"],
   leaseNotFound: ["quorate lease list"],
-  notUpgraded: ["quorate status   (each node has its version)"],
+  notUpgraded: ["quorate status   (-o json shows each node's version)"],
   faultsNotAllowed: ["start the nodes with --allow-faults", "quorate up (a local cluster)"],
 };
 
 function remediesOf({ code, message }: RequestError): readonly string[] {
-  // The store's quota has the code of a full disk, and another cure.
+  // An exceeded store quota has the same code as a full disk, but a different remedy.
   if (message.includes("--store-max-bytes")) return ["quorate del <prefix> --prefix"];
   return REMEDIES[code] ?? [];
 }
 
-/** The exit code of a failed request, as a row of the table. */
+/** Maps a failed request to its exit reason. */
 export function exitReasonOf(error: RequestError, isWrite: boolean): ExitReason {
-  // A process that accepts connections and stays silent is there, but paused or stuck.
+  // A process that accepts connections but does not reply is running, though paused or stuck.
   if (error.code === "unreachable") return hasSilentNode(error) ? "notApplied" : "unreachable";
   if (CONDITIONS.has(error.code)) return "conditionFalse";
   if (NOT_FOUND.has(error.code)) return "notFound";
   const isNewHistory = error.code === "historyChanged" && error.outcome === "notApplied";
-  if (isNewHistory || REFUSED_FOR_GOOD.has(error.code)) return "failed";
+  if (isNewHistory || PERMANENT_REJECTIONS.has(error.code)) return "failed";
   return isWrite && error.outcome === "unknown" ? "outcomeUnknown" : "notApplied";
 }
 
@@ -104,7 +102,7 @@ function hasForeignNode(error: RequestError): boolean {
   );
 }
 
-/** Facts for the `why:` of an unreachable cluster: one sentence an endpoint. */
+/** The `why:` lines for an unreachable cluster, one per endpoint. */
 function attemptFacts(error: RequestError): string[] {
   const facts = new Map<string, string>();
   for (const attempt of error.attempts) {
@@ -135,8 +133,8 @@ function whatHappened(reason: ExitReason, failed: FailedRequest, report: Cluster
 }
 
 /**
- * Explains a failed request: which nodes are missing, and how to get them back. Asks the nodes
- * once more for that, because an explanation must come from what is, not from what was planned.
+ * Explains a failed request: which nodes are missing, and how to bring them back. Queries the nodes
+ * again, so that the explanation reflects their current state.
  */
 export async function explainFailure(failed: FailedRequest): Promise<CommandError> {
   const { error, target } = failed;
@@ -144,15 +142,15 @@ export async function explainFailure(failed: FailedRequest): Promise<CommandErro
   const report = reportCluster(await observeCluster(target, DIAGNOSIS_TIMEOUT_MS));
   const missing = describeMissing(report.nodes);
   const isUnreachable = reason === "unreachable";
-  const isTold = target.cluster === null || hasForeignNode(error);
-  const attempts = error.code === "unreachable" && isTold ? attemptFacts(error) : [];
+  const showsAttempts = target.cluster === null || hasForeignNode(error);
+  const attempts = error.code === "unreachable" && showsAttempts ? attemptFacts(error) : [];
   const facts = [
-    // Both say of each endpoint what became of it.
+    // `missing` and `attempts` both describe each endpoint, so only one of them is shown.
     ...(missing === null || attempts.length > 0 ? [] : [missing]),
     ...attempts,
     ...(isUnreachable ? [`endpoints: ${target.rule}`] : []),
     ...(reason === "outcomeUnknown"
-      ? ["the write may still be applied: read before repeating"]
+      ? ["the write may still be applied: read the current state before you retry"]
       : []),
   ];
   const repairs = [
@@ -163,7 +161,7 @@ export async function explainFailure(failed: FailedRequest): Promise<CommandErro
   const waits = reason === "notApplied" ? ["quorate status --wait healthy"] : ["quorate status"];
   return new CommandError(reason, whatHappened(reason, failed, report), {
     why: facts,
-    try: ABOUT_THE_REQUEST.has(error.code) ? (REMEDIES[error.code] ?? []) : [...repairs, ...waits],
+    try: CAUSED_BY_REQUEST.has(error.code) ? (REMEDIES[error.code] ?? []) : [...repairs, ...waits],
     cause: error,
   });
 }

@@ -16,7 +16,7 @@ Examples:
   quorate completion zsh > "\${fpath[1]}/_quorate"
   quorate completion fish > ~/.config/fish/completions/quorate.fish
 
-It completes the word quorate. Where you type npx quorate: alias quorate='npx quorate'
+Completion is registered for the name "quorate". If you use npx: alias quorate='npx quorate'
 `;
 
 function knownNames({ stateRoot, options }: CommandContext): KnownNames {
@@ -31,9 +31,7 @@ function knownNames({ stateRoot, options }: CommandContext): KnownNames {
   };
 }
 
-/**
- * Errors are not shown while somebody presses Tab. A cluster that cannot be read offers no names.
- */
+/** Completion must not print errors, so an unreadable cluster offers no names. */
 function nodeIdsOf(stateRoot: string, clusterName: string): string[] {
   try {
     return LocalCluster.open(stateRoot, clusterName)?.file.nodes.map(({ id }) => id) ?? [];
@@ -42,7 +40,7 @@ function nodeIdsOf(stateRoot: string, clusterName: string): string[] {
   }
 }
 
-/** Bash takes `--name=ux` for three words, and replaces only the last one. */
+/** Bash splits `--name=ux` into three words, and replaces only the last one. */
 function wordsFrom(shell: Shell, words: readonly string[]): readonly string[] {
   if (shell !== "bash") return words;
   return words.flatMap((word, at) => {
@@ -52,24 +50,24 @@ function wordsFrom(shell: Shell, words: readonly string[]): readonly string[] {
 }
 
 export function addCompletionCommand({ program, act }: CommandLine): void {
-  const shell = (): Argument => new Argument("<shell>", SHELLS.join(", ")).choices(SHELLS);
+  const shell = (): Argument =>
+    new Argument("<shell>", "the shell to complete for").choices(SHELLS);
   program
     .command("completion")
-    .summary("complete commands, flags, clusters and nodes at a Tab")
-    .description("Prints what a shell needs to complete this command.")
+    .summary("print a shell script for tab completion")
+    .description("Prints a shell script that completes commands, flags, clusters and nodes.")
     .addArgument(shell())
     .addHelpText("after", EXAMPLES)
     .action((name: Shell) =>
       act(({ printer, wayIn, script }) => {
-        // If the shell finds the program by its name, it still does after an update has moved the
-        // files.
+        // Prefer the name on PATH, which still works after an update has moved the files.
         const called = wayIn === "quorate" ? wayIn : quoteForShell(script);
         printer.bytes(completionScript(name, called));
       }),
     );
   program
     .command("complete", { hidden: true })
-    .description("For the script of `completion`: what may stand where the last word is.")
+    .description("Used by the `completion` script: prints the candidates for the last word.")
     .addArgument(shell())
     .argument("[words...]")
     .action((name: Shell, words: readonly string[]) =>

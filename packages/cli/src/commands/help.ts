@@ -6,11 +6,11 @@ import { describeExitCodes, EXIT_CODES } from "../shell/exit-codes.ts";
 
 const OVERVIEW_EXAMPLES = `
 Examples:
-  quorate up                    three nodes on this machine
+  quorate up                    start three nodes on this machine
   quorate put hello world
-  quorate kill leader --wait    and see another one take over
+  quorate kill leader --wait    crash the leader and time the failover
   quorate get hello
-  quorate dash                  watch it live
+  quorate dash                  watch the cluster live
   quorate down
 
 More: quorate help exit-codes
@@ -21,7 +21,7 @@ export function addHelpCommands({ program, act }: CommandLine): void {
   program.addHelpText("after", OVERVIEW_EXAMPLES);
   program
     .command("help")
-    .summary("help on a command, or on exit-codes")
+    .summary("show help for a command, or list the exit codes")
     .argument("[topic]", "name of a command, or exit-codes")
     .action((topic: string | undefined) =>
       act((context) => {
@@ -33,14 +33,14 @@ export function addHelpCommands({ program, act }: CommandLine): void {
         }
         const command = program.commands.find((known) => known.name() === topic);
         if (command !== undefined) return command.outputHelp();
-        throw new CommandError("usage", `there is no help on "${topic}"`, {
+        throw new CommandError("usage", `unknown help topic "${topic}"`, {
           try: ["quorate help", "quorate help exit-codes"],
         });
       }),
     );
   program
     .command("version")
-    .summary("versions of the command and its runtime")
+    .summary("print the Quorate and Node.js versions")
     .action(() =>
       act(({ printer }) => {
         printer.line(`quorate ${SOFTWARE_VERSION} (Node.js ${process.version})`);

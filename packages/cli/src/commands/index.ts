@@ -2,7 +2,7 @@ import { Command } from "commander";
 
 import type { CommandLine } from "../shell/command-line.ts";
 
-/** Commands that one file adds. It is loaded when one of them runs, or when help is asked for. */
+/** The commands that one file defines. It is loaded only to run one of them, or to show help. */
 export interface CommandFile {
   readonly names: readonly string[];
   readonly aliases?: readonly string[];
@@ -14,7 +14,7 @@ interface CommandGroup {
   readonly files: readonly CommandFile[];
 }
 
-/** In the order of the help. */
+/** In the order in which the help lists them. */
 export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
     title: "Local cluster (processes on this machine):",
@@ -140,7 +140,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
 ];
 
 /** Commands that need to know all other commands. */
-const ABOUT_ALL = ["help", "complete"];
+const NEED_ALL_COMMANDS = ["help", "complete"];
 
 /** Adds every command to the program. */
 export function addAllCommands(line: CommandLine): Promise<void> {
@@ -148,35 +148,34 @@ export function addAllCommands(line: CommandLine): Promise<void> {
 }
 
 /**
- * Adds what a command line needs to the program: the command that it names, and only the names of
- * the others. Loading all of them takes longer than most commands run.
+ * Loads only the command that `args` names, and registers just the names of the others. Loading all
+ * of them takes longer than most commands run.
  */
 export function addCommandsFor(line: CommandLine, args: readonly string[]): Promise<void> {
-  const { name, isVersionAsked } = readAhead(line.program, args);
+  const { name, wantsVersion } = readAhead(line.program, args);
   const files = COMMAND_GROUPS.flatMap((group) => group.files);
   const named = files.find(({ names, aliases }) => [...names, ...(aliases ?? [])].includes(name));
-  const isAboutAll = named === undefined ? !isVersionAsked : ABOUT_ALL.includes(name);
-  return addFiles(line, (file) => isAboutAll || file === named);
+  const needsAll = named === undefined ? !wantsVersion : NEED_ALL_COMMANDS.includes(name);
+  return addFiles(line, (file) => needsAll || file === named);
 }
 
 interface ReadAhead {
-  /** Empty if no command is named or the line is wrong. The real parse reports the error. */
+  /**
+   * Empty if no command is named or the arguments are invalid. The real parse reports the error.
+   */
   readonly name: string;
-  readonly isVersionAsked: boolean;
+  readonly wantsVersion: boolean;
 }
 
-/**
- * Finds the command in the same way as the program. Global options, with their values, may stand
- * before it.
- */
+/** Finds the command as the real parse will. Global options and their values may precede it. */
 function readAhead(program: Command, args: readonly string[]): ReadAhead {
   const reader = new Command().exitOverride().configureOutput({ writeErr: () => undefined });
   for (const option of program.options) reader.addOption(option);
   try {
     const { operands } = reader.parseOptions([...args]);
-    return { name: operands[0] ?? "", isVersionAsked: reader.opts()["version"] === true };
+    return { name: operands[0] ?? "", wantsVersion: reader.opts()["version"] === true };
   } catch {
-    return { name: "", isVersionAsked: false };
+    return { name: "", wantsVersion: false };
   }
 }
 

@@ -2,24 +2,24 @@ import type { Argument, Command, Option } from "commander";
 
 import { OUTPUT_FORMATS } from "../output/printer.ts";
 
-/** A word that may stand where the cursor is. */
+/** A possible completion of the word at the cursor. */
 export interface Candidate {
   readonly word: string;
   readonly description: string;
 }
 
-/** `files`: the shell completes names of files itself. */
+/** `files` leaves the completion of file names to the shell. */
 export type Completion = readonly Candidate[] | "files";
 
 /** The names on this machine that can be completed. */
 export interface KnownNames {
   readonly clusterNames: () => readonly string[];
-  /** Ids of the nodes of one local cluster; null: of all. */
+  /** The node ids of one local cluster, or of all of them for null. */
   readonly nodeIds: (clusterName: string | null) => readonly string[];
 }
 
-/** What the words of a command line mean so far. */
-interface Place {
+/** The result of parsing the words before the cursor. */
+interface ParseState {
   readonly command: Command;
   /** How many arguments the command has been given. */
   readonly argumentCount: number;
@@ -33,61 +33,58 @@ const SELECTORS = ["leader", "follower", "random", "all"];
 const FAULTS = ["kill", "pause", "partition", "none"];
 const SIGNALS = ["KILL", "TERM", "INT", "STOP", "CONT"];
 
-/**
- * What the last of `words` can be completed to; it may be empty. The first of them follows the name
- * of the program.
- */
+/** Completes the last of `words`, which may be empty. `words` excludes the program's name. */
 export function complete(
   program: Command,
   words: readonly string[],
   known: KnownNames,
 ): Completion {
   const current = words.at(-1) ?? "";
-  const place = placeOf(program, words.slice(0, -1));
-  if (place.pending !== null) return startingWith(current, valuesOf(place.pending, known));
-  if (place.onlyArguments || !current.startsWith("-")) {
-    return startingWith(current, argumentsAt(program, place, known));
+  const state = parseWords(program, words.slice(0, -1));
+  if (state.pending !== null) return startingWith(current, valuesOf(state.pending, known));
+  if (state.onlyArguments || !current.startsWith("-")) {
+    return startingWith(current, argumentsAt(program, state, known));
   }
   const equals = current.indexOf("=");
-  if (equals === -1) return startingWith(current, flagsOf(program, place.command));
+  if (equals === -1) return startingWith(current, flagsOf(program, state.command));
   const flag = current.slice(0, equals);
-  const option = findOption(program, place.command, flag);
+  const option = findOption(program, state.command, flag);
   const values = option === null ? [] : valuesOf(option, known);
   if (values === "files") return values;
   const whole = values.map((value) => ({ ...value, word: `${flag}=${value.word}` }));
   return startingWith(current, whole);
 }
 
-function placeOf(program: Command, words: readonly string[]): Place {
-  let place: Place = {
+function parseWords(program: Command, words: readonly string[]): ParseState {
+  let state: ParseState = {
     command: program,
     argumentCount: 0,
     pending: null,
     onlyArguments: false,
     clusterName: null,
   };
-  for (const word of words) place = after(program, place, word);
-  return place;
+  for (const word of words) state = advance(program, state, word);
+  return state;
 }
 
-function after(program: Command, place: Place, word: string): Place {
-  const { command, pending, onlyArguments } = place;
+function advance(program: Command, state: ParseState, word: string): ParseState {
+  const { command, pending, onlyArguments } = state;
   if (pending !== null) {
-    const clusterName = pending.long === "--name" ? word : place.clusterName;
-    return { ...place, pending: null, clusterName };
+    const clusterName = pending.long === "--name" ? word : state.clusterName;
+    return { ...state, pending: null, clusterName };
   }
-  if (!onlyArguments && word === "--") return { ...place, onlyArguments: true };
+  if (!onlyArguments && word === "--") return { ...state, onlyArguments: true };
   if (!onlyArguments && word.startsWith("-")) {
     const [flag = "", ...value] = word.split("=");
     if (value.length > 0) {
-      return flag === "--name" ? { ...place, clusterName: value.join("=") } : place;
+      return flag === "--name" ? { ...state, clusterName: value.join("=") } : state;
     }
     const option = findOption(program, command, flag);
-    return { ...place, pending: option?.required === true ? option : null };
+    return { ...state, pending: option?.required === true ? option : null };
   }
   const inner = command.commands.find((c) => c.name() === word || c.aliases().includes(word));
-  if (inner !== undefined && place.argumentCount === 0) return { ...place, command: inner };
-  return { ...place, argumentCount: place.argumentCount + 1 };
+  if (inner !== undefined && state.argumentCount === 0) return { ...state, command: inner };
+  return { ...state, argumentCount: state.argumentCount + 1 };
 }
 
 function findOption(program: Command, command: Command, flag: string): Option | null {
@@ -100,11 +97,11 @@ function flagsOf(program: Command, command: Command): Candidate[] {
   const flags = [...options]
     .filter((option) => !option.hidden)
     .map(({ long, short, description }) => ({ word: long ?? short ?? "", description }));
-  return [...flags, { word: "--help", description: "show the help of a command" }];
+  return [...flags, { word: "--help", description: "show help for a command" }];
 }
 
-function argumentsAt(program: Command, place: Place, known: KnownNames): Completion {
-  const { command, argumentCount, clusterName } = place;
+function argumentsAt(program: Command, state: ParseState, known: KnownNames): Completion {
+  const { command, argumentCount, clusterName } = state;
   if (argumentCount === 0 && command.commands.length > 0) return namesOf(command);
   const declared = command.registeredArguments;
   const last = declared.at(-1);
@@ -130,13 +127,13 @@ function argumentValues(
     case "node":
       return [
         ...plain(nodeIds()),
-        ...SELECTORS.map((word) => ({ word, description: "whichever is one now" })),
+        ...SELECTORS.map((word) => ({ word, description: "node selector" })),
       ];
     case "id":
     case "groups":
       return plain(nodeIds());
     case "topic":
-      return [...namesOf(program), { word: "exit-codes", description: "what each one means" }];
+      return [...namesOf(program), { word: "exit-codes", description: "list the exit codes" }];
     case "file":
       return "files";
     default:
@@ -168,7 +165,7 @@ function plain(words: readonly string[]): Candidate[] {
   return words.map((word) => ({ word, description: "" }));
 }
 
-function startingWith(begun: string, completion: Completion): Completion {
+function startingWith(prefix: string, completion: Completion): Completion {
   if (completion === "files") return completion;
-  return completion.filter(({ word }) => word.startsWith(begun));
+  return completion.filter(({ word }) => word.startsWith(prefix));
 }

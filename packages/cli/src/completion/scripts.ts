@@ -1,13 +1,12 @@
 export const SHELLS = ["bash", "zsh", "fish"] as const;
 export type Shell = (typeof SHELLS)[number];
 
-/** `quorate complete` prints only this if the shell is to offer its files. */
+/** The sole output of `quorate complete` when the shell should complete file names. */
 export const FILES = ":files";
 
 /**
- * The script that teaches a shell to complete `quorate`. At each Tab it runs `program`, a command
- * quoted for a shell, with the words so far. They are passed as they stand and never evaluated: a
- * `$(…)` that is half typed does nothing.
+ * The completion script for a shell. On each Tab it runs `program`, a shell-quoted command, with
+ * the words typed so far. The words are never evaluated, so a half-typed `$(…)` has no effect.
  */
 export function completionScript(shell: Shell, program: string): string {
   return SCRIPTS[shell](program);

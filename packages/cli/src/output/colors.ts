@@ -1,9 +1,9 @@
 import { styleText } from "node:util";
 
-/** What a stretch of text tells; always said by a word or a sign too, never by colour alone. */
+/** The meaning of a span of text. A word or symbol always conveys it too, never colour alone. */
 export type Tone = "good" | "warning" | "bad" | "dim" | "strong";
 
-/** Colours a text, or leaves it as it is. */
+/** Colours text, if colours are enabled. */
 export type Painter = (tone: Tone, text: string) => string;
 
 const FORMATS = {
@@ -14,15 +14,14 @@ const FORMATS = {
   strong: "bold",
 } as const;
 
-/** Leaves every text as it is. */
 const plainPainter: Painter = (_tone, text) => text;
 
 const colorPainter: Painter = (tone, text) =>
   text === "" ? "" : styleText(FORMATS[tone], text, { validateStream: false });
 
 /**
- * Colours only for a terminal that can show them, and only where nobody asked for none:
- * `--no-color`, a non-empty NO_COLOR, TERM=dumb.
+ * Uses colours only on a capable terminal, and not with `--no-color`, a non-empty NO_COLOR or
+ * TERM=dumb.
  */
 export function painterFor(
   stream: { readonly isTTY?: boolean },

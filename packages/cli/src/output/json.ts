@@ -1,6 +1,8 @@
 import { isUtf8 } from "node:buffer";
 
-/** Version of every JSON document that the command prints: a change of meaning makes a new one. */
+/**
+ * Version of every JSON document that the command prints. It changes if a field changes meaning.
+ */
 const API_VERSION = "quorate/v1";
 
 export type JsonValue =
@@ -17,62 +19,65 @@ export function jsonBytes(bytes: Uint8Array): JsonValue {
   return isUtf8(buffer) ? buffer.toString("utf8") : { base64: buffer.toString("base64") };
 }
 
-/** Terms, indexes and revisions: strings, because they outgrow what JSON readers keep exact. */
+/** Terms, indexes and revisions are strings, because JSON parsers round large numbers. */
 export function jsonCount(count: number | null): string | null {
   return count === null ? null : String(count);
 }
 
-/** Signs that JSON allows as they are, and that act on the terminal where the document is read. */
-const ACTIVE = /[\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/gu;
+/** Control characters that JSON leaves unescaped, but that a terminal would interpret. */
+const TERMINAL_CONTROLS = /[\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/gu;
 
-/** One document with its version and kind in front. */
+/** Formats a document, with its version and kind first. */
 export function jsonDocument(kind: string, fields: Readonly<Record<string, JsonValue>>): string {
-  return `${inertJson({ apiVersion: API_VERSION, kind, ...fields }, 2)}\n`;
+  return `${terminalSafeJson({ apiVersion: API_VERSION, kind, ...fields }, 2)}\n`;
 }
 
-/** The same on a line of its own, as one of many (NDJSON). */
+/** Formats a document on a single line (NDJSON). */
 export function jsonLine(kind: string, fields: Readonly<Record<string, JsonValue>>): string {
-  return `${inertJson({ apiVersion: API_VERSION, kind, ...fields })}\n`;
+  return `${terminalSafeJson({ apiVersion: API_VERSION, kind, ...fields })}\n`;
 }
 
-/** A field of a document that may be too long for memory. */
+/** A list field that may be too large for memory. */
 interface LongList<Item> {
   readonly name: string;
   readonly items: AsyncIterable<Item> | Iterable<Item>;
   readonly toJson: (item: Item) => JsonValue;
 }
 
-const PIECE_LENGTH: number = 64 * 1024;
+const CHUNK_LENGTH: number = 64 * 1024;
 
-/** The text of {@link jsonDocument}, piece by piece. `fields` has `[]` in the place of the list. */
-export async function* jsonDocumentInPieces<Item>(
+/** Streams the text of {@link jsonDocument} in chunks. `fields` holds `[]` in place of the list. */
+export async function* jsonDocumentChunks<Item>(
   kind: string,
   fields: Readonly<Record<string, JsonValue>>,
   { name, items, toJson }: LongList<Item>,
 ): AsyncGenerator<string> {
   const opening = `\n  "${name}": [`;
   const [head = "", tail = ""] = jsonDocument(kind, fields).split(opening);
-  let piece = head + opening;
+  let chunk = head + opening;
   let isEmpty = true;
   for await (const item of items) {
-    piece += `${isEmpty ? "" : ","}\n${inertJson(toJson(item), 2)}`.replaceAll("\n", "\n    ");
+    chunk += `${isEmpty ? "" : ","}\n${terminalSafeJson(toJson(item), 2)}`.replaceAll(
+      "\n",
+      "\n    ",
+    );
     isEmpty = false;
-    if (piece.length < PIECE_LENGTH) continue;
-    yield piece;
-    piece = "";
+    if (chunk.length < CHUNK_LENGTH) continue;
+    yield chunk;
+    chunk = "";
   }
-  yield `${piece}${isEmpty ? "" : "\n  "}${tail}`;
+  yield `${chunk}${isEmpty ? "" : "\n  "}${tail}`;
 }
 
-/** One of many lines that say together, elsewhere, what they are. */
+/** An NDJSON line without version and kind, for streams whose header has them. */
 export function plainJsonLine(fields: Readonly<Record<string, JsonValue>>): string {
-  return `${inertJson(fields)}\n`;
+  return `${terminalSafeJson(fields)}\n`;
 }
 
-/** The text of a value, with nothing in it that acts on a terminal. */
-function inertJson(value: JsonValue, indent = 0): string {
+/** Serializes a value, escaping everything that a terminal would interpret. */
+function terminalSafeJson(value: JsonValue, indent = 0): string {
   return JSON.stringify(value, null, indent).replace(
-    ACTIVE,
-    (sign) => `\\u${sign.charCodeAt(0).toString(16).padStart(4, "0")}`,
+    TERMINAL_CONTROLS,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
 }

@@ -9,8 +9,8 @@ const LEVELS: Readonly<Record<number, string>> = {
   60: "fatal",
 };
 
-/** These are columns already, or the same on every line of a log. */
-const LEFT_OUT = new Set(["level", "time", "msg", "pid", "hostname", "nodeId", "name"]);
+/** Fields that have their own column, or are the same on every line. */
+const OMITTED_FIELDS = new Set(["level", "time", "msg", "pid", "hostname", "nodeId", "name"]);
 
 function timeOf(value: unknown): string {
   if (typeof value !== "number" && typeof value !== "string") return "-";
@@ -24,8 +24,8 @@ function fieldText(value: unknown): string {
 }
 
 /**
- * A line of a node's log for people: time, level, message, fields. A line that is not one of the
- * daemon's own, such as the trace of a crash, stays as it is, but for controls of a terminal.
+ * Formats a node's log line as time, level, message and fields. Other lines, such as a crash's
+ * stack trace, are unchanged except that terminal controls are escaped.
  */
 export function formatLogLine(line: string): string {
   let record: Readonly<Record<string, unknown>>;
@@ -40,7 +40,7 @@ export function formatLogLine(line: string): string {
   const levelName = typeof level === "number" ? (LEVELS[level] ?? String(level)) : fieldText(level);
   const message = record["msg"];
   const fields = Object.entries(record)
-    .filter(([name, value]) => !LEFT_OUT.has(name) && value !== undefined)
+    .filter(([name, value]) => !OMITTED_FIELDS.has(name) && value !== undefined)
     .map(([name, value]) => `${visibleText(name)}=${fieldText(value)}`);
   return [
     timeOf(record["time"]),

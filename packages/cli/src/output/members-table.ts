@@ -5,7 +5,7 @@ import { jsonCount } from "./json.ts";
 import { HEALTH_TONES } from "./status-table.ts";
 import type { Table } from "./table.ts";
 
-/** The members, one a row. */
+/** One row per member. */
 export function membersTable(found: ReportedMembers, paint: Painter): Table {
   return {
     columns: [

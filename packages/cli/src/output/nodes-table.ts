@@ -16,7 +16,7 @@ const STATE_TONES: Readonly<Record<LocalNodeReport["state"], Tone>> = {
   down: "bad",
 };
 
-/** How the process does, and why a node is down, as far as this machine knows. */
+/** The process's state and, if it is down, the locally known reason. */
 function describeState(clusterName: string, node: LocalNodeReport, hints: Hints): string {
   const progress = startProgressOf(node);
   if (progress !== null) {
@@ -30,9 +30,9 @@ function describeState(clusterName: string, node: LocalNodeReport, hints: Hints)
     return `down (its data is gone: ${remedy})`;
   }
   if (node.run === null) return "never started";
-  // The text names a command that was run, and suggests none.
+  // The reason names a command that was run. It is not a suggestion, so it bypasses the hints.
   if (node.run.lastExit !== null) return `down (${node.run.lastExit.reason})`;
-  return node.pidRecycled ? "down (its pid is another program's now)" : "down (ended by itself)";
+  return node.pidRecycled ? "down (its pid was reused)" : "down (exited unexpectedly)";
 }
 
 function uptime(node: LocalNodeReport, now: number): string {
@@ -40,7 +40,7 @@ function uptime(node: LocalNodeReport, now: number): string {
   return formatDuration(Math.max(0, now - Date.parse(node.run.startedAt)));
 }
 
-/** Processes of local clusters, one a row. */
+/** One row per process of the local clusters. */
 export function processTable(
   clusters: readonly LocalCluster[],
   { paint, hints }: Pick<Printer, "paint" | "hints">,

@@ -13,7 +13,7 @@ import { alignedTable, boxedTable, tabSeparated } from "./table.ts";
 export const OUTPUT_FORMATS = ["simple", "table", "json"] as const;
 export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
 
-/** Where text goes: a stream of the process, or a collector in a test. */
+/** A destination for output: a process stream, or a test's collector. */
 export interface TextSink {
   readonly isTTY?: boolean;
   write(chunk: string | Uint8Array): unknown;
@@ -30,31 +30,32 @@ interface PrinterOptions {
   readonly hints: Hints;
   /** Only results and errors. */
   readonly quiet: boolean;
-  /** Also how a target was found and what each node answered, on stderr. */
+  /** Also logs to stderr how the target was chosen and how each node replied. */
   readonly verbose: boolean;
 }
 
-/** What a {@link Painter} puts around a text. */
+/** The escape sequences that a {@link Painter} emits. */
 const COLORS = new RegExp(String.raw`(${String.fromCharCode(27)}\[(?:1|2|22|3[1-3]|39)m)`, "u");
 
 /**
- * Text may hold what somebody wrote or named: nothing in it acts on the terminal but the colours
- * of this program.
+ * Escapes all terminal controls except this program's colours, since text may contain user data.
  */
-function inert(text: string, paint: Painter, show = visibleLines): string {
+function terminalSafe(text: string, paint: Painter, show = visibleLines): string {
   const isColored = paint("dim", "x") !== "x";
   const parts = isColored ? text.split(COLORS) : [text];
   return parts.map((part, at) => (at % 2 === 1 ? part : show(part))).join("");
 }
 
-/** Results on stdout, words about the work on stderr; JSON replaces every result by one document. */
+/**
+ * Writes results to stdout and diagnostics to stderr. In JSON format, one document is the result.
+ */
 export class Printer {
   readonly format: OutputFormat;
   readonly isTerminal: boolean;
   readonly isHex: boolean;
   readonly paint: Painter;
   readonly paintError: Painter;
-  /** Makes the commands in a text of this program ready to be pasted. */
+  /** Rewrites suggested commands so that they can be pasted. */
   readonly hints: Hints;
   readonly #options: PrinterOptions;
 
@@ -68,17 +69,17 @@ export class Printer {
     this.paintError = painterFor(options.stderr, options.environment, options.color);
   }
 
-  /** A sentence of the result. Left out in JSON and with `-q`. */
+  /** Prints a line of the result. Omitted in JSON and with `-q`. */
   line(text: string): void {
     if (this.format === "json" || this.#options.quiet) return;
-    this.#options.stdout.write(`${inert(text, this.paint)}\n`);
+    this.#options.stdout.write(`${terminalSafe(text, this.paint)}\n`);
   }
 
-  /** A table of the result. Left out in JSON. `readable`: aligned with headings even in a pipe. */
+  /** Prints a table. Omitted in JSON. `readable` keeps headings and alignment even in a pipe. */
   table(table: Table, layout: "scripted" | "readable" = "scripted"): void {
     if (this.format === "json") return;
     const rows = table.rows.map((cells) =>
-      cells.map((cell) => inert(cell, this.paint, visibleText)),
+      cells.map((cell) => terminalSafe(cell, this.paint, visibleText)),
     );
     for (const line of this.#layOut({ ...table, rows }, layout)) {
       this.#options.stdout.write(`${line}\n`);
@@ -90,46 +91,52 @@ export class Printer {
     return this.isTerminal || layout === "readable" ? alignedTable(table) : tabSeparated(table);
   }
 
-  /** Bytes of the result, exactly. */
+  /** Writes bytes to stdout unchanged. */
   bytes(value: string | Uint8Array): void {
     this.#options.stdout.write(value);
   }
 
-  /** As `bytes`, for a result of any length. Fulfilled once there is room for more of it. */
-  async flow(piece: string | Uint8Array): Promise<void> {
+  /** Like `bytes`, with backpressure: resolves once stdout can accept more. */
+  async flow(chunk: string | Uint8Array): Promise<void> {
     const { stdout } = this.#options;
-    const hasRoom = stdout.write(piece) !== false;
-    if (!hasRoom && stdout instanceof EventEmitter) await once(stdout, "drain");
+    const isDrained = stdout.write(chunk) !== false;
+    if (!isDrained && stdout instanceof EventEmitter) await once(stdout, "drain");
   }
 
-  /** One of many results, as JSON on a line of its own. Left out in the other formats. */
+  /** Prints one of a stream of results as a JSON line. Omitted in the other formats. */
   async entry(kind: string, fields: Readonly<Record<string, JsonValue>>): Promise<void> {
     if (this.format === "json") await this.flow(jsonLine(kind, fields));
   }
 
-  /** The result as one JSON document. Left out in the other formats. */
+  /** Prints the result as one JSON document. Omitted in the other formats. */
   document(kind: string, fields: Readonly<Record<string, JsonValue>>): void {
     if (this.format === "json") this.#options.stdout.write(jsonDocument(kind, fields));
   }
 
-  /** Words about the work, on stderr. Left out with `-q`. */
+  /** Prints a diagnostic to stderr. Omitted with `-q`. */
   note(text: string): void {
-    if (!this.#options.quiet) this.#options.stderr.write(`${inert(text, this.paintError)}\n`);
-  }
-
-  /** How far the work is, on stderr: only for a person who waits, at a terminal. */
-  progress(text: string): void {
-    if (this.#options.stderr.isTTY === true && !this.#options.quiet) {
-      this.#options.stderr.write(`  ${this.paintError("dim", inert(text, this.paintError))}\n`);
+    if (!this.#options.quiet) {
+      this.#options.stderr.write(`${terminalSafe(text, this.paintError)}\n`);
     }
   }
 
-  /** What happened inside, on stderr, with `-v`. */
-  trace(text: string): void {
-    if (this.#options.verbose) this.#options.stderr.write(`- ${inert(text, this.paintError)}\n`);
+  /** Prints progress to stderr, only on a terminal. */
+  progress(text: string): void {
+    if (this.#options.stderr.isTTY === true && !this.#options.quiet) {
+      this.#options.stderr.write(
+        `  ${this.paintError("dim", terminalSafe(text, this.paintError))}\n`,
+      );
+    }
   }
 
-  /** Text on stderr, whatever was asked for. */
+  /** Prints debugging detail to stderr, only with `-v`. */
+  trace(text: string): void {
+    if (this.#options.verbose) {
+      this.#options.stderr.write(`- ${terminalSafe(text, this.paintError)}\n`);
+    }
+  }
+
+  /** Writes to stderr, regardless of format and `-q`. */
   error(text: string): void {
     this.#options.stderr.write(text);
   }

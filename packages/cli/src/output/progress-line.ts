@@ -3,7 +3,7 @@ import type { TextSink } from "./printer.ts";
 const INTERVAL_MS = 250;
 const CLEAR = "\r\u001B[K";
 
-/** One line at a terminal that is written over and over; nowhere else is anything written. */
+/** A status line that is redrawn in place. Writes nothing unless the sink is a terminal. */
 export class ProgressLine {
   readonly #sink: TextSink;
   readonly #isShown: boolean;
@@ -15,7 +15,7 @@ export class ProgressLine {
     this.#isShown = sink.isTTY === true && !isQuiet;
   }
 
-  /** Shows what `text` says, now and every quarter of a second. */
+  /** Draws the result of `text` now and four times a second. */
   show(text: () => string): void {
     if (!this.#isShown) return;
     this.#text = text;
@@ -23,14 +23,14 @@ export class ProgressLine {
     this.#timer ??= setInterval(() => this.#draw(), INTERVAL_MS).unref();
   }
 
-  /** Takes the line away, writes something that stays, and shows the line again below. */
+  /** Clears the line, lets `write` print permanent output, and redraws the line below it. */
   above(write: () => void): void {
     if (this.#timer !== null) this.#sink.write(CLEAR);
     write();
     if (this.#timer !== null) this.#draw();
   }
 
-  /** Takes the line away for good. */
+  /** Clears the line and stops redrawing. */
   end(): void {
     if (this.#timer === null) return;
     clearInterval(this.#timer);

@@ -3,7 +3,7 @@ import type { KeyEvent, StoredRecord } from "@quorate/wire/client";
 import type { JsonValue } from "./json.ts";
 import { jsonBytes, jsonCount } from "./json.ts";
 
-/** A key and what it holds, in JSON. `keysOnly`: without the value, which was not asked for. */
+/** A record in JSON. `keysOnly` omits the value. */
 export function recordFields(
   record: StoredRecord,
   { keysOnly = false }: { readonly keysOnly?: boolean } = {},
@@ -18,12 +18,12 @@ export function recordFields(
   };
 }
 
-/** What a key held before; null: nothing. */
+/** A key's previous record, or null if it did not exist. */
 export function formerFields(record: StoredRecord | null): JsonValue {
   return record === null ? null : recordFields(record);
 }
 
-/** A change of a key. Of a deleted one there is nothing but the key to tell. */
+/** A watch event in JSON. For a delete, `kv` holds only the key. */
 export function eventFields(
   { type, kv, prevKv }: KeyEvent,
   isWithPrevKv: boolean,

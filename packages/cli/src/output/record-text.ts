@@ -3,8 +3,8 @@ import { textOfBytes, visibleLines, visibleText } from "@quorate/wire/text";
 
 import type { Printer } from "./printer.ts";
 
-/** What is written at a time: one key after the other would take a system call each. */
-const PIECE_BYTES: number = 64 * 1024;
+/** Output is buffered up to this size, to avoid one system call per key. */
+const BUFFER_BYTES: number = 64 * 1024;
 const LINE_END: Uint8Array = Buffer.from("\n");
 
 /** Bytes as etcdctl prints them with `--hex`: `\x68\x69`. */
@@ -13,19 +13,19 @@ export function hexText(bytes: Uint8Array): string {
 }
 
 /**
- * Keys and values as etcdctl prints them, each followed by a line end: exactly their bytes, but on a
- * terminal as text that does nothing there. However many there are, memory holds a few of them.
+ * Prints keys and values as etcdctl does, each followed by a newline. The bytes are exact, except
+ * that controls are escaped on a terminal. Memory use is bounded.
  */
 export class RecordText {
   readonly #printer: Printer;
-  #pieces: Uint8Array[] = [];
+  #chunks: Uint8Array[] = [];
   #bytes = 0;
 
   constructor(printer: Printer) {
     this.#printer = printer;
   }
 
-  /** Words of this program. */
+  /** Prints this program's own text, unescaped. */
   async line(text: string): Promise<void> {
     await this.#add(Buffer.from(text));
   }
@@ -47,12 +47,12 @@ export class RecordText {
     for (const record of records) await this.record(record);
   }
 
-  /** Writes what is left. */
+  /** Flushes the buffer. */
   async end(): Promise<void> {
-    const pieces = this.#pieces;
-    this.#pieces = [];
+    const chunks = this.#chunks;
+    this.#chunks = [];
     this.#bytes = 0;
-    if (pieces.length > 0) await this.#printer.flow(Buffer.concat(pieces));
+    if (chunks.length > 0) await this.#printer.flow(Buffer.concat(chunks));
   }
 
   #shown(bytes: Uint8Array, visible: (text: string) => string): Uint8Array {
@@ -61,8 +61,8 @@ export class RecordText {
   }
 
   async #add(bytes: Uint8Array): Promise<void> {
-    this.#pieces.push(bytes, LINE_END);
+    this.#chunks.push(bytes, LINE_END);
     this.#bytes += bytes.byteLength + 1;
-    if (this.#bytes >= PIECE_BYTES) await this.end();
+    if (this.#bytes >= BUFFER_BYTES) await this.end();
   }
 }

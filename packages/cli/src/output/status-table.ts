@@ -22,7 +22,6 @@ const COLUMNS: readonly TableColumn[] = [
   { heading: "NOTE" },
 ];
 
-/** How each health is painted. */
 export const HEALTH_TONES: Readonly<Record<NodeHealth, Tone>> = {
   ok: "good",
   lagging: "warning",
@@ -43,7 +42,7 @@ export const HEALTH_TONES: Readonly<Record<NodeHealth, Tone>> = {
 
 const numberCell = (value: number | null): string => (value === null ? "-" : String(value));
 
-/** For a learner, the kind of member says more than "follower". */
+/** Shows a non-voter's member role, which is more informative than "follower". */
 function roleCell({ role, memberRole }: NodeReport): string {
   if (memberRole === null || memberRole === "voter") return role ?? "-";
   return memberRole;
@@ -64,7 +63,7 @@ function statusRow(node: NodeReport, { paint, hints }: Printer): string[] {
   ];
 }
 
-/** The nodes of a report, one a row. */
+/** One row per node. */
 export function statusTable(report: ClusterReport, printer: Printer): Table {
   return { columns: COLUMNS, rows: report.nodes.map((node) => statusRow(node, printer)) };
 }
@@ -99,7 +98,9 @@ function nodeFields(node: NodeReport): JsonValue {
   };
 }
 
-/** How far a start is, in JSON; null: the node listens, is down, or has not said so. */
+/**
+ * Startup progress in JSON. Null if the node is listening, is down, or has reported no progress.
+ */
 export function startFields(starting: StartProgress | null): JsonValue {
   return starting === null ? null : { percent: starting.percent, doing: starting.doing };
 }

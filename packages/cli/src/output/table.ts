@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from "node:util";
 
-/** Rows of cells under headings. A column says whether it holds numbers. */
+/** Rows of cells under column headings. */
 export interface Table {
   readonly columns: readonly TableColumn[];
   readonly rows: readonly (readonly string[])[];
@@ -12,8 +12,8 @@ export interface TableColumn {
 }
 
 /**
- * Columns that a cell takes. Cells are names, numbers and plain words, and the last column alone
- * may hold a path: what knows every script's widths takes longer to load than a status to ask for.
+ * A cell's width in terminal columns. Counting code points is enough, because only the last column
+ * may hold arbitrary text, and a Unicode width library takes longer to load than `status` to run.
  */
 function widthOf(text: string): number {
   return Array.from(stripVTControlCharacters(text)).length;
@@ -45,12 +45,12 @@ export function alignedTable(table: Table): string[] {
   );
 }
 
-/** For pipes: no heading, one tab between cells, nothing cut. */
+/** For pipes: tab-separated cells, without headings or truncation. */
 export function tabSeparated(table: Table): string[] {
   return table.rows.map((cells) => cells.join("\t"));
 }
 
-/** For documents and mails: boxes of ASCII signs. */
+/** For documents and email: ASCII borders. */
 export function boxedTable(table: Table): string[] {
   const widths = columnWidths(table);
   const rule = `+${widths.map((width) => "-".repeat(width + 2)).join("+")}+`;

@@ -5,7 +5,7 @@ import type { Painter } from "./colors.ts";
 import type { JsonValue } from "./json.ts";
 import { jsonCount } from "./json.ts";
 
-/** One line for people when a fault shows, and one when it is over. */
+/** The line that is printed when a fault is injected or healed. */
 export function faultLine(record: FaultRecord, stage: "tried" | "healed"): string {
   const { event, kind } = record;
   const sinceMs = record.atMs + (stage === "healed" ? (record.heldMs ?? 0) : 0);
@@ -13,13 +13,13 @@ export function faultLine(record: FaultRecord, stage: "tried" | "healed"): strin
   if (event.kind === "missed") return `${at}  ${kind} (${event.shape}) missed: ${event.why}`;
   if (stage === "tried") return `${at}  ${event.text} (${event.proof})`;
   const held = formatDuration(record.heldMs ?? 0);
-  const level =
+  const caughtUp =
     record.levelAfterMs === null
-      ? "NOT level again"
-      : `level ${formatDuration(record.levelAfterMs)} later`;
+      ? "did NOT catch up"
+      : `caught up ${formatDuration(record.levelAfterMs)} later`;
   const served = record.servedAfterMs;
-  const wrote = served === null ? "no write yet" : `writes went on after ${formatDuration(served)}`;
-  return `${at}  … healed after ${held}: ${wrote}, ${level}`;
+  const wrote = served === null ? "no write yet" : `writes resumed after ${formatDuration(served)}`;
+  return `${at}  … healed after ${held}: ${wrote}, ${caughtUp}`;
 }
 
 interface KindFigures {
@@ -28,7 +28,7 @@ interface KindFigures {
   readonly missed: number;
   readonly shapes: readonly string[];
   readonly servedMaxMs: number | null;
-  readonly levelMaxMs: number | null;
+  readonly catchUpMaxMs: number | null;
 }
 
 function largest(values: readonly (number | null)[]): number | null {
@@ -46,12 +46,12 @@ function figuresByKind(faults: readonly FaultRecord[]): KindFigures[] {
       missed: records.length - happened.length,
       shapes: [...new Set(happened.map(({ event }) => event.shape))].toSorted(),
       servedMaxMs: largest(happened.map(({ servedAfterMs }) => servedAfterMs)),
-      levelMaxMs: largest(happened.map(({ levelAfterMs }) => levelAfterMs)),
+      catchUpMaxMs: largest(happened.map(({ levelAfterMs }) => levelAfterMs)),
     };
   });
 }
 
-/** The figures and what was found, for people. */
+/** The statistics and findings as text. */
 export function verifyLines(report: VerifyReport, paint: Painter): string[] {
   const { counts, workloadMs, verdict, comparison } = report;
   const perSecond = Math.round((counts.ok * 1_000) / workloadMs);
@@ -59,13 +59,13 @@ export function verifyLines(report: VerifyReport, paint: Painter): string[] {
     `operations  ${counts.operations} in ${formatDuration(workloadMs)}: ${counts.ok} ok ` +
       `(${perSecond}/s), ${counts.failed} failed, ${counts.unknown} unknown`,
     `writes      ${report.writes} acknowledged on ${report.keys} keys; ` +
-      `longest time without one ${formatDuration(report.longestGapMs)}`,
+      `longest gap ${formatDuration(report.longestGapMs)}`,
     ...figuresByKind(report.faults).map(kindLine),
   ];
   const good = paint("good", "✓");
   if (verdict.kind === "linearizable") {
     const took = formatDuration(report.checkMs);
-    const what = `${verdict.counts.completed} answers, ${verdict.counts.indeterminate} unknown`;
+    const what = `${verdict.counts.completed} replies, ${verdict.counts.indeterminate} unknown`;
     lines.push(`${good} linearizable: ${what}, by ${verdict.tier} in ${took}`);
   }
   if (comparison.kind === "equal") {
@@ -75,18 +75,18 @@ export function verifyLines(report: VerifyReport, paint: Painter): string[] {
     );
   }
   if (report.readBack.losses.length + report.readBack.unread.length === 0) {
-    lines.push(`${good} nothing that was acknowledged is lost`);
+    lines.push(`${good} no acknowledged write was lost`);
   }
   const bad = paint("bad", "✗");
   return [...lines, ...report.problems.map(({ text }) => `${bad} ${text}`)];
 }
 
-function kindLine({ kind, happened, shapes, servedMaxMs, levelMaxMs }: KindFigures): string {
+function kindLine({ kind, happened, shapes, servedMaxMs, catchUpMaxMs }: KindFigures): string {
   const time = (value: number | null): string => (value === null ? "-" : formatDuration(value));
   const names = shapes.length === 0 ? "" : ` (${shapes.join(", ")})`;
   return (
-    `${kind.padEnd(10)}  ${happened} times${names}; at worst a write after ${time(servedMaxMs)}, ` +
-    `level ${time(levelMaxMs)} after healing`
+    `${kind.padEnd(10)}  ${happened} times${names}; at worst, writes resumed after ${time(servedMaxMs)} ` +
+    `and nodes caught up ${time(catchUpMaxMs)} after healing`
   );
 }
 
@@ -110,7 +110,7 @@ function faultFields(record: FaultRecord): JsonValue {
   };
 }
 
-/** The same as one JSON document. */
+/** The report as JSON fields. */
 export function verifyFields(report: VerifyReport): Record<string, JsonValue> {
   const { counts, verdict, comparison } = report;
   return {

@@ -8,49 +8,53 @@ import { CommandError } from "../shell/errors.ts";
 import type { Environment } from "../shell/environment.ts";
 import { ProcessFamily } from "./process-family.ts";
 
-/** How often it is looked whether processes have ended. */
-const LOOK_MS = 50;
-/** SIGKILL is repeated for processes that were started meanwhile, but another user's never end by it. */
+/** Interval between checks for whether the processes have exited. */
+const POLL_INTERVAL_MS = 50;
+/**
+ * SIGKILL is repeated to catch newly forked processes, but not forever: another user's survive it.
+ */
 const KILL_ROUNDS = 20;
 
 export interface ChildOptions {
   readonly environment: Environment;
-  /** What it reads; null: what this process would. */
+  /** The child's standard input. Null inherits this process's. */
   readonly input: Uint8Array | null;
-  /** In a group of its own, so that a signal reaches whatever it starts. */
-  readonly isApart: boolean;
-  /** A `NAME=value` of `environment` that no other command has: it tells what this one started. */
-  readonly mark?: string;
+  /** Runs the child in its own process group, so that a signal also reaches its descendants. */
+  readonly isDetached: boolean;
+  /**
+   * A `NAME=value` in `environment` that is unique to this command, and identifies its descendants.
+   */
+  readonly marker?: string;
 }
 
-/** A command that somebody put behind `--`. */
+/** A command that the user passed after `--`. */
 export class ChildCommand {
-  /** Its exit code, as a shell has it: 128 and more where a signal ended it. */
+  /** The exit code as a shell reports it: 128 plus the signal number if a signal killed it. */
   readonly ended: Promise<number>;
   readonly #child: ChildProcess;
-  readonly #isApart: boolean;
+  readonly #isDetached: boolean;
   readonly #family: ProcessFamily | null;
 
-  private constructor(child: ChildProcess, { isApart, mark }: ChildOptions) {
+  private constructor(child: ChildProcess, { isDetached, marker }: ChildOptions) {
     this.#child = child;
-    this.#isApart = isApart;
-    this.#family = child.pid === undefined ? null : new ProcessFamily(child.pid, mark ?? null);
+    this.#isDetached = isDetached;
+    this.#family = child.pid === undefined ? null : new ProcessFamily(child.pid, marker ?? null);
     this.ended = once(child, "exit").then(([code, signal]) => exitCode(code, signal));
   }
 
-  /** @throws CommandError `notFound` or `failed` where it cannot be started. */
+  /** @throws CommandError `notFound` or `failed` if it cannot be started. */
   static async start(words: readonly string[], options: ChildOptions): Promise<ChildCommand> {
     const [file = "", ...args] = words;
-    const { environment, input, isApart } = options;
+    const { environment, input, isDetached } = options;
     try {
       const child = spawn(file, args, {
         env: environment,
-        detached: isApart,
+        detached: isDetached,
         stdio: [input === null ? "inherit" : "pipe", "inherit", "inherit"],
       });
       const command = new ChildCommand(child, options);
       command.ended.catch(() => undefined);
-      // A command need not read what it is given.
+      // The command may exit without reading its input.
       child.stdin?.on("error", () => undefined);
       await once(child, "spawn");
       child.stdin?.end(input);
@@ -60,28 +64,28 @@ export class ChildCommand {
     }
   }
 
-  /** Sends a signal to it and to all that it started, once to each. */
+  /** Signals the command and each of its descendants exactly once. */
   signal(name: NodeJS.Signals): void {
     const { pid } = this.#child;
     if (pid === undefined) return;
-    // Look first: once a parent has ended, nothing leads to its children.
+    // List descendants first: once a parent exits, its children can no longer be traced to it.
     const family = this.#family?.running(this.#hasEnded()) ?? [];
-    if (this.#isApart) send(-pid, name);
+    if (this.#isDetached) send(-pid, name);
     else if (!this.#hasEnded()) send(pid, name);
     for (const member of family) {
-      const isReached = (this.#isApart ? member.groupId : member.pid) === pid;
+      const isReached = (this.#isDetached ? member.groupId : member.pid) === pid;
       if (!isReached) send(member.pid, name);
     }
   }
 
-  /** Ends it and all that it started: SIGTERM, and SIGKILL for what is left after `graceMs`. */
+  /** Sends SIGTERM to the command and its descendants, then SIGKILL to any left after `graceMs`. */
   async terminate(graceMs: number): Promise<void> {
     const killAtMs = performance.now() + graceMs;
     this.signal("SIGTERM");
-    while (this.#isAnyLeft() && performance.now() < killAtMs) await sleep(LOOK_MS);
+    while (this.#isAnyLeft() && performance.now() < killAtMs) await sleep(POLL_INTERVAL_MS);
     for (let round = 0; round < KILL_ROUNDS && this.#isAnyLeft(); round++) {
       this.signal("SIGKILL");
-      await sleep(LOOK_MS);
+      await sleep(POLL_INTERVAL_MS);
     }
     await this.ended;
   }
@@ -100,7 +104,7 @@ function send(pid: number, name: NodeJS.Signals): void {
   try {
     process.kill(pid, name);
   } catch {
-    // It has ended, or belongs to another user.
+    // The process has exited, or belongs to another user.
   }
 }
 

@@ -4,7 +4,7 @@ import { exitCodeOf } from "../shell/exit-codes.ts";
 
 const REASONS = { SIGINT: "interrupted", SIGTERM: "terminated" } as const;
 
-/** Listens to Ctrl-C and SIGTERM on behalf of the running command. */
+/** Handles Ctrl-C and SIGTERM on behalf of the running command. */
 export function installInterrupts(): Interrupts {
   const controller = new AbortController();
   let isClaimed = false;

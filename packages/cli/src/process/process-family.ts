@@ -5,27 +5,31 @@ interface RunningProcess {
   readonly pid: number;
   readonly parentPid: number;
   readonly groupId: number;
-  /** Tells it from a later process with the same pid. */
+  /** Distinguishes the process from a later one with the same pid. */
   readonly startTime: string;
 }
 
 /**
- * A command and all that it started. On a terminal they share a process group with this program and
- * the rest of its pipeline, so a signal to the group would hit too many.
+ * A command and its descendants. On a terminal they share a process group with this program and the
+ * rest of its pipeline, so signalling the group would hit unrelated processes.
  */
 export class ProcessFamily {
   readonly #pid: number;
-  readonly #mark: string | null;
-  /** Start times by pid. A process that was seen once still belongs after its parent has ended. */
+  readonly #marker: string | null;
+  /** Start times by pid. Once seen, a process stays in the family even after its parent exits. */
   readonly #seen: Map<number, string> = new Map();
 
-  /** `mark`: a `NAME=value` that only the family has in its environment. It finds orphans on Linux. */
-  constructor(pid: number, mark: string | null) {
+  /**
+   * `marker` is a `NAME=value` unique to the family's environment, used to find orphans on Linux.
+   */
+  constructor(pid: number, marker: string | null) {
     this.#pid = pid;
-    this.#mark = mark;
+    this.#marker = marker;
   }
 
-  /** Those that run now. `hasEnded`: the command itself has, so its pid may be another program's. */
+  /**
+   * The running members. `hasEnded` means that the command has exited, so its pid may be reused.
+   */
   running(hasEnded: boolean): RunningProcess[] {
     const all = process.platform === "linux" ? listLinux() : listWithPs();
     const ownGroupId = all.find(({ pid }) => pid === process.pid)?.groupId;
@@ -39,7 +43,7 @@ export class ProcessFamily {
       ),
     );
     const children = Map.groupBy(all, ({ parentPid }) => parentPid);
-    // The loop also visits what it adds.
+    // Iterating a Set also visits the entries that the loop adds.
     for (const { pid, startTime } of family) {
       this.#seen.set(pid, startTime);
       for (const child of children.get(pid) ?? []) family.add(child);
@@ -48,11 +52,11 @@ export class ProcessFamily {
   }
 
   #isMarked(pid: number): boolean {
-    return this.#mark !== null && readOf(pid, "environ").split("\0").includes(this.#mark);
+    return this.#marker !== null && readOf(pid, "environ").split("\0").includes(this.#marker);
   }
 }
 
-/** Empty where the process has ended, or is not ours to look at. */
+/** Returns "" if the process has exited or the file is not readable. */
 function readOf(pid: number, file: string): string {
   return orElse(() => readFileSync(`/proc/${pid}/${file}`, "utf8"), "");
 }
@@ -63,7 +67,7 @@ function listLinux(): RunningProcess[] {
     .filter(Number.isInteger);
   return pids.flatMap((pid) => {
     const text = readOf(pid, "stat");
-    // The program's name may hold spaces and parentheses: count from its end.
+    // The program's name may contain spaces and parentheses, so count fields from its end.
     const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
     return ifRunning(pid, fields, fields[19] ?? "");
   });
@@ -87,10 +91,10 @@ function ifRunning(
   return [{ pid, parentPid: Number(parent), groupId: Number(group), startTime }];
 }
 
-function orElse<T>(read: () => T, nothing: T): T {
+function orElse<T>(read: () => T, fallback: T): T {
   try {
     return read();
   } catch {
-    return nothing;
+    return fallback;
   }
 }

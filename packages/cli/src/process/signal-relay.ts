@@ -1,18 +1,19 @@
-/** Signals that people send and that would end this process, while its command ran on without the lock. */
+/** Common signals that would kill this process, and leave its command running without the lock. */
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR2", "SIGALRM"] as const;
 const FROM_TERMINAL: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT"]);
 
-/**
- * Passes the signals of this process on to a command that it runs, and lives on until that has ended.
- */
+/** Forwards signals to a child command, so that this process outlives it. */
 export class SignalRelay {
   readonly #listeners: readonly (readonly [NodeJS.Signals, () => void])[];
 
-  /** `isApart`: the terminal does not reach the command by itself. */
-  constructor(pass: (signal: NodeJS.Signals) => void, { isApart }: { readonly isApart: boolean }) {
+  /** Unless `isDetached`, the terminal already delivers SIGINT and SIGQUIT to the command. */
+  constructor(
+    forward: (signal: NodeJS.Signals) => void,
+    { isDetached }: { readonly isDetached: boolean },
+  ) {
     this.#listeners = SIGNALS.map((signal) => {
-      const isFromTerminal = FROM_TERMINAL.has(signal) && !isApart;
-      return [signal, () => (isFromTerminal ? undefined : pass(signal))];
+      const isFromTerminal = FROM_TERMINAL.has(signal) && !isDetached;
+      return [signal, () => (isFromTerminal ? undefined : forward(signal))];
     });
     for (const [signal, listener] of this.#listeners) process.on(signal, listener);
   }

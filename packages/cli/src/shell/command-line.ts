@@ -17,16 +17,13 @@ import type { OutputFormat } from "../output/printer.ts";
 import { OUTPUT_FORMATS, Printer } from "../output/printer.ts";
 import { CLUSTER_NAME_DEFAULT, parseEndpoints } from "../cluster/target.ts";
 
-/** What commands are added to. */
+/** What a command needs to register itself. */
 export interface CommandLine {
   readonly program: Command;
-  /** What was typed, with each `--`. */
+  /** The raw arguments, including any `--`. */
   readonly args: readonly string[];
   readonly surroundings: Surroundings;
-  /**
-   * Runs the body of a command with its context. The body resolves with the exit code; nothing
-   * means 0.
-   */
+  /** Runs a command's body with its context. The body returns the exit code, or nothing for 0. */
   readonly act: (body: (context: CommandContext) => Promise<number | void> | void) => Promise<void>;
 }
 
@@ -41,7 +38,7 @@ interface RawGlobalOptions {
   readonly verbose: boolean;
 }
 
-/** Reads a duration for commander. */
+/** Parses a duration for commander, in ms. */
 export function durationArgument(text: string): number {
   const durationMs = parseDuration(text);
   if (durationMs !== null) return durationMs;
@@ -49,22 +46,24 @@ export function durationArgument(text: string): number {
   throw new CommandError("usage", `"${text}" is not a duration`, {
     why: [
       "a duration is a number and a unit, at most 24h",
-      ...(isAmbiguous ? ["a comma before three digits may part thousands, or a fraction"] : []),
+      ...(isAmbiguous
+        ? ["a comma before three digits is ambiguous: thousands separator or decimal mark"]
+        : []),
     ],
     try: ["500ms", "5s", "1.5m"],
   });
 }
 
-/** Reads a time to wait, which must be above 0. */
+/** Parses a timeout, which must be above 0. */
 function timeoutArgument(text: string): number {
   const durationMs = durationArgument(text);
   if (durationMs > 0) return durationMs;
-  throw new CommandError("usage", `"${text}" leaves no time for an answer`, {
+  throw new CommandError("usage", `"${text}" is too short: a timeout must be above 0`, {
     try: ["500ms", "5s"],
   });
 }
 
-/** Reads a whole number for commander. `max`: up to 2^53 - 1. */
+/** Returns a commander parser for whole numbers. `max` is at most 2^53 - 1. */
 export function wholeNumberArgument(name: string, min: number, max: number) {
   return (text: string): number => {
     const value = parseWholeNumber(text);
@@ -73,7 +72,7 @@ export function wholeNumberArgument(name: string, min: number, max: number) {
     throw new CommandError(
       "usage",
       `${name}: "${text}" is not a whole number from ${min} to ${max}`,
-      isAmbiguous ? { why: ["digits are parted by nothing, or by _: 1000, 1_000"] } : {},
+      isAmbiguous ? { why: ["the only digit separator is _: 1000 or 1_000"] } : {},
     );
   };
 }
@@ -91,19 +90,20 @@ function addGlobalOptions(program: Command): void {
   program
     .optionsGroup("Global options:")
     .addOption(
-      new Option("--endpoints <host:port,…>", "nodes to talk to (env QUORATE_ENDPOINTS)").argParser(
-        endpoints,
-      ),
+      new Option(
+        "--endpoints <host:port,…>",
+        "nodes to connect to (env QUORATE_ENDPOINTS)",
+      ).argParser(endpoints),
     )
     .addOption(
-      new Option("--name <cluster>", "local cluster (env QUORATE_CLUSTER)").argParser(
+      new Option("--name <cluster>", "name of the local cluster (env QUORATE_CLUSTER)").argParser(
         checkClusterName,
       ),
     )
     .addOption(
       new Option(
         "--timeout <duration>",
-        "longest wait for an answer: 500ms, 5s, 1m (env QUORATE_TIMEOUT)",
+        "how long to wait for a reply: 500ms, 5s, 1m (env QUORATE_TIMEOUT)",
       )
         .default(5_000, "5s")
         .argParser(timeoutArgument),
@@ -116,10 +116,10 @@ function addGlobalOptions(program: Command): void {
     .option("-w, --write-out <format>", "etcdctl's name for --output", outputArgument)
     .option("--command-timeout <time>", "etcdctl's name for --timeout", timeoutArgument)
     .option("--hex", "print keys and values as \\x68\\x69, except in JSON", false)
-    .option("--no-color", "no colours (env NO_COLOR)")
-    .option("-q, --quiet", "only results and errors", false)
-    .option("-v, --verbose", "on stderr: which endpoints were chosen, and why", false)
-    .helpOption("-h, --help", "show the help of a command");
+    .option("--no-color", "disable colours (env NO_COLOR)")
+    .option("-q, --quiet", "print only results and errors", false)
+    .option("-v, --verbose", "log the choice of endpoints and failed attempts to stderr", false)
+    .helpOption("-h, --help", "show help for a command");
   program.on("option:write-out", (text: string) =>
     program.setOptionValueWithSource("output", outputArgument(text), "cli"),
   );
@@ -128,7 +128,7 @@ function addGlobalOptions(program: Command): void {
   );
 }
 
-/** Flags, and for those that were not given the environment. @throws CommandError `usage`. */
+/** Reads the global flags, falling back to environment variables. @throws CommandError `usage`. */
 function globalOptionsOf(program: Command, environment: Environment): GlobalOptions {
   const raw = program.opts<RawGlobalOptions>();
   const isFlagged = (name: string): boolean => program.getOptionValueSource(name) === "cli";
@@ -170,7 +170,7 @@ function printerFor(surroundings: Surroundings, options: GlobalOptions, hints: H
   });
 }
 
-/** Turns commander's error for a wrong command line into one of this program's own. */
+/** Converts a commander parse error into a `CommandError`. */
 function usageError(
   error: CommanderError,
   program: Command,
@@ -204,12 +204,12 @@ function toCommandError(error: unknown, program: Command, args: readonly string[
   return new CommandError("failed", what, { cause: error });
 }
 
-/** A command's own options, then the global ones under the same heading as in the overview. */
+/** Lists a command's own options, then the global ones under the overview's heading. */
 function helpFormat(): Partial<Help> {
   const help = new Help();
   return {
     showGlobalOptions: true,
-    // Commander puts it under the global heading a second time, alone.
+    // Otherwise commander lists `--help` again, under a second global heading.
     visibleOptions: (command) =>
       help
         .visibleOptions(command)
@@ -284,7 +284,7 @@ function isHelpOrVersion(error: unknown): boolean {
   return error instanceof CommanderError && error.exitCode === 0;
 }
 
-/** Somebody who types only `quorate` is new, and needs the overview: this is no failure. */
+/** A bare `quorate` prints the overview and succeeds. */
 function isWithoutCommand(error: unknown): boolean {
   return error instanceof CommanderError && error.code === "commander.help";
 }
@@ -296,7 +296,7 @@ interface Failed {
   readonly hints: Hints;
 }
 
-/** Reporting a failure must not fail itself, so a wrong variable counts as not set here. */
+/** Reporting a failure must not fail, so invalid environment variables are ignored here. */
 function optionsForFailure({ program, surroundings }: Failed): GlobalOptions {
   const { environment } = surroundings;
   for (const seen of [environment, { QUORATE_OUTPUT: environment["QUORATE_OUTPUT"] }]) {
@@ -314,7 +314,7 @@ function reportFailure(error: unknown, failed: Failed): number {
   const printer = printerFor(failed.surroundings, optionsForFailure(failed), failed.hints);
   const exitCode = exitCodeOf(known.code);
   printError(printer, known, exitCode);
-  const isSurprise = known.code === "failed" && known.cause !== undefined;
-  if (isSurprise && known.cause instanceof Error) printer.trace(known.cause.stack ?? "");
+  const isUnexpected = known.code === "failed" && known.cause !== undefined;
+  if (isUnexpected && known.cause instanceof Error) printer.trace(known.cause.stack ?? "");
   return exitCode;
 }

@@ -4,9 +4,10 @@ import type { CommandContext } from "./context.ts";
 import { CommandError } from "./errors.ts";
 
 /**
- * Asks before something is deleted. `-y` answers yes; without a terminal nobody can be asked.
+ * Asks for confirmation before a deletion, unless `-y` was given.
  *
- * @throws CommandError `usage` without a terminal and `-y`, `failed` for any answer but yes.
+ * @throws CommandError `usage` if there is neither a terminal nor `-y`, `failed` for any answer but
+ *   yes.
  */
 export async function confirm(
   context: CommandContext,
@@ -15,8 +16,8 @@ export async function confirm(
 ): Promise<void> {
   if (isAnswered) return;
   if (context.stdin.isTTY !== true) {
-    throw new CommandError("usage", `${question} Nobody can be asked here: add -y`, {
-      why: ["stdin is not a terminal"],
+    throw new CommandError("usage", `${question} Add -y to confirm`, {
+      why: ["stdin is not a terminal, so the command cannot prompt"],
     });
   }
   const prompt = createInterface({ input: context.stdin, output: process.stderr });

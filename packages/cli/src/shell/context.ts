@@ -2,13 +2,13 @@ import type { LocalCluster } from "../local-cluster/local-cluster.ts";
 import type { Environment } from "./environment.ts";
 import type { OutputFormat, Printer, TextSink } from "../output/printer.ts";
 
-/** Flags that every command takes, checked. */
+/** The validated flags that every command accepts. */
 export interface GlobalOptions {
   /** From `--endpoints`; null: not given. */
   readonly endpoints: readonly string[] | null;
   /** From `--name` or QUORATE_CLUSTER; null: not given. */
   readonly clusterName: string | null;
-  /** Whether the name was given by `--name`, which goes before QUORATE_ENDPOINTS. */
+  /** Whether the name came from `--name`, which takes precedence over QUORATE_ENDPOINTS. */
   readonly clusterNameFlagged: boolean;
   readonly timeoutMs: number;
   readonly output: OutputFormat;
@@ -18,28 +18,28 @@ export interface GlobalOptions {
   readonly verbose: boolean;
 }
 
-/** Ctrl-C and SIGTERM. Unclaimed they end the process at once. */
+/** Ctrl-C and SIGTERM. Unless a command claims them, they exit the process at once. */
 export interface Interrupts {
-  /** For a command that cleans up: the signal aborts at the first one, a second one ends all. */
+  /** For a command that cleans up: the first interrupt aborts the signal, the second exits. */
   claim(): AbortSignal;
-  /** For a command that handles signals by itself. */
+  /** Removes the handlers, for a command that handles signals itself. */
   leaveToCommand(): void;
 }
 
-/** The process around a command, so that tests can put another one there. */
+/** The process's streams, environment and signals, which tests replace. */
 export interface Surroundings {
   readonly stdin: NodeJS.ReadableStream & { readonly isTTY?: boolean };
   readonly stdout: TextSink;
   readonly stderr: TextSink;
   readonly environment: Environment;
-  /** What starts this program: `quorate`, `npx quorate`, … Hints begin with it. */
+  /** How the user invokes this program: `quorate`, `npx quorate`, … Hints begin with it. */
   readonly wayIn: string;
-  /** Path of the program that runs. */
+  /** Path of the running script. */
   readonly script: string;
   readonly interrupts: Interrupts;
 }
 
-/** What a command works with. */
+/** Everything that a running command needs. */
 export interface CommandContext extends Surroundings {
   readonly options: GlobalOptions;
   readonly printer: Printer;
@@ -51,6 +51,6 @@ export interface Target {
   readonly endpoints: readonly string[];
   /** For error messages: `from --endpoints`, `the local cluster "demo"`, … */
   readonly rule: string;
-  /** Null: not chosen through a local cluster. */
+  /** Null if the endpoints do not come from a local cluster. */
   readonly cluster: LocalCluster | null;
 }

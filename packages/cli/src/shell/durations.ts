@@ -10,14 +10,14 @@ const UNITS_MS: Readonly<Record<string, number>> = {
 };
 const PART = /(?<count>\d+(?:_\d+)*(?:[.,]\d+)?) ?(?<unit>ms|sec|s|min|m|h)(?: |$|(?=\d))/uy;
 
-/** `1,500` is one and a half to some people, and fifteen hundred to others. */
+/** `1,500` means 1.5 in some locales and 1500 in others. */
 const AMBIGUOUS = /^0*[1-9]\d*,\d{3}$/u;
 
 const DURATION_MAX_MS = 24 * 3_600_000;
 
 /**
- * A duration as people type it, and as {@link formatDuration} prints it, in ms: `500ms`, `1.5m`,
- * `1,5 s`, `3 min 2 s`, at most 24h. Null: it is none, or may be two.
+ * Parses a duration of at most 24h into ms: `500ms`, `1.5m`, `1,5 s`, `3 min 2 s`. Accepts the
+ * output of {@link formatDuration}. Returns null if the text is invalid or ambiguous.
  */
 export function parseDuration(text: string): number | null {
   const plain = plainSpelling(text).toLowerCase().replace(/^\+/u, "");
@@ -35,7 +35,7 @@ export function parseDuration(text: string): number | null {
   return plain !== "" && durationMs <= DURATION_MAX_MS ? durationMs : null;
 }
 
-/** A duration for people: `0.4 ms`, `83 ms`, `1.2 s`, `3 min 2 s`, `2 h 5 min`. */
+/** Formats a duration: `0.4 ms`, `83 ms`, `1.2 s`, `3 min 2 s`, `2 h 5 min`. */
 export function formatDuration(durationMs: number): string {
   if (durationMs < 9.95) return `${durationMs.toFixed(1)} ms`;
   if (durationMs < 999.5) return `${Math.round(durationMs)} ms`;

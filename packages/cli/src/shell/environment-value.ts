@@ -2,10 +2,10 @@ import { CommandError } from "./errors.ts";
 import type { Environment } from "./environment.ts";
 
 /**
- * What a variable of the environment says; null where it is not set or blank, as `QUORATE_TIMEOUT=`
- * in a script or a container's file means it.
+ * Parses an environment variable. Returns null if it is unset or blank: scripts and container files
+ * write `QUORATE_TIMEOUT=` to unset it.
  *
- * @throws CommandError `usage` that names the variable, with what `parse` says of its value.
+ * @throws CommandError `usage` with the variable's name and the error from `parse`.
  */
 export function environmentValue<T>(
   environment: Environment,

@@ -3,14 +3,14 @@ import { QuorateError } from "@quorate/wire";
 import type { ExitReason } from "./exit-codes.ts";
 
 interface ErrorParts {
-  /** Facts that explain it, the most important first. At most three are shown. */
+  /** Facts that explain the error, most important first. At most three are shown. */
   readonly why?: readonly string[];
-  /** Commands that repair it. */
+  /** Commands that may fix it. */
   readonly try?: readonly string[];
   readonly cause?: unknown;
 }
 
-/** Why a command did not do its work: what, why, and what to try. `code` gives the exit code. */
+/** A command's failure: what happened, why, and what to try. `code` determines the exit code. */
 export class CommandError extends QuorateError {
   override readonly name = "CommandError";
   readonly code: ExitReason;
@@ -21,7 +21,7 @@ export class CommandError extends QuorateError {
     super(what, { cause: parts.cause });
     this.code = code;
     this.why = (parts.why ?? []).slice(0, 3);
-    // The same command may mend the cause and tell when it is mended.
+    // Callers combine remedies from several sources, which may suggest the same command.
     this.remedies = [...new Set(parts.try)];
   }
 }

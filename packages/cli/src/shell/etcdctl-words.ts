@@ -1,7 +1,7 @@
 const ONE_WATCH = "quorate watch <key>   (one command for each key or range)";
 
-/** Commands and flags that etcdctl has and this program has not, and what does the same here. */
-const SAME_HERE: Readonly<Record<string, string>> = {
+/** Our equivalents of etcdctl commands and flags that this program lacks. */
+const EQUIVALENTS: Readonly<Record<string, string>> = {
   endpoint: "quorate status",
   alarm: "quorate status",
   check: "quorate bench put",
@@ -12,10 +12,10 @@ const SAME_HERE: Readonly<Record<string, string>> = {
   "--dial-timeout": "--timeout 5s   (it includes the time to connect)",
 };
 
-/** What to type in place of a word that this program does not know; nothing where etcdctl does not either. */
+/** Suggests the equivalent of an unknown command or flag, if it is one of etcdctl's. */
 export function sameAsInEtcdctl(message: string, command = ""): string[] {
   const { word = "" } = /^unknown (?:command|option) '(?<word>[^'=]+)/u.exec(message)?.groups ?? {};
-  return Object.entries(SAME_HERE).flatMap(([known, same]) =>
+  return Object.entries(EQUIVALENTS).flatMap(([known, same]) =>
     known === word || known === `${command} ${word}` ? [same] : [],
   );
 }

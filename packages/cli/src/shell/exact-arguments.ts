@@ -4,24 +4,23 @@ import { LOST_CHARACTER, textOfBytes } from "@quorate/wire/text";
 
 import type { Environment } from "./environment.ts";
 
-/** The character that Node puts in the place of bytes that are no UTF-8. */
+/** The character that Node substitutes for invalid UTF-8. */
 const REPLACEMENT = "\ufffd";
 
-/** Variables that npm and similar programs set for what they start. */
+/** Variables that npm and similar runners set for their child processes. */
 const PACKAGE_RUNNERS = ["npm_command", "npm_execpath", "npm_lifecycle_event"];
 
 /**
- * The arguments with every byte that was typed: Node hands over different ones as the same text. A
- * byte that is no UTF-8 becomes a sign that `bytesOfText` reads back. What cannot be told any more
- * becomes `LOST_CHARACTER`, so that nobody takes it for what was meant.
+ * Recovers the exact bytes of the arguments, which Node decodes lossily. Each invalid UTF-8 byte
+ * becomes an escape that `bytesOfText` decodes. Bytes that cannot be recovered become
+ * `LOST_CHARACTER`, so that they are not mistaken for a typed U+FFFD.
  */
 export function exactArguments(args: readonly string[], environment: Environment): string[] {
   if (!args.some((argument) => argument.includes(REPLACEMENT))) return [...args];
   const own = commandLineOf("self", args);
-  // An older Node may have started this one for us. Then the parent has the arguments as they were
-  // typed.
+  // If an older Node re-launched this program, the parent process has the original arguments.
   const known = own?.some(isReplaced) === true ? (commandLineOf(process.ppid, args) ?? own) : own;
-  // npm overwrites its own command line, and passes on text only.
+  // npm overwrites its own command line, and passes on only decoded text.
   const isFirsthand = known !== null && !PACKAGE_RUNNERS.some((name) => name in environment);
   return args.map((argument, at) => {
     const exact = known?.[at] ?? argument;
@@ -33,7 +32,7 @@ function isReplaced(argument: string): boolean {
   return argument.includes(REPLACEMENT);
 }
 
-/** The last arguments of a process, where they are `args` to Node. Null: not so, or not told. */
+/** The trailing arguments of a process. Null if they are unreadable or do not decode to `args`. */
 function commandLineOf(process: number | "self", args: readonly string[]): string[] | null {
   let line: Buffer;
   try {
@@ -46,7 +45,7 @@ function commandLineOf(process: number | "self", args: readonly string[]): strin
   return isSame && last.length === args.length ? last.map(textOfBytes) : null;
 }
 
-/** Each ends in a NUL. */
+/** Splits a command line into its NUL-terminated words. */
 function wordsOf(line: Buffer): Buffer[] {
   const words: Buffer[] = [];
   for (let from = 0; from < line.length;) {

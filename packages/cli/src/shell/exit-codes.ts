@@ -20,34 +20,33 @@ interface ExitCode {
 }
 
 /**
- * Every way in which the command can end: used by the code, by `quorate help exit-codes` and by
- * the tests. 5 and 6 are kept apart because only after 5 may a write be repeated blindly.
+ * Every exit code, shared by the commands, `quorate help exit-codes` and the tests. 5 and 6 are
+ * distinct because a write is safe to retry blindly only after 5.
  */
 export const EXIT_CODES: Readonly<Record<ExitReason, ExitCode>> = {
-  done: { code: 0, meaning: "done" },
+  done: { code: 0, meaning: "success" },
   failed: { code: 1, meaning: "the command was refused or failed" },
-  usage: { code: 2, meaning: "unknown command or flag, or a bad value" },
+  usage: { code: 2, meaning: "unknown command or flag, or an invalid value" },
   notFound: { code: 3, meaning: "not found: no such key, lease, node or local cluster" },
   unreachable: { code: 4, meaning: "no node could be reached" },
   notApplied: {
     code: 5,
-    meaning: "nodes are there, but none accepted the request in time: nothing was applied",
+    meaning: "nodes are running, but none accepted the request in time: nothing was applied",
   },
   outcomeUnknown: {
     code: 6,
-    meaning: "the request was sent and no answer came: it may or may not be applied",
+    meaning: "the request was sent but got no reply: it may or may not be applied",
   },
   conditionFalse: { code: 7, meaning: "the condition of a conditional write was false" },
-  checkFailed: { code: 8, meaning: "a check failed, or what was waited for did not come in time" },
+  checkFailed: { code: 8, meaning: "a check failed, or a wait timed out" },
   localConflict: {
     code: 9,
-    meaning: "conflict on this machine: a taken port, another shape of cluster, a held lock",
+    meaning: "local conflict: a port is in use, the cluster has other nodes, or a lock is held",
   },
   interrupted: { code: 130, meaning: "interrupted (SIGINT)" },
   terminated: { code: 143, meaning: "terminated (SIGTERM)" },
 };
 
-/** The number that the process ends with. */
 export function exitCodeOf(reason: ExitReason): number {
   return EXIT_CODES[reason].code;
 }

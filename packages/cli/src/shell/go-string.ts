@@ -1,6 +1,6 @@
 import { isUtf8 } from "node:buffer";
 
-/* Strings as Go writes them in a source: what etcdctl takes within a transaction, and gives to commands. */
+/* Go string literals, which etcdctl reads in transactions and passes to watch commands. */
 
 const ESCAPES: Readonly<Record<string, number>> = {
   a: 7,
@@ -24,7 +24,7 @@ const PART =
   /\\(?:(?<name>[abfnrtv\\'"])|x(?<hex>[\dA-Fa-f]{2})|(?<octal>[0-3][0-7]{2})|(?:u(?<short>[\dA-Fa-f]{4})|U(?<long>[\dA-Fa-f]{8})))|(?<plain>[^\\]+)/uy;
 const PRINTABLE = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 
-/** The bytes that stand between the quotes of `"t\xfcr"`. Null: that is no such string. */
+/** Decodes the text between the quotes of `"t\xfcr"`. Returns null if an escape is invalid. */
 export function bytesOfGoString(inner: string): Uint8Array | null {
   const parts: Uint8Array[] = [];
   PART.lastIndex = 0;
@@ -47,20 +47,20 @@ function bytesOfPart(part: Readonly<Record<string, string | undefined>>): Uint8A
   return isCharacter ? Buffer.from(String.fromCodePoint(code)) : null;
 }
 
-/** Bytes in such quotes, as Go's `%q` writes them. */
+/** Quotes bytes as Go's `%q` does. */
 export function goString(bytes: Uint8Array): string {
   let quoted = "";
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   for (let at = 0; at < buffer.length;) {
-    const sign = signAt(buffer, at);
-    quoted += sign === null ? `\\x${hexOf(buffer[at] ?? 0, 2)}` : quotedSign(sign);
-    at += sign === null ? 1 : Buffer.byteLength(sign);
+    const character = characterAt(buffer, at);
+    quoted += character === null ? `\\x${hexOf(buffer[at] ?? 0, 2)}` : quotedCharacter(character);
+    at += character === null ? 1 : Buffer.byteLength(character);
   }
   return `"${quoted}"`;
 }
 
-/** The character that begins there; null: none does. */
-function signAt(buffer: Buffer, at: number): string | null {
+/** The character that starts at `at`, or null if the bytes there are not valid UTF-8. */
+function characterAt(buffer: Buffer, at: number): string | null {
   for (let length = 1; length <= 4 && at + length <= buffer.length; length += 1) {
     const bytes = buffer.subarray(at, at + length);
     if (isUtf8(bytes)) return bytes.toString("utf8");
@@ -68,11 +68,11 @@ function signAt(buffer: Buffer, at: number): string | null {
   return null;
 }
 
-function quotedSign(sign: string): string {
-  const code = sign.codePointAt(0) ?? 0;
+function quotedCharacter(character: string): string {
+  const code = character.codePointAt(0) ?? 0;
   const name = NAMES.get(code);
   if (name !== undefined) return `\\${name}`;
-  if (PRINTABLE.test(sign)) return sign;
+  if (PRINTABLE.test(character)) return character;
   if (code < 0x80) return `\\x${hexOf(code, 2)}`;
   return code <= 0xff_ff ? `\\u${hexOf(code, 4)}` : `\\U${hexOf(code, 8)}`;
 }

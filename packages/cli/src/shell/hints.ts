@@ -1,11 +1,12 @@
 import { quoteForShell } from "../cluster/way-in.ts";
 
 /**
- * A command in a text. `rest`: everything from its name to the next command or the end of the line.
+ * Matches a suggested command. `rest` runs from its name to the next command or the end of the
+ * line.
  */
 const COMMAND = /(?<![\w./-])quorate (?=(?<rest>(?:(?!quorate )[^\n])+))/gu;
 
-/** Commands that are about no cluster, or about all of them. */
+/** Commands that do not target one particular cluster. */
 const WITHOUT_CLUSTER = /^(?:help|version|completion|check-history|ps -a)\b/u;
 
 /** Commands that act on processes of this machine, and ignore endpoints. */
@@ -13,8 +14,8 @@ const LOCAL_ONLY =
   /^(?:up|down|ps|kill|stop|start|restart|pause|resume|logs|add-node|remove-node)\b/u;
 
 /**
- * Writes the commands that this program suggests so that they work when they are pasted: with the
- * way in that was used, and with the cluster that was meant.
+ * Rewrites suggested commands so that they work when pasted: they invoke the program as the user
+ * did, and select the same cluster.
  */
 export class Hints {
   readonly #wayIn: string;
@@ -27,19 +28,19 @@ export class Hints {
     this.#isCommand = isCommand;
   }
 
-  /** From now on hints are about the nodes at these endpoints. */
+  /** Makes later hints target these endpoints. */
   aboutEndpoints(endpoints: readonly string[]): void {
     this.#endpoints = endpoints;
   }
 
-  /** From now on hints are about this local cluster. */
+  /** Makes later hints target this local cluster. */
   aboutCluster(name: string): void {
     this.#clusterName = name;
   }
 
   /**
-   * `text` with every `quorate …` in it as it is to be typed. For words of this program only: what
-   * people stored is never read for commands.
+   * Rewrites every `quorate …` in `text`. Pass only this program's own messages, never stored keys
+   * or values.
    */
   in(text: string): string {
     return text.replaceAll(COMMAND, (found, rest: string) => {
@@ -48,7 +49,7 @@ export class Hints {
     });
   }
 
-  /** As {@link in}, for examples of the manual: they are about whichever cluster is there. */
+  /** Like {@link in}, for help text, whose examples select no cluster. */
   inHelp(text: string): string {
     return text.replaceAll(/(?<![\w./-])quorate (?=[a-z<[-])/gu, `${this.#wayIn} `);
   }

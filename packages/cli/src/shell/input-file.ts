@@ -7,10 +7,10 @@ import { CommandError } from "./errors.ts";
 import { fileFailure, isAbsence } from "../local-cluster/file-failure.ts";
 import { checkInput } from "./standard-input.ts";
 
-/** Pieces of a file, as they are read. */
+/** The chunks of a file, as they are read. */
 export type Input = AsyncIterable<Uint8Array | string>;
 
-/** Opens the file that a command is to read; `-` is standard input. @throws CommandError. */
+/** Opens a command's input file; `-` is standard input. @throws CommandError. */
 export async function openInput(
   { stdin }: CommandContext,
   file: string,
@@ -32,7 +32,7 @@ export async function openInput(
   }
 }
 
-/** Its name may be no UTF-8. */
+/** The path to pass to `fs`: a buffer if the name is not valid UTF-8. */
 export function pathOf(file: string): string | Buffer {
   const bytes = file.isWellFormed() ? null : bytesOfText(file);
   return bytes === null ? file : Buffer.from(bytes);

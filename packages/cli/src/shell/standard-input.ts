@@ -3,8 +3,8 @@ import { fstatSync } from "node:fs";
 import { CommandError } from "./errors.ts";
 
 /**
- * Refuses a folder as standard input, as in `quorate put key - < folder`: Node reads nothing of it
- * and calls that the end.
+ * Rejects a folder as standard input, as in `quorate put key - < folder`. Node would read it as an
+ * empty file.
  */
 export function checkInput(stdin: NodeJS.ReadableStream): void {
   const isFolder =

@@ -1,6 +1,6 @@
 /**
- * How many words of a command line stand after the first `--`. They are a command to run, where other
- * arguments before them may be left out.
+ * Counts the arguments after the first `--`. They form a command to run, and their position alone
+ * does not identify them, because earlier arguments are optional.
  */
 export function countAfterDashes(args: readonly string[]): number {
   const at = args.indexOf("--");

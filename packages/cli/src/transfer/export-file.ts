@@ -5,61 +5,63 @@ import { dirname } from "node:path";
 import { CommandError } from "../shell/errors.ts";
 import { pathOf } from "../shell/input-file.ts";
 import { fileFailure, isAbsence } from "../local-cluster/file-failure.ts";
-import type { BegunExport } from "./begun-export.ts";
-import { readBegun } from "./begun-export.ts";
+import type { PartialExport } from "./partial-export.ts";
+import { readPartialExport } from "./partial-export.ts";
 
-/** What takes the lines of an export. */
+/** The destination of an export's lines. */
 export interface ExportSink {
-  /** Fulfilled when there is room for more. */
+  /** Resolves once the sink can accept more (backpressure). */
   write(text: string): Promise<void>;
 }
 
 /**
- * The file of an export. Until it is whole it has another name, so that nothing that was there is lost
- * before something better has taken its place.
+ * An export's file. It has a temporary name until it is complete, so that a failed export never
+ * replaces an existing file.
  */
 export class ExportFile implements ExportSink {
-  /** What an earlier run has left to go on from; null: it begins anew. */
-  readonly begun: BegunExport | null;
+  /** What an earlier run wrote, or null for a new export. */
+  readonly existing: PartialExport | null;
   readonly #file: string;
   readonly #handle: FileHandle;
-  /** Its name until it is whole; null: it keeps its own, as it is no plain file or whole already. */
+  /** The temporary name. Null if the target is not a regular file, or is already complete. */
   readonly #partial: string | null;
 
   private constructor(
     file: string,
     opened: { readonly handle: FileHandle; readonly partial: string | null },
-    begun: BegunExport | null,
+    existing: PartialExport | null,
   ) {
     this.#file = file;
     this.#handle = opened.handle;
     this.#partial = opened.partial;
-    this.begun = begun;
+    this.existing = existing;
   }
 
   /** @throws CommandError. */
   static async create(file: string): Promise<ExportFile> {
     return onExport(file, async () => {
-      const partial = (await isPlace(file)) ? partialOf(file) : null;
+      const partial = (await isRegularOrAbsent(file)) ? partialOf(file) : null;
       const handle = await open(pathOf(partial ?? file), "w");
       return new ExportFile(file, { handle, partial }, null);
     });
   }
 
-  /** Goes on with what an earlier run has left. @throws CommandError `notFound` where there is nothing. */
+  /** Reopens an interrupted export. @throws CommandError `notFound` if there is none. */
   static async resume(file: string): Promise<ExportFile> {
     const partial = partialOf(file);
     return onExport(file, async () => {
-      // What standard output was sent to has its own name from the beginning.
-      const isNamed = !(await isThere(partial));
-      if (isNamed && !(await isThere(file))) throw nothingBegun(file);
+      // An export that was redirected from standard output has no `.part` name.
+      const isNamed = !(await exists(partial));
+      if (isNamed && !(await exists(file))) throw nothingToResume(file);
       const handle = await open(pathOf(isNamed ? file : partial), "a+");
       try {
-        const begun = await readBegun(file, handle);
-        if (isNamed && begun.isWhole) return new ExportFile(file, { handle, partial: null }, begun);
+        const existing = await readPartialExport(file, handle);
+        if (isNamed && existing.isComplete) {
+          return new ExportFile(file, { handle, partial: null }, existing);
+        }
         if (isNamed) await rename(pathOf(file), pathOf(partial));
-        await handle.truncate(begun.sizeBytes);
-        return new ExportFile(file, { handle, partial }, begun);
+        await handle.truncate(existing.sizeBytes);
+        return new ExportFile(file, { handle, partial }, existing);
       } catch (error) {
         await handle.close();
         throw error;
@@ -71,7 +73,7 @@ export class ExportFile implements ExportSink {
     await onExport(this.#file, () => this.#handle.appendFile(text));
   }
 
-  /** On the disk, under its name. */
+  /** Syncs the file and gives it its final name. */
   async complete(): Promise<void> {
     await onExport(this.#file, async () => {
       if (this.#partial === null) return;
@@ -80,7 +82,7 @@ export class ExportFile implements ExportSink {
     });
   }
 
-  /** Takes away a file that has nothing yet. */
+  /** Removes the temporary file, for an export that wrote no keys. */
   async discard(): Promise<void> {
     if (this.#partial !== null) await rm(pathOf(this.#partial), { force: true });
   }
@@ -94,8 +96,8 @@ function partialOf(file: string): string {
   return `${file}.part`;
 }
 
-/** Whether a plain file is there, or can be. */
-async function isPlace(file: string): Promise<boolean> {
+/** Whether the path is a regular file or does not exist yet. */
+async function isRegularOrAbsent(file: string): Promise<boolean> {
   try {
     const found = await stat(pathOf(file));
     if (found.isDirectory()) throw new CommandError("usage", `${file} is a folder, not a file`);
@@ -106,7 +108,7 @@ async function isPlace(file: string): Promise<boolean> {
   }
 }
 
-async function isThere(file: string): Promise<boolean> {
+async function exists(file: string): Promise<boolean> {
   try {
     await stat(pathOf(file));
     return true;
@@ -116,9 +118,9 @@ async function isThere(file: string): Promise<boolean> {
   }
 }
 
-function nothingBegun(file: string): CommandError {
-  return new CommandError("notFound", `there is no export to go on with: no ${file}`, {
-    try: ["leave out --resume to begin one"],
+function nothingToResume(file: string): CommandError {
+  return new CommandError("notFound", `there is no export to resume: ${file} does not exist`, {
+    try: ["omit --resume to start one"],
   });
 }
 

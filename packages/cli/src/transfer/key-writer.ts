@@ -3,49 +3,53 @@ import { compare, op } from "@quorate/wire/client";
 
 import type { NumberedKey } from "./read-keys.ts";
 
-/** A transaction has no more. */
+/** The limit on operations in a transaction. */
 const BATCH_KEYS = 128;
-/** Larger ones keep others waiting, and a key always fits. */
+/** Larger batches would delay other clients. A larger key is sent alone. */
 const BATCH_BYTES: number = 256 * 1024;
-const UNDER_WAY_MAX = 8;
-/** Where the store has more other keys than this between those of a batch, each is asked for alone. */
+const IN_FLIGHT_MAX = 8;
+/**
+ * A range read scans at most this many records per key of the batch. Beyond that, keys are read one
+ * by one.
+ */
 const NEIGHBOURS_MAX = 4;
 
-/** Keys that are put as one change. */
+/** Keys that are written in one transaction. */
 interface Batch {
   readonly keys: NumberedKey[];
   bytes: number;
 }
 
-/** A key that has to be put, and the revision that changed it last; 0: there is none. */
-interface Missing {
+/** A key that must be written, and its current modRevision (0 if it does not exist). */
+interface PendingPut {
   readonly key: NumberedKey;
   readonly modRevision: number;
 }
 
 export interface KeyWriterOptions {
-  /** Whether keys that are there keep what they hold. */
+  /** Whether existing keys keep their values. */
   readonly ifAbsent: boolean;
 }
 
 /**
- * Puts keys in large transactions, several at a time. A key that holds the value already is left as it is:
- * whoever does the same again changes nothing twice.
+ * Writes keys in batched transactions, several at a time. Keys that already have the right value
+ * are skipped, so repeating an import changes nothing.
  */
 export class KeyWriter {
-  /** How many were put. */
   written = 0;
-  /** How many were there already. */
+  /** Number of keys that were skipped because they already existed. */
   unchanged = 0;
   readonly #client: QuorateClient;
   readonly #ifAbsent: boolean;
-  /** In the order of their lines. Those that failed stay here. */
-  readonly #underWay: Map<Batch, Promise<void>> = new Map();
-  /** What the batches have, as Latin-1. */
+  /** In line order. Failed batches are never removed. */
+  readonly #inFlight: Map<Batch, Promise<void>> = new Map();
+  /** The keys in the open and in-flight batches, as Latin-1. */
   readonly #busyKeys: Set<string> = new Set();
   #open: Batch = { keys: [], bytes: 0 };
-  /** Whether the keys of the last batch were there: then those of the next one may be, too. */
-  #areThere = false;
+  /**
+   * Whether the last batch found existing keys, in which case the next one reads before it writes.
+   */
+  #expectsExisting = false;
   #failure: { readonly error: unknown } | null = null;
 
   constructor(client: QuorateClient, { ifAbsent }: KeyWriterOptions) {
@@ -53,16 +57,18 @@ export class KeyWriter {
     this.#ifAbsent = ifAbsent;
   }
 
-  /** The first line that may not be in the store; null: all that were added are. */
+  /** The first line that may not be in the store, or null if all added keys are. */
   get firstMissing(): number | null {
-    const [oldest = this.#open] = this.#underWay.keys();
+    const [oldest = this.#open] = this.#inFlight.keys();
     return oldest.keys[0]?.line ?? null;
   }
 
-  /** Fulfilled when there is room for more. @throws the error of an earlier key. */
+  /**
+   * Resolves once another key can be added (backpressure). @throws the error of an earlier batch.
+   */
   async add(key: NumberedKey): Promise<void> {
     const name = key.key.toString("latin1");
-    // Of two lines for a key the later one counts: they must not overtake each other.
+    // If a key appears twice, the later line must win, so wait for the earlier write.
     if (this.#busyKeys.has(name)) await this.end();
     this.#busyKeys.add(name);
     const bytes = key.key.length + key.value.length;
@@ -72,22 +78,22 @@ export class KeyWriter {
     if (this.#open.keys.length === BATCH_KEYS) await this.#send();
   }
 
-  /** Fulfilled when all of them are in the store. @throws as `add`. */
+  /** Resolves once all added keys are in the store. @throws as `add`. */
   async end(): Promise<void> {
     await this.settle();
     this.#throwFailure();
   }
 
-  /** Fulfilled when nothing is under way any more, and nothing is left that could be put. */
+  /** Sends the open batch, unless an earlier one failed, and waits for all batches in flight. */
   async settle(): Promise<void> {
     if (this.#failure === null) this.#begin();
-    await Promise.all(this.#underWay.values());
+    await Promise.all(this.#inFlight.values());
   }
 
   async #send(): Promise<void> {
     this.#begin();
-    while (this.#underWay.size >= UNDER_WAY_MAX && this.#failure === null) {
-      await Promise.race(this.#underWay.values());
+    while (this.#inFlight.size >= IN_FLIGHT_MAX && this.#failure === null) {
+      await Promise.race(this.#inFlight.values());
     }
     this.#throwFailure();
   }
@@ -96,7 +102,7 @@ export class KeyWriter {
     const batch = this.#open;
     if (batch.keys.length === 0) return;
     this.#open = { keys: [], bytes: 0 };
-    this.#underWay.set(batch, this.#put(batch));
+    this.#inFlight.set(batch, this.#put(batch));
   }
 
   #throwFailure(): void {
@@ -108,17 +114,17 @@ export class KeyWriter {
       const written = await this.#write(batch.keys);
       this.written += written;
       this.unchanged += batch.keys.length - written;
-      this.#underWay.delete(batch);
+      this.#inFlight.delete(batch);
       for (const { key } of batch.keys) this.#busyKeys.delete(key.toString("latin1"));
     } catch (error) {
       this.#failure ??= { error };
     }
   }
 
-  /** Resolves with how many had to be put. */
+  /** Resolves with the number of keys that had to be written. */
   async #write(keys: readonly NumberedKey[]): Promise<number> {
-    // Mostly the store is empty, and asking first would only take time.
-    let missing = this.#areThere
+    // The store is usually empty, so write optimistically instead of reading first.
+    let missing = this.#expectsExisting
       ? await this.#find(keys)
       : keys.map((key) => ({ key, modRevision: 0 }));
     while (missing.length > 0) {
@@ -132,59 +138,59 @@ export class KeyWriter {
     return missing.length;
   }
 
-  /** Those that the store does not have as they are to be. */
-  async #find(keys: readonly NumberedKey[]): Promise<Missing[]> {
+  /** Finds the keys that are missing from the store or need to be overwritten. */
+  async #find(keys: readonly NumberedKey[]): Promise<PendingPut[]> {
     const inOrder = keys.toSorted((one, other) => Buffer.compare(one.key, other.key));
     const last = inOrder.at(-1);
     if (last === undefined) return [];
     const [first = last] = inOrder;
-    const looked = new HeldKeys(keys, this.#ifAbsent);
-    // Mostly they are neighbours in the store, too, and one request has them all but the last.
+    const diff = new BatchDiff(keys, this.#ifAbsent);
+    // The keys are usually adjacent in the store too, so one range read covers all but the last.
     const limit = NEIGHBOURS_MAX * keys.length;
-    let met = 0;
-    for await (const held of this.#client.range({ from: first.key, to: last.key }, { limit })) {
-      looked.add(held);
-      met += 1;
+    let scanned = 0;
+    for await (const stored of this.#client.range({ from: first.key, to: last.key }, { limit })) {
+      diff.add(stored);
+      scanned += 1;
     }
-    const unseen = met < limit ? [last] : looked.unseen;
+    const unseen = scanned < limit ? [last] : diff.unseen;
     await Promise.all(
       unseen.map(async ({ key }) => {
         const { kvs } = await this.#client.list(key);
-        for (const held of kvs) looked.add(held);
+        for (const stored of kvs) diff.add(stored);
       }),
     );
-    this.#areThere = looked.unseen.length < keys.length;
-    return looked.missing;
+    this.#expectsExisting = diff.unseen.length < keys.length;
+    return diff.missing;
   }
 }
 
-/** Compares the keys of a batch with what the store has of them, one after the other. */
-class HeldKeys {
+/** Compares a batch's keys with the stored records, as those are read. */
+class BatchDiff {
   readonly #ifAbsent: boolean;
   readonly #unseen: Map<string, NumberedKey>;
-  readonly #others: Missing[] = [];
+  readonly #others: PendingPut[] = [];
 
   constructor(keys: readonly NumberedKey[], ifAbsent: boolean) {
     this.#ifAbsent = ifAbsent;
     this.#unseen = new Map(keys.map((key) => [key.key.toString("latin1"), key]));
   }
 
-  /** Keys that the store was not seen to have. */
+  /** Keys for which no stored record has been seen. */
   get unseen(): NumberedKey[] {
     return [...this.#unseen.values()];
   }
 
-  /** Keys that are to be put, once all of the batch were looked for. */
-  get missing(): Missing[] {
+  /** The keys to write. Valid once every key of the batch has been diff up. */
+  get missing(): PendingPut[] {
     return [...this.#others, ...this.unseen.map((key) => ({ key, modRevision: 0 }))];
   }
 
-  add({ key: heldKey, value, lease, modRevision }: StoredRecord): void {
-    const name = Buffer.from(heldKey).toString("latin1");
+  add({ key: storedKey, value, lease, modRevision }: StoredRecord): void {
+    const name = Buffer.from(storedKey).toString("latin1");
     const key = this.#unseen.get(name);
     if (key === undefined) return;
     this.#unseen.delete(name);
-    // With a lease it would not stay.
+    // A leased key would expire, so it is rewritten even if its value matches.
     const isSame = lease === null && Buffer.compare(value, key.value) === 0;
     if (!isSame && !this.#ifAbsent) this.#others.push({ key, modRevision });
   }

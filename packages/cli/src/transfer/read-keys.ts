@@ -3,46 +3,46 @@ import { decodeLines, EncodingError } from "@quorate/wire/text";
 import { CommandError } from "../shell/errors.ts";
 import type { Input } from "../shell/input-file.ts";
 import type { ExportLine, KeyLine } from "./record-line.ts";
-import { LINE_MAX_CHARACTERS, LineFault, parseLine } from "./record-line.ts";
+import { LINE_MAX_CHARACTERS, InvalidLineError, parseLine } from "./record-line.ts";
 
-/** A key, and the line that it stands on. */
+/** A key and its line number. */
 export interface NumberedKey extends KeyLine {
   readonly line: number;
 }
 
 /**
- * The keys of a file as people save it: one export, several behind each other, or lines of keys alone.
+ * Reads the keys from one export, several concatenated exports, or bare key lines.
  *
- * @throws CommandError `usage` that names the line, or says that the file is cut off.
+ * @throws CommandError `usage` for an invalid line or a truncated file.
  */
 export async function* readKeys(input: Input): AsyncGenerator<NumberedKey> {
   const reader = new LineReader();
-  let fault: LineFault | null = null;
+  let fault: InvalidLineError | null = null;
   let line = 0;
   let last = "";
   try {
     for await (const untrimmed of decodeLines(input, LINE_MAX_CHARACTERS)) {
-      // Where a wrong line is the last one, the file may just be cut off.
-      if (fault !== null) throw wrongLine(line, fault);
+      // The error is deferred by one line: an invalid last line may just mean a truncated file.
+      if (fault !== null) throw invalidLine(line, fault);
       line += 1;
-      // A byte-order mark, too, which stands within a file that was made of several.
+      // This also strips byte-order marks, which appear mid-file in concatenated files.
       const text = untrimmed.trim();
       if (text === "") continue;
       last = text;
       const read = reader.read(text);
-      if (read instanceof LineFault) fault = read;
+      if (read instanceof InvalidLineError) fault = read;
       else if (read.kind === "key") yield { ...read, line };
     }
   } catch (error) {
     throw error instanceof EncodingError ? wrongEncoding(error) : error;
   }
   if (last === "") throw emptyFile();
-  // A line that was cut has no end of its own.
-  if (fault !== null && (!reader.isOpen || last.endsWith("}"))) throw wrongLine(line, fault);
-  if (reader.isOpen) throw cutOff(line, reader.count);
+  // A truncated line lacks its closing brace.
+  if (fault !== null && (!reader.isOpen || last.endsWith("}"))) throw invalidLine(line, fault);
+  if (reader.isOpen) throw truncated(line, reader.count);
 }
 
-function wrongLine(line: number, fault: LineFault): CommandError {
+function invalidLine(line: number, fault: InvalidLineError): CommandError {
   return new CommandError("usage", `line ${line}: ${fault.message}`, {
     try: fault.remedies,
     cause: fault,
@@ -57,38 +57,38 @@ function wrongEncoding(error: EncodingError): CommandError {
   });
 }
 
-/** A program that failed leaves one, and nobody would notice. */
+/** Empty input is an error, because it usually means that the producing program failed. */
 function emptyFile(): CommandError {
-  return new CommandError("usage", "there is nothing to import: not a single line", {
-    why: ["an export of a store without keys has two lines"],
+  return new CommandError("usage", "there is nothing to import: the input is empty", {
+    why: ["even an export of an empty store has two lines"],
   });
 }
 
-function cutOff(line: number, count: number): CommandError {
-  return new CommandError("usage", `the file is cut off: it ends at line ${line}`, {
-    why: [`the last line of an export says how many keys there are; ${count} are here`],
-    try: ["quorate export <file> --resume   (where it was written)"],
+function truncated(line: number, count: number): CommandError {
+  return new CommandError("usage", `the file is truncated: it ends at line ${line}`, {
+    why: [`the export's final line is missing; ${count} keys were found`],
+    try: ["quorate export <file> --resume   (on the source cluster)"],
   });
 }
 
-/** Reads lines, and compares the keys of an export with the number that its last line tells. */
+/** Parses lines, and checks each export's key count against its final line. */
 class LineReader {
   count = 0;
-  /** Whether an export has begun and not ended. */
+  /** Whether a header has been read without its final line. */
   isOpen = false;
 
-  read(text: string): ExportLine | LineFault {
+  read(text: string): ExportLine | InvalidLineError {
     try {
       const line = parseLine(text);
       return this.#faultOf(line) ?? line;
     } catch (error) {
-      if (error instanceof LineFault) return error;
+      if (error instanceof InvalidLineError) return error;
       throw error;
     }
   }
 
-  /** What is wrong with a line in its place; null: nothing. */
-  #faultOf(line: ExportLine): LineFault | null {
+  /** Checks that the line is valid at this position. Returns null if it is. */
+  #faultOf(line: ExportLine): InvalidLineError | null {
     const wasOpen = this.isOpen;
     switch (line.kind) {
       case "key":
@@ -97,12 +97,16 @@ class LineReader {
       case "head":
         this.isOpen = true;
         this.count = 0;
-        return wasOpen ? new LineFault("begins an export, and the one before it is cut off") : null;
+        return wasOpen
+          ? new InvalidLineError("starts a new export, but the previous one is truncated")
+          : null;
       case "end":
         this.isOpen = false;
-        if (!wasOpen) return new LineFault("ends an export of which the first line is missing");
+        if (!wasOpen) return new InvalidLineError("ends an export that has no header");
         if (line.count === this.count) return null;
-        return new LineFault(`says that there are ${line.count} keys, and ${this.count} are here`);
+        return new InvalidLineError(
+          `declares ${line.count} keys, but the export has ${this.count}`,
+        );
     }
   }
 }

@@ -4,16 +4,16 @@ import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
 import { jsonBytes, jsonCount, jsonLine, plainJsonLine } from "../output/json.ts";
 
 /*
- * An export is lines of JSON: what it is, one line for each key, and how many there are. Without the last
- * line it is cut off. Lines of keys alone are a file, too, that people write themselves.
+ * An export is JSON lines: a header, one line per key, and a final line with the key count. Without
+ * the final line it is truncated. Hand-written files may consist of key lines alone.
  */
 
-/** What the first line tells. */
+/** The first line. */
 export interface ExportHead {
   readonly kind: "head";
   /** All keys are as they were at this revision. */
   readonly revision: number;
-  /** All keys begin with it. */
+  /** The prefix that all keys share. */
   readonly prefix: Uint8Array;
 }
 
@@ -21,7 +21,7 @@ export interface KeyLine {
   readonly kind: "key";
   readonly key: Buffer;
   readonly value: Buffer;
-  /** Whether the key was to go with the program that put it. */
+  /** Whether the key was attached to a lease. */
   readonly isLeased: boolean;
 }
 
@@ -36,7 +36,7 @@ export type ExportLine = ExportHead | KeyLine | ExportEnd;
 const HEAD = "Export";
 const END = "ExportEnd";
 
-/** What the commands print of a key with `-o json`: a line may have it, and it says nothing here. */
+/** Fields of `-o json` output that import accepts and ignores. */
 const IGNORED: ReadonlySet<string> = new Set([
   "apiVersion",
   "createRevision",
@@ -44,13 +44,13 @@ const IGNORED: ReadonlySet<string> = new Set([
   "version",
 ]);
 
-/** The longest line that a key can make: each byte as `\u0000`, and some words. */
+/** The longest valid line: every byte escaped as `\u0000`, plus the field names. */
 export const LINE_MAX_CHARACTERS: number = 6 * (KEY_MAX_BYTES + VALUE_MAX_BYTES) + 4096;
 
-/** Why a line is none of an export. */
-export class LineFault extends Error {
-  override readonly name = "LineFault";
-  /** Commands that may make a good file of it. */
+/** A line that is not valid in an export. */
+export class InvalidLineError extends Error {
+  override readonly name = "InvalidLineError";
+  /** Commands that may convert the file to a valid one. */
   readonly remedies: readonly string[];
 
   constructor(message: string, remedies: readonly string[] = []) {
@@ -72,7 +72,7 @@ export function endLine(count: number): string {
   return jsonLine(END, { count });
 }
 
-/** @throws LineFault. */
+/** @throws InvalidLineError. */
 export function parseLine(line: string): ExportLine {
   const fields = fieldsOf(line);
   switch (fields["kind"]) {
@@ -87,7 +87,9 @@ export function parseLine(line: string): ExportLine {
     case END:
       return { kind: "end", count: countOf("count", fields["count"]) };
     default:
-      throw new LineFault(`"kind" is ${JSON.stringify(fields["kind"])}, not "${HEAD}" or "${END}"`);
+      throw new InvalidLineError(
+        `"kind" is ${JSON.stringify(fields["kind"])}, not "${HEAD}" or "${END}"`,
+      );
   }
 }
 
@@ -99,66 +101,70 @@ function fieldsOf(line: string): Readonly<Record<string, unknown>> {
     throw notJson(line);
   }
   if (Array.isArray(value)) {
-    throw new LineFault("is a list: each key needs a line of its own", ["jq -c '.[]' <file>"]);
+    throw new InvalidLineError("is an array: each key needs its own line", ["jq -c '.[]' <file>"]);
   }
   if (typeof value === "object" && value !== null) return value as Record<string, unknown>;
-  throw new LineFault('is no JSON object, as in {"key":"a","value":"1"}');
+  throw new InvalidLineError('is not a JSON object such as {"key":"a","value":"1"}');
 }
 
-function notJson(line: string): LineFault {
+function notJson(line: string): InvalidLineError {
   if (line.includes("\0")) {
-    return new LineFault("is UTF-16 text without a byte-order mark: save the file as UTF-8");
+    return new InvalidLineError("is UTF-16 text without a byte-order mark: save the file as UTF-8");
   }
   const isSpread = /^\s*[[\]{},]\s*$/u.test(line);
   return isSpread
-    ? new LineFault("is part of a JSON document: each key needs a line of its own", [
-        "jq -c '.[]' <file>   (a list)",
+    ? new InvalidLineError("is part of a JSON document: each key needs its own line", [
+        "jq -c '.[]' <file>   (for an array)",
         "jq -c '.kvs[]' <file>   (quorate get --prefix -o json)",
       ])
-    : new LineFault('is no JSON, as in {"key":"a","value":"1"}');
+    : new InvalidLineError('is not valid JSON such as {"key":"a","value":"1"}');
 }
 
 function keyOf(fields: Readonly<Record<string, unknown>>): KeyLine {
   const { key: keyField, value: valueField, lease = null, ...others } = fields;
   const unknown = Object.keys(others).find((name) => !IGNORED.has(name));
   if (unknown !== undefined) {
-    throw new LineFault(`has ${JSON.stringify(unknown)}, which means nothing here`);
+    throw new InvalidLineError(`has an unknown field ${JSON.stringify(unknown)}`);
   }
-  if (lease !== null && typeof lease !== "string") throw new LineFault('"lease" is no text');
+  if (lease !== null && typeof lease !== "string") {
+    throw new InvalidLineError('"lease" must be a string');
+  }
   const key = bytesOf("key", keyField);
   const value = bytesOf("value", valueField);
-  if (key.length === 0) throw new LineFault('"key" is empty: it has at least one byte');
+  if (key.length === 0) throw new InvalidLineError('"key" must not be empty');
   if (key.length > KEY_MAX_BYTES) throw tooLong("key", key, KEY_MAX_BYTES);
   if (value.length > VALUE_MAX_BYTES) throw tooLong("value", value, VALUE_MAX_BYTES);
   return { kind: "key", key, value, isLeased: lease !== null };
 }
 
-function tooLong(name: string, { length }: Uint8Array, max: number): LineFault {
-  return new LineFault(`"${name}" has ${length} bytes, and may have ${max}`);
+function tooLong(name: string, { length }: Uint8Array, max: number): InvalidLineError {
+  return new InvalidLineError(`"${name}" has ${length} bytes, but the limit is ${max}`);
 }
 
-/** What `jsonBytes` made a text of, or an object with base64. */
+/** The inverse of `jsonBytes`: decodes a string or a `{"base64": …}` object. */
 function bytesOf(name: string, field: unknown): Buffer {
   if (typeof field === "string") {
     if (field.isWellFormed()) return Buffer.from(field, "utf8");
-    throw new LineFault(`"${name}" has half a character (a lone surrogate): no bytes stand for it`);
+    throw new InvalidLineError(`"${name}" contains a lone surrogate, which UTF-8 cannot encode`);
   }
-  if (field === undefined) throw new LineFault(`has no "${name}"`);
+  if (field === undefined) throw new InvalidLineError(`has no "${name}"`);
   if (typeof field === "object" && field !== null && "base64" in field) {
     const { base64, ...others } = field;
     const bytes = typeof base64 === "string" ? Buffer.from(base64, "base64") : null;
-    // Node passes over what is no base64.
-    const isWhole = bytes?.toString("base64") === base64 && Object.keys(others).length === 0;
-    if (bytes !== null && isWhole) return bytes;
-    throw new LineFault(`"${name}" is no whole base64`);
+    // Node skips invalid base64 characters, so check that the bytes encode back to the input.
+    const isValid = bytes?.toString("base64") === base64 && Object.keys(others).length === 0;
+    if (bytes !== null && isValid) return bytes;
+    throw new InvalidLineError(`"${name}" is not valid base64`);
   }
   const given = JSON.stringify(field).slice(0, 40);
-  throw new LineFault(`"${name}" is ${given}: a text stands in quotes, bytes as {"base64":"AP8="}`);
+  throw new InvalidLineError(
+    `"${name}" is ${given}: expected a string, or bytes as {"base64":"AP8="}`,
+  );
 }
 
-/** Counts beyond what JSON readers keep exact are texts. */
+/** Accepts a number or a decimal string, since large counts are written as strings. */
 function countOf(name: string, field: unknown): number {
   const count = typeof field === "string" && /^\d+$/u.test(field) ? Number(field) : field;
   if (typeof count === "number" && Number.isSafeInteger(count) && count >= 0) return count;
-  throw new LineFault(`"${name}" is no whole number`);
+  throw new InvalidLineError(`"${name}" is not a whole number`);
 }

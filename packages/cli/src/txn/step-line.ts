@@ -14,7 +14,7 @@ import { addSelectFlags, selectionOf } from "../commands/keys/select-flags.ts";
 import { CommandError } from "../shell/errors.ts";
 import { bytesOfGoString } from "../shell/go-string.ts";
 
-/** What one line of a transaction does. */
+/** The operation on one line of a transaction. */
 export type LineStep = Step<PutAnswer | ListAnswer | DeleteAnswer>;
 
 type OnStep = (step: LineStep) => void;
@@ -22,9 +22,9 @@ type OnStep = (step: LineStep) => void;
 const WORD = /(?:"(?<quoted>(?:[^"\\]|\\.)*)"|'(?<raw>[^']*)'|(?<bare>[^"'\s]\S*))(?:\s+|$)/uy;
 
 /**
- * A request of a transaction: `get`, `put` or `del` with the flags that they have as commands.
+ * Parses a transaction's request: `get`, `put` or `del`, with the same flags as the commands.
  *
- * @throws CommandError `usage`, or RequestError where the client library refuses it.
+ * @throws CommandError `usage`, or RequestError if the client library rejects it.
  */
 export function stepOf(line: string): LineStep {
   const steps: LineStep[] = [];
@@ -39,7 +39,7 @@ export function stepOf(line: string): LineStep {
   }
   const [step] = steps;
   if (step !== undefined) return step;
-  throw new CommandError("usage", "this is no request: get, put or del");
+  throw new CommandError("usage", "expected a request: get, put or del");
 }
 
 function addPut(program: Command, onStep: OnStep): void {
@@ -69,7 +69,7 @@ function addDel(program: Command, onStep: OnStep): void {
     );
 }
 
-/** The words of a line: bare ones, `"…"` with Go's escapes, and `'…'` as it stands. */
+/** Splits a line into words: bare, `"…"` with Go's escapes, or literal `'…'`. */
 function wordsOf(line: string): string[] {
   const words: string[] = [];
   WORD.lastIndex = 0;
@@ -78,7 +78,7 @@ function wordsOf(line: string): string[] {
     const bytes = quoted === undefined ? null : bytesOfGoString(quoted);
     const word = bytes === null ? (raw ?? bare) : textOfBytes(bytes);
     if (word === undefined) {
-      throw new CommandError("usage", `a quote is wrong at ${line.slice(end)}`);
+      throw new CommandError("usage", `invalid quoting at ${line.slice(end)}`);
     }
     words.push(word);
   }

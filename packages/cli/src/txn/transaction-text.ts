@@ -9,7 +9,7 @@ import { bytesOfGoString } from "../shell/go-string.ts";
 import type { LineStep } from "./step-line.ts";
 import { stepOf } from "./step-line.ts";
 
-/** A transaction as it was typed. */
+/** A transaction parsed from text. */
 export interface TypedTransaction {
   readonly compare: readonly Compare[];
   readonly success: readonly LineStep[];
@@ -39,21 +39,21 @@ const CONDITION =
   /^(?<target>[a-z]+)\(\s*"(?<key>(?:[^"\\]|\\.)*)"\s*\)\s*(?<operator>!=|=|<|>)\s*(?:"(?<quoted>(?:[^"\\]|\\.)*)"|(?<bare>\w+))$/u;
 
 interface ReadOptions {
-  /** Is told before each part what is expected. */
+  /** Called with the prompt before each part. */
   readonly announce: (part: string) => void;
-  /** Whether the input ends with the transaction: then nothing of it may be left over. */
-  readonly isWhole: boolean;
+  /** Whether any input after the transaction is an error. */
+  readonly mustReachEnd: boolean;
 }
 
 /**
- * Reads a transaction as etcdctl has it: conditions, what to do where all of them hold, and what to do
- * where not. An empty line, or the end, ends each part.
+ * Reads a transaction in etcdctl's format: conditions, success requests and failure requests. Each
+ * part ends at an empty line or at the end of the input.
  *
- * @throws CommandError `usage` that names the line.
+ * @throws CommandError `usage` with the line number.
  */
 export async function readTransaction(
   lines: AsyncIterable<string>,
-  { announce, isWhole }: ReadOptions,
+  { announce, mustReachEnd }: ReadOptions,
 ): Promise<TypedTransaction> {
   const reader = new PartReader(lines[Symbol.asyncIterator]());
   announce(PARTS.compare);
@@ -62,7 +62,7 @@ export async function readTransaction(
   const success = await reader.read(stepOf);
   announce(PARTS.failure);
   const failure = await reader.read(stepOf);
-  if (isWhole) await reader.expectEnd();
+  if (mustReachEnd) await reader.expectEnd();
   return { compare: conditions, success, failure };
 }
 
@@ -74,27 +74,27 @@ class PartReader {
     this.#lines = lines;
   }
 
-  /** What the lines up to the next empty one mean. */
-  async read<Meaning>(parse: (line: string) => Meaning): Promise<Meaning[]> {
-    const meanings: Meaning[] = [];
+  /** Parses the lines up to the next empty one. */
+  async read<Parsed>(parse: (line: string) => Parsed): Promise<Parsed[]> {
+    const parsed: Parsed[] = [];
     for (;;) {
       const line = await this.#next();
-      if (line === null || line === "") return meanings;
-      meanings.push(this.#parse(line, parse));
+      if (line === null || line === "") return parsed;
+      parsed.push(this.#parse(line, parse));
     }
   }
 
-  /** Whoever left an empty line too many would otherwise miss what follows it. */
+  /** Without this check, an extra empty line would silently drop the requests after it. */
   async expectEnd(): Promise<void> {
     for (let line = await this.#next(); line !== null; line = await this.#next()) {
       if (line === "") continue;
-      throw new CommandError("usage", `line ${this.#number}: there is a fourth part`, {
+      throw new CommandError("usage", `line ${this.#number}: unexpected fourth part`, {
         why: ["an empty line ends a part: conditions, success requests, failure requests"],
       });
     }
   }
 
-  /** Null: there are no more. */
+  /** Null at the end of the input. */
   async #next(): Promise<string | null> {
     const next = await this.#lines.next();
     if (next.done === true) return null;
@@ -102,7 +102,7 @@ class PartReader {
     return next.value.trim();
   }
 
-  #parse<Meaning>(line: string, parse: (line: string) => Meaning): Meaning {
+  #parse<Parsed>(line: string, parse: (line: string) => Parsed): Parsed {
     try {
       return parse(line);
     } catch (error) {
@@ -121,8 +121,8 @@ function conditionOf(line: string): Compare {
   const operand = quoted === undefined ? Buffer.from(bare ?? "") : bytesOfGoString(quoted);
   const what = TARGETS[target];
   if (operator === undefined || what === undefined || keyBytes === null || operand === null) {
-    throw new CommandError("usage", 'this is no condition, as in mod("key") > "0"', {
-      why: [`compared are ${Object.keys(TARGETS).join(", ")}, by =, !=, < or >`],
+    throw new CommandError("usage", 'expected a condition, such as mod("key") > "0"', {
+      why: [`a condition compares one of ${Object.keys(TARGETS).join(", ")} using =, !=, < or >`],
     });
   }
   const by = operator as CompareOperator;

@@ -49,6 +49,6 @@ test("keys and values that are no UTF-8 keep their bytes from the shell on", asy
   assert.equal(launched.stdout, "first\n", "an older Node that starts this one loses nothing");
   const throughNpx = run("get 't\ufffdr'", { npm_command: "exec" });
   assert.equal(throughNpx.code, 2);
-  assert.match(String(throughNpx.stderr), /came here without some of its bytes/u);
+  assert.match(String(throughNpx.stderr), /lost bytes before it reached this program/u);
   assert.equal(run("get 't\ufffdr'").code, 3, "typed like this it is a key");
 });

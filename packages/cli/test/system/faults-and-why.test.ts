@@ -30,7 +30,7 @@ test("aimed faults, why and doctor: on one cluster of five", async (t) => {
           "50ms±10",
           "--one-way",
         ),
-        /^n1 has a degraded link to n2 \(10 % loss, 50±10 ms delay\)\.\nThat ends/u,
+        /^n1 has a degraded link to n2 \(10 % loss, 50±10 ms delay\)\.\nThe fault expires/u,
       );
       await quorate.succeed("disk", "n3", "--slow", "60ms");
       await says(/n1 has a degraded link.*n3 has a slow disk.*heal/u, "status", "-o", "table");

@@ -89,7 +89,7 @@ test("the first cluster: from up to a leader's death and back, nothing acknowled
     const back = await quorate.succeed("start");
     assert.match(
       back,
-      /answers on .*\n✓ caught up at commit \d+.*\n3\/3 up; one more loss is safe/u,
+      /is listening on .*\n✓ caught up at commit \d+.*\n3\/3 up; one more loss is safe/u,
     );
     await quorate.succeed("status", "--wait", "healthy", "--timeout", "20s");
     assert.equal((await quorate.status()).up, 3);
@@ -199,7 +199,7 @@ test("the first cluster: from up to a leader's death and back, nothing acknowled
     const processes = quorate.livingProcesses();
     assert.equal(processes.length, 2);
     const refused = await quorate.fail(2, "down", "--purge");
-    assert.match(refused.stderr, /add -y/u);
+    assert.match(refused.stderr, /Add -y/u);
     await quorate.succeed("down", "--purge", "-y");
     assert.equal(existsSync(join(quorate.stateHome, "quorate", "demo")), false);
     for (const noted of processes) assert.equal(stateOfProcess(noted), "gone");

@@ -72,7 +72,7 @@ test(`large start: a cluster with ${KEYS} keys comes back, whoever waits for it 
   assert.match(await quorate.succeed("ps"), /n1\tpaused \(starting, \d+ %\)/u);
   assert.match(await quorate.succeed("up", "--no-wait"), /^! starting: n1 paused at \d+ %/mu);
   const late = await quorate.fail(8, "up", "--wait", "100ms");
-  assert.match(late.stderr, /^error: the nodes are not ready yet: they go on/u);
+  assert.match(late.stderr, /^error: the nodes are not ready yet, and are still starting/u);
 
   process.kill(pid, "SIGCONT");
   assert.match(await quorate.succeed("up"), /n\d leads term/u);

@@ -71,7 +71,7 @@ test("members: with one of three down no change costs the quorum, and a forced o
     socket.destroy();
     const { code, stderr } = await changing;
     assert.equal(code, 6, stderr);
-    assert.match(stderr, /the members may have changed, or may yet/u);
+    assert.match(stderr, /the membership may have changed, or may still change/u);
     assert.match(stderr, /try: .* member list/u);
   });
 });

@@ -26,7 +26,10 @@ test("members: a cluster grows to five, loses its leader for good, and replaces 
 
   await context.test("add-node: the next names, each a voter when the command ends", async () => {
     const printed = await quorate.succeed("add-node");
-    assert.match(printed, /✓ n4 answers on .*\n✓ n4 votes after .*4\/4 up; one more loss is safe/u);
+    assert.match(
+      printed,
+      /✓ n4 is listening on .*\n✓ n4 became a voter after .*4\/4 up; one more loss is safe/u,
+    );
     await quorate.succeed("add-node");
     assert.deepEqual(await voters(), ["n1", "n2", "n3", "n4", "n5"]);
     await quorate.succeed("status", "--wait", "healthy", "--timeout", "30s");
@@ -53,7 +56,7 @@ test("members: a cluster grows to five, loses its leader for good, and replaces 
       const { leader } = await quorate.status();
       assert.ok(leader !== null);
       const printed = await quorate.succeed("remove-node", "leader");
-      assert.match(printed, new RegExp(`✓ ${leader} is no member any more`, "u"));
+      assert.match(printed, new RegExp(`✓ ${leader} is no longer a member`, "u"));
       assert.match(printed, new RegExp(`Stopped ${leader} `, "u"));
       assert.equal(await quorate.succeed("get", "k", "--timeout", "10s"), "1\n");
       assert.equal((await voters()).includes(leader), false);
@@ -81,7 +84,7 @@ test("members: a cluster grows to five, loses its leader for good, and replaces 
       const told = await quorate.succeed("status");
       assert.match(told, new RegExp(`${wiped}\\tlost data`, "u"));
       const replaced = await quorate.succeed(...command.split(" "));
-      assert.match(replaced, /✓ n6 votes after/u);
+      assert.match(replaced, /✓ n6 became a voter after/u);
       await quorate.succeed("status", "--wait", "healthy", "--timeout", "20s");
       assert.deepEqual((await voters()).includes(wiped), false);
       assert.equal((await voters()).length, 4);

@@ -136,7 +136,7 @@ test("real data: this system's packages are imported, ranged, watched and compar
   const events = changed + gone.length;
   const following = follow(client, packages, { startRevision: revision + 1, events });
   const told = await quorate.succeed("import", file);
-  assert.equal(told, `imported ${changed} keys; ${next.size - changed} were there already\n`);
+  assert.equal(told, `imported ${changed} keys; ${next.size - changed} already existed\n`);
   for (let at = 0; at < gone.length; at += 100) {
     await client.txn({ success: gone.slice(at, at + 100).map((key) => op.deleteRange(key)) });
   }

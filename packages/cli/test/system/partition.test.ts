@@ -38,7 +38,7 @@ test("partition, heal: on one cluster of three", async (context) => {
       assert.match(unhealthy.stderr, /Partitioned: \{/u);
       await quorate.succeed("heal");
       await quorate.succeed("status", "--wait", "healthy", "--timeout", "20s");
-      assert.match(await quorate.succeed("heal"), /No line was cut/u);
+      assert.match(await quorate.succeed("heal"), /Nothing to heal/u);
     },
   );
 
@@ -68,23 +68,23 @@ test("partition, heal: on one cluster of three", async (context) => {
       await quorate.succeed("partition", "n1");
       await quorate.succeed("pause", "n2");
       const part = await quorate.fail(1, "heal", "--timeout", "1s");
-      assert.match(part.stderr, /n2: its lines may still be cut/u);
-      assert.match(part.stderr, /n1, n3 obeyed/u);
+      assert.match(part.stderr, /n2: its links may still be cut/u);
+      assert.match(part.stderr, /n1, n3 confirmed/u);
       const none = await quorate.fail(5, "heal", "--timeout", "1s");
       assert.match(none.stderr, /quorate resume n2/u);
       await quorate.succeed("resume", "n2");
-      assert.match(await quorate.succeed("heal"), /Healed the lines of n2/u);
+      assert.match(await quorate.succeed("heal"), /Healed the links of n2/u);
 
       await quorate.succeed("partition", "n1");
       await quorate.succeed("kill", "n2", "n3");
       const whole = await quorate.fail(1, "partition", "n2", "n3", "--timeout", "1s");
-      assert.match(whole.stderr, /not cut: n2-n3/u);
-      assert.match(whole.stderr, /the earlier partition was undone/u);
+      assert.match(whole.stderr, /could not cut n2-n3/u);
+      assert.match(whole.stderr, /the previous partition was also healed/u);
       const sides = await quorate.succeed("partition", "n1", "--timeout", "1s");
-      assert.match(sides, /n2, n3 did not answer: the other ends of the lines are cut/u);
+      assert.match(sides, /n2, n3 did not reply: the links are cut at their other ends/u);
       await quorate.succeed("heal", "--timeout", "1s");
       const unhealthy = await quorate.fail(1, "verify", "--duration", "1s", "--timeout", "1s");
-      assert.match(unhealthy.stderr, /not healthy: nothing was done/u);
+      assert.match(unhealthy.stderr, /not healthy: the run was not started/u);
     },
   );
 });

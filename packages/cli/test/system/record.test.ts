@@ -92,7 +92,7 @@ test("record: a run with faults", async (t) => {
   await t.test("its test passes, and fails with a core that does otherwise", async () => {
     assert.match(
       (await quorate.runApart(["record", "--from", file, "--as-test", at("run.test.mjs")])).stdout,
-      /to the same outputs/u,
+      /with the same outputs/u,
     );
     const typo = ["record", "--from", at("typo"), "--as-test", at("run.test.mjs"), "--force"];
     assert.notEqual((await quorate.runApart(typo)).code, 0);

@@ -78,13 +78,10 @@ test("the store's commands take etcdctl's words, and print what it prints", asyn
     await run(`put t/leased 1 --lease ${id}`);
     await run("put t/plain 2");
     const file = join(quorate.stateHome, "t.ndjson");
-    assert.match(await run(`export ${file} --prefix t/`), /^exported 2 keys of revision \d+ to /u);
+    assert.match(await run(`export ${file} --prefix t/`), /^exported 2 keys at revision \d+ to /u);
     assert.match(readFileSync(file, "utf8"), /"key":"t\/leased","value":"1","lease":"\w+"\}$/mu);
     await run("put t/plain 3");
-    assert.equal(
-      await run(`import ${file} --if-absent`),
-      "imported 0 keys; 1 were there already\n",
-    );
+    assert.equal(await run(`import ${file} --if-absent`), "imported 0 keys; 1 already existed\n");
     assert.equal(await run(`import ${file} --prefix t/l`), "imported 0 keys\n");
     assert.equal(await run(`import ${file} --from-line 4`), "imported 0 keys\n");
     assert.equal(await run("get t/plain"), "3\n");
@@ -106,10 +103,7 @@ test("the store's commands take etcdctl's words, and print what it prints", asyn
       assert.deepEqual([result["requests"], result["failed"]], [40, 0], workload);
       assert.ok((result["p50Us"] ?? 0) > 0 && (result["p50Us"] ?? 0) <= (result["maxUs"] ?? 0));
     }
-    assert.match(
-      await run(`bench watch --total 5 --watchers 3`),
-      /until a watcher has the change/u,
-    );
+    assert.match(await run(`bench watch --total 5 --watchers 3`), /delivery to watchers/u);
     assert.equal(await run("ls bench/"), "");
     await run("put bench/mine 1");
     const { stderr } = await quorate.fail(7, "bench", "put", "--total", "1");

@@ -200,7 +200,7 @@ test(`export and import: ${KEYS} keys, interrupted on both ways`, async (context
     assert.equal(await hashOfFile(cut), await hashOfFile(whole));
     assert.match(
       await quorate.succeed("export", cut, "--resume"),
-      /cut is whole already: \d+ keys/u,
+      /cut is already complete: \d+ keys/u,
     );
   });
 
@@ -225,7 +225,7 @@ test(`export and import: ${KEYS} keys, interrupted on both ways`, async (context
       const { revision } = await client.delete("last");
       await client.compact(revision);
       const { stderr } = await quorate.fail(1, "export", late, "--resume");
-      assert.match(stderr, /the store has forgotten revision \d+ meanwhile/u);
+      assert.match(stderr, /revision \d+ was compacted during the export/u);
       // The port of a node that is yet to come.
       const nobody = `127.0.0.1:${quorate.basePort + 3}`;
       await quorate.fail(4, "export", late, "--endpoints", nobody, "--timeout", "200ms");
@@ -239,7 +239,7 @@ test(`export and import: ${KEYS} keys, interrupted on both ways`, async (context
     const peak = await measured("import", whole, "--name", "other");
     assert.ok(peak < PEAK_MAX_MIB, `it had ${peak} MiB`);
     const again = await quorate.succeed("import", whole, "--name", "other");
-    assert.equal(again, `imported 0 keys; ${KEYS} were there already\n`);
+    assert.equal(again, `imported 0 keys; ${KEYS} already existed\n`);
     await quorate.succeed("export", copy, "--name", "other");
     const other = new QuorateClient({ endpoints: [`127.0.0.1:${port}`] });
     context.after(() => other.close());

@@ -50,7 +50,7 @@ test("up, kill, start: what they refuse and what they do, on one cluster of thre
     "up: repeated it says that the cluster runs, and starts what is down",
     async () => {
       const pids = quorate.livingProcesses().map(({ pid }) => pid);
-      assert.match(await quorate.up("-n", "3"), /^Cluster "demo" already runs\./u);
+      assert.match(await quorate.up("-n", "3"), /^Cluster "demo" is already running\./u);
       assert.deepEqual(
         quorate.livingProcesses().map(({ pid }) => pid),
         pids,
@@ -93,7 +93,7 @@ test("up, kill, start: what they refuse and what they do, on one cluster of thre
     writeFileSync(join(quorate.nodeDirectory("n1"), "run.json"), JSON.stringify(swapped));
     const { stderr } = await quorate.fail(1, "kill", "n1");
     assert.match(stderr, /n1 is not running: nothing was signalled/u);
-    assert.match(await quorate.succeed("ps"), /n1\tdown \(its pid is another program's now\)/u);
+    assert.match(await quorate.succeed("ps"), /n1\tdown \(its pid was reused\)/u);
     process.kill(stranger.pid, 0);
     process.kill(own.pid, 0);
     writeFileSync(join(quorate.nodeDirectory("n1"), "run.json"), JSON.stringify(own));

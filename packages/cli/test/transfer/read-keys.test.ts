@@ -61,30 +61,33 @@ test("a cut-off export is seen wherever it ends", async () => {
   const whole = HEAD + keyLine(record("a", "1")) + keyLine(record("b", "2")) + endLine(2);
   assert.equal(await faultOf(whole.trimEnd()), "no fault");
   for (let end = HEAD.length; end < whole.length - 2; end++) {
-    assert.match(await faultOf(whole.slice(0, end)), /^the file is cut off: it ends at line \d$/u);
+    assert.match(
+      await faultOf(whole.slice(0, end)),
+      /^the file is truncated: it ends at line \d$/u,
+    );
   }
-  assert.match(await faultOf(whole.slice(HEAD.length)), /^line 3: .*first line is missing/u);
+  assert.match(await faultOf(whole.slice(HEAD.length)), /^line 3: .*has no header/u);
   assert.match(await faultOf("\r\n"), /^there is nothing to import/u);
-  assert.match(await faultOf(`${HEAD}{"count":NaN}`), /^line 2: is no JSON/u);
-  assert.match(await faultOf(HEAD + endLine(1)), /^line 2: says that there are 1 keys, and 0/u);
-  assert.match(await faultOf(HEAD + whole), /^line 2: begins an export, and the one before/u);
+  assert.match(await faultOf(`${HEAD}{"count":NaN}`), /^line 2: is not valid JSON/u);
+  assert.match(await faultOf(HEAD + endLine(1)), /^line 2: declares 1 keys, but the export has 0/u);
+  assert.match(await faultOf(HEAD + whole), /^line 2: starts a new export, but the previous one/u);
 });
 
 test("a wrong line is named, with what is wrong", async () => {
   const good = '{"key":"a","value":"1"}\n';
   const faults: Readonly<Record<string, RegExp>> = {
-    "a=1": /is no JSON, as in/u,
+    "a=1": /is not valid JSON such as/u,
     "[": /is part of a JSON document/u,
-    '[{"key":"a"}]': /is a list/u,
-    "7": /is no JSON object/u,
+    '[{"key":"a"}]': /is an array/u,
+    "7": /is not a JSON object/u,
     '{"key":"a"}': /has no "value"/u,
-    '{"key":"a","value":7}': /"value" is 7: a text stands in quotes/u,
-    '{"key":"","value":""}': /"key" is empty/u,
-    '{"key":"a","value":{"base64":"?"}}': /"value" is no whole base64/u,
-    '{"key":"a","value":"\\ud800"}': /half a character/u,
-    '{"key":"a","value":"","ttl":3}': /has "ttl", which means nothing here/u,
+    '{"key":"a","value":7}': /"value" is 7: expected a string/u,
+    '{"key":"","value":""}': /"key" must not be empty/u,
+    '{"key":"a","value":{"base64":"?"}}': /"value" is not valid base64/u,
+    '{"key":"a","value":"\\ud800"}': /a lone surrogate/u,
+    '{"key":"a","value":"","ttl":3}': /has an unknown field "ttl"/u,
     '{"kind":"Key","key":"a"}': /"kind" is "Key"/u,
-    [`{"key":"${"k".repeat(4097)}","value":""}`]: /"key" has 4097 bytes, and may have 4096/u,
+    [`{"key":"${"k".repeat(4097)}","value":""}`]: /"key" has 4097 bytes, but the limit is 4096/u,
   };
   for (const [line, fault] of Object.entries(faults)) {
     const message = await faultOf(`${good}${line}\n${good}`);

@@ -11,7 +11,7 @@ import { readTransaction } from "../../src/txn/transaction-text.ts";
 function read(text: string): Promise<TypedTransaction> {
   return readTransaction(Readable.from(text.split("\n")), {
     announce: () => undefined,
-    isWhole: true,
+    mustReachEnd: true,
   });
 }
 
@@ -57,13 +57,13 @@ test("a transaction may be without conditions, and end early", async () => {
 
 test("a mistake in a transaction is named with its line", async () => {
   const mistakes = [
-    ['mod("a") ~ "1"', /line 1: this is no condition/u],
+    ['mod("a") ~ "1"', /line 1: expected a condition/u],
     ['mod("a") > "x"', /line 1: .*"x" is not a whole number/u],
     ["\nput a", /line 2: the value is missing/u],
     ["\nget a\nputt a b", /line 3: unknown command 'putt'/u],
     ["\nget a --pretty", /line 2: unknown option '--pretty'/u],
-    ['\nput a "b', /line 2: a quote is wrong/u],
-    ["\n\n\n\nput a b", /line 5: there is a fourth part/u],
+    ['\nput a "b', /line 2: invalid quoting/u],
+    ["\n\n\n\nput a b", /line 5: unexpected fourth part/u],
   ] as const;
   for (const [text, message] of mistakes) {
     await assert.rejects(read(text), { code: "usage", message });

@@ -4,7 +4,10 @@ import { once } from "node:events";
 import type { CommandContext, Target } from "../../shell/context.ts";
 import type { StatusMessage } from "../../dash/ui-state.ts";
 
-/** Runs a command for a key, as if it were typed: with its checks, its locks and its words. */
+/**
+ * Runs the command bound to a dashboard key as a child process, so that it has the same checks,
+ * locks and messages as when typed.
+ */
 export function runForKey(
   { script, environment, options }: CommandContext,
   { cluster, endpoints }: Target,
@@ -23,8 +26,8 @@ export function runForKey(
   ];
   return new Promise((resolve) => {
     execFile(process.execPath, args, { env: environment }, (error, stdout, stderr) => {
-      const said = error === null ? stdout : stderr === "" ? error.message : stderr;
-      const text = said
+      const output = error === null ? stdout : stderr === "" ? error.message : stderr;
+      const text = output
         .replaceAll(/^(?:✓|error:) |Undo: .*/gmu, "")
         .replaceAll(/\s+/gu, " ")
         .trim();
@@ -33,7 +36,7 @@ export function runForKey(
   });
 }
 
-/** Gives the terminal to the tour, and waits until its end was read. */
+/** Hands the terminal to the tour, then waits for Enter so that the user can read its ending. */
 export async function takeTour({
   script,
   environment,
@@ -41,15 +44,15 @@ export async function takeTour({
   stdin,
   printer,
 }: CommandContext): Promise<void> {
-  // Ctrl-C ends the tour, and not the dashboard behind it.
+  // Ctrl-C must stop the tour, not the dashboard.
   const interrupted = new AbortController();
   const onInterrupt = (): void => interrupted.abort();
   process.on("SIGINT", onInterrupt);
   const args = [...process.execArgv, script, "tour", ...(options.color ? [] : ["--no-color"])];
   spawnSync(process.execPath, args, { env: environment, stdio: "inherit" });
-  printer.line("Enter goes back to your own cluster.");
+  printer.line("Press Enter to return to your cluster.");
   process.stdin.ref();
-  // Read as Ink reads: a terminal that was paused would give the next screen no keys.
+  // Use "readable", as Ink does: a paused stdin would deliver no keys to the next screen.
   await once(stdin, "readable", { signal: interrupted.signal }).catch(() => undefined);
   stdin.read();
   process.off("SIGINT", onInterrupt);

@@ -2,10 +2,10 @@ import type { CommandContext } from "../../shell/context.ts";
 import type { DashOptions } from "../../dash/index.ts";
 import { CommandError } from "../../shell/errors.ts";
 
-/** A dashboard on this terminal that watches nothing yet, and changes nothing. */
+/** Options for a read-only dashboard on this terminal, with no endpoints yet. */
 export function dashDefaults({ printer, options, environment }: CommandContext): DashOptions {
   if (printer.format === "json") {
-    throw new CommandError("usage", "dash draws for people: it has no JSON", {
+    throw new CommandError("usage", "dash has no JSON output", {
       try: ["quorate status -o json"],
     });
   }

@@ -23,13 +23,13 @@ import { LOCK_TIMEOUT_MS } from "../local/lifecycle.ts";
 
 const EXAMPLES = `
 Examples:
-  quorate dash                in the terminal, until q
-  quorate dash --once         one picture of now, for a bug report
-  quorate dash --read-only    no key changes anything
+  quorate dash                press q to quit
+  quorate dash --once         print one frame, for a bug report
+  quorate dash --read-only    disable the shortcuts that change the cluster
   quorate dash --once --svg now.svg
   quorate dash --replay run.jsonl --at 40s
 
-Leaving the dashboard leaves the nodes running.
+The nodes keep running when you quit the dashboard.
 `;
 
 interface DashFlags {
@@ -47,7 +47,7 @@ interface DashFlags {
 const STOP_GRACE_MS = 5_000;
 const REASON = "quorate dash";
 
-/** What the dashboard knows of a process of this machine. */
+/** Converts a local node's report to the dashboard's model. */
 export function asLocalNode(node: LocalNodeReport): LocalNode {
   const { id, address, pid, run, dataLost } = node;
   const state = node.state === "down" ? "stopped" : node.state;
@@ -56,7 +56,7 @@ export function asLocalNode(node: LocalNodeReport): LocalNode {
   return starting === null ? known : { ...known, starting };
 }
 
-/** Runs an action and turns its error into a refusal, so that the dashboard goes on. */
+/** Runs an action and turns its error into a refusal, so that the dashboard keeps running. */
 async function attemptWith(
   hint: (text: string) => string,
   action: () => Promise<number | null>,
@@ -98,7 +98,7 @@ async function launch(
   id: NodeId,
   held: ClusterLock,
 ): Promise<number | null> {
-  // A node with a large state takes a while to start, and other keys must not wait for it.
+  // A node with a large state is slow to start, and must not block other actions meanwhile.
   const onSpawned = (): void => held.release();
   await launchNodes(cluster, [id], { signal: null, reason: REASON, onSpawned });
   return cluster.node(id).pid;
@@ -110,7 +110,7 @@ function signalled(cluster: LocalCluster, id: NodeId, signal: "SIGSTOP" | "SIGCO
   return noted.pid;
 }
 
-/** What the dashboard's keys do to the processes of a local cluster. */
+/** The process actions that the dashboard's keys trigger on a local cluster. */
 function localActionsOf(cluster: LocalCluster, hint: (text: string) => string): LocalActions {
   const attempt = (action: () => Promise<number | null>): Promise<LocalActionResult> =>
     attemptWith(hint, action);
@@ -138,14 +138,16 @@ function localActionsOf(cluster: LocalCluster, hint: (text: string) => string): 
 function liveOptions(context: CommandContext, base: DashOptions): DashOptions {
   const target = resolveTarget(context);
   const { cluster } = target;
-  const isGreeted = cluster !== null && !base.once && !base.readOnly && base.stdin.isTTY;
+  const showsGreeting = cluster !== null && !base.once && !base.readOnly && base.stdin.isTTY;
   return {
     ...base,
     endpoints: cluster?.nodes().map((node) => node.address) ?? target.endpoints,
     clusterName: cluster === null ? target.endpoints.join(",") : cluster.name,
     localActions: cluster === null ? null : localActionsOf(cluster, base.hint),
     runCommand: (words) => runForKey(context, target, words),
-    ...(isGreeted ? { greeting: "New here? T shows a failover, a split brain and a repair" } : {}),
+    ...(showsGreeting
+      ? { greeting: "New here? T shows a failover, a split brain and a repair" }
+      : {}),
   };
 }
 
@@ -164,7 +166,7 @@ async function optionsOf(
   }
   if (file === undefined) {
     if (at === undefined) return liveOptions(context, base);
-    throw new CommandError("usage", "--at names a time in a recording", {
+    throw new CommandError("usage", "--at requires --replay", {
       try: ["quorate dash --replay run.jsonl --at 40s"],
     });
   }
@@ -194,17 +196,17 @@ export function addDashCommand({ program, act }: CommandLine): void {
     .alias("top")
     .summary("watch the cluster live in the terminal")
     .description(
-      "Shows roles, terms, logs and events live; keys break and mend the cluster, and rewind.",
+      "Shows roles, terms, logs and events live. Shortcuts inject faults, heal them, and rewind.",
     )
-    .option("--once", "print one frame and end", false)
-    .option("--svg <file>", "draw that frame as a picture")
-    .option("--replay <file>", "step through a recording instead")
-    .option("--at <duration>", "open it this long after its start", durationArgument)
-    .option("--no-mouse", "leave the mouse to the terminal, to select text")
-    .option("--plain", "lines of text instead of a screen", false)
-    .option("--ascii", "only ASCII characters", false)
-    .option("--read-only", "no key changes anything", false)
-    .option("--fps <count>", "frames a second", wholeNumberArgument("--fps", 1, 30), 10)
+    .option("--once", "print one frame and exit", false)
+    .option("--svg <file>", "save one frame as an SVG image")
+    .option("--replay <file>", "replay a recording instead of the live cluster")
+    .option("--at <duration>", "start the replay at this offset", durationArgument)
+    .option("--no-mouse", "do not capture the mouse, so that you can select text")
+    .option("--plain", "print plain lines instead of a full screen", false)
+    .option("--ascii", "use only ASCII characters", false)
+    .option("--read-only", "disable the shortcuts that change the cluster", false)
+    .option("--fps <count>", "frames per second", wholeNumberArgument("--fps", 1, 30), 10)
     .addHelpText("after", EXAMPLES)
     .action((flags: DashFlags) => act((context) => dash(context, flags)));
 }

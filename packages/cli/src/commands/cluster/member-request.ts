@@ -11,7 +11,7 @@ import type { JsonValue } from "../../output/json.ts";
 import { jsonCount } from "../../output/json.ts";
 import { requestFrom } from "../keys/keys.ts";
 
-/** What a change of members may be asked with; see the flags of `quorate member`. */
+/** The flags that the subcommands of `quorate member` share. */
 export interface ChangeFlags {
   readonly dryRun: boolean;
   readonly force: boolean;
@@ -25,7 +25,10 @@ function optionsOf(flags: ChangeFlags): ChangeMembersOptions {
   return { dryRun, force, expectedConfigurationIndex: ifConfig ?? null };
 }
 
-/** Asks the leader for a change of members; resolves when it is committed, or was tried out. */
+/**
+ * Sends a membership change to the leader. Resolves once it is committed or, in a dry run,
+ * validated.
+ */
 export async function requestChange(
   context: CommandContext,
   target: Target,
@@ -41,26 +44,29 @@ export async function requestChange(
   }
 }
 
-/** The leader answers when C_old,new is committed. Who leaves may be stopped only once C_new is (Raft §6). */
+/**
+ * Waits for C_new to commit. The leader replies as soon as C_old,new commits, but a departing
+ * member may be stopped only after C_new (Raft §6).
+ */
 export async function waitForNewMembers(
   { options, printer }: CommandContext,
   target: Target,
-  begun: ChangeMembersResult,
+  started: ChangeMembersResult,
 ): Promise<void> {
-  const look = ({ nodes }: ClusterReport): object | null =>
+  const check = ({ nodes }: ClusterReport): object | null =>
     nodes
       .flatMap((node) => statusOf(node) ?? [])
       .find(
         (status) =>
-          status.configurationIndex >= begun.configurationIndex &&
+          status.configurationIndex >= started.configurationIndex &&
           (status.retired || isChangeOver(status)),
       ) ?? null;
   const watch = new ClusterWatch(target);
   try {
-    if ((await watch.until(look, options.timeoutMs, null)) !== null) return;
+    if ((await watch.until(check, options.timeoutMs, null)) !== null) return;
     printer.note(
       printer.hints.in(
-        "The change will be finished, but is not yet. Stop no node until quorate member list shows it.",
+        "The change is still in progress. Do not stop any node until quorate member list shows the new members.",
       ),
     );
   } finally {
@@ -68,21 +74,21 @@ export async function waitForNewMembers(
   }
 }
 
-/** After a failed change of members, the list of members shows what happened. */
+/** Adds advice to a failed membership change: the member list shows what happened. */
 function explained(error: CommandError): CommandError {
   const isUnknown = error.code === "outcomeUnknown";
   const what = isUnknown
-    ? `${error.message}: the members may have changed, or may yet`
+    ? `${error.message}: the membership may have changed, or may still change`
     : error.message;
   const why = isUnknown
-    ? ["what a majority has of a change is finished by whoever leads next"]
+    ? ["if a majority stored the change, the next leader completes it"]
     : error.why;
   const remedies = [...(isUnknown ? ["quorate member list"] : []), ...error.remedies];
   const known = remedies.length === 0 ? ["quorate member list"] : [...new Set(remedies)];
   return new CommandError(error.code, what, { why, try: known, cause: error.cause });
 }
 
-/** Prints what was done, or what would be, step by step. */
+/** Prints the steps that were taken or, in a dry run, would be. */
 export function printChange(
   context: CommandContext,
   change: MembersChange,

@@ -23,18 +23,18 @@ import { KEEP_DATA, shrinkByOne } from "../local/remove-node.ts";
 const EXAMPLES = `
 Examples:
   quorate member list
-  quorate member add n4 10.0.0.4:7001            then start it there: quorated --join …
-  quorate member add n4 10.0.0.4:7001 --learner  it never votes, until: member promote n4
-  quorate member remove n2 --dry-run             say what would be done, with the arithmetic
-  quorate member replace n3 n4 10.0.0.4:7001     n4 catches up, then takes the place of n3
-  quorate member replace n3                      on this machine: a new node under a new name
-  quorate member update n2 10.0.0.9:7001         its address, once it answers there
+  quorate member add n4 10.0.0.4:7001            then start n4 there: quorated --join …
+  quorate member add n4 10.0.0.4:7001 --learner  n4 has no vote until: member promote n4
+  quorate member remove n2 --dry-run             show the steps and their effect on the quorum
+  quorate member replace n3 n4 10.0.0.4:7001     n4 catches up, then replaces n3
+  quorate member replace n3                      local cluster: start a new node to replace n3
+  quorate member update n2 10.0.0.9:7001         change n2's address, once it is reachable there
 
-A majority of the old members and a majority of the new ones agree on each change (joint consensus).
-A change is refused if it would cost the quorum, or if the member does not answer at its new address
-yet. --force begins it all the same. No member can get the address of another one.
-These commands start and stop no processes. To do both for nodes on this machine, use
-quorate add-node and quorate remove-node.
+A change needs a majority of both the old and the new voters (joint consensus). It is refused if
+the cluster would lose its quorum, or if the member is not yet reachable at its new address.
+--force skips those two checks. Two members can never share an address.
+Except for replace without a new id, these commands do not start or stop processes. For a local
+cluster, quorate add-node and quorate remove-node change both the members and the processes.
 `;
 
 interface RawFlags extends ChangeFlags {
@@ -51,7 +51,7 @@ function checkedAddress(text: string): string {
 
 function checkedId(text: string): string {
   if (isIdentifier(text)) return text;
-  throw new CommandError("usage", `"${text}" cannot be the name of a node`, {
+  throw new CommandError("usage", `"${text}" is not a valid node name`, {
     why: ["a name has 1 to 64 letters, digits, dots, dashes and underscores"],
     try: ["quorate member list"],
   });
@@ -65,7 +65,7 @@ async function list(context: CommandContext): Promise<void> {
   if (found === null) throw noNodeAnswers(target, report);
   printer.table(membersTable(found, printer.paint));
   if (found.toldBy !== report.leader?.id) {
-    printer.note(`As ${found.toldBy} knows it: nobody leads.`);
+    printer.note(`There is no leader. This list comes from ${found.toldBy} and may be stale.`);
   }
   printer.document("MemberList", {
     clusterId: report.clusterId,
@@ -87,7 +87,7 @@ async function change(
   printChange(context, wanted, flags, result);
 }
 
-/** On this machine: takes the node out and starts a new one under a new name in its place. */
+/** Removes a node from a local cluster, and starts a replacement with a new id. */
 async function replaceLocal(
   context: CommandContext,
   id: string,
@@ -114,10 +114,10 @@ async function replaceLocal(
 async function replace(
   context: CommandContext,
   id: string,
-  place: readonly string[],
+  replacement: readonly string[],
   flags: ChangeFlags,
 ): Promise<void> {
-  const [withId, address, ...more] = place;
+  const [withId, address, ...more] = replacement;
   if (withId === undefined) return replaceLocal(context, id, flags);
   if (address === undefined || more.length > 0) {
     throw new CommandError("usage", "replace takes a new name and its address, or neither", {
@@ -135,11 +135,15 @@ async function replace(
 
 function withFlags(command: Command): Command {
   return command
-    .option("--dry-run", "only say what would be done", false)
-    .option("--force", "even if too few voters would answer, or nobody at the new address", false)
+    .option("--dry-run", "show the steps without changing anything", false)
+    .option(
+      "--force",
+      "proceed even if the quorum is at risk or the new address is unreachable",
+      false,
+    )
     .option(
       "--if-config <n>",
-      "only if `member list` shows this configuration",
+      "only if the configuration index is <n> (CONFIG in `member list`)",
       wholeNumberArgument("--if-config", 0, Number.MAX_SAFE_INTEGER),
     );
 }
@@ -147,18 +151,18 @@ function withFlags(command: Command): Command {
 export function addMemberCommand({ program, act }: CommandLine): void {
   const member = program
     .command("member")
-    .summary("list, add, promote, remove, replace members")
-    .description("Changes who belongs to the cluster, while clients go on.")
+    .summary("list, add, promote, remove or replace members")
+    .description("Changes the cluster's membership while it keeps serving clients.")
     .addHelpText("after", EXAMPLES)
     .action(() => act(() => member.outputHelp()));
   member
     .command("list")
-    .summary("who belongs to the cluster, with which vote")
+    .summary("list the members and their roles")
     .action(() => act(list));
   const changing = (usage: string, summary: string): Command =>
     withFlags(member.command(usage).summary(summary));
-  changing("add <id> <host:port>", "a new member: it catches up, then votes")
-    .option("--learner", "the node follows, and has no vote", false)
+  changing("add <id> <host:port>", "add a member, which votes once it has caught up")
+    .option("--learner", "add it as a learner, which replicates the log but does not vote", false)
     .action((id: string, address: string, { learner, ...flags }: RawFlags) => {
       const fields = { id: checkedId(id), address: checkedAddress(address) };
       return act((context) =>
@@ -168,17 +172,17 @@ export function addMemberCommand({ program, act }: CommandLine): void {
   changing("promote <id>", "make a learner a voter").action((id: string, flags: ChangeFlags) =>
     act((context) => change(context, { kind: "promote", id: checkedId(id) }, flags)),
   );
-  changing("remove <id>", "let go of a member, the leader too").action(
+  changing("remove <id>", "remove a member, even the leader").action(
     (id: string, flags: ChangeFlags) =>
       act((context) => change(context, { kind: "remove", id: checkedId(id) }, flags)),
   );
   changing(
     "replace <id> [new-id-and-host:port...]",
-    "one member for another, in one change",
-  ).action((id: string, place: string[], flags: ChangeFlags) =>
-    act((context) => replace(context, id, place, flags)),
+    "replace a member with a new one in a single change",
+  ).action((id: string, replacement: string[], flags: ChangeFlags) =>
+    act((context) => replace(context, id, replacement, flags)),
   );
-  changing("update <id> <host:port>", "where a member is reached").action(
+  changing("update <id> <host:port>", "change a member's address").action(
     (id: string, address: string, flags: ChangeFlags) => {
       const fields = { id: checkedId(id), address: checkedAddress(address) };
       return act((context) => change(context, { kind: "updateAddress", ...fields }, flags));

@@ -6,7 +6,7 @@ import { requestKeys } from "../keys/keys.ts";
 
 const EXAMPLES = `
 Examples:
-  quorate move-leader         to the follower that has most of the log
+  quorate move-leader         to the most up-to-date follower
   quorate move-leader n3
 `;
 
@@ -26,9 +26,9 @@ async function moveLeader(context: CommandContext, target: string | undefined): 
 export function addMoveLeaderCommand({ program, act }: CommandLine): void {
   program
     .command("move-leader")
-    .summary("hand leadership over, without a gap for writers")
-    .description("Hands leadership to a node, or to the follower that has most of the log.")
-    .argument("[node]", "name of a node")
+    .summary("transfer leadership to another node")
+    .description("Transfers leadership to a node, by default the most up-to-date follower.")
+    .argument("[node]", "the new leader")
     .addHelpText("after", EXAMPLES)
     .action((node: string | undefined) => act((context) => moveLeader(context, node)));
 }

@@ -9,7 +9,7 @@ import { requestKeys } from "./keys.ts";
 
 const EXAMPLES = `
 Examples:
-  quorate compact 1200    revisions below 1200 cannot be read or watched any more
+  quorate compact 1200    revisions below 1200 can no longer be read or watched
 `;
 
 async function compact(context: CommandContext, compactRevision: number): Promise<void> {
@@ -19,8 +19,8 @@ async function compact(context: CommandContext, compactRevision: number): Promis
     } catch (error) {
       const isDone = error instanceof RequestError && error.code === "compacted";
       if (!isDone) throw error;
-      const oldest = `the oldest that can be read is ${error.compactRevision}`;
-      const what = `revision ${compactRevision} is compacted already: ${oldest}`;
+      const oldest = `the oldest readable revision is ${error.compactRevision}`;
+      const what = `revision ${compactRevision} is already compacted: ${oldest}`;
       throw new CommandError("failed", what, { cause: error });
     }
   });
@@ -35,15 +35,15 @@ export function addCompactCommand({ program, act }: CommandLine): void {
   program
     .command("compact")
     .alias("compaction")
-    .summary("forget what keys held before a revision")
-    .description("Forgets what keys held before a revision. What they hold now always stays.")
+    .summary("discard the key history before a revision")
+    .description("Discards the key history before a revision. Current values are always kept.")
     .argument(
       "<revision>",
-      "becomes the oldest that can be read",
+      "the oldest revision to keep",
       wholeNumberArgument("revision", 0, Number.MAX_SAFE_INTEGER),
     )
-    // Quorate has nothing to do later: the answer always means that it is done.
-    .option("--physical", "accepted for etcdctl's sake", false)
+    // Compaction is always complete by the time of the reply.
+    .option("--physical", "no effect; accepted for compatibility with etcdctl", false)
     .addHelpText("after", EXAMPLES)
     .action((revision: number) => act((context) => compact(context, revision)));
 }

@@ -18,13 +18,13 @@ import { addIfRevision, ifRevisionOf } from "./write-condition.ts";
 const EXAMPLES = `
 Examples:
   quorate del hello
-  quorate del hello --if-rev 12    only if nobody has changed it since
-  quorate del users/ --prefix      all of them, as one change
-  quorate del "" --prefix --in-parts   every key, however many there are
-  quorate del hello --prev-kv      also print what it held
+  quorate del hello --if-rev 12        only if it was last modified at revision 12
+  quorate del users/ --prefix          delete all matching keys atomically
+  quorate del "" --prefix --in-parts   delete every key, however many there are
+  quorate del hello --prev-kv          also print the deleted key and value
 
-Deleting a key that does not exist is no failure: "deleted 0" is printed. With --prev-kv, and of a
-range, the number alone is printed, as etcdctl does.
+Deleting a missing key succeeds and prints "deleted 0". For a range, or with --prev-kv, the count
+is printed as a bare number, as in etcdctl.
 `;
 
 interface DelFlags extends ConditionFlags, RangeFlags {
@@ -41,7 +41,7 @@ async function del(
   const ifRevision = ifRevisionOf(flags);
   if (named.kind === "range") {
     if (ifRevision === null) return deleteRange(context, named.keys, flags);
-    throw new CommandError("usage", "--if-rev is about one key, not about a range");
+    throw new CommandError("usage", "--if-rev applies to a single key, not to a range");
   }
   const { keys: key } = named;
   const { prevKv } = flags;
@@ -69,7 +69,7 @@ async function deleteRange(
 ): Promise<void> {
   const { printer } = context;
   if (prevKv && inParts) {
-    throw new CommandError("usage", "--prev-kv and --in-parts: only one of them can be meant");
+    throw new CommandError("usage", "--prev-kv and --in-parts cannot be combined");
   }
   const result = await requestKeys(context, { isWrite: true }, async (client) => {
     if (inParts) return deleteInParts(client, keys);
@@ -78,7 +78,7 @@ async function deleteRange(
     } catch (error) {
       if (!(error instanceof RequestError) || error.code !== "tooLarge") throw error;
       throw new CommandError("failed", error.message, {
-        try: ["the same with --in-parts   (several changes, one after the other)"],
+        try: ["add --in-parts   (deletes in batches, not atomically)"],
         cause: error,
       });
     }
@@ -94,7 +94,7 @@ async function deleteRange(
   });
 }
 
-/** How many keys are gone, and what was asked for of them. */
+/** Prints the number of deleted keys, and their previous records if requested. */
 async function printDeleted(
   printer: Printer,
   prevKvs: readonly StoredRecord[],
@@ -111,10 +111,10 @@ export function addDelCommand({ program, act }: CommandLine): void {
   const command = program
     .command("del")
     .summary("delete keys")
-    .description("Deletes keys. Returns when a majority has the change on disk.");
+    .description("Deletes keys. Returns once a majority has the change on disk.");
   addIfRevision(addRangeArguments(command))
-    .option("--prev-kv", "also print what was deleted", false)
-    .option("--in-parts", "in several changes: for more than 20,000 keys", false)
+    .option("--prev-kv", "also print the deleted keys and values", false)
+    .option("--in-parts", "delete in batches, not atomically; needed above 20,000 keys", false)
     .addHelpText("after", EXAMPLES)
     .action((key: string, rangeEnd: string | undefined, flags: DelFlags) =>
       act((context) => del(context, [key, rangeEnd], flags)),

@@ -1,16 +1,16 @@
 import type { Keys, QuorateClient } from "@quorate/wire/client";
 
-/** Half of what the store deletes as one change. */
+/** Half of the store's limit for one atomic delete. */
 const PART_KEYS = 10_000;
 
-/** Deletes any number of keys in several changes; resolves with how many, and the last change. */
+/** Deletes any number of keys in batches. Resolves with the last result and the total count. */
 export async function deleteInParts(
   client: QuorateClient,
   keys: Keys,
 ): Promise<Awaited<ReturnType<QuorateClient["deleteRange"]>>> {
   let deleted = 0;
   for (;;) {
-    // Read anew for each part: what was deleted may push an older revision out of the history.
+    // Read again for each batch: the deletes may cause an older revision to be compacted.
     const part = await firstKeys(client, keys);
     const change = await client.deleteRange(part ?? keys);
     deleted += change.deleted;
@@ -18,7 +18,7 @@ export async function deleteInParts(
   }
 }
 
-/** The first of many keys; null: there are not that many. */
+/** The range of the first batch, or null if all remaining keys fit in one. */
 async function firstKeys(client: QuorateClient, keys: Keys): Promise<Keys | null> {
   let from: Uint8Array | null = null;
   let count = 0;

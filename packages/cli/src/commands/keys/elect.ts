@@ -10,10 +10,10 @@ import { heldUntil } from "./lock.ts";
 
 const EXAMPLES = `
 Examples:
-  quorate elect scheduler 10.0.0.7:8080   waits until it leads, and leads until Ctrl-C
-  quorate elect --listen scheduler        who leads now, and each new leader
+  quorate elect scheduler 10.0.0.7:8080   wait to be elected, then lead until Ctrl-C
+  quorate elect --listen scheduler        print the current leader, then each new one
 
-Printed are the leader's key and what it proclaims, each on a line.
+Prints the leader's key and its value, each on its own line.
 `;
 
 interface ElectFlags {
@@ -24,7 +24,7 @@ interface ElectFlags {
 interface LeaderFacts {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  /** Grows with each leader. */
+  /** The fencing token, which increases with each leader. */
   readonly token: number;
 }
 
@@ -65,7 +65,7 @@ function lead(
 
 function listen(context: CommandContext, name: Uint8Array): Promise<void> {
   return requestKeys(context, { isWrite: false }, async (client) => {
-    // An observer waits for a node for ever. Whoever mistyped an endpoint is told by this.
+    // An observer retries forever. This read fails instead, which reports a mistyped endpoint.
     await client.leader(name);
     for await (const { key, value, createRevision } of client.observe(name)) {
       await printLeader(context, { key, value, token: createRevision });
@@ -83,7 +83,7 @@ function elect(
   if (!flags.listen && valueText !== undefined) {
     return lead(context, name, exactBytes(valueText, "value"), flags.ttl);
   }
-  throw new CommandError("usage", "elect takes a value to proclaim, or --listen", {
+  throw new CommandError("usage", "elect takes either a value or --listen", {
     try: [`quorate elect scheduler me`, "quorate elect --listen scheduler"],
   });
 }
@@ -91,11 +91,13 @@ function elect(
 export function addElectCommand({ program, act }: CommandLine): void {
   program
     .command("elect")
-    .summary("lead, or see who does")
-    .description("Takes part in an election, and leads once it has won.")
-    .argument("<name>", "of the election")
-    .argument("[value]", "what others see of the leader")
-    .option("-l, --listen", "only tell who leads", false)
+    .summary("join or observe an application's leader election")
+    .description(
+      "Campaigns in a named election among clients. This does not affect the Raft leader.",
+    )
+    .argument("<name>", "name of the election")
+    .argument("[value]", "value to publish while leading")
+    .option("-l, --listen", "observe the election without campaigning", false)
     .addOption(holderTtlOption())
     .addHelpText("after", EXAMPLES)
     .action((name: string, value: string | undefined, flags: ElectFlags) =>

@@ -22,14 +22,12 @@ Examples:
   quorate export backup.ndjson                  the whole store
   quorate export users.ndjson --prefix users/   the keys that begin with users/
   quorate export | gzip > backup.ndjson.gz
-  quorate export backup.ndjson --resume         goes on after an interruption
+  quorate export backup.ndjson --resume         continue an interrupted export
   quorate --name a export | quorate --name b import -
 
-All keys are as they were at one revision, however long it takes. The file has a line of JSON for each
-key, with bytes that are no text in base64, and a last line without which it is cut off. Until it is
-whole, its name ends in .part.
-
-Revisions and older values are not in it. Keys with a lease are, and are marked.
+All keys are read at one revision. The file has one JSON line per key, with binary data in base64,
+and a final line that marks it as complete. Until then, its name ends in .part.
+Key revisions and history are not exported. Keys with a lease are exported and marked as leased.
 `;
 
 interface ExportFlags extends KeyFlags {
@@ -38,19 +36,19 @@ interface ExportFlags extends KeyFlags {
   readonly resume: boolean;
 }
 
-/** Where an export begins or goes on. */
+/** Where an export starts or resumes. */
 interface Start {
   readonly prefix: Uint8Array;
-  /** 0: as the store is now. */
+  /** 0 means the current revision. */
   readonly revision: number;
-  /** The last key that is written already; null: none, not even the first line. */
+  /** The last key that is already written, or null if there is none. */
   readonly after: Uint8Array | null;
   readonly isHeadWritten: boolean;
   readonly count: number;
 }
 
-/** Text is handed over in pieces of this many characters. */
-const PIECE_CHARACTERS: number = 256 * 1024;
+/** Output is buffered up to this many characters. */
+const CHUNK_CHARACTERS: number = 256 * 1024;
 
 async function exportKeys(
   context: CommandContext,
@@ -59,7 +57,7 @@ async function exportKeys(
 ): Promise<void> {
   if (file === "-") {
     if (flags.resume) {
-      throw new CommandError("usage", "--resume needs the file to go on with", {
+      throw new CommandError("usage", "--resume needs the name of the file to continue", {
         try: ["quorate export <file> --resume"],
       });
     }
@@ -82,16 +80,18 @@ async function exportToFile(
   target: ExportFile,
   run: ExportRun,
 ): Promise<void> {
-  const wasWhole = target.begun?.isWhole === true;
+  const wasComplete = target.existing?.isComplete === true;
   try {
-    if (!wasWhole) await run.run();
+    if (!wasComplete) await run.run();
     await target.complete();
   } catch (error) {
     if (run.count === 0) await target.discard();
     throw explain(error, file, run);
   }
-  const what = `${run.count} keys of revision ${run.revision}`;
-  printer.line(wasWhole ? `${file} is whole already: ${what}` : `exported ${what} to ${file}`);
+  const what = `${run.count} keys at revision ${run.revision}`;
+  printer.line(
+    wasComplete ? `${file} is already complete: ${what}` : `exported ${what} to ${file}`,
+  );
   const fields = { file, revision: jsonCount(run.revision), count: run.count };
   printer.document("ExportResult", fields);
 }
@@ -101,33 +101,35 @@ function startOf(flags: ExportFlags): Start {
   return { prefix, revision: flags.rev ?? 0, after: null, isHeadWritten: false, count: 0 };
 }
 
-/** The file says what it is of. @throws CommandError `usage` where the flags say something else. */
-function resumedStart({ begun }: ExportFile, flags: ExportFlags): Start {
+/**
+ * Takes the prefix and revision from the file. @throws CommandError `usage` if the flags differ.
+ */
+function resumedStart({ existing }: ExportFile, flags: ExportFlags): Start {
   const start = startOf(flags);
-  if (begun === null) return start;
-  const { prefix, revision, lastKey, count } = begun;
+  if (existing === null) return start;
+  const { prefix, revision, lastKey, count } = existing;
   const isOther =
     (start.revision !== 0 && start.revision !== revision) ||
     (start.prefix.length > 0 && Buffer.compare(start.prefix, prefix) !== 0);
   if (isOther) {
-    throw new CommandError("usage", "the file was begun with another --prefix or --rev", {
-      try: ["--resume without them"],
+    throw new CommandError("usage", "the export was started with a different --prefix or --rev", {
+      try: ["--resume without those flags"],
     });
   }
   return { prefix, revision, after: lastKey, isHeadWritten: true, count };
 }
 
-/** What went wrong, and how to go on. */
+/** Adds to an error how to resume or restart the export. */
 function explain(error: unknown, file: string, { revision, count }: ExportRun): unknown {
   if (count === 0) return error;
   const again = `quorate export ${quoteForShell(file)}`;
-  if (isForgotten(error)) {
-    return new CommandError("failed", `the store has forgotten revision ${revision} meanwhile`, {
+  if (isCompacted(error)) {
+    return new CommandError("failed", `revision ${revision} was compacted during the export`, {
       why: [
-        "all keys of an export are of one revision, so that it cannot go on",
-        "they are kept for 10 minutes, less where much changes or somebody compacts them",
+        "an export reads all keys at one revision, so it cannot be resumed",
+        "history is kept for 10 minutes by default; heavy writes or a compaction shorten that",
       ],
-      try: [`${again}   (begins anew)`],
+      try: [`${again}   (starts over)`],
       cause: error,
     });
   }
@@ -137,20 +139,20 @@ function explain(error: unknown, file: string, { revision, count }: ExportRun): 
   });
 }
 
-/** Whether the revision that the export is of cannot be read any more. */
-function isForgotten(error: unknown): boolean {
+/** Whether the export's revision has been compacted. */
+function isCompacted(error: unknown): boolean {
   if (!(error instanceof CommandError)) return false;
   return error.cause instanceof RequestError && error.cause.code === "compacted";
 }
 
-/** One run from the first key that is missing to the last line. */
+/** Writes the remaining keys and the final line. */
 class ExportRun {
   count: number;
   revision: number;
   readonly #context: CommandContext;
   readonly #sink: ExportSink;
   readonly #start: Start;
-  #piece = "";
+  #chunk = "";
 
   constructor(context: CommandContext, sink: ExportSink, start: Start) {
     this.#context = context;
@@ -166,7 +168,7 @@ class ExportRun {
     const began = performance.now();
     const progress = new ProgressLine(stderr, options.quiet);
     progress.show(
-      () => `exports: ${this.count} keys in ${formatDuration(performance.now() - began)}`,
+      () => `exporting: ${this.count} keys in ${formatDuration(performance.now() - began)}`,
     );
     try {
       await requestKeys(this.#context, { isWrite: false }, (client) => this.#read(client, signal));
@@ -182,8 +184,8 @@ class ExportRun {
     try {
       await this.#write(records);
     } catch (error) {
-      // What is read is whole up to here.
-      await this.#hand();
+      // Keep the complete lines that were read so far.
+      await this.#flush();
       signal.throwIfAborted();
       throw error;
     }
@@ -193,24 +195,24 @@ class ExportRun {
     const { prefix, after, isHeadWritten } = this.#start;
     let next = await records.next();
     this.revision = records.revision;
-    if (!isHeadWritten) this.#piece += headLine({ revision: this.revision, prefix });
+    if (!isHeadWritten) this.#chunk += headLine({ revision: this.revision, prefix });
     for (; next.done !== true; next = await records.next()) {
       const { key } = next.value;
       if (!startsWith(key, prefix)) break;
       if (after !== null && Buffer.compare(key, after) === 0) continue;
-      this.#piece += keyLine(next.value);
+      this.#chunk += keyLine(next.value);
       this.count += 1;
-      if (this.#piece.length >= PIECE_CHARACTERS) await this.#hand();
+      if (this.#chunk.length >= CHUNK_CHARACTERS) await this.#flush();
     }
     await records.return();
-    this.#piece += endLine(this.count);
-    await this.#hand();
+    this.#chunk += endLine(this.count);
+    await this.#flush();
   }
 
-  async #hand(): Promise<void> {
-    const piece = this.#piece;
-    this.#piece = "";
-    if (piece !== "") await this.#sink.write(piece);
+  async #flush(): Promise<void> {
+    const chunk = this.#chunk;
+    this.#chunk = "";
+    if (chunk !== "") await this.#sink.write(chunk);
   }
 }
 
@@ -218,15 +220,15 @@ export function addExportCommand({ program, act }: CommandLine): void {
   const command = program
     .command("export")
     .summary("write keys to a file")
-    .description("Writes all keys, or those with a prefix, to a file that import reads.")
-    .argument("[file]", "where to; without it, or -: standard output", "-")
-    .option("--prefix <key>", "only the keys that begin with it", "")
+    .description("Writes all keys, or those with a prefix, to a file for the import command.")
+    .argument("[file]", "output file, or - for standard output", "-")
+    .option("--prefix <key>", "export only keys with this prefix", "")
     .option(
       "--rev <n>",
-      "as the store was at this revision",
+      "read the store as of this revision",
       wholeNumberArgument("--rev", 0, Number.MAX_SAFE_INTEGER),
     )
-    .option("--resume", "go on with what an interrupted export has left", false);
+    .option("--resume", "continue an interrupted export", false);
   addKeyBase64(command)
     .addHelpText("after", EXAMPLES)
     .action((file: string, flags: ExportFlags) =>

@@ -8,7 +8,7 @@ import type {
 } from "@quorate/wire/client";
 
 import type { CommandContext } from "../../shell/context.ts";
-import { jsonCount, jsonDocumentInPieces } from "../../output/json.ts";
+import { jsonCount, jsonDocumentChunks } from "../../output/json.ts";
 import { recordFields } from "../../output/record-json.ts";
 import { RecordText } from "../../output/record-text.ts";
 import { requestKeys } from "./keys.ts";
@@ -29,7 +29,7 @@ interface RangeReading {
 
 type Records = AsyncIterable<StoredRecord> | Iterable<StoredRecord>;
 
-/** Prints keys as etcdctl does: each key on a line, its value on the next one. */
+/** Prints keys as etcdctl does: the key on one line, its value on the next. */
 export async function getRange(
   context: CommandContext,
   keys: Keys,
@@ -42,18 +42,18 @@ export async function getRange(
     if (printer.format === "json") {
       const { revision, count, more, kvs, ageMs } = await readCounted(client, keys, options);
       const fields = { revision: jsonCount(revision), count, more, kvs: [], ageMs };
-      const pieces = jsonDocumentInPieces("RangeResult", fields, {
+      const chunks = jsonDocumentChunks("RangeResult", fields, {
         name: "kvs",
         items: kvs,
         toJson: (record) => recordFields(record, { keysOnly }),
       });
-      for await (const piece of pieces) await printer.flow(piece);
+      for await (const chunk of chunks) await printer.flow(chunk);
     } else if (countOnly) printer.bytes(`${(await client.list(keys, options)).count}\n`);
     else {
       const text = new RecordText(printer);
       for await (const { key, value } of await read(client, keys, options)) {
         if (!reading.valueOnly) await text.key(key);
-        // Values that were read to be sorted by are not shown.
+        // With `keysOnly`, values may still have been read for sorting.
         await (keysOnly ? text.line("") : text.value(value));
       }
       await text.end();
@@ -61,8 +61,8 @@ export async function getRange(
   });
 }
 
-/** The nodes pick a few records much faster than this program could from all of them. */
-function isFew({ limit = 0, countOnly = false }: SelectOptions): boolean {
+/** For a count or a small limit, the node selects much faster than reading the whole range here. */
+function isSmallResult({ limit = 0, countOnly = false }: SelectOptions): boolean {
   return countOnly || (limit > 0 && limit <= PAGE_KEYS);
 }
 
@@ -71,8 +71,8 @@ async function read(
   keys: Keys,
   options: SelectOptions & Freshness,
 ): Promise<Records> {
-  const isUpwards = options.sortBy === "key" && options.order !== "descend";
-  if (isUpwards || !isFew(options)) return orderedRange(client, keys, options);
+  const isAscending = options.sortBy === "key" && options.order !== "descend";
+  if (isAscending || !isSmallResult(options)) return orderedRange(client, keys, options);
   return (await client.list(keys, options)).kvs;
 }
 
@@ -82,7 +82,7 @@ async function readCounted(
   keys: Keys,
   options: SelectOptions & Freshness,
 ): Promise<Omit<ListResult, "kvs"> & { readonly kvs: Records }> {
-  if (isFew(options)) return client.list(keys, options);
+  if (isSmallResult(options)) return client.list(keys, options);
   const { limit = 0, revision: asked = 0 } = options;
   const counted = await client.list(keys, { ...options, countOnly: true });
   if (counted.count === 0) return counted;

@@ -22,28 +22,25 @@ import { addSelectFlags, selectionOf } from "./select-flags.ts";
 const EXAMPLES = `
 Examples:
   quorate get hello
-  quorate get config --value-only > config.json   exactly the bytes of the value
-  quorate get hello --consistency stale           what one node has, even without a quorum
-  quorate get hello --max-staleness 500ms         stale, but by no more than half a second
-  quorate get hello -o json                       with revisions
-  quorate get users/ --prefix --limit 10          keys and their values, each on a line
-  quorate get a m                                 the keys from a up to m, without m
-  quorate get hello --rev 12                      what it held at revision 12
+  quorate get config --value-only > config.json   the exact bytes of the value
+  quorate get hello --consistency stale           one node's copy; works without a quorum
+  quorate get hello --max-staleness 500ms         a stale read, at most half a second old
+  quorate get hello -o json                       include the revisions
+  quorate get users/ --prefix --limit 10          keys and values, on alternating lines
+  quorate get a m                                 keys from a up to, but excluding, m
+  quorate get hello --rev 12                      the value at revision 12
 
-One key: its value alone is printed, and exit code 3 says that there is no such key. Several keys,
---keys-only and --count-only: what etcdctl prints, and no key is no failure.
+For a single key, only the value is printed, and a missing key exits with code 3. For a range,
+--keys-only or --count-only, the output matches etcdctl's, and an empty result is a success.
 `;
 
-/**
- * A node reports this age if it does not know how old its state is, because it has heard no leader
- * yet.
- */
+/** The age that a node reports if it has not yet heard from a leader. */
 const UNKNOWN_AGE_MS: number = Number.MAX_SAFE_INTEGER;
 
-/** How old a stale answer may be, as part of a sentence. */
+/** Describes the age of a stale read, as part of a sentence. */
 function describeAge(ageMs: number): string {
   return ageMs === UNKNOWN_AGE_MS
-    ? "of unknown age: no leader is heard"
+    ? "of unknown age: it has not heard from a leader"
     : `up to ${formatDuration(ageMs)} old`;
 }
 
@@ -54,7 +51,7 @@ interface GetFlags extends RangeFlags, SelectFlags {
   readonly printValueOnly: boolean;
 }
 
-/** Reads `--consistency`. etcdctl has one letter for each. */
+/** Parses `--consistency`, including etcdctl's one-letter forms. */
 function consistencyArgument(text: string): ReadConsistency {
   const level = LEVELS.find((known) => known === text || known === LETTERS[text]);
   if (level !== undefined) return level;
@@ -66,12 +63,15 @@ const LETTERS: Readonly<Record<string, ReadConsistency>> = { l: "linearizable", 
 
 function notFound(key: Uint8Array, revision: number, staleMs: number | null): CommandError {
   return new CommandError("notFound", `key ${describeKey(key)} not found (revision ${revision})`, {
-    why: staleMs === null ? [] : [`one node's state was asked, ${describeAge(staleMs)}`],
+    why:
+      staleMs === null
+        ? []
+        : [`this was a stale read of one node's state, ${describeAge(staleMs)}`],
     try: [`quorate put ${keyWords(key)} <value>`],
   });
 }
 
-/** The value as it is shown to a person. On a terminal nothing in it may act as a command. */
+/** The value with terminal controls escaped. */
 function shownValue(value: Uint8Array): string {
   return visibleLines(textOfBytes(value));
 }
@@ -98,9 +98,9 @@ function get(
 
 interface KeyReading {
   readonly freshness: Freshness;
-  /** 0: as it is now. */
+  /** 0 means the current revision. */
   readonly revision: number;
-  /** Exactly its bytes. */
+  /** Print only the exact bytes of the value. */
   readonly valueOnly: boolean;
 }
 
@@ -139,7 +139,7 @@ async function getKey(
     const isExact = valueOnly || !printer.isTerminal;
     if (printer.isHex) printer.bytes(hexText(found.value));
     else printer.bytes(isExact ? found.value : shownValue(found.value));
-    // On a terminal the prompt must not stick to the value; in a pipe only its bytes count.
+    // With `--value-only`, add a newline only on a terminal, to keep the prompt off the value.
     if (!valueOnly || printer.isTerminal) printer.bytes("\n");
     if (ageMs === UNKNOWN_AGE_MS) printer.note(`(one node's state, ${describeAge(ageMs)})`);
     return;
@@ -161,17 +161,21 @@ export function addGetCommand({ program, act }: CommandLine): void {
   const command = program
     .command("get")
     .summary("read keys")
-    .description("Reads keys. The answer is linearizable, unless you ask for a stale one.");
+    .description("Reads keys. Reads are linearizable unless you ask for a stale one.");
   addSelectFlags(addRangeArguments(command))
     .addOption(
-      new Option("--consistency <level>", "linearizable: as fresh as any acknowledged write")
+      new Option("--consistency <level>", "a linearizable read sees every acknowledged write")
         .choices(LEVELS)
         .argParser(consistencyArgument)
         .default("linearizable"),
     )
-    .option("--max-staleness <duration>", "a stale answer, but at most this old", durationArgument)
-    .option("--value-only", "the bytes of the value and nothing else", false)
-    .option("--print-value-only", "values without their keys, each on a line", false)
+    .option(
+      "--max-staleness <duration>",
+      "allow a stale read that is at most this old",
+      durationArgument,
+    )
+    .option("--value-only", "print the exact bytes of the value, with no newline", false)
+    .option("--print-value-only", "print values without their keys, one per line", false)
     .addHelpText("after", EXAMPLES)
     .action((key: string, rangeEnd: string | undefined, flags: GetFlags) =>
       act((context) => get(context, [key, rangeEnd], flags)),

@@ -19,16 +19,16 @@ import { requestKeys } from "./keys.ts";
 const EXAMPLES = `
 Examples:
   quorate import backup.ndjson
-  quorate import backup.ndjson --prefix users/   only some of its keys
+  quorate import backup.ndjson --prefix users/   only the keys that begin with users/
   zcat backup.ndjson.gz | quorate import -
   jq -c '{key: .name, value: .address}' hosts.json | quorate import -
 
-A file of your own has a line for each key: {"key":"a","value":"1"}, and {"base64":"AP8="} in place of a
-text that is none. It is checked as a whole before anything is put; standard input is not.
-
-Keys that are in the store and not in the file stay. Keys that hold their value already are not put
-again: after an interruption, the same command goes on. Keys get new revisions. Those that had a lease
-are left out, as they went with the program that put them; --leased puts them for good.
+A hand-written file has one line per key: {"key":"a","value":"1"}. For binary data, use
+{"base64":"AP8="} instead of a string. A file is validated in full before anything is written;
+standard input is validated as it is read.
+Import deletes nothing, and skips keys that already have the right value, so you can rerun it after
+an interruption. Imported keys get new revisions. Keys that had a lease are skipped, because they
+belonged to a running program; --leased imports them without a lease.
 `;
 
 interface ImportFlags extends KeyFlags {
@@ -45,31 +45,33 @@ async function importKeys(
 ): Promise<void> {
   const { written, unchanged, leased } = await new ImportRun(context, file, flags).run();
   const { printer } = context;
-  const others = unchanged === 0 ? "" : `; ${unchanged} were there already`;
+  const others = unchanged === 0 ? "" : `; ${unchanged} already existed`;
   printer.line(`imported ${written} keys${others}`);
-  if (leased > 0) printer.note(`left out ${leased} keys that had a lease: --leased puts them, too`);
+  if (leased > 0) {
+    printer.note(`skipped ${leased} keys that had a lease: add --leased to import them`);
+  }
   printer.document("ImportResult", { written, unchanged, leftOut: leased });
 }
 
 interface Imported {
   readonly written: number;
   readonly unchanged: number;
-  /** Keys that were left out because they had a lease. */
+  /** Keys that were skipped because they had a lease. */
   readonly leased: number;
 }
 
-/** One run from the first line that is wanted to the end of the file. */
+/** Imports a file from `--from-line` to its end. */
 class ImportRun {
   readonly #context: CommandContext;
   readonly #file: string;
   readonly #flags: ImportFlags;
   readonly #prefix: Uint8Array;
   readonly #signal: AbortSignal;
-  /** Keys that were read, and all that the file has; null: nobody knows. */
+  /** Keys read so far, and the total in the file (null if unknown). */
   #read = 0;
   #total: number | null = null;
   #leased = 0;
-  /** Whoever goes on begins here. */
+  /** The line from which to resume after a failure. */
   #nextLine: number;
 
   constructor(context: CommandContext, file: string, flags: ImportFlags) {
@@ -85,11 +87,11 @@ class ImportRun {
     const { stderr, options } = this.#context;
     const progress = new ProgressLine(stderr, options.quiet);
     try {
-      progress.show(() => `checks the file: ${this.#read} keys`);
-      if (isPlainFile(this.#file)) await this.#check();
+      progress.show(() => `validating the file: ${this.#read} keys`);
+      if (isRegularFile(this.#file)) await this.#check();
       const began = performance.now();
       progress.show(
-        () => `imports: ${this.#share()} in ${formatDuration(performance.now() - began)}`,
+        () => `importing: ${this.#progressText()} in ${formatDuration(performance.now() - began)}`,
       );
       return await this.#import();
     } catch (error) {
@@ -99,7 +101,7 @@ class ImportRun {
     }
   }
 
-  #share(): string {
+  #progressText(): string {
     return this.#total === null ? `${this.#read} keys` : `${this.#read} of ${this.#total} keys`;
   }
 
@@ -107,7 +109,7 @@ class ImportRun {
     return readKeys(addAbortSignal(this.#signal, await openInput(this.#context, this.#file)));
   }
 
-  /** Nothing is put of a file with a mistake. */
+  /** Validates the whole file, so that nothing is written from an invalid one. */
   async #check(): Promise<void> {
     for await (const _key of await this.#keys()) this.#read += 1;
     this.#total = this.#read;
@@ -133,13 +135,13 @@ class ImportRun {
     });
   }
 
-  /** What went wrong, and from which line on the work can go on. */
+  /** Adds to an error the line from which to resume. */
   #explain(error: unknown): unknown {
     const isInterrupted = error instanceof Error && error.name === "AbortError";
     const cause: unknown = isInterrupted ? this.#signal.reason : error;
     const line = this.#nextLine;
     if (line <= this.#flags.fromLine) return cause;
-    const why = `what stands before line ${line} is in the store`;
+    const why = `everything before line ${line} was imported`;
     return withNextStep(cause, { why, try: [this.#commandFrom(line)] });
   }
 
@@ -150,7 +152,7 @@ class ImportRun {
     return false;
   }
 
-  /** The same command from a line on. */
+  /** The command that resumes this import at `line`. */
   #commandFrom(line: number): string {
     const { prefix, keyBase64, leased, ifAbsent } = this.#flags;
     const words = [
@@ -165,23 +167,23 @@ class ImportRun {
   }
 }
 
-/** Whether it can be read twice. */
-function isPlainFile(file: string): boolean {
+/** Whether it is a regular file, which can be read twice. */
+function isRegularFile(file: string): boolean {
   return file !== "-" && (statSync(pathOf(file), { throwIfNoEntry: false })?.isFile() ?? false);
 }
 
 export function addImportCommand({ program, act }: CommandLine): void {
   const command = program
     .command("import")
-    .summary("put the keys of a file")
-    .description("Puts the keys of a file that export wrote, or that you wrote yourself.")
-    .argument("<file>", "what to read; -: standard input")
-    .option("--prefix <key>", "only the keys that begin with it", "")
-    .option("--if-absent", "keys that are there keep what they hold", false)
-    .option("--leased", "also keys that had a lease: they stay until they are deleted", false)
+    .summary("load keys from a file")
+    .description("Loads keys from an export, or from a file of JSON lines that you wrote.")
+    .argument("<file>", "input file, or - for standard input")
+    .option("--prefix <key>", "import only keys with this prefix", "")
+    .option("--if-absent", "do not overwrite existing keys", false)
+    .option("--leased", "also import keys that had a lease, as permanent keys", false)
     .option(
       "--from-line <n>",
-      "pass over the lines before it, as an interrupted import says",
+      "start at this line, to resume an interrupted import",
       wholeNumberArgument("--from-line", 1, Number.MAX_SAFE_INTEGER),
       1,
     );

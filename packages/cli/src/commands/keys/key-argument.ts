@@ -19,12 +19,12 @@ export function addKeyArgument(command: Command): Command {
 export function addKeyBase64(command: Command): Command {
   return command.option(
     "--key-base64",
-    "the key is in base64, as -o json prints it where it is not text",
+    "the key is in base64, as -o json prints binary keys",
     false,
   );
 }
 
-/** What was typed of a key, which may be nothing. @throws CommandError `usage`. */
+/** Decodes a key argument, which may be empty. @throws CommandError `usage`. */
 export function bytesOfKey(text: string, { keyBase64 }: KeyFlags): Uint8Array {
   return keyBase64 ? decodeBase64(text) : exactBytes(text, "key");
 }
@@ -33,17 +33,17 @@ export function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
   return Buffer.compare(key.subarray(0, prefix.length), prefix) === 0;
 }
 
-/** The bytes of the key that was typed. @throws CommandError `usage`. */
+/** Decodes a key argument, which must not be empty. @throws CommandError `usage`. */
 export function keyOf(text: string, flags: KeyFlags): Uint8Array {
   const key = bytesOfKey(text, flags);
   if (key.byteLength > 0) return key;
-  throw new CommandError("usage", "a key has at least one byte", {
+  throw new CommandError("usage", "the key must not be empty", {
     try: ["quorate put hello world", 'quorate get "" --prefix   (every key)'],
   });
 }
 
 function decodeBase64(text: string): Uint8Array {
-  // The base64 program breaks its lines.
+  // The base64 program wraps its output.
   const digits = text.replaceAll(/\s/gu, "");
   if (BASE64.test(digits)) return Buffer.from(digits, "base64");
   throw new CommandError("usage", `--key-base64: "${text}" is not base64`, {
@@ -52,34 +52,39 @@ function decodeBase64(text: string): Uint8Array {
 }
 
 /**
- * The bytes that were typed.
+ * The exact bytes of an argument.
  *
- * @throws CommandError `usage` where another program on the way has replaced some of them: two
- *   different keys would become one, and a value another.
+ * @throws CommandError `usage` if an intermediate program replaced some of them, which would merge
+ *   distinct keys or corrupt a value.
  */
 export function exactBytes(text: string, what: "key" | "value"): Uint8Array {
   const bytes = bytesOfText(text);
   if (bytes !== null) return bytes;
-  throw new CommandError("usage", `the ${what} "${text}" came here without some of its bytes`, {
-    why: ["what is no UTF-8 is lost on the way through npx, and on systems without /proc"],
-    try:
-      what === "key"
-        ? ['quorate get --key-base64 "$(printf %s <key> | base64)"']
-        : ["quorate put <key> - < file   (the value from a file)"],
-  });
+  throw new CommandError(
+    "usage",
+    `the ${what} "${text}" lost bytes before it reached this program`,
+    {
+      why: [
+        "arguments that are not valid UTF-8 are corrupted by npx, and on systems without /proc",
+      ],
+      try:
+        what === "key"
+          ? ['quorate get --key-base64 "$(printf %s <key> | base64)"']
+          : ["quorate put <key> - < file   (reads the value from a file)"],
+    },
+  );
 }
 
-/** A key in a sentence: `"hello"`, or what a shell reads back where it is no plain text. */
+/** Quotes a key for a message: `"hello"`, or in shell escapes if it is not printable. */
 export function describeKey(key: Uint8Array): string {
   const text = textOfBytes(key);
   return visibleText(text) === text ? `"${text}"` : escapeForShell(text);
 }
 
-/** A key as a command takes it when it is pasted, with the flag that it needs. */
+/** Formats a key as arguments for a suggested command, with any flag that it needs. */
 export function keyWords(key: Uint8Array): string {
   const text = textOfBytes(key);
-  // No argument can hold a NUL. And hints must not read commands out of keys that somebody else
-  // wrote.
+  // An argument cannot contain NUL, and hints must not treat a stored key as a command.
   if (key.includes(0) || text.includes("quorate ")) {
     return `--key-base64 ${Buffer.from(key).toString("base64")}`;
   }

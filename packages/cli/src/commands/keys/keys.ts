@@ -4,10 +4,7 @@ import { connect } from "../../connect.ts";
 import type { CommandContext, Target } from "../../shell/context.ts";
 import { resolveTarget } from "../../cluster/target.ts";
 
-/**
- * Sends one request to the cluster that the command line means. If it fails, the nodes are asked
- * why.
- */
+/** Sends a request to the selected cluster. On failure, queries the nodes to explain the error. */
 export function requestKeys<T>(
   context: CommandContext,
   request: { readonly isWrite: boolean },
@@ -16,7 +13,7 @@ export function requestKeys<T>(
   return requestFrom(context, resolveTarget(context), request, send);
 }
 
-/** The same for a target that is known already. */
+/** Like {@link requestKeys}, for a target that is already resolved. */
 export async function requestFrom<T>(
   context: CommandContext,
   target: Target,
@@ -26,7 +23,7 @@ export async function requestFrom<T>(
   const { timeoutMs } = context.options;
   const client = connect({
     endpoints: [...target.endpoints],
-    // Another cluster may have taken the ports of a local one that is stopped.
+    // Another cluster may be using the ports of a stopped local one.
     ...(target.cluster === null ? {} : { clusterId: target.cluster.file.clusterId }),
     timeoutMs,
   });
@@ -45,7 +42,7 @@ export async function requestFrom<T>(
   }
 }
 
-/** The client uses whichever cluster answers first, so the next command may use the other one. */
+/** The client uses whichever cluster replies first, so the next command may use the other one. */
 function warnOfTwoClusters(
   { printer }: CommandContext,
   client: QuorateClient,
@@ -60,7 +57,7 @@ function warnOfTwoClusters(
     if (clusters.size !== 2) return;
     const both = [...clusters.values()].join(" and ");
     printer.note(
-      `warning: the endpoints name two clusters, ${both}; each command uses one of them at random`,
+      `warning: the endpoints belong to two clusters, ${both}; each command uses one of them at random`,
     );
   };
   // An endpoint that is down or slow must not delay the command.

@@ -5,22 +5,22 @@ import { Option } from "commander";
 import { parseDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 
-/** Reads how long a lease lasts, in ms: seconds, as etcdctl has them, or a duration with its unit. */
+/** Parses a TTL into ms: either seconds, as in etcdctl, or a duration with a unit. */
 export function leaseTtlArgument(text: string): number {
   const seconds = parseWholeNumber(text);
   const ttlMs = seconds === null ? parseDuration(text) : seconds * 1_000;
   if (ttlMs !== null && ttlMs > 0 && Number.isSafeInteger(Math.ceil(ttlMs))) {
     return Math.ceil(ttlMs);
   }
-  throw new CommandError("usage", `"${text}" is not how long a lease can last`, {
-    why: ["it is a number of seconds, or a duration"],
+  throw new CommandError("usage", `"${text}" is not a valid TTL`, {
+    why: ["a TTL is a number of seconds or a duration, and must be above 0"],
     try: ["60", "1.5m"],
   });
 }
 
-/** `--ttl` of what has a lease of its own. */
+/** `--ttl` for commands that hold their own lease. */
 export function holderTtlOption(): Option {
-  return new Option("--ttl <seconds>", "how long it stays taken when its holder dies")
+  return new Option("--ttl <seconds>", "lease TTL: how long it stays held after this process dies")
     .default(10_000, "10")
     .argParser(leaseTtlArgument);
 }

@@ -15,18 +15,18 @@ import { inSeconds, leaseTtlArgument } from "./lease-ttl.ts";
 
 const EXAMPLES = `
 Examples:
-  quorate lease grant 60                       it ends after 60 s, unless it is kept alive
-  quorate put services/web/1 up --lease 5f3a9c    the key is deleted when that lease ends
-  quorate lease keep-alive 5f3a9c              until Ctrl-C
-  quorate lease ttl 5f3a9c --keys              the time that it has left, and its keys
-  quorate lease revoke 5f3a9c                  ends it now
+  quorate lease grant 60                         expires after 60 s unless it is kept alive
+  quorate put services/web/1 up --lease 5f3a9c   the key is deleted when the lease ends
+  quorate lease keep-alive 5f3a9c                renew it until Ctrl-C
+  quorate lease ttl 5f3a9c --keys                show its remaining time and its keys
+  quorate lease revoke 5f3a9c                    end it now
 
-The cluster's own clock counts the time: it goes on through changes of the leader.
+TTLs run on the cluster's own clock, so a change of leader does not reset them.
 `;
 
-/** The part of its time after which a lease is kept alive again. */
-const KEEP_PART = 1 / 3;
-/** A timer that is to wait longer fires at once. */
+/** A lease is renewed after this fraction of its TTL. */
+const RENEWAL_FRACTION = 1 / 3;
+/** The longest delay that a timer supports. A longer one would fire at once. */
 const PAUSE_MAX_MS: number = 2 ** 31 - 1;
 
 async function grant(context: CommandContext, ttlMs: number): Promise<void> {
@@ -51,7 +51,7 @@ async function keepAlive(
       printer.line(`lease ${id} keepalived with TTL(${inSeconds(ttlMs)})`);
       await printer.entry("LeaseKeepAlive", { id, ttlMs });
       if (once) return;
-      const pauseMs = Math.min(ttlMs * KEEP_PART, PAUSE_MAX_MS);
+      const pauseMs = Math.min(ttlMs * RENEWAL_FRACTION, PAUSE_MAX_MS);
       await sleep(pauseMs);
       ttlMs = await client.keepLeaseAlive(id, { timeoutMs: ttlMs - pauseMs });
     }
@@ -61,15 +61,19 @@ async function keepAlive(
 }
 
 function noLease(id: LeaseId): CommandError {
-  return new CommandError("notFound", `there is no lease ${id}: it has ended, or never was`, {
-    try: ["quorate lease list"],
-  });
+  return new CommandError(
+    "notFound",
+    `lease ${id} not found: it expired, was revoked, or never existed`,
+    {
+      try: ["quorate lease list"],
+    },
+  );
 }
 
 async function revoke(context: CommandContext, id: LeaseId): Promise<void> {
   const { printer } = context;
   await requestKeys(context, { isWrite: true }, async (client) => {
-    // The library is content with a lease that is over. Whoever mistyped it has to hear of it.
+    // Revoking a missing lease succeeds in the library, but a mistyped id must be reported.
     const { ttlMs } = await client.timeToLive(id);
     if (ttlMs === null) throw noLease(id);
     await client.revokeLease(id);
@@ -113,33 +117,33 @@ async function list(context: CommandContext): Promise<void> {
 export function addLeaseCommand({ program, act }: CommandLine): void {
   const lease = program
     .command("lease")
-    .summary("keys that go when nobody keeps them alive")
-    .description("A lease ends when nobody keeps it alive, and its keys are deleted then.")
+    .summary("manage leases, which make keys expire")
+    .description("A lease expires unless it is kept alive, and its keys are then deleted.")
     .addHelpText("after", EXAMPLES)
     .action(() => act(() => lease.outputHelp()));
-  const about = (name: string, summary: string): Command =>
-    lease.command(name).summary(summary).argument("<lease>", "its id", leaseIdArgument);
+  const withLeaseId = (name: string, summary: string): Command =>
+    lease.command(name).summary(summary).argument("<lease>", "lease id", leaseIdArgument);
   lease
     .command("grant")
-    .summary("begin one")
+    .summary("create a lease")
     .argument("<ttl>", "seconds, or a duration: 60, 1.5m", leaseTtlArgument)
     .action((ttlMs: number) => act((context) => grant(context, ttlMs)));
-  about("keep-alive", "give it its whole time again and again, until Ctrl-C")
-    .option("--once", "only once", false)
+  withLeaseId("keep-alive", "renew a lease repeatedly, until Ctrl-C")
+    .option("--once", "renew once and exit", false)
     .action((id: LeaseId, flags: { readonly once: boolean }) =>
       act((context) => keepAlive(context, id, flags)),
     );
-  about("revoke", "end it, and delete its keys").action((id: LeaseId) =>
+  withLeaseId("revoke", "end a lease and delete its keys").action((id: LeaseId) =>
     act((context) => revoke(context, id)),
   );
-  about("ttl", "the time that it has left")
+  withLeaseId("ttl", "show a lease's remaining time")
     .alias("timetolive")
-    .option("--keys", "its keys, too", false)
+    .option("--keys", "also list its keys", false)
     .action((id: LeaseId, flags: { readonly keys: boolean }) =>
       act((context) => timeToLive(context, id, flags)),
     );
   lease
     .command("list")
-    .summary("the ids of all leases")
+    .summary("list the ids of all leases")
     .action(() => act(list));
 }

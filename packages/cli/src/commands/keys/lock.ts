@@ -18,16 +18,15 @@ import { holderTtlOption } from "./lease-ttl.ts";
 
 const EXAMPLES = `
 Examples:
-  quorate lock reports -- ./make-reports.sh   runs it alone in the whole cluster
-  quorate lock reports                        holds the lock until Ctrl-C
+  quorate lock reports -- ./make-reports.sh   run the script while holding the lock
+  quorate lock reports                        hold the lock until Ctrl-C
 
-Those who want the lock get it in the order in which they came. The exit code is the command's.
-
-The command has two variables: QUORATE_LOCK_KEY, the holder's key, and QUORATE_LOCK_TOKEN, a number
-that grows with each holder (ETCD_LOCK_KEY and ETCD_LOCK_REV as of etcdctl). If the lock is lost, the
-command and all that it started are sent SIGTERM, and SIGKILL after --grace. In this time somebody
-else may hold the lock. So hand the token to whatever the lock protects, and refuse there what comes
-with a smaller one than was seen before.
+Waiters acquire the lock in the order of their arrival. The exit code is the command's.
+The command receives the holder's key in QUORATE_LOCK_KEY and a fencing token in QUORATE_LOCK_TOKEN
+(also as etcdctl's ETCD_LOCK_KEY and ETCD_LOCK_REV). The token increases with each holder.
+If the lock is lost, the command and its descendants get SIGTERM, then SIGKILL after --grace.
+Another client may hold the lock by then, so pass the token to the protected resource, and have it
+reject any token lower than the highest it has seen.
 `;
 
 interface LockFlags {
@@ -60,7 +59,9 @@ async function lock(
       const wasHeld = !held.signal.aborted;
       await held.release().catch(() => {
         if (wasHeld) {
-          context.printer.note("warning: the lock could not be released; it ends after its --ttl");
+          context.printer.note(
+            "warning: the lock could not be released; it expires after its --ttl",
+          );
         }
       });
     }
@@ -76,7 +77,7 @@ async function printLock({ printer }: CommandContext, { key, token }: Lock): Pro
   await text.end();
 }
 
-/** Fulfilled when somebody ends it. @throws CommandError `failed` where the lease is lost. */
+/** Resolves when the user interrupts. @throws CommandError `failed` if the lease is lost first. */
 export async function heldUntil(lost: AbortSignal, interrupted: AbortSignal): Promise<void> {
   const either = AbortSignal.any([lost, interrupted]);
   if (!either.aborted) await once(either, "abort");
@@ -85,9 +86,13 @@ export async function heldUntil(lost: AbortSignal, interrupted: AbortSignal): Pr
 
 function lostError(lost: AbortSignal): CommandError {
   const { reason } = lost as { readonly reason: unknown };
-  return new CommandError("failed", "it was lost: somebody else may have it now", {
-    why: reason instanceof Error ? [reason.message] : [],
-  });
+  return new CommandError(
+    "failed",
+    "the lock or leadership was lost: another client may hold it now",
+    {
+      why: reason instanceof Error ? [reason.message] : [],
+    },
+  );
 }
 
 async function runWith(
@@ -98,8 +103,8 @@ async function runWith(
 ): Promise<number> {
   const key = textOfBytes(held.key);
   const token = String(held.token);
-  // On a terminal it has to stay in the group that may read from there.
-  const isApart = context.stdin.isTTY !== true;
+  // On a terminal, the child must stay in the foreground process group to read input.
+  const isDetached = context.stdin.isTTY !== true;
   const environment = {
     ...context.environment,
     QUORATE_LOCK_KEY: key,
@@ -107,17 +112,17 @@ async function runWith(
     ETCD_LOCK_KEY: key,
     ETCD_LOCK_REV: token,
   };
-  // The command runs before its start is reported, so the relay comes first.
+  // The child is running before `start` resolves, so install the relay first.
   const started = Promise.withResolvers<ChildCommand>();
-  const pass = (signal: NodeJS.Signals): void =>
+  const forward = (signal: NodeJS.Signals): void =>
     void started.promise.then((child) => child.signal(signal));
-  const relay = new SignalRelay(pass, { isApart });
+  const relay = new SignalRelay(forward, { isDetached });
   try {
-    const mark = `QUORATE_LOCK_KEY=${key}`;
-    const child = await ChildCommand.start(words, { environment, input: null, isApart, mark });
+    const marker = `QUORATE_LOCK_KEY=${key}`;
+    const child = await ChildCommand.start(words, { environment, input: null, isDetached, marker });
     started.resolve(child);
     context.interrupts.leaveToCommand();
-    // What came while it started has reached nobody.
+    // Forward an interrupt that arrived while the child was starting.
     if (interrupted.aborted) child.signal("SIGTERM");
     const lost = held.signal;
     if (!lost.aborted) await Promise.race([child.ended, once(lost, "abort")]);
@@ -132,13 +137,13 @@ async function runWith(
 export function addLockCommand({ program, act }: CommandLine): void {
   program
     .command("lock")
-    .summary("run a command while nobody else does")
+    .summary("run a command under a distributed lock")
     .description("Waits for a lock, and holds it while a command runs.")
-    .argument("<name>", "of the lock")
-    .argument("[command...]", "behind --: runs while the lock is held")
+    .argument("<name>", "name of the lock")
+    .argument("[command...]", "command to run while the lock is held, after --")
     .addOption(holderTtlOption())
     .addOption(
-      new Option("--grace <duration>", "between SIGTERM and SIGKILL")
+      new Option("--grace <duration>", "time between SIGTERM and SIGKILL if the lock is lost")
         .default(5_000, "5s")
         .argParser(durationArgument),
     )

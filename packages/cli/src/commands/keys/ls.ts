@@ -9,10 +9,10 @@ import { requestKeys } from "./keys.ts";
 const EXAMPLES = `
 Examples:
   quorate ls                     every key
-  quorate ls users/              those that begin with users/
-  quorate ls -o json | jq .key   also keys that hold a line end, or are no text
+  quorate ls users/              the keys that begin with users/
+  quorate ls -o json | jq .key   safe for binary keys and keys with newlines
 
-All keys are of one revision, and come while they are read, however many there are.
+All keys are read at one revision and streamed, so there is no limit on their number.
 `;
 
 async function ls(context: CommandContext, prefix: string, flags: KeyFlags): Promise<void> {
@@ -31,8 +31,8 @@ async function ls(context: CommandContext, prefix: string, flags: KeyFlags): Pro
 export function addLsCommand({ program, act }: CommandLine): void {
   const command = program
     .command("ls")
-    .summary("list keys, one a line")
-    .description("Lists the keys that begin with a prefix: all keys, if there is none.")
+    .summary("list keys, one per line")
+    .description("Lists the keys that begin with a prefix, or all keys if none is given.")
     .argument("[prefix]", "text, or any bytes", "");
   addKeyBase64(command)
     .addHelpText("after", EXAMPLES)

@@ -6,7 +6,7 @@ import type {
   StoredRecord,
 } from "@quorate/wire/client";
 
-/** So many records are held in memory to turn their order round. */
+/** Number of records that are held in memory at a time to reverse their order. */
 export const PAGE_KEYS = 500;
 
 type Compare = (a: StoredRecord, b: StoredRecord) => number;
@@ -18,14 +18,14 @@ const COMPARE: Readonly<Record<"version" | "create" | "mod" | "value", Compare>>
   value: (a, b) => Buffer.compare(a.value, b.value),
 };
 
-/** The records of a range in any order, all of one revision. The timeout is for each part of them. */
+/** Streams a range in the requested order, at one revision. The timeout applies to each page. */
 export function orderedRange(
   client: QuorateClient,
   keys: Keys,
   { order, sortBy = "key", countOnly: _countOnly, ...options }: SelectOptions & RangeOptions,
 ): AsyncIterable<StoredRecord> {
   if (sortBy === "key") {
-    return order === "descend" ? downwards(client, keys, options) : client.range(keys, options);
+    return order === "descend" ? descending(client, keys, options) : client.range(keys, options);
   }
   const sign = order === "descend" ? -1 : 1;
   const keysOnly = options.keysOnly === true && sortBy !== "value";
@@ -33,8 +33,11 @@ export function orderedRange(
   return sorted(all, (a, b) => sign * COMPARE[sortBy](a, b), options);
 }
 
-/** A stream only goes upwards. So one pass notes where pages begin, and the last page is read first. */
-async function* downwards(
+/**
+ * Ranges stream only in ascending order, so a first pass records where each page starts, and the
+ * pages are then read last to first.
+ */
+async function* descending(
   client: QuorateClient,
   keys: Keys,
   { limit = 0, ...options }: RangeOptions,
@@ -57,7 +60,9 @@ async function* downwards(
   }
 }
 
-/** Holds twice the limit in memory, and without one all. Equal records stay in the order of their keys. */
+/**
+ * A stable sort that holds up to twice the limit in memory, or all records if there is no limit.
+ */
 async function* sorted(
   records: AsyncIterable<StoredRecord>,
   compare: Compare,

@@ -4,7 +4,7 @@ import type { Command } from "commander";
 import { CommandError } from "../../shell/errors.ts";
 import { leaseIdArgument } from "./lease-id.ts";
 
-/** Flags that a put has on a command line as in a transaction: etcdctl's. */
+/** etcdctl's flags for `put`, shared by the command and by transactions. */
 export interface PutChoiceFlags {
   readonly lease?: LeaseId;
   readonly prevKv: boolean;
@@ -15,14 +15,14 @@ export interface PutChoiceFlags {
 export function addPutFlags(command: Command): Command {
   return command
     .option("--lease <id>", "delete the key when this lease ends", leaseIdArgument)
-    .option("--prev-kv", "also print what the key held before", false)
-    .option("--ignore-value", "keep the value, and change the lease", false)
-    .option("--ignore-lease", "keep the lease, and change the value", false);
+    .option("--prev-kv", "also print the previous key and value", false)
+    .option("--ignore-value", "keep the current value and change only the lease", false)
+    .option("--ignore-lease", "keep the current lease and change only the value", false);
 }
 
 /** @throws CommandError `usage`. */
 export function putChoicesOf(flags: PutChoiceFlags): PutChoices {
   const { lease = null, prevKv, ignoreValue, ignoreLease } = flags;
   if (lease === null || !ignoreLease) return { lease, prevKv, ignoreValue, ignoreLease };
-  throw new CommandError("usage", "--lease and --ignore-lease: only one of them can be meant");
+  throw new CommandError("usage", "--lease and --ignore-lease cannot be combined");
 }

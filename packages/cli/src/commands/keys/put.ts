@@ -20,18 +20,18 @@ import { addIfRevision, ifRevisionOf } from "./write-condition.ts";
 const EXAMPLES = `
 Examples:
   quorate put hello world
-  quorate put config < config.json          the value is what stdin holds, byte for byte
-  quorate put config --file config.json     the same of a file
-  quorate put lock me --if-absent           exit code 7 where somebody has it
-  quorate put job/7 me --lease 5f3a9c       deleted when that lease ends: quorate lease --help
-  quorate put -- -key- -value-              keys and values that begin with a dash
+  quorate put config < config.json          read the value from stdin, byte for byte
+  quorate put config --file config.json     read the value from a file
+  quorate put lock me --if-absent           exit code 7 if the key exists
+  quorate put job/7 me --lease 5f3a9c       deleted when the lease ends: quorate lease --help
+  quorate put -- -key- -value-              a key or value that begins with a dash
 `;
 
 interface PutFlags extends ConditionFlags, KeyFlags, PutChoiceFlags {
   readonly file?: string;
 }
 
-/** All that is there, byte for byte: no encoding, no line end is touched. */
+/** Reads the whole input, without converting its encoding or line endings. */
 async function readValue(input: Input, from: string): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let sizeBytes = 0;
@@ -42,13 +42,13 @@ async function readValue(input: Input, from: string): Promise<Uint8Array> {
     if (sizeBytes <= VALUE_MAX_BYTES) continue;
     throw new CommandError(
       "failed",
-      `a value has at most ${VALUE_MAX_BYTES} bytes, ${from} has more`,
+      `the value from ${from} exceeds the limit of ${VALUE_MAX_BYTES} bytes`,
     );
   }
   return Buffer.concat(chunks);
 }
 
-/** The value that is to be put: an argument, a file, or else what standard input holds. */
+/** The value to write: from the argument, `--file`, or standard input. */
 async function valueOf(
   context: CommandContext,
   text: string | undefined,
@@ -56,8 +56,8 @@ async function valueOf(
 ): Promise<Uint8Array> {
   const given = [text, file, ignoreValue ? "" : undefined].filter((one) => one !== undefined);
   if (given.length > 1) {
-    throw new CommandError("usage", "there is more than one value", {
-      why: ["a value is an argument, or in --file, or the one that --ignore-value keeps"],
+    throw new CommandError("usage", "more than one value was given", {
+      why: ["use only one of a value argument, --file and --ignore-value"],
     });
   }
   if (ignoreValue) return new Uint8Array(0);
@@ -106,14 +106,14 @@ export function addPutCommand({ program, act }: CommandLine): void {
   const command = program
     .command("put")
     .summary("write a key")
-    .description("Writes a key. Returns when a majority has the change on disk.");
+    .description("Writes a key. Returns once a majority has the change on disk.");
   addKeyArgument(command).argument(
     "[value]",
-    "text, or any bytes; -, or none at all, reads them from stdin",
+    "text, or any bytes; read from stdin if omitted or -",
   );
   addPutFlags(addIfRevision(command))
-    .option("--if-absent", "only if there is no such key; else exit code 7")
-    .option("--file <file>", "the value is what this file holds")
+    .option("--if-absent", "only if the key does not exist; otherwise exit 7")
+    .option("--file <file>", "read the value from this file")
     .addHelpText("after", EXAMPLES)
     .action((key: string, value: string | undefined, flags: PutFlags) =>
       act((context) => put(context, [key, value], flags)),

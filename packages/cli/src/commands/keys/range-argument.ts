@@ -10,17 +10,17 @@ export interface RangeFlags extends KeyFlags {
   readonly fromKey: boolean;
 }
 
-/** The keys that a command line names: one key, or a range, which may hold none and any number. */
+/** The keys that a command selects: a single key or a range. */
 export type NamedKeys =
   | { readonly kind: "key"; readonly keys: Uint8Array }
   | { readonly kind: "range"; readonly keys: Keys };
 
-/** Adds `<key> [range_end]`, as etcdctl has them, and the flags that make a range of one key. */
+/** Adds etcdctl's `<key> [range_end]`, and the flags that turn the key into a range. */
 export function addRangeArguments(command: Command): Command {
   return addKeyArgument(command)
-    .argument("[range_end]", "the keys up to this one, without it")
-    .option("--prefix", "all keys that begin with this one", false)
-    .option("--from-key", "this key and all after it", false);
+    .argument("[range_end]", "end of the range (exclusive)")
+    .option("--prefix", "select all keys that begin with <key>", false)
+    .option("--from-key", "select <key> and all keys after it", false);
 }
 
 /** @throws CommandError `usage`. */
@@ -32,11 +32,11 @@ export function keysOf(keyText: string, endText: string | undefined, flags: Rang
     ...(endText === undefined ? [] : ["a range_end"]),
   ];
   if (given.length > 1) {
-    throw new CommandError("usage", `${given.join(" and ")}: only one of them can be meant`, {
+    throw new CommandError("usage", `${given.join(" and ")} cannot be combined`, {
       try: ["quorate get users/ --prefix", "quorate get a m"],
     });
   }
-  // An empty key, with --prefix or --from-key, is how etcdctl names the whole store.
+  // As in etcdctl, an empty key with --prefix or --from-key selects the whole store.
   if (prefix) return { kind: "range", keys: { prefix: bytesOfKey(keyText, flags) } };
   if (fromKey) return { kind: "range", keys: { from: bytesOfKey(keyText, flags) } };
   if (endText === undefined) return { kind: "key", keys: keyOf(keyText, flags) };

@@ -5,7 +5,7 @@ import { InvalidArgumentError, Option } from "commander";
 import { wholeNumberArgument } from "../../shell/command-line.ts";
 import { CommandError } from "../../shell/errors.ts";
 
-/** Flags of a read that choose among the keys: etcdctl's. */
+/** etcdctl's flags for limiting and sorting a read. */
 export interface SelectFlags {
   readonly limit?: number;
   readonly rev?: number;
@@ -23,21 +23,19 @@ const SORT_TARGETS = {
   modify: "mod",
 } as const;
 
-/** Adds them to `get`, on a command line as in a transaction. */
+/** Adds the flags to `get`, both as a command and in a transaction. */
 export function addSelectFlags(command: Command): Command {
   const count = (name: string) => wholeNumberArgument(name, 0, Number.MAX_SAFE_INTEGER);
   return command
-    .option("--limit <n>", "at most so many keys; 0: all", count("--limit"))
-    .option("--rev <n>", "as the store was at this revision", count("--rev"))
-    .addOption(wordOption("--order <order>", "of the results", ["ascend", "descend"]))
-    .addOption(
-      wordOption("--sort-by <what>", "what they are ordered by", Object.keys(SORT_TARGETS)),
-    )
-    .option("--keys-only", "without the values", false)
-    .option("--count-only", "only how many keys there are", false);
+    .option("--limit <n>", "maximum number of keys; 0 for no limit", count("--limit"))
+    .option("--rev <n>", "read the store as of this revision", count("--rev"))
+    .addOption(wordOption("--order <order>", "sort order", ["ascend", "descend"]))
+    .addOption(wordOption("--sort-by <what>", "field to sort by", Object.keys(SORT_TARGETS)))
+    .option("--keys-only", "print keys without their values", false)
+    .option("--count-only", "print only the number of keys", false);
 }
 
-/** An option that takes one of some words, in whichever case: etcdctl's are capitals. */
+/** An option with case-insensitive choices, since etcdctl's are in upper case. */
 function wordOption(flags: string, description: string, words: readonly string[]): Option {
   return new Option(flags, description).choices(words).argParser((text) => {
     const word = words.find((known) => known === text.toLowerCase());
@@ -50,7 +48,7 @@ function wordOption(flags: string, description: string, words: readonly string[]
 export function selectionOf(flags: SelectFlags): SelectOptions {
   const { limit = 0, rev = 0, sortBy, keysOnly, countOnly } = flags;
   if (keysOnly && countOnly) {
-    throw new CommandError("usage", "--keys-only and --count-only: only one of them can be meant");
+    throw new CommandError("usage", "--keys-only and --count-only cannot be combined");
   }
   return {
     limit,

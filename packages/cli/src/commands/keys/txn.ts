@@ -15,8 +15,8 @@ import { requestKeys } from "./keys.ts";
 
 const EXAMPLES = `
 Examples:
-  quorate txn -i              asks for each part
-  quorate txn < sale.txt      the same from a file, as etcdctl takes it:
+  quorate txn -i              prompt for each part
+  quorate txn < sale.txt      read a file in etcdctl's format:
 
     mod("stock") > "0"
     value("state") = "open"
@@ -26,19 +26,20 @@ Examples:
 
     get stock
 
-Three parts, each ended by an empty line: conditions, the requests where all of them hold, and the
-requests where not. A condition compares version, create, mod, value or lease by =, !=, < or >.
-Requests are get, put and del with their flags. "…" takes escapes: "\\n", "\\xfc".
+There are three parts, each ended by an empty line: conditions, requests to run if all conditions
+hold, and requests to run otherwise. A condition compares version, create, mod, value or lease
+using =, !=, < or >.
+Requests are get, put and del, with their usual flags. Double quotes allow escapes: "\\n", "\\xfc".
 
-Exit code 7: a condition did not hold. What FAILURE prints was done.
+Exit code 7: a condition was false, and the failure requests were applied.
 `;
 
 interface TxnFlags {
   readonly interactive: boolean;
 }
 
-/** A request that was done, and its answer. */
-interface Done {
+/** An executed request and its result. */
+interface ExecutedStep {
   readonly step: LineStep;
   readonly answer: PutAnswer | ListAnswer | DeleteAnswer;
 }
@@ -49,10 +50,10 @@ async function txn(
   { interactive }: TxnFlags,
 ): Promise<number> {
   const { printer, stdin } = context;
-  const isTyped = interactive || (file === "-" && stdin.isTTY === true);
+  const isInteractive = interactive || (file === "-" && stdin.isTTY === true);
   const typed = await readTransaction(decodeLines(await openInput(context, file)), {
-    announce: (part) => (isTyped ? printer.line(part) : undefined),
-    isWhole: !isTyped,
+    announce: (part) => (isInteractive ? printer.line(part) : undefined),
+    mustReachEnd: !isInteractive,
   });
   const result = await requestKeys(context, { isWrite: true }, (client) => client.txn(typed));
   const { succeeded, responses, revision, index, term } = result;
@@ -75,7 +76,7 @@ async function txn(
 async function printAnswers(
   { printer }: CommandContext,
   succeeded: boolean,
-  done: readonly Done[],
+  done: readonly ExecutedStep[],
 ): Promise<void> {
   const text = new RecordText(printer);
   await text.line(succeeded ? "SUCCESS" : "FAILURE");
@@ -86,7 +87,7 @@ async function printAnswers(
   await text.end();
 }
 
-async function printAnswer(text: RecordText, { step, answer }: Done): Promise<void> {
+async function printAnswer(text: RecordText, { step, answer }: ExecutedStep): Promise<void> {
   switch (answer.kind) {
     case "put":
       await text.line("OK");
@@ -106,7 +107,7 @@ function isChosen({ operation }: LineStep, flag: "countOnly" | "keysOnly"): bool
   return operation.kind === "range" && operation[flag];
 }
 
-function answerFields({ step, answer }: Done): JsonValue {
+function answerFields({ step, answer }: ExecutedStep): JsonValue {
   switch (answer.kind) {
     case "put":
       return { kind: "put", prevKv: formerFields(answer.prevKv) };
@@ -125,12 +126,10 @@ function answerFields({ step, answer }: Done): JsonValue {
 export function addTxnCommand({ program, act }: CommandLine): void {
   program
     .command("txn")
-    .summary("several requests as one change")
-    .description(
-      "Does several things as one change, where conditions hold. Nobody sees a part of it.",
-    )
-    .argument("[file]", "the transaction; without it, or -: standard input", "-")
-    .option("-i, --interactive", "ask for each part", false)
+    .summary("run several requests as one transaction")
+    .description("Checks conditions, then applies one of two lists of requests, all atomically.")
+    .argument("[file]", "file with the transaction, or - for standard input", "-")
+    .option("-i, --interactive", "prompt for each part", false)
     .addHelpText("after", EXAMPLES)
     .action((file: string, flags: TxnFlags) => act((context) => txn(context, file, flags)));
 }

@@ -19,18 +19,17 @@ import { addRangeArguments, keysOf } from "./range-argument.ts";
 
 const EXAMPLES = `
 Examples:
-  quorate watch config                          from now on, until Ctrl-C
-  quorate watch users/ --prefix --rev 12        each change from revision 12 on
+  quorate watch config                          print new changes until Ctrl-C
+  quorate watch users/ --prefix --rev 12        start at revision 12
   quorate watch users/ --prefix -o json | jq .kv.key
   quorate watch config -- sh -c 'cat > config.json && reload'
 
-Each change comes once and in order, also where nodes fail. A change is its type, key and value, each
-on a line; --prev-kv puts what the key held before in front of them.
-
-A command runs once for each change. It reads the value from standard input, and has the key in
-QUORATE_WATCH_KEY, where that is text. As of etcdctl it also gets, in quotes as Go writes them,
-ETCD_WATCH_EVENT_TYPE ("PUT" or "DELETE"), ETCD_WATCH_KEY and ETCD_WATCH_VALUE, and
-ETCD_WATCH_REVISION. If it fails, the watch ends.
+Each change is delivered once and in order, even if nodes fail. It is printed as three lines: type,
+key and value. --prev-kv adds the previous key and value after the type.
+A command runs once per change, with the value on standard input and the key, if it is text, in
+QUORATE_WATCH_KEY. As in etcdctl, it also gets ETCD_WATCH_REVISION and, as quoted Go strings,
+ETCD_WATCH_EVENT_TYPE ("PUT" or "DELETE"), ETCD_WATCH_KEY and ETCD_WATCH_VALUE.
+The watch stops if the command fails.
 `;
 
 interface WatchFlags extends RangeFlags {
@@ -38,10 +37,10 @@ interface WatchFlags extends RangeFlags {
   readonly prevKv: boolean;
 }
 
-/** Longest variable of a command's environment: Linux takes 128 KiB. */
+/** Size limit for one environment variable of the command. Linux allows 128 KiB. */
 const VARIABLE_MAX_BYTES: number = 100 * 1024;
 
-/** Some key to ask for: only the store's revision is of interest. */
+/** An arbitrary key, read only to learn the store's revision. */
 const ANY_KEY = "\0";
 
 async function watch(
@@ -53,7 +52,7 @@ async function watch(
   const { printer } = context;
   await requestKeys(context, { isWrite: false }, async (client) => {
     const startRevision = await firstRevision(client, rev);
-    printer.trace(`watches from revision ${startRevision} on`);
+    printer.trace(`watching from revision ${startRevision}`);
     for await (const { revision, events } of client.watch(keys, { startRevision, prevKv })) {
       for (const event of events) {
         await print(context, event, { revision, prevKv });
@@ -63,7 +62,7 @@ async function watch(
   });
 }
 
-/** A watch waits for a node for ever. Whoever mistyped an endpoint is told by this. */
+/** A watch retries forever. This read fails instead, which reports a mistyped endpoint. */
 async function firstRevision(client: QuorateClient, rev: number): Promise<number> {
   const { revision } = await client.get(ANY_KEY);
   return rev === 0 ? revision + 1 : rev;
@@ -94,13 +93,13 @@ async function runFor(
   const child = await ChildCommand.start(words, {
     environment: { ...environment, ...variablesOf(event, revision) },
     input: event.kv.value,
-    isApart: false,
+    isDetached: false,
   });
   const code = await child.ended;
   if (code === 0) return;
-  throw new CommandError("failed", `${words.join(" ")} ended with exit code ${code}`, {
-    why: [`it was told of a change of revision ${revision}`],
-    try: [`quorate watch --rev ${revision} …   (goes on with this change)`],
+  throw new CommandError("failed", `${words.join(" ")} exited with code ${code}`, {
+    why: [`it was handling a change at revision ${revision}`],
+    try: [`quorate watch --rev ${revision} …   (resumes at this change)`],
   });
 }
 
@@ -119,22 +118,24 @@ function variablesOf({ type, kv }: KeyEvent, revision: number): Environment {
 export function addWatchCommand({ program, args, act }: CommandLine): void {
   const command = program
     .command("watch")
-    .summary("tell each change of keys")
-    .description("Tells each change of some keys, and runs a command for it.");
+    .summary("stream changes to keys")
+    .description("Prints each change to a key or range, and optionally runs a command for it.");
   addRangeArguments(command)
-    .argument("[command...]", "behind --: runs for each change")
+    .argument("[command...]", "command to run for each change, after --")
     .option(
       "--rev <n>",
-      "the first revision that is told; default: the next one",
+      "start at this revision (default: the next one)",
       wholeNumberArgument("--rev", 0, Number.MAX_SAFE_INTEGER),
     )
-    .option("--prev-kv", "also what the key held before", false)
+    .option("--prev-kv", "also print the previous key and value", false)
     .addHelpText("after", EXAMPLES)
     .action((key: string, _end: string | undefined, _words: string[], flags: WatchFlags) => {
-      // A range_end may be left out: only the -- tells where the command begins.
+      // range_end is optional, so only the -- shows where the command begins.
       const words = command.args.slice(0, command.args.length - countAfterDashes(args));
       const named = keysOf(key, words[1], flags);
-      if (words.length > 2) throw new CommandError("usage", "a command to run stands behind --");
+      if (words.length > 2) {
+        throw new CommandError("usage", "too many arguments: put -- before the command to run");
+      }
       return act((context) => watch(context, named, flags, command.args.slice(words.length)));
     });
 }

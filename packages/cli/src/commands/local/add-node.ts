@@ -26,28 +26,28 @@ import { PLAIN_CHANGE, requestChange } from "../cluster/member-request.ts";
 
 const EXAMPLES = `
 Examples:
-  quorate add-node             the next free name: n4, n5, …
+  quorate add-node             use the next free name: n4, n5, …
   quorate add-node n7
-  quorate add-node --learner   it follows and never votes, until: quorate member promote
+  quorate add-node --learner   the node has no vote until: quorate member promote
 
-The new node receives all data while the others go on. It votes when it has caught up. A name is
-used only once, even after remove-node.
+The cluster keeps serving while the new node receives the data. The node becomes a voter once it
+has caught up. A name cannot be reused, even after remove-node.
 `;
 
-/** If the node has no vote and is sent nothing for this long, something is wrong. */
-const STILL_MS = 60_000;
+/** The wait for promotion fails after this long without replication progress. */
+const STALL_TIMEOUT_MS = 60_000;
 
 interface AddNodeOptions {
   readonly learner: boolean;
-  /** False: `--no-wait`. True: neither flag. */
+  /** False with `--no-wait`, true if neither flag is given. */
   readonly wait: number | boolean;
 }
 
 export const ADD_AND_WAIT: AddNodeOptions = { learner: false, wait: true };
 
-/** Undoes the start of a node that the cluster did not accept. Nobody else knows of it. */
-async function takeBack(cluster: LocalCluster, id: NodeId): Promise<void> {
-  await cluster.kill(id, "quorate add-node (taken back)");
+/** Kills and deletes a node that the cluster did not accept, and so knows nothing about. */
+async function rollBackNode(cluster: LocalCluster, id: NodeId): Promise<void> {
+  await cluster.kill(id, "quorate add-node (rolled back)");
   cluster.removeNode(id, { wasMember: false, purge: true });
 }
 
@@ -62,16 +62,16 @@ async function launchJoining(
     const options = { signal, reason: "quorate add-node", areNew: true };
     const [launched] = await launchNodes(cluster, [node.id], options);
     if (launched === undefined) throw new Error(`${node.id} was not started`);
-    const where = `${node.id} answers on ${addressOf(node)} (pid ${launched.run.pid})`;
+    const where = `${node.id} is listening on ${addressOf(node)} (pid ${launched.run.pid})`;
     context.printer.line(`${context.printer.paint("good", "✓")} ${where}`);
     return launched;
   } catch (error) {
-    await takeBack(cluster, node.id);
+    await rollBackNode(cluster, node.id);
     throw error;
   }
 }
 
-/** Asks the members to accept the node. If they refuse, everything about the node is undone. */
+/** Asks the cluster to add the node, and rolls the node back if that definitely failed. */
 async function admit(
   context: CommandContext,
   cluster: LocalCluster,
@@ -83,24 +83,24 @@ async function admit(
     await requestChange(context, targetOf(cluster), change, PLAIN_CHANGE);
   } catch (error) {
     const mayBeMember = error instanceof CommandError && error.code === "outcomeUnknown";
-    if (!mayBeMember) await takeBack(cluster, node.id);
+    if (!mayBeMember) await rollBackNode(cluster, node.id);
     throw error;
   }
 }
 
-function givenUp(id: NodeId, admission: Admission | null, waitedMs: number): CommandError {
+function notPromoted(id: NodeId, admission: Admission | null, waitedMs: number): CommandError {
   const isGivenUp = admission?.kind === "learner";
   const what = isGivenUp
-    ? `${id} follows, but has no vote: it was too slow or silent for ten rounds`
-    : `${id} has no vote after ${formatDuration(waitedMs)}`;
+    ? `${id} remains a learner: it did not catch up within ten rounds`
+    : `${id} is still not a voter after ${formatDuration(waitedMs)}`;
   const progress = admission?.kind === "staging" ? [admission.progress] : [];
   return new CommandError("checkFailed", what, {
-    why: isGivenUp ? [] : [...progress, "it is made a voter as soon as it has caught up"],
+    why: isGivenUp ? [] : [...progress, "it becomes a voter as soon as it has caught up"],
     try: [...(isGivenUp ? [`quorate member promote ${id}`] : []), "quorate member list"],
   });
 }
 
-/** Waits until the new member votes. On a terminal it shows the progress. */
+/** Waits until the new member is a voter, showing progress on a terminal. */
 async function waitForVote(
   context: CommandContext,
   cluster: LocalCluster,
@@ -109,34 +109,33 @@ async function waitForVote(
 ): Promise<ClusterReport> {
   const began = performance.now();
   const watch = new ClusterWatch(targetOf(cluster));
-  let toldProgress = "";
+  let lastProgress = "";
   let wasStaging = false;
-  const look = (report: ClusterReport): Admission | null => {
+  const check = (report: ClusterReport): Admission | null => {
     const admission = admissionOf(report, id);
-    // The leader may report the vote before the other nodes have answered, and they would be shown
-    // as down.
+    // Wait until every node has replied, or the slower ones would be shown as down.
     if (admission === null || !watch.hasHeardAll()) return null;
     if (admission.kind === "staging") {
       wasStaging = true;
-      if (admission.progress !== toldProgress) {
+      if (admission.progress !== lastProgress) {
         context.printer.progress(`${id} ${admission.progress}`);
       }
-      toldProgress = admission.progress;
+      lastProgress = admission.progress;
       return null;
     }
-    // Until it was seen staging, a leader that does not list it has only not heard of it yet.
+    // Until the node has been seen staging, a report without it may simply be out of date.
     return admission.kind === "voter" || wasStaging ? admission : null;
   };
   try {
-    const stillMs = longestMs === null ? STILL_MS : Infinity;
-    const { found } = await watch.whileMoving(look, { stillMs, longestMs }, null);
+    const stillMs = longestMs === null ? STALL_TIMEOUT_MS : Infinity;
+    const { found } = await watch.whileMoving(check, { stillMs, longestMs }, null);
     const report = watch.report();
     const tookMs = performance.now() - began;
-    if (found?.kind !== "voter") throw givenUp(id, admissionOf(report, id), tookMs);
+    if (found?.kind !== "voter") throw notPromoted(id, admissionOf(report, id), tookMs);
     const took = formatDuration(tookMs);
     const { printer } = context;
     printer.line(
-      `${printer.paint("good", "✓")} ${id} votes after ${took}. ${describeMargin(report)}.`,
+      `${printer.paint("good", "✓")} ${id} became a voter after ${took}. ${describeMargin(report)}.`,
     );
     return report;
   } finally {
@@ -145,8 +144,8 @@ async function waitForVote(
 }
 
 /**
- * Starts a new node, lets it join, and waits until it votes. The caller holds the cluster's lock.
- * Resolves with the node's name.
+ * Starts a new node, adds it to the cluster, and waits until it is a voter. The caller holds the
+ * cluster's lock.
  */
 export async function growByOne(
   context: CommandContext,
@@ -163,7 +162,9 @@ export async function growByOne(
   if (isAwaited) {
     return { id: node.id, report: await waitForVote(context, cluster, node.id, longestMs) };
   }
-  const how = options.learner ? "follows as a learner" : "catches up, and votes when it has";
+  const how = options.learner
+    ? "joined as a learner"
+    : "joined, and becomes a voter once it has caught up";
   context.printer.line(`${context.printer.paint("good", "✓")} ${node.id} ${how}.`);
   return { id: node.id, report: reportCluster(await observeCluster(targetOf(cluster))) };
 }
@@ -193,13 +194,15 @@ async function addNode(
 export function addAddNodeCommand({ program, act }: CommandLine): void {
   program
     .command("add-node")
-    .summary("start one more node and let it join the cluster")
-    .description("Starts a node on this machine and lets it catch up. Then it votes.")
-    .argument("[id]", "its name; default: the next one that was never used")
-    .option("--learner", "the node follows, and has no vote", false)
+    .summary("start a new node and add it to the cluster")
+    .description(
+      "Starts a node on this machine and adds it to the cluster. It votes once it has caught up.",
+    )
+    .argument("[id]", "name of the node (default: the next unused one)")
+    .option("--learner", "add it as a learner, which replicates the log but does not vote", false)
     .option(
       "--wait [duration]",
-      "longest wait for its vote (default: as long as it makes progress)",
+      "how long to wait for it to become a voter (default: while it makes progress)",
       durationArgument,
     )
     .option("--no-wait", "return as soon as it is a member")

@@ -1,8 +1,8 @@
 import { type CommandLine, durationArgument } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { aimAll, forOption } from "./fault-request.ts";
-import { look, reachable, resolveMember } from "./line-request.ts";
+import { injectFaults, forOption } from "./fault-request.ts";
+import { observeTarget, reachable, resolveMember } from "./observed-cluster.ts";
 
 const EXAMPLES = `
 Examples:
@@ -10,7 +10,7 @@ Examples:
   quorate disk all --full --for 30s
   quorate disk leader --fail
 
-The node meets the fault when it next writes its log. No file is filled or damaged.
+The fault takes effect at the node's next log write. It is simulated: no file is filled or damaged.
 Undo: quorate heal; after --fail: quorate start
 `;
 
@@ -28,21 +28,21 @@ async function disk(
 ): Promise<void> {
   const { slow: delayMs = 0, full, fail } = flags;
   if ([delayMs > 0, full, fail].filter(Boolean).length !== 1) {
-    throw new CommandError("usage", "disk takes one of --slow, --full and --fail", {
+    throw new CommandError("usage", "disk takes exactly one of --slow, --full and --fail", {
       try: ["quorate disk n1 --slow 80ms"],
     });
   }
-  const asked = await look(context);
+  const observed = await observeTarget(context);
   const ids = names.flatMap((name) =>
-    name === "all" ? reachable(asked).map(({ id }) => id) : resolveMember(name, asked),
+    name === "all" ? reachable(observed).map(({ id }) => id) : resolveMember(name, observed),
   );
   const fault = {
     kind: "disk",
     trouble: full ? "full" : fail ? "failing" : "slow",
     delayMs,
   } as const;
-  await aimAll(
-    asked,
+  await injectFaults(
+    observed,
     [...new Set(ids)].map((id) => ({ id, fault })),
     flags.for,
   );
@@ -51,12 +51,12 @@ async function disk(
 export function addDiskCommand({ program, act }: CommandLine): void {
   program
     .command("disk")
-    .summary("make the disks of nodes slow, full or failing")
-    .description("Makes nodes find their disks slow, full or failing.")
-    .argument("<nodes...>", "names, leader or all")
-    .option("--slow <duration>", "each write takes this much longer", durationArgument)
-    .option("--full", "writes wait for room", false)
-    .option("--fail", "the next write fails, which ends the node", false)
+    .summary("simulate a slow, full or failing disk")
+    .description("Simulates a slow, full or failing disk on the given nodes.")
+    .argument("<nodes...>", "node names, leader or all")
+    .option("--slow <duration>", "delay each write by this long", durationArgument)
+    .option("--full", "block writes, as if the disk were full", false)
+    .option("--fail", "fail the next write, which makes the node exit", false)
     .addOption(forOption("fault"))
     .addHelpText("after", EXAMPLES)
     .action((names: string[], flags: DiskFlags) => act((context) => disk(context, names, flags)));

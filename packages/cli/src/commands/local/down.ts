@@ -12,8 +12,8 @@ import { graceOption, lock, printKept } from "./lifecycle.ts";
 
 const EXAMPLES = `
 Examples:
-  quorate down                 stop all nodes, keep their data: quorate up brings them back
-  quorate down --purge -y      and delete data and logs
+  quorate down                 stop all nodes and keep their data for the next quorate up
+  quorate down --purge -y      also delete the data and logs
 `;
 
 interface DownOptions {
@@ -28,7 +28,7 @@ export interface StoppedNode {
   readonly ending: "stopped" | "killed";
 }
 
-/** Nodes that have data but no `run.json`. Only the node itself can tell whether it runs. */
+/** Finds processes of nodes that have data but no `run.json`, by querying the nodes themselves. */
 async function findLostProcesses(cluster: LocalCluster): Promise<void> {
   const lost = cluster
     .nodes()
@@ -39,7 +39,7 @@ async function findLostProcesses(cluster: LocalCluster): Promise<void> {
   if (lost.length > 0) await adoptUnrecorded(cluster, lost);
 }
 
-/** Stops every node side by side: SIGTERM, after `graceMs` SIGKILL. */
+/** Stops all nodes concurrently: SIGTERM, then SIGKILL after `graceMs`. */
 export async function stopAll(
   cluster: LocalCluster,
   graceMs: number,
@@ -60,17 +60,25 @@ function describeStopped(stopped: readonly StoppedNode[]): string {
   return `Stopped ${parts.join(", ")}.`;
 }
 
-/** Deletes the description of a cluster if it is damaged and there are no nodes beside it. */
-async function forget(context: CommandContext, name: string, options: DownOptions): Promise<void> {
+/** Deletes a cluster's damaged description when no node data is stored with it. */
+async function purgeDescription(
+  context: CommandContext,
+  name: string,
+  options: DownOptions,
+): Promise<void> {
   const { printer } = context;
-  await confirm(context, `Forget cluster "${name}"? It has no data here.`, options.yes);
+  await confirm(
+    context,
+    `Delete the description of cluster "${name}"? It has no data here.`,
+    options.yes,
+  );
   const held = await lock(context, name, null);
   try {
     deleteDescription(join(context.stateRoot, name));
   } finally {
     held.release();
   }
-  printer.line(`Forgot cluster "${name}": it had no data here.`);
+  printer.line(`Deleted the description of cluster "${name}": it had no data here.`);
   printer.document("DownResult", { name, stopped: [], purged: true, kept: [] });
 }
 
@@ -92,7 +100,9 @@ function printPurged(
   const { name, place } = cluster;
   const { printer } = context;
   if (place.kind === "own") printer.line(`Deleted cluster "${name}" and its data.`);
-  else printer.line(`Deleted the copy "${name}". ${place.original ?? "The other"} is as it was.`);
+  else {
+    printer.line(`Deleted the copy "${name}". ${place.original ?? "The original"} is unchanged.`);
+  }
   printKept(context, kept);
 }
 
@@ -107,7 +117,7 @@ async function stop(
   const kept = options.purge ? cluster.delete() : [];
   if (options.purge) printPurged(context, cluster, kept);
   else {
-    const back = printer.hints.in("Back again: quorate up");
+    const back = printer.hints.in("Restart: quorate up");
     printer.line(`The data is kept in ${cluster.file.directory}   ${back}`);
   }
   printer.document("DownResult", {
@@ -122,7 +132,7 @@ async function down(context: CommandContext, options: DownOptions): Promise<void
   const { printer } = context;
   const { clusterName } = context.options;
   if (options.purge && clusterName !== null && isOnlyDescription(context.stateRoot, clusterName)) {
-    await forget(context, clusterName, options);
+    await purgeDescription(context, clusterName, options);
     return;
   }
   const cluster = findClusterFolder(context);
@@ -146,8 +156,8 @@ export function addDownCommand({ program, act }: CommandLine): void {
   program
     .command("down")
     .summary("stop a local cluster")
-    .description("Stops every node of a local cluster. Its data stays, unless --purge is given.")
-    .option("--purge", "delete data and logs too", false)
+    .description("Stops every node of a local cluster. Its data is kept unless --purge is given.")
+    .option("--purge", "also delete the data and logs", false)
     .option("-y, --yes", "do not ask before deleting", false)
     .addOption(graceOption())
     .addHelpText("after", EXAMPLES)

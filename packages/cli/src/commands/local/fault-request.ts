@@ -6,25 +6,25 @@ import { Option } from "commander";
 import { durationArgument } from "../../shell/command-line.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { type AskedCluster, clientOf } from "./line-request.ts";
+import { type ObservedCluster, clientOf } from "./observed-cluster.ts";
 
-/** A fault, and the node that is to have it. */
-export interface Aim {
+/** A fault and the node to inject it into. */
+export interface FaultInjection {
   readonly id: NodeId;
   readonly fault: AimedFault;
 }
 
-/** `--for`, of the command that makes a `what`. */
+/** The `--for` option. `what` names the fault in error messages. */
 export function forOption(what: string): Option {
   const parse = (text: string): number => {
     const ttlMs = durationArgument(text);
     if (ttlMs >= 1) return ttlMs;
     throw new CommandError("usage", `--for: "${text}" is too short for a ${what}`, {
-      why: ["it lasts 1ms or more, at most 24h"],
+      why: ["the duration must be between 1ms and 24h"],
       try: ["--for 30s", "quorate heal"],
     });
   };
-  return new Option("--for <duration>", "heal by itself after this long")
+  return new Option("--for <duration>", "heal automatically after this long")
     .default(600_000, "10m")
     .argParser(parse);
 }
@@ -36,48 +36,50 @@ function endsProcess(fault: AimedFault): boolean {
   );
 }
 
-/** Gives all of these faults, and says so. If one is refused, all are ended. */
-export async function aimAll(
-  asked: AskedCluster,
-  aims: readonly Aim[],
+/** Injects the faults and prints them. If one fails, those already injected are cleared. */
+export async function injectFaults(
+  observed: ObservedCluster,
+  injections: readonly FaultInjection[],
   ttlMs: number,
 ): Promise<void> {
-  await using client = clientOf(asked);
-  const give = ({ id, fault }: Aim, forMs: number): Promise<void> =>
-    client.inspect(asked.nodes.find((node) => node.id === id)?.address ?? "").aim(fault, forMs);
-  for (const [at, aim] of aims.entries()) {
+  await using client = clientOf(observed);
+  const inject = ({ id, fault }: FaultInjection, forMs: number): Promise<void> =>
+    client.inspect(observed.nodes.find((node) => node.id === id)?.address ?? "").aim(fault, forMs);
+  for (const [at, injection] of injections.entries()) {
     try {
-      await give(aim, ttlMs);
+      await inject(injection, ttlMs);
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
-      // One that gave no answer may have it all the same.
+      // A node that did not reply may still have applied the fault.
       await Promise.allSettled(
-        aims.slice(0, error.code === "invalid" ? at : at + 1).map((given) => give(given, 0)),
+        injections
+          .slice(0, error.code === "invalid" ? at : at + 1)
+          .map((injected) => inject(injected, 0)),
       );
       throw new CommandError(
         error.code === "invalid" ? "usage" : "failed",
-        `${aim.id} did not confirm the fault`,
+        `${injection.id} did not confirm the fault`,
         {
           why: [error.message],
           try:
             error.code === "faultsNotAllowed"
-              ? [`start ${aim.id} again with --allow-faults`]
+              ? [`restart ${injection.id} with --allow-faults`]
               : ["quorate status", "quorate heal"],
         },
       );
     }
   }
-  const { printer } = asked.context;
-  for (const { id, fault } of aims) printer.line(`${id} ${describeFault(fault)}.`);
-  const doomed = aims.filter(({ fault }) => endsProcess(fault)).map(({ id }) => id);
+  const { printer } = observed.context;
+  for (const { id, fault } of injections) printer.line(`${id} ${describeFault(fault)}.`);
+  const crashing = injections.filter(({ fault }) => endsProcess(fault)).map(({ id }) => id);
   const start =
-    doomed.length === 0 ? "" : `; once it has struck: quorate start ${doomed.join(" ")}`;
+    crashing.length === 0 ? "" : `; after the crash: quorate start ${crashing.join(" ")}`;
   const undo = printer.paint("dim", printer.hints.in(`Undo: quorate heal${start}`));
   printer.line(
-    `That ends by itself after ${formatDuration(ttlMs)}, or with the node's process.   ${undo}`,
+    `The fault expires after ${formatDuration(ttlMs)}, or when the node exits.   ${undo}`,
   );
   printer.document("FaultResult", {
-    faults: aims.map(({ id, fault }) => ({ node: id, ...fault })),
+    faults: injections.map(({ id, fault }) => ({ node: id, ...fault })),
     forMs: ttlMs,
   });
 }

@@ -5,19 +5,19 @@ import { Argument } from "commander";
 import { type CommandLine, wholeNumberArgument } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { aimAll, forOption } from "./fault-request.ts";
-import { look, resolveMember } from "./line-request.ts";
+import { injectFaults, forOption } from "./fault-request.ts";
+import { observeTarget, resolveMember } from "./observed-cluster.ts";
 
 const MESSAGES = [...GATED_PEER_MESSAGES, ...GATED_CLIENT_MESSAGES];
 
 const EXAMPLES = `
 Examples:
-  quorate gate n1 crash --send AppendEntriesReply --index 7   stored entry 7, not answered
-  quorate gate leader crash --send PutReply                   committed a put, not answered
+  quorate gate n1 crash --send AppendEntriesReply --index 7   after storing entry 7, before replying
+  quorate gate leader crash --send PutReply                   after committing a put, before replying
   quorate gate leader drop --send AppendEntries --peer n3
   quorate gate n2 hold --receive RequestVote --for 5s
 
-Held messages pass when the gate ends. Undo: quorate heal; after a crash: quorate start
+Held messages are released when the gate ends. Undo: quorate heal; after a crash: quorate start
 `;
 
 interface GateFlags {
@@ -34,7 +34,7 @@ function messageArgument(text: string): GatedMessage {
   const typed = text.toLowerCase().replaceAll(/[-_\s]/gu, "");
   const message = MESSAGES.find((known) => known.toLowerCase() === typed);
   if (message !== undefined) return message;
-  throw new CommandError("usage", `no gate stops "${text}"`, {
+  throw new CommandError("usage", `"${text}" is not a message type that a gate can intercept`, {
     why: [`messages: ${MESSAGES.join(", ")}`],
   });
 }
@@ -48,37 +48,49 @@ async function gate(
   const { send, receive, index = null, commit = null, term = null } = flags;
   const message = send ?? receive;
   if (message === undefined || (send !== undefined && receive !== undefined)) {
-    throw new CommandError("usage", "gate takes one of --send and --receive", {
+    throw new CommandError("usage", "gate takes exactly one of --send and --receive", {
       try: ["quorate gate --help"],
     });
   }
-  const asked = await look(context);
-  const peer = flags.peer === undefined ? null : resolveMember(flags.peer, asked);
+  const observed = await observeTarget(context);
+  const peer = flags.peer === undefined ? null : resolveMember(flags.peer, observed);
   const direction = send === undefined ? "from" : "to";
   const fault: Gate = { kind: "gate", action, direction, message, peer, index, commit, term };
-  await aimAll(asked, [{ id: resolveMember(name, asked), fault }], flags.for);
+  await injectFaults(observed, [{ id: resolveMember(name, observed), fault }], flags.for);
 }
 
 export function addGateCommand({ program, act }: CommandLine): void {
   const count = (name: string) => wholeNumberArgument(name, 1, Number.MAX_SAFE_INTEGER);
   program
     .command("gate")
-    .summary("hold or drop chosen messages, or crash a node at one")
-    .description(`Stops chosen messages of a node: ${MESSAGES.join(", ")}.`)
-    .argument("<node>", "its name, or leader")
+    .summary("hold or drop messages, or crash a node on one")
+    .description(`Intercepts a node's messages of one type: ${MESSAGES.join(", ")}.`)
+    .argument("<node>", "node name, or leader")
     .addArgument(
-      new Argument("<action>", "what happens to such a message").choices(["hold", "drop", "crash"]),
+      new Argument("<action>", "what to do with a matching message").choices([
+        "hold",
+        "drop",
+        "crash",
+      ]),
     )
-    .option("--send <message>", "just before the node sends it", messageArgument)
-    .option("--receive <message>", "just before the node takes it in", messageArgument)
+    .option(
+      "--send <message>",
+      "intercept this message just before the node sends it",
+      messageArgument,
+    )
+    .option(
+      "--receive <message>",
+      "intercept this message just before the node handles it",
+      messageArgument,
+    )
     .option("--peer <node>", "only to or from this node")
     .option(
       "--index <n>",
       "only if it carries or acknowledges this entry, or a later one",
       count("--index"),
     )
-    .option("--commit <n>", "only if it says that this entry is committed", count("--commit"))
-    .option("--term <n>", "only from this term on", count("--term"))
+    .option("--commit <n>", "only if it reports this entry as committed", count("--commit"))
+    .option("--term <n>", "only in this term or a later one", count("--term"))
     .addOption(forOption("fault"))
     .addHelpText("after", EXAMPLES)
     .action((node: string, action: Gate["action"], flags: GateFlags) =>

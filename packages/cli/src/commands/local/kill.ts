@@ -18,10 +18,10 @@ import { requireSelectors, resolveNodes, SELECTOR_HELP, targetOf } from "./lifec
 
 const EXAMPLES = `
 Examples:
-  quorate kill leader --wait     and tell how long the cluster was without a leader
+  quorate kill leader --wait     also report how long the cluster had no leader
   quorate kill n2 n3
   quorate kill all
-  quorate kill n1 -s TERM        only send another signal
+  quorate kill n1 -s TERM        send a different signal
 
 Undo: quorate start
 `;
@@ -31,7 +31,7 @@ interface KillOptions {
   readonly wait: boolean;
 }
 
-/** A process that was signalled, with what it was just before. */
+/** A signalled process, and the node's state just before the signal. */
 interface Killed {
   readonly id: NodeId;
   readonly noted: NotedProcess;
@@ -226,17 +226,13 @@ async function killNodes(
 export function addKillCommand({ program, act }: CommandLine): void {
   program
     .command("kill")
-    .summary("SIGKILL nodes of a local cluster")
+    .summary("crash nodes of a local cluster (SIGKILL)")
     .description(
-      "Ends processes at once, as a power cut would: nothing is flushed, nobody is told.",
+      "Kills node processes at once, as in a crash: they flush nothing and notify no peer.",
     )
     .argument("[nodes...]", SELECTOR_HELP)
-    .option("-s, --signal <name>", "another signal", signalArgument, "SIGKILL" as NodeJS.Signals)
-    .option(
-      "--wait",
-      "wait (at most --timeout) for the next leader, and say how long it took",
-      false,
-    )
+    .option("-s, --signal <name>", "signal to send", signalArgument, "SIGKILL" as NodeJS.Signals)
+    .option("--wait", "wait up to --timeout for a new leader, and report the failover time", false)
     .addHelpText("after", EXAMPLES)
     .action((nodes: string[], options: KillOptions) =>
       act((context) => killNodes(context, nodes, options)),

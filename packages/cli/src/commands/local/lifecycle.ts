@@ -15,12 +15,12 @@ import { lockCluster } from "../../local-cluster/cluster-lock.ts";
 import type { LocalCluster, LocalNodeState } from "../../local-cluster/local-cluster.ts";
 import { needsRoles, selectNodes } from "../../cluster/node-selector.ts";
 
-export const SELECTOR_HELP = "name of a node, leader, follower, random or all; several allowed";
+export const SELECTOR_HELP = "one or more of: a node name, leader, follower, random, all";
 
 /** How long to wait for the cluster's lock. No command holds it while it only waits for nodes. */
 export const LOCK_TIMEOUT_MS = 30_000;
 
-/** Waits for the lock on the cluster, and says so when another command holds it. */
+/** Acquires the cluster's lock, and prints a note if it has to wait for another command. */
 export function lock(
   context: CommandContext,
   clusterName: string,
@@ -38,9 +38,9 @@ export function lock(
   });
 }
 
-/** Lists what a command has kept that deletes a cluster's data. */
+/** Lists the paths that a purge did not delete. */
 export function printKept({ printer }: CommandContext, paths: readonly string[]): void {
-  for (const path of paths) printer.line(`Kept ${path}: nothing proves that it is this cluster's.`);
+  for (const path of paths) printer.line(`Kept ${path}: it may not belong to this cluster.`);
 }
 
 /** The nodes of a local cluster as a target for requests. */
@@ -70,8 +70,8 @@ function areRolesKnown(report: ClusterReport, selectors: readonly string[]): boo
 }
 
 /**
- * The nodes that the selectors mean now. `leader` and `follower` wait, at most `--timeout`, until
- * a node says that it is one.
+ * Resolves selectors to node ids. `leader` and `follower` wait up to `--timeout` for a node to
+ * report that role.
  */
 export async function resolveNodes(
   context: CommandContext,
@@ -90,7 +90,7 @@ export async function resolveNodes(
   return selectNodes({ selectors, nodes, states, pick: (count) => randomInt(Math.max(1, count)) });
 }
 
-/** Two nodes may call themselves leader. Then `leader` means the one with the newer term. */
+/** If two nodes claim to be leader, `leader` selects the one with the higher term. */
 function roleOf(report: ClusterReport | null, id: NodeId): Role | null {
   if (report === null) return null;
   const role = report.nodes.find((node) => node.id === id)?.role ?? null;
@@ -98,8 +98,8 @@ function roleOf(report: ClusterReport | null, id: NodeId): Role | null {
 }
 
 /**
- * Waits until started nodes have caught up, and reports it. It waits as long as they make progress,
- * and `--timeout` after that.
+ * Waits until the started nodes have caught up, and prints the outcome. Gives up after `--timeout`
+ * without progress.
  */
 export async function reportCatchUp(
   context: CommandContext,
@@ -110,10 +110,10 @@ export async function reportCatchUp(
   const began = performance.now();
   const { printer, options } = context;
   const catchUp = new CatchUp();
-  const look = (report: ClusterReport): ClusterReport | null =>
+  const check = (report: ClusterReport): ClusterReport | null =>
     catchUp.isDone(report, ids) && watch.hasHeardAll() ? report : null;
   const limits = { stillMs: options.timeoutMs, longestMs: null };
-  const { found } = await watch.whileMoving(look, limits, signal);
+  const { found } = await watch.whileMoving(check, limits, signal);
   const report = found ?? watch.report();
   const took = formatDuration(performance.now() - began);
   if (found === null) {
@@ -125,18 +125,21 @@ export async function reportCatchUp(
   return report;
 }
 
-/** How long a graceful end of a process may take. */
+/** How long a graceful shutdown may take. */
 export function graceOption(): Option {
-  return new Option("-t, --grace <duration>", "SIGKILL after this long")
+  return new Option(
+    "-t, --grace <duration>",
+    "send SIGKILL if a node has not stopped after this long",
+  )
     .default(5_000, "5s")
     .argParser(durationArgument);
 }
 
-/** @throws CommandError `usage` where no node was named. */
+/** @throws CommandError `usage` if no node was named. */
 export function requireSelectors(selectors: readonly string[], command: string): void {
   if (selectors.length > 0) return;
-  throw new CommandError("usage", `${command}: which node?`, {
-    why: [SELECTOR_HELP],
+  throw new CommandError("usage", `${command}: no node was given`, {
+    why: [`expected ${SELECTOR_HELP}`],
     try: [`quorate ${command} leader`, `quorate ${command} n1`, "quorate ps"],
   });
 }

@@ -4,8 +4,8 @@ import { plainSpelling } from "@quorate/wire/text";
 import { type CommandLine, durationArgument } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { type Aim, aimAll, forOption } from "./fault-request.ts";
-import { look, resolveMember } from "./line-request.ts";
+import { type FaultInjection, injectFaults, forOption } from "./fault-request.ts";
+import { observeTarget, resolveMember } from "./observed-cluster.ts";
 
 const EXAMPLES = `
 Examples:
@@ -28,12 +28,14 @@ function dropArgument(text: string): number {
     /^(\d+(?:[.,]\d+)?) ?%$/u.exec(plainSpelling(text))?.[1]?.replace(",", "."),
   );
   if (percent <= 100) return percent / 100;
-  throw new CommandError("usage", `--drop: "${text}" is not a share from 0% to 100%`, {
+  throw new CommandError("usage", `--drop: "${text}" is not a percentage from 0% to 100%`, {
     try: ["--drop 10%"],
   });
 }
 
-/** `50ms`, `50ms±10`, `50±10ms`, `1s+-200ms`: a number without a unit has that of the other. */
+/**
+ * Parses `50ms`, `50ms±10`, `50±10ms` or `1s+-200ms`. A number without a unit takes the other's.
+ */
 function delayArgument(text: string): LinkFlags["delay"] {
   const unit = /[a-z]+/iu.exec(text)?.[0] ?? "";
   const parts = /^(.*?)(?:±|\+\/?-)(.*)$/u.exec(text)?.slice(1) ?? [text];
@@ -48,20 +50,20 @@ async function link(
   names: readonly string[],
   flags: LinkFlags,
 ): Promise<void> {
-  const harm = { dropRate: flags.drop ?? 0, delayMs: 0, jitterMs: 0, ...flags.delay };
-  if (harm.dropRate === 0 && harm.delayMs === 0) {
+  const impairment = { dropRate: flags.drop ?? 0, delayMs: 0, jitterMs: 0, ...flags.delay };
+  if (impairment.dropRate === 0 && impairment.delayMs === 0) {
     throw new CommandError("usage", "link needs a --drop or a --delay above 0", {
       try: ["quorate link n1 n2 --drop 10%", "quorate heal"],
     });
   }
-  const asked = await look(context);
-  const [first = "", second = ""] = names.map((name) => resolveMember(name, asked));
-  const sent = (id: string, peer: string): Aim => ({
+  const observed = await observeTarget(context);
+  const [first = "", second = ""] = names.map((name) => resolveMember(name, observed));
+  const sent = (id: string, peer: string): FaultInjection => ({
     id,
-    fault: { kind: "link", direction: "to", peer, ...harm },
+    fault: { kind: "link", direction: "to", peer, ...impairment },
   });
-  await aimAll(
-    asked,
+  await injectFaults(
+    observed,
     [sent(first, second), ...(flags.oneWay ? [] : [sent(second, first)])],
     flags.for,
   );
@@ -70,13 +72,17 @@ async function link(
 export function addLinkCommand({ program, act }: CommandLine): void {
   program
     .command("link")
-    .summary("make the line between two nodes lose or delay messages")
-    .description("Makes the line between two nodes lose or delay messages.")
-    .argument("<node>", "its name, or leader")
-    .argument("<peer>", "the other end")
-    .option("--drop <percent>", "share of the messages that is lost", dropArgument)
-    .option("--delay <duration>", "by how much the others are late: 50ms, 50ms±10", delayArgument)
-    .option("--one-way", "only what the first node sends", false)
+    .summary("drop or delay messages between two nodes")
+    .description("Makes the link between two nodes drop or delay messages.")
+    .argument("<node>", "node name, or leader")
+    .argument("<peer>", "the node at the other end")
+    .option("--drop <percent>", "percentage of messages to drop", dropArgument)
+    .option(
+      "--delay <duration>",
+      "delay per message, with optional jitter: 50ms, 50ms±10",
+      delayArgument,
+    )
+    .option("--one-way", "affect only messages from <node> to <peer>", false)
     .addOption(forOption("fault"))
     .addHelpText("after", EXAMPLES)
     .action((node: string, peer: string, flags: LinkFlags) =>

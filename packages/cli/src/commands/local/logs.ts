@@ -14,10 +14,10 @@ import { selectLocal } from "./stop.ts";
 
 const EXAMPLES = `
 Examples:
-  quorate logs                 the newest lines of every node
+  quorate logs                 the last lines from every node
   quorate logs n2 -n 1000
-  quorate logs leader -f       and what comes, until Ctrl-C
-  quorate logs n1 --raw | jq   the lines as the node wrote them: JSON
+  quorate logs leader -f       follow new lines until Ctrl-C
+  quorate logs n1 --raw | jq   the original JSON lines
 `;
 
 interface LogsOptions {
@@ -40,7 +40,7 @@ function prefixOf(context: CommandContext, log: NodeLog, logs: readonly NodeLog[
   return logs.length === 1 ? "" : `${context.printer.paint("strong", log.id)} `;
 }
 
-/** Prints what is appended, until Ctrl-C. That is the normal end, so it is no failure. */
+/** Prints new lines until Ctrl-C, which counts as success. */
 function follow(context: CommandContext, logs: readonly NodeLog[], isRaw: boolean): Promise<void> {
   const signal = context.interrupts.claim();
   const printNew = (log: NodeLog): void => {
@@ -48,7 +48,7 @@ function follow(context: CommandContext, logs: readonly NodeLog[], isRaw: boolea
     log.follower.readNew((line) => printLine(context, line, prefix, isRaw));
   };
   return new Promise((resolve) => {
-    // Watches the folder, because a log that is too long is renamed and goes on in a new file.
+    // Watch the folder, because rotation renames the log and starts a new file.
     const watchers = logs.map((log) => {
       const name = basename(log.path);
       return watch(dirname(log.path), (_event, changed) => {
@@ -91,18 +91,18 @@ export function addLogsCommand({ program, act }: CommandLine): void {
     .command("logs")
     .summary("print the logs of local nodes")
     .description(
-      "Prints the newest lines of the logs of nodes, all of them if none is named. A node keeps its " +
-        "log in two parts of 8 MiB at most, node.log and node.log.1.",
+      "Prints the last log lines of the given nodes, or of all nodes. Each node rotates its " +
+        "log between two files of up to 8 MiB, node.log and node.log.1.",
     )
     .argument("[nodes...]", SELECTOR_HELP)
-    .option("-f, --follow", "go on with new lines, until Ctrl-C", false)
+    .option("-f, --follow", "keep printing new lines until Ctrl-C", false)
     .option(
       "-n, --lines <count>",
-      "how many lines of each node",
+      "number of lines per node",
       wholeNumberArgument("-n", 0, 1e6),
       100,
     )
-    .option("--raw", "the lines as the node wrote them", false)
+    .option("--raw", "print the original JSON lines", false)
     .addHelpText("after", EXAMPLES)
     .action((nodes: string[], options: LogsOptions) =>
       act((context) => printLogs(context, nodes, options)),

@@ -15,21 +15,27 @@ import {
 } from "../../cluster/line-cuts.ts";
 import type { JsonValue } from "../../output/json.ts";
 import { forOption } from "./fault-request.ts";
-import type { AskedCluster } from "./line-request.ts";
-import { failureOf, look, reachable, resolveMember, tell } from "./line-request.ts";
+import type { ObservedCluster } from "./observed-cluster.ts";
+import {
+  failureOf,
+  observeTarget,
+  reachable,
+  resolveMember,
+  sendCuts,
+} from "./observed-cluster.ts";
 
 const PARTITION_EXAMPLES = `
 Examples:
-  quorate partition n1               n1 alone; all others together
-  quorate partition leader           whoever leads now, alone
-  quorate partition n1,n2 n3         three sides, where there are more than three nodes
-  quorate partition n1 --one-way     what n1 sends is lost; at first it hears the others
+  quorate partition n1               isolate n1 from all other nodes
+  quorate partition leader           isolate the current leader
+  quorate partition n1,n2 n3         three sides, if there are more than three nodes
+  quorate partition n1 --one-way     drop what n1 sends; at first it still receives
   quorate partition n1 --for 30s
 
-All nodes that are not named form the last side. A new partition replaces an earlier one.
-Only the lines between nodes are cut. Clients still reach all of them.
-A line that is cut one way still works the other way for about 5 s. Then the nodes close its
-connections, because no answer comes over them, and the line is silent both ways.
+The nodes that you do not name form the last side. A new partition replaces the previous one.
+Only links between nodes are cut: clients can still reach every node.
+After a one-way cut, the other direction works for about 5 s. The nodes then close the connections
+for lack of replies, and the link is down in both directions.
 Undo: quorate heal
 `;
 
@@ -39,12 +45,12 @@ interface PartitionOptions {
 }
 
 /** The sides that the arguments name. All other nodes form one more side. */
-function sidesFrom(args: readonly string[], asked: AskedCluster): NodeId[][] {
+function sidesFrom(args: readonly string[], observed: ObservedCluster): NodeId[][] {
   const sides = args.map((group) =>
     group
       .split(",")
       .filter((name) => name !== "")
-      .map((name) => resolveMember(name, asked)),
+      .map((name) => resolveMember(name, observed)),
   );
   const named = sides.flat();
   const twice = named.find((id, at) => named.indexOf(id) !== at);
@@ -53,57 +59,60 @@ function sidesFrom(args: readonly string[], asked: AskedCluster): NodeId[][] {
       try: ["quorate partition n1,n2 n3"],
     });
   }
-  const rest = asked.nodes.map(({ id }) => id).filter((id) => !named.includes(id));
+  const rest = observed.nodes.map(({ id }) => id).filter((id) => !named.includes(id));
   return [...sides, rest].filter((side) => side.length > 0);
 }
 
 function cutsFor(sides: readonly NodeId[][], oneWay: boolean): LineCut[] {
   const [first, ...others] = sides;
   if (first === undefined || others.length === 0) {
-    throw new CommandError("usage", "a partition has two sides or more", {
+    throw new CommandError("usage", "a partition needs at least two sides", {
       try: ["quorate partition n1", "quorate heal"],
     });
   }
   return oneWay ? cutsOneWay(first, others.flat()) : cutsBetween(sides);
 }
 
-/** Cuts all of these lines. If that is not possible, it cuts none. */
-async function cutLines(
-  asked: AskedCluster,
+/** Cuts all of these links, or none if any of them cannot be cut. */
+async function cutLinks(
+  observed: ObservedCluster,
   cuts: readonly LineCut[],
   ttlMs: number,
 ): Promise<CutOutcome[]> {
-  const outcomes = await tell(asked, reachable(asked), cuts, ttlMs);
+  const outcomes = await sendCuts(observed, reachable(observed), cuts, ttlMs);
   const refused = outcomes.find(({ error }) => error !== null && isRefusal(error.code));
-  const whole = uncutLines(cuts, outcomes);
-  if (refused === undefined && whole.length === 0) return outcomes;
-  const undone = await mend(asked);
+  const uncut = uncutLines(cuts, outcomes);
+  if (refused === undefined && uncut.length === 0) return outcomes;
+  const undone = await rollBackCuts(observed);
   if (refused?.error !== undefined && refused.error !== null) {
     throw new CommandError("failed", `${refused.id}: ${refused.error.message}`, {
       why: [whyRefused(refused.error.code), undone],
-      try: ["quorate up   (a local cluster: its nodes can be cut off)", "quorate status -o json"],
+      try: ["quorate up   (a local cluster: its nodes allow faults)", "quorate status -o json"],
       cause: refused.error,
     });
   }
-  const lines = describeCuts([], whole);
-  throw new CommandError(failureOf(outcomes), `not cut: ${lines}`, {
-    why: [`no end of ${whole.length === 1 ? "this line" : "these lines"} has obeyed`, undone],
+  const links = describeCuts([], uncut);
+  throw new CommandError(failureOf(outcomes), `could not cut ${links}`, {
+    why: [
+      `neither end of ${uncut.length === 1 ? "this link" : "these links"} confirmed the cut`,
+      undone,
+    ],
     try: [
-      ...repairCommands(asked.report.nodes.filter(({ answer }) => answer.kind !== "answered")),
+      ...repairCommands(observed.report.nodes.filter(({ answer }) => answer.kind !== "answered")),
       "quorate status",
     ],
   });
 }
 
-/** Heals what was just cut, and describes the result: an earlier partition is healed with it. */
-async function mend(asked: AskedCluster): Promise<string> {
-  const outcomes = await tell(asked, reachable(asked), [], 0);
+/** Rolls back the cuts, and describes the result. This also heals any earlier partition. */
+async function rollBackCuts(observed: ObservedCluster): Promise<string> {
+  const outcomes = await sendCuts(observed, reachable(observed), [], 0);
   const stuck = outcomes.filter(({ error }) => error !== null && !isRefusal(error.code));
   if (stuck.length > 0) {
     return `${stuck.map(({ id }) => id).join(", ")} may still be cut off: quorate heal`;
   }
-  if (asked.report.cuts.length === 0) return "no line is cut";
-  return "no line is cut: the earlier partition was undone, too";
+  if (observed.report.cuts.length === 0) return "no link is cut";
+  return "no link is cut: the previous partition was also healed";
 }
 
 function isRefusal(code: string): boolean {
@@ -113,19 +122,19 @@ function isRefusal(code: string): boolean {
 function whyRefused(code: string): string {
   return code === "faultsNotAllowed"
     ? "only nodes that were started with --allow-faults can be cut off"
-    : "the node does not take these cuts";
+    : "the node rejected these cuts as invalid";
 }
 
-/** Refuses before anything is changed if a node says that it takes no cuts. */
-function checkAllowed({ report }: AskedCluster): void {
+/** Fails before changing anything if a node does not allow faults. */
+function checkAllowed({ report }: ObservedCluster): void {
   const not = report.nodes.filter(
     ({ answer }) => answer.kind === "answered" && !answer.status.faultsAllowed,
   );
   if (not.length === 0) return;
   const names = not.map(({ id }) => id).join(", ");
-  throw new CommandError("failed", `the lines of ${names} cannot be cut`, {
+  throw new CommandError("failed", `the links of ${names} cannot be cut`, {
     why: [`${not.length === 1 ? "it was" : "they were"} not started with --allow-faults`],
-    try: ["quorate restart   (a local cluster: its nodes are)"],
+    try: ["quorate restart   (restarts a local cluster's nodes with that flag)"],
   });
 }
 
@@ -135,25 +144,25 @@ async function partition(
   options: PartitionOptions,
 ): Promise<void> {
   if (groups.length === 0) {
-    throw new CommandError("usage", "partition: which nodes?", {
-      why: ["names of nodes, or leader, with commas between those of one side"],
+    throw new CommandError("usage", "partition: no nodes were given", {
+      why: ["each argument is one side: node names or leader, separated by commas"],
       try: ["quorate partition leader", "quorate partition n1,n2 n3"],
     });
   }
-  const asked = await look(context);
-  const sides = sidesFrom(groups, asked);
+  const observed = await observeTarget(context);
+  const sides = sidesFrom(groups, observed);
   const cuts = cutsFor(sides, options.oneWay);
-  checkAllowed(asked);
-  const outcomes = await cutLines(asked, cuts, options.for);
-  const ids = asked.nodes.map(({ id }) => id);
+  checkAllowed(observed);
+  const outcomes = await cutLinks(observed, cuts, options.for);
+  const ids = observed.nodes.map(({ id }) => id);
   const { printer } = context;
   const undo = printer.paint("dim", printer.hints.in("Undo: quorate heal"));
-  const limit = `It heals by itself after ${formatDuration(options.for)}.`;
+  const limit = `It heals automatically after ${formatDuration(options.for)}.`;
   printer.line(`Partition set: ${describeCuts(ids, cuts)}. ${limit}   ${undo}`);
   const silent = ids.filter((id) => !hasObeyed(outcomes, id));
   if (silent.length > 0) {
     const names = silent.join(", ");
-    printer.line(`! ${names} did not answer: the other ends of the lines are cut`);
+    printer.line(`! ${names} did not reply: the links are cut at their other ends`);
   }
   printer.document("PartitionResult", {
     sides: options.oneWay ? [sides[0] ?? [], sides.slice(1).flat()] : sides,
@@ -171,10 +180,10 @@ function cutFields(cuts: readonly LineCut[]): JsonValue {
 export function addPartitionCommand({ program, act }: CommandLine): void {
   program
     .command("partition")
-    .summary("cut the lines between nodes")
-    .description("Cuts the lines between groups of nodes, as a broken network would.")
-    .argument("[groups...]", "nodes of one side, with commas between; several sides allowed")
-    .option("--one-way", "lose only what the first side sends", false)
+    .summary("partition the network between nodes")
+    .description("Simulates a network partition by cutting the links between groups of nodes.")
+    .argument("[groups...]", "one argument per side, each a comma-separated list of nodes")
+    .option("--one-way", "drop only messages that the first side sends", false)
     .addOption(forOption("partition"))
     .addHelpText("after", PARTITION_EXAMPLES)
     .action((groups: string[], options: PartitionOptions) =>

@@ -8,7 +8,7 @@ import { selectLocal } from "./stop.ts";
 
 const PAUSE_EXAMPLES = `
 Examples:
-  quorate pause leader       connected, but silent: the others elect a new leader
+  quorate pause leader       it stays connected but silent, so the others elect a new leader
   quorate pause n2
 
 Undo: quorate resume
@@ -40,7 +40,7 @@ const RESUME: PauseAction = {
   kind: "ResumeResult",
 };
 
-/** Signals one node; returns its name if that changed anything. */
+/** Signals one node. Returns its id if its state changed. */
 function signalOne(
   context: CommandContext,
   cluster: LocalCluster,
@@ -51,11 +51,11 @@ function signalOne(
   if (state !== action.from) {
     const remedy = state === "down" ? [`quorate start ${id}`] : [];
     if (state === "down") throw new CommandError("failed", `${id} is down`, { try: remedy });
-    context.printer.line(`${id} is ${state} already.`);
+    context.printer.line(`${id} is already ${state}.`);
     return [];
   }
   if (cluster.signal(id, action.signal) === null) {
-    throw new CommandError("failed", `${id} ended just now`, { try: [`quorate start ${id}`] });
+    throw new CommandError("failed", `${id} has just exited`, { try: [`quorate start ${id}`] });
   }
   const undo = action.signal === "SIGSTOP" ? `   Undo: quorate resume ${id}` : "";
   const { printer } = context;
@@ -83,7 +83,7 @@ export function addPauseCommand({ program, act }: CommandLine): void {
   program
     .command("pause")
     .summary("freeze nodes of a local cluster (SIGSTOP)")
-    .description("Freezes processes: they keep their connections and answer nothing.")
+    .description("Freezes node processes: their connections stay open, but they do not reply.")
     .argument("[nodes...]", SELECTOR_HELP)
     .addHelpText("after", PAUSE_EXAMPLES)
     .action((nodes: string[]) =>
@@ -98,9 +98,9 @@ export function addResumeCommand({ program, act }: CommandLine): void {
   program
     .command("resume")
     .alias("unpause")
-    .summary("let paused nodes go on (SIGCONT)")
-    .description("Lets paused processes go on, all of them if none is named.")
-    .argument("[nodes...]", "name of a paused node, random or all; several allowed")
+    .summary("resume paused nodes (SIGCONT)")
+    .description("Resumes the given nodes, or all paused nodes.")
+    .argument("[nodes...]", "one or more of: a paused node's name, random, all")
     .addHelpText("after", RESUME_EXAMPLES)
     .action((nodes: string[]) =>
       act((context) => changePause(context, nodes.length === 0 ? ["all"] : nodes, RESUME)),

@@ -9,7 +9,7 @@ import { findClusterFolder } from "../../cluster/target.ts";
 const EXAMPLES = `
 Examples:
   quorate ps         processes of the local cluster
-  quorate ps -a      of every local cluster, running or not
+  quorate ps -a      all local clusters, running or not
 `;
 
 interface PsOptions {
@@ -46,7 +46,9 @@ function ps(context: CommandContext, options: PsOptions): void {
   if (isNone) printer.note(printer.hints.in("There is no local cluster. Start one: quorate up"));
   else printer.table(tableOf(context, found));
   for (const { name, place } of clusters) {
-    if (place.original !== null) printer.note(`${name}: the same cluster is in ${place.original}`);
+    if (place.original !== null) {
+      printer.note(`${name}: the same cluster is also in ${place.original}`);
+    }
   }
   for (const { name, error } of unreadable) {
     const remedies = printer.hints.in(error.remedies.join("   ·   "));
@@ -74,9 +76,9 @@ function ps(context: CommandContext, options: PsOptions): void {
 export function addPsCommand({ program, act }: CommandLine): void {
   program
     .command("ps")
-    .summary("processes of local clusters")
+    .summary("list the processes of local clusters")
     .description("Lists the processes of a local cluster: state, pid, address, data.")
-    .option("-a, --all", "every local cluster", false)
+    .option("-a, --all", "show all local clusters", false)
     .addHelpText("after", EXAMPLES)
     .action((options: PsOptions) => act((context) => ps(context, options)));
 }

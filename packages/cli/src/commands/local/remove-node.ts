@@ -14,28 +14,21 @@ import { isOut, leaderStatus } from "../../cluster/member-progress.ts";
 import { observeCluster } from "../../cluster/observe.ts";
 import { reportFields } from "../../output/status-table.ts";
 import { requireLocalCluster } from "../../cluster/target.ts";
-import {
-  graceOption,
-  lock,
-  printKept,
-  requireSelectors,
-  SELECTOR_HELP,
-  targetOf,
-} from "./lifecycle.ts";
+import { graceOption, lock, printKept, requireSelectors, targetOf } from "./lifecycle.ts";
 import { PLAIN_CHANGE, requestChange } from "../cluster/member-request.ts";
 import { selectLocal } from "./stop.ts";
 
 const EXAMPLES = `
 Examples:
   quorate remove-node n4
-  quorate remove-node leader       the others elect another one
-  quorate remove-node n4 --purge   delete its data and logs too
+  quorate remove-node leader       the others elect a new leader
+  quorate remove-node n4 --purge   also delete its data and logs
 
-First the members remove the node, then its process is stopped. Its name is never used again.
+The node is removed from the membership first, and then stopped. Its name cannot be reused.
 `;
 
 const GRACE_DEFAULT_MS = 5_000;
-const OUT_WAIT_MS = 30_000;
+const REMOVAL_TIMEOUT_MS = 30_000;
 
 export interface RemoveNodeOptions {
   readonly force: boolean;
@@ -51,13 +44,13 @@ export const KEEP_DATA: RemoveNodeOptions = {
   grace: GRACE_DEFAULT_MS,
 };
 
-/** What the leader says now. It is asked again, because a stream may be a moment behind. */
-async function askReport(cluster: LocalCluster): Promise<ClusterReport> {
+/** Queries the nodes directly, because a status stream may lag slightly. */
+async function fetchReport(cluster: LocalCluster): Promise<ClusterReport> {
   return reportCluster(await observeCluster(targetOf(cluster)));
 }
 
 /** Waits until another node leads and has committed the node's removal. */
-async function waitUntilOut(
+async function waitUntilRemoved(
   context: CommandContext,
   cluster: LocalCluster,
   id: NodeId,
@@ -65,11 +58,11 @@ async function waitUntilOut(
   const began = performance.now();
   const watch = new ClusterWatch(targetOf(cluster));
   try {
-    const look = (report: ClusterReport): ClusterReport | null =>
+    const check = (report: ClusterReport): ClusterReport | null =>
       isOut(report, id) ? report : null;
-    const report = await watch.until(look, OUT_WAIT_MS, null);
+    const report = await watch.until(check, REMOVAL_TIMEOUT_MS, null);
     if (report === null) {
-      const waited = formatDuration(OUT_WAIT_MS);
+      const waited = formatDuration(REMOVAL_TIMEOUT_MS);
       throw new CommandError("checkFailed", `${id} is still a member after ${waited}`, {
         why: [describeMargin(watch.report())],
         try: ["quorate member list", `quorate remove-node ${id}`],
@@ -77,33 +70,33 @@ async function waitUntilOut(
     }
     const { printer } = context;
     const took = formatDuration(performance.now() - began);
-    printer.line(`${printer.paint("good", "✓")} ${id} is no member any more (after ${took}).`);
+    printer.line(`${printer.paint("good", "✓")} ${id} is no longer a member (after ${took}).`);
     return report;
   } finally {
     await watch.close();
   }
 }
 
-/** Has the members remove the node. Resolves at once if they do not know it. */
+/** Removes the node from the membership, unless it is already absent. */
 async function leave(
   context: CommandContext,
   cluster: LocalCluster,
   id: NodeId,
   force: boolean,
 ): Promise<void> {
-  const status = leaderStatus(await askReport(cluster));
+  const status = leaderStatus(await fetchReport(cluster));
   if (status !== null && !status.members.some((member) => member.id === id)) {
-    context.printer.line(`${id} is no member: only its process is left.`);
+    context.printer.line(`${id} is not a member: only its process remains.`);
     return;
   }
   const flags = { ...PLAIN_CHANGE, force };
   await requestChange(context, targetOf(cluster), { kind: "remove", id }, flags);
-  await waitUntilOut(context, cluster, id);
+  await waitUntilRemoved(context, cluster, id);
 }
 
 /**
- * Takes a node out of the cluster and stops it. The caller holds the cluster's lock. Its data
- * stays on the disk unless `purge` is set.
+ * Removes a node from the cluster and stops it. The caller holds the cluster's lock. The data is
+ * kept unless `purge` is set.
  */
 export async function shrinkByOne(
   context: CommandContext,
@@ -115,10 +108,10 @@ export async function shrinkByOne(
   const { pid } = cluster.node(id);
   const ending = await cluster.stop(id, options.grace, "quorate remove-node");
   const kept = cluster.removeNode(id, { wasMember: true, purge: options.purge });
-  const words = { stopped: "Stopped", killed: "Did not stop in time, so killed" } as const;
+  const words = { stopped: "Stopped", killed: "Grace period expired: killed" } as const;
   const stopped = ending === null ? "" : `${words[ending]} ${id} (pid ${pid ?? "-"}). `;
   const deleted =
-    kept.length === 0 ? "Its data is deleted." : "What is surely its data is deleted.";
+    kept.length === 0 ? "Its data is deleted." : "Its data is deleted, except for the paths below.";
   const data = options.purge ? deleted : `Its data is kept in ${kept.join(", ")}`;
   context.printer.line(`${stopped}${data}`);
   if (options.purge) printKept(context, kept);
@@ -139,7 +132,7 @@ async function removeNode(
     const [id] = ids;
     if (id === undefined || ids.length > 1) throw oneAtATime(ids);
     await shrinkByOne(context, cluster, id, options);
-    const report = await askReport(cluster);
+    const report = await fetchReport(cluster);
     context.printer.line(`${describeMargin(report)}.`);
     context.printer.document("RemoveNodeResult", {
       id,
@@ -152,20 +145,24 @@ async function removeNode(
 }
 
 function oneAtATime(ids: readonly NodeId[]): CommandError {
-  return new CommandError("usage", `remove-node: ${ids.length} nodes are meant, and one can go`, {
-    why: ["members leave one after the other, so that each majority overlaps with the next"],
-    try: ids.slice(0, 1).map((id) => `quorate remove-node ${id}`),
-  });
+  return new CommandError(
+    "usage",
+    `remove-node takes exactly one node, but ${ids.length} were selected`,
+    {
+      why: ["each removal is a separate membership change"],
+      try: ids.slice(0, 1).map((id) => `quorate remove-node ${id}`),
+    },
+  );
 }
 
 export function addRemoveNodeCommand({ program, act }: CommandLine): void {
   program
     .command("remove-node")
-    .summary("take a node out of the cluster and stop it")
-    .description("Takes a node out of the cluster, the leader too, and stops its process.")
-    .argument("<node>", SELECTOR_HELP.replace(", random or all; several allowed", " or random"))
-    .option("--force", "even if too few of the remaining nodes answer", false)
-    .option("--purge", "delete its data and logs too", false)
+    .summary("remove a node from the cluster and stop it")
+    .description("Removes a node from the cluster, even the leader, and stops its process.")
+    .argument("<node>", "a node name, leader, follower or random")
+    .option("--force", "proceed even if too few of the remaining nodes are reachable", false)
+    .option("--purge", "also delete its data and logs", false)
     .option("-y, --yes", "do not ask before deleting", false)
     .addOption(graceOption())
     .addHelpText("after", EXAMPLES)

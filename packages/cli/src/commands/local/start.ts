@@ -25,8 +25,8 @@ Examples:
   quorate start n2
   quorate start all --no-wait
 
-A node comes back with its data and its port, and is sent what it missed.
-A paused node is not down: quorate resume.
+A node restarts with its data, on the same port, and catches up from the leader.
+For a paused node, use quorate resume.
 `;
 
 interface StartOptions {
@@ -53,12 +53,12 @@ function nodesToStart(cluster: LocalCluster, selectors: readonly string[]): Node
 function describeNotDown(node: LocalNodeReport): string {
   return node.state === "paused"
     ? `! ${node.id} is paused, not down: quorate resume ${node.id}`
-    : `${node.id} already runs (pid ${node.pid ?? "-"}).`;
+    : `${node.id} is already running (pid ${node.pid ?? "-"}).`;
 }
 
-/** Unless `--no-wait` was given, every launched node has answered by now. */
+/** Unless `--no-wait` was given, every launched node has replied by now. */
 function howItStarts({ bootId }: RunFile): string {
-  return bootId === null ? "takes in its data, and will answer" : "answers";
+  return bootId === null ? "is loading its data, and will listen" : "is listening";
 }
 
 function printLaunched(
@@ -68,13 +68,13 @@ function printLaunched(
 ): void {
   const { printer } = context;
   for (const { id, run, adopted } of launched) {
-    const how = adopted ? "was running without a note of it" : howItStarts(run);
+    const how = adopted ? "was already running, untracked," : howItStarts(run);
     const { address } = cluster.node(id);
     printer.line(`${printer.paint("good", "✓")} ${id} ${how} on ${address} (pid ${run.pid})`);
   }
 }
 
-/** What to say about nodes that were selected but are not down. */
+/** Explains why there is nothing to start. */
 function printNotDown(
   context: CommandContext,
   cluster: LocalCluster,
@@ -108,8 +108,8 @@ async function waitForCatchUp(
 }
 
 /**
- * Starts nodes that are down, and tells how they come back. `held` is the cluster's lock: it is
- * released as soon as their processes run.
+ * Starts nodes that are down, and reports their recovery. `held` is the cluster's lock, which is
+ * released as soon as the processes are spawned.
  */
 export async function startNodes(
   context: CommandContext,
@@ -160,8 +160,8 @@ export function addStartCommand({ program, act }: CommandLine): void {
   program
     .command("start")
     .summary("start nodes of a local cluster that are down")
-    .description("Starts nodes that are down, all of them if none is named.")
-    .argument("[nodes...]", "name of a node, random or all; several allowed")
+    .description("Starts the given nodes, or all nodes that are down.")
+    .argument("[nodes...]", "one or more of: a node name, random, all")
     .option("--no-wait", "do not wait until they have caught up")
     .addHelpText("after", EXAMPLES)
     .action((nodes: string[], options: StartOptions) =>

@@ -19,7 +19,7 @@ import { startNodes } from "./start.ts";
 const STOP_EXAMPLES = `
 Examples:
   quorate stop n2
-  quorate stop leader        it hands leadership over first
+  quorate stop leader        it transfers leadership first
   quorate stop all -t 10s
 
 Undo: quorate start
@@ -35,7 +35,7 @@ interface StopOptions {
   readonly grace: number;
 }
 
-/** The nodes that selectors mean, with a look at their roles where a selector needs it. */
+/** Resolves selectors to node ids, querying roles only if a selector needs them. */
 export async function selectLocal(
   context: CommandContext,
   cluster: LocalCluster,
@@ -60,7 +60,7 @@ async function stopNodes(
     ids.map(async (id) => {
       const { pid } = cluster.node(id);
       const ending = await cluster.stop(id, graceMs, "quorate stop");
-      const words = { stopped: "Stopped", killed: "Did not stop in time, so killed" } as const;
+      const words = { stopped: "Stopped", killed: "Grace period expired: killed" } as const;
       context.printer.line(
         ending === null ? `${id} was not running.` : `${words[ending]} ${id} (pid ${pid ?? "-"}).`,
       );
@@ -108,7 +108,9 @@ export function addStopCommand({ program, act }: CommandLine): void {
   program
     .command("stop")
     .summary("stop nodes of a local cluster gracefully")
-    .description("SIGTERM: a leader hands over, everything is flushed. SIGKILL after -t.")
+    .description(
+      "Sends SIGTERM: a leader transfers leadership, and each node flushes its data and exits.",
+    )
     .argument("[nodes...]", SELECTOR_HELP)
     .addOption(graceOption())
     .addHelpText("after", STOP_EXAMPLES)

@@ -28,17 +28,17 @@ const EXAMPLES = `
 Examples:
   quorate up                                  three nodes on 127.0.0.1:7001 to 7003
   quorate up -n 5 --name five --base-port 7101
-  quorate up --fresh -y                       delete the data of the last time and begin anew
+  quorate up --fresh -y                       delete the existing data and start over
 
-The nodes go on after this command and its terminal are gone: quorate down stops them.
-Nodes with much data take a while to start. The command waits as long as they make progress, and
-never ends them. Run it again to start nodes that are down.
-Exit code 9: a port is taken, or the cluster exists with other nodes or ports.
+The nodes run in the background, even after the terminal closes. Stop them with quorate down.
+Nodes with a lot of data take a while to start: the command waits while they make progress, and
+leaves them running if it times out. Run it again to start any nodes that are down.
+Exit code 9: a port is in use, or the cluster already exists with different nodes or ports.
 `;
 
 const NODES_MAX = 99;
-/** If there is no leader and no progress for this long, something is wrong. */
-const STILL_MS = 20_000;
+/** The wait for a leader fails after this long without progress. */
+const STALL_TIMEOUT_MS = 20_000;
 const STOP_GRACE_MS = 5_000;
 
 interface UpOptions {
@@ -47,18 +47,18 @@ interface UpOptions {
   readonly dir?: string;
   readonly fresh: boolean;
   readonly yes: boolean;
-  /** False: `--no-wait`. True: neither flag. */
+  /** False with `--no-wait`, true if neither flag is given. */
   readonly wait: number | boolean;
 }
 
 /** A cluster that is being started. */
-interface Ascent {
+interface Startup {
   readonly cluster: LocalCluster;
   readonly isNew: boolean;
   readonly held: ClusterLock;
   readonly signal: AbortSignal;
   readonly began: number;
-  /** False: `--no-wait`. Null: as long as the nodes make progress. */
+  /** False with `--no-wait`. Null waits as long as the nodes make progress. */
   readonly waitMs: number | null | false;
 }
 
@@ -81,11 +81,11 @@ async function openOrCreate(
   return { cluster: await createCluster(context.stateRoot, name, shape), isNew: true };
 }
 
-async function launch(context: CommandContext, ascent: Ascent): Promise<LaunchedNode[]> {
-  const { cluster, isNew, signal, waitMs } = ascent;
+async function launch(context: CommandContext, startup: Startup): Promise<LaunchedNode[]> {
+  const { cluster, isNew, signal, waitMs } = startup;
   const down = cluster.nodes().filter((node) => node.state === "down");
   if (down.length === 0) return [];
-  const verb = isNew ? "Starting" : "Starting what is down of";
+  const verb = isNew ? "Starting" : "Starting the stopped nodes of";
   context.printer.line(`${verb} cluster "${cluster.name}" in ${cluster.file.directory}`);
   const launched = await showingStarts(context, cluster, () =>
     launchNodes(
@@ -97,7 +97,7 @@ async function launch(context: CommandContext, ascent: Ascent): Promise<Launched
         signal,
         reason: "quorate up",
         areNew: isNew,
-        onSpawned: () => releaseEarly(ascent),
+        onSpawned: () => releaseEarly(startup),
       },
     ),
   );
@@ -106,10 +106,8 @@ async function launch(context: CommandContext, ascent: Ascent): Promise<Launched
   return launched;
 }
 
-/**
- * If a new cluster does not start, it is deleted again. Until then no other command knows of it.
- */
-function releaseEarly({ isNew, held }: Ascent): void {
+/** A new cluster stays locked, because it is deleted again if it fails to start. */
+function releaseEarly({ isNew, held }: Startup): void {
   if (!isNew) held.release();
 }
 
@@ -117,19 +115,19 @@ function runningIn({ nodes }: ClusterReport): NodeId[] {
   return nodes.filter((node) => node.localState === "running").map(({ id }) => id);
 }
 
-/** Waits until a leader leads and every running node has caught up. */
-async function waitForLeader(context: CommandContext, ascent: Ascent): Promise<ClusterReport> {
-  const { cluster, isNew, began, signal, waitMs } = ascent;
+/** Waits until there is a leader and every running node has caught up. */
+async function waitForLeader(context: CommandContext, startup: Startup): Promise<ClusterReport> {
+  const { cluster, isNew, began, signal, waitMs } = startup;
   const watch = new ClusterWatch(targetOf(cluster));
   const catchUp = new CatchUp();
-  const look = (report: ClusterReport): ClusterReport | null =>
+  const check = (report: ClusterReport): ClusterReport | null =>
     catchUp.isDone(report, runningIn(report)) ? report : null;
-  // A time that somebody gave is kept, even if the nodes still make progress.
+  // An explicit `--wait` is a hard deadline, even if the nodes are still making progress.
   const leftMs = typeof waitMs === "number" ? began + waitMs - performance.now() : null;
-  const limits = { stillMs: leftMs === null ? STILL_MS : Infinity, longestMs: leftMs };
+  const limits = { stillMs: leftMs === null ? STALL_TIMEOUT_MS : Infinity, longestMs: leftMs };
   try {
     const { found } = await showingStarts(context, cluster, () =>
-      watch.whileMoving(look, limits, signal),
+      watch.whileMoving(check, limits, signal),
     );
     if (found !== null) return found;
     throw notSettled(cluster, watch.report(), performance.now() - began);
@@ -145,7 +143,7 @@ function notSettled(cluster: LocalCluster, report: ClusterReport, waitedMs: numb
   const starts = describeStarts(cluster.nodes());
   const waited = `waited ${formatDuration(waitedMs)}`;
   if (starts !== "") {
-    return new CommandError("checkFailed", "the nodes are not ready yet: they go on", {
+    return new CommandError("checkFailed", "the nodes are not ready yet, and are still starting", {
       why: [starts, waited],
       try: ["quorate status", "quorate up"],
     });
@@ -157,21 +155,25 @@ function notSettled(cluster: LocalCluster, report: ClusterReport, waitedMs: numb
       try: ["quorate status", ...ids.map((id) => `quorate logs ${id}`)],
     });
   }
-  return new CommandError("checkFailed", "the nodes run, but no leader was elected in time", {
-    why: [describeMargin(report), waited],
-    try: ["quorate status", "quorate logs", "quorate resume all"],
-  });
+  return new CommandError(
+    "checkFailed",
+    "the nodes are running, but no leader was elected in time",
+    {
+      why: [describeMargin(report), waited],
+      try: ["quorate status", "quorate logs", "quorate resume all"],
+    },
+  );
 }
 
 function printRunning(
   context: CommandContext,
-  { cluster, began }: Ascent,
+  { cluster, began }: Startup,
   launched: readonly LaunchedNode[],
   report: ClusterReport | null,
 ): void {
   const { printer } = context;
   const nodes = cluster.nodes();
-  if (launched.length === 0) printer.line(`Cluster "${cluster.name}" already runs.`);
+  if (launched.length === 0) printer.line(`Cluster "${cluster.name}" is already running.`);
   if (report?.leader !== null && report !== null) {
     const took = formatDuration(performance.now() - began);
     const since = launched.length === 0 ? "" : ` after ${took}`;
@@ -198,14 +200,14 @@ function printRunning(
   });
 }
 
-async function ascend(context: CommandContext, ascent: Ascent): Promise<void> {
-  const { cluster, isNew, signal, waitMs } = ascent;
+async function startCluster(context: CommandContext, startup: Startup): Promise<void> {
+  const { cluster, isNew, signal, waitMs } = startup;
   let launched: readonly LaunchedNode[] = [];
   try {
-    launched = await launch(context, ascent);
+    launched = await launch(context, startup);
     if (!cluster.file.bootstrapped) cluster.noteBootstrapped();
-    const report = waitMs === false ? null : await waitForLeader(context, ascent);
-    printRunning(context, ascent, launched, report);
+    const report = waitMs === false ? null : await waitForLeader(context, startup);
+    printRunning(context, startup, launched, report);
   } catch (error) {
     if (!signal.aborted || !isNew) throw error;
     const started = launched.filter((node) => !node.adopted).map(({ id }) => id);
@@ -232,7 +234,7 @@ async function up(context: CommandContext, options: UpOptions): Promise<void> {
     if (options.fresh) await removeOld(context, name);
     const opened = await openOrCreate(context, name, shape);
     const waitMs = options.wait === true ? null : options.wait;
-    await ascend(context, { ...opened, held, signal, began: performance.now(), waitMs });
+    await startCluster(context, { ...opened, held, signal, began: performance.now(), waitMs });
   } finally {
     held.release();
   }
@@ -245,23 +247,23 @@ export function addUpCommand({ program, act }: CommandLine): void {
     .description("Starts a cluster of processes on this machine and waits for its leader.")
     .option(
       "-n, --nodes <count>",
-      "how many nodes (default: 3)",
+      "number of nodes (default: 3)",
       wholeNumberArgument("-n", 1, NODES_MAX),
     )
     .option(
       "--base-port <port>",
-      "port of the first node; the others follow (default: 7001)",
+      "port of the first node, 7001 by default; the others use the next ports",
       wholeNumberArgument("--base-port", 1, 65_535),
     )
-    .option("--dir <folder>", "where logs and data go (default: the user's state folder)")
-    .option("--fresh", "delete the data of the cluster first", false)
+    .option("--dir <folder>", "folder for data and logs (default: the user's state folder)")
+    .option("--fresh", "delete the cluster's existing data first", false)
     .option("-y, --yes", "do not ask before deleting", false)
     .option(
       "--wait [duration]",
-      "longest wait for the leader (default: as long as nodes get any further)",
+      "how long to wait for a leader (default: while the nodes make progress)",
       durationArgument,
     )
-    .option("--no-wait", "return as soon as the processes answer, or take in a large state")
+    .option("--no-wait", "return as soon as each node is listening or loading its data")
     .addHelpText("after", EXAMPLES)
     .action((options: UpOptions) => act((context) => up(context, options)));
 }

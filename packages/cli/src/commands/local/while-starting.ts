@@ -8,8 +8,8 @@ const FIRST_NOTE_MS = 5_000;
 const NOTE_INTERVAL_MS = 30_000;
 
 /**
- * Shows the progress of starting nodes while `work` waits for them. On a terminal this is one line
- * that changes, elsewhere a few plain lines. Quick starts show nothing. `work` must print nothing.
+ * Shows the progress of starting nodes while `work` waits for them: one updating line on a
+ * terminal, otherwise an occasional plain line. Quick starts show nothing. `work` must not print.
  */
 export async function showingStarts<Result>(
   context: CommandContext,
@@ -19,15 +19,15 @@ export async function showingStarts<Result>(
   const text = (): string => describeStarts(cluster.nodes());
   const line = new ProgressLine(context.stderr, context.options.quiet);
   const note = (): void => {
-    const told = text();
-    if (told !== "") context.printer.note(told);
+    const progress = text();
+    if (progress !== "") context.printer.note(progress);
     timer = setTimeout(note, NOTE_INTERVAL_MS);
   };
   let timer = setTimeout(note, FIRST_NOTE_MS);
   if (context.stderr.isTTY === true) clearTimeout(timer);
   line.show(() => {
-    const told = text();
-    return told === "" ? "" : `  ${told}   Ctrl-C leaves them to it`;
+    const progress = text();
+    return progress === "" ? "" : `  ${progress}   Ctrl-C stops waiting`;
   });
   try {
     return await work();

@@ -20,22 +20,23 @@ import { targetOf } from "../local/lifecycle.ts";
 const EXAMPLES = `
 Examples:
   quorate bench put                          256 clients on 16 connections
-  quorate bench put --clients 1 --conns 1    how long one write takes
-  quorate bench put --rate 2000              times under a steady load
+  quorate bench put --clients 1 --conns 1    the latency of a single write
+  quorate bench put --rate 2000              latency under a steady load
   quorate bench get --consistency stale
   quorate bench mixed --read-percent 90
   quorate bench watch --watchers 1000
   quorate bench failover --rounds 10         kills the leader of a local cluster
 
-The load comes from this process, and takes its share of this machine. With --rate, times count from the
-moment at which a request was due. Keys begin with --prefix, and are deleted at the end.
+This process generates the load, so it competes for CPU with any nodes on this machine. With
+--rate, latency is measured from when a request was due, not from when it was sent.
+The benchmark's keys begin with --prefix, and are deleted at the end.
 `;
 
 const COUNT_MAX = 1_000_000_000;
 const VALUE_MAX_BYTES = 1_000_000;
 const KEY_MAX_BYTES = 1_024;
 const PREFIX = "bench/";
-const PREFIX_HELP = "what the keys begin with";
+const PREFIX_HELP = "prefix of the benchmark's keys";
 
 interface LoadFlags {
   readonly conns: number;
@@ -67,7 +68,7 @@ interface Bench {
   readonly plan: LoadPlan;
 }
 
-/** Runs a benchmark that needs these keys, and leaves none of them behind. */
+/** Runs a benchmark on these keys, and deletes them afterwards. */
 async function withKeys(
   context: CommandContext,
   target: Target,
@@ -117,12 +118,12 @@ async function benchKeys(
   const { consistency, valSize } = flags;
   const value = Buffer.alloc(valSize, "v");
   await withLoad(context, flags, readShare === 1, async ({ pool, keys, plan }) => {
-    // Each connection is there, and reads find something.
+    // Open every connection, and give the reads a key to find.
     const first = keys.at(0);
     await pool.of(0).put(first, value);
     await Promise.all(pool.all.map((client) => client.get(first)));
     const load = new Load(plan);
-    const result = await showing(context, load, plan, () =>
+    const result = await withProgress(context, load, plan, () =>
       load.run((number, client) =>
         isRead(number, readShare)
           ? pool.of(client).get(first, { consistency })
@@ -133,7 +134,7 @@ async function benchKeys(
   });
 }
 
-/** Reads and writes are mixed evenly, and alike in each run. */
+/** Interleaves reads and writes evenly and deterministically. */
 function isRead(number: number, share: number): boolean {
   return Math.floor((number + 1) * share) > Math.floor(number * share);
 }
@@ -149,7 +150,7 @@ async function benchWatch(
     const { deliveries, ...result } = await loadWatches(pool, watchPlan);
     const more = { watchers, deliveries: timesOf(deliveries) };
     report(context, { workload: "watch", flags, result, more });
-    context.printer.line(`until a watcher has the change: ${describeTimes(deliveries)}`);
+    context.printer.line(`delivery to watchers: ${describeTimes(deliveries)}`);
   });
 }
 
@@ -161,7 +162,7 @@ async function benchFailover(context: CommandContext, flags: FailoverFlags): Pro
   const cluster = requireLocalCluster(context);
   const gaps = new Latencies();
   const progress = new ProgressLine(context.stderr, context.options.quiet);
-  progress.show(() => `${kind}, ${victim}: ${gaps.count} of ${rounds} times`);
+  progress.show(() => `${kind}, ${victim}: ${gaps.count} of ${rounds} rounds`);
   const signal = context.interrupts.claim();
   const keys = new BenchKeys(prefix, prefix.length + 1, 1);
   const plan = { rounds, kind, victim, key: keys.at(0), signal } as const;
@@ -173,7 +174,9 @@ async function benchFailover(context: CommandContext, flags: FailoverFlags): Pro
     }
   });
   const { printer } = context;
-  printer.line(`writes stopped for ${describeTimes(gaps)} (${rounds} times ${kind}, ${victim})`);
+  printer.line(
+    `writes stopped for ${describeTimes(gaps)} (${rounds} rounds of ${kind}, ${victim})`,
+  );
   printer.document("BenchResult", {
     workload: "failover",
     fault: kind,
@@ -183,7 +186,7 @@ async function benchFailover(context: CommandContext, flags: FailoverFlags): Pro
   });
 }
 
-async function showing(
+async function withProgress(
   { stderr, options }: CommandContext,
   load: Load,
   { total }: LoadPlan,
@@ -213,9 +216,9 @@ function report({ printer }: CommandContext, { workload, flags, result, more }: 
   const { latencies, failed, firstFailure, tookMs, processorUs } = result;
   if (latencies.count === 0 && firstFailure !== null) throw firstFailure;
   const perSecond = (latencies.count * 1_000) / tookMs;
-  printer.line(`${workload}: ${Math.round(perSecond)} a second, ${describeTimes(latencies)}`);
+  printer.line(`${workload}: ${Math.round(perSecond)} per second, ${describeTimes(latencies)}`);
   if (firstFailure !== null) {
-    printer.note(`${failed} requests failed, the first one: ${firstFailure.message}`);
+    printer.note(`${failed} requests failed; first error: ${firstFailure.message}`);
   }
   printer.document("BenchResult", {
     workload,
@@ -235,7 +238,7 @@ function report({ printer }: CommandContext, { workload, flags, result, more }: 
 
 function describeTimes(latencies: Latencies): string {
   const [middle, late, most] = [0.5, 0.99, 1].map((share) => formatDuration(latencies.at(share)));
-  return `p50 ${middle}, p99 ${late}, at most ${most}`;
+  return `p50 ${middle}, p99 ${late}, max ${most}`;
 }
 
 function timesOf(latencies: Latencies): Record<string, JsonValue> {
@@ -249,21 +252,21 @@ interface LoadDefaults {
   readonly total: number;
 }
 
-/** With the names of etcd's own benchmark. */
+/** The flags have the same names as in etcd's benchmark tool. */
 function addLoadOptions(command: Command, { conns, clients, total }: LoadDefaults): Command {
   const count = (name: string, max = COUNT_MAX) => wholeNumberArgument(name, 1, max);
   return command
-    .option("--conns <n>", "connections", count("--conns", 10_000), conns)
-    .option("--clients <n>", "requests that are under way at a time", count("--clients"), clients)
-    .option("--total <n>", "requests", count("--total"), total)
-    .option("--rate <n>", "requests a second; default: as many as can be", count("--rate"))
-    .option("--val-size <n>", "bytes of a value", count("--val-size", VALUE_MAX_BYTES), 256)
-    .option("--key-size <n>", "bytes of a key", count("--key-size", KEY_MAX_BYTES), 16)
+    .option("--conns <n>", "number of connections", count("--conns", 10_000), conns)
+    .option("--clients <n>", "number of requests in flight", count("--clients"), clients)
+    .option("--total <n>", "total number of requests", count("--total"), total)
+    .option("--rate <n>", "requests per second (default: unlimited)", count("--rate"))
+    .option("--val-size <n>", "value size in bytes", count("--val-size", VALUE_MAX_BYTES), 256)
+    .option("--key-size <n>", "key size in bytes", count("--key-size", KEY_MAX_BYTES), 16)
     .option("--prefix <text>", PREFIX_HELP, PREFIX);
 }
 
 function consistencyOption(): Option {
-  return new Option("--consistency <level>", "of reads")
+  return new Option("--consistency <level>", "read consistency")
     .choices(["linearizable", "stale"])
     .default("linearizable");
 }
@@ -271,47 +274,61 @@ function consistencyOption(): Option {
 export function addBenchCommand({ program, act }: CommandLine): void {
   const bench = program
     .command("bench")
-    .summary("measure a cluster under load")
-    .description("Measures how many requests a cluster answers, and how long they take.")
+    .summary("measure throughput and latency")
+    .description("Measures a cluster's throughput and latency under load.")
     .addHelpText("after", EXAMPLES)
     .action(() => act(() => bench.outputHelp()));
   const many = { conns: 16, clients: 256, total: 50_000 };
-  addLoadOptions(bench.command("put").summary("writes of different keys"), many).action(
+  addLoadOptions(bench.command("put").summary("write distinct keys"), many).action(
     (flags: KeyFlags) => act((context) => benchKeys(context, "put", 0, flags)),
   );
-  addLoadOptions(bench.command("get").summary("reads of one key"), many)
+  addLoadOptions(bench.command("get").summary("read one key"), many)
     .addOption(consistencyOption())
     .action((flags: KeyFlags) => act((context) => benchKeys(context, "get", 1, flags)));
-  addLoadOptions(bench.command("mixed").summary("reads and writes"), many)
+  addLoadOptions(bench.command("mixed").summary("mix reads and writes"), many)
     .addOption(consistencyOption())
-    .option("--read-percent <n>", "reads", wholeNumberArgument("--read-percent", 0, 100), 80)
+    .option(
+      "--read-percent <n>",
+      "percentage of reads",
+      wholeNumberArgument("--read-percent", 0, 100),
+      80,
+    )
     .action((flags: KeyFlags) =>
       act((context) => benchKeys(context, "mixed", flags.readPercent / 100, flags)),
     );
-  addLoadOptions(bench.command("watch").summary("how soon watchers have a change"), {
+  addLoadOptions(bench.command("watch").summary("measure how quickly changes reach watchers"), {
     conns: 16,
     clients: 1,
     total: 200,
   })
-    .option("--watchers <n>", "of one key", wholeNumberArgument("--watchers", 1, 100_000), 100)
+    .option(
+      "--watchers <n>",
+      "number of watchers, all on one key",
+      wholeNumberArgument("--watchers", 1, 100_000),
+      100,
+    )
     .action((flags: LoadFlags & { readonly watchers: number }) =>
       act((context) => benchWatch(context, flags)),
     );
   bench
     .command("failover")
-    .summary("for how long writes stop when the leader fails")
-    .option("--rounds <n>", "times", wholeNumberArgument("--rounds", 1, 10_000), 10)
+    .summary("measure how long writes stall when the leader fails")
+    .option("--rounds <n>", "number of failures", wholeNumberArgument("--rounds", 1, 10_000), 10)
     .addOption(
-      new Option("--signal <name>", "SIGKILL: it dies, SIGSTOP: it freezes, SIGTERM: it hands over")
+      new Option(
+        "--signal <name>",
+        "SIGKILL crashes the node, SIGSTOP freezes it, SIGTERM stops it gracefully",
+      )
         .choices(["SIGKILL", "SIGSTOP", "SIGTERM"])
         .default("SIGKILL"),
     )
     .addOption(
-      new Option("--cut", "instead of a signal: its messages are lost, silently").conflicts(
-        "signal",
-      ),
+      new Option(
+        "--cut",
+        "silently drop the node's messages instead of sending a signal",
+      ).conflicts("signal"),
     )
-    .option("--follower", "it happens to a follower")
+    .option("--follower", "fail a follower instead of the leader")
     .option("--prefix <text>", PREFIX_HELP, PREFIX)
     .action((flags: FailoverFlags) => act((context) => benchFailover(context, flags)));
 }

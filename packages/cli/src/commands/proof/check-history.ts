@@ -22,11 +22,11 @@ Examples:
   zcat run.ndjson.gz | quorate check-history - -o json | jq .verdict
   quorate check-history run.ndjson --budget 5m --ignore-positions
 
-A history is a file of lines of JSON: what each client asked for, when, and what it was answered.
+A history is a file of JSON lines that records each client's requests, replies and their times.
 Its format: docs/internals/testing/histories.md
 
-Exit code 0: linearizable. 8: a violation, with the smallest contradiction that was found.
-1: undecided, because the budget ended first or the history can prove nothing.
+Exit code 0: linearizable. 8: a violation, shown with the smallest counterexample found.
+1: undecided, because the time budget ran out or the history proves nothing.
 `;
 
 interface CheckHistoryOptions {
@@ -38,14 +38,14 @@ function isMissing(error: unknown): boolean {
   return error instanceof Error && "code" in error && error.code === "ENOENT";
 }
 
-/** Tells on a terminal how far the check is. */
-function tellProgress({ printer }: CommandContext, progress: FileCheckProgress): void {
+/** Shows the check's progress on a terminal. */
+function showProgress({ printer }: CommandContext, progress: FileCheckProgress): void {
   switch (progress.kind) {
     case "reading":
       printer.progress(`read ${progress.lines} lines`);
       break;
     case "read":
-      printer.progress(`checks ${progress.operations} operations`);
+      printer.progress(`checking ${progress.operations} operations`);
       break;
     case "checking": {
       const { decided, partitions, steps } = progress;
@@ -55,7 +55,8 @@ function tellProgress({ printer }: CommandContext, progress: FileCheckProgress):
 }
 
 /**
- * Standard input, or a file whose name is not UTF-8. Undefined: Node can open the file by its name.
+ * A stream for standard input, or for a file whose name is not UTF-8. Undefined if the checker can
+ * open the file by name.
  */
 function inputOf(context: CommandContext, file: string): NodeJS.ReadableStream | undefined {
   if (file === "-") {
@@ -66,8 +67,8 @@ function inputOf(context: CommandContext, file: string): NodeJS.ReadableStream |
   return path === null ? undefined : createReadStream(Buffer.from(path));
 }
 
-/** The check has a thread of its own, so that a signal ends the command at once. */
-async function judgeFile(
+/** The check runs in a worker thread, so that a signal stops the command at once. */
+async function checkHistoryFile(
   context: CommandContext,
   file: string,
   options: CheckHistoryOptions,
@@ -78,12 +79,12 @@ async function judgeFile(
       ...(input === undefined ? {} : { input }),
       budgetMs: options.budget,
       usePositions: !options.ignorePositions,
-      onProgress: (progress) => tellProgress(context, progress),
+      onProgress: (progress) => showProgress(context, progress),
     });
   } catch (error) {
     if (isMissing(error)) throw new CommandError("notFound", `there is no file ${file}`);
     if (!(error instanceof NoHistoryError)) throw error;
-    throw new CommandError("failed", `${file === "-" ? "stdin" : file} is no history`, {
+    throw new CommandError("failed", `${file === "-" ? "stdin" : file} is not a valid history`, {
       why: [error.message],
       cause: error,
     });
@@ -96,12 +97,12 @@ async function check(
   options: CheckHistoryOptions,
 ): Promise<number> {
   const began = performance.now();
-  const verdict = await judgeFile(context, file, options);
+  const verdict = await checkHistoryFile(context, file, options);
   const tookMs = performance.now() - began;
   const { printer } = context;
   if (printer.format === "json") printer.document("HistoryVerdict", fieldsOf(verdict, tookMs));
   else {
-    // Loaded only here, so that no other command has to wait for it.
+    // Imported lazily, to keep the startup of other commands fast.
     const { formatVerdict } = await import("@quorate/wire/history");
     printer.bytes(`${visibleLines(formatVerdict(verdict))}\n`);
   }
@@ -118,7 +119,7 @@ const REASONS = {
 
 function fieldsOf(verdict: Verdict, tookMs: number): Readonly<Record<string, JsonValue>> {
   const { kind, ...facts } = verdict;
-  // Histories are JSON already, and are printed as they came in.
+  // Operations came from JSON, and are printed unchanged.
   const plain = JSON.parse(JSON.stringify(facts)) as Record<string, JsonValue>;
   return { verdict: kind, ...plain, tookMs: Math.round(tookMs) };
 }
@@ -126,17 +127,15 @@ function fieldsOf(verdict: Verdict, tookMs: number): Readonly<Record<string, Jso
 export function addCheckHistoryCommand({ program, act }: CommandLine): void {
   program
     .command("check-history")
-    .summary("judge a recorded history")
-    .description(
-      "Tells whether a linearizable store can have given the answers of a recorded history.",
-    )
-    .argument("<file>", "lines of JSON; -: standard input")
+    .summary("check a recorded history for linearizability")
+    .description("Checks whether a recorded history of client operations is linearizable.")
+    .argument("<file>", "history file, or - for standard input")
     .addOption(
       new Option("--budget <duration>", "give up after this long")
         .default(60_000, "60s")
         .argParser(durationArgument),
     )
-    .option("--ignore-positions", "decide without the log positions of the history", false)
+    .option("--ignore-positions", "ignore the log positions recorded in the history", false)
     .addHelpText("after", EXAMPLES)
     .action((file: string, options: CheckHistoryOptions) =>
       act((context) => check(context, file, options)),

@@ -36,13 +36,12 @@ Examples:
   quorate verify --seed 7 --history run.ndjson
   quorate verify --endpoints 10.0.0.1:7001,10.0.0.2:7001 --faults partition
 
-It uses keys of its own, and deletes them at the end. kill and pause need the processes of a local
-cluster. partition needs nodes that were started with --allow-faults. At the end everything is
-healed, even after Ctrl-C.
-
-Exit code 0: every answer was right, nothing acknowledged was lost, and every fault took effect.
-8: something was wrong; the history and the nodes' logs are kept. 1: the run did not begin, because
-the cluster is not healthy or a fault is not possible.
+The run uses its own keys, and deletes them at the end. kill and pause need a local cluster, and
+partition needs nodes started with --allow-faults. All faults are healed at the end, even after
+Ctrl-C.
+Exit code 0: every reply was correct, no acknowledged write was lost, and every fault took effect.
+8: a check failed; the history and the nodes' logs are kept.
+1: the run did not start, because the cluster is unhealthy or a fault cannot be injected.
 `;
 
 const FAULTS: Readonly<Record<string, () => FaultKind>> = {
@@ -53,7 +52,7 @@ const FAULTS: Readonly<Record<string, () => FaultKind>> = {
 
 interface VerifyFlags {
   readonly duration: number;
-  /** Null: all that are possible. */
+  /** Null selects every fault that the target supports. */
   readonly faults: readonly string[] | null;
   readonly clients: number;
   readonly rate: number;
@@ -62,27 +61,29 @@ interface VerifyFlags {
   readonly history?: string;
 }
 
-/** The checker has the whole history in memory. */
+/** The checker holds the whole history in memory. */
 const OPERATIONS_MAX = 500_000;
 
-const STATES_A_SECOND = 10;
-/** The highest seed that is drawn: short enough to be typed again. */
+const STATES_PER_SECOND = 10;
+/** Upper bound for a random seed, which should be short enough to retype. */
 const SEED_MAX = 999_999_999;
-/** A cluster that is not level, and makes no progress for this long, is not healthy. */
-const STILL_MS = 10_000;
+/** The cluster counts as unhealthy if it has not caught up and makes no progress for this long. */
+const STALL_TIMEOUT_MS = 10_000;
 const REQUEST_TIMEOUT_MS = 1_000;
 
 function faultsArgument(text: string): readonly string[] {
   const names = text === "none" ? [] : text.split(",").map((name) => name.trim());
   const wrong = names.find((name) => !Object.hasOwn(FAULTS, name));
   if (wrong === undefined) return [...new Set(names)];
-  throw new CommandError("usage", `"${wrong}" is no fault`, {
+  throw new CommandError("usage", `unknown fault "${wrong}"`, {
     why: [`faults: ${Object.keys(FAULTS).join(", ")}; or none`],
     try: ["quorate verify --faults kill,pause,partition"],
   });
 }
 
-/** The faults that the flags name, or all that are possible. An impossible one is refused. */
+/**
+ * The faults that `--faults` names, or all supported ones. Throws if a named one is unsupported.
+ */
 function chooseFaults(flags: VerifyFlags, target: FaultTarget): FaultKind[] {
   const kinds = (flags.faults ?? Object.keys(FAULTS)).flatMap((name) => FAULTS[name]?.() ?? []);
   if (flags.faults === null) return kinds.filter((kind) => kind.isPossible(target) === true);
@@ -104,17 +105,14 @@ interface Opened {
   close(): Promise<void>;
 }
 
-/**
- * Finds all members, and waits until they are up and level, so that only this command causes
- * faults.
- */
-async function openTarget(context: CommandContext, asked: Target): Promise<Opened> {
-  const report = reportCluster(await observeCluster(asked, context.options.timeoutMs));
-  if (report.health === "unreachable") throw noNodeAnswers(asked, report);
+/** Finds all members and waits until they have caught up, so that the run starts without faults. */
+async function openTarget(context: CommandContext, selected: Target): Promise<Opened> {
+  const report = reportCluster(await observeCluster(selected, context.options.timeoutMs));
+  if (report.health === "unreachable") throw noNodeAnswers(selected, report);
   const members = report.nodes.filter((node) => node.health !== "retired");
   const nodes = members.map(({ id, address }) => ({ id, address }));
   const endpoints = nodes.map(({ address }) => address);
-  const watch = new ClusterWatch({ ...asked, endpoints }, STATES_A_SECOND);
+  const watch = new ClusterWatch({ ...selected, endpoints }, STATES_PER_SECOND);
   const client = connect({
     endpoints,
     timeoutMs: REQUEST_TIMEOUT_MS,
@@ -125,13 +123,13 @@ async function openTarget(context: CommandContext, asked: Target): Promise<Opene
   };
   const { found } = await watch.whileMoving(
     (now) => (isSettled(now) ? true : null),
-    { stillMs: STILL_MS, longestMs: null },
+    { stillMs: STALL_TIMEOUT_MS, longestMs: null },
     null,
   );
   if (found === null) {
     const now = watch.report();
     await close();
-    throw new CommandError("failed", "the cluster is not healthy: nothing was done to it", {
+    throw new CommandError("failed", "the cluster is not healthy: the run was not started", {
       why: [describeHealth(now).text],
       try: [...repairCommands(now.nodes), "quorate status --wait healthy"],
     });
@@ -139,19 +137,19 @@ async function openTarget(context: CommandContext, asked: Target): Promise<Opene
   const allowsCuts = watch
     .report()
     .nodes.every(({ answer }) => answer.kind === "answered" && answer.status.faultsAllowed);
-  return { target: { nodes, cluster: asked.cluster, allowsCuts, watch, client }, close };
+  return { target: { nodes, cluster: selected.cluster, allowsCuts, watch, client }, close };
 }
 
-/** The rate that was asked for, or less if a run of this length would have too many operations. */
+/** The requested rate, lowered if the run would exceed the checker's limit on operations. */
 function ratePerSecond(context: CommandContext, { rate, duration }: VerifyFlags): number {
   const most = Math.max(1, Math.floor((OPERATIONS_MAX * 1_000) / duration));
   if (rate !== 0 && rate <= most) return rate;
-  const reason = `the checker takes ${OPERATIONS_MAX.toLocaleString("en")} operations`;
-  if (rate !== 0) context.printer.note(`At most ${most} operations a second: ${reason}.`);
+  const reason = `the checker handles at most ${OPERATIONS_MAX.toLocaleString("en")} operations`;
+  if (rate !== 0) context.printer.note(`Rate limited to ${most} operations per second: ${reason}.`);
   return most;
 }
 
-/** Where the history goes. If something was found, the logs go there too. */
+/** The folder for the history and, if the run fails, the nodes' logs. */
 function evidenceFolder(context: CommandContext, { cluster }: Target): string {
   if (cluster === null) return mkdtempSync(join(tmpdir(), "quorate-verify-"));
   const stamp = new Date().toISOString().replace(/[:.]/gu, "-");
@@ -181,20 +179,20 @@ function phaseText(phase: VerifyPhase, durationMs: number, now: () => string): (
         return `  ${time}  ${done}  ${now()}`;
       };
     case "readingBack":
-      return () => "  reads everything back, compares the nodes …";
+      return () => "  reading all keys back and comparing the nodes …";
     case "checking":
-      return () => "  checks the history …";
+      return () => "  checking the history …";
   }
 }
 
 async function runVerify(
   context: CommandContext,
   flags: VerifyFlags,
-  asked: Target,
+  selected: Target,
   historyPath: string,
 ): Promise<{ readonly report: VerifyReport; readonly seed: number }> {
   const { printer, stderr, options } = context;
-  const opened = await openTarget(context, asked);
+  const opened = await openTarget(context, selected);
   const { target } = opened;
   const line = new ProgressLine(stderr, options.quiet);
   const seed = flags.seed ?? randomInt(SEED_MAX);
@@ -228,29 +226,29 @@ async function runVerify(
 }
 
 async function verify(context: CommandContext, flags: VerifyFlags): Promise<number> {
-  const asked = resolveTarget(context);
-  const folder = evidenceFolder(context, asked);
+  const selected = resolveTarget(context);
+  const folder = evidenceFolder(context, selected);
   const historyPath =
     flags.history === undefined ? join(folder, "history.ndjson") : resolve(flags.history);
   let isKept = false;
   try {
-    const { report, seed } = await runVerify(context, flags, asked, historyPath);
+    const { report, seed } = await runVerify(context, flags, selected, historyPath);
     isKept = report.problems.length > 0;
-    if (isKept) keepLogs(folder, asked);
+    if (isKept) keepLogs(folder, selected);
     const { printer } = context;
     const kept = isKept || flags.history !== undefined ? historyPath : null;
     for (const text of verifyLines(report, printer.paint)) printer.line(text);
     if (kept !== null) printer.line(`history  ${kept}`);
-    if (isKept && asked.cluster !== null) printer.line(`logs     ${folder}`);
+    if (isKept && selected.cluster !== null) printer.line(`logs     ${folder}`);
     const passed = isKept ? printer.paint("bad", "✗ FAILED") : printer.paint("good", "✓ PASSED");
     printer.line(`${passed}  seed ${seed}`);
     printer.document("VerifyResult", { ...verifyFields(report), seed, history: kept });
     return exitCodeOf(isKept ? "checkFailed" : "done");
   } catch (error) {
-    // This is an error and no verdict, but the history tells what led to it.
+    // An unexpected error gives no verdict, but the history shows what led to it.
     isKept = !(error instanceof CommandError) && existsSync(historyPath);
     if (isKept) {
-      keepLogs(folder, asked);
+      keepLogs(folder, selected);
       context.printer.note(`history and logs: ${folder}`);
     }
     throw error;
@@ -262,36 +260,46 @@ async function verify(context: CommandContext, flags: VerifyFlags): Promise<numb
 export function addVerifyCommand({ program, act }: CommandLine): void {
   program
     .command("verify")
-    .summary("read and write under faults, and prove that nothing went wrong")
-    .description("Works on a live cluster while faults are done to it, and checks every answer.")
+    .summary("inject faults under load and check linearizability")
+    .description(
+      "Reads and writes on a live cluster while injecting faults, and checks every reply.",
+    )
     .addOption(
-      new Option("--duration <duration>", "how long")
+      new Option("--duration <duration>", "length of the run")
         .default(60_000, "60s")
         .argParser(durationArgument),
     )
     .addOption(
-      new Option("--faults <names>", "kill, pause, partition, with commas between; or none")
-        .default(null, "all that are possible")
+      new Option("--faults <names>", "comma-separated list of kill, pause, partition; or none")
+        .default(null, "all that the cluster allows")
         .argParser(faultsArgument),
     )
-    .option("--clients <n>", "clients side by side", wholeNumberArgument("--clients", 1, 1_000), 16)
+    .option(
+      "--clients <n>",
+      "number of concurrent clients",
+      wholeNumberArgument("--clients", 1, 1_000),
+      16,
+    )
     .addOption(
-      new Option("--rate <n>", "operations a second of all clients; 0: as fast as they go")
+      new Option(
+        "--rate <n>",
+        "total operations per second; 0 for the highest rate that can be checked",
+      )
         .default(1_000, "1,000")
         .argParser(wholeNumberArgument("--rate", 0, 1_000_000)),
     )
     .option(
       "--min-rate <n>",
-      "fewer answered operations a second fail the run",
+      "fail if fewer operations per second succeed",
       wholeNumberArgument("--min-rate", 0, 1_000_000),
       10,
     )
     .option(
       "--seed <n>",
-      "the same plan again",
+      "random seed, to repeat a run's plan",
       wholeNumberArgument("--seed", 0, Number.MAX_SAFE_INTEGER),
     )
-    .option("--history <file>", "keep the history there (quorate check-history reads it)")
+    .option("--history <file>", "save the history to this file, for quorate check-history")
     .addHelpText("after", EXAMPLES)
     .action((flags: VerifyFlags) => act((context) => verify(context, flags)));
 }

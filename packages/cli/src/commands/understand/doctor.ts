@@ -13,22 +13,25 @@ import { roundTripBetween } from "../../cluster/round-trip.ts";
 import { obstacles, statusesIn } from "../../why/causes.ts";
 import { electionsIn } from "../../why/elections.ts";
 import { checkTiming, type NodeTiming } from "../../why/timing.ts";
-import { look } from "../local/line-request.ts";
+import { observeTarget } from "../local/observed-cluster.ts";
 
 const EXAMPLES = `
 Examples:
   quorate doctor
   quorate doctor -o json
 
-To make the disks work it adds up to 40 entries to the log, which change no key.
-Exit code 8: there is advice.
+To measure disk syncs, it appends up to 40 log entries that change no key.
+Exit code 8: a check found a problem, and printed advice.
 `;
 
 const MEASURE_MS = 2000;
 const PROBE_INTERVAL_MS = 50;
 const HEADINGS = ["NODE", "SYNC p50", "SYNC max", "ROUND TRIP", "LOOP DELAY", "CLOCK"];
 
-/** A node of the first release refuses to measure, and a cluster without a leader to write. */
+/**
+ * Tolerates failed requests: a 0.1 node cannot measure, and a cluster without a leader cannot
+ * write.
+ */
 function orNull<T>(request: Promise<T>): Promise<T | null> {
   return request.catch((error: unknown) => {
     if (error instanceof RequestError) return null;
@@ -36,7 +39,9 @@ function orNull<T>(request: Promise<T>): Promise<T | null> {
   });
 }
 
-/** Deletes under a condition that is never true: each is synced by every node, and changes nothing. */
+/**
+ * Sends deletes whose condition is always false. Every node syncs them, but they change nothing.
+ */
 async function causeSyncs(client: QuorateClient): Promise<void> {
   const signal = AbortSignal.timeout(MEASURE_MS);
   while (!signal.aborted) {
@@ -46,10 +51,10 @@ async function causeSyncs(client: QuorateClient): Promise<void> {
 }
 
 async function readClock(node: NodeInspector): Promise<NodeTiming["clock"]> {
-  const askedMs = Date.now();
-  const told = await orNull(node.measure(0));
-  const errorMs = (Date.now() - askedMs) / 2;
-  return told === null ? null : { aheadMs: told.wallMs - askedMs - errorMs, errorMs };
+  const sentMs = Date.now();
+  const reply = await orNull(node.measure(0));
+  const errorMs = (Date.now() - sentMs) / 2;
+  return reply === null ? null : { aheadMs: reply.wallMs - sentMs - errorMs, errorMs };
 }
 
 async function measure(
@@ -97,7 +102,7 @@ function rowOf({
 
 async function doctor(context: CommandContext): Promise<number> {
   const { printer, options } = context;
-  const { report, target } = await look(context);
+  const { report, target } = await observeTarget(context);
   await using client = connect({
     endpoints: [...target.endpoints],
     timeoutMs: MEASURE_MS + options.timeoutMs,
@@ -141,9 +146,9 @@ async function doctor(context: CommandContext): Promise<number> {
 export function addDoctorCommand({ program, act }: CommandLine): void {
   program
     .command("doctor")
-    .summary("measure disks, lines, loops and clocks, and advise")
+    .summary("check disk, network, event loop and clock timing")
     .description(
-      "Measures syncs, round trips, loop delay and clocks, and holds them against Raft's timing rule.",
+      "Measures disk syncs, round trips, event loop delay and clock skew, and checks them against Raft's timing requirement.",
     )
     .addHelpText("after", EXAMPLES)
     .action(() => act(doctor));

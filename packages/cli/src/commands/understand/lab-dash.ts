@@ -4,7 +4,7 @@ import { Daemons } from "../../lab/daemons.ts";
 import { Stage, type Story } from "../../lab/stage.ts";
 import { dashDefaults } from "../cluster/dash-defaults.ts";
 
-/** Tells a story below the dashboard of its nodes, which stays until the user leaves. */
+/** Narrates a story below a dashboard of its nodes, which stays open until the user quits. */
 export async function performInDash(
   context: CommandContext,
   story: Story,
@@ -22,7 +22,7 @@ export async function performInDash(
   const left = new AbortController();
   const narration = new Narration(isStepped);
   const played = new Stage(daemons, narration, left.signal).perform(story).then(
-    () => narration.end("It went as the paper says."),
+    () => narration.end("The outcome matches the paper."),
     (error: unknown) => {
       narration.end(`The story failed: ${error instanceof Error ? error.message : ""}.`);
       return left.signal.aborted ? undefined : error;

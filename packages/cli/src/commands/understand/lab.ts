@@ -14,11 +14,11 @@ const EXAMPLES = `
 Examples:
   quorate lab list
   quorate lab run split-brain
-  quorate lab run figure-8 --step          Enter goes on
-  quorate lab run figure-7 --step --dash   below the live dashboard
+  quorate lab run figure-8 --step          press Enter for each step
+  quorate lab run figure-7 --step --dash   with the live dashboard
   quorate lab run --all
 
-Each story has nodes and data of its own, and removes them. Exit code 8: an outcome was not the paper's.
+Each story runs on its own temporary cluster. Exit code 8: an outcome differed from the paper.
 `;
 
 interface RunFlags {
@@ -41,16 +41,15 @@ function list({ printer }: CommandContext): void {
 function storyNamed(name: string): Story {
   const story = STORIES.find((one) => one.name === name);
   if (story !== undefined) return story;
-  const alike = STORIES.filter((one) => one.name.startsWith(name.toLowerCase().slice(0, 5))).slice(
-    0,
-    2,
-  );
+  const similar = STORIES.filter((one) =>
+    one.name.startsWith(name.toLowerCase().slice(0, 5)),
+  ).slice(0, 2);
   throw new CommandError("notFound", `there is no story "${name}"`, {
-    try: [...alike.map((one) => `quorate lab run ${one.name}`), "quorate lab list"],
+    try: [...similar.map((one) => `quorate lab run ${one.name}`), "quorate lab list"],
   });
 }
 
-/** Resolves with why it failed, or null. */
+/** Resolves with the reason for the story's failure, or null if it passed. */
 async function perform(
   story: Story,
   audience: Audience,
@@ -67,7 +66,11 @@ async function perform(
   }
 }
 
-async function tell(context: CommandContext, stories: readonly Story[], pace: Pace): Promise<void> {
+async function runStories(
+  context: CommandContext,
+  stories: readonly Story[],
+  pace: Pace,
+): Promise<void> {
   const { printer } = context;
   const signal = context.interrupts.claim();
   using terminal = new TerminalAudience(context, pace, signal);
@@ -85,7 +88,7 @@ async function tell(context: CommandContext, stories: readonly Story[], pace: Pa
       failure === null
         ? printer.paint(
             "good",
-            `\n✓ ${story.name} went as the paper says (${formatDuration(tookMs)})`,
+            `\n✓ ${story.name}: the outcome matches the paper (${formatDuration(tookMs)})`,
           )
         : printer.paint("bad", `\n✗ ${story.name}: ${failure}`),
     );
@@ -114,7 +117,7 @@ async function run(
   if (first === undefined || (flags.all && names.length > 0) || (flags.dash && more.length > 0)) {
     throw new CommandError(
       "usage",
-      flags.dash ? "--dash shows one story" : "lab run takes names of stories, or --all",
+      flags.dash ? "--dash takes exactly one story" : "lab run takes either story names or --all",
       {
         try: ["quorate lab run split-brain", "quorate lab list"],
       },
@@ -122,7 +125,7 @@ async function run(
   }
   return await (flags.dash
     ? performInDash(context, first, flags.step)
-    : tell(context, stories, flags.step ? "step" : "fast"));
+    : runStories(context, stories, flags.step ? "step" : "fast"));
 }
 
 export function addLabCommands({ program, act }: CommandLine): void {
@@ -130,33 +133,33 @@ export function addLabCommands({ program, act }: CommandLine): void {
     .command("tour")
     .summary("see a failover, a split brain and a repair, in two minutes")
     .description(
-      "Plays a failover, a split brain and the repair of the logs on five nodes of its own.",
+      "Demonstrates a failover, a split brain and log repair on a temporary five-node cluster.",
     )
-    .option("--step", "go on only at Enter", false)
+    .option("--step", "wait for Enter after each step", false)
     .addHelpText("after", "\nExamples:\n  quorate tour\n  quorate tour --step\n")
     .action(({ step }: Pick<RunFlags, "step">) =>
       act((context) => {
         const isWatched = context.printer.isTerminal && context.printer.format !== "json";
-        return tell(context, [tour], step ? "step" : isWatched ? "reading" : "fast");
+        return runStories(context, [tour], step ? "step" : isWatched ? "reading" : "fast");
       }),
     );
   const lab = program
     .command("lab")
-    .summary("play the situations of the Raft paper on real nodes")
+    .summary("run scenarios from the Raft paper on real nodes")
     .description(
-      "Plays situations of the Raft paper on real nodes, tells them, and checks their outcome.",
+      "Runs scenarios from the Raft paper on real nodes, narrates them, and checks each outcome.",
     )
     .addHelpText("after", EXAMPLES)
     .action(() => act(() => lab.outputHelp()));
   lab
     .command("list")
-    .summary("all stories")
+    .summary("list the stories")
     .action(() => act(list));
   lab
     .command("run [stories...]")
-    .summary("play stories")
-    .option("--all", "every story, one after the other", false)
-    .option("--step", "wait at each moment that matters", false)
-    .option("--dash", "watch it in the dashboard", false)
+    .summary("run one or more stories")
+    .option("--all", "run every story in turn", false)
+    .option("--step", "wait for Enter after each step", false)
+    .option("--dash", "show the story in the dashboard", false)
     .action((names: string[], flags: RunFlags) => act((context) => run(context, names, flags)));
 }

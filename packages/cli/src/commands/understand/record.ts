@@ -12,7 +12,7 @@ const EXAMPLES = `
 Examples:
   quorate record -o run.jsonl               until Ctrl-C
   quorate record -o run.jsonl --for 1m
-  quorate record --as-test                  what the nodes remember, as incident.test.mjs
+  quorate record --as-test                  save the nodes' recent traces as incident.test.mjs
   quorate record --from run.jsonl --as-test split.test.mjs
 
 A recording holds no keys or values. Watch it with: quorate dash --replay run.jsonl
@@ -26,8 +26,8 @@ interface RecordFlags {
   readonly force: boolean;
 }
 
-/** Long enough to hear of every node. Its trace reaches back by itself. */
-const GLANCE_MS = 1000;
+/** Long enough to reach every node. Each node's trace already covers the recent past. */
+const TRACE_ONLY_DURATION_MS = 1000;
 
 interface Verdict {
   readonly inputs: number;
@@ -50,15 +50,16 @@ async function exportTest(
   printer.line(
     `✓ Wrote ${file} and ${trace}: ${verdict.inputs} inputs.   Run: node --test ${quoteForShell(file)}`,
   );
-  if (verdict.broken !== null) printer.line(`! It fails until this is mended: ${verdict.broken}`);
-  else if (verdict.differs === null) {
-    printer.line("The core replays them to the same outputs, and breaks no rule.");
+  if (verdict.broken !== null) {
+    printer.line(`! The test fails until this is fixed: ${verdict.broken}`);
+  } else if (verdict.differs === null) {
+    printer.line("The core replays them with the same outputs, and violates no invariant.");
     printer.line(
-      "So the test passes now, and fails for a core that answers otherwise: also for one that mends a slow or stuck election.",
+      "The test passes now. It fails if the core's outputs change, even by a fix for a slow or stuck election.",
     );
   } else {
     printer.line(
-      `! This core is not the recorded one, so the test only demands that it breaks no rule: ${verdict.differs}`,
+      `! This core behaves differently from the recorded one, so the test checks only the invariants: ${verdict.differs}`,
     );
   }
   return { file, trace, ...verdict };
@@ -70,9 +71,15 @@ async function recordLive(
   { file, for: forMs }: RecordFlags,
 ): Promise<JsonValue> {
   const { printer } = context;
-  const made = await recordTo(context, path, forMs ?? (file === undefined ? GLANCE_MS : null));
+  const made = await recordTo(
+    context,
+    path,
+    forMs ?? (file === undefined ? TRACE_ONLY_DURATION_MS : null),
+  );
   if (made.gaps > 0) {
-    printer.note(`The traces have ${made.gaps} gaps: nodes were faster than this command.`);
+    printer.note(
+      `The traces have ${made.gaps} gaps: the recorder could not keep up with the nodes.`,
+    );
   }
   if (file === undefined) return null;
   const watch = `${printer.hints.in("quorate dash --replay")} ${quoteForShell(file)}`;
@@ -84,12 +91,15 @@ async function recordLive(
 
 function checkFlags({ file, from, asTest, for: forMs }: RecordFlags): void {
   if (file === undefined && asTest === undefined) {
-    throw new CommandError("usage", "record: where to?", {
+    throw new CommandError("usage", "record needs an output file or --as-test", {
       try: ["quorate record -o run.jsonl", "quorate record --as-test"],
     });
   }
   if (from !== undefined && (file ?? forMs) !== undefined) {
-    throw new CommandError("usage", "--from records nothing: it goes with --as-test alone");
+    throw new CommandError(
+      "usage",
+      "--from works only with --as-test, not with -o, --file or --for",
+    );
   }
 }
 
@@ -108,13 +118,13 @@ async function record(context: CommandContext, flags: RecordFlags, scratch: stri
 export function addRecordCommand({ program, act }: CommandLine): void {
   program
     .command("record")
-    .summary("save what happens, to replay it or make it a test")
+    .summary("record a cluster, for replay or as a test")
     .description("Saves the states, events and traces of all nodes.")
-    .option("--file <file>", "where to; -o FILE says the same")
-    .option("--for <duration>", "end after this long (default: at Ctrl-C)", durationArgument)
+    .option("--file <file>", "output file; same as -o FILE")
+    .option("--for <duration>", "stop after this long (default: at Ctrl-C)", durationArgument)
     .option("--as-test [file]", "write a test that replays the traces in the core")
-    .option("--from <file>", "make the test of this recording, not of the running cluster")
-    .option("--force", "replace files that are there", false)
+    .option("--from <file>", "build the test from this recording instead of the live cluster")
+    .option("--force", "overwrite existing files", false)
     .addHelpText("after", EXAMPLES)
     .action((flags: RecordFlags) =>
       act((context) => withScratchFile(context, (scratch) => record(context, flags, scratch))),

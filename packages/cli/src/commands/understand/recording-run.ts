@@ -11,15 +11,15 @@ import { pathOf } from "../../shell/input-file.ts";
 import { onFile } from "../../local-cluster/file-failure.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 import { Recorder } from "../../recording/recorder.ts";
-import { look } from "../local/line-request.ts";
+import { observeTarget } from "../local/observed-cluster.ts";
 
-/** Records the cluster for `durationMs`, or (null) until Ctrl-C. */
+/** Records the cluster for `durationMs`, or until Ctrl-C if that is null. */
 export async function recordTo(
   context: CommandContext,
   path: string,
   durationMs: number | null,
 ): Promise<Record<"tookMs" | "bytes" | "events" | "gaps", number>> {
-  const { target } = await look(context);
+  const { target } = await observeTarget(context);
   await using client = watchingClient(target.endpoints);
   using recorder = new Recorder(client, path);
   const beganMs = performance.now();
@@ -29,7 +29,7 @@ export async function recordTo(
   const progress = new ProgressLine(context.stderr, context.options.quiet);
   progress.show(
     () =>
-      `recording: ${formatDuration(performance.now() - beganMs)}, ${recorder.events} events, ${formatBytes(recorder.bytes, "decimal")}; Ctrl-C ends it`,
+      `recording: ${formatDuration(performance.now() - beganMs)}, ${recorder.events} events, ${formatBytes(recorder.bytes, "decimal")}; Ctrl-C to stop`,
   );
   try {
     await recorder.run(target.cluster?.name ?? target.endpoints.join(","), end);
@@ -42,7 +42,7 @@ export async function recordTo(
   return { tookMs: Math.round(performance.now() - beganMs), bytes, events, gaps };
 }
 
-/** Does `work` with a place for a recording that nobody asked to keep. It stays only if the work fails after it. */
+/** Runs `work` with a temporary path for a recording, which is kept only if `work` fails. */
 export async function withScratchFile(
   { printer }: CommandContext,
   work: (path: string) => Promise<void>,
@@ -58,7 +58,10 @@ export async function withScratchFile(
   }
 }
 
-/** An incident cannot be recorded again: no file is replaced without a word, and never the one that is read. */
+/**
+ * Validates output paths. An incident cannot be recorded twice, so existing files are overwritten
+ * only with `force`, and the input never is.
+ */
 export function checkOutputs(
   paths: readonly string[],
   force: boolean,
@@ -77,7 +80,7 @@ export function checkOutputs(
       true,
   );
   if (taken === undefined || force) return;
-  throw new CommandError("localConflict", `${taken} is there already`, {
-    try: ["another name", "--force replaces it"],
+  throw new CommandError("localConflict", `${taken} already exists`, {
+    try: ["choose another name", "--force overwrites it"],
   });
 }

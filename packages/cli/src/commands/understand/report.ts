@@ -31,11 +31,15 @@ async function report(
   flags: ReportFlags,
   scratch: string,
 ): Promise<void> {
-  // Whoever names the recording here by mistake must not lose it.
+  // Protects a recording that is passed here by mistake from being overwritten.
   if (!/\.html?$/iu.test(file)) {
-    throw new CommandError("usage", `${file} is no name for a page: it must end in .html`, {
-      try: ["quorate report run.html --from run.jsonl"],
-    });
+    throw new CommandError(
+      "usage",
+      `${file} is not a valid name for the report: it must end in .html`,
+      {
+        try: ["quorate report run.html --from run.jsonl"],
+      },
+    );
   }
   checkOutputs([file], true, flags.from);
   const path = flags.from ?? scratch;
@@ -45,7 +49,7 @@ async function report(
   onFile(file, "written", () => writeFileSync(pathOf(file), reportPage(run)));
   const durationMs = Math.round(run.last.atMs - run.last.startMs);
   context.printer.line(
-    `✓ Wrote ${file}, of ${formatDuration(durationMs)}. Elections: ${run.elections.length}.`,
+    `✓ Wrote ${file}, covering ${formatDuration(durationMs)}. Elections: ${run.elections.length}.`,
   );
   context.printer.document("ReportResult", { file, durationMs, elections: run.elections.length });
 }
@@ -53,19 +57,21 @@ async function report(
 export function addReportCommand({ program, act }: CommandLine): void {
   program
     .command("report")
-    .summary("write a web page of a recorded run")
-    .description("Writes one page with roles over time, elections, commit latency and the logs.")
-    .argument("<file>", "the page, such as run.html; it is replaced")
-    .option("--from <file>", "a recording")
+    .summary("write an HTML report of a recorded run")
+    .description(
+      "Writes an HTML page that shows roles over time, elections, commit latency and the logs.",
+    )
+    .argument("<file>", "output file, such as run.html; overwritten if it exists")
+    .option("--from <file>", "the recording to report on")
     .addOption(
-      new Option("--for <duration>", "without one: record this long")
+      new Option("--for <duration>", "without --from, record the live cluster for this long")
         .default(10_000, "10s")
         .argParser(durationArgument)
         .conflicts("from"),
     )
     .option(
       "--at <duration>",
-      "draw the logs this long after the start; may be repeated",
+      "draw the logs at this offset in the recording; may be repeated",
       (text: string, before: readonly number[] | undefined) => [
         ...(before ?? []),
         durationArgument(text),

@@ -14,7 +14,7 @@ import {
   whySlow,
 } from "../../why/answers.ts";
 import type { Evidence } from "../../why/causes.ts";
-import { clientOf } from "../local/line-request.ts";
+import { clientOf } from "../local/observed-cluster.ts";
 
 const EXAMPLES = `
 Examples:
@@ -23,10 +23,10 @@ Examples:
   quorate why slow
   quorate why read-only -o json
 
-It only asks, and works without a quorum. Causes are listed in the order in which to act.
+Changes nothing, and works without a quorum. Fix the causes in the order listed.
 `;
 
-async function gather(context: CommandContext): Promise<Evidence> {
+async function collectEvidence(context: CommandContext): Promise<Evidence> {
   const target = resolveTarget(context);
   const report = reportCluster(await observeCluster(target, context.options.timeoutMs));
   if (report.health === "unreachable") throw noNodeAnswers(target, report);
@@ -49,35 +49,39 @@ function print({ printer }: CommandContext, { isSo, verdict, causes, facts }: An
   for (const [at, { text, remedy }] of causes.entries()) {
     printer.line(`${at + 1}. ${text}.\n   do: ${paint("strong", hints.in(remedy))}`);
   }
-  if (facts.length > 0) printer.line(paint("dim", ["The nodes say:", ...facts].join("\n  ")));
+  if (facts.length > 0) printer.line(paint("dim", ["The nodes report:", ...facts].join("\n  ")));
   const listed = causes.map(({ code, text, remedy }) => ({ code, text, try: hints.in(remedy) }));
   printer.document("WhyResult", { isSo, verdict, causes: listed, facts });
 }
 
 export function addWhyCommand({ program, act }: CommandLine): void {
   const ask = (question: (evidence: Evidence) => Answer): Promise<void> =>
-    act(async (context) => print(context, question(await gather(context))));
+    act(async (context) => print(context, question(await collectEvidence(context))));
   const why = program
     .command("why")
-    .summary("explain: no-leader, not-committed, slow, read-only")
-    .description("Explains what is wrong, from what the nodes report and what they decided last.")
+    .summary("diagnose: no-leader, not-committed, slow, read-only")
+    .description("Diagnoses a problem from the nodes' status and their recent events.")
     .addHelpText("after", EXAMPLES)
     .action(() => act(() => why.outputHelp()));
   why
     .command("no-leader")
-    .summary("what keeps an election from being won")
+    .summary("explain why no node wins an election")
     .action(() => ask(whyNoLeader));
   why
     .command("not-committed")
-    .summary("what an entry of the log waits for")
-    .argument("<index>", "its index", wholeNumberArgument("index", 1, Number.MAX_SAFE_INTEGER))
+    .summary("explain why a log entry is not committed")
+    .argument(
+      "<index>",
+      "the entry's log index",
+      wholeNumberArgument("index", 1, Number.MAX_SAFE_INTEGER),
+    )
     .action((index: number) => ask((evidence) => whyNotCommitted(evidence, index)));
   why
     .command("slow")
-    .summary("where the time of a write goes")
+    .summary("break down the latency of a write")
     .action(() => ask((evidence) => whySlow(evidence, Date.now())));
   why
     .command("read-only")
-    .summary("what keeps writes from being taken")
+    .summary("explain why writes are rejected")
     .action(() => ask(whyReadOnly));
 }

@@ -15,15 +15,15 @@ import { noNodeAnswers } from "../../cluster/unreachable.ts";
 
 const REQUEST_TIMEOUT_MS = 1_000;
 
-/** The cluster whose lines are to be changed. */
-export interface AskedCluster {
+/** The target cluster, with its members and their current state. */
+export interface ObservedCluster {
   readonly context: CommandContext;
   readonly target: Target;
   readonly report: ClusterReport;
   readonly nodes: readonly NodeAddress[];
 }
 
-export async function look(context: CommandContext): Promise<AskedCluster> {
+export async function observeTarget(context: CommandContext): Promise<ObservedCluster> {
   const target = resolveTarget(context);
   const report = reportCluster(await observeCluster(target, context.options.timeoutMs));
   if (report.health === "unreachable") throw noNodeAnswers(target, report);
@@ -31,8 +31,8 @@ export async function look(context: CommandContext): Promise<AskedCluster> {
   return { context, target, report, nodes: members.map(({ id, address }) => ({ id, address })) };
 }
 
-/** The member that a name, or the word `leader`, means. */
-export function resolveMember(name: string, { report, nodes }: AskedCluster): NodeId {
+/** Resolves a node name, or `leader`, to a member's id. */
+export function resolveMember(name: string, { report, nodes }: ObservedCluster): NodeId {
   if (name === "leader" && report.leader !== null) return report.leader.id;
   if (nodes.some(({ id }) => id === name)) return name;
   throw new CommandError("notFound", `there is no node "${name}"`, {
@@ -41,35 +41,35 @@ export function resolveMember(name: string, { report, nodes }: AskedCluster): No
   });
 }
 
-/** A client for questions to single nodes, which answer at once or not at all. */
+/** A client with a short timeout, for requests that a single node handles immediately. */
 export function clientOf({
   context,
   target,
-}: Pick<AskedCluster, "context" | "target">): QuorateClient {
+}: Pick<ObservedCluster, "context" | "target">): QuorateClient {
   return connect({
     endpoints: [...target.endpoints],
     timeoutMs: Math.min(REQUEST_TIMEOUT_MS, context.options.timeoutMs),
   });
 }
 
-/** Asks these nodes, one by one, with a client of its own. */
-export async function tell(
-  asked: AskedCluster,
+/** Sends the cuts to each of these nodes, using a temporary client. */
+export async function sendCuts(
+  observed: ObservedCluster,
   nodes: readonly NodeAddress[],
   cuts: readonly LineCut[],
   ttlMs: number,
 ): Promise<CutOutcome[]> {
-  await using client = clientOf(asked);
+  await using client = clientOf(observed);
   return await setCuts(client, nodes, cuts, ttlMs);
 }
 
-/** Those that answer. */
-export function reachable({ nodes, report }: AskedCluster): NodeAddress[] {
+/** The members that replied to the status query. */
+export function reachable({ nodes, report }: ObservedCluster): NodeAddress[] {
   const answering = report.nodes.filter(({ answer }) => answer.kind === "answered");
   return nodes.filter(({ id }) => answering.some((node) => node.id === id));
 }
 
-/** How the command ends if some nodes did not obey. */
+/** The exit reason when some nodes did not confirm. */
 export function failureOf(outcomes: readonly CutOutcome[]): ExitReason {
   if (outcomes.some(({ error }) => error?.outcome === "unknown")) return "outcomeUnknown";
   return outcomes.some(({ error }) => error === null) ? "failed" : "notApplied";
