@@ -22,7 +22,7 @@ export interface AddressKeeperOptions {
   /** For this node or an admitted peer. Null if the peer is not connected. */
   readonly advertisementOf: (id: NodeId) => Advertisement | null;
   /** The address that this node was given for a member when it started, or null. */
-  readonly toldOf: (id: NodeId) => string | null;
+  readonly startupAddressOf: (id: NodeId) => string | null;
   /** The address at which this node is connected to a peer, or null. */
   readonly connectedAt: (id: NodeId) => string | null;
   readonly probe: (id: NodeId, address: string) => Promise<ProbeAnswer>;
@@ -145,6 +145,6 @@ export class AddressKeeper {
   }
 
   #addressOf(id: NodeId, { configuration }: RaftView): string | null {
-    return addressIn(configuration, id) ?? this.#options.toldOf(id);
+    return addressIn(configuration, id) ?? this.#options.startupAddressOf(id);
   }
 }

@@ -13,7 +13,7 @@ export interface MemberPlan {
   /** The member that is removed once `withId` has caught up. */
   readonly replaces: Replacement | null;
   /** A new address, which is probed before the change is proposed. */
-  readonly place: NewPlace | null;
+  readonly newAddress: NewAddress | null;
 }
 
 /** The replacement of member `id` by `withId`. */
@@ -25,7 +25,7 @@ export interface Replacement {
 }
 
 /** A member's new address. */
-export interface NewPlace {
+export interface NewAddress {
   readonly id: NodeId;
   readonly address: string;
   /** Whether the member is being added. If so, it may be started later. */
@@ -86,7 +86,7 @@ function planAdd(
     finalVoters: asLearner ? voters : [...voters, id],
     steps: asLearner ? [added] : [added, promotionOf(id)],
     replaces: null,
-    place: { id, address, isNewcomer: true, takenBy: null },
+    newAddress: { id, address, isNewcomer: true, takenBy: null },
   };
 }
 
@@ -100,7 +100,7 @@ function planPromote(
   if (!learners.includes(id)) return `${id} is not a member: add it first`;
   const target = { voters, learners, staging: union(staging, id), addresses: listOf(known) };
   const finalVoters = [...voters, id];
-  return { target, finalVoters, steps: [promotionOf(id)], replaces: null, place: null };
+  return { target, finalVoters, steps: [promotionOf(id)], replaces: null, newAddress: null };
 }
 
 function promotionOf(id: NodeId): string {
@@ -123,7 +123,7 @@ function planRemove(
   };
   const how = voters.includes(id) ? "by joint consensus" : "in one step, because it is not a voter";
   const steps = [`remove ${id} permanently, ${how}`];
-  return { target, finalVoters: target.voters, steps, replaces: null, place: null };
+  return { target, finalVoters: target.voters, steps, replaces: null, newAddress: null };
 }
 
 function planAddress(
@@ -145,7 +145,7 @@ function planAddress(
     finalVoters: voters,
     steps: [step],
     replaces: null,
-    place: { id, address, isNewcomer: false, takenBy: takenBy ?? null },
+    newAddress: { id, address, isNewcomer: false, takenBy: takenBy ?? null },
   };
 }
 
@@ -177,7 +177,7 @@ export function planReplace(
       addresses: listOf(known).filter((member) => member.id !== id),
     };
     const steps = [`replace ${id} with ${withId} in one step`];
-    return { target, finalVoters, steps, replaces: null, place: null };
+    return { target, finalVoters, steps, replaces: null, newAddress: null };
   }
   const isNewcomer = !learners.includes(withId);
   // A host that lost its disk keeps its address. The probe verifies that `id` no longer responds
@@ -196,8 +196,8 @@ export function planReplace(
     `replace ${id} with ${withId} in one step, once ${withId} has caught up ` +
       "(if the leader changes before then, repeat the request)",
   ];
-  const place = isNewcomer ? { id: withId, address, isNewcomer, takenBy: null } : null;
-  return { target, finalVoters, steps, replaces: { id, withId, address, force }, place };
+  const newAddress = isNewcomer ? { id: withId, address, isNewcomer, takenBy: null } : null;
+  return { target, finalVoters, steps, replaces: { id, withId, address, force }, newAddress };
 }
 
 /** Rejects an address that is malformed, or that peers cannot connect to. */

@@ -4,13 +4,13 @@ import type { ConnectionErrorKind, NetworkStack } from "@quorate/wire/net";
 import { ConnectionError, dial } from "@quorate/wire/net";
 
 /**
- * The result of probing an address. Only `somebodyElse` proves that the expected node is not there.
+ * The result of probing an address. Only `otherNode` proves that the expected node is not there.
  * `noAnswer` may be temporary.
  */
 export type ProbeAnswer =
   | { readonly kind: "answered"; readonly hello: Hello }
   | {
-      readonly kind: "somebodyElse";
+      readonly kind: "otherNode";
       /** Null if the listener is not a Quorate node, or speaks another protocol version. */
       readonly hello: Hello | null;
       /** Completes a sentence that starts with the address: "… is n3, not n2". */
@@ -99,9 +99,9 @@ export class MemberProbe {
     const { from } = hello;
     if (hello.clusterId !== clusterId) {
       const reason = `is ${from} of cluster ${hello.clusterId ?? "?"}, not ${id} of ${clusterId}`;
-      return { kind: "somebodyElse", hello, reason };
+      return { kind: "otherNode", hello, reason };
     }
-    if (from !== id) return { kind: "somebodyElse", hello, reason: `is ${from}, not ${id}` };
+    if (from !== id) return { kind: "otherNode", hello, reason: `is ${from}, not ${id}` };
     return { kind: "answered", hello };
   }
 }
@@ -112,7 +112,7 @@ function withoutHello({ kind, refusal, accepted, message }: ConnectionError): Pr
   const isForeign = kind === "protocol" || refusal?.code === "protocolVersion";
   if (isForeign) {
     return {
-      kind: "somebodyElse",
+      kind: "otherNode",
       hello: null,
       reason: `is not a compatible Quorate node: ${message}`,
     };

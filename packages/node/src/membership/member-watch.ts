@@ -7,7 +7,7 @@ import type { ReadFreshness } from "../service/read-freshness.ts";
 export interface MemberWatchOptions {
   readonly nodeId: NodeId;
   /** The address that this node was given for a member at startup, or null. */
-  readonly toldOf: (id: NodeId) => string | null;
+  readonly startupAddressOf: (id: NodeId) => string | null;
   readonly setPeers: (peers: readonly PeerAddress[], retired: readonly NodeId[]) => void;
   readonly freshness: ReadFreshness;
   readonly view: () => LiveView;
@@ -31,11 +31,11 @@ export class MemberWatch implements DriverObserver {
   }
 
   onStep(before: RaftView, after: RaftView): void {
-    const { nodeId, toldOf, setPeers, onStep, freshness } = this.#options;
+    const { nodeId, startupAddressOf, setPeers, onStep, freshness } = this.#options;
     freshness.turned(after);
     if (before.configuration !== after.configuration) {
       const { configuration } = after;
-      setPeers(peersOf(configuration, nodeId, toldOf), configuration.retired);
+      setPeers(peersOf(configuration, nodeId, startupAddressOf), configuration.retired);
     }
     onStep(after);
   }
@@ -62,13 +62,13 @@ export class MemberWatch implements DriverObserver {
 export function peersOf(
   configuration: Configuration,
   nodeId: NodeId,
-  toldOf: (id: NodeId) => string | null,
+  startupAddressOf: (id: NodeId) => string | null,
 ): PeerAddress[] {
   return [...membersOf(configuration)]
     .filter((id) => id !== nodeId)
     .toSorted()
     .flatMap((id) => {
-      const told = toldOf(id);
+      const told = startupAddressOf(id);
       const address = addressIn(configuration, id) ?? told;
       return address === null ? [] : [{ id, address, told }];
     });

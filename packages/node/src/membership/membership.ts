@@ -8,8 +8,8 @@ import type {
 import type { ConfigurationTarget, RaftView } from "../raft/index.ts";
 import type { PeerStart } from "../transport/peer-admission.ts";
 import type { ChangeOutcome } from "../driver/driver-outcomes.ts";
-import type { PlaceVerdict } from "./member-place.ts";
-import { judgePlace } from "./member-place.ts";
+import type { AddressVerdict } from "./address-check.ts";
+import { checkAddress } from "./address-check.ts";
 import type { Addresses, MemberPlan, Replacement } from "./member-plan.ts";
 import { planChange, planReplace } from "./member-plan.ts";
 import type { ProbeAnswer } from "./member-probe.ts";
@@ -74,11 +74,11 @@ export class Membership {
       done(plan);
       return;
     }
-    if (plan.place === null) {
+    if (plan.newAddress === null) {
       this.#carryOut(request, plan, done);
       return;
     }
-    const { id, address } = plan.place;
+    const { id, address } = plan.newAddress;
     void this.#options.ask(id, address).then((answer) => this.#answered(request, id, answer, done));
   }
 
@@ -119,7 +119,7 @@ export class Membership {
     }
     const hasOrigin = this.#options.view().configuration.origin !== undefined;
     const facts = { answer, known: this.#options.startOf(id), force: request.force, hasOrigin };
-    const verdict = plan.place === null ? NOTHING_NEW : judgePlace(plan.place, facts);
+    const verdict = plan.newAddress === null ? NOTHING_NEW : checkAddress(plan.newAddress, facts);
     if (verdict.kind === "refused") done(refused(verdict.code, verdict.message));
     else this.#carryOut(request, { ...plan, steps: [...plan.steps, ...verdict.steps] }, done);
   }
@@ -226,7 +226,7 @@ function leadershipWentTo(leaderId: NodeId | null): string {
 }
 
 /** Another request added the new member during the probe. */
-const NOTHING_NEW: PlaceVerdict = { kind: "fine", steps: [] };
+const NOTHING_NEW: AddressVerdict = { kind: "fine", steps: [] };
 
 function isPlan(plan: MemberPlan | MembersOutcome): plan is MemberPlan {
   return "target" in plan;

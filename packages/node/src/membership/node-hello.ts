@@ -21,7 +21,7 @@ const CAPABILITIES: readonly string[] = [
 ];
 
 /** The sender of a hello, and its current state. */
-export interface Speaker {
+export interface HelloSender {
   readonly identity: NodeIdentity;
   /** Number of starts on its data directory, including this one. */
   readonly bootNumber: number;
@@ -36,11 +36,11 @@ export interface Speaker {
  * Builds the hello for the peer `to`, or for an inbound connection (null). `bulk` marks a
  * connection that carries snapshots.
  */
-export function helloOf(speaker: Speaker, to: NodeId | null, bulk: boolean): Hello {
-  const { identity, bootNumber, view, acquaintances } = speaker;
+export function helloOf(sender: HelloSender, to: NodeId | null, bulk: boolean): Hello {
+  const { identity, bootNumber, view, acquaintances } = sender;
   const { clusterId, nodeId, incarnation, bootId, address, softwareVersion } = identity;
   const known = knownMembersOf(view);
-  const origin = known.origin?.id ?? speaker.joined;
+  const origin = known.origin?.id ?? sender.joined;
   return {
     type: "Hello",
     protocolVersion: PROTOCOL_VERSION,

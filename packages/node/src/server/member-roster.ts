@@ -47,7 +47,7 @@ export class MemberRoster {
     this.#addresses = new AddressKeeper({
       nowMs,
       advertisementOf: (id) => (id === identity.nodeId ? own : node.transport.callOf(id)),
-      toldOf: (id) => this.toldOf(id),
+      startupAddressOf: (id) => this.startupAddressOf(id),
       connectedAt: (id) => node.transport.contact(id).address,
       probe: (id, address) => this.#probe.ask(id, address),
       change: (request, done) => this.membership.change(request, done),
@@ -61,11 +61,11 @@ export class MemberRoster {
 
   /** The member's address in the configuration, or else its startup address. */
   addressOf(id: NodeId): string | null {
-    return addressIn(this.#node.driver.view().configuration, id) ?? this.toldOf(id);
+    return addressIn(this.#node.driver.view().configuration, id) ?? this.startupAddressOf(id);
   }
 
   /** The address that this node was given for the member at startup. */
-  toldOf(id: NodeId): string | null {
+  startupAddressOf(id: NodeId): string | null {
     return this.#options.directory.addresses.get(id) ?? null;
   }
 

@@ -13,7 +13,7 @@ import { FaultSwitch } from "../faults/fault-switch.ts";
 import { LabRequests } from "../service/lab-requests.ts";
 import { AimedFaults } from "../faults/aimed-faults.ts";
 import type { NodeAssemblyOptions } from "./assembly-options.ts";
-import { Introductions } from "../membership/introductions.ts";
+import { Handshakes } from "../membership/handshakes.ts";
 import { elsewhereEvent } from "../reports/member-events.ts";
 import { MemberRoster } from "./member-roster.ts";
 import { MemberWatch, peersOf } from "../membership/member-watch.ts";
@@ -47,7 +47,7 @@ export class NodeAssembly {
   readonly router: RequestRouter;
   readonly #options: NodeAssemblyOptions;
   readonly #startedMs: number;
-  readonly #introductions: Introductions;
+  readonly #handshakes: Handshakes;
   readonly #freshness: ReadFreshness;
   readonly #faults: FaultSwitch;
   readonly #aimed: AimedFaults | null;
@@ -109,7 +109,7 @@ export class NodeAssembly {
       leaderId: () => this.driver.view().leaderId,
       emit: (draft) => this.telemetry.emit(draft),
     });
-    this.#introductions = this.#createIntroductions();
+    this.#handshakes = this.#createHandshakes();
   }
 
   /** Null until the node is listening. */
@@ -128,7 +128,7 @@ export class NodeAssembly {
       port,
       stack: this.#options.stack,
       ...this.#options.port,
-      accept: (hello) => this.#handshake(hello),
+      accept: (hello) => this.#replyToHello(hello),
       onConnection: (connection) => this.#onConnection(connection),
       onRejected: (error) => this.#rejected(error),
     });
@@ -148,7 +148,9 @@ export class NodeAssembly {
       details: { bootId: identity.bootId, lastLogIndex: lastIndex, pid: identity.pid },
     });
     const { configuration } = this.driver.view();
-    const peers = peersOf(configuration, identity.nodeId, (id) => this.#roster.toldOf(id));
+    const peers = peersOf(configuration, identity.nodeId, (id) =>
+      this.#roster.startupAddressOf(id),
+    );
     this.transport.setPeers(peers, []);
     this.driver.start();
   }
@@ -166,7 +168,7 @@ export class NodeAssembly {
       gauges: this.#gauges(),
       storageState: this.#storageState(),
       storageShortage: this.#shortage()?.what ?? null,
-      retired: this.#introductions.isRetired,
+      retired: this.#handshakes.isRetired,
       sessions: this.store.sessionCount,
       stateHash: this.store.stateHash(),
       applicationHash: this.#applicationHash(),
@@ -211,13 +213,13 @@ export class NodeAssembly {
     return new TcpTransport({
       // `begin` sets the peers from the core's configuration before the transport starts.
       peers: [],
-      helloTo: (peer, bulk) => this.#introductions.hello(peer, bulk),
-      judge: (answer) => this.#introductions.judge(answer),
+      helloTo: (peer, bulk) => this.#handshakes.hello(peer, bulk),
+      judge: (answer) => this.#handshakes.judge(answer),
       limits: links,
       clock,
       random,
       onRefused: (peer, refusal, byPeer) => {
-        this.#introductions.refused(peer, refusal, byPeer);
+        this.#handshakes.refused(peer, refusal, byPeer);
         const hasOrigin = this.driver.view().origin !== null;
         if (byPeer) this.#options.onRefused?.({ peer, refusal, hasOrigin });
       },
@@ -309,14 +311,14 @@ export class NodeAssembly {
       status: () => this.status(),
       storageState: () => this.#storageState(),
       storageShortage: () => this.#shortage(),
-      isRetired: () => this.#introductions.isRetired,
+      isRetired: () => this.#handshakes.isRetired,
     });
   }
 
-  async #handshake(hello: Hello): Promise<Hello | HelloRefused> {
+  async #replyToHello(hello: Hello): Promise<Hello | HelloRefused> {
     // An injected partition also drops the reply to a hello.
     if (hello.role === "peer" && this.transport.isCutOff(hello.from)) await never();
-    return await this.#introductions.answer(hello);
+    return await this.#handshakes.answer(hello);
   }
 
   #onConnection(connection: Connection): ConnectionHandlers {
@@ -327,11 +329,11 @@ export class NodeAssembly {
   /** Keeps releases that lack the store's level from opening the directory or receiving the log. */
   #enforceLevel(): void {
     this.#options.directory.requireStoreLevel(this.store.level);
-    this.#introductions.recheckPeers();
+    this.#handshakes.recheckPeers();
   }
 
   #updateClients(): void {
-    this.#introductions.updateClients(this.#listener?.connections ?? []);
+    this.#handshakes.updateClients(this.#listener?.connections ?? []);
   }
 
   #rejected(error: ConnectionError): void {
@@ -378,14 +380,14 @@ export class NodeAssembly {
   #watchMembers(): MemberWatch {
     return new MemberWatch({
       nodeId: this.#options.identity.nodeId,
-      toldOf: (id) => this.#roster.toldOf(id),
+      startupAddressOf: (id) => this.#roster.startupAddressOf(id),
       setPeers: (peers, retired) => this.transport.setPeers(peers, retired),
       freshness: this.#freshness,
       view: () => this.driver.live,
       lastApplied: () => this.driver.lastApplied,
       onApplied: () => this.#serving.applied(),
       onRestored: () => this.#serving.watches.restored(),
-      onReceived: (from, message) => this.#introductions.received(from, message),
+      onReceived: (from, message) => this.#handshakes.received(from, message),
       onStep: (view) => {
         this.#roster.membership.observe(view);
         this.#shortages.look();
@@ -394,9 +396,9 @@ export class NodeAssembly {
     });
   }
 
-  #createIntroductions(): Introductions {
+  #createHandshakes(): Handshakes {
     const { identity, directory, clock } = this.#options;
-    return new Introductions({
+    return new Handshakes({
       identity,
       bootNumber: directory.identity.bootNumber,
       store: this.store,
@@ -421,7 +423,7 @@ export class NodeAssembly {
       answerOf: (id) => this.transport.answerOf(id),
       mint: (origin) => this.driver.mintOrigin(origin),
       onKnown: () => {
-        this.#introductions.recheckPeers();
+        this.#handshakes.recheckPeers();
         this.#updateClients();
       },
     });

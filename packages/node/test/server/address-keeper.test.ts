@@ -23,7 +23,7 @@ function leaderWith(address: string, answers: (address: string, nowMs: number) =
   const keeper = new AddressKeeper({
     nowMs: () => state.nowMs,
     advertisementOf: () => ({ bootId: state.bootId, advertiseAddress: "advertised:1" }),
-    toldOf: () => null,
+    startupAddressOf: () => null,
     connectedAt: () => null,
     probe: (_id, probed) =>
       Promise.resolve(

@@ -55,13 +55,13 @@ test("MemberProbe: tells the hello of the node that was meant", async (t) => {
 test("MemberProbe: says who answers instead of the node that was meant", async (t) => {
   const probe = newProbe();
   const n3 = await probe.ask("n2", await answering(t, { ...N2, from: "n3" }));
-  assert.ok(n3.kind === "somebodyElse");
+  assert.ok(n3.kind === "otherNode");
   assert.equal(n3.reason, "is n3, not n2");
   const other = await probe.ask("n2", await answering(t, { ...N2, clusterId: "other" }));
-  assert.ok(other.kind === "somebodyElse");
+  assert.ok(other.kind === "otherNode");
   assert.equal(other.reason, "is n2 of cluster other, not n2 of test");
   const web = await probe.ask("n2", await saying(t, "HTTP/1.1 400 Bad Request\r\n\r\n"));
-  assert.ok(web.kind === "somebodyElse");
+  assert.ok(web.kind === "otherNode");
   assert.equal(web.hello, null);
 });
 

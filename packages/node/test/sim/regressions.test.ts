@@ -190,7 +190,7 @@ const REGRESSIONS: readonly {
   {
     seed: 1797619220150,
     overrides: { fabric: "streams" },
-    shownBy: "server/introductions.test.ts",
+    shownBy: "server/handshakes.test.ts",
     // The product's own: nobody who was left had met it, and its entries were from before the origin.
     was: "a member that came later and starts again before it has got as far as the origin",
   },

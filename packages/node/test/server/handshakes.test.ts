@@ -3,8 +3,8 @@ import { test } from "node:test";
 import type { Hello, HelloRefused } from "@quorate/wire";
 import { configurationOf, ORIGIN_CAPABILITY } from "@quorate/wire";
 import type { RaftView } from "../../src/raft/index.ts";
-import type { IntroductionsOptions } from "../../src/membership/introductions.ts";
-import { Introductions } from "../../src/membership/introductions.ts";
+import type { HandshakesOptions } from "../../src/membership/handshakes.ts";
+import { Handshakes } from "../../src/membership/handshakes.ts";
 import type { PeerStart } from "../../src/transport/peer-admission.ts";
 import { viewOf } from "../testing/checkers/view-of.ts";
 import { clientHello } from "./raw-client.ts";
@@ -19,10 +19,10 @@ function helloOfN2(incarnation: string, origin: string): Hello {
 }
 
 /** Those of n1 in the third start of its directory. */
-function introductionsOf(
-  options: Pick<IntroductionsOptions, "view"> & Partial<IntroductionsOptions>,
-): Introductions {
-  return new Introductions({
+function handshakesOf(
+  options: Pick<HandshakesOptions, "view"> & Partial<HandshakesOptions>,
+): Handshakes {
+  return new Handshakes({
     store: { level: 1, epochs: [] },
     identity: {
       clusterId: "same",
@@ -49,18 +49,18 @@ function introductionsOf(
   });
 }
 
-test("introductions: a server of another history is sent nothing, and costs its namesake no connection", async () => {
+test("handshakes: a server of another history is sent nothing, and costs its namesake no connection", async () => {
   const judges: ((hello: Hello) => HelloRefused | null)[] = [];
   const founders = ["n1", "n2"].map((id) => ({ id, incarnation: `${id}-data` }));
   const origin = { id: "o", founders };
   const configuration = { ...configurationOf({ voters: ["n1", "n2"] }), origin };
   const at = { configurationIndex: 2, commitIndex: 2, lastLogIndex: 2 };
-  const introductions = introductionsOf({
+  const handshakes = handshakesOf({
     view: () => viewOf({ configuration, origin, ...at }),
     recheck: (judge) => judges.push(judge),
   });
   const namesake = helloOfN2("apart", "another");
-  const answer = await introductions.answer(namesake);
+  const answer = await handshakes.answer(namesake);
   assert.equal(answer.type === "HelloRefused" && answer.code, "otherHistory");
   const [judge, ...more] = judges;
   assert.ok(judge !== undefined && more.length === 0);
@@ -68,12 +68,12 @@ test("introductions: a server of another history is sent nothing, and costs its 
   assert.equal(judge(helloOfN2("n2-data", "o")), null);
 });
 
-test("introductions: the first entries make an empty log one of their sender's history", () => {
+test("handshakes: the first entries make an empty log one of their sender's history", () => {
   const memory = new Map<string, PeerStart>();
   const judges: ((hello: Hello) => HelloRefused | null)[] = [];
   let lastLogIndex = 0;
   let origin = "ours";
-  const introductions = introductionsOf({
+  const handshakes = handshakesOf({
     view: () => viewOf({ configuration: configurationOf({ voters: [] }), lastLogIndex }),
     peerStart: (id) => memory.get(id) ?? null,
     rememberPeer: (id, start, done) => {
@@ -85,28 +85,28 @@ test("introductions: the first entries make an empty log one of their sender's h
   });
   const term = { term: 1, leaderId: "n2" };
   const vote = { type: "RequestVote", candidateId: "n2", lastLogIndex: 1, lastLogTerm: 1 } as const;
-  introductions.received("n2", { ...vote, term: 1, leadershipTransfer: false });
-  assert.equal(introductions.hello("n2", false).origin, undefined, "a vote brings no entry");
+  handshakes.received("n2", { ...vote, term: 1, leadershipTransfer: false });
+  assert.equal(handshakes.hello("n2", false).origin, undefined, "a vote brings no entry");
 
   const place = { prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 0, round: 0 };
   const append = { type: "AppendEntries", ...term, ...place, entries: [] } as const;
-  introductions.received("n2", append);
-  assert.equal(introductions.hello("n2", false).origin, "ours");
+  handshakes.received("n2", append);
+  assert.equal(handshakes.hello("n2", false).origin, "ours");
   const [judge] = judges;
   assert.equal(judge?.(helloOfN2("n2-data", "theirs"))?.code, "otherHistory", "met before that");
   lastLogIndex = 1;
   origin = "theirs";
-  introductions.received("n2", append);
-  assert.equal(introductions.hello("n2", false).origin, "ours", "once and for all");
+  handshakes.received("n2", append);
+  assert.equal(handshakes.hello("n2", false).origin, "ours", "once and for all");
 });
 
-test("introductions: a node whose log was cut by damage may not know who leads today", async () => {
+test("handshakes: a node whose log was cut by damage may not know who leads today", async () => {
   const { origin: _, ...stranger } = { ...helloOfN2("n2-data", ""), configurationIndex: 9 };
   const answerWith = async (voteFloor: RaftView["voteFloor"]): Promise<string> => {
     const configuration = configurationOf({ voters: ["n1"] });
     const at = { commitIndex: 5, lastLogIndex: 5, voteFloor };
-    const introductions = introductionsOf({ view: () => viewOf({ configuration, ...at }) });
-    return (await introductions.answer(stranger)).type;
+    const handshakes = handshakesOf({ view: () => viewOf({ configuration, ...at }) });
+    return (await handshakes.answer(stranger)).type;
   };
   assert.equal(await answerWith({ index: 9, term: 2 }), "Hello");
   assert.equal(await answerWith(null), "HelloRefused", "it is the only member that ever was");

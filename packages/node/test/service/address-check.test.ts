@@ -1,22 +1,22 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { NewPlace } from "../../src/membership/member-plan.ts";
-import { judgePlace } from "../../src/membership/member-place.ts";
+import type { NewAddress } from "../../src/membership/member-plan.ts";
+import { checkAddress } from "../../src/membership/address-check.ts";
 import type { ProbeAnswer } from "../../src/membership/member-probe.ts";
 import { clientHello } from "../server/raw-client.ts";
 
-const PLACE: NewPlace = { id: "n2", address: "b:1", isNewcomer: false, takenBy: null };
+const PLACE: NewAddress = { id: "n2", address: "b:1", isNewcomer: false, takenBy: null };
 const KNOWN = { incarnation: "i2", bootNumber: 3, bootId: "b3" };
 const N2 = clientHello({ role: "peer", from: "n2", ...KNOWN });
 const NOBODY: ProbeAnswer = { kind: "noAnswer", code: "refused", reason: "is free" };
 const N3: ProbeAnswer = {
-  kind: "somebodyElse",
+  kind: "otherNode",
   hello: { ...N2, from: "n3" },
   reason: "is n3, not n2",
 };
 
 function judge(
-  place: Partial<NewPlace>,
+  place: Partial<NewAddress>,
   answer: ProbeAnswer | Partial<typeof N2>,
   force = false,
   hasOrigin = true,
@@ -24,11 +24,11 @@ function judge(
   const whole =
     "kind" in answer ? answer : { kind: "answered" as const, hello: { ...N2, ...answer } };
   const facts = { answer: whole, known: KNOWN, force, hasOrigin };
-  const verdict = judgePlace({ ...PLACE, ...place }, facts);
+  const verdict = checkAddress({ ...PLACE, ...place }, facts);
   return verdict.kind === "fine" ? ["fine", ...verdict.steps].join(": ") : verdict.code;
 }
 
-test("judgePlace: a member is reached where it answers itself, with the data that it has always had", () => {
+test("checkAddress: a member is reached where it answers itself, with the data that it has always had", () => {
   assert.equal(judge({}, {}), "fine");
   assert.equal(judge({}, { bootNumber: 4, bootId: "b4" }), "fine");
   for (const force of [false, true]) {
@@ -39,7 +39,7 @@ test("judgePlace: a member is reached where it answers itself, with the data tha
 });
 
 // Rules: 63
-test("judgePlace: nobody gets the address of somebody else, not even by force", () => {
+test("checkAddress: nobody gets the address of somebody else, not even by force", () => {
   for (const force of [false, true]) {
     for (const isNewcomer of [false, true]) {
       assert.equal(judge({ isNewcomer }, N3, force), "invalid");
@@ -53,13 +53,13 @@ test("judgePlace: nobody gets the address of somebody else, not even by force", 
   );
 });
 
-test("judgePlace: a newcomer may get a silent address, a member only by force", () => {
+test("checkAddress: a newcomer may get a silent address, a member only by force", () => {
   assert.equal(judge({}, NOBODY), "quorumAtRisk");
   assert.match(judge({}, NOBODY, true), /^fine: keep using n2's old address until it responds/u);
   assert.match(judge({ isNewcomer: true }, NOBODY), /^fine: wait for n2 to be started/u);
 });
 
-test("judgePlace: without an origin a newcomer shows first that it has no data, or is forced in", () => {
+test("checkAddress: without an origin a newcomer shows first that it has no data, or is forced in", () => {
   assert.equal(judge({ isNewcomer: true }, NOBODY, false, false), "quorumAtRisk");
   assert.match(judge({ isNewcomer: true }, NOBODY, true, false), /^fine: wait for n2/u);
   const empty = { ...N2, isEmpty: true };

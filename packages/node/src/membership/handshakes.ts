@@ -14,7 +14,7 @@ import type { NodeIdentity } from "../reports/node-status.ts";
 import { isRetired } from "../reports/node-status.ts";
 import { RefusalEvents } from "../reports/refusal-events.ts";
 
-export interface IntroductionsOptions {
+export interface HandshakesOptions {
   readonly identity: NodeIdentity;
   /** Number of starts on this data directory, including this one. */
   readonly bootNumber: number;
@@ -41,8 +41,8 @@ export interface IntroductionsOptions {
  * The node's side of handshakes: builds its hello, admits or refuses others, and reports refusals
  * as events.
  */
-export class Introductions {
-  readonly #options: IntroductionsOptions;
+export class Handshakes {
+  readonly #options: HandshakesOptions;
   readonly #admission: Admission;
   readonly #acquaintances: Acquaintances;
   readonly #events: RefusalEvents;
@@ -54,7 +54,7 @@ export class Introductions {
   /** At the last check, the log was empty and the node had joined no history. */
   #mayJoin = true;
 
-  constructor(options: IntroductionsOptions) {
+  constructor(options: HandshakesOptions) {
     const { identity, view, clock, peerStart, rememberPeer, emit, greetAgain } = options;
     const { clusterId, nodeId, incarnation } = identity;
     this.#options = options;

@@ -1,11 +1,11 @@
 import type { NodeId, RequestErrorCode } from "@quorate/wire";
 import type { PeerStart } from "../transport/peer-admission.ts";
 import { isSameServer } from "../transport/same-server.ts";
-import type { NewPlace } from "./member-plan.ts";
+import type { NewAddress } from "./member-plan.ts";
 import type { ProbeAnswer } from "./member-probe.ts";
 
 /** Whether a member may be given an address, based on what responds there. */
-export type PlaceVerdict =
+export type AddressVerdict =
   /** `steps` are additional notes for the operator. */
   | { readonly kind: "fine"; readonly steps: readonly string[] }
   /** `force` overrides `quorumAtRisk`, but not `invalid`. */
@@ -15,7 +15,7 @@ export type PlaceVerdict =
       readonly message: string;
     };
 
-export interface PlaceFacts {
+export interface AddressFacts {
   readonly answer: ProbeAnswer;
   /** The member's identity when it was last admitted, or null if it never was. */
   readonly known: PeerStart | null;
@@ -32,9 +32,9 @@ export interface PlaceFacts {
  * so may a member that is moving. But an address where another server responds is always refused:
  * it would receive messages meant for this member.
  */
-export function judgePlace(place: NewPlace, facts: PlaceFacts): PlaceVerdict {
+export function checkAddress(newAddress: NewAddress, facts: AddressFacts): AddressVerdict {
   const { answer, known, force, hasOrigin } = facts;
-  const { id, address, isNewcomer, takenBy } = place;
+  const { id, address, isNewcomer, takenBy } = newAddress;
   if (answer.kind === "answered") {
     return isSameServer(answer.hello, known)
       ? { kind: "fine", steps: takenBy === null ? [] : [correctionOf(takenBy)] }
@@ -44,7 +44,7 @@ export function judgePlace(place: NewPlace, facts: PlaceFacts): PlaceVerdict {
         );
   }
   if (answer.kind === "unfit") return refuse(`${address} ${answer.reason}`);
-  if (answer.kind === "somebodyElse") {
+  if (answer.kind === "otherNode") {
     return refuse(`${address} ${answer.reason}; use the address that ${id} listens on`);
   }
   if (takenBy !== null) {
@@ -71,6 +71,6 @@ function correctionOf(id: NodeId): string {
   return `this was the address of ${id}: update that member too (quorate member update ${id} HOST:PORT)`;
 }
 
-function refuse(message: string): PlaceVerdict {
+function refuse(message: string): AddressVerdict {
   return { kind: "refused", code: "invalid", message };
 }
