@@ -22,6 +22,7 @@ export type * from "./protocol/raft-messages.ts";
 export { FRAGMENTS_CAPABILITY } from "./protocol/fragment.ts";
 export type { ConnectionRole, Hello, HelloRefusalCode, HelloRefused } from "./protocol/hello.ts";
 export {
+  FORWARDING_CAPABILITY,
   HELLO_REFUSAL_CODES,
   HISTORY_CAPABILITY,
   LAB_CAPABILITY,
@@ -30,6 +31,7 @@ export {
   SHARED_ENTRIES_CAPABILITY,
   STORE_CAPABILITY,
 } from "./protocol/hello.ts";
+export { clientHello } from "./protocol/client-hello.ts";
 export type { Epoch, HistoryUpdate } from "./protocol/history-update.ts";
 export { EPOCHS_MAX } from "./protocol/history-update.ts";
 export type * from "./protocol/client-messages.ts";
@@ -38,7 +40,13 @@ export * from "./protocol/aimed-fault.ts";
 export { NODE_EVENT_KINDS } from "./protocol/node-event.ts";
 export { CONNECTION_REQUEST_ID, REQUEST_ERROR_CODES } from "./protocol/requests/error-reply.ts";
 export type { MessageOf, MessageType, WireMessage } from "./protocol/wire-message.ts";
-export { decodeBody, encodeFrame, isClientRequest, isRaftMessage } from "./protocol/codec/index.ts";
+export {
+  decodeBody,
+  encodeFrame,
+  isClientReply,
+  isClientRequest,
+  isRaftMessage,
+} from "./protocol/codec/index.ts";
 export { CLIENT_REQUESTS } from "./protocol/requests/index.ts";
 export type { Permission } from "./protocol/requests/definition.ts";
 export type { ReplyTo, RequestAnsweredBy } from "./protocol/requests/index.ts";

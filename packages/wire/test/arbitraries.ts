@@ -613,6 +613,7 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
   }),
   Status: fc.oneof(
     message("Status", { requestId: integer }),
+    message("Status", { requestId: integer, member: identifier }),
     message("Status", { requestId: integer, leadWaitMs: measure.filter((ms) => ms > 0) }),
   ),
   MoveLeader: message("MoveLeader", { requestId: integer, target: orNull(identifier) }),
@@ -622,6 +623,7 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     stateRateMaxHz: fc.integer({ min: 1, max: 50 }),
     eventBacklogMax: integer,
   }),
+  EnableForwarding: message("EnableForwarding", { requestId: integer }),
   Cancel: message("Cancel", { requestId: integer }),
   Range: message("Range", {
     requestId: integer,

@@ -12,7 +12,7 @@ import type {
 import { reasonsOf } from "./health-reasons.ts";
 import { identifyNodes } from "./identify-nodes.ts";
 import type { NodeHealth, NodeObservation } from "./node-health.ts";
-import { healthOf, isStuck, noteOf, statusOf } from "./node-health.ts";
+import { healthOf, isStuck, noteOf, statusOf, viaOf } from "./node-health.ts";
 import type { LineCut } from "./line-cuts.ts";
 import { cutsIn, sidesOf } from "./line-cuts.ts";
 import { laggingVoters, missingLinks } from "./replication-faults.ts";
@@ -108,6 +108,7 @@ function reportNode(node: NodeObservation, whole: Whole): NodeReport {
   const cutFrom = cutFromOf(node.id, whole.cuts);
   const words = [
     noteOf(node, health, leader),
+    viaOf(node) === null ? "" : `asked through ${viaOf(node)}`,
     cutFrom.length > 0 ? `cut off from ${cutFrom.join(" ")}` : "",
   ];
   const note = words.filter((text) => text !== "").join("; ");

@@ -1,10 +1,11 @@
-import type { NodeStatus } from "@quorate/wire";
+import type { NodeId, NodeStatus } from "@quorate/wire";
 import type { Subscription } from "@quorate/wire/client";
 import type { QuorateClient } from "@quorate/wire/client";
 
 import { connect } from "../connect.ts";
 import type { ClusterReport } from "./cluster-report.ts";
 import type { NodeAnswer, NodeObservation } from "./node-health.ts";
+import { followNode } from "./follow-member.ts";
 import { movesOf } from "./cluster-progress.ts";
 import { reportCluster } from "./cluster-report.ts";
 import type { Target } from "../shell/context.ts";
@@ -28,7 +29,7 @@ export class ClusterWatch {
   readonly #client: QuorateClient;
   readonly #stateRateHz: number;
   readonly #answers: Map<string, NodeAnswer> = new Map();
-  readonly #subscriptions: Map<string, Subscription> = new Map();
+  readonly #subscriptions: Map<string, Pick<Subscription, "cancel">> = new Map();
   readonly #reconnects: Map<string, NodeJS.Timeout> = new Map();
   readonly #listeners: Set<() => void> = new Set();
   /**
@@ -48,7 +49,7 @@ export class ClusterWatch {
       timeoutMs: CONNECT_TIMEOUT_MS,
       clientName: "quorate-watch",
     });
-    for (const address of addresses) this.#subscribe(address);
+    for (const address of addresses) this.#subscribe(address, null);
   }
 
   /** The cluster as the newest state of each node tells it. */
@@ -135,29 +136,32 @@ export class ClusterWatch {
     await this.#client.close();
   }
 
-  #subscribe(address: string): void {
-    this.#subscriptions.set(
+  #subscribe(address: string, member: NodeId | null): void {
+    const { cluster, endpoints } = this.#target;
+    const options = {
+      client: this.#client,
       address,
-      this.#client.subscribe(
-        address,
-        {
-          onState: (status) => this.#learn(address, { kind: "answered", status }),
-          onDelta: (changed) => this.#change(address, changed),
-          onEvents: () => undefined,
-          onTick: () => undefined,
-          onGap: () => undefined,
-          onDisconnect: (error) => this.#lose(address, error),
-        },
-        { stateRateMaxHz: this.#stateRateHz },
-      ),
-    );
+      member,
+      endpoints: cluster === null ? endpoints : [],
+      stream: { stateRateMaxHz: this.#stateRateHz },
+    };
+    const subscription = followNode(options, {
+      onState: (status) => this.#learn(address, { kind: "answered", status }),
+      onForwardedState: (forwarded) => this.#learn(address, { kind: "answered", ...forwarded }),
+      onDelta: (changed) => this.#change(address, changed),
+      onEvents: () => undefined,
+      onTick: () => undefined,
+      onGap: () => undefined,
+      onDisconnect: (error) => this.#lose(address, member, error),
+    });
+    this.#subscriptions.set(address, subscription);
   }
 
   #learn(address: string, answer: NodeAnswer): void {
     this.#answers.set(address, answer);
     const members = answer.kind === "answered" ? answer.status.members : [];
     for (const member of members) {
-      if (!this.#subscriptions.has(member.address)) this.#subscribe(member.address);
+      if (!this.#subscriptions.has(member.address)) this.#subscribe(member.address, member.id);
     }
     this.#tellSoon ??= setImmediate(() => {
       this.#tellSoon = null;
@@ -171,12 +175,12 @@ export class ClusterWatch {
     this.#learn(address, { kind: "answered", status: { ...before.status, ...changed } });
   }
 
-  #lose(address: string, error: unknown): void {
+  #lose(address: string, member: NodeId | null, error: unknown): void {
     if (this.#isClosed) return;
     this.#learn(address, answerOfFailure(error));
     this.#reconnects.set(
       address,
-      setTimeout(() => this.#subscribe(address), RECONNECT_MS),
+      setTimeout(() => this.#subscribe(address, member), RECONNECT_MS),
     );
   }
 }

@@ -75,7 +75,8 @@ export function observeNode(
 ): NodeObservation {
   // A process that was killed or paused since is not described by what it said before.
   const isMute = local?.state === "down" || local?.state === "paused";
-  const answer = heard.kind === "answered" ? checkAnswer(id, local, heard.status) : heard;
+  const answer =
+    heard.kind === "answered" && local !== null ? checkAnswer(id, local, heard.status) : heard;
   // A process that accepts a connection and stays silent listens already.
   const isRefusing = answer.kind === "refused" && local !== null;
   return {
@@ -92,8 +93,7 @@ export function observeNode(
  * Whether the answer comes from the process that is noted in `run.json`. Another process on its
  * port must not decide which process is signalled.
  */
-function checkAnswer(id: NodeId, local: KnownProcess | null, status: NodeStatus): NodeAnswer {
-  const run = local?.run ?? null;
+function checkAnswer(id: NodeId, { run }: KnownProcess, status: NodeStatus): NodeAnswer {
   if (run === null) return { kind: "answered", status };
   const isSameProcess = run.bootId === null ? status.pid === run.pid : status.bootId === run.bootId;
   if (status.nodeId === id && isSameProcess) return { kind: "answered", status };

@@ -6,7 +6,8 @@ import type { StartProgress } from "../local-cluster/start-progress.ts";
 
 /** How a node answered when it was asked for its status. */
 export type NodeAnswer =
-  | { readonly kind: "answered"; readonly status: NodeStatus }
+  /** `via`: its address does not work from here, and the node at this endpoint fetched its status. */
+  | { readonly kind: "answered"; readonly status: NodeStatus; readonly via?: string }
   /** Nobody listens there. */
   | { readonly kind: "refused" }
   /** A connection may be open, but nothing comes over it. */
@@ -59,6 +60,11 @@ export function isStuck({ health }: { readonly health: NodeHealth }): boolean {
 /** What the node said; null: it did not answer. */
 export function statusOf(node: NodeObservation): NodeStatus | null {
   return node.answer.kind === "answered" ? node.answer.status : null;
+}
+
+/** The endpoint through which the node was asked; null: it was asked directly. */
+export function viaOf({ answer }: NodeObservation): string | null {
+  return answer.kind === "answered" ? (answer.via ?? null) : null;
 }
 
 /** Whether it says that it has a weak line, a troubled disk or a gate on purpose. */

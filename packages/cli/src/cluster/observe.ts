@@ -1,7 +1,9 @@
 import type { NodeStatus } from "@quorate/wire";
+import type { QuorateClient } from "@quorate/wire/client";
 import { ConnectionError, parseAddress, resolveHost, systemStack } from "@quorate/wire/net";
 
 import { connect } from "../connect.ts";
+import { statusThrough } from "./follow-member.ts";
 import { identifyNodes } from "./identify-nodes.ts";
 import type { NodeAnswer, NodeObservation } from "./node-health.ts";
 import type { Target } from "../shell/context.ts";
@@ -82,13 +84,44 @@ export async function observeCluster(
     clientName: "quorate-status",
   });
   try {
-    return await observeNodes(knownNodes(target), async (address) => {
+    const direct = await observeNodes(knownNodes(target), async (address) => {
       await resolveWithin(address, timeoutMs);
       return client.status(address);
     });
+    return target.cluster === null ? await withForwarded(direct, client, target) : direct;
   } finally {
     await client.close();
   }
+}
+
+/** Behind a load balancer only the given endpoints work: they are asked for the other members. */
+async function withForwarded(
+  direct: readonly NodeObservation[],
+  client: QuorateClient,
+  { endpoints }: Target,
+): Promise<NodeObservation[]> {
+  const { members, nodes } = identifyNodes(direct);
+  const working = direct.filter(
+    (node) => endpoints.includes(node.address) && node.answer.kind === "answered",
+  );
+  const missing = nodes.filter(
+    ({ id, address, answer }) =>
+      (answer.kind === "refused" || answer.kind === "unreachable") &&
+      members.some((member) => member.id === id) &&
+      !endpoints.includes(address),
+  );
+  const through = working.map(({ address }) => address);
+  const forwarded = await Promise.all(
+    missing.map(async (node): Promise<NodeObservation[]> => {
+      const found = await statusThrough(client, through, node.id);
+      return found === null ? [] : [{ ...node, answer: { kind: "answered", ...found } }];
+    }),
+  );
+  const found = forwarded.flat();
+  return [
+    ...direct.filter(({ address }) => !found.some((node) => node.address === address)),
+    ...found,
+  ];
 }
 
 /** A slow name server must not use up the short time in which a node has to reply. */

@@ -31,6 +31,8 @@ export interface NodeLink {
   readonly nodeId: NodeId | null;
   /** The last status received. It is kept after contact is lost. */
   readonly status: NodeStatus | null;
+  /** The endpoint that fetched `status`, because the address does not work from here. */
+  readonly via?: string | undefined;
   readonly verdict: LinkVerdict;
   /** When {@link verdict} began. */
   readonly sinceMs: number;

@@ -43,10 +43,12 @@ function processOf({ state, pid, run, dataLost }: LocalNode, isHeard: boolean): 
   };
 }
 
-function answerOver({ verdict, status, problem }: NodeLink): NodeAnswer {
+function answerOver({ verdict, status, problem, via }: NodeLink): NodeAnswer {
   switch (verdict) {
     case "live":
-      return status === null ? NOT_ASKED : { kind: "answered", status };
+      return status === null
+        ? NOT_ASKED
+        : { kind: "answered", status, ...(via === undefined ? {} : { via }) };
     case "refused":
     case "silent":
       return { kind: verdict };

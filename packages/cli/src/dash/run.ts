@@ -69,7 +69,9 @@ export function printReplay({ history, warning }: Replay, options: DashOptions):
 
 /** Whether every live node has sent its past events. Each has at least one: its start. */
 function hasPastEvents({ cluster }: Dashboard): boolean {
-  const live = [...cluster.links.values()].filter(({ verdict }) => verdict === "live");
+  const live = [...cluster.links.values()].filter(
+    ({ verdict, via }) => verdict === "live" && via === undefined,
+  );
   return live.every(({ lastSequence }) => lastSequence > 0);
 }
 

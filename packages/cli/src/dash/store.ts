@@ -14,7 +14,7 @@ const SILENT_AFTER_MS = 1_500;
 
 /** What one link reported. */
 export type LinkReport =
-  | { readonly kind: "state"; readonly status: NodeStatus }
+  | { readonly kind: "state"; readonly status: NodeStatus; readonly via?: string }
   | { readonly kind: "delta"; readonly changed: Partial<NodeStatus> }
   /** `arePast`: the events happened before the dashboard connected to this process. */
   | { readonly kind: "events"; readonly events: readonly NodeEvent[]; readonly arePast: boolean }
@@ -110,7 +110,12 @@ function applyReport(
     case "ended":
       return endLink(state, link, report, atMs);
     case "state":
-      return applyStatus(state, link, report.status, atMs);
+      return applyStatus(
+        noteForwarding(state, link, report, atMs),
+        { ...link, via: report.via },
+        report.status,
+        atMs,
+      );
     case "delta":
       return link.status === null
         ? state
@@ -151,6 +156,22 @@ function noteContact(
   if (before.lostAtMs === null || !(restarted || isUnavailable(before.verdict))) return updated;
   const text = returnText(updated.links, next, { lostAtMs: before.lostAtMs, restarted, atMs });
   return note(updated, atMs, { subject: next.nodeId, severity: "good", text });
+}
+
+function noteForwarding(
+  state: ClusterState,
+  link: NodeLink,
+  { status, via }: { readonly status: NodeStatus; readonly via?: string },
+  atMs: number,
+): ClusterState {
+  if (via === undefined || link.via !== undefined) return state;
+  const isStreamed = [...state.links.values()].some(
+    (other) =>
+      other.verdict === "live" && other.via === undefined && other.nodeId === status.nodeId,
+  );
+  if (isStreamed) return state;
+  const text = `no direct connection: no events or log; state through ${via}`;
+  return note(state, atMs, { subject: status.nodeId, severity: "warning", text });
 }
 
 function applyStatus(

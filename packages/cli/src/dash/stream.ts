@@ -1,6 +1,7 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
-import type { SubscribeOptions, Subscription, SubscriptionHandlers } from "@quorate/wire/client";
+import type { SubscribeOptions, Subscription } from "@quorate/wire/client";
 import { ConnectionError, type ConnectionErrorKind } from "@quorate/wire/net";
+import type { MemberHandlers } from "../cluster/follow-member.ts";
 import { answerOfFailure } from "../cluster/node-answer.ts";
 import type { LinkProblem } from "./node-link.ts";
 import type { DashInput, LinkReport } from "./store.ts";
@@ -11,12 +12,13 @@ const RETRY_MIN_MS = 100;
 /** Maximum reconnect delay. */
 const RETRY_MAX_MS = 2_000;
 
-/** Opens one node's stream, as `QuorateClient.subscribe` does. */
+/** Opens one node's stream. `member`: the member that has this address, or null if none is known. */
 export type Subscribe = (
   address: string,
-  handlers: SubscriptionHandlers,
+  handlers: MemberHandlers,
   options: SubscribeOptions,
-) => Subscription;
+  member: NodeId | null,
+) => Pick<Subscription, "cancel">;
 
 type ReportedMembers = Pick<NodeStatus, "nodeId" | "members">;
 
@@ -54,7 +56,7 @@ export class NodeStreams {
     if (this.#isStopped) return;
     this.#options.dispatch({ kind: "watch", address, nodeId });
     if (this.#streams.has(address)) return;
-    const stream = new NodeStream(address, this.#options, (status) =>
+    const stream = new NodeStream(address, nodeId, this.#options, (status) =>
       this.#discover(address, status),
     );
     this.#streams.set(address, stream);
@@ -93,9 +95,10 @@ class NodeStream {
   /** The node at this address; null until it replies. */
   nodeId: NodeId | null = null;
   readonly #address: string;
+  readonly #member: NodeId | null;
   readonly #options: NodeStreamsOptions;
   readonly #onMembers: (status: ReportedMembers) => void;
-  #subscription: Subscription | null = null;
+  #subscription: Pick<Subscription, "cancel"> | null = null;
   #retry: NodeJS.Timeout | null = null;
   #failures = 0;
   #isClosed = false;
@@ -107,10 +110,12 @@ class NodeStream {
 
   constructor(
     address: string,
+    member: NodeId | null,
     options: NodeStreamsOptions,
     onMembers: (status: ReportedMembers) => void,
   ) {
     this.#address = address;
+    this.#member = member;
     this.#options = options;
     this.#onMembers = onMembers;
   }
@@ -119,11 +124,16 @@ class NodeStream {
     const resume =
       this.#bootId === null ? null : { bootId: this.#bootId, sequence: this.#sequence };
     const { stateRateMaxHz, eventBacklogMax } = this.#options;
-    this.#subscription = this.#options.subscribe(this.#address, this.#handlers(), {
-      resume,
-      stateRateMaxHz,
-      eventBacklogMax,
-    });
+    this.#subscription = this.#options.subscribe(
+      this.#address,
+      this.#handlers(),
+      {
+        resume,
+        stateRateMaxHz,
+        eventBacklogMax,
+      },
+      this.#member,
+    );
   }
 
   close(): void {
@@ -132,8 +142,12 @@ class NodeStream {
     this.#subscription?.cancel();
   }
 
-  #handlers(): SubscriptionHandlers {
+  #handlers(): MemberHandlers {
     return {
+      onForwardedState: (forwarded) => {
+        this.#failures = 0;
+        this.#report({ kind: "state", ...forwarded });
+      },
       onState: (status) => this.#onStatus(status),
       onDelta: (changed) => {
         this.#pastIsNext = false;

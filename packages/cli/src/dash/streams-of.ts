@@ -1,4 +1,5 @@
 import type { QuorateClient } from "@quorate/wire/client";
+import { followNode } from "../cluster/follow-member.ts";
 import { connect } from "../connect.ts";
 import type { DashInput } from "./store.ts";
 import { NodeStreams } from "./stream.ts";
@@ -34,8 +35,10 @@ export function openStreams(
   hasPast: boolean,
   retryMaxMs?: number,
 ): NodeStreams {
+  const { endpoints } = client;
   const streams = new NodeStreams({
-    subscribe: (address, handlers, settings) => client.subscribe(address, handlers, settings),
+    subscribe: (address, handlers, stream, member) =>
+      followNode({ client, address, member, endpoints, stream }, handlers),
     dispatch,
     nowMs,
     retryMaxMs,
@@ -43,6 +46,6 @@ export function openStreams(
     stateRateMaxHz: STATE_RATE_HZ,
     eventBacklogMax: hasPast ? EVENT_BACKLOG_MAX : 0,
   });
-  for (const endpoint of client.endpoints) streams.watch(endpoint, null);
+  for (const endpoint of endpoints) streams.watch(endpoint, null);
   return streams;
 }

@@ -49,8 +49,12 @@ function takeSample(
   const seconds = last === undefined ? 0 : (atMs - last.atMs) / 1000;
   let writes: number | null = null;
   let reads: number | null = null;
-  const statuses = [...links].flatMap(({ verdict, status }) =>
+  const live = [...links].flatMap(({ verdict, status }) =>
     verdict === "live" ? (status ?? []) : [],
+  );
+  // Behind a load balancer one node is heard on two links.
+  const statuses = live.filter(
+    (status) => status === live.find(({ bootId }) => bootId === status.bootId),
   );
   const [leader = null] = statuses
     .filter(({ role }) => role === "leader")

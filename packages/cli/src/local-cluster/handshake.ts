@@ -1,8 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import type { ClusterId, Hello, NodeId } from "@quorate/wire";
-import { PROTOCOL_VERSION, SOFTWARE_VERSION } from "@quorate/wire";
-import { ConnectionError, dial } from "@quorate/wire/net";
+import { clientHello } from "@quorate/wire";
+import { ConnectionError } from "@quorate/wire/net";
+
+import { dialer } from "../connect.ts";
 
 /** The node to handshake with. Null ids match any cluster or node. */
 export interface HandshakeTarget {
@@ -19,43 +21,15 @@ const RETRY_MIN_MS = 15;
 const RETRY_MAX_MS = 150;
 const RETRY_GROWTH = 1.05;
 
-function helloTo(target: HandshakeTarget): Hello {
-  return {
-    type: "Hello",
-    protocolVersion: PROTOCOL_VERSION,
-    clusterId: target.clusterId,
-    from: "quorate",
-    to: target.nodeId,
-    role: "client",
-    incarnation: null,
-    bootId: `cli-${process.pid}`,
-    advertiseAddress: null,
-    softwareVersion: SOFTWARE_VERSION,
-    capabilities: [],
-    bootNumber: null,
-    configurationIndex: null,
-  };
-}
-
 /**
  * Connects, exchanges hellos and disconnects, to identify the listener.
  *
  * @throws ConnectionError if nothing listens, another node replies, or the handshake times out.
  */
 export async function handshake(target: HandshakeTarget, timeoutMs: number): Promise<Hello> {
-  const connection = await dial({
-    address: target.address,
-    hello: helloTo(target),
-    connectTimeoutMs: timeoutMs,
-    handlers: {
-      onMessage: () => undefined,
-      onBatchEnd: () => undefined,
-      onClose: () => undefined,
-    },
-  }).connected;
-  const hello = connection.remoteHello;
-  connection.close();
-  return hello;
+  const { address, clusterId, nodeId } = target;
+  const hello = { ...clientHello("quorate", `cli-${process.pid}`), clusterId, to: nodeId };
+  return await dialer.handshake(address, hello, timeoutMs);
 }
 
 /**

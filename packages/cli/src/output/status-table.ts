@@ -1,4 +1,5 @@
 import type { ClusterReport, NodeReport } from "../cluster/cluster-report.ts";
+import { viaOf } from "../cluster/node-health.ts";
 import type { NodeHealth } from "../cluster/node-health.ts";
 import { describeHealth, repairCommands } from "../cluster/cluster-wording.ts";
 import type { Hints } from "../shell/hints.ts";
@@ -92,6 +93,7 @@ function nodeFields(node: NodeReport): JsonValue {
     snapshotIndex: jsonCount(node.snapshotIndex),
     leader: node.leaderId,
     note: node.note,
+    via: viaOf(node),
     process: node.localState,
     status: node.answer.kind === "answered" ? statusFields(node) : null,
     starting: startFields(node.starting ?? null),

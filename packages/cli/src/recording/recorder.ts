@@ -46,7 +46,7 @@ export class Recorder {
       if (input.kind !== "link") return;
       const { report, address } = input;
       if (report.kind === "events") this.events += report.events.length;
-      if (report.kind !== "state") return;
+      if (report.kind !== "state" || report.via !== undefined) return;
       // One reader per node, using the address that it last reported from.
       this.#addresses.set(report.status.nodeId, address);
       const id = report.status.nodeId;

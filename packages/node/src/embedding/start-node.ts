@@ -1,5 +1,6 @@
 import { writeSync } from "node:fs";
-import { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/wire/client";
+import { createClient } from "../transport/connect.ts";
 import type { NodeStatus } from "@quorate/wire/client";
 import type { Logger } from "pino";
 import type { NodeConfig } from "../config/node-config.ts";
@@ -56,7 +57,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   resources.defer(() => destination.close());
   const server = await launch(config, options, createLogger(config, destination));
   resources.defer(() => server.stop());
-  const client = new QuorateClient({ endpoints: endpointsOf(config, server), clientName: id });
+  const client = createClient({ endpoints: endpointsOf(config, server), clientName: id });
   resources.defer(() => client.close());
   const running = resources.move();
   let stopped: Promise<void> | null = null;

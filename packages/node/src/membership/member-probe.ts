@@ -1,7 +1,8 @@
 import type { ClusterId, Hello, NodeId } from "@quorate/wire";
-import { PROTOCOL_VERSION, SOFTWARE_VERSION } from "@quorate/wire";
+import { clientHello } from "@quorate/wire";
 import type { ConnectionErrorKind, NetworkStack } from "@quorate/wire/net";
-import { ConnectionError, dial } from "@quorate/wire/net";
+import { ConnectionError } from "@quorate/wire/net";
+import { createDialer } from "../transport/connect.ts";
 
 /**
  * The result of probing an address. Only `otherNode` proves that the expected node is not there.
@@ -83,15 +84,7 @@ export class MemberProbe {
 
   async #handshake(address: string): Promise<Hello> {
     const { nodeId, bootId, stack, timeoutMs = TIMEOUT_MS } = this.#options;
-    const connection = await dial({
-      address,
-      hello: helloOfClient(nodeId, bootId),
-      connectTimeoutMs: timeoutMs,
-      handlers: { onMessage: ignore, onBatchEnd: ignore, onClose: ignore },
-      stack,
-    }).connected;
-    connection.close();
-    return connection.remoteHello;
+    return await createDialer(stack).handshake(address, clientHello(nodeId, bootId), timeoutMs);
   }
 
   #classify(id: NodeId, hello: Hello): ProbeAnswer {
@@ -126,27 +119,4 @@ function withoutHello({ kind, refusal, accepted, message }: ConnectionError): Pr
   };
   const reason = reasons[kind] ?? `does not respond: ${message}`;
   return { kind: "noAnswer", code: kind, reason };
-}
-
-/** Names no cluster or node, so any node accepts it and identifies itself. */
-function helloOfClient(nodeId: NodeId, bootId: string): Hello {
-  return {
-    type: "Hello",
-    protocolVersion: PROTOCOL_VERSION,
-    clusterId: null,
-    from: nodeId,
-    to: null,
-    role: "client",
-    incarnation: null,
-    bootId,
-    advertiseAddress: null,
-    softwareVersion: SOFTWARE_VERSION,
-    capabilities: [],
-    bootNumber: null,
-    configurationIndex: null,
-  };
-}
-
-function ignore(): void {
-  // Only the hello is needed.
 }

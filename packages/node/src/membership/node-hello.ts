@@ -1,5 +1,6 @@
 import type { Founder, Hello, NodeId, OriginId } from "@quorate/wire";
 import {
+  FORWARDING_CAPABILITY,
   FRAGMENTS_CAPABILITY,
   HISTORY_CAPABILITY,
   LAB_CAPABILITY,
@@ -18,6 +19,7 @@ const CAPABILITIES: readonly string[] = [
   LAB_CAPABILITY,
   HISTORY_CAPABILITY,
   FRAGMENTS_CAPABILITY,
+  FORWARDING_CAPABILITY,
 ];
 
 /** The sender of a hello, and its current state. */

@@ -1,6 +1,7 @@
 import type { Hello, NodeId } from "@quorate/wire";
 import { ORIGIN_CAPABILITY } from "@quorate/wire";
-import { QuorateClient, RequestError } from "@quorate/wire/client";
+import { RequestError } from "@quorate/wire/client";
+import { createClient } from "../transport/connect.ts";
 import type { OwnHistory } from "../transport/same-history.ts";
 import { refuseNewcomer } from "../transport/same-history.ts";
 import type { ProbeAnswer } from "./member-probe.ts";
@@ -31,7 +32,7 @@ export async function askWithOrigin(
 /** Early 0.1 nodes report an empty log only in their status, not in their hello. */
 async function withEmptiness(hello: Hello, address: string): Promise<Hello> {
   if (hello.capabilities.includes(ORIGIN_CAPABILITY)) return hello;
-  const client = new QuorateClient({ endpoints: [address], timeoutMs: STATUS_TIMEOUT_MS });
+  const client = createClient({ endpoints: [address], timeoutMs: STATUS_TIMEOUT_MS });
   try {
     const { lastLogIndex } = await client.status(address);
     return { ...hello, isEmpty: lastLogIndex === 0 };

@@ -187,6 +187,7 @@ export class NodeAssembly {
   /** Stops serving before it returns. {@link NodeAssembly.stop} then releases the rest. */
   halt(): void {
     this.driver.halt(() => this.#options.directory.state() === "full");
+    this.#serving.forwarder.stop();
     void this.transport.close();
     void this.#listener?.close();
   }
@@ -201,6 +202,7 @@ export class NodeAssembly {
     await this.driver.stop(() => this.#options.directory.state() === "full");
     this.telemetry.stop();
     this.#faults.stop();
+    this.#serving.forwarder.stop();
     await this.transport.close();
     // Watchers are sent their last progress notifications in a turn of their own.
     await nextTurn();

@@ -14,6 +14,7 @@ import { supportedLevel } from "../membership/supported-level.ts";
 import type { RaftView } from "../raft/index.ts";
 import { shareStatus } from "../reports/shared-status.ts";
 import type { Telemetry } from "../reports/telemetry.ts";
+import { Forwarder } from "../service/forwarding/forwarder.ts";
 import type { LabRequests } from "../service/lab-requests.ts";
 import { LeadershipWaits } from "../service/leadership-waits.ts";
 import { describeMissingWrite } from "../service/missing-writes.ts";
@@ -25,6 +26,7 @@ import { StoreQuota } from "../service/store-quota.ts";
 import { WatchHub } from "../service/watch/watch-hub.ts";
 import { WatchRequests } from "../service/watch/watch-requests.ts";
 import type { Shortage } from "../storage/index.ts";
+import { createDialer } from "../transport/connect.ts";
 import type { TcpTransport } from "../transport/tcp-transport.ts";
 import type { NodeAssemblyOptions } from "./assembly-options.ts";
 import type { MemberRoster } from "./member-roster.ts";
@@ -52,6 +54,7 @@ export class ServingAssembly {
   readonly router: RequestRouter;
   readonly housekeeper: Housekeeper;
   readonly watches: WatchHub;
+  readonly forwarder: Forwarder;
   readonly #options: NodeAssemblyOptions;
   readonly #replica: ReplicaParts;
   readonly #service: NodeService;
@@ -66,6 +69,7 @@ export class ServingAssembly {
     this.#answerTurns = new AnswerTurns(clock);
     this.#leadershipWaits = new LeadershipWaits(clock);
     this.watches = new WatchHub(store, clock);
+    this.forwarder = this.#createForwarder();
     this.router = this.#createRouter();
     this.#service = this.#createService();
     this.housekeeper = new Housekeeper({
@@ -103,11 +107,31 @@ export class ServingAssembly {
     this.watches.applied();
   }
 
+  #createForwarder(): Forwarder {
+    const { identity, clock, stack } = this.#options;
+    const { driver, transport } = this.#replica;
+    return new Forwarder({
+      clusterId: identity.clusterId,
+      bootId: identity.bootId,
+      dialer: createDialer(stack),
+      clock,
+      leaderId: () => driver.view().leaderId,
+      routeTo: (id) => {
+        const { connected, address } = transport.contact(id);
+        const hello = transport.answerOf(id);
+        if (!connected || address === null || hello === null || transport.isCutOff(id)) return null;
+        return { id, address, bootId: hello.bootId };
+      },
+    });
+  }
+
   #createRouter(): RequestRouter {
     const { store, clock, sessionTtlMs, random, allowFaults } = this.#options;
     const replica = this.#replica;
     const { driver, transport, roster } = replica;
     return new RequestRouter({
+      nodeId: this.#options.identity.nodeId,
+      forwarder: this.forwarder,
       driver,
       store,
       membership: roster.membership,
@@ -144,6 +168,7 @@ export class ServingAssembly {
     return new NodeService({
       policy: policy ?? ALLOW_ALL,
       router: this.router,
+      forwarder: this.forwarder,
       watches: new WatchRequests(this.watches, store),
       telemetry,
       subscriptions: {

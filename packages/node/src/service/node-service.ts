@@ -10,6 +10,7 @@ import { CLIENT_REQUESTS } from "@quorate/wire";
 import type { StreamSink, SubscriptionOptions } from "../reports/subscription.ts";
 import { Subscription } from "../reports/subscription.ts";
 import type { Telemetry } from "../reports/telemetry.ts";
+import type { Forwarder } from "./forwarding/forwarder.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Policy, RequestContext } from "./request-context.ts";
 import type { AnsweredRequest, RequestRouter } from "./request-router.ts";
@@ -19,6 +20,7 @@ import type { OpenWatch, WatchRequests } from "./watch/watch-requests.ts";
 export interface NodeServiceOptions {
   readonly policy: Policy;
   readonly router: Pick<RequestRouter, "handle" | "refuse">;
+  readonly forwarder: Pick<Forwarder, "release">;
   readonly watches: WatchRequests;
   readonly telemetry: Pick<Telemetry, "addListener" | "removeListener">;
   readonly subscriptions: Omit<SubscriptionOptions, "request" | "sink">;
@@ -68,6 +70,11 @@ export class NodeService {
         subscription.end();
       },
     };
+  }
+
+  /** The caller has disconnected. */
+  release(context: RequestContext): void {
+    this.#options.forwarder.release(context);
   }
 
   /** The reply to a request that failed. It is counted as a failure. */

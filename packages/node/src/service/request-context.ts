@@ -1,4 +1,4 @@
-import type { ClientRequest, Permission, RequestId } from "@quorate/wire";
+import type { ClientRequest, HistoryUpdate, Permission, RequestId } from "@quorate/wire";
 import type { Refusal } from "./refusal.ts";
 
 /** The sender of a request, as far as its front end knows. */
@@ -9,11 +9,15 @@ export interface Caller {
   readonly address: string;
 }
 
-/** What a front end passes to the service with every request. One per connection is enough. */
+/** What a front end passes to the service with every request. There is one per connection. */
 export interface RequestContext {
   readonly caller: Caller;
   /** Whether its writes may share a log entry, and so an index, with other writes. */
   readonly sharesEntries: boolean;
+  /** Whether a follower forwards its requests to the leader, instead of replying `notLeader`. */
+  readonly allowsForwarding: boolean;
+  /** The leader's epochs. A forwarded reply may belong to one that this node has not applied yet. */
+  onHistory(update: HistoryUpdate): void;
   /** Backpressure: calls `build` once the caller can take a reply that may be large. */
   whenRoom(requestId: RequestId, build: () => void): void;
 }

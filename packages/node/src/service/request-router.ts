@@ -14,6 +14,7 @@ import type {
   StorageState,
 } from "@quorate/wire";
 import { CLIENT_REQUESTS } from "@quorate/wire";
+import type { Forwarder } from "./forwarding/forwarder.ts";
 import type { RequestContext } from "./request-context.ts";
 import { Proposer } from "./proposer.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
@@ -53,6 +54,8 @@ export interface RouterOptions extends Pick<WriteRequestsOptions, "random" | "su
     | "lastApplied"
     | "entryAt"
   >;
+  readonly nodeId: NodeId;
+  readonly forwarder: Pick<Forwarder, "forward">;
   readonly store: KvStateMachine;
   readonly membership: Pick<Membership, "change">;
   readonly telemetry: Pick<Telemetry, "noteCommit" | "noteRead" | "noteFailure">;
@@ -117,8 +120,11 @@ export class RequestRouter {
     ReadLog: (request, done) => done(this.#options.lab.readLog(request)),
     ReadTrace: (request, done) => done(this.#options.lab.readTrace(request)),
     Measure: (request, done) => this.#options.lab.measure(request, done),
-    Status: ({ requestId }, done) =>
-      done({ type: "StatusReply", requestId, status: this.#options.status() }),
+    Status: ({ requestId, member = this.#options.nodeId }, done, context) => {
+      const { nodeId, status, forwarder } = this.#options;
+      if (member === nodeId) done({ type: "StatusReply", requestId, status: status() });
+      else forwarder.forward(member, { type: "Status", requestId }, context, done);
+    },
   };
   #stopping = false;
 
@@ -181,21 +187,35 @@ export class RequestRouter {
   }
 
   #route(request: AnsweredRequest, reply: Reply, context: RequestContext): void {
-    const refusal = this.#refuseByState(request.type);
-    const isKeyChange = request.type === "Put" || request.type === "Delete";
-    if (refusal !== null) reply(this.refuse(request.requestId, refusal));
-    else if (isKeyChange) this.#write(request, reply, context.sharesEntries);
-    else this.#callHandler(request, reply, context);
+    const { requestId, type } = request;
+    const refusal = this.#refuseByState(type);
+    const leaderId = context.allowsForwarding ? this.#leaderToForwardTo(type) : null;
+    if (refusal !== null) {
+      reply(this.refuse(requestId, refusal));
+    } else if (leaderId !== null) {
+      this.#options.forwarder.forward(leaderId, request, context, this.#doneOf(requestId, reply));
+    } else if (request.type === "Put" || request.type === "Delete") {
+      this.#write(request, reply, context.sharesEntries);
+    } else {
+      this.#callHandler(request, reply, context);
+    }
+  }
+
+  /** Null: this node serves the request, or refuses it because it knows no leader. */
+  #leaderToForwardTo(type: AnsweredRequest["type"]): NodeId | null {
+    const { driver } = this.#options;
+    if (driver.live.role === "leader" || CLIENT_REQUESTS[type].answeredBy !== "leader") return null;
+    return driver.view().leaderId;
+  }
+
+  #doneOf(requestId: RequestId, reply: Reply): Done {
+    return (result) => reply("type" in result ? result : this.refuse(requestId, result));
   }
 
   #callHandler(request: HandledRequest, reply: Reply, context: RequestContext): void {
-    const { requestId, type } = request;
-    const done: Done = (answer) => {
-      reply("type" in answer ? answer : this.refuse(requestId, answer));
-    };
     // TypeScript cannot see that a request meets the handler of its own type.
-    const handler = this.#handlers[type] as Handler<HandledRequest>;
-    handler(request, done, context);
+    const handler = this.#handlers[request.type] as Handler<HandledRequest>;
+    handler(request, this.#doneOf(request.requestId, reply), context);
   }
 
   /** The answer to a request that failed; it counts as one. */

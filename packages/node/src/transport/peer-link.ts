@@ -1,6 +1,6 @@
 import type { Hello, HelloRefused, NodeId, RaftMessage } from "@quorate/wire";
-import type { Connection, ConnectionErrorKind, Dialing, NetworkStack } from "@quorate/wire/net";
-import { ConnectionError, dial } from "@quorate/wire/net";
+import type { Connection, ConnectionErrorKind, Dialer, Dialing } from "@quorate/wire/net";
+import { ConnectionError } from "@quorate/wire/net";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import { DialRounds } from "./dial-rounds.ts";
@@ -51,7 +51,7 @@ export interface PeerLinkOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly events: PeerLinkEvents;
-  readonly stack: NetworkStack;
+  readonly dialer: Dialer;
 }
 
 /** Redials without backoff after a lost connection: a dying process may still accept one. */
@@ -223,7 +223,7 @@ export class PeerLink {
 
   #dial(): void {
     if (!this.#isOpen) return;
-    const { hello, limits, stack, places } = this.#options;
+    const { hello, limits, dialer, places } = this.#options;
     const address = this.#connection === null ? places.next : places.wanted;
     if (address === null || address === this.address) return;
     if (this.#isCut()) {
@@ -231,7 +231,7 @@ export class PeerLink {
       return;
     }
     let own: Connection | null = null;
-    const attempt = dial({
+    const attempt = dialer.dial({
       address,
       hello: hello(),
       connectTimeoutMs: limits.connectTimeoutMs,
@@ -246,7 +246,6 @@ export class PeerLink {
           if (own !== null && own === this.#connection) this.#lost();
         },
       },
-      stack,
     });
     this.#attempt = attempt;
     attempt.connected.then(

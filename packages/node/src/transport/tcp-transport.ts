@@ -13,6 +13,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { Transport, TransportHandlers } from "../ports/transport.ts";
 import { assert } from "../raft/index.ts";
+import { createDialer } from "./connect.ts";
 import { mayStall } from "./congestion.ts";
 import { Inbound } from "./inbound.ts";
 import { LineFaults } from "./line-faults.ts";
@@ -313,7 +314,7 @@ export class TcpTransport implements Transport {
         onUnreachable: (error) => this.#options.onUnreachable?.(id, error),
         onRefused: (refusal, byPeer) => onRefused(id, refusal, byPeer),
       },
-      stack: this.#options.stack ?? systemStack,
+      dialer: createDialer(this.#options.stack),
     });
     this.#peers.set(id, peer);
     return peer;

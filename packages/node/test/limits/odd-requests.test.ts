@@ -153,8 +153,10 @@ function withExtremes(value: unknown): unknown[] {
 async function assertReplies(node: LimitsNode, request: ClientRequest): Promise<void> {
   const raw = await RawClient.connect(node.address);
   raw.connection.send(request);
-  // A Cancel has no reply of its own.
-  if (request.type === "Cancel") raw.send({ type: "Status" });
+  // These have no reply of their own.
+  if (request.type === "Cancel" || request.type === "EnableForwarding") {
+    raw.send({ type: "Status" });
+  }
   const reply = await raw.until(() => raw.replies[0] ?? raw.closed ?? undefined);
   raw.close();
   assert.ok("type" in reply, `no reply that decodes to ${JSON.stringify(request)}`);

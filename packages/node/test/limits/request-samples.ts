@@ -33,6 +33,7 @@ export const SAMPLES: {
   Status: { leadWaitMs: 1 },
   Subscribe: { resume: { bootId: "b", sequence: 1 }, stateRateMaxHz: 1, eventBacklogMax: 1 },
   Cancel: {},
+  EnableForwarding: {},
   MoveLeader: { target: "p" },
   ChangeMembers: {
     change: { kind: "remove", id: "p" },

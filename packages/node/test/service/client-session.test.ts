@@ -40,6 +40,8 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
   });
   const store = new KvStateMachine();
   const router = new RequestRouter({
+    nodeId: "n1",
+    forwarder: { forward: () => assert.fail("nothing is forwarded") },
     lab: UNASKED_LAB,
     random: { below: () => 7 },
     supportedLevel: () => 1,
@@ -78,6 +80,7 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
     handle(request, counted, context);
   };
   const service = new NodeService({
+    forwarder: { release: () => undefined },
     policy: ALLOW_ALL,
     router,
     telemetry,

@@ -3,5 +3,11 @@ import type { RequestContext } from "../../src/service/request-context.ts";
 /** Of a caller that always has capacity for a reply. */
 export function contextOf({ sharesEntries = false } = {}): RequestContext {
   const caller = { name: "test", address: "127.0.0.1:1" };
-  return { caller, sharesEntries, whenRoom: (_requestId, build) => build() };
+  return {
+    caller,
+    sharesEntries,
+    allowsForwarding: false,
+    onHistory: () => undefined,
+    whenRoom: (_requestId, build) => build(),
+  };
 }

@@ -43,6 +43,8 @@ function routerOf(
   const data = encodeCommand({ kind: "upgrade", level: 2 });
   store.apply({ index: 1, term: 1, kind: "command", data });
   return new RequestRouter({
+    nodeId: "n1",
+    forwarder: { forward: () => assert.fail("nothing is forwarded") },
     lab: UNASKED_LAB,
     random: { below: () => 7 },
     supportedLevel: () => 1,

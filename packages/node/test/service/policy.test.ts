@@ -23,8 +23,8 @@ test("policy: one that denies everything refuses every request and stream, witho
   t.after(() => client.close());
 
   for (const [type, { permission }] of Object.entries(CLIENT_REQUESTS)) {
-    // It has no reply, and ends only the caller's own streams.
-    if (type === "Cancel") continue;
+    // They have no reply, and affect only the caller's own connection.
+    if (type === "Cancel" || type === "EnableForwarding") continue;
     const reply = await client.ask({ type, ...SAMPLES[type as keyof typeof SAMPLES] } as Request);
     assert.equal(
       reply.type === "ErrorReply" && reply.message,

@@ -17,6 +17,8 @@ const leaderView = (): RaftView => viewOf({ role: "leader", currentTerm: 3 });
 function routerOf(outcome: ProposalOutcome<KvResult>): RequestRouter {
   const unused = (): never => assert.fail("nobody asked for that");
   return new RequestRouter({
+    nodeId: "n1",
+    forwarder: { forward: () => assert.fail("nothing is forwarded") },
     lab: UNASKED_LAB,
     random: { below: () => 7 },
     supportedLevel: () => 1,

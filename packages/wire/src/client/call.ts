@@ -298,7 +298,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   #redirectOf({ leaderId, leaderAddress }: ErrorReply): string | null {
     if (leaderAddress === null || this.#request.need === "any") return null;
     const endpoint = this.#context.nodes.leaderNamed(leaderId, leaderAddress);
-    if (this.#visited?.includes(endpoint) !== true) return endpoint;
+    if (endpoint === null || this.#visited?.includes(endpoint) !== true) return endpoint;
     this.#context.nodes.forgetLeader(endpoint);
     return null;
   }

@@ -93,3 +93,8 @@ export interface MoveLeaderResult {
   readonly leaderId: NodeId;
   readonly term: Term;
 }
+
+export interface StatusOptions extends RequestOptions {
+  /** The node asks this member and returns its status: for members that the client cannot reach. */
+  readonly member?: NodeId | null;
+}

@@ -11,6 +11,7 @@ export type {
   PutResult,
   QuorateClientOptions,
   RequestOptions,
+  StatusOptions,
   WriteOptions,
 } from "./client-options.ts";
 export type { LeaseId, Compare, SortOrder, SortTarget } from "../protocol/store.ts";

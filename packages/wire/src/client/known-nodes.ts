@@ -28,6 +28,8 @@ export class KnownNodes {
   #voters: readonly MemberStatus[] = [];
   #configurationIndex: LogIndex = 0;
   #leader: string | null = null;
+  /** Set while `#leader` is a follower that forwards: the leader that this client cannot reach. */
+  #forwardsTo: NodeId | null = null;
   /** Highest term that is known to have a leader: one of an earlier term leads no more. */
   #leaderTerm: Term = 0;
   #turn = 0;
@@ -51,7 +53,7 @@ export class KnownNodes {
     return this.#links.size === 0;
   }
 
-  /** Endpoint of the leader, as far as is known. */
+  /** The endpoint for requests that need the leader: the leader, or a follower that forwards to it. */
   get leader(): string | null {
     return this.#leader;
   }
@@ -148,11 +150,38 @@ export class KnownNodes {
     }
     this.#recheckUnproven();
     const isLeader = status.role === "leader" && status.currentTerm >= this.#leaderTerm;
-    if (isLeader) this.#leader = endpoint;
-    else this.forgetLeader(endpoint);
+    if (isLeader) this.#setLeader(endpoint, null);
+    else if (!this.#stillForwards(endpoint, status)) this.forgetLeader(endpoint);
     if (isLeader || status.leaderId !== null) {
       this.#leaderTerm = Math.max(this.#leaderTerm, status.currentTerm);
     }
+  }
+
+  /** Also redials the leader, so that the client returns to it once it can. */
+  #stillForwards(endpoint: string, status: NodeStatus): boolean {
+    if (this.#leader !== endpoint || this.#forwardsTo !== status.leaderId) return false;
+    const direct = this.unreachedLeader(status);
+    direct?.warm();
+    return direct !== null;
+  }
+
+  /** The link to the leader that a follower is connected to, if this client is not. Otherwise null. */
+  unreachedLeader({ role, leaderId, currentTerm, members, peers }: NodeStatus): NodeLink | null {
+    const leader = members.find(({ id }) => id === leaderId);
+    if (role !== "follower" || leader === undefined || currentTerm < this.#leaderTerm) return null;
+    if (!peers.some(({ id, connected }) => id === leaderId && connected)) return null;
+    const link = this.link(this.#endpointOf(leader.id, leader.address));
+    return link.nodeHello?.from === leaderId && link.mismatch === null ? null : link;
+  }
+
+  /** Sends requests for the leader through the follower at `endpoint`, if it can forward them. */
+  forwardThrough(endpoint: string, leaderId: NodeId | null): void {
+    if (this.link(endpoint).enableForwarding()) this.#setLeader(endpoint, leaderId);
+  }
+
+  #setLeader(endpoint: string | null, forwardsTo: NodeId | null): void {
+    this.#leader = endpoint;
+    this.#forwardsTo = forwardsTo;
   }
 
   /** An idle client would not notice that a voter's old address has stopped working. */
@@ -164,17 +193,18 @@ export class KnownNodes {
     }
   }
 
-  /** Takes another node's word for who leads. Returns the endpoint to try. */
-  leaderNamed(leaderId: NodeId | null, address: string): string {
+  /** Follows a redirect. Returns the endpoint to try; null: that address has never worked from here. */
+  leaderNamed(leaderId: NodeId | null, address: string): string | null {
     const endpoint = leaderId === null ? address : this.#endpointOf(leaderId, address);
-    this.link(endpoint);
-    this.#leader = endpoint;
+    const { isUnreachable, wasEverConnected } = this.link(endpoint);
+    if (isUnreachable && !wasEverConnected) return null;
+    this.#setLeader(endpoint, null);
     return endpoint;
   }
 
   /** `endpoint` does not lead. */
   forgetLeader(endpoint: string): void {
-    if (this.#leader === endpoint) this.#leader = null;
+    if (this.#leader === endpoint) this.#setLeader(null, null);
   }
 
   close(): void {
@@ -183,7 +213,9 @@ export class KnownNodes {
 
   #greeted(link: NodeLink): void {
     this.#check(link);
-    if (link.mismatch === null) this.#recheckUnproven();
+    if (link.mismatch !== null) return;
+    if (link.nodeHello?.from === this.#forwardsTo) this.#setLeader(link.endpoint, null);
+    this.#recheckUnproven();
   }
 
   /** The client has learned the cluster's id, its origin or its members. */
@@ -272,7 +304,7 @@ export class KnownNodes {
     this.#nodeIds.clear();
     this.#voters = [];
     this.#configurationIndex = 0;
-    this.#leader = null;
+    this.#setLeader(null, null);
     this.#leaderTerm = 0;
   }
 
@@ -296,7 +328,7 @@ export class KnownNodes {
   /** The leader is gone, so another node will be needed soon. Connect to it now. */
   #lost(endpoint: string): void {
     if (this.#leader !== endpoint) return;
-    this.#leader = null;
+    this.#setLeader(null, null);
     for (const link of this.#links.values()) if (link.endpoint !== endpoint) link.warm();
   }
 }

@@ -2,13 +2,13 @@ import type { ClientReply, ClientRequest, RequestErrorCode } from "../protocol/c
 import { isClientReply } from "../protocol/codec/index.ts";
 import { EncodeError } from "../protocol/errors.ts";
 import type { Hello } from "../protocol/hello.ts";
-import { HISTORY_CAPABILITY } from "../protocol/hello.ts";
+import { FORWARDING_CAPABILITY, HISTORY_CAPABILITY } from "../protocol/hello.ts";
 import type { HistoryUpdate } from "../protocol/history-update.ts";
 import type { RequestId } from "../protocol/ids.ts";
 import {
   type Connection,
   ConnectionError,
-  dial,
+  type Dialer,
   type Dialing,
   type KeepAliveOptions,
   type NetworkStack,
@@ -52,6 +52,7 @@ export interface LinkOptions {
   readonly connectTimeoutMs: number;
   readonly keepAlive: KeepAliveOptions;
   readonly stack: NetworkStack;
+  readonly dialer: Dialer;
   /** The node has sent its hello, or updated it. Called before any request is transmitted. */
   onHello(): void;
   onLost(error: ConnectionError | null): void;
@@ -96,6 +97,9 @@ export class NodeLink {
   #dialing: Dialing | null = null;
   #lastRequestId = 0;
   #isUnreachable = false;
+  #wasEverConnected = false;
+  /** Whether the node forwards the requests of the current connection. */
+  #isForwarding = false;
   #closed = false;
   /** Whether the newest attempt that failed had been taken by the other side. */
   #wasAccepted = false;
@@ -112,6 +116,22 @@ export class NodeLink {
   /** Whether the last attempt to connect has failed. */
   get isUnreachable(): boolean {
     return this.#isUnreachable;
+  }
+
+  /** False for an address that has never worked from here, such as one behind a load balancer. */
+  get wasEverConnected(): boolean {
+    return this.#wasEverConnected;
+  }
+
+  /** Asks the connected node to forward requests to the leader. False: it cannot. */
+  enableForwarding(): boolean {
+    if (this.#nodeHello?.capabilities.includes(FORWARDING_CAPABILITY) !== true) return false;
+    if (!this.#isForwarding) {
+      this.#lastRequestId += 1;
+      this.#connection?.sendUrgent({ type: "EnableForwarding", requestId: this.#lastRequestId });
+    }
+    this.#isForwarding = true;
+    return true;
   }
 
   /** The node's hello with its later updates; null without a connection. */
@@ -138,9 +158,12 @@ export class NodeLink {
 
   /** A node of an earlier release sends no updates: only a new connection shows that it has caught up. */
   renewHello(): void {
-    if (this.#nodeHello?.capabilities.includes(HISTORY_CAPABILITY) === false) {
-      this.#connection?.close();
-    }
+    if (this.#nodeHello?.capabilities.includes(HISTORY_CAPABILITY) === false) this.reconnect();
+  }
+
+  /** Closes the connection, which fails the requests in flight. The next request opens a new one. */
+  reconnect(): void {
+    this.#connection?.close();
   }
 
   /**
@@ -183,13 +206,12 @@ export class NodeLink {
   /** Connects, unless that is done or under way. */
   warm(): void {
     if (this.#connection !== null || this.#dialing !== null || this.#closed) return;
-    const { endpoint, hello, connectTimeoutMs, keepAlive, stack } = this.#options;
-    const dialing = dial({
+    const { endpoint, hello, connectTimeoutMs, keepAlive, dialer } = this.#options;
+    const dialing = dialer.dial({
       address: endpoint,
       hello,
       connectTimeoutMs,
       keepAlive,
-      stack,
       // Bounded by the client's limits on outstanding requests.
       queueMaxBytes: Infinity,
       handlers: {
@@ -234,6 +256,8 @@ export class NodeLink {
     }
     this.#connection = connection;
     this.#isUnreachable = false;
+    this.#wasEverConnected = true;
+    this.#isForwarding = false;
     this.#nodeHello = connection.remoteHello;
     const waiting = this.#requests.values();
     this.#options.onHello();
@@ -372,8 +396,9 @@ function isForStore({ type }: ClientRequest): boolean {
   return type !== "Subscribe" && CLIENT_REQUESTS[type].answeredBy !== "anyNode";
 }
 
-function isKnownTo({ remoteHello }: Connection, { type }: ClientRequest): boolean {
-  const { capability } = CLIENT_REQUESTS[type];
+function isKnownTo({ remoteHello }: Connection, request: ClientRequest): boolean {
+  const isForwarded = request.type === "Status" && request.member !== undefined;
+  const capability = isForwarded ? FORWARDING_CAPABILITY : CLIENT_REQUESTS[request.type].capability;
   return capability === undefined || remoteHello.capabilities.includes(capability);
 }
 

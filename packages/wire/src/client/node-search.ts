@@ -22,6 +22,17 @@ const PATIENT_PAUSE_MS = 100;
 const HURRIED_MS = 60;
 const HURRIED_PAUSE_MS = 3;
 
+/**
+ * How long a search tries to reach the leader itself before it uses a follower that forwards. A leader
+ * that was reachable before may have died, and its followers need an election timeout to notice.
+ */
+const FORWARD_AFTER_MS = 300;
+/** The same for a leader whose address has never worked from here. */
+const FIRST_FORWARD_AFTER_MS = 100;
+
+/** Longer than an election. */
+const RECONNECT_AFTER_MS = 1000;
+
 /** A request that waits for a node. */
 export interface Waiter {
   readonly need: NodeNeed;
@@ -40,7 +51,7 @@ interface Probe {
 /**
  * Looks for a node on behalf of every request that waits for one: asks all known nodes for their
  * status side by side, again and again, so that a thousand waiting requests ask no more than one.
- * Only a leader's own word counts for `leader`: others may still name one that is gone.
+ * For `leader` it takes the leader itself, or a follower that forwards if the leader is out of reach.
  */
 export class NodeSearch {
   readonly #nodes: KnownNodes;
@@ -49,6 +60,7 @@ export class NodeSearch {
   readonly #probes: Map<string, Probe> = new Map();
   readonly #log: AttemptLog = new AttemptLog();
   #startedAt = 0;
+  #reconnectedAt = -Infinity;
 
   constructor(nodes: KnownNodes, platform: ClientPlatform) {
     this.#nodes = nodes;
@@ -114,8 +126,12 @@ export class NodeSearch {
       .link(endpoint)
       .request((requestId) => ({ type: "Status", requestId, ...question }), {
         onReply: (reply) => {
-          if (reply.type === "StatusReply") this.#learn(endpoint, reply.status);
-          else if (reply.type === "ErrorReply") this.#failed(endpoint, new AnswerError(reply));
+          if (reply.type === "StatusReply") {
+            this.#learn(endpoint, reply.status);
+            this.#reconnectIfBalanced(endpoint, reply.status);
+          } else if (reply.type === "ErrorReply") {
+            this.#failed(endpoint, new AnswerError(reply));
+          }
           const isFirst = question.leadWaitMs === undefined;
           const pauseMs = isFirst ? 0 : this.#pauseMs(HURRIED_PAUSE_MS) - (stack.nowMs() - askedMs);
           this.#askAgain(endpoint, probe, pauseMs, { leadWaitMs: LEAD_WAIT_MS });
@@ -153,6 +169,7 @@ export class NodeSearch {
       this.#failed(endpoint, new ConnectionError("helloRefused", endpoint, { message, refusal }));
       return;
     }
+    if (this.#shouldForward(status)) this.#nodes.forwardThrough(endpoint, status.leaderId);
     const isLeader = this.#nodes.leader === endpoint;
     if (!isLeader) this.#failed(endpoint, notLeading(status));
     for (const waiter of this.#waiters) {
@@ -162,6 +179,28 @@ export class NodeSearch {
     }
     if (this.#waiters.size === 0) this.#stop();
     else this.#probeNew();
+  }
+
+  /** A load balancer may have picked a node that is partitioned or removed, and pick a better one next time. */
+  #reconnectIfBalanced(endpoint: string, { members }: NodeStatus): void {
+    const nowMs = this.#platform.stack.nowMs();
+    if (nowMs - Math.max(this.#startedAt, this.#reconnectedAt) < RECONNECT_AFTER_MS) return;
+    if (this.#waiters.size === 0 || members.some(({ address }) => address === endpoint)) return;
+    const isOther = (one: string): boolean => one !== endpoint && this.#nodes.link(one).isConnected;
+    if (this.#nodes.endpoints.some(isOther)) return;
+    this.#reconnectedAt = nowMs;
+    this.#nodes.link(endpoint).reconnect();
+  }
+
+  #shouldForward(status: NodeStatus): boolean {
+    if (![...this.#waiters].some(({ need }) => need === "leader")) return false;
+    const direct = this.#nodes.unreachedLeader(status);
+    if (direct === null) return false;
+    const searchedMs = this.#platform.stack.nowMs() - this.#startedAt;
+    if (direct.wasEverConnected || this.#nodes.leader !== null) {
+      return searchedMs >= FORWARD_AFTER_MS;
+    }
+    return direct.isUnreachable || searchedMs >= FIRST_FORWARD_AFTER_MS;
   }
 }
 

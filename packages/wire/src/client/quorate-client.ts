@@ -4,6 +4,10 @@ import type {
   MemberStatus,
   NodeStatus,
 } from "../protocol/client-messages.ts";
+import { Dialer } from "../net/index.ts";
+import { clientHello } from "../protocol/client-hello.ts";
+import { FRAGMENTS_CAPABILITY } from "../protocol/fragment.ts";
+import { HISTORY_CAPABILITY, SHARED_ENTRIES_CAPABILITY } from "../protocol/hello.ts";
 import type { LogIndex, NodeId } from "../protocol/ids.ts";
 import type { LeaseId } from "../protocol/store.ts";
 import type { ByteSource } from "./byte-argument.ts";
@@ -17,7 +21,6 @@ import {
 } from "./change-argument.ts";
 import { CallsUnderWay } from "./calls-under-way.ts";
 import { ClientCalls, orRejected } from "./client-calls.ts";
-import { clientHello } from "./client-hello.ts";
 import type {
   ChangeMembersOptions,
   ChangeMembersResult,
@@ -27,6 +30,7 @@ import type {
   PutResult,
   QuorateClientOptions,
   RequestOptions,
+  StatusOptions,
 } from "./client-options.ts";
 import { type ClientPlatform, systemPlatform } from "./client-platform.ts";
 import { endpointArgument, endpointsArgument } from "./endpoint-argument.ts";
@@ -78,6 +82,9 @@ const TIMEOUT_MS = 5000;
 const CONNECT_TIMEOUT_MS = 1000;
 const KEEP_ALIVE = { intervalMs: 500, silenceMs: 2000 } as const;
 
+const CAPABILITIES = [FRAGMENTS_CAPABILITY, HISTORY_CAPABILITY, SHARED_ENTRIES_CAPABILITY];
+
+const STATUS_OPTIONS = [...REQUEST_OPTIONS, "member"];
 const CLIENT_OPTIONS = ["endpoints", "clusterId", "timeoutMs", "clientName", "sessions"];
 const CHANGE_OPTIONS = [...LIMIT_OPTIONS, "expectedConfigurationIndex", "force", "dryRun"];
 
@@ -111,7 +118,8 @@ export class QuorateClient {
       endpoints,
       clusterId: clusterId === null ? null : clusterIdArgument(clusterId),
       link: {
-        hello: clientHello(clientName, platform.newBootId()),
+        hello: clientHello(clientName, platform.newBootId(), CAPABILITIES),
+        dialer: new Dialer({ stack: platform.stack }),
         connectTimeoutMs: Math.min(CONNECT_TIMEOUT_MS, timeoutMs),
         keepAlive: KEEP_ALIVE,
         stack: platform.stack,
@@ -293,18 +301,20 @@ export class QuorateClient {
   }
 
   /** What the node at `endpoint` (`host:port`) reports about itself. Asked once. */
-  status(endpoint: string, options: RequestOptions = {}): Promise<NodeStatus> {
+  status(endpoint: string, options: StatusOptions = {}): Promise<NodeStatus> {
     return orRejected(() => {
       const pinnedTo = endpointArgument("endpoint", endpoint);
+      const passed = new PassedOptions(options, STATUS_OPTIONS);
+      const member = passed.get("member");
+      const fields = member === null ? {} : { member: nodeIdArgument("member", member) };
       const request = callRequest("Status", {
         verb: "status",
-        say: () => ({}),
+        say: () => fields,
         read: ({ status }) => {
-          this.#nodes.learn(pinnedTo, status);
+          if (member === null) this.#nodes.learn(pinnedTo, status);
           return status;
         },
       });
-      const passed = new PassedOptions(options, REQUEST_OPTIONS);
       return this.#call(passed, { ...request, pinnedTo });
     });
   }

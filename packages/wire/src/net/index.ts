@@ -6,6 +6,7 @@ export {
 } from "./connection-error.ts";
 export type { Connection, ConnectionHandlers } from "./connection.ts";
 export { dial, type Dialing, type DialOptions } from "./dial.ts";
+export { type ConnectionSetup, Dialer } from "./dialer.ts";
 export { HostResolver, resolveHost } from "./host-resolver.ts";
 export type { KeepAliveOptions } from "./keep-alive.ts";
 export { ListenError, type ListenErrorCode } from "./listen-error.ts";

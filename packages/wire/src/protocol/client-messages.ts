@@ -1,5 +1,6 @@
 /* The types of the messages between clients and nodes. */
 export type { ApplyReply, ApplyRequest } from "./requests/apply.ts";
+export type { EnableForwardingRequest } from "./requests/enable-forwarding.ts";
 export type { CancelRequest } from "./requests/cancel.ts";
 export type {
   ChangeMembersReply,

@@ -32,6 +32,9 @@ export const SHARED_ENTRIES_CAPABILITY = "shared-entries";
  */
 export const HISTORY_CAPABILITY = "history";
 
+/** Capability of a node that forwards requests: it supports EnableForwarding, and `member` in Status. */
+export const FORWARDING_CAPABILITY = "forwarding";
+
 /** Who opens a connection: a server of the same cluster, or a client or dashboard. */
 export type ConnectionRole = "peer" | "client";
 

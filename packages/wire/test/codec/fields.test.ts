@@ -39,7 +39,7 @@ const LENGTHS: Readonly<Record<string, number>> = {
   Get: 6,
   Put: 6,
   Delete: 5,
-  Status: 3,
+  Status: 4,
   GetReply: 9,
   Subscribe: 6,
   ErrorReply: 8,
@@ -53,7 +53,8 @@ const LENGTHS: Readonly<Record<string, number>> = {
 function defaultsOf(type: string): readonly unknown[] {
   const defaults = Object.values(laterFields[type] ?? {});
   // These are not there at all where they have their defaults.
-  if (type === "Status" || type === "Pong") return [0];
+  if (type === "Pong") return [0];
+  if (type === "Status") return [0, null];
   if (type === "LeaseTimeToLive" || type === "LeasesReply") return [null];
   if (type === "LeaseTimeToLiveReply" || type === "Leases") return [false];
   return type === "Hello" ? [...defaults, null, false, null, null] : defaults;

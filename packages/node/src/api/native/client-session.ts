@@ -8,7 +8,7 @@ import type {
   SubscribeRequest,
   WireMessage,
 } from "@quorate/wire";
-import { isClientRequest, SHARED_ENTRIES_CAPABILITY } from "@quorate/wire";
+import { HISTORY_CAPABILITY, isClientRequest, SHARED_ENTRIES_CAPABILITY } from "@quorate/wire";
 import type { Connection, ConnectionHandlers } from "@quorate/wire/net";
 import { ConnectionError } from "@quorate/wire/net";
 import type { RequestContext } from "../../service/request-context.ts";
@@ -50,6 +50,14 @@ const UNANSWERED_MAX_BYTES = 4 * 1024 * 1024;
 /** Bounds how long the connection of a lease holder that has vanished stays open. */
 const HOLDER_SILENCE_MAX_MS = 5 * 60 * 1000;
 
+/** Replies that may be large, and cannot wait for backpressure: results of writes, and forwarded replies. */
+const UNPACED_REPLIES: ReadonlySet<ClientReply["type"]> = new Set([
+  "TxnReply",
+  "ApplyReply",
+  "LeasesReply",
+  "LeaseTimeToLiveReply",
+]);
+
 /** Streams of one connection. */
 const STREAMS_MAX = 16;
 
@@ -60,7 +68,7 @@ export class ClientSession implements ConnectionHandlers {
   readonly #answers: AnswerQueue;
   readonly #watches: ClientWatches;
   readonly #reply = (reply: ClientReply): void => this.#answer(reply);
-  readonly #context: RequestContext;
+  readonly #context: RequestContext & { allowsForwarding: boolean };
   #unanswered = 0;
   #unansweredBytes = 0;
   #paused = false;
@@ -73,6 +81,10 @@ export class ClientSession implements ConnectionHandlers {
     this.#context = {
       caller: { name: from, address: connection.remoteAddress },
       sharesEntries: capabilities.includes(SHARED_ENTRIES_CAPABILITY),
+      allowsForwarding: false,
+      onHistory: (update) => {
+        if (capabilities.includes(HISTORY_CAPABILITY)) connection.send(update);
+      },
       whenRoom: (requestId, build) =>
         this.#answers.whenRoom(requestId, () => this.#read(requestId, build)),
     };
@@ -107,6 +119,9 @@ export class ClientSession implements ConnectionHandlers {
       case "Watch":
         this.#watches.open(message);
         break;
+      case "EnableForwarding":
+        this.#context.allowsForwarding = true;
+        break;
       case "Cancel":
         this.#endStream(message.requestId);
         this.#watches.cancel(message.requestId);
@@ -137,6 +152,7 @@ export class ClientSession implements ConnectionHandlers {
   onClose(): void {
     this.#answers.close();
     this.#watches.close();
+    this.#options.service.release(this.#context);
     this.#options.leadershipWaits.forget(this);
     for (const requestId of this.#streams.keys()) this.#endStream(requestId);
   }
@@ -209,8 +225,7 @@ export class ClientSession implements ConnectionHandlers {
       this.#options.connection.tolerateSilence(Math.min(reply.ttlMs, HOLDER_SILENCE_MAX_MS));
     }
     try {
-      const isLargeResult = reply.type === "TxnReply" || reply.type === "ApplyReply";
-      if (!isLargeResult || this.#answers.fits(reply)) this.#answers.send(reply);
+      if (!UNPACED_REPLIES.has(reply.type) || this.#answers.fits(reply)) this.#answers.send(reply);
       else this.#refuse(reply.requestId, refuseCrowdedReply(reply));
     } catch (error) {
       this.#fail(reply.requestId, error, reply);

@@ -88,6 +88,7 @@ export const COVERAGE_MARKS = [
   "historiesKeptApart",
   "clientRetries",
   "sessionsByClientLibrary",
+  "writesThroughBalancer",
   "sessionsExpiredInLibrary",
   "writesUnknownBySession",
   "eventsFollowed",

@@ -6,6 +6,7 @@ import type { KeyChange } from "../../kv/commands/kv-command.ts";
 import type { Operation } from "../checkers/history.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
+import { BALANCER_HOST, behindBalancer } from "../network/balanced-stack.ts";
 import { simAddress } from "../network/sim-fabric.ts";
 import type { SimNode } from "../machine/sim-node.ts";
 import { SimProcess } from "../machine/sim-process.ts";
@@ -15,6 +16,8 @@ import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import type { CreateClient } from "./create-client.ts";
 
 const BURST_MAX_WRITES = 12;
+/** The share of clients that reach the cluster only through a load balancer. */
+const BALANCED_CHANCE = 0.25;
 
 /**
  * A process that uses the client library over simulated connections. It puts unique values, deletes
@@ -29,6 +32,7 @@ export class SimLibraryClient {
   readonly #client: ReturnType<CreateClient>;
   readonly hasSessions: boolean;
   readonly #timeoutMs: number;
+  readonly #isBalanced: boolean;
   #isActive = true;
   #operations = 0;
   /** A key that only this client writes, and that it will delete next. */
@@ -58,15 +62,19 @@ export class SimLibraryClient {
     const known = nodes ?? first.slice(0, random.between(1, first.length));
     const requestTimeoutMs = plan.requestTimeoutUs / 1000;
     this.#timeoutMs = hasSessions ? random.pick([requestTimeoutMs, 1500, 5000]) : requestTimeoutMs;
+    const stack = new SimStack(streams, name, this.process);
+    const balancer = random.fork("balancer");
+    const isBalanced = nodes === undefined && balancer.chance(BALANCED_CHANCE);
+    this.#isBalanced = isBalanced;
     this.#client = (create ?? ((...given) => new QuorateClient(...given)))(
       {
-        endpoints: known.map(simAddress),
+        endpoints: (isBalanced ? [BALANCER_HOST] : known).map(simAddress),
         timeoutMs: this.#timeoutMs,
         clientName: name,
         sessions: hasSessions,
       },
       {
-        stack: new SimStack(streams, name, this.process),
+        stack: isBalanced ? behindBalancer(stack, () => balancer.pick(cluster.nodes).id) : stack,
         random: () => dice.below(2 ** 32) / 2 ** 32,
         newBootId: () => `${name}-${boots++}`,
       },
@@ -167,6 +175,7 @@ export class SimLibraryClient {
         this.#revision = Math.max(this.#revision, revision);
       }
       coverage.add("writesAcknowledged");
+      if (this.#isBalanced) coverage.add("writesThroughBalancer");
       if (this.hasSessions) coverage.add("sessionsByClientLibrary");
       this.#lastAcknowledgedSentUs = Math.max(this.#lastAcknowledgedSentUs, sentUs);
     } catch (error) {

@@ -25,3 +25,4 @@ export { aimFaultRequest as AimFault } from "./aim-fault.ts";
 export { readLogRequest as ReadLog } from "./read-log.ts";
 export { readTraceRequest as ReadTrace } from "./read-trace.ts";
 export { measureRequest as Measure } from "./measure.ts";
+export { enableForwardingRequest as EnableForwarding } from "./enable-forwarding.ts";

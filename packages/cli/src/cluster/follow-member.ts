@@ -1,0 +1,138 @@
+import type { NodeId, NodeStatus } from "@quorate/wire";
+import type {
+  QuorateClient,
+  SubscribeOptions,
+  Subscription,
+  SubscriptionHandlers,
+} from "@quorate/wire/client";
+
+/** A direct stream has this long to deliver its first state before another node is asked too. */
+const DIRECT_HEAD_START_MS = 200;
+const POLL_INTERVAL_MS = 200;
+const DIRECT_RETRY_MS = 1000;
+
+/** A member's status that the node at the endpoint `via` has fetched. */
+export interface ForwardedStatus {
+  readonly status: NodeStatus;
+  readonly via: string;
+}
+
+/** Asks the nodes at `endpoints` for the status of a member. Null: none of them reaches it. */
+export async function statusThrough(
+  client: Pick<QuorateClient, "status">,
+  endpoints: readonly string[],
+  member: NodeId,
+): Promise<ForwardedStatus | null> {
+  const attempts = endpoints.map(async (via) => ({
+    via,
+    status: await client.status(via, { member }),
+  }));
+  return await Promise.any(attempts).catch(() => null);
+}
+
+export interface MemberHandlers extends SubscriptionHandlers {
+  /** Replaces the stream while the member is out of reach: no events are reported then. */
+  onForwardedState(forwarded: ForwardedStatus): void;
+}
+
+export interface FollowOptions {
+  readonly client: Pick<QuorateClient, "status" | "subscribe">;
+  readonly address: string;
+  /** The member that has this address; null: the user gave the address. */
+  readonly member: NodeId | null;
+  /** The endpoints that may be asked for the member. Empty for a local cluster, whose nodes are all in reach. */
+  readonly endpoints: readonly string[];
+  readonly stream: SubscribeOptions;
+}
+
+type StreamError = Parameters<SubscriptionHandlers["onDisconnect"]>[0];
+
+/**
+ * Subscribes to a member. While its address does not work from here, as behind a load balancer, its
+ * status is polled through the user's endpoints. `onDisconnect` means that both ways have failed.
+ */
+export function followNode(
+  options: FollowOptions,
+  handlers: MemberHandlers,
+): Pick<Subscription, "cancel"> {
+  const { client, address, member, endpoints, stream } = options;
+  return member === null || endpoints.length === 0 || endpoints.includes(address)
+    ? client.subscribe(address, handlers, stream)
+    : new MemberFollower({ ...options, member }, handlers);
+}
+
+type MemberOptions = FollowOptions & { readonly member: NodeId };
+
+class MemberFollower {
+  readonly #options: MemberOptions;
+  readonly #handlers: MemberHandlers;
+  #direct: Subscription;
+  /** Why the last direct attempt failed; null: none has. */
+  #directError: StreamError | null = null;
+  #state: "trying" | "forwarded" | "noOtherWay" | "streaming" | "ended" = "trying";
+  #isPolling = false;
+  #pollTimer: NodeJS.Timeout;
+  #retryTimer: NodeJS.Timeout | undefined;
+
+  constructor(options: MemberOptions, handlers: MemberHandlers) {
+    this.#options = options;
+    this.#handlers = handlers;
+    this.#direct = this.#subscribe();
+    this.#pollTimer = setTimeout(() => void this.#poll(), DIRECT_HEAD_START_MS);
+  }
+
+  cancel(): void {
+    this.#state = "ended";
+    clearTimeout(this.#pollTimer);
+    clearTimeout(this.#retryTimer);
+    this.#direct.cancel();
+  }
+
+  #subscribe(): Subscription {
+    const { client, address, stream } = this.#options;
+    const handlers: SubscriptionHandlers = {
+      ...this.#handlers,
+      onState: (status) => {
+        this.#state = "streaming";
+        clearTimeout(this.#pollTimer);
+        this.#handlers.onState(status);
+      },
+      onDisconnect: (error) => this.#directFailed(error),
+    };
+    return client.subscribe(address, handlers, stream);
+  }
+
+  #directFailed(error: StreamError): void {
+    this.#directError = error;
+    if (this.#state === "streaming" || this.#state === "noOtherWay") {
+      this.#end(error);
+      return;
+    }
+    this.#retryTimer = setTimeout(() => (this.#direct = this.#subscribe()), DIRECT_RETRY_MS);
+    if (this.#state === "trying") void this.#poll();
+  }
+
+  async #poll(): Promise<void> {
+    if (this.#isPolling) return;
+    const { client, endpoints, member } = this.#options;
+    clearTimeout(this.#pollTimer);
+    this.#isPolling = true;
+    const forwarded = await statusThrough(client, endpoints, member);
+    this.#isPolling = false;
+    if (this.#state === "streaming" || this.#state === "ended") return;
+    if (forwarded !== null) {
+      this.#state = "forwarded";
+      this.#pollTimer = setTimeout(() => void this.#poll(), POLL_INTERVAL_MS);
+      this.#handlers.onForwardedState(forwarded);
+    } else if (this.#directError === null) {
+      this.#state = "noOtherWay";
+    } else {
+      this.#end(this.#directError);
+    }
+  }
+
+  #end(error: StreamError): void {
+    this.cancel();
+    this.#handlers.onDisconnect(error);
+  }
+}

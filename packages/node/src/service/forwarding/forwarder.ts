@@ -1,0 +1,153 @@
+import type { ClientRequest, ClusterId, NodeId } from "@quorate/wire";
+import {
+  clientHello,
+  FRAGMENTS_CAPABILITY,
+  HISTORY_CAPABILITY,
+  SHARED_ENTRIES_CAPABILITY,
+} from "@quorate/wire";
+import type { Dialer } from "@quorate/wire/net";
+import type { Clock, Timer } from "../../ports/clock.ts";
+import type { RequestContext } from "../request-context.ts";
+import { type Forwarded, MemberLink, type MemberRoute } from "./member-link.ts";
+
+/** Bytes of forwarded requests without a reply, for one caller and for all together. */
+const CALLER_MAX_BYTES: number = 16 * 1024 * 1024;
+const NODE_MAX_BYTES: number = 64 * 1024 * 1024;
+/** Smaller requests pass these limits, so that large writes cannot shut out keep-alives. */
+const SMALL_BYTES = 256;
+
+const CHECK_INTERVAL_MS = 100;
+/** A leader that steps down in order replies to its pending requests within this many checks. */
+const STALE_CHECKS_MAX = 3;
+
+export interface ForwarderOptions {
+  readonly clusterId: ClusterId;
+  readonly bootId: string;
+  readonly dialer: Dialer;
+  readonly clock: Clock;
+  readonly leaderId: () => NodeId | null;
+  /** Null: this node has no working peer connection to the member. */
+  readonly routeTo: (id: NodeId) => MemberRoute | null;
+}
+
+interface Upstream {
+  readonly link: MemberLink;
+  /** Whether it was opened to the member as the leader, and so is obsolete once another leads. */
+  readonly needsLeader: boolean;
+  inFlightBytes: number;
+  staleChecks: number;
+}
+
+/**
+ * Forwards requests to other members. Every caller has its own connections, so its requests keep their
+ * order and meet the same limits and backpressure as if it had connected itself. These connections
+ * do not enable forwarding, so a request travels one hop at most.
+ */
+export class Forwarder {
+  readonly #options: ForwarderOptions;
+  readonly #upstreams = new Map<RequestContext, Set<Upstream>>();
+  #inFlightBytes = 0;
+  #check: Timer | null = null;
+  #isStopped = false;
+
+  constructor(options: ForwarderOptions) {
+    this.#options = options;
+  }
+
+  /** Sends `request` to the member `id` at most once, and calls `done` once, now or later. */
+  forward(id: NodeId, request: ClientRequest, context: RequestContext, done: Forwarded): void {
+    const route = this.#isStopped ? null : this.#options.routeTo(id);
+    if (route === null) {
+      done({ code: "noLeader", message: `this node has no connection to ${id}` });
+      return;
+    }
+    const upstream = this.#upstreamOf(context, route, request.type !== "Status");
+    const encoded = upstream.link.encode(request);
+    const { length } = encoded.frame;
+    const isFull =
+      upstream.inFlightBytes + length > CALLER_MAX_BYTES ||
+      this.#inFlightBytes + length > NODE_MAX_BYTES;
+    if (isFull && length > SMALL_BYTES) {
+      done({ code: "overloaded", message: `too many writes are in flight to ${id}: retry later` });
+    } else {
+      upstream.link.send(encoded, this.#counted(upstream, length, done));
+    }
+  }
+
+  /** The caller has disconnected. */
+  release(context: RequestContext): void {
+    for (const { link } of this.#upstreams.get(context) ?? []) link.close("the caller has left");
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#check?.cancel();
+    for (const { link } of this.#all()) link.close("this node is stopping");
+  }
+
+  /** Separate from `forward`, so that the closure does not retain the request. */
+  #counted(upstream: Upstream, bytes: number, done: Forwarded): Forwarded {
+    upstream.inFlightBytes += bytes;
+    this.#inFlightBytes += bytes;
+    return (reply) => {
+      upstream.inFlightBytes -= bytes;
+      this.#inFlightBytes -= bytes;
+      done(reply);
+    };
+  }
+
+  #upstreamOf(context: RequestContext, route: MemberRoute, needsLeader: boolean): Upstream {
+    const upstreams = this.#upstreams.get(context) ?? new Set();
+    for (const known of upstreams) {
+      if (known.link.route.bootId === route.bootId && known.needsLeader === needsLeader) {
+        return known;
+      }
+    }
+    const { dialer, clusterId, bootId } = this.#options;
+    const capabilities = [FRAGMENTS_CAPABILITY, HISTORY_CAPABILITY];
+    if (context.sharesEntries) capabilities.push(SHARED_ENTRIES_CAPABILITY);
+    const link = new MemberLink({
+      dialer,
+      route,
+      hello: { ...clientHello(context.caller.name, bootId, capabilities), clusterId, to: route.id },
+      onHistory: (update) => {
+        if (needsLeader) context.onHistory(update);
+      },
+      onClose: () => {
+        upstreams.delete(upstream);
+        if (upstreams.size === 0) this.#upstreams.delete(context);
+      },
+    });
+    const upstream: Upstream = { link, needsLeader, inFlightBytes: 0, staleChecks: 0 };
+    this.#upstreams.set(context, upstreams.add(upstream));
+    this.#scheduleCheck();
+    return upstream;
+  }
+
+  #scheduleCheck(): void {
+    this.#check ??= this.#options.clock.after(CHECK_INTERVAL_MS, () => {
+      this.#check = null;
+      this.#closeStale();
+      if (this.#upstreams.size > 0) this.#scheduleCheck();
+    });
+  }
+
+  /** A frozen or partitioned leader neither replies nor closes the connection. */
+  #closeStale(): void {
+    const { routeTo } = this.#options;
+    const leaderId = this.#options.leaderId();
+    for (const upstream of this.#all()) {
+      const { link, needsLeader } = upstream;
+      const { id, bootId } = link.route;
+      const isConnected = routeTo(id)?.bootId === bootId;
+      const isCurrent = isConnected && (!needsLeader || leaderId === id);
+      upstream.staleChecks = isCurrent ? 0 : upstream.staleChecks + 1;
+      if (upstream.staleChecks < (link.isIdle ? 1 : STALE_CHECKS_MAX)) continue;
+      link.close(isConnected ? "it is no longer the leader" : "the connection was lost");
+    }
+  }
+
+  #all(): Upstream[] {
+    return [...this.#upstreams.values()].flatMap((upstreams) => [...upstreams]);
+  }
+}

@@ -1,0 +1,180 @@
+import type {
+  ClientReply,
+  ClientRequest,
+  Hello,
+  HistoryUpdate,
+  NodeId,
+  RequestId,
+  WireMessage,
+} from "@quorate/wire";
+import { CLIENT_REQUESTS, CONNECTION_REQUEST_ID, encodeFrame, isClientReply } from "@quorate/wire";
+import type { Connection, Dialer, Dialing } from "@quorate/wire/net";
+import { ConnectionError } from "@quorate/wire/net";
+import type { Refusal } from "../refusal.ts";
+
+const CONNECT_TIMEOUT_MS = 2000;
+const KEEP_ALIVE = { intervalMs: 500, silenceMs: 2000 } as const;
+
+/** A member's process that this node has admitted as a peer, and where it was reached. */
+export interface MemberRoute {
+  readonly id: NodeId;
+  readonly address: string;
+  readonly bootId: string;
+}
+
+export interface MemberLinkOptions {
+  readonly dialer: Dialer;
+  readonly route: MemberRoute;
+  readonly hello: Hello;
+  /** Called before any reply that depends on the update. */
+  readonly onHistory: (update: HistoryUpdate) => void;
+  /** Called once, before the pending requests fail. */
+  readonly onClose: () => void;
+}
+
+/** Called exactly once. A reply has the id of the caller's request. */
+export type Forwarded = (reply: ClientReply | Refusal) => void;
+
+interface Pending {
+  readonly type: ClientRequest["type"];
+  readonly callerRequestId: RequestId;
+  readonly done: Forwarded;
+  /** Null once it was sent: from then on the member may have the request. */
+  frame: Uint8Array | null;
+}
+
+/** A request that is encoded for one link. */
+export interface EncodedRequest {
+  readonly request: ClientRequest;
+  readonly linkRequestId: RequestId;
+  readonly frame: Uint8Array;
+}
+
+/**
+ * One client connection to another member, opened for one caller. It sends each request at most once
+ * and never reconnects: only the caller knows whether a request is safe to repeat.
+ */
+export class MemberLink {
+  readonly route: MemberRoute;
+  readonly #options: MemberLinkOptions;
+  readonly #dialing: Dialing;
+  readonly #pending = new Map<RequestId, Pending>();
+  #connection: Connection | null = null;
+  #lastRequestId = 0;
+  #isClosed = false;
+
+  constructor(options: MemberLinkOptions) {
+    this.#options = options;
+    this.route = options.route;
+    this.#dialing = options.dialer.dial({
+      address: options.route.address,
+      hello: options.hello,
+      connectTimeoutMs: CONNECT_TIMEOUT_MS,
+      keepAlive: KEEP_ALIVE,
+      // The forwarder bounds the bytes in flight.
+      queueMaxBytes: Infinity,
+      handlers: {
+        onMessage: (message) => this.#receive(message),
+        onBatchEnd: () => undefined,
+        onClose: (error) => this.close(error?.message ?? "the connection was closed"),
+      },
+    });
+    this.#dialing.connected.then(
+      (connection) => this.#connected(connection),
+      (error: unknown) => {
+        if (!(error instanceof ConnectionError)) throw error;
+        this.close(error.message);
+      },
+    );
+  }
+
+  get isIdle(): boolean {
+    return this.#pending.size === 0;
+  }
+
+  /** The frame is a copy, so the caller's read buffer is not retained. */
+  encode(request: ClientRequest): EncodedRequest {
+    const linkRequestId = ++this.#lastRequestId;
+    return { request, linkRequestId, frame: encodeFrame({ ...request, requestId: linkRequestId }) };
+  }
+
+  send({ request, linkRequestId, frame }: EncodedRequest, done: Forwarded): void {
+    const pending = { type: request.type, callerRequestId: request.requestId, done, frame };
+    this.#pending.set(linkRequestId, pending);
+    const connection = this.#connection;
+    if (connection === null) return;
+    if (request.type === "LeaseKeepAlive" && supports(connection, request.type)) {
+      // On a slow link the lease would expire behind the caller's large writes.
+      this.#pending.set(linkRequestId, { ...pending, frame: null });
+      connection.sendUrgent({ ...request, requestId: linkRequestId });
+    } else {
+      this.#transmit(connection, linkRequestId, pending);
+    }
+  }
+
+  /** Fails the pending requests with `reason`. Harmless when repeated. */
+  close(reason: string): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#dialing.cancel();
+    this.#connection?.close();
+    this.#options.onClose();
+    const failed = [...this.#pending.values()];
+    this.#pending.clear();
+    const { id } = this.route;
+    for (const { frame, done } of failed) {
+      if (frame !== null) {
+        done({ code: "noLeader", message: `cannot forward the request to ${id}: ${reason}` });
+      } else {
+        const message = `the request was forwarded to ${id}, which did not reply: ${reason}`;
+        done({ code: "leadershipLost", outcome: "unknown", message });
+      }
+    }
+  }
+
+  #connected(connection: Connection): void {
+    const { bootId, origin = null, epochs } = connection.remoteHello;
+    // The peer handshake has checked the history of that process, and of no other at its address.
+    if (this.#isClosed || bootId !== this.route.bootId) {
+      connection.close();
+      this.close("it has restarted");
+      return;
+    }
+    this.#connection = connection;
+    if (epochs !== undefined) this.#options.onHistory({ type: "HistoryUpdate", origin, epochs });
+    for (const [id, pending] of this.#pending) this.#transmit(connection, id, pending);
+  }
+
+  #transmit(connection: Connection, linkRequestId: RequestId, pending: Pending): void {
+    const { type, frame, done } = pending;
+    if (!supports(connection, type)) {
+      this.#pending.delete(linkRequestId);
+      const message = `${this.route.id} runs an older version that does not support ${type}: upgrade it`;
+      done({ code: "notUpgraded", message });
+    } else if (frame !== null && connection.isOpen) {
+      pending.frame = null;
+      connection.sendFrame(frame);
+    }
+  }
+
+  #receive(message: WireMessage): void {
+    if (this.#isClosed) return;
+    if (message.type === "HistoryUpdate") {
+      this.#options.onHistory(message);
+    } else if (!isClientReply(message)) {
+      this.close(`it sent an unexpected ${message.type}`);
+    } else if (message.type === "ErrorReply" && message.requestId === CONNECTION_REQUEST_ID) {
+      this.close(message.message);
+    } else {
+      const pending = this.#pending.get(message.requestId);
+      this.#pending.delete(message.requestId);
+      pending?.done({ ...message, requestId: pending.callerRequestId });
+    }
+  }
+}
+
+/** A member closes the connection at a request that it does not know. */
+function supports({ remoteHello }: Connection, type: ClientRequest["type"]): boolean {
+  const { capability } = CLIENT_REQUESTS[type];
+  return capability === undefined || remoteHello.capabilities.includes(capability);
+}

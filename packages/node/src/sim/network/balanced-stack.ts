@@ -1,0 +1,20 @@
+import type { NetworkStack } from "@quorate/wire/net";
+
+/** The only host that a client behind a load balancer can reach. */
+export const BALANCER_HOST = "balancer";
+
+/** A host without a listener. */
+const NOWHERE = "nowhere";
+
+/** Puts a client behind a TCP load balancer, which sends each new connection to the host that `pick` names. */
+export function behindBalancer(stack: NetworkStack, pick: () => string): NetworkStack {
+  return {
+    connect: ({ host, port }, tls) =>
+      stack.connect({ host: host === BALANCER_HOST ? pick() : NOWHERE, port }, tls),
+    createServer: (options, events) => stack.createServer(options, events),
+    nowMs: () => stack.nowMs(),
+    after: (delayMs, fn) => stack.after(delayMs, fn),
+    soon: (fn) => stack.soon(fn),
+    onViolation: (error) => stack.onViolation?.(error),
+  };
+}

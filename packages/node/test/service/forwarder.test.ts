@@ -1,0 +1,135 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { ClientReply, ClientRequest, WireMessage } from "@quorate/wire";
+import { clientHello, FRAGMENTS_CAPABILITY, STORE_CAPABILITY } from "@quorate/wire";
+import type { Connection } from "@quorate/wire/net";
+import { Dialer, listen } from "@quorate/wire/net";
+import { Forwarder } from "../../src/service/forwarding/forwarder.ts";
+import type { Refusal } from "../../src/service/refusal.ts";
+import { SimulatedNetwork } from "../harness/simulated-network.ts";
+import { contextOf } from "./context-of.ts";
+
+/** A forwarder, and a leader that records requests and never replies. */
+async function setUp({
+  bootId = "boot",
+  capabilities = [STORE_CAPABILITY, FRAGMENTS_CAPABILITY],
+} = {}) {
+  const network = new SimulatedNetwork();
+  const received: WireMessage[] = [];
+  const connections: Connection[] = [];
+  const listening = listen({
+    host: "n1",
+    port: 7001,
+    connectionsMax: 100,
+    helloTimeoutMs: 5000,
+    stack: network.stackOf("n1"),
+    accept: () => ({ ...clientHello("n1", bootId, capabilities), clusterId: "c", role: "peer" }),
+    onConnection: (connection) => {
+      connections.push(connection);
+      return { onMessage: (message) => void received.push(message), onBatchEnd() {}, onClose() {} };
+    },
+  });
+  await network.run(1);
+  await listening;
+  const cluster = { leaderId: "n1" as string | null, address: "n1:7001" };
+  const process = network.newProcess();
+  const forwarder = new Forwarder({
+    clusterId: "c",
+    bootId: "own",
+    dialer: new Dialer({ stack: network.stackOf("n2", process) }),
+    clock: process,
+    leaderId: () => cluster.leaderId,
+    routeTo: (id) => ({ id, address: cluster.address, bootId: "boot" }),
+  });
+  const results: string[] = [];
+  const context = contextOf();
+  const done = (result: ClientReply | Refusal): void => {
+    results.push(
+      "type" in result ? result.type : `${result.code} ${result.outcome ?? "notApplied"}`,
+    );
+  };
+  const forward = (request: ClientRequest, caller = context): void =>
+    forwarder.forward("n1", request, caller, done);
+  return { network, cluster, received, connections, results, forward };
+}
+
+function put(sizeBytes = 1): ClientRequest {
+  const [key, value] = [new Uint8Array(1), new Uint8Array(sizeBytes)];
+  return { type: "Put", requestId: 7, key, value, ifRevision: null, session: null };
+}
+
+const KEEP_ALIVE: ClientRequest = {
+  type: "LeaseKeepAlive",
+  requestId: 8,
+  leaseId: "1",
+};
+
+test("forwarder: a write whose connection breaks is unknown, and is never sent again", async () => {
+  const { network, received, connections, results, forward } = await setUp();
+  forward(put());
+  await network.run(50);
+  connections[0]?.close();
+  await network.run(10_000);
+  assert.deepEqual(results, ["leadershipLost unknown"]);
+  assert.equal(received.length, 1);
+});
+
+test("forwarder: a slow leader is waited for, until another node leads", async () => {
+  const { network, cluster, results, forward } = await setUp();
+  forward(put());
+  await network.run(10_000);
+  cluster.leaderId = "n3";
+  await network.run(150);
+  assert.deepEqual(results, [], "a leader that hands over has time to reply");
+  await network.run(250);
+  assert.deepEqual(results, ["leadershipLost unknown"]);
+});
+
+test("forwarder: a write that never left is not applied", async () => {
+  const { network, cluster, results, forward } = await setUp();
+  cluster.address = "n1:7002";
+  forward(put());
+  await network.run(3000);
+  assert.deepEqual(results, ["noLeader notApplied"]);
+});
+
+test("forwarder: another process at the leader's address is sent nothing", async () => {
+  const { network, received, results, forward } = await setUp({ bootId: "restored" });
+  forward(put());
+  await network.run(50);
+  assert.deepEqual([results, received], [["noLeader notApplied"], []]);
+});
+
+test("forwarder: a request that the leader does not support fails alone", async () => {
+  const { network, received, results, forward } = await setUp({ capabilities: [] });
+  forward(KEEP_ALIVE);
+  forward(put());
+  await network.run(50);
+  assert.deepEqual(results, ["notUpgraded notApplied"]);
+  assert.deepEqual(
+    received.map(({ type }) => type),
+    ["Put"],
+  );
+});
+
+test("forwarder: bytes in flight are bounded per caller and per node, and keep-alives pass", async () => {
+  const { network, cluster, received, results, forward } = await setUp();
+  forward(put());
+  await network.run(50);
+  for (let sent = 0; sent < 17; sent += 1) forward(put(1_000_000));
+  assert.deepEqual(results, ["overloaded notApplied"]);
+  forward(KEEP_ALIVE);
+  await network.run(5000);
+  assert.deepEqual(
+    received.slice(0, 2).map(({ type }) => type),
+    ["Put", "LeaseKeepAlive"],
+  );
+
+  for (let caller = 0; caller < 52; caller += 1) forward(put(1_000_000), contextOf());
+  assert.deepEqual(results, ["overloaded notApplied", "overloaded notApplied"]);
+  cluster.leaderId = null;
+  await network.run(500);
+  results.length = 0;
+  forward(put(1_000_000));
+  assert.deepEqual(results, [], "failed requests no longer count");
+});

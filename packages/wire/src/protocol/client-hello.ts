@@ -1,0 +1,28 @@
+import { type Hello, PROTOCOL_VERSION } from "./hello.ts";
+import { SOFTWARE_VERSION } from "./software-version.ts";
+
+const NAME_MAX_UNITS = 64;
+
+/** A client's hello. It names no cluster and no node, so every node accepts it and identifies itself. */
+export function clientHello(
+  clientName: string,
+  bootId: string,
+  capabilities: readonly string[] = [],
+): Hello {
+  return {
+    type: "Hello",
+    protocolVersion: PROTOCOL_VERSION,
+    clusterId: null,
+    // `toWellFormed`, because the cut may split a surrogate pair.
+    from: clientName === "" ? "client" : clientName.slice(0, NAME_MAX_UNITS).toWellFormed(),
+    to: null,
+    role: "client",
+    incarnation: null,
+    bootId,
+    advertiseAddress: null,
+    softwareVersion: SOFTWARE_VERSION,
+    capabilities,
+    bootNumber: null,
+    configurationIndex: null,
+  };
+}
