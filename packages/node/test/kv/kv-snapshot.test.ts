@@ -333,7 +333,7 @@ test("KvRestorer: a state that is not the one that was written is refused, sound
   assert.equal(head.readUInt32BE(0), 33, "the trailer is a block of its own");
   hash.write(hash.toString("latin1") === "0".repeat(16) ? "1".repeat(16) : "0".repeat(16));
   head.writeUInt32BE(crc32(stream.subarray(-33)), 4);
-  assert.throws(() => restoreInto(new KvStateMachine(), stream), /does not have its hash/u);
+  assert.throws(() => restoreInto(new KvStateMachine(), stream), /state hash does not match/u);
 });
 
 test("KvRestorer: a session that was active after the state's last command is refused", () => {
@@ -345,7 +345,7 @@ test("KvRestorer: a session that was active after the state's last command is re
   head.writeUInt32BE(crc32(header), 4);
   assert.throws(() => {
     restoreInto(new KvStateMachine(), stream);
-  }, /a session was active after its last command/u);
+  }, /a session was active after the last applied command/u);
 });
 
 test("KvRestorer: a store that was compacted at a later revision than its own is refused", () => {

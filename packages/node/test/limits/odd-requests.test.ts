@@ -73,7 +73,11 @@ const MALFORMED = [
   { frame: frameOf([0x07]), requestId: 0, message: /not an array/u },
   { frame: frameOf(), requestId: 0, message: /empty body/u },
   { frame: encodeFrame(PUT_REPLY), requestId: 0, message: /a client sent PutReply/u },
-  { frame: encodeFrame(clientHello()), requestId: 0, message: /a second Hello/u },
+  {
+    frame: encodeFrame(clientHello()),
+    requestId: 0,
+    message: /received Hello after the handshake/u,
+  },
 ];
 
 async function replyTo(node: LimitsNode, frame: Uint8Array): Promise<ClientReply> {

@@ -89,7 +89,7 @@ test("server: a snapshot of another version, or of another store, is refused wit
     [
       preamble(1, FORMAT_LEVEL_1),
       "damaged",
-      /no snapshot of a key-value store.*replace this node/u,
+      /not a snapshot of a key-value store.*replace this node/u,
     ],
   ] as const;
   for (const [content, code, says] of cases) {

@@ -1,14 +1,14 @@
-/** Where a node listens: a host name or an IP address, and a TCP port (0: any free one). */
+/** A host name or IP address, and a TCP port (0: any free port). */
 export interface Address {
   readonly host: string;
   readonly port: number;
 }
 
-/** No host name has a sign of a URL, of a list or of a terminal's controls. */
+/** A host name contains no URL delimiters, list separators, quotes or control characters. */
 const HOST_AND_PORT =
   /^(?:\[([0-9A-Fa-f:.]+(?:%[\w.-]+)?)\]|([^\s:[\]\p{Cc}/@,;?#\\"'<>]+)):([0-9]{1,5})$/u;
 
-/** Reads `host:port` or `[ipv6]:port`. Null when `text` is neither. */
+/** Parses `host:port` or `[ipv6]:port`. Returns null if `text` is neither. */
 export function parseAddress(text: string): Address | null {
   const match = HOST_AND_PORT.exec(text);
   if (match === null) return null;
@@ -17,7 +17,7 @@ export function parseAddress(text: string): Address | null {
   return host === undefined || port > 65_535 ? null : { host, port };
 }
 
-/** Writes what {@link parseAddress} reads: IPv6 addresses in brackets. */
+/** The inverse of {@link parseAddress}. Puts IPv6 addresses in brackets. */
 export function formatAddress({ host, port }: Address): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }

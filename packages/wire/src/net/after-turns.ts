@@ -4,9 +4,9 @@ import type { NetworkStack, StackTimer } from "./network-stack.ts";
 const STEPS = 8;
 
 /**
- * A timeout for something that takes several turns of the event loop. In a process that blocks its loop, a plain
- * timer would fire before the sockets were read, and blame the other side. This one needs {@link STEPS} turns
- * at least; with a free loop it fires after `delayMs`.
+ * A timeout for an operation that takes several turns of the event loop. If the process blocks its
+ * loop, a plain timer fires before the sockets are read, and blames the other side. This one takes
+ * at least {@link STEPS} turns; on an idle loop it fires after `delayMs`.
  */
 export function afterTurns(stack: NetworkStack, delayMs: number, fn: () => void): StackTimer {
   let stepsLeft = STEPS;

@@ -1,29 +1,31 @@
-/** The clock and the turns of the loop that is kept awake. */
+/** The event loop that is kept awake, and its clock. */
 export interface PolledLoop {
   nowMs(): number;
   soon(fn: () => void): unknown;
 }
 
-/** About what it costs both sides, on a virtual machine, to fall asleep and be woken. */
+/** Roughly what sleeping and waking up costs both sides on a virtual machine. */
 const POLL_MS = 0.1;
-/** Ends a poll where the clock stands still, as under a test's fake timers. */
+/** Ends a poll if the clock does not advance, as with a test's fake timers. */
 const TURNS_MAX = 1000;
-/** So many misses cost nothing: the other side has its ticks and collections. */
+/** Misses tolerated without backoff: the other side pauses for ticks and garbage collection. */
 const MISSES_FREE = 3;
-/** A miss costs as much as this many hits gain. */
+/** Number of hits that cancel one miss. */
 const HITS_PER_MISS = 8;
-/** At the worst, one of 2 to this power of waits is polled for, to find out whether that pays again. */
+/**
+ * Caps the backoff: one wait in about 2^MISSES_MAX still polls, to detect when polling pays again.
+ */
 const MISSES_MAX = 10;
 
 /**
- * Keeps the loop turning for a moment while one connection waits for a quick answer, which then needs no
- * wake-up. Timers and other sockets are served meanwhile. Where the answers come later than that, as over a
- * network or from a process on the same processor, it polls ever more rarely.
+ * Keeps the event loop running briefly while a connection waits for a fast reply, which saves a
+ * wake-up. Timers and other sockets are still served. It backs off exponentially if replies take
+ * longer, as they do over a network or from a process on the same core.
  */
 export class BusyPoll {
   readonly #loop: PolledLoop;
   #heardMs: number = -Infinity;
-  /** Null: it does not poll. */
+  /** Null while not polling. */
   #untilMs: number | null = null;
   #turnsLeft = 0;
   #isScheduled = false;
@@ -34,21 +36,21 @@ export class BusyPoll {
     this.#loop = loop;
   }
 
-  /** This side has had its turn, and waits for the other. */
+  /** Call after sending a frame, to poll for the other side's next one. */
   wait(): void {
     if (this.#waitsToSkip > 0) {
       this.#waitsToSkip -= 1;
       return;
     }
     const nowMs = this.#loop.nowMs();
-    // Who took its own time, as between heartbeats, is in no hurry.
+    // After a pause on this side, as between heartbeats, latency does not matter.
     if (nowMs - this.#heardMs > POLL_MS) return;
     this.#untilMs = nowMs + POLL_MS;
     this.#turnsLeft = TURNS_MAX;
     this.#schedule();
   }
 
-  /** Something came from the other side. */
+  /** Call when data arrives. */
   heard(): void {
     if (this.#untilMs !== null) this.#misses = Math.max(0, this.#misses - 1 / HITS_PER_MISS);
     this.#untilMs = null;

@@ -14,28 +14,28 @@ export const CONNECTION_ERROR_KINDS = [
 ] as const;
 
 /**
- * Why there is no connection (any more):
- * - `refused`: nobody listens at the address; the process there is gone.
- * - `timeout`: no connection or no hello in time; the machine is unreachable, or the process hangs.
- * - `unresolved`: the address cannot be read, or its host name has no address.
+ * Why a connection failed or ended:
+ * - `refused`: no process listens at the address.
+ * - `timeout`: no connection or no hello in time; the host is unreachable, or the process hangs.
+ * - `unresolved`: the address is malformed, or its host name does not resolve.
  * - `reset`: the other side or the network broke the connection.
- * - `silent`: connected, but nothing came for longer than the keep-alive allows.
- * - `protocol`: the other side sent something that is not the protocol.
+ * - `silent`: connected, but nothing was received within the keep-alive timeout.
+ * - `protocol`: the other side violated the protocol.
  * - `helloRefused`: the hello was refused; `refusal` has the code and the remedy.
- * - `closed`: the other side ended the connection in order.
- * - `overflow`: the other side reads too little; what waits for it passed the limit.
+ * - `closed`: the other side closed the connection gracefully.
+ * - `overflow`: the other side reads too slowly, or not at all.
  */
 export type ConnectionErrorKind = (typeof CONNECTION_ERROR_KINDS)[number];
 
-/** A connection that could not be made, or broke. Says nothing about requests sent over it. */
+/** A connection failed or broke. This does not determine the outcome of requests sent on it. */
 export class ConnectionError extends QuorateError {
   override readonly name = "ConnectionError";
   override readonly code: ConnectionErrorKind;
   /** `host:port` of the other side. */
   readonly address: string;
-  /** Of kind `helloRefused`: what was answered. Otherwise null. */
+  /** The other side's reply if the kind is `helloRefused`; otherwise null. */
   readonly refusal: HelloRefused | null;
-  /** Of kind `timeout`: whether the port took the connection, so that a process hangs behind it. */
+  /** For kind `timeout`: whether the TCP connection was accepted, which suggests a hung process. */
   readonly accepted: boolean;
 
   constructor(
@@ -81,7 +81,7 @@ const MESSAGE_BY_KIND: Partial<Record<ConnectionErrorKind, string>> = {
   reset: "the connection broke",
 };
 
-/** What the operating system reported about a socket, in this protocol's terms. */
+/** Converts a socket error of the operating system. */
 export function connectionErrorFrom(error: Error, address: string): ConnectionError {
   const systemCode = "code" in error && typeof error.code === "string" ? error.code : "";
   const kind = isTlsError(systemCode) ? "protocol" : (KIND_BY_SYSTEM_CODE[systemCode] ?? "reset");

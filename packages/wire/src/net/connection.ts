@@ -12,71 +12,79 @@ import type { NetworkStack, StackTimer } from "./network-stack.ts";
 import { Pacer } from "./pacer.ts";
 
 /**
- * What a connection tells its owner; never from within a call of one of its methods but `reject`. An exception
- * thrown by one of them is a bug and reaches the process, except a DecodeError, which closes the
- * connection as a fault of the other side.
+ * A connection's callbacks. Of the connection's methods, only `reject` calls one synchronously. If
+ * a callback throws a DecodeError, the connection closes with a protocol violation. Any other
+ * exception is a bug and is not caught.
  */
 export interface ConnectionHandlers {
   /**
-   * A message that passed the decoder's checks of its form. Never a hello, Ping, Pong or Fragment. Its
-   * binary fields may share memory with everything that was read with it: copy what is kept.
+   * A well-formed message other than a hello, Ping, Pong or Fragment. Its binary fields may share
+   * the read buffer: copy them to keep them.
    */
   onMessage(message: WireMessage): void;
-  /** The messages of one read of the socket have been handed over. */
+  /** All messages from one socket read have been delivered. */
   onBatchEnd(): void;
   /**
-   * The queue has drained: it follows whenever a `flush` left more than 64 KiB in `queuedBytes`.
+   * The send queue has drained. Always follows a `flush` that left more than 64 KiB in
+   * `queuedBytes`.
    */
   onDrain?(): void;
-  /** The other side broke the protocol. The returned message tells it why, before the connection closes. */
+  /** The other side violated the protocol. Returns an explanation to send before closing. */
   onViolation?(error: ConnectionError): WireMessage;
-  /** Once, and nothing comes after it. Null: this side called `close`. */
+  /** Called once, last. `error` is null if this side called `close`. */
   onClose(error: ConnectionError | null): void;
 }
 
 /**
- * A side that is not read gets no answer to its Pings, and is shown this often that somebody is there:
- * clients give a node up after 2 s of silence.
+ * While reading is paused, Pings get no reply, so an unsolicited Pong is sent at this interval.
+ * Clients give up on a node after 2 s of silence.
  */
 const SIGN_OF_LIFE_MS = 500;
 
-/** Pings are numbered from 1: this Pong answers none, and says that its side reads nothing for now. */
+/**
+ * Pings are numbered from 1, so this Pong replies to none. It means that the sender has paused
+ * reading.
+ */
 const SIGN_OF_LIFE = { type: "Pong", nonce: 0 } as const;
 
-/** Once this many times `readPauseBytes` wait behind one frame, the backlog goes to the socket, whose limits bound it. */
+/**
+ * Once this multiple of `readPauseBytes` waits behind one frame, the backlog moves to the socket,
+ * whose limits bound it.
+ */
 const BACKLOG_MAX_FACTOR = 4;
 
 /**
- * The last progress of bulk data, in either direction. While there is progress, a reply is late because
- * the link is slow, and not because the other side is stuck.
+ * The most recent progress of bulk data, in either direction. While there is progress, a late reply
+ * means a slow link, not a stuck process.
  */
 export interface BulkProgress {
-  /** By the stack's clock. */
+  /** On the stack's clock. */
   readonly atMs: number;
-  /** Under that load; 0: not known. */
+  /** Round-trip time under that load; 0 if unknown. */
   readonly roundTripMs: number;
 }
 
-/** How a connection behaves once the hellos are exchanged. */
+/** Settings that apply after the handshake. */
 export interface ConnectionSettings {
   readonly stack: NetworkStack;
   readonly keepAlive: KeepAliveOptions | null;
-  /** Reading stops while more than this waits to be written, so that a side that does not read
-   *  its answers stops being asked for more. Infinity: never. */
+  /**
+   * Backpressure: reading pauses while the send queue exceeds this size, so a client that does not
+   * read its replies cannot submit more requests. Infinity: never pause.
+   */
   readonly readPauseBytes: number;
 }
 
 /**
- * A live connection after both hellos: messages each way, pacing, keep-alive and round-trip time.
- * Made by `dial` and `listen`.
+ * An established connection: messages in both directions, pacing, keep-alive and round-trip time.
+ * Created by `dial` and `listen`.
  */
 export class Connection {
-  /** What the other side said about itself. */
   readonly remoteHello: Hello;
   readonly #socket: FramedSocket;
   readonly #keepAlive: KeepAlive | null;
   readonly #settings: ConnectionSettings;
-  /** Null: the other side does not reassemble fragments. */
+  /** Null if the other side cannot reassemble fragments. */
   readonly #pacer: Pacer | null;
   #fragments = new FrameDecoder(FRAME_BODY_MAX_BYTES);
   #lastNonce = 0;
@@ -85,12 +93,12 @@ export class Connection {
   #toleratedSilenceMs = 0;
   #pausedByOwner = false;
   #isPausedByQueue = false;
-  /** While the owner does not read. */
+  /** Runs while the owner has paused reading. */
   #signTimer: StackTimer | null = null;
   #lost = { sending: false, receiving: false };
-  /** Of the newest Ping that was lost, or whose Pong was. */
+  /** Nonce of the latest Ping that `lose` dropped, or whose Pong it dropped. */
   #owedPong: number | null = null;
-  /** What came before `start`. */
+  /** Bodies received before `start`. */
   #held: Uint8Array[] = [];
   #closedBeforeStart: { readonly error: ConnectionError | null } | null = null;
 
@@ -127,12 +135,14 @@ export class Connection {
     return this.#socket.address;
   }
 
-  /** The newest round trip measured by the keep-alive; null before the first or without one. */
+  /**
+   * The keep-alive's latest round-trip time; null before the first Pong, or without a keep-alive.
+   */
   get roundTripMs(): number | null {
     return this.#keepAlive?.roundTripMs ?? null;
   }
 
-  /** Bytes that wait, here or in the socket, for the other side to read. */
+  /** Bytes queued for sending, here or in the socket. */
   get queuedBytes(): number {
     return this.#socket.queuedBytes + this.backlogBytes;
   }
@@ -142,7 +152,7 @@ export class Connection {
     return this.isOpen ? (this.#pacer?.backlogBytes ?? 0) : 0;
   }
 
-  /** Whether bulk data is known to be on its way to the other side. */
+  /** Whether bulk data is known to be in flight to the other side. */
   get isDelivering(): boolean {
     return this.isOpen && this.#pacer?.isDelivering === true;
   }
@@ -151,37 +161,38 @@ export class Connection {
     return this.#bulkProgress;
   }
 
-  /** Whether messages can still be sent; once false, for ever. */
+  /** Whether messages can still be sent. A closed connection never reopens. */
   get isOpen(): boolean {
     return this.#socket.isOpen;
   }
 
   /**
-   * Queues `message`: it is written with all others of this turn of the loop when the turn ends,
-   * when they are many, or at {@link flush}. Dropped without a word once the connection is not open: `onClose` tells.
+   * Queues `message`. The queue is written at the end of this event loop turn, when it holds many
+   * messages, or on {@link flush}. A closed connection drops the message silently; `onClose`
+   * reports the closure.
    *
-   * @throws EncodeError when it is larger than a frame can be; nothing is queued then.
+   * @throws EncodeError if the message does not fit in a frame; nothing is queued.
    */
   send(message: WireMessage): void {
     if (this.isOpen) this.sendFrame(encodeFrame(message));
   }
 
-  /** As {@link send}, for a small message that may arrive before those that were sent earlier. */
+  /** Like {@link send}, for a small message that may overtake earlier ones. */
   sendUrgent(message: WireMessage): void {
     if (this.#pacer === null) this.send(message);
     else if (this.isOpen && !this.#lost.sending) this.#pacer.writeUrgent(encodeFrame(message));
   }
 
-  /** The messages that are still in the backlog, wholly or in part, will never arrive. */
+  /** Drops the messages that are wholly or partly in the backlog. */
   discardBacklog(): void {
     this.#pacer?.discard();
   }
 
   /**
-   * As {@link send}, but large bytes of the message are not copied: nobody may change them any more,
-   * not even after they were sent.
+   * Like {@link send}, but does not copy large binary fields. They must never be modified again,
+   * even after they are sent.
    *
-   * @returns the bytes of its frame.
+   * @returns the size of the frame, in bytes.
    */
   sendShared(message: WireMessage): number {
     if (!this.isOpen) return 0;
@@ -191,7 +202,9 @@ export class Connection {
     return frameBytes;
   }
 
-  /** As {@link send}, of a frame made by `encodeFrame`. Nobody may change it afterwards. */
+  /**
+   * Like {@link send}, for a frame from `encodeFrame`. The frame must not be modified afterwards.
+   */
   sendFrame(frame: Uint8Array): void {
     this.#boundBacklog();
     this.#sendPart(frame, 0, frame.length);
@@ -214,14 +227,14 @@ export class Connection {
 
   #pauseIfOverLimit(): void {
     if (this.#isPausedByQueue || !this.#isOverLimit()) return;
-    // Only what the system refuses waits for the other side, and only then it tells of a drain.
+    // Flush first: a drain event follows only if the operating system refuses data.
     this.#socket.flush();
     if (!this.#isOverLimit()) return;
     this.#isPausedByQueue = true;
     this.#applyPause();
   }
 
-  /** A side that does not read sees no Pongs, so it cannot pace: it would wait for ever. */
+  /** Pacing is suspended while reading is paused, because it would wait forever for Pongs. */
   #applyPause(): void {
     const isPaused = this.#pausedByOwner || this.#isPausedByQueue;
     const hadBacklog = this.backlogBytes > 0;
@@ -231,24 +244,24 @@ export class Connection {
     if (hadBacklog && isPaused) this.#settings.stack.soon(() => this.#notifyIfDrained());
   }
 
-  /** From now on the other side may be silent for this long, if that is longer than the keep-alive allows. */
+  /** Raises the keep-alive's silence timeout to at least `durationMs`. */
   tolerateSilence(durationMs: number): void {
     this.#toleratedSilenceMs = Math.max(this.#toleratedSilenceMs, durationMs);
   }
 
-  /** Hands what is queued to the operating system now. */
+  /** Writes the queued messages to the operating system now. */
   flush(): void {
     this.#socket.flush();
   }
 
   /**
-   * Stops reading after the messages of the read under way; they are still handed over. The other
-   * side then cannot send more than the sockets' buffers hold.
+   * Pauses reading. Messages from the current read are still delivered. The other side can then
+   * send only as much as the socket buffers hold.
    */
   pauseReading(): void {
     this.#pausedByOwner = true;
     this.#applyPause();
-    if (this.#settings.keepAlive !== null) this.#showLife();
+    if (this.#settings.keepAlive !== null) this.#sendSignsOfLife();
   }
 
   resumeReading(): void {
@@ -260,33 +273,35 @@ export class Connection {
   }
 
   /**
-   * For trials of failures: what is sent, or comes in, is lost as on a cut line, Pings and Pongs
-   * with it, until this is said again. Its end is still told. Once nothing is lost any more, both
-   * sides hear of each other at once.
+   * Fault injection: drops outgoing or incoming messages, including Pings and Pongs, until the next
+   * call. A closure is still reported. When the loss ends, both sides' keep-alives recover at once.
    */
   lose(lost: { readonly sending: boolean; readonly receiving: boolean }): void {
     const wasCut = this.#isCut();
     this.#lost = { ...lost };
     if (lost.sending) this.discardBacklog();
     if (!wasCut || this.#isCut()) return;
-    // A real line would carry it now. The other side sends no further Ping before its answer.
+    // TCP would retransmit it now. The other side sends no further Ping until it has the reply.
     if (this.#owedPong !== null) this.#sendControl({ type: "Pong", nonce: this.#owedPong });
     this.#owedPong = null;
     this.#keepAlive?.renew();
   }
 
-  /** Writes what is queued, then ends the connection. `onClose(null)` follows within a second. */
+  /** Writes the queued messages, then closes. `onClose(null)` follows within a second. */
   close(): void {
     this.#pacer?.suspend(true);
     this.#socket.end(null);
   }
 
-  /** Closes at once, and what is queued is lost. `onClose(error)` follows. */
+  /** Closes immediately and discards the queue. `onClose(error)` follows. */
   destroy(error: ConnectionError): void {
     this.#socket.destroy(error);
   }
 
-  /** Closes because the other side broke the protocol; see {@link ConnectionHandlers.onViolation}. */
+  /**
+   * Closes because the other side violated the protocol; see
+   * {@link ConnectionHandlers.onViolation}.
+   */
   reject(error: ConnectionError): void {
     const reason = this.#handlers?.onViolation?.(error);
     if (reason === undefined) {
@@ -298,7 +313,7 @@ export class Connection {
     this.#socket.end(error);
   }
 
-  /** Begins to hand over what comes in; until then it is held. Called by `dial` and `listen`. */
+  /** Starts delivering messages, which are buffered until then. Called by `dial` and `listen`. */
   start(handlers: ConnectionHandlers): void {
     this.#handlers = handlers;
     const held = this.#held;
@@ -338,16 +353,16 @@ export class Connection {
         this.#pauseIfOverLimit();
         break;
       case "Pong":
-        // What waits for it meanwhile does not count against it.
-        if (message.nonce === SIGN_OF_LIFE.nonce) this.#keepAlive?.taken();
+        // The other side paused reading on purpose, so unread data is no reason to time out.
+        if (message.nonce === SIGN_OF_LIFE.nonce) this.#keepAlive?.drained();
         else if (message.nonce <= this.#lastNonce) this.#pongReceived(message);
         break;
       case "Fragment":
-        this.#violated("a Fragment came within a Fragment");
+        this.#violated("received a Fragment inside a Fragment");
         break;
       case "Hello":
       case "HelloRefused":
-        this.#violated(`a second ${message.type} came`);
+        this.#violated(`received ${message.type} after the handshake`);
         break;
       default:
         handlers.onMessage(message);
@@ -366,7 +381,7 @@ export class Connection {
     const hadBacklog = this.backlogBytes > 0;
     if (this.#pacer?.acknowledged(pong) !== true || !hadBacklog) return;
     this.#progressed(this.#pacer.roundTripMs);
-    this.#keepAlive?.taken();
+    this.#keepAlive?.drained();
     this.#notifyIfDrained();
   }
 
@@ -387,11 +402,11 @@ export class Connection {
     this.reject(new ConnectionError("protocol", this.remoteAddress, { message }));
   }
 
-  #showLife(): void {
+  #sendSignsOfLife(): void {
     this.#signTimer ??= this.#settings.stack.after(SIGN_OF_LIFE_MS, () => {
       this.#signTimer = null;
       if (!this.#socket.isFull) this.#sendControl(SIGN_OF_LIFE);
-      this.#showLife();
+      this.#sendSignsOfLife();
     });
   }
 
@@ -399,16 +414,16 @@ export class Connection {
     return this.#socket.queuedBytes > this.#settings.readPauseBytes;
   }
 
-  /** Any bytes are a sign of life: a large frame takes its time on a slow line. */
+  /** Any received bytes reset the keep-alive: a large frame takes long on a slow link. */
   #readBatch(): void {
     if (!this.#lost.receiving) this.#keepAlive?.heard();
-    // A side that sends no fragments shows its progress only by the bytes of a frame.
+    // Without fragments, a partial frame is the only evidence of progress.
     if (this.#pacer === null && this.#socket.isWithinFrame) this.#progressed(0);
     this.#handlers?.onBatchEnd();
   }
 
   #drained(): void {
-    this.#keepAlive?.taken();
+    this.#keepAlive?.drained();
     if (this.#isPausedByQueue && !this.#isOverLimit()) {
       this.#isPausedByQueue = false;
       this.#applyPause();
@@ -422,13 +437,13 @@ export class Connection {
 
   #overdue(silenceMs: number): void {
     const { silentMs, unreadMs } = this.#keepAlive ?? { silentMs: 0, unreadMs: 0 };
-    // Whom this side does not read it cannot hear.
+    // Silence means nothing while this side has paused reading.
     const isRead = !this.#pausedByOwner && !this.#isPausedByQueue;
     if (isRead && silentMs >= Math.max(silenceMs, this.#toleratedSilenceMs)) {
-      const message = `connected, but nothing came for ${silenceMs} ms`;
+      const message = `connected, but received nothing for ${silenceMs} ms`;
       this.destroy(new ConnectionError("silent", this.remoteAddress, { message }));
     } else if (unreadMs >= silenceMs) {
-      const message = `the other side has not read what it was sent for ${Math.round(unreadMs)} ms`;
+      const message = `the other side has not read from the connection for ${Math.round(unreadMs)} ms`;
       this.destroy(new ConnectionError("overflow", this.remoteAddress, { message }));
     }
   }

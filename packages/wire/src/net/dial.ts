@@ -16,35 +16,40 @@ import { systemStack } from "./system-stack.ts";
 export interface DialOptions {
   /** `host:port`. */
   readonly address: string;
-  /** What this side says about itself, and whom it means to reach. */
+  /** Identifies this side, and the node that it expects to reach. */
   readonly hello: Hello;
-  /** For TCP, TLS and the other side's hello, at each IP address. The lookup of a name is not included. */
+  /** Covers TCP, TLS and the other side's hello, for each IP address. Excludes name resolution. */
   readonly connectTimeoutMs: number;
-  /** Called no sooner than `connected` has been fulfilled; never when it is rejected. */
+  /** Called only after `connected` has been fulfilled. */
   readonly handlers: ConnectionHandlers;
-  /** Absent: no Pings are sent and silence is not noticed. */
+  /** If absent, no Pings are sent and silence is not detected. */
   readonly keepAlive?: KeepAliveOptions;
-  /** The connection is destroyed as `overflow` when more waits to be written. Default 16 MiB. */
+  /** Limit of the send queue; beyond it the connection fails with `overflow`. Default: 16 MiB. */
   readonly queueMaxBytes?: number;
-  /** Present: TLS with these options. */
+  /** Enables TLS. */
   readonly tls?: ConnectionOptions;
-  /** Default: the machine's own. */
+  /** Default: the operating system's. */
   readonly stack?: NetworkStack;
 }
 
-/** A connection that is being made. */
+/** A connection attempt in progress. */
 export interface Dialing {
   /**
-   * Fulfilled after both hellos.
+   * Fulfilled after the handshake.
    *
-   * @throws ConnectionError when there is none; the socket is closed then.
+   * @throws ConnectionError if the attempt fails; the socket is closed.
    */
   readonly connected: Promise<Connection>;
-  /** Whether the other side has taken the connection, be its process paused or stuck. */
+  /**
+   * Whether the TCP connection was accepted. This happens even if the remote process is paused or
+   * stuck.
+   */
   isAccepted(): boolean;
-  /** Whether it still waits for the addresses of a host name. */
+  /** Whether the host name is still being resolved. */
   isResolving?(): boolean;
-  /** Gives up: `connected` is rejected as `closed`. Without effect once it is settled. */
+  /**
+   * Aborts the attempt and rejects `connected` with `closed`. Has no effect once it has settled.
+   */
   cancel(): void;
 }
 
@@ -75,18 +80,18 @@ export function dial(options: DialOptions): Dialing {
 
 function dialAt(address: Address, options: DialOptions, onAccepted?: () => void): Dialing {
   const { promise, resolve, reject } = Promise.withResolvers<Connection>();
-  // Whoever cancels need not look at the promise any more.
+  // A caller that cancels need not handle the rejection.
   promise.catch(() => undefined);
   let settled = false;
   let accepted = false;
   const stack = options.stack ?? systemStack;
   const socket = stack.connect(address, options.tls);
-  // Remembered: while a socket that is given up closes, it does not say any more what it was.
+  // Recorded here, because a closing socket no longer shows whether it had connected.
   socket.once("connect", () => {
     accepted = true;
     onAccepted?.();
   });
-  const framed = greet(
+  const framed = handshake(
     socket,
     { ...options, stack },
     {
@@ -101,21 +106,20 @@ function dialAt(address: Address, options: DialOptions, onAccepted?: () => void)
     connected: promise,
     isAccepted: () => accepted,
     cancel: () => {
-      const message = "the attempt was given up";
+      const message = "the connection attempt was canceled";
       if (!settled) framed.destroy(new ConnectionError("closed", options.address, { message }));
     },
   };
 }
 
-/** With the stack decided. */
-type GreetOptions = DialOptions & { readonly stack: NetworkStack };
+type HandshakeOptions = DialOptions & { readonly stack: NetworkStack };
 
 interface Outcome {
   resolve(connection: Connection): void;
   reject(error: ConnectionError): void;
 }
 
-function greet(socket: ByteStream, options: GreetOptions, outcome: Outcome): FramedSocket {
+function handshake(socket: ByteStream, options: HandshakeOptions, outcome: Outcome): FramedSocket {
   const { address, connectTimeoutMs, stack } = options;
   const timer = afterTurns(stack, connectTimeoutMs, () => {
     const accepted = !socket.connecting;
@@ -152,8 +156,12 @@ function greet(socket: ByteStream, options: GreetOptions, outcome: Outcome): Fra
   return framed;
 }
 
-/** Leaves the caller the time to receive the connection before its handlers are called. */
-function startSoon(framed: FramedSocket, remoteHello: Hello, options: GreetOptions): Connection {
+/** Defers the handlers until the caller has received the connection. */
+function startSoon(
+  framed: FramedSocket,
+  remoteHello: Hello,
+  options: HandshakeOptions,
+): Connection {
   const connection = new Connection(framed, remoteHello, {
     stack: options.stack,
     keepAlive: options.keepAlive ?? null,
@@ -165,29 +173,29 @@ function startSoon(framed: FramedSocket, remoteHello: Hello, options: GreetOptio
 }
 
 function readHello(body: Uint8Array, { address, hello }: DialOptions): Hello | ConnectionError {
-  const answer = decodeBody(body);
-  if (answer.type === "HelloRefused") {
-    const message = `${answer.message} (${answer.code}); ${answer.remedy}`;
-    return new ConnectionError("helloRefused", address, { message, refusal: answer });
+  const reply = decodeBody(body);
+  if (reply.type === "HelloRefused") {
+    const message = `${reply.message} (${reply.code}); ${reply.remedy}`;
+    return new ConnectionError("helloRefused", address, { message, refusal: reply });
   }
-  if (answer.type !== "Hello") {
-    const message = `its first message was ${answer.type}, not a hello`;
+  if (reply.type !== "Hello") {
+    const message = `its first message was ${reply.type}, not a hello`;
     return new ConnectionError("protocol", address, { message });
   }
-  const fault = faultOf(answer, hello);
-  return fault === null ? answer : new ConnectionError("protocol", address, { message: fault });
+  const message = mismatchOf(reply, hello);
+  return message === null ? reply : new ConnectionError("protocol", address, { message });
 }
 
-/** The other side checks as much; but a vote counted for the wrong node would be unsafe. */
-function faultOf(answer: Hello, asked: Hello): string | null {
-  if (answer.protocolVersion !== PROTOCOL_VERSION) {
-    return `it speaks protocol version ${answer.protocolVersion}, not ${PROTOCOL_VERSION}`;
+/** The other side checks this too, but counting a vote for the wrong node would be unsafe. */
+function mismatchOf(reply: Hello, sent: Hello): string | null {
+  if (reply.protocolVersion !== PROTOCOL_VERSION) {
+    return `it speaks protocol version ${reply.protocolVersion}, not ${PROTOCOL_VERSION}`;
   }
-  if (asked.clusterId !== null && answer.clusterId !== asked.clusterId) {
-    return `it belongs to cluster ${answer.clusterId ?? "?"}, not ${asked.clusterId}`;
+  if (sent.clusterId !== null && reply.clusterId !== sent.clusterId) {
+    return `it belongs to cluster ${reply.clusterId ?? "?"}, not ${sent.clusterId}`;
   }
-  if (asked.to !== null && answer.from !== asked.to) {
-    return `node ${answer.from} answers there, not ${asked.to}`;
+  if (sent.to !== null && reply.from !== sent.to) {
+    return `node ${reply.from} listens at this address, not ${sent.to}`;
   }
   return null;
 }

@@ -6,43 +6,47 @@ import { ConnectionError, connectionErrorFrom } from "./connection-error.ts";
 import type { ByteStream, NetworkStack, StackTimer } from "./network-stack.ts";
 import { OutgoingFrames } from "./outgoing-frames.ts";
 
-/** Default limit of what waits to be written on a connection: two frames of the largest size. */
+/** Default limit of a connection's send queue: two frames of the maximum size. */
 export const QUEUE_MAX_BYTES: number = 2 * FRAME_BODY_MAX_BYTES;
 
 /**
- * A large backlog is handed to the system in pieces of this size, each once the one before is
- * taken: so it shows that the other side reads, however slowly. A connection that takes less than a
- * piece in the keep-alive's `silenceMs` counts as one that is not read.
+ * A large backlog is written one chunk at a time, so that even a slow reader causes drain events. A
+ * reader that takes less than one chunk in the keep-alive's `silenceMs` counts as stalled.
  */
-const PIECE_BYTES: number = 256 * 1024;
+const CHUNK_BYTES: number = 256 * 1024;
 
-/** After so many single frames, each behind a read, the next does not wait for company. */
+/**
+ * After this many writes that each followed a read, frames are flushed at once instead of batched.
+ */
 const LOCKSTEP_FRAMES = 32;
 
 /**
- * So many frames leave without waiting for the end of the turn. Else, on one busy connection, each side would
- * sit idle while the other works through everything that is under way.
+ * A batch of this size is flushed before the turn ends. Otherwise, on one busy connection, each
+ * side would idle while the other processes everything in flight.
  */
-const GATHERED_FRAMES_MAX = 64;
+const BATCH_FRAMES_MAX = 64;
 
-/** How long a socket that was ended waits for the other side to end it too. */
+/** How long a half-closed socket waits for the other side to close. */
 const LINGER_MS = 1000;
 
-/** What a {@link FramedSocket} tells its owner; never from within a call of one of its methods. */
+/** Callbacks of a {@link FramedSocket}. Only `redeliver` calls them synchronously. */
 export interface FramedSocketHandlers {
-  /** A frame's body. A DecodeError that it throws is a violation. */
+  /** Receives a frame's body. Throwing a DecodeError signals a protocol violation. */
   onBody(body: Uint8Array): void;
-  /** What came is not made of frames or messages. Nothing further is read. */
+  /** The other side sent an invalid frame or message. Reading stops. */
   onViolation(error: ConnectionError): void;
-  /** The bodies of one read have been handed over. */
+  /** All bodies from one read have been delivered. */
   onBatchEnd(): void;
-  /** The system took what it had refused: the other side reads. More may be waiting by now. */
+  /** The socket's buffer has drained. It may have filled up again since. */
   onDrain(): void;
-  /** Once, and last. Null: this side closed it. */
+  /** Called once, last. `error` is null if this side closed the socket. */
   onClose(error: ConnectionError | null): void;
 }
 
-/** Frames over one socket: few writes a turn, bounded queue, and every fault as a ConnectionError. */
+/**
+ * Frames over one socket, with batched writes and a bounded queue. Every failure is a
+ * ConnectionError.
+ */
 export class FramedSocket {
   readonly address: string;
   handlers: FramedSocketHandlers;
@@ -55,14 +59,14 @@ export class FramedSocket {
   readonly #flushLater = (): void => this.flush();
   #flushTimer: StackTimer | null = null;
   #lingerTimer: StackTimer | null = null;
-  /** Why it closed, as soon as that is decided. Null: this side wanted it. */
+  /** The reason for closing, once known. Null: this side chose to close. */
   #error: ConnectionError | null | undefined;
   #state: "open" | "ending" | "closed" = "open";
   #isFull = false;
-  /** Whether something came since the last frame was written, and for how many frames in a row that held. */
+  /** Whether data arrived since the last write. `#lockstepFrames` counts such writes in a row. */
   #wasRead = false;
   #lockstepFrames = 0;
-  #gatheredFrames = 0;
+  #batchedFrames = 0;
 
   constructor(
     socket: ByteStream,
@@ -83,7 +87,7 @@ export class FramedSocket {
     socket.on("data", (chunk) => this.#receive(chunk));
     socket.on("drain", () => this.#drained());
     socket.on("end", () => this.#remoteEnded());
-    socket.on("error", (error) => this.#decide(connectionErrorFrom(error, this.address)));
+    socket.on("error", (error) => this.#beginClosing(connectionErrorFrom(error, this.address)));
     socket.on("close", () => this.#closed());
   }
 
@@ -92,52 +96,51 @@ export class FramedSocket {
     return this.#state === "open";
   }
 
-  /** Bytes that wait here or in the socket for the other side to read; none once it is destroyed. */
+  /** Bytes queued for sending, here or in the socket; 0 once it is destroyed. */
   get queuedBytes(): number {
-    // Until it is closed, a stream still counts what it will not write any more.
+    // Until it has closed, a destroyed stream still counts bytes that it will never write.
     return this.#socket.destroyed ? 0 : this.#outgoing.sizeBytes + this.#socket.writableLength;
   }
 
   /**
-   * The system takes no more until the other side reads; `onDrain` follows then. Where this is
-   * false after a {@link flush}, nothing follows: what is left, if anything, is below 64 KiB and on
-   * its way.
+   * Whether the socket applies backpressure; if so, `onDrain` will follow. If this is false after a
+   * {@link flush}, no `onDrain` follows: less than 64 KiB remain, and they are being sent.
    */
   get isFull(): boolean {
     return this.#isFull;
   }
 
-  /** Whether a part of a frame has arrived, and the rest has not. */
+  /** Whether a frame has partly arrived. */
   get isWithinFrame(): boolean {
     return this.#decoder.isWithinBody;
   }
 
-  /** The largest body from the next frame on. */
+  /** Limits the size of a body, starting with the next frame. */
   set bodyMaxBytes(bytes: number) {
     this.#decoder.bodyMaxBytes = bytes;
   }
 
   /**
-   * Queues a frame, or a part of one, until {@link flush} or the end of this turn; where the two sides take turns, or many
-   * wait, it leaves at once. Dropped when not open.
+   * Queues a frame, or part of one, until {@link flush} or the end of this turn. Flushes at once if
+   * the two sides are in lockstep or the batch is full. Does nothing unless the socket is open.
    */
   write(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
     if (this.#state !== "open") return;
     this.#outgoing.add(bytes, start, end);
-    const isInStep = this.#wasRead && this.#gatheredFrames === 0;
+    const isInStep = this.#wasRead && this.#batchedFrames === 0;
     this.#lockstepFrames = isInStep ? this.#lockstepFrames + 1 : 0;
     this.#wasRead = false;
-    this.#gatheredFrames += 1;
+    this.#batchedFrames += 1;
     if (this.#lockstepFrames > LOCKSTEP_FRAMES) {
       this.flush();
       this.#poll?.wait();
-    } else if (this.#gatheredFrames >= GATHERED_FRAMES_MAX) {
+    } else if (this.#batchedFrames >= BATCH_FRAMES_MAX) {
       this.flush();
     }
     this.#queued();
   }
 
-  /** As {@link write}, for a Ping or a Pong: it does not interrupt two sides that take turns. */
+  /** Like {@link write}, for a Ping or Pong, which must not disturb the detection of lockstep. */
   writeControl(frame: Uint8Array): void {
     if (this.#state !== "open") return;
     this.#outgoing.add(frame);
@@ -146,7 +149,7 @@ export class FramedSocket {
 
   #queued(): void {
     if (this.#overflows()) {
-      const message = `the other side does not read: ${this.queuedBytes} bytes wait for it`;
+      const message = `the other side reads too slowly: ${this.queuedBytes} bytes are queued for it`;
       this.destroy(new ConnectionError("overflow", this.address, { message }));
       return;
     }
@@ -157,32 +160,32 @@ export class FramedSocket {
 
   #overflows(): boolean {
     if (this.queuedBytes <= this.#queueMaxBytes) return false;
-    // What the system takes at once does not wait for the other side.
+    // Bytes that the operating system accepts right away do not count against the limit.
     this.flush();
     return this.queuedBytes > this.#queueMaxBytes;
   }
 
-  /** Writes what is queued now, in one call to the system where it takes it. */
+  /** Writes the queue now, as far as the operating system accepts it. */
   flush(): void {
     this.#flushTimer?.cancel();
     this.#flushTimer = null;
-    this.#gatheredFrames = 0;
+    this.#batchedFrames = 0;
     if (this.#state !== "open") return;
-    while (!this.#isFull && this.#outgoing.sizeBytes > 0) this.#hand(PIECE_BYTES);
+    while (!this.#isFull && this.#outgoing.sizeBytes > 0) this.#writeChunk(CHUNK_BYTES);
   }
 
   /**
-   * A stream says by `write` whether it will tell of a drain: it does not where the system took
-   * everything at once, however much that was.
+   * Only the result of `write` shows whether a drain event will follow. None does if the operating
+   * system accepted everything at once, however large.
    */
-  #hand(maxBytes: number): void {
+  #writeChunk(maxBytes: number): void {
     const chunks = this.#outgoing.take(maxBytes);
     if (chunks.length > 1) this.#socket.cork();
     for (const chunk of chunks) if (this.#socket.write(chunk) === false) this.#isFull = true;
     if (chunks.length > 1) this.#socket.uncork();
   }
 
-  /** Once it is ending it reads on, to see the other side's end. */
+  /** A closing socket keeps reading, to see the other side close. */
   pause(): void {
     if (this.#state === "open") this.#socket.pause();
   }
@@ -192,28 +195,28 @@ export class FramedSocket {
   }
 
   /**
-   * Writes what is queued, then ends the connection; what still comes in is dropped unread,
-   * because closing on it would reset the connection and lose the last frames.
+   * Writes the queue, then half-closes. Further input is read and discarded, because closing with
+   * unread data would reset the connection and lose the last frames.
    */
   end(error: ConnectionError | null): void {
     if (this.#state !== "open") return;
     this.flush();
-    this.#hand(Infinity);
-    this.#decide(error);
+    this.#writeChunk(Infinity);
+    this.#beginClosing(error);
     this.#socket.end();
     this.#socket.resume();
     this.#linger();
   }
 
-  /** Closes at once; what is queued is lost. */
+  /** Closes immediately and discards the queue. */
   destroy(error: ConnectionError | null): void {
     if (this.#state === "closed" || this.#socket.destroyed) return;
-    this.#decide(error);
+    this.#beginClosing(error);
     this.#outgoing.clear();
     this.#socket.destroy();
   }
 
-  #decide(error: ConnectionError | null): void {
+  #beginClosing(error: ConnectionError | null): void {
     if (error?.kind === "protocol") this.#stack.onViolation?.(error);
     if (this.#error === undefined) this.#error = error;
     this.#state = "ending";
@@ -223,20 +226,20 @@ export class FramedSocket {
     this.#lingerTimer ??= this.#stack.after(LINGER_MS, () => this.#socket.destroy());
   }
 
-  /** Hands over bodies that came earlier, as if they came now. */
+  /** Delivers buffered bodies as if they had just arrived. */
   redeliver(bodies: readonly Uint8Array[]): void {
     this.#deliver(() => {
-      for (const body of bodies) this.#handOver(body);
+      for (const body of bodies) this.#deliverBody(body);
     });
   }
 
   #receive(chunk: Uint8Array): void {
     this.#wasRead = true;
     if (this.#lockstepFrames > LOCKSTEP_FRAMES) this.#poll?.heard();
-    this.#deliver(() => this.#decoder.push(chunk, (body) => this.#handOver(body)));
+    this.#deliver(() => this.#decoder.push(chunk, (body) => this.#deliverBody(body)));
   }
 
-  #handOver(body: Uint8Array): void {
+  #deliverBody(body: Uint8Array): void {
     if (this.#state === "open") this.handlers.onBody(body);
   }
 
@@ -246,7 +249,7 @@ export class FramedSocket {
       bodies();
     } catch (error) {
       if (!(error instanceof FrameError || error instanceof DecodeError)) throw error;
-      const message = `what it sent is not the protocol: ${error.message}`;
+      const message = `protocol violation: ${error.message}`;
       this.handlers.onViolation(
         new ConnectionError("protocol", this.address, { message, cause: error }),
       );
@@ -263,7 +266,7 @@ export class FramedSocket {
 
   #remoteEnded(): void {
     const message = "the other side closed the connection";
-    this.#decide(new ConnectionError("closed", this.address, { message }));
+    this.#beginClosing(new ConnectionError("closed", this.address, { message }));
     this.#outgoing.clear();
     this.#linger();
   }

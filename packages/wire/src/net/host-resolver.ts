@@ -1,6 +1,6 @@
 import { isIP } from "node:net";
 
-import type { NetworkStack, StackTimer } from "./network-stack.ts";
+import type { StackTimer } from "./stack-timer.ts";
 
 /** A result is reused for this long: a client that waits for a node dials it many times a second. */
 const FRESH_MS = 500;
@@ -13,14 +13,20 @@ const TIMEOUT_MS = 15_000;
 
 const NAMES_MAX = 256;
 
-/** The IP addresses of a name, in the order in which to try them, or why it has none. */
+/** The IP addresses of a name, in the order to try them, or the lookup's error. */
 export type Resolution = readonly string[] | Error;
 
 /** One query to the system's resolver. It cannot be canceled. */
 export type Lookup = (host: string) => Promise<readonly string[]>;
 
+/** The clock of a network stack. */
+interface Clock {
+  nowMs(): number;
+  after(delayMs: number, fn: () => void): StackTimer;
+}
+
 interface Name {
-  /** Of the last successful lookup; empty once the name is known not to exist. */
+  /** From the last successful lookup; empty once the name is known not to exist. */
   addresses: readonly string[];
   failure: Error | null;
   resolvedAtMs: number;
@@ -37,16 +43,16 @@ interface Name {
  */
 export class HostResolver {
   readonly #lookup: Lookup;
-  readonly #clock: Pick<NetworkStack, "nowMs" | "after">;
+  readonly #clock: Clock;
   /** Least recently used first. */
   readonly #names = new Map<string, Name>();
 
-  constructor(lookup: Lookup, clock: Pick<NetworkStack, "nowMs" | "after">) {
+  constructor(lookup: Lookup, clock: Clock) {
     this.#lookup = lookup;
     this.#clock = clock;
   }
 
-  /** Calls `done` once, later, unless the returned function is called first. */
+  /** Calls `done` once, asynchronously. Returns a function that cancels the call. */
   resolve(
     host: string,
     done: (resolution: Resolution) => void,
@@ -69,7 +75,7 @@ export class HostResolver {
     return cancel;
   }
 
-  /** `address` is tried first from now on, as long as the name has it. */
+  /** Tries `address` first from now on, as long as the name resolves to it. */
   prefer(host: string, address: string): void {
     this.#nameOf(host).preferred = address;
   }
@@ -112,10 +118,13 @@ function resolutionOf({ addresses, failure, preferred }: Name): Resolution {
   return [preferred, ...addresses.filter((address) => address !== preferred)];
 }
 
-/** The addresses of `host`, which may be an IP address itself. Dials that follow do not wait for a slow lookup. */
+/**
+ * Resolves `host`, which may already be an IP address. Later dials then need not wait for a slow
+ * lookup.
+ */
 export function resolveHost(
   host: string,
-  { resolver }: NetworkStack,
+  { resolver }: { readonly resolver?: HostResolver },
   timeoutMs: number = TIMEOUT_MS,
 ): Promise<Resolution> {
   if (resolver === undefined || isIP(host) !== 0) return Promise.resolve([host]);

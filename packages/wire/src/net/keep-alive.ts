@@ -1,27 +1,27 @@
 import type { NetworkStack, StackTimer } from "./network-stack.ts";
 
-/** When to ask whether the other side is alive, and when to give it up. In ms, all above 0. */
+/** Timing of the liveness check. Both values are positive, in ms. */
 export interface KeepAliveOptions {
-  /** A Ping goes out this often, unless one is still unanswered. */
+  /** Interval between Pings. None is sent while one is outstanding. */
   readonly intervalMs: number;
-  /** Nothing at all was received for this long: the other side counts as gone. */
+  /** The other side is considered dead after this long without any data from it. */
   readonly silenceMs: number;
 }
 
-/** What a {@link KeepAlive} asks of its connection, and tells it. */
+/** What a {@link KeepAlive} needs from its connection. */
 export interface KeepAliveLine {
   /** Sends a Ping, and returns its nonce. Nonces increase. */
   ping(): number;
-  /** Something waits to be written, and the other side does not read. */
+  /** Whether data is queued that the other side is not reading. */
   isBlocked(): boolean;
-  /** It was silent, or has not read, for `silenceMs`. */
+  /** The other side has been silent, or has not read, for `silenceMs`. */
   onOverdue(): void;
 }
 
 /**
- * Pings, round-trip times and silence. A loop that stalled (a pause, a long collection, SIGSTOP)
- * finds its timers due before it has read what waits in its sockets: so silence counts only
- * time in which this process ran, and only after the sockets have been read once more.
+ * Sends Pings, measures round-trip times and detects silence. After a stall (a long garbage
+ * collection, SIGSTOP), timers fire before the sockets are read. So only time in which this process
+ * ran counts as silence, and the sockets are read once more before a timeout.
  */
 export class KeepAlive {
   roundTripMs: number | null = null;
@@ -31,7 +31,7 @@ export class KeepAlive {
   #timer: StackTimer;
   #lastTickAt: number;
   #lastHeardAt: number;
-  /** Null: what was written last has been taken. */
+  /** Null while writes are not blocked. */
   #blockedSince: number | null = null;
   #nonce = 0;
   #pingSentAt: number | null = null;
@@ -47,23 +47,25 @@ export class KeepAlive {
     this.#ping();
   }
 
-  /** For how long nothing was received or read, without the stalls of this process. */
+  /** Time since the last sign of life, excluding stalls of this process. */
   get silentMs(): number {
     return this.#stack.nowMs() - this.#lastHeardAt;
   }
 
-  /** For how long the other side has read nothing of what waits for it; 0: nothing does. */
+  /** How long writes have been blocked; 0 if they are not. */
   get unreadMs(): number {
     return this.#blockedSince === null ? 0 : this.#stack.nowMs() - this.#blockedSince;
   }
 
-  /** Something was received. */
+  /** Call when data arrives. */
   heard(): void {
     this.#lastHeardAt = this.#stack.nowMs();
   }
 
-  /** The other side has read of what waited for it, or says that it will: as good as a word. */
-  taken(): void {
+  /**
+   * The other side has read queued data, or has announced a pause. Both count as a sign of life.
+   */
+  drained(): void {
     this.#blockedSince = null;
     this.heard();
   }
@@ -75,7 +77,7 @@ export class KeepAlive {
     this.#pingSentAt = null;
   }
 
-  /** What was under way was lost, and the line is well again: asks at once. */
+  /** Pings at once after a cut has healed, because the outstanding Ping may have been lost. */
   renew(): void {
     this.#pingSentAt = null;
     this.#ping();
@@ -99,14 +101,15 @@ export class KeepAlive {
     this.#lastTickAt = now;
     this.#blockedSince = this.#line.isBlocked() ? (this.#blockedSince ?? now) : null;
     if (this.#isOverdue()) {
-      // Two turns: one finishes the present poll, the next has polled every socket again.
-      this.#stack.soon(() => this.#stack.soon(() => this.#tellIfOverdue()));
+      // Two turns: the first finishes the current poll phase, and the second polls every socket
+      // again.
+      this.#stack.soon(() => this.#stack.soon(() => this.#notifyIfOverdue()));
     } else {
       this.#ping();
     }
   }
 
-  #tellIfOverdue(): void {
+  #notifyIfOverdue(): void {
     if (!this.#stopped && this.#isOverdue()) this.#line.onOverdue();
   }
 

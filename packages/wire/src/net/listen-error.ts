@@ -3,7 +3,7 @@ import { type Address, formatAddress } from "./address.ts";
 
 /**
  * `addressInUse`: another process listens there. `addressUnavailable`: not an address of this
- * machine. `permission`: the port needs more rights.
+ * machine. `permission`: the port requires privileges.
  */
 export type ListenErrorCode = "addressInUse" | "addressUnavailable" | "permission" | "failed";
 
@@ -15,7 +15,7 @@ const CODE_BY_SYSTEM_CODE: Readonly<Record<string, ListenErrorCode>> = {
   EACCES: "permission",
 };
 
-/** An address that cannot be listened at. `cause` is what the operating system said. */
+/** Binding to an address failed. `cause` is the operating system's error. */
 export class ListenError extends QuorateError {
   override readonly name = "ListenError";
   override readonly code: ListenErrorCode;

@@ -4,69 +4,75 @@ import type { Hello, HelloRefused } from "../protocol/hello.ts";
 import { type ConnectionError, connectionErrorFrom } from "./connection-error.ts";
 import { Connection, type ConnectionHandlers, type ConnectionSettings } from "./connection.ts";
 import { type FramedSocket, QUEUE_MAX_BYTES } from "./framed-socket.ts";
-import { Greeting, remoteAddressOf, TOO_MANY_CONNECTIONS } from "./greeting.ts";
+import { Handshake, remoteAddressOf, TOO_MANY_CONNECTIONS } from "./handshake.ts";
 import type { KeepAliveOptions } from "./keep-alive.ts";
 import { ListenError } from "./listen-error.ts";
 import type { ByteStream, NetworkStack, StreamServer } from "./network-stack.ts";
 import { systemStack } from "./system-stack.ts";
 
-/** Sockets over the limit that may exist at once, to be told so. More are closed without a word. */
+/**
+ * Sockets beyond the limit that may be open at once to receive a refusal. Further ones are closed
+ * silently.
+ */
 const REFUSED_MAX = 32;
 
-/** Default of `ListenOptions.keepAlive`: for sides that vanish without closing. */
+/** Default for `ListenOptions.keepAlive`. Detects clients that vanish without closing. */
 const KEEP_ALIVE: KeepAliveOptions = { intervalMs: 5000, silenceMs: 20_000 };
 
-/** More than this waiting to be read by the other side, and its requests are not read either. */
+/** Backpressure: while more than this is queued for a client, its requests are not read. */
 const READ_PAUSE_BYTES: number = 1024 * 1024;
 
 export interface ListenOptions {
   readonly host: string;
   /** 0: any free port. */
   readonly port: number;
-  /** Sockets at once, those without a hello included. The next ones are told and closed. */
+  /**
+   * Maximum number of open sockets, including those still in the handshake. Further ones are
+   * refused.
+   */
   readonly connectionsMax: number;
-  /** A socket without a complete hello by then is closed. */
+  /** A socket is closed if its handshake takes longer. */
   readonly helloTimeoutMs: number;
-  /** Judges a well-formed hello of this protocol version, and answers it, now or later. */
+  /** Validates a well-formed hello of this protocol version, and returns the reply. */
   accept(hello: Hello, remoteAddress: string): HelloAnswer | Promise<HelloAnswer>;
-  /** Called after the answer was queued; messages follow in the same turn at the earliest. */
+  /** Called after the reply is queued. Messages may follow in the same turn. */
   onConnection(connection: Connection): ConnectionHandlers;
-  /** A socket that did not become a connection, and why: for the log. */
+  /** Reports a socket that failed its handshake, for logging. */
   onRejected?(error: ConnectionError): void;
-  /** Default: a Ping every 5 s, gone after 20 s of silence. */
+  /** Default: a Ping every 5 s, and a timeout after 20 s of silence. */
   readonly keepAlive?: KeepAliveOptions;
-  /** A connection is destroyed as `overflow` when more waits to be written. Default 16 MiB. */
+  /** Limit of a send queue; beyond it the connection fails with `overflow`. Default: 16 MiB. */
   readonly queueMaxBytes?: number;
-  /** Present: TLS with these options. */
+  /** Enables TLS. */
   readonly tls?: TlsOptions;
-  /** Default: the machine's own. */
+  /** Default: the operating system's. */
   readonly stack?: NetworkStack;
 }
 
-/** What a hello is answered with. */
+/** The reply to a hello. */
 export type HelloAnswer = Hello | HelloRefused;
 
-/** A port that takes connections. */
+/** A port that accepts connections. */
 export interface Listener {
   readonly host: string;
-  /** The port taken, where 0 was asked for. */
+  /** The bound port, also if 0 was requested. */
   readonly port: number;
-  /** Those that are past their hello. */
+  /** Connections that have completed the handshake. */
   readonly connections: ReadonlySet<Connection>;
   /**
-   * Takes connections at the same port of another local address too.
+   * Also listens on the same port of another local address.
    *
-   * @throws ListenError when that address cannot be taken.
+   * @throws ListenError if that address cannot be bound.
    */
   addHost(host: string): Promise<void>;
-  /** Frees the port and closes every connection, in order where the other side takes part. */
+  /** Releases the port and closes every connection, gracefully if the other side cooperates. */
   close(): Promise<void>;
 }
 
 /**
- * Takes connections at an address.
+ * Accepts connections on an address.
  *
- * @throws ListenError when the address cannot be taken.
+ * @throws ListenError if the address cannot be bound.
  */
 export async function listen(options: ListenOptions): Promise<Listener> {
   const port = new ListeningPort(options);
@@ -80,9 +86,9 @@ class ListeningPort implements Listener {
   readonly #stack: NetworkStack;
   readonly #servers: StreamServer[] = [];
   readonly #settings: ConnectionSettings;
-  /** Every socket, from its first moment. */
+  /** Every accepted socket, including those still in a handshake. */
   readonly #sockets: Set<ByteStream> = new Set();
-  readonly #greetings: Set<Greeting> = new Set();
+  readonly #handshakes: Set<Handshake> = new Set();
   #refusedCount = 0;
   #closing: Promise<void> | null = null;
   #address: { host: string; port: number };
@@ -136,12 +142,12 @@ class ListeningPort implements Listener {
   async #close(): Promise<void> {
     const closed = Promise.all(this.#servers.map((server) => server.close()));
     for (const connection of this.connections) connection.close();
-    for (const greeting of this.#greetings) greeting.abort();
+    for (const handshake of this.#handshakes) handshake.abort();
     this.#destroyRest();
     await closed;
   }
 
-  /** Ends what no Connection will end: refused sockets and unfinished TLS handshakes. */
+  /** Destroys the sockets that no Connection owns: refused ones and unfinished TLS handshakes. */
   #destroyRest(): void {
     if (this.connections.size > 0) return;
     for (const socket of this.#sockets) socket.destroy();
@@ -174,23 +180,23 @@ class ListeningPort implements Listener {
   }
 
   #admit(socket: ByteStream): void {
-    const greeting = new Greeting(socket, {
+    const handshake = new Handshake(socket, {
       helloTimeoutMs: this.#options.helloTimeoutMs,
       queueMaxBytes: this.#options.queueMaxBytes ?? QUEUE_MAX_BYTES,
       stack: this.#stack,
       accept: (hello, remoteAddress) => this.#options.accept(hello, remoteAddress),
       onRejected: (error) => this.#reject(error),
       onAccepted: (framed, hello) => {
-        this.#greetings.delete(greeting);
+        this.#handshakes.delete(handshake);
         this.#connect(socket, framed, hello);
       },
     });
-    this.#greetings.add(greeting);
-    socket.once("close", () => this.#greetings.delete(greeting));
+    this.#handshakes.add(handshake);
+    socket.once("close", () => this.#handshakes.delete(handshake));
     if (this.#sockets.size - this.#refusedCount > this.#options.connectionsMax) {
       this.#refusedCount += 1;
       socket.once("close", () => (this.#refusedCount -= 1));
-      greeting.refuse(TOO_MANY_CONNECTIONS);
+      handshake.refuse(TOO_MANY_CONNECTIONS);
     }
   }
 

@@ -3,10 +3,13 @@ import type { Connection } from "./connection.ts";
 import type { HostResolver, Resolution } from "./host-resolver.ts";
 import type { NetworkStack, StackTimer } from "./network-stack.ts";
 
-/** An address that has not accepted the connection by then is joined by the next one (RFC 8305 §5). */
+/**
+ * If an address has not accepted the connection by then, the next is tried in parallel (RFC 8305
+ * §5).
+ */
 const STAGGER_MS = 250;
 
-/** Of the failures of several addresses, the first kind here says most about the node. */
+/** If several addresses fail, the kind that comes first here is reported. */
 const KINDS_BY_RELEVANCE: readonly ConnectionErrorKind[] = [
   "helloRefused",
   "protocol",
@@ -75,7 +78,7 @@ export class NamedDial {
     this.#cancelLookup?.();
     this.#cancelLookup = null;
     this.#cancelAttempts(null);
-    const message = "the attempt was given up";
+    const message = "the connection attempt was canceled";
     this.#outcome.reject(new ConnectionError("closed", this.#options.address, { message }));
   }
 
@@ -127,7 +130,7 @@ export class NamedDial {
     this.#outcome.resolve(connection);
   }
 
-  /** Their addresses are tried again if the one that is kept fails. */
+  /** The canceled addresses are tried again if the kept one fails. */
   #cancelAttempts(kept: string | null): void {
     this.#stagger?.cancel();
     for (const [ip, attempt] of this.#attempts) {

@@ -1,104 +1,105 @@
 import type { ConnectionOptions, TlsOptions } from "node:tls";
 import type { Address } from "./address.ts";
 import type { HostResolver } from "./host-resolver.ts";
+import type { StackTimer } from "./stack-timer.ts";
 
-/** Something that was scheduled and can be taken back. */
-export interface StackTimer {
-  /** After this the function is not called any more. Harmless when repeated. */
-  cancel(): void;
-  /** It alone does not keep the process from ending. */
-  unref(): void;
-}
+export type { StackTimer };
 
-/** What a stream tells; never from within a call of one of its methods. */
+/** A stream's events. Its methods never emit one synchronously. */
 export interface StreamEvents {
-  /** Connected: of a stream that this side opened. */
+  /** An outgoing stream has connected. */
   connect: () => void;
   data: (chunk: Uint8Array) => void;
-  /** What `write` could not hand over is handed over. */
+  /** The data that `write` had to buffer has been passed to the operating system. */
   drain: () => void;
-  /** The other side has ended; this side follows by itself. */
+  /** The other side has half-closed; this side then closes automatically. */
   end: () => void;
-  /** It broke; `close` follows. */
+  /** The stream failed; `close` follows. */
   error: (error: Error) => void;
-  /** Once, and last. */
+  /** Emitted once, last. */
   close: () => void;
 }
 
 /**
- * Bytes both ways, in order: of a socket of Node.js what connections need. It reads from the
- * moment in which somebody listens for `data`.
+ * An ordered, bidirectional byte stream: the subset of a Node.js socket that connections need. It
+ * starts reading once it has a `data` listener.
  */
 export interface ByteStream {
-  /** Not connected yet: what is written waits. */
+  /** Writes are buffered while this is true. */
   readonly connecting: boolean;
   readonly destroyed: boolean;
-  /** Bytes written that the system has not taken. */
+  /** Bytes written but not yet accepted by the operating system. */
   readonly writableLength: number;
   readonly remoteAddress?: string | undefined;
   readonly remotePort?: number | undefined;
   setNoDelay(noDelay: boolean): unknown;
-  /** `chunk` belongs to the stream from now on. */
+  /** The stream takes ownership of `chunk`. */
   write(chunk: Uint8Array): unknown;
-  /** Until `uncork`, writes are held back, to be handed over together. */
+  /** Buffers writes until `uncork`, to send them together. */
   cork(): void;
   uncork(): void;
   pause(): unknown;
   resume(): unknown;
-  /** Ends in order, after what was written. */
+  /** Half-closes after the buffered data is sent. */
   end(): unknown;
-  /** Closes at once; what the system has not taken is lost. */
+  /** Closes immediately and discards buffered data. */
   destroy(): unknown;
   on<Name extends keyof StreamEvents>(event: Name, listener: StreamEvents[Name]): unknown;
   once(event: "connect" | "close", listener: () => void): unknown;
 }
 
 export interface ServerOptions {
-  /** Sockets at once; the next ones are closed without a word. */
+  /** Maximum number of open sockets. Further ones are closed silently. */
   readonly socketsMax: number;
-  /** Present: TLS with these options. */
+  /** Enables TLS. */
   readonly tls: TlsOptions | undefined;
 }
 
-/** What a {@link StreamServer} tells. */
+/** Callbacks of a {@link StreamServer}. */
 export interface ServerEvents {
-  /** A socket was taken: first of all, and with TLS before its handshake. */
+  /** A socket was accepted. Called first, before any TLS handshake. */
   onSocket(socket: ByteStream): void;
-  /** The stream is ready: it is the receiver's. With TLS another one than the socket. */
+  /**
+   * The stream is ready, and the callee owns it. With TLS it is a different object from the socket.
+   */
   onStream(stream: ByteStream): void;
-  /** The handshake of a socket failed. */
+  /** The TLS handshake failed. */
   onHandshakeFailed(error: Error, socket: ByteStream): void;
-  /** A socket could not be taken; the port stays open. */
+  /** Accepting a socket failed; the port stays open. */
   onAcceptFailed(error: Error): void;
 }
 
-/** A port that takes sockets. */
+/** A listening port. */
 export interface StreamServer {
-  /** Takes the address; rejected with the system's error where it cannot. The port taken. */
+  /** Binds the address and returns the port. Rejects with the operating system's error. */
   listen(address: Address): Promise<number>;
-  /** Frees the port; fulfilled when all of its sockets have closed. */
+  /** Releases the port. Fulfilled once all of its sockets have closed. */
   close(): Promise<void>;
 }
 
 /**
- * What connections run on: sockets, monotonic time, and the turns of one event loop. The default
- * of whoever takes one is the machine's own, {@link systemStack}; the simulator has another.
+ * What connections run on: sockets, a monotonic clock and an event loop. The default is
+ * {@link systemStack}; the simulator provides its own.
  */
 export interface NetworkStack {
   connect(address: Address, tls: ConnectionOptions | undefined): ByteStream;
   createServer(options: ServerOptions, events: ServerEvents): StreamServer;
-  /** Milliseconds since some fixed moment, never falling; with fractions. */
+  /** Monotonic time in fractional milliseconds, from an arbitrary origin. */
   nowMs(): number;
   /** Total time in which the event loop did not wait for I/O, in ms. Absent: its turns take no time. */
   busyMs?(): number;
   /** Calls `fn` once, no sooner than `delayMs` from now. */
   after(delayMs: number, fn: () => void): StackTimer;
-  /** Calls `fn` once, after what the sockets have ready now has been read. */
+  /** Calls `fn` once, after the data that is ready on the sockets has been read. */
   soon(fn: () => void): StackTimer;
-  /** Absent: `connect` and `listen` take host names as they are. */
+  /** If absent, `connect` and `listen` receive host names unresolved. */
   readonly resolver?: HostResolver;
-  /** True: a loop that sleeps takes time to wake, so a connection may poll for a quick answer. */
+  /**
+   * Whether waking the event loop takes time. If so, a connection may busy-poll for a fast reply.
+   */
   readonly wakesSlowly?: boolean;
-  /** A connection is given up for what the other side sent: no correct program sends that. */
+  /**
+   * Called when a connection is closed for a protocol violation, which no correct program commits.
+   */
   onViolation?(error: Error): void;
 }

@@ -1,18 +1,21 @@
-/** Frames below this are copied together: one small copy costs less than one more iovec. */
+/** Frames below this size are concatenated: one small copy costs less than another iovec. */
 const COPY_BELOW_BYTES = 1024;
 
-/** So many places that were emptied stay at the front of the list before it is cut. */
-const EMPTIED_MAX = 1024;
+/** Number of consumed slots at the front of the list that triggers their removal. */
+const CONSUMED_SLOTS_MAX = 1024;
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 
-/** What waits to be written, in order: frames, or the parts of one after the other. */
+/** The send queue: frames, or their parts, in order. */
 export class OutgoingFrames {
   #frames: Uint8Array[] = [];
-  /** Those before it were taken, and are nothing now. */
+  /** Index of the first frame that has not been taken. */
   #first = 0;
   #sizeBytes = 0;
-  /** Behind the others: what was added last. Frames that were written one behind the other are one run. */
+  /**
+   * The tail of the queue. Frames that are adjacent in one buffer form a single run
+   * (docs/internals/decisions/0020-an-optimization-must-gain-5-percent.md).
+   */
   #run: Uint8Array = NOTHING;
   #runStart = 0;
   #runEnd = 0;
@@ -21,7 +24,7 @@ export class OutgoingFrames {
     return this.#sizeBytes;
   }
 
-  /** Adds the bytes from `start` to before `end`. */
+  /** Adds the bytes in [`start`, `end`). */
   add(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
     if (bytes !== this.#run || start !== this.#runEnd) {
       this.#endRun();
@@ -33,8 +36,8 @@ export class OutgoingFrames {
   }
 
   /**
-   * Takes `maxBytes` from the front, or all there is: large frames as they are, neighbouring small
-   * ones as one buffer. One that is larger than what is left is cut, without a copy.
+   * Removes up to `maxBytes` from the front. Large frames are returned as they are, and consecutive
+   * small ones as one buffer. A frame that crosses the limit is split without a copy.
    */
   take(maxBytes: number = Infinity): Uint8Array[] {
     this.#endRun();
@@ -83,7 +86,7 @@ export class OutgoingFrames {
       }
     }
     this.#sizeBytes -= maxBytes - leftBytes;
-    if (this.#first >= EMPTIED_MAX) {
+    if (this.#first >= CONSUMED_SLOTS_MAX) {
       this.#frames.splice(0, this.#first);
       this.#first = 0;
     }

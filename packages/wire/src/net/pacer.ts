@@ -28,9 +28,12 @@ export class Pacer {
   readonly #backlog = new OutgoingFrames();
   /** Size of each frame in the backlog. */
   #frameSizes: number[] = [];
-  /** Bytes of the first of them that have left in fragments. */
+  /** Bytes of the first frame that were already sent as fragments. */
   #fragmentedBytes = 0;
-  /** Of the frame whose parts are being written: how much is still to come, and where it goes. */
+  /**
+   * For the frame being written in parts: the bytes still expected, and whether it bypasses the
+   * backlog.
+   */
   #expectedBytes = 0;
   #isDirect = false;
   #isSuspended = false;
@@ -51,17 +54,17 @@ export class Pacer {
     return this.backlogBytes - ((this.#frameSizes[0] ?? 0) - this.#fragmentedBytes);
   }
 
-  /** The newest round trip, queueing included. */
+  /** The latest round-trip time, including queueing delay. */
   get roundTripMs(): number {
     return this.#window.roundTripMs;
   }
 
-  /** Whether more than a trickle is still to reach the other side. */
+  /** Whether a significant amount of data is queued or in flight. */
   get isDelivering(): boolean {
     return this.backlogBytes > 0 || this.#window.inFlightBytes >= this.#window.stepBytes;
   }
 
-  /** Takes a frame, or its parts one after the other. The first part holds the whole length prefix. */
+  /** Accepts a frame, or its parts in order. The first part must hold the whole length prefix. */
   write(bytes: Uint8Array, start: number, end: number): void {
     if (this.#expectedBytes === 0) this.#beginFrame(frameBytesAt(bytes, start));
     this.#expectedBytes -= end - start;
@@ -99,7 +102,7 @@ export class Pacer {
     this.#pump();
   }
 
-  /** Drops the backlog, including the rest of a frame that has begun to leave. */
+  /** Drops the backlog, including the rest of a partly sent frame. */
   discard(): void {
     this.#backlog.clear();
     this.#frameSizes = [];

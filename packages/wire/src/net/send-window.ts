@@ -1,6 +1,9 @@
 import type { NetworkStack } from "./network-stack.ts";
 
-/** After an idle period. Small enough that a leader's first burst to six followers fits into an election timeout at 4 Mbit/s. */
+/**
+ * The window after an idle period. Small enough that a leader's first burst to six followers fits
+ * into an election timeout at 4 Mbit/s.
+ */
 const INITIAL_BYTES: number = 16 * 1024;
 const MIN_BYTES: number = 8 * 1024;
 const MAX_BYTES: number = 32 * 1024 * 1024;
@@ -36,7 +39,10 @@ interface Mark {
   stallMs: number;
 }
 
-/** When a connection of each process last saw a queue of its own making. Its connections usually share one uplink. */
+/**
+ * When a connection of each process last saw queueing that the process caused. Its connections
+ * usually share one uplink.
+ */
 const queuedAtMs = new WeakMap<NetworkStack, number>();
 
 /**
@@ -61,7 +67,7 @@ export class SendWindow {
   #roundTripMs = 0;
   /** The part of the newest round trip that was spent in a busy process, and not in the network. */
   #stallMs = 0;
-  /** By how much the window may grow in one round trip. */
+  /** Maximum growth of the window in one round trip. */
   #growthFactor = 2;
 
   constructor(stack: NetworkStack) {
@@ -118,7 +124,10 @@ export class SendWindow {
     });
   }
 
-  /** One of the two event loops was busy for this long. Taken for a queue, that would throttle a fast link. */
+  /**
+   * One of the two event loops was busy for this long. Mistaking that for queueing would throttle a
+   * fast link.
+   */
   stalled(durationMs: number): void {
     if (durationMs === 0) return;
     for (const mark of this.#marks) mark.stallMs = Math.max(mark.stallMs, durationMs);
@@ -172,7 +181,7 @@ export class SendWindow {
     this.#recentAtMs = nowMs;
   }
 
-  /** A window that is not used shrinks: the path may be another by the time that it is. */
+  /** An unused window shrinks, because the path may change before it is used again. */
   #resize(wantedBytes: number): void {
     const provenBytes = Math.max(INITIAL_BYTES, this.#growthFactor * this.#recentBytes);
     this.#sizeBytes = Math.max(MIN_BYTES, Math.min(wantedBytes, provenBytes, MAX_BYTES));

@@ -19,12 +19,12 @@ import type {
 
 const BACKLOG = 511;
 
-/** Loaded by the first encrypted connection: that takes as long as many a command runs. */
+/** Loaded on first use, because loading it takes as long as many commands run. */
 const tlsModule = (): typeof import("node:tls") => process.getBuiltinModule("node:tls");
 
 const clock: Pick<NetworkStack, "nowMs" | "after"> = {
   nowMs: () => performance.now(),
-  // Node prints a warning for a negative delay, which a deadline that has just passed gives.
+  // Node warns about a negative delay, which results from a deadline that has just passed.
   after: (delayMs, fn) => new Timeout(setTimeout(fn, Math.max(0, delayMs))),
 };
 
@@ -35,7 +35,7 @@ async function lookUp(host: string): Promise<string[]> {
   return found.map(({ address }) => address);
 }
 
-/** The machine's own sockets, name resolution, clock and event loop. */
+/** The operating system's sockets, name resolution and clock, and Node's event loop. */
 export const systemStack: NetworkStack = {
   connect: ({ host, port }: Address, tls: ConnectionOptions | undefined): Socket => {
     if (tls === undefined) return connectPlain({ host, port });
@@ -57,15 +57,16 @@ export const systemStack: NetworkStack = {
   wakesSlowly: true,
 };
 
-/** As much as Node.js reads at once. */
+/** The most that Node.js reads at once. */
 const READ_BYTES: number = 64 * 1024;
 
-/** Of all sockets that this side opened: what one read is copied out before the next one reads. */
+/** Shared by all outgoing sockets: each read is copied out before the next one starts. */
 let readBuffer: Buffer | null = null;
 
 /**
- * By itself, a socket takes fresh memory for each read and passes it through a stream. For a small message,
- * that costs more than a copy into Node's pool. Nothing is kept for a later listener: the caller listens in this turn.
+ * By default, a socket allocates a buffer for each read and passes it through a stream. For a small
+ * message, that costs more than a copy into Node's pool. Data is not buffered, so the caller must
+ * add its listener in this turn.
  */
 function connectPlain({ host, port }: Address): Socket {
   const buffer = (readBuffer ??= Buffer.allocUnsafeSlow(READ_BYTES));
@@ -126,7 +127,7 @@ class SystemServer implements StreamServer {
       this.#server = server;
     }
     this.#server.maxConnections = socketsMax;
-    // Before the listener that judges by the number of sockets.
+    // Must run before the listener that checks the number of sockets.
     this.#server.prependListener("connection", (socket) => events.onSocket(socket));
   }
 
@@ -136,7 +137,7 @@ class SystemServer implements StreamServer {
     this.#server.listen({ host, port, backlog: BACKLOG }, resolve);
     await promise;
     this.#server.off("error", reject);
-    // A failed accept (too many open files) concerns one socket: the port stays open.
+    // A failed accept (too many open files) affects only one socket: the port stays open.
     this.#server.on("error", (error) => this.#events.onAcceptFailed(error));
     const bound = this.#server.address();
     return bound !== null && typeof bound !== "string" ? bound.port : port;

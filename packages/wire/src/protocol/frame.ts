@@ -3,10 +3,14 @@ import { FrameError } from "./errors.ts";
 import { markLasting } from "./lasting-memory.ts";
 import { FRAME_PREFIX_BYTES } from "./limits.ts";
 
-/** First buffer for a body that does not arrive in one chunk. It grows as bytes arrive, so that
- *  an announced length alone costs no memory. */
+/**
+ * Initial buffer for a body that spans several chunks. It grows as bytes arrive, so a length prefix
+ * alone costs no memory.
+ */
 const FIRST_BUFFER_BYTES = 4 * 1024;
-/** A large value comes in pieces of 64 KiB: it has its whole buffer from the first one on. */
+/**
+ * A large value arrives in 64 KiB chunks; this factor allocates its whole buffer at the first one.
+ */
 const GROWTH_OF_LARGE = 32;
 const LARGE_BYTES = 32 * 1024;
 const GROWTH = 4;
@@ -14,21 +18,21 @@ const GROWTH = 4;
 const NOTHING: Uint8Array = new Uint8Array(0);
 
 /**
- * Cuts a byte stream into the bodies of its frames, however the stream was chunked. A body that
- * lies in one chunk is a view of that chunk; only one that is spread over several is copied. What
- * is buffered stays below the larger of 4 KiB and four times the bytes that arrived of the body (32
- * times, once 32 KiB did), and never exceeds the body's announced length.
+ * Splits a byte stream into frame bodies. A body within one chunk is a view of that chunk; only a
+ * body that spans chunks is copied. The buffer is at most 4 KiB or four times the received part of
+ * the body, whichever is larger (32 times, once 32 KiB have arrived), and never exceeds the body's
+ * declared length.
  */
 export class FrameDecoder {
   /**
-   * Largest body allowed, in bytes. May be changed at any time, also from `onBody`: it holds for
+   * Maximum body size, in bytes. May be changed at any time, even from `onBody`; it applies to
    * every frame whose prefix is read afterwards.
    */
   bodyMaxBytes: number;
 
   #prefixBytes = 0;
   #prefix = 0;
-  /** Length of the body being read; 0 while the prefix is. */
+  /** Length of the body being read; 0 while reading a prefix. */
   #bodyBytes = 0;
   #buffer: Uint8Array = NOTHING;
   #buffered = 0;
@@ -38,18 +42,18 @@ export class FrameDecoder {
     this.bodyMaxBytes = bodyMaxBytes;
   }
 
-  /** Whether a body has begun and is not complete. */
+  /** Whether a body has partly arrived. */
   get isWithinBody(): boolean {
     return this.#bodyBytes > 0;
   }
 
   /**
-   * Takes the next bytes of the stream and calls `onBody` for each body that they complete, in
-   * order, before it returns. A body is valid until the chunk's owner changes the chunk, and is
-   * only to be read. An exception from `onBody` passes through and loses the rest of the chunk: give the decoder up.
+   * Consumes the next bytes of the stream, and synchronously calls `onBody` for each body that they
+   * complete. A body is read-only, and valid until the chunk is modified. An exception from
+   * `onBody` propagates and loses the rest of the chunk: discard the decoder then.
    *
-   * @throws FrameError where a prefix announces an empty body or one over `bodyMaxBytes`; nothing
-   * is allocated for it, and every later call throws the same error.
+   * @throws FrameError if a prefix declares an empty body or one over `bodyMaxBytes`. Nothing is
+   *   allocated for it, and every later call throws the same error.
    */
   push(chunk: Uint8Array, onBody: (body: Uint8Array) => void): void {
     if (this.#failure !== null) throw this.#failure;
@@ -83,19 +87,19 @@ export class FrameDecoder {
   #readBody(chunk: Uint8Array, at: number, onBody: (body: Uint8Array) => void): number {
     const missing = this.#bodyBytes - this.#buffered;
     const taken = Math.min(missing, chunk.length - at);
-    const piece = new Uint8Array(chunk.buffer, chunk.byteOffset + at, taken);
+    const part = new Uint8Array(chunk.buffer, chunk.byteOffset + at, taken);
     if (this.#buffered === 0 && taken === missing) {
       this.#bodyBytes = 0;
-      onBody(piece);
+      onBody(part);
     } else {
-      this.#keep(piece);
+      this.#keep(part);
       if (taken === missing) this.#finishBuffered(onBody);
     }
     return at + taken;
   }
 
-  #keep(piece: Uint8Array): void {
-    const needed = this.#buffered + piece.length;
+  #keep(part: Uint8Array): void {
+    const needed = this.#buffered + part.length;
     if (needed > this.#buffer.length) {
       const growth = needed < LARGE_BYTES ? GROWTH : GROWTH_OF_LARGE;
       const size = Math.min(this.#bodyBytes, Math.max(FIRST_BUFFER_BYTES, needed * growth));
@@ -103,7 +107,7 @@ export class FrameDecoder {
       larger.set(this.#buffer.subarray(0, this.#buffered));
       this.#buffer = larger;
     }
-    this.#buffer.set(piece, this.#buffered);
+    this.#buffer.set(part, this.#buffered);
     this.#buffered = needed;
   }
 

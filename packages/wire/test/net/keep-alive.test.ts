@@ -34,7 +34,7 @@ test("KeepAlive: a side that talks and never reads is overdue, but not one that 
   scene.pass(5000, () => {
     scene.keepAlive.heard();
     heardCount += 1;
-    if (heardCount % 15 === 0) scene.keepAlive.taken();
+    if (heardCount % 15 === 0) scene.keepAlive.drained();
   });
   assert.equal(scene.overdueCount, 0);
   scene.pass(1200, () => scene.keepAlive.heard());
@@ -46,7 +46,7 @@ test("KeepAlive: a side that talks and never reads is overdue, but not one that 
 test("KeepAlive: what the other side reads is a sign of life, and a backlog that went is none", () => {
   const scene = new Scene();
   scene.isBlocked = true;
-  scene.pass(3000, () => scene.keepAlive.taken());
+  scene.pass(3000, () => scene.keepAlive.drained());
   scene.isBlocked = false;
   scene.pass(3000, () => scene.keepAlive.heard());
   scene.isBlocked = true;

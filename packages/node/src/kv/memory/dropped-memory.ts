@@ -2,10 +2,13 @@ import { constants, PerformanceObserver } from "node:perf_hooks";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
-/** So many bytes may wait for the collector. */
+/** Dropped memory beyond this size triggers a garbage collection. */
 const DROPPED_MAX_BYTES = 32 * 1024 * 1024;
-/** A process that has not collected by then allocates little: a pause disturbs few requests there. */
-const PATIENCE_MS = 1000;
+/**
+ * A collection is forced after this long. The process is then allocating little, so the pause
+ * delays few requests.
+ */
+const FORCE_AFTER_MS = 1000;
 
 const MARKING_BEGINS = constants.NODE_PERFORMANCE_GC_INCREMENTAL;
 const FULL_COLLECTION = constants.NODE_PERFORMANCE_GC_MAJOR;
@@ -16,23 +19,25 @@ let isCollecting = false;
 let collectNow: (() => void) | null = null;
 
 /**
- * Lets the store steer the garbage collector. That changes V8's flags and pauses the whole process, so
- * only the daemon calls it.
+ * Lets the store trigger garbage collections. That changes V8's flags and pauses the whole process,
+ * so only the daemon calls it.
  */
 export function takeOverCollections(): void {
   mayCollect = true;
 }
 
-/** Memory for values. Without {@link takeOverCollections} it is of the kind that V8 frees unasked. */
+/**
+ * Allocates memory for values. Without {@link takeOverCollections} it is unshared, so V8 frees it
+ * on its own.
+ */
 export function allocateSlab(bytes: number): ArrayBufferLike {
   return mayCollect ? new SharedArrayBuffer(bytes) : new ArrayBuffer(bytes);
 }
 
 /**
- * Nobody refers to so much memory any more, or will not by the end of this turn. Shared
- * memory does not count as growth of the heap, which spares a store that is filled its
- * collections; but then nothing gives back what was dropped, unless it is asked for from time to
- * time.
+ * Reports memory that will be unreferenced by the end of this turn. Shared memory does not count as
+ * heap growth, which spares a growing store many collections. But dropped memory then triggers none
+ * either, so this function requests one from time to time.
  */
 export function noteDropped(bytes: number): void {
   if (!mayCollect) return;
@@ -47,11 +52,12 @@ export function noteDropped(bytes: number): void {
 }
 
 /**
- * A forced collection stops a busy node for 30 to 70 ms. V8's own marks beside the program, and begins once
- * the heap has grown by a share of its room: until one has ended, that share is a hundredth.
+ * A forced collection stops a busy node for 30 to 70 ms. V8's own collection marks concurrently,
+ * and starts once the heap has grown by a percentage of its limit. This sets that trigger to 1 %
+ * until a collection has finished.
  *
- * A collection that is under way does not count: it keeps what it has marked, and the next would come only
- * when as much again was allocated.
+ * A collection already in progress does not count: it keeps what it has marked, and the next one
+ * would not start until as much memory had been allocated again.
  */
 function collectInSteps(done: () => void): void {
   const end = (): void => {
@@ -66,7 +72,7 @@ function collectInSteps(done: () => void): void {
     for (const entry of list.getEntries()) {
       const kind = entry.startTime < askedMs ? null : kindOf(entry);
       if (kind === FULL_COLLECTION && hasBegun) return end();
-      // After a collection that was under way, the next is ours.
+      // If a collection was in progress, the next one counts.
       if (kind === MARKING_BEGINS || kind === FULL_COLLECTION) hasBegun = true;
     }
   });
@@ -74,7 +80,7 @@ function collectInSteps(done: () => void): void {
     collectNow ??= findCollector();
     collectNow();
     end();
-  }, PATIENCE_MS).unref();
+  }, FORCE_AFTER_MS).unref();
   observer.observe({ entryTypes: ["gc"] });
   setFlagsFromString("--incremental-marking-soft-trigger=1");
 }

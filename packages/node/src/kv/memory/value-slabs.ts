@@ -3,33 +3,39 @@ import { assert } from "../../raft/index.ts";
 import { allocateSlab, noteDropped } from "./dropped-memory.ts";
 import { isKeySize, isValueSize } from "../commands/kv-command.ts";
 
-/** Size of a slab, and the place of a slab's number in a location. */
+/** Size of a slab. A location is the slab's number times this, plus an offset. */
 export const SLAB_BYTES: number = 1024 * 1024;
-/** What needs more than this, header included, has a slab of its own, of its exact size. */
+/** A pair larger than this, including its header, gets its own slab of exactly its size. */
 const SHARED_MAX_BYTES = 64 * 1024;
-/** The first one, which is all that a small store needs. */
+/** The first slab is small, because a small store needs no more. */
 const FIRST_SLAB_BYTES = SHARED_MAX_BYTES;
-/** Before each pair, in snapshots too: u32 slot of its record, u32 length of the key, u32 length of the value. */
+/**
+ * Precedes each pair, also in snapshots: u32 slot of its record, u32 key length, u32 value length.
+ */
 export const PAIR_HEADER_BYTES = 12;
-/** Empty slabs that are kept for the next values instead of given back. */
+/** Number of empty slabs that are kept for reuse. */
 const SPARES_MAX = 4;
-/** A large store keeps this share of its memory instead: it forgets old values many slabs at a time. */
+/**
+ * A large store keeps this fraction of its memory instead, because it frees many slabs at a time.
+ */
 const SPARES_SHARE = 1 / 8;
-/** One step of compaction looks at no more values, and copies about no more bytes, than this. */
+/**
+ * One compaction step examines at most this many values, and copies about this many bytes at most.
+ */
 const STEP_VALUES = 16;
 const STEP_BYTES = 32 * 1024;
 
-/** Pairs in a larger buffer, one behind the other as they lie in a slab. */
+/** Consecutive pairs in a larger buffer, in the layout of a slab. */
 export interface PairRun {
   readonly bytes: Uint8Array;
-  /** Of the same buffer, from its beginning. */
+  /** A view of the same buffer, from its start. */
   readonly view: DataView;
   readonly at: number;
   readonly end: number;
   readonly count: number;
 }
 
-/** Holds the locations: compaction asks whether a value is still meant, and tells its move. */
+/** Holds the locations. Compaction asks it whether a pair is still live, and reports each move. */
 export interface SlabOwner {
   locationOf(slot: number): number;
   moved(slot: number, location: number): void;
@@ -39,31 +45,37 @@ interface Slab {
   readonly number: number;
   readonly bytes: Uint8Array;
   readonly view: DataView;
-  /** For many pairs. One that is not belongs to one pair, and its memory is never used again. */
+  /** Whether it holds many pairs. Otherwise it holds one, and its memory is never reused. */
   readonly isShared: boolean;
-  /** Where the next value goes. */
+  /** Offset for the next pair. */
   end: number;
-  /** Bytes of values that are not freed, headers included. */
+  /** Size of the live pairs, including their headers. */
   liveBytes: number;
   isDrained: boolean;
-  /** Its one pair, in the memory of the entry that brought it. Then `bytes` has only the header and the key. */
+  /**
+   * The slab's only pair, in the memory of its log entry. `bytes` then holds only the header and
+   * the key.
+   */
   borrowed: Uint8Array | null;
 }
 
 /**
- * Keys and values outside the JavaScript heap: the garbage collector sees one object for a mebibyte
- * of them. The memory is of the shared kind, though no other thread sees it: what is unshared
- * counts as growth of the heap, and filling a store would collect it every ten mebibytes. A pair is
- * addressed by a number (its location), filled in one after the other, and never overwritten. A
- * slab more than half of which is dead is emptied in small steps: its living pairs move to the end
- * of the newest slab.
+ * Stores keys and values outside the JavaScript heap, so the garbage collector sees one object per
+ * MiB. The daemon uses shared memory although no other thread sees it: unshared memory counts as
+ * heap growth, and a growing store would trigger a collection every 10 MiB.
+ *
+ * Pairs are appended, never overwritten, and addressed by a number (their location). Once half of a
+ * slab is dead, it is compacted in small steps: its live pairs move to the end of the newest slab.
  */
 export class ValueSlabs {
   readonly #owner: SlabOwner;
   readonly #slabs: (Slab | null)[] = [];
   readonly #freeNumbers: number[] = [];
   readonly #spares: ArrayBufferLike[] = [];
-  /** Mostly dead slabs, to be emptied in this order; one that died since is passed over. */
+  /**
+   * Mostly dead slabs, in the order of compaction. One that has died completely since is just
+   * released.
+   */
   readonly #sparse: Slab[] = [];
   #scanOffset = 0;
   #current: Slab | null = null;
@@ -76,39 +88,48 @@ export class ValueSlabs {
     this.#owner = owner;
   }
 
-  /** Memory held for values: living, dead and not yet used. */
+  /** Memory held for values: live, dead and unused. */
   get reservedBytes(): number {
     return this.#reservedBytes;
   }
 
-  /** Bytes of living pairs that lie in the memory of entries, of those stored since {@link forgetLenders}. */
+  /**
+   * Size of the live pairs that share memory with log entries and were stored since
+   * {@link forgetLenders}.
+   */
   get borrowedBytes(): number {
     return this.#borrowedBytes;
   }
 
-  /** The entries so far are about to leave the log: their memory is the store's alone then. */
+  /**
+   * Call when all entries so far are about to leave the log. The store then is the only owner of
+   * their memory.
+   */
   forgetLenders(): void {
     this.#borrowers = new Set();
     this.#borrowedBytes = 0;
   }
 
-  /** Stores the key and value of the record in `slot`, and returns where. They are copied unless they last. */
+  /**
+   * Stores the key and value of the record in `slot`, and returns their location. Copies them,
+   * unless their buffer is immutable and can be shared.
+   */
   store(slot: number, key: Uint8Array, value: Uint8Array): number {
     if (isLasting(value) && isRightBefore(key, value)) return this.#borrow(slot, key, value);
     const slab = this.#slabFor(sizeOf(key.length + value.length));
     const at = slab.end + PAIR_HEADER_BYTES;
     slab.bytes.set(key, at);
     copyShared(value, slab.bytes, at + key.length);
-    return this.#take(slab, slot, key.length, value.length);
+    return this.#addHeader(slab, slot, key.length, value.length);
   }
 
   /**
-   * Stores copies of pairs of which the first is that of the record in `slot`, the next that of the slot
-   * behind it, and so on. `locations` is told where. False: these are no such pairs.
+   * Copies pairs that belong to consecutive slots, starting at `slot`, and writes their locations
+   * to `locations`. Returns false if the pairs are malformed.
    */
   storeRun(run: PairRun, slot: number, locations: Float64Array): boolean {
     const { view, end, count } = run;
-    /** Pairs from here on are not copied yet: they will go into `slab` together. */
+    /** Start of the pairs that are not copied yet. They go into `slab` in one copy. */
     let from = run.at;
     let slab: Slab | null = null;
     let at = from;
@@ -137,7 +158,7 @@ export class ValueSlabs {
     return this.#slabAt(location).view.getUint32((location % SLAB_BYTES) + 8);
   }
 
-  /** The value at `location`: a view that holds until the next change of any value. */
+  /** A view of the value at `location`, valid until any value changes. */
   viewAt(location: number): Uint8Array {
     const slab = this.#slabAt(location);
     if (slab.borrowed !== null) return slab.borrowed.subarray(this.keyBytesAt(location));
@@ -147,20 +168,21 @@ export class ValueSlabs {
   }
 
   /**
-   * The value at `location`, as it is now: it stays so, whatever becomes of the pair. Only a small one
-   * is copied; nobody may change it.
+   * The value at `location`, valid even after the pair is moved or freed. Only a small value is
+   * copied, so the caller must not modify it.
    */
   lastingAt(location: number): Uint8Array {
     const value = this.viewAt(location);
     if (!this.#slabAt(location).isShared) return value;
-    // From Node's pool: memory of its own would cost a small value more than the rest of its read.
+    // Uses Node's pool: for a small value, a separate allocation would cost more than the rest of
+    // the read.
     const { buffer, byteOffset } = Buffer.allocUnsafe(value.length);
     const copy = new Uint8Array(buffer, byteOffset, value.length);
     copyShared(value, copy, 0);
     return copy;
   }
 
-  /** The key at `location` and its value behind it: a view that holds until the next change. */
+  /** A view of the key at `location` followed by its value, valid until the next change. */
   pairAt(location: number): Uint8Array {
     const slab = this.#slabAt(location);
     if (slab.borrowed !== null) return slab.borrowed;
@@ -174,7 +196,7 @@ export class ValueSlabs {
     return this.#slabAt(location).view.getUint32((location % SLAB_BYTES) + 4);
   }
 
-  /** The key at `location`: a view that holds until the next change. */
+  /** A view of the key at `location`, valid until the next change. */
   keyAt(location: number): Uint8Array {
     const slab = this.#slabAt(location);
     const offset = location % SLAB_BYTES;
@@ -193,8 +215,8 @@ export class ValueSlabs {
   }
 
   /**
-   * Below 0, 0 or above 0: how the key at `location` stands to another in the order of their bytes. That
-   * one may lie in a larger buffer.
+   * Compares the key at `location` with `key` bytewise, and returns a negative number, 0 or a
+   * positive number. `from` and `keyBytes` select `key` within a larger buffer.
    */
   compareKey(location: number, key: Uint8Array, from = 0, keyBytes: number = key.length): number {
     const { bytes, view } = this.#slabAt(location);
@@ -216,21 +238,20 @@ export class ValueSlabs {
     return view.getUint32(offset + 4) + view.getUint32(offset + 8);
   }
 
-  /** The pair at `location` is not needed any more. */
   free(location: number): void {
     const slab = this.#slabAt(location);
     slab.liveBytes -= sizeAt(slab, location % SLAB_BYTES);
-    if (slab !== this.#current) this.#judge(slab);
+    if (slab !== this.#current) this.#reclaim(slab);
   }
 
-  /** A small step of compaction, if there is anything to do. Bounded work; locations may change. */
+  /** Does one bounded step of compaction, if any is due. Locations may change. */
   compactStep(): void {
     const [slab] = this.#sparse;
     if (slab === undefined) return;
     let bytesLeft = STEP_BYTES;
     for (let left = STEP_VALUES; left > 0 && bytesLeft > 0 && slab.liveBytes > 0; left--) {
       const offset = this.#scanOffset;
-      assert(offset < slab.end, "a slab has fewer living bytes than were counted");
+      assert(offset < slab.end, "a slab has fewer live bytes than were counted");
       const slot = slab.view.getUint32(offset);
       const size = sizeAt(slab, offset);
       const location = slab.number * SLAB_BYTES + offset;
@@ -254,11 +275,11 @@ export class ValueSlabs {
     this.#borrowers.add(slab);
     this.#borrowedBytes += slab.borrowed.length;
     this.#reservedBytes += slab.borrowed.length;
-    return this.#take(slab, slot, key.length, value.length);
+    return this.#addHeader(slab, slot, key.length, value.length);
   }
 
-  /** The pair behind the end of `slab` is that of the record in `slot`. */
-  #take(slab: Slab, slot: number, keyBytes: number, valueBytes: number): number {
+  /** Writes the header of the pair at the end of `slab`, and returns its location. */
+  #addHeader(slab: Slab, slot: number, keyBytes: number, valueBytes: number): number {
     const offset = slab.end;
     slab.view.setUint32(offset, slot);
     slab.view.setUint32(offset + 4, keyBytes);
@@ -276,7 +297,7 @@ export class ValueSlabs {
     const buffer = current === null ? allocateSlab(FIRST_SLAB_BYTES) : this.#emptyBuffer();
     const next = this.#open(buffer, true);
     this.#current = next;
-    if (current !== null) this.#judge(current);
+    if (current !== null) this.#reclaim(current);
     return next;
   }
 
@@ -303,8 +324,8 @@ export class ValueSlabs {
     return slab;
   }
 
-  /** What becomes of a slab that takes no more values. */
-  #judge(slab: Slab): void {
+  /** Releases a closed slab if it is empty, or queues it for compaction if it is mostly dead. */
+  #reclaim(slab: Slab): void {
     if (slab.isDrained || slab.liveBytes > slab.end / 2) return;
     if (slab.liveBytes === 0) {
       this.#release(slab);
@@ -338,16 +359,16 @@ function isRightBefore(key: Uint8Array, value: Uint8Array): boolean {
   return key.buffer === value.buffer && key.byteOffset + key.length === value.byteOffset;
 }
 
-/** Copies pairs that have room there to the end of a slab. */
+/** Copies pairs to the end of a slab. They must fit. */
 function append(slab: Slab, { bytes }: PairRun, from: number, to: number): void {
   copyShared(bytes.subarray(from, to), slab.bytes, slab.end);
   slab.end += to - from;
   slab.liveBytes += to - from;
 }
 
-/** What a pair takes, header included. */
+/** The size of a stored pair, including its header. */
 export function sizeOf(pairBytes: number): number {
-  // Whole steps of four bytes keep every header aligned.
+  // Padding to four bytes keeps every header aligned.
   return (PAIR_HEADER_BYTES + pairBytes + 3) & ~3;
 }
 

@@ -2,7 +2,7 @@ import { crc32 } from "node:zlib";
 import { copyShared } from "@quorate/wire";
 import { BLOCK_HEAD_BYTES } from "./snapshot-format.ts";
 
-/** Builds blocks of a snapshot, one after the other in the same memory. */
+/** Builds the blocks of a snapshot, reusing one buffer. */
 export class BlockBuilder {
   #bytes: Uint8Array<ArrayBuffer>;
   view: DataView;
@@ -15,9 +15,9 @@ export class BlockBuilder {
   }
 
   /**
-   * Begins the next block; what was taken of the one before is void.
+   * Begins the next block, and invalidates views of the previous one.
    *
-   * @param leadBytes room before the block, for the caller to fill.
+   * @param leadBytes space before the block, for the caller to fill.
    */
   begin(leadBytes: number): void {
     this.#end = 0;
@@ -30,7 +30,7 @@ export class BlockBuilder {
     return this.#end - this.#blockAt - BLOCK_HEAD_BYTES;
   }
 
-  /** Room for `sizeBytes` more, at the returned offset of `view`. */
+  /** Reserves `sizeBytes` more, and returns their offset in `view`. */
   reserve(sizeBytes: number): number {
     const at = this.#end;
     this.#end += sizeBytes;
@@ -47,7 +47,7 @@ export class BlockBuilder {
     copyShared(source, this.#bytes, at);
   }
 
-  /** One byte a character. */
+  /** Writes one byte per character. */
   setText(at: number, text: string): void {
     Buffer.from(this.#bytes.buffer, at, text.length).write(text, "latin1");
   }
@@ -56,12 +56,12 @@ export class BlockBuilder {
     this.setBytes(this.reserve(record.length), record);
   }
 
-  /** The records as they are, without the block's head. It holds until the next block begins. */
+  /** The records without the block header. Valid until the next block begins. */
   takeBody(): Uint8Array {
     return this.#bytes.subarray(this.#blockAt + BLOCK_HEAD_BYTES, this.#end);
   }
 
-  /** The whole block with what precedes it. It holds until the next one begins. */
+  /** The whole block, including the lead bytes. Valid until the next block begins. */
   takeBlock(): Uint8Array {
     this.view.setUint32(this.#blockAt, this.bodyBytes);
     this.view.setUint32(this.#blockAt + 4, crc32(this.takeBody()));

@@ -30,21 +30,26 @@ import {
 } from "./snapshot-format.ts";
 import type { VersionRestorer } from "../mvcc/version-restorer.ts";
 
-/** Room is made for no more keys than this before they come: the header may be damaged. */
+/** Limits the preallocation for keys, because the header may be damaged. */
 const RESERVED_KEYS_MAX = 4 * 1024 * 1024;
 
 type Stage = "preamble" | "blockHead" | "body";
 
-/** Builds a new state of the pieces of a snapshot; the old one stays until it is whole and sound. */
+/**
+ * Builds a new state from the chunks of a snapshot. The old state stays until the new one is
+ * complete and verified.
+ */
 export class KvRestorer implements StateRestorer {
   readonly #state = new KvState();
   readonly #onFinish: (state: KvState, application: Uint8Array | null) => void;
   readonly #application: Uint8Array[] = [];
   #stage: Stage = "preamble";
-  /** Grows to the largest block; what is kept of a block is copied out of it. */
+  /** Grows to the size of the largest block. Data that is kept is copied out of it. */
   #buffer: Uint8Array<ArrayBuffer> = new Uint8Array(4 * 1024);
   #view = new DataView(this.#buffer.buffer);
-  /** The part of the buffer that is being filled: with the preamble, a head or a body. */
+  /**
+   * The part of the buffer that is being filled with the preamble, a block header or a block body.
+   */
   #part: Uint8Array<ArrayBuffer> = this.#buffer.subarray(0, PREAMBLE_BYTES);
   #partBytes = 0;
   #bodyCrc = 0;
@@ -53,12 +58,15 @@ export class KvRestorer implements StateRestorer {
   #hasTrailer = false;
   #fault: KvSnapshotError | null = null;
 
-  /** @param onFinish is given the state, and that of the application; null: the snapshot has none. */
+  /**
+   * @param onFinish receives the store's state, and the application's (null if the snapshot has
+   *   none).
+   */
   constructor(onFinish: (state: KvState, application: Uint8Array | null) => void) {
     this.#onFinish = onFinish;
   }
 
-  /** After a fault nothing more is looked at; {@link finish} tells it. */
+  /** After an error, further chunks are ignored, and {@link finish} throws it. */
   write(chunk: Uint8Array): void {
     try {
       for (let at = 0; at < chunk.length && this.#fault === null;) {
@@ -66,7 +74,7 @@ export class KvRestorer implements StateRestorer {
         this.#part.set(chunk.subarray(at, at + taken), this.#partBytes);
         this.#partBytes += taken;
         at += taken;
-        if (this.#partBytes === this.#part.length) this.#takePart();
+        if (this.#partBytes === this.#part.length) this.#readPart();
       }
     } catch (error) {
       if (!(error instanceof KvSnapshotError)) throw error;
@@ -74,7 +82,7 @@ export class KvRestorer implements StateRestorer {
     }
   }
 
-  /** @throws {KvSnapshotError} where the pieces are not one whole, sound snapshot. */
+  /** @throws {KvSnapshotError} if the chunks are not one complete, valid snapshot. */
   finish(): void {
     if (this.#fault !== null) throw this.#fault;
     if (!this.#hasTrailer || this.#partBytes > 0 || this.#stage === "body") {
@@ -84,7 +92,7 @@ export class KvRestorer implements StateRestorer {
     this.#onFinish(this.#state, application.length === 0 ? null : Buffer.concat(application));
   }
 
-  #takePart(): void {
+  #readPart(): void {
     const view = this.#view;
     switch (this.#stage) {
       case "preamble":
@@ -94,7 +102,9 @@ export class KvRestorer implements StateRestorer {
       case "blockHead": {
         if (this.#hasTrailer) throw damaged("bytes follow the trailer");
         const bodyBytes = view.getUint32(0);
-        if (bodyBytes > BLOCK_BODY_MAX_BYTES) throw damaged(`a block of ${bodyBytes} bytes`);
+        if (bodyBytes > BLOCK_BODY_MAX_BYTES) {
+          throw damaged(`a block of ${bodyBytes} bytes is too large`);
+        }
         this.#bodyCrc = view.getUint32(4);
         if (bodyBytes > 0) this.#expect("body", bodyBytes);
         else this.#expect("blockHead", BLOCK_HEAD_BYTES);
@@ -102,7 +112,7 @@ export class KvRestorer implements StateRestorer {
       }
       case "body": {
         if (crc32(this.#part) !== this.#bodyCrc) throw damaged("a block fails its checksum");
-        this.#takeRecords(new RecordReader(this.#part));
+        this.#readRecords(new RecordReader(this.#part));
         this.#expect("blockHead", BLOCK_HEAD_BYTES);
         break;
       }
@@ -119,51 +129,51 @@ export class KvRestorer implements StateRestorer {
     this.#part = this.#buffer.subarray(0, sizeBytes);
   }
 
-  #takeRecords(reader: RecordReader): void {
+  #readRecords(reader: RecordReader): void {
     while (!reader.isAtEnd) {
       if (this.#hasTrailer) throw damaged("records follow the trailer");
       const tag = reader.u8();
       const versions = this.#versions;
       if ((tag === TAG_HEADER) !== (versions === null)) throw damaged("the header is not first");
       if (versions === null) {
-        this.#takeHeader(reader);
+        this.#readHeader(reader);
         continue;
       }
       switch (tag) {
         case TAG_KEY:
-          takeKey(reader, versions);
+          readKey(reader, versions);
           break;
         case TAG_VERSIONS:
-          this.#takeVersions(reader, versions);
+          this.#readVersions(reader, versions);
           break;
         case TAG_LEASE:
-          this.#takeLease(reader);
+          this.#readLease(reader);
           break;
         case TAG_EPOCH:
-          this.#takeEpoch(reader);
+          this.#readEpoch(reader);
           break;
         case TAG_SESSION:
-          this.#takeSession(reader);
+          this.#readSession(reader);
           break;
         case TAG_APPLICATION:
           this.#application.push(reader.bytes(reader.u32()).slice());
           break;
         case TAG_TRAILER:
-          this.#takeTrailer(reader, versions);
+          this.#readTrailer(reader, versions);
           break;
         default:
-          throw damaged(`there is no record type ${tag}`);
+          throw damaged(`record type ${tag} is unknown`);
       }
     }
   }
 
-  #takeHeader(reader: RecordReader): void {
+  #readHeader(reader: RecordReader): void {
     this.#state.revision = reader.safeInteger();
     this.#state.clusterTimeMs = reader.safeInteger();
     this.#state.appliedIndex = reader.safeInteger();
     const { revision } = this.#state;
     const hasMvcc = hasFeature(this.#state, "mvcc");
-    // The first release remembers nothing but the newest values.
+    // Store level 1 keeps only the newest value of each key.
     const compactRevision = hasMvcc ? reader.safeInteger() - 1 : revision > 0 ? revision : -1;
     if (compactRevision > revision) {
       throw damaged("it was compacted at a later revision than its own");
@@ -172,7 +182,7 @@ export class KvRestorer implements StateRestorer {
     this.#versions = this.#state.versions.beginRestore(compactRevision, keys);
   }
 
-  #takeVersions(reader: RecordReader, versions: VersionRestorer): void {
+  #readVersions(reader: RecordReader, versions: VersionRestorer): void {
     const count = reader.u32();
     const pairsBytes = reader.u32();
     const rowsAt = reader.skip(count * VERSION_ROW_BYTES);
@@ -181,7 +191,7 @@ export class KvRestorer implements StateRestorer {
     if (!versions.add(run)) throw damaged("the keys and their versions are out of order");
   }
 
-  #takeEpoch(reader: RecordReader): void {
+  #readEpoch(reader: RecordReader): void {
     const { epochs } = this.#state;
     const number = reader.safeInteger();
     const isNext = number === (epochs.at(-1)?.number ?? number - 1) + 1;
@@ -190,14 +200,16 @@ export class KvRestorer implements StateRestorer {
     this.#state.epochs = [...epochs, epoch];
   }
 
-  #takeLease(reader: RecordReader): void {
+  #readLease(reader: RecordReader): void {
     const id = leaseIdOf({ leaseHigh: reader.u32(), leaseLow: reader.u32() });
     const [ttlMs, endsAtMs] = [reader.safeInteger(), reader.safeInteger()];
-    if (id === null || this.#state.leases.find(id) !== null) throw damaged("a lease's id");
+    if (id === null || this.#state.leases.find(id) !== null) {
+      throw damaged("a lease id is zero or appears twice");
+    }
     this.#state.leases.add({ id, ttlMs, endsAtMs });
   }
 
-  #takeSession(reader: RecordReader): void {
+  #readSession(reader: RecordReader): void {
     const session = {
       id: reader.safeInteger(),
       ttlMs: reader.safeInteger(),
@@ -216,47 +228,54 @@ export class KvRestorer implements StateRestorer {
         index: reader.safeInteger(),
         term: reader.safeInteger(),
       });
-      if (response === null) throw damaged("a session's response");
+      if (response === null) throw damaged("a session has an invalid response");
       session.responses.set(serial, response);
     }
-    // The next snapshot would take it for one that was active since, and leave it out.
+    // The next snapshot would mistake it for a session that was active after that snapshot began,
+    // and omit it.
     if (session.lastActiveIndex > this.#state.appliedIndex) {
-      throw damaged("a session was active after its last command");
+      throw damaged("a session was active after the last applied command");
     }
-    if (!this.#state.sessions.restore(session)) throw damaged("a session comes twice");
+    if (!this.#state.sessions.restore(session)) throw damaged("a session appears twice");
   }
 
-  #takeTrailer(reader: RecordReader, restorer: VersionRestorer): void {
+  #readTrailer(reader: RecordReader, restorer: VersionRestorer): void {
     const keyCount = reader.safeInteger();
     const sessionCount = reader.safeInteger();
     const digest = reader.text(16);
     const { versions, sessions } = this.#state;
     if (!this.#state.finishRestore(restorer)) throw damaged("changes are missing");
-    if (keyCount !== versions.keyCount) throw damaged(`${versions.keyCount} keys of ${keyCount}`);
-    if (sessionCount !== sessions.count) {
-      throw damaged(`${sessions.count} sessions of ${sessionCount}`);
+    if (keyCount !== versions.keyCount) {
+      throw damaged(`it has ${versions.keyCount} keys instead of ${keyCount}`);
     }
-    if (digest !== this.#state.digest()) throw damaged("the state does not have its hash");
+    if (sessionCount !== sessions.count) {
+      throw damaged(`it has ${sessions.count} sessions instead of ${sessionCount}`);
+    }
+    if (digest !== this.#state.digest()) throw damaged("the state hash does not match");
     sessions.finishRestore();
     this.#hasTrailer = true;
   }
 }
 
-function takeKey(reader: RecordReader, versions: VersionRestorer): void {
+function readKey(reader: RecordReader, versions: VersionRestorer): void {
   const [keyBytes, valueBytes] = [reader.u16(), reader.u32()];
-  if (!isKeySize(keyBytes) || !isValueSize(valueBytes)) throw damaged("a record's sizes");
+  if (!isKeySize(keyBytes) || !isValueSize(valueBytes)) {
+    throw damaged("a key or value has an invalid size");
+  }
   const numbers = {
     createRevision: reader.safeInteger(),
     modRevision: reader.safeInteger(),
     version: reader.safeInteger(),
   };
   const key = reader.bytes(keyBytes);
-  if (!versions.addOnly(key, reader.bytes(valueBytes), numbers)) throw damaged("a key comes twice");
+  if (!versions.addOnly(key, reader.bytes(valueBytes), numbers)) {
+    throw damaged("a key appears twice");
+  }
 }
 
 function levelOf(view: DataView): StoreLevel {
   if (view.getUint32(0) !== MAGIC) {
-    throw new KvSnapshotError("foreign", "the bytes are no snapshot of a key-value store");
+    throw new KvSnapshotError("foreign", "the data is not a snapshot of a key-value store");
   }
   const version = view.getUint32(4);
   if (version === FORMAT_LEVEL_1) return 1;

@@ -39,17 +39,17 @@ import type { Moment } from "../mvcc/version-store.ts";
 import type { VersionFields } from "../mvcc/version-table.ts";
 import { NONE } from "../mvcc/version-table.ts";
 
-/** One read looks at no more keys than this, however many of them are not to be written. */
+/** Maximum number of keys that one read scans, including those that it skips. */
 const KEYS_PER_READ_MAX = 16 * 1024;
-/** Room for the block of a small state. */
+/** Initial size of the block buffer, enough for a small state. */
 const FIRST_BLOCK_BYTES = 4 * 1024;
-/** No key comes before it. */
+/** The smallest possible key. */
 const FIRST_KEY: Uint8Array = new Uint8Array(1);
 
 /**
- * The store as of one revision, written while newer entries change it. Versions of keys never change,
- * and none is forgotten until the snapshot ends: it walks the keys in their order, and passes over what
- * is newer. A session that changes before the walk came by is written out as it was (its preimage).
+ * A snapshot of the store at one revision, written while newer entries are applied. Versions are
+ * immutable, and none is compacted until the snapshot ends, so it scans the keys in order and skips
+ * newer versions. A session that changes before the scan reaches it is saved first (its preimage).
  */
 export class KvSnapshot implements StateSnapshot {
   readonly #state: KvState;
@@ -66,31 +66,30 @@ export class KvSnapshot implements StateSnapshot {
   readonly #sessions: Iterator<Session>;
   readonly #leases: readonly Lease[];
   #nextLease = 0;
-  /** Sessions whose last activity is earlier than this are written already. */
+  /** Sessions that were last active before this index are already written. */
   #sessionsDoneBelow = 0;
-  /** Of those that were last active at that very entry, the ones that are written. */
+  /** The sessions already written among those last active at exactly that index. */
   readonly #written = new Set<number>();
-  /** Versions of the key that is being written, the newest first; those that are written are gone. */
+  /** The unwritten versions of the current key, newest first. */
   readonly #found: number[] = [];
-  /** What a block gets. */
+  /** The versions for the current block. */
   readonly #run: number[] = [];
   #versionsWritten = 0;
-  /** The first key that is not written yet; null: all are. */
+  /** The first unwritten key; null once all are written. */
   #nextKey: Uint8Array | null = FIRST_KEY;
-  /** Null: there is none. */
   readonly #application: Uint8Array | null;
   #applicationDone = 0;
   #stage: "preamble" | "leases" | "sessions" | "keys" | "application" | "trailer" | "ended" =
     "preamble";
-  /** Used for one piece after the other: a large state would leave its size behind as garbage. */
+  /** Reused for every chunk, or a large state would leave its own size in garbage. */
   #block: BlockBuilder | null = null;
   readonly #preimages: Uint8Array[] = [];
   #nextPreimage = 0;
   readonly #onEnd: () => void;
 
   /**
-   * @param application the state of what is replicated beside the store, or null.
-   * @param onEnd is called once, when the snapshot needs the state no longer.
+   * @param application the state of the embedding application, or null.
+   * @param onEnd called once, when the snapshot no longer needs the state.
    */
   constructor(state: KvState, application: Uint8Array | null, onEnd: () => void) {
     const { revision, clusterTimeMs, appliedIndex, versions, sessions, leases, level } = state;
@@ -182,7 +181,8 @@ export class KvSnapshot implements StateSnapshot {
   #writeSessions(block: BlockBuilder, target: number): void {
     while (block.bodyBytes < target) {
       const next = this.#sessions.next();
-      // Sessions come by activity: after the first that was active since, no other was not.
+      // Sessions are ordered by activity: once one was active after the snapshot began, so were the
+      // rest.
       if (next.done === true || next.value.lastActiveIndex > this.#appliedIndex) {
         this.#sessionsDoneBelow = this.#appliedIndex + 1;
         this.#written.clear();
@@ -207,21 +207,21 @@ export class KvSnapshot implements StateSnapshot {
     if (isEnd && this.#preimages.length === 0) this.#stage = "application";
   }
 
-  /** Finds about so many bytes of the versions that come next. */
+  /** Collects about `bytes` of the next versions. */
   #collectVersions(bytes: number): void {
     const { versions } = this.#state;
     let left = this.#takeFound(bytes);
     const from = this.#nextKey;
     if (from === null) return;
     this.#nextKey = null;
-    let looked = 0;
+    let scanned = 0;
     let last = NONE;
     versions.visitFrom(from, (slot) => {
-      if (left <= 0 || looked >= KEYS_PER_READ_MAX) {
+      if (left <= 0 || scanned >= KEYS_PER_READ_MAX) {
         this.#nextKey = last === NONE ? from : keyAfter(versions.keyOf(last));
         return false;
       }
-      looked += 1;
+      scanned += 1;
       last = versions.newestOf(slot);
       this.#findVersions(slot);
       left = this.#takeFound(left);
@@ -229,7 +229,10 @@ export class KvSnapshot implements StateSnapshot {
     });
   }
 
-  /** Takes versions of the key that was found last, up to so many bytes; returns how many are left. */
+  /**
+   * Moves versions of the current key into the block, up to a budget of `bytes`. Returns the
+   * remaining budget.
+   */
   #takeFound(bytes: number): number {
     let left = bytes;
     while (left > 0) {
@@ -243,22 +246,22 @@ export class KvSnapshot implements StateSnapshot {
 
   #writeApplication(block: BlockBuilder, target: number): void {
     const state = this.#application;
-    // An empty state is one too: whoever takes it over must forget its own.
+    // An empty state is written too, because it must replace the receiver's.
     for (let isWhole = state === null; state !== null && !isWhole;) {
-      const room = target - block.bodyBytes;
-      if (room <= 0) return;
-      const piece = state.subarray(this.#applicationDone, this.#applicationDone + room);
-      const at = block.reserve(APPLICATION_RECORD_BYTES + piece.length);
+      const spaceBytes = target - block.bodyBytes;
+      if (spaceBytes <= 0) return;
+      const chunk = state.subarray(this.#applicationDone, this.#applicationDone + spaceBytes);
+      const at = block.reserve(APPLICATION_RECORD_BYTES + chunk.length);
       block.view.setUint8(at, TAG_APPLICATION);
-      block.view.setUint32(at + 1, piece.length);
-      block.setBytes(at + APPLICATION_RECORD_BYTES, piece);
-      this.#applicationDone += piece.length;
+      block.view.setUint32(at + 1, chunk.length);
+      block.setBytes(at + APPLICATION_RECORD_BYTES, chunk);
+      this.#applicationDone += chunk.length;
       isWhole = this.#applicationDone === state.length;
     }
     this.#stage = "trailer";
   }
 
-  /** Finds what the snapshot has of a key: the newest version first. */
+  /** Finds the versions of a key that belong in the snapshot, newest first. */
   #findVersions(slot: number): void {
     const { versions } = this.#state;
     const { revision } = this.#moment;
@@ -273,7 +276,7 @@ export class KvSnapshot implements StateSnapshot {
       const modRevision = versions.modRevisionOf(at);
       if (modRevision > revision) continue;
       const isOld = modRevision < this.#compactRevision;
-      // Of what was before the compaction only the newest can still be read.
+      // Of the versions before the compaction, only the newest is still readable.
       if (!isOld || !versions.isDeletion(at)) found.push(at);
       if (isOld || modRevision === this.#compactRevision) break;
     }
@@ -311,7 +314,7 @@ export class KvSnapshot implements StateSnapshot {
       const pair = versions.pairOf(version);
       const keyBytes = versions.keyBytesOf(version);
       const nextAt = pairAt + sizeOf(pair.length);
-      // What a block had there before is not part of it.
+      // Zeroes the padding: the buffer still holds the previous block.
       view.setUint32(nextAt - 4, 0);
       view.setUint32(pairAt, this.#versionsWritten);
       view.setUint32(pairAt + 4, keyBytes);

@@ -1,7 +1,10 @@
 import { getInteger } from "../commands/integers.ts";
 import { KvSnapshotError } from "./snapshot-error.ts";
 
-/** Reads the fields of a snapshot's records; past the end it throws a {@link KvSnapshotError}. */
+/**
+ * Reads the fields of a snapshot's records. Throws a {@link KvSnapshotError} past the end of the
+ * block.
+ */
 export class RecordReader {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
@@ -34,7 +37,7 @@ export class RecordReader {
     return value;
   }
 
-  /** Where the next so many bytes begin in the block; they are passed over. */
+  /** Skips `sizeBytes`, and returns their offset in the block. */
   skip(sizeBytes: number): number {
     return this.#advance(sizeBytes);
   }

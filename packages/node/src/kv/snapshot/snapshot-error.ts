@@ -1,9 +1,9 @@
 import { QuorateError } from "@quorate/wire";
 
 /**
- * - `foreign`: the bytes do not begin as a snapshot of this store.
+ * - `foreign`: the bytes are not a snapshot of this store.
  * - `unsupportedVersion`: another version of the software wrote it.
- * - `application`: it belongs to a cluster with an application that this node was started without.
+ * - `application`: it holds an application's state, but this node was started without that application.
  * - `damaged`: a checksum, a length, a count or a record is wrong.
  * - `truncated`: the bytes end before the snapshot does.
  */
@@ -14,7 +14,7 @@ export type KvSnapshotErrorCode =
   | "damaged"
   | "truncated";
 
-/** Bytes that are not a whole snapshot of the store. The store is as it was. */
+/** The bytes are not a complete, valid snapshot of the store. The store is unchanged. */
 export class KvSnapshotError extends QuorateError {
   override readonly name = "KvSnapshotError";
   override readonly code: KvSnapshotErrorCode;

@@ -7,19 +7,19 @@
  *
  * Integers are big-endian; u64 holds at most 2^53 - 1. The first record is the header, the last
  * one the trailer; between them records and sessions come in any order, each once. The trailer's
- * hash is that of the state, and is made anew when a state is restored. In format 3 it is made of the
- * values' CRCs as they stand there: the blocks' own say whether the values are those that were written.
+ * state hash is recomputed on restore. In format 3 it is computed from the stored CRCs of the
+ * values; the block CRCs protect the values themselves.
  */
 export const MAGIC = 0x514b5653;
-/** What the first release reads and writes: the newest value of each key. */
+/** Holds only the newest value of each key. */
 export const FORMAT_LEVEL_1 = 2;
-/** With leases, and with all that is not forgotten. */
+/** Adds leases, and all versions that are not compacted. */
 export const FORMAT_LEVEL_2 = 3;
 /** Format 3 with epochs. */
 export const FORMAT_LEVEL_3 = 4;
 export const PREAMBLE_BYTES = 8;
 export const BLOCK_HEAD_BYTES = 8;
-/** No block is larger: a target size, and one largest record beyond it. */
+/** Maximum size of a block: the target size, plus one record of the maximum size. */
 export const BLOCK_BODY_MAX_BYTES: number = 4 * 1024 * 1024;
 /** The largest target size of a block. */
 export const BLOCK_TARGET_MAX_BYTES: number = 1024 * 1024;
@@ -33,18 +33,19 @@ export const TAG_HEADER = 1;
 export const TAG_KEY = 2;
 export const KEY_RECORD_BYTES = 31;
 /**
- * Session: u64 id, ttl in ms, lastActiveIndex, lastActiveMs, ackedBelow; u8 responses. Each of
- * these: u64 serial, u8 kind, u64 revision, detail, index, term (see `ResponseFields`).
+ * Session: u64 id, ttl in ms, lastActiveIndex, lastActiveMs, ackedBelow; u8 number of responses.
+ * Each response: u64 serial, u8 kind, u64 revision, detail, index, term (see `ResponseFields`).
  */
 export const TAG_SESSION = 3;
 export const SESSION_RECORD_BYTES = 42;
 export const RESPONSE_BYTES = 41;
 /**
- * Versions of keys, in format 3: u32 how many, u32 bytes of their pairs; a row for each; their pairs. Keys
- * come in their order, the versions of each from the oldest on. Row: u64 createRevision, modRevision,
- * version (0: deleted); u32 CRC-32 of the value, hash of the key, lease (high, low), place in its revision.
- * The pairs lie as the store holds them (see `ValueSlabs`), so that many are copied at once: u32 number of
- * the version in the snapshot, key length, value length; key, value, and zeros up to a multiple of four.
+ * Versions of keys, in format 3: u32 count, u32 size of their pairs; a row for each; their pairs.
+ * Keys are sorted, and each key's versions run from oldest to newest. Row: u64 createRevision,
+ * modRevision, version (0: deleted); u32 CRC-32 of the value, hash of the key, lease (high, low),
+ * position in its revision. The pairs have the layout of `ValueSlabs`, so that many can be copied
+ * at once: u32 number of the version in the snapshot, key length, value length; key, value, and
+ * zero padding to a multiple of four.
  */
 export const TAG_VERSIONS = 8;
 export const VERSIONS_RECORD_BYTES = 9;
@@ -52,7 +53,7 @@ export const VERSION_ROW_BYTES = 44;
 /** Lease, in format 3, before all versions: u64 id, ttl in ms, end in cluster time in ms. */
 export const TAG_LEASE = 6;
 export const LEASE_RECORD_BYTES = 25;
-/** A piece of the application's state, in format 3: u32 length, bytes. */
+/** A chunk of the application's state, in format 3: u32 length, bytes. */
 export const TAG_APPLICATION = 7;
 export const APPLICATION_RECORD_BYTES = 5;
 /** Epoch, in format 4, the oldest first: u64 number, id, revision. */

@@ -20,7 +20,10 @@ export function checkBodyFormat(body: Uint8Array): void {
   }
 }
 
-/** The offsets of the first two elements of an array, and of their end. Null: they are not valid. */
+/**
+ * The offsets of an array's first two elements, and of the second one's end; null if they are
+ * invalid.
+ */
 export function findHead(body: Uint8Array): readonly [number, number, number] | null {
   const [format = 0] = body;
   const first = format >= 0x92 && format <= 0x9f ? 1 : LONG_ARRAY_HEADER_BYTES.get(format);
@@ -96,7 +99,7 @@ class FormatWalk {
       case 0xdf: // map 32
         return this.#skipMap(at + 4, this.#length(at, 4), depth);
       case 0xc1:
-        throw new DecodeError("badFormat", "0xc1 is no MessagePack format");
+        throw new DecodeError("badFormat", "0xc1 is not a MessagePack format");
       default:
         throw new DecodeError("extension", "the protocol has no extension types");
     }

@@ -5,7 +5,9 @@ import { EncodeError } from "../errors.ts";
 import { BODY_VALUES_MAX, FRAME_PREFIX_BYTES } from "../limits.ts";
 import { ByteParts } from "./byte-parts.ts";
 
-/** A binary field of this size or more is sent from where it is. Below it, a copy costs less. */
+/**
+ * A binary field of at least this size is sent without a copy. For smaller ones, a copy is cheaper.
+ */
 const SHARED_BYTES_MIN: number = 64 * 1024;
 const ARENA_BYTES: number = 64 * 1024;
 const ALIGNMENT_BYTES = 8;
@@ -27,7 +29,10 @@ const packr = new Packr({
 });
 renewArena();
 
-/** Receives the bytes from `start` to before `end`, which never change. A view would cost as much as packing them. */
+/**
+ * Receives the immutable bytes in [`start`, `end`). Creating a view would cost as much as packing
+ * them.
+ */
 export type TakePart = (bytes: Uint8Array, start: number, end: number) => void;
 
 /**
@@ -52,10 +57,10 @@ export function packFrame(fields: readonly unknown[], bodyMaxBytes: number): Uin
 }
 
 /**
- * Passes the bytes of {@link packFrame} to `take` in order, and returns their number. The last large binary
- * field is not copied, so it must not change any more.
+ * Passes the bytes of {@link packFrame} to `take` in order, and returns their total size. The last
+ * large binary field is not copied, so it must not be modified afterwards.
  *
- * @throws EncodeError as {@link packFrame}, before any part is passed.
+ * @throws EncodeError like {@link packFrame}, before any part is passed.
  */
 export function packFrameParts(
   fields: readonly unknown[],
@@ -72,7 +77,9 @@ export function packFrameParts(
   return end - start;
 }
 
-/** MessagePack of `value` alone, in memory of its own: a log entry must not keep an arena alive. */
+/**
+ * Packs `value` without a prefix, into its own memory: a log entry must not keep an arena alive.
+ */
 export function packValue(value: unknown): Uint8Array {
   const arena = pack(value);
   return new Uint8Array(arena.subarray(arena.start + FRAME_PREFIX_BYTES, arena.end));
@@ -120,7 +127,9 @@ function pack(value: unknown): Arena {
     if (arena.length > 2 * ARENA_BYTES) renewArena();
     return arena;
   } catch (error) {
-    throw new TypeError(`a field has no MessagePack form: ${String(error)}`, { cause: error });
+    throw new TypeError(`a field cannot be encoded as MessagePack: ${String(error)}`, {
+      cause: error,
+    });
   }
 }
 

@@ -1,16 +1,16 @@
 import { DecodeError } from "../errors.ts";
 import { isIdentifier } from "../ids.ts";
 
-/** Longest text that a person reads (a message, a remedy, an event), in UTF-16 code units. */
+/** Maximum length of human-readable text (a message, a remedy, an event), in UTF-16 code units. */
 export const TEXT_MAX_UNITS = 512;
 
 /** Longest `host:port`, in UTF-16 code units: a DNS name of 253, a colon, five digits. */
 const ADDRESS_MAX_UNITS = 259;
 
-/** Longest client name, software version or name of a fact, in UTF-16 code units. */
+/** Maximum length of a client name, software version or capability, in UTF-16 code units. */
 const NAME_MAX_UNITS = 64;
 
-/** Turns a decoded value into a checked one or throws {@link DecodeError} naming `field`. */
+/** Validates a decoded value, or throws a {@link DecodeError} that names `field`. */
 export type Check<T> = (value: unknown, field: string) => T;
 
 /** The error for a `field` whose value is not `expected`. */
@@ -26,7 +26,7 @@ export function asInteger(value: unknown, field: string): number {
   return value + 0; // -0 becomes 0
 }
 
-/** An integer as {@link asInteger} takes it, or null. */
+/** Like {@link asInteger}, but also accepts null. */
 export function asIntegerOrNull(value: unknown, field: string): number | null {
   return value === null ? null : asInteger(value, field);
 }
@@ -46,7 +46,6 @@ export function asFraction(value: unknown, field: string): number {
   return fraction;
 }
 
-/** True or false. */
 export function asBoolean(value: unknown, field: string): boolean {
   if (typeof value !== "boolean") throw badField(field, "true or false");
   return value;
@@ -64,7 +63,7 @@ export function asIdentifier(value: unknown, field: string): string {
   return value;
 }
 
-/** An identifier as {@link asIdentifier} takes it, or null. */
+/** Like {@link asIdentifier}, but also accepts null. */
 export function asIdentifierOrNull(value: unknown, field: string): string | null {
   return value === null ? null : asIdentifier(value, field);
 }
@@ -77,19 +76,19 @@ export function asText(value: unknown, field: string, unitsMax: number): string 
   return value;
 }
 
-/** A `host:port`. Only its length is checked: whoever dials it parses it. */
+/** A `host:port`. Only its length is checked here; `dial` parses it. */
 export function asAddress(value: unknown, field: string): string {
   return asText(value, field, ADDRESS_MAX_UNITS);
 }
 
-/** A name of a client, a version or a fact: 1 to 64 UTF-16 code units. */
+/** A client name, software version or capability: 1 to 64 UTF-16 code units. */
 export function asName(value: unknown, field: string): string {
   const name = asText(value, field, NAME_MAX_UNITS);
   if (name === "") throw badField(field, "a name");
   return name;
 }
 
-/** One of a closed list of words. */
+/** A member of the enumeration `words`. */
 export function asWord<T extends string>(value: unknown, field: string, words: readonly T[]): T {
   const word = words.find((candidate) => candidate === value);
   if (word === undefined) throw badField(field, `one of ${words.join(", ")}`);
@@ -102,12 +101,12 @@ export function asArray<T>(value: unknown, field: string, check: Check<T>): T[] 
   return value.map((element) => check(element, field));
 }
 
-/** `check`, or null. */
+/** Extends `check` to accept null. */
 export function orNull<T>(check: Check<T>): Check<T | null> {
   return (value, field) => (value === null ? null : check(value, field));
 }
 
-/** Cuts text that a person reads to what the other side accepts. */
+/** Truncates human-readable text to the length that the receiver accepts. */
 export function cutText(text: string): string {
   return text.length <= TEXT_MAX_UNITS ? text : text.slice(0, TEXT_MAX_UNITS);
 }

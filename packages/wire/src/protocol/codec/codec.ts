@@ -1,7 +1,7 @@
-/** A message as the MessagePack array that stands in its frame: type code first. */
+/** A message as the MessagePack array in its frame, with the type code first. */
 export type Fields = readonly unknown[];
 
-/** How one message becomes fields and back. */
+/** Converts one message type to fields and back. */
 export interface Codec<M> {
   /**
    * First field of every body (docs/reference/protocol.md, "Message types"). A code is never reused, and all
@@ -9,20 +9,20 @@ export interface Codec<M> {
    */
   readonly code: number;
   /**
-   * A new array that begins with `code`; the caller may change it. Large bytes are copied once, the
-   * last of them best.
+   * Returns a new array that begins with `code`; the caller may modify it. Put a large binary field
+   * at the top level, where the last one is sent without a copy.
    */
   toFields(message: M, code: number): unknown[];
   /**
-   * Checks every field that it reads and ignores those after them.
-   * @throws DecodeError naming the first field that is missing or wrong.
+   * Validates the fields that it knows, and ignores any that follow.
+   * @throws DecodeError naming the first missing or invalid field.
    */
   fromFields(fields: Fields): M;
 }
 
 /**
- * `fields` without those at its end that have their default, given for the last fields in order:
- * fields that were added later are not sent for nothing, and readers fill in the same.
+ * Removes trailing fields that have their default value, which receivers fill in again. `defaults`
+ * lists the defaults of the last fields, in order.
  */
 export function withoutDefaults(fields: unknown[], defaults: readonly unknown[]): unknown[] {
   for (let at = defaults.length - 1; at >= 0 && fields.at(-1) === defaults[at]; at -= 1) {
@@ -31,7 +31,7 @@ export function withoutDefaults(fields: unknown[], defaults: readonly unknown[])
   return fields;
 }
 
-/** The field at `at`, or `absent` where the sender left it out. */
+/** The field at `at`, or `absent` if the sender omitted it. */
 export function fieldOr(fields: Fields, at: number, absent: unknown): unknown {
   return at < fields.length ? fields[at] : absent;
 }

@@ -10,7 +10,7 @@
  *   6  origin          an array of its identifier and its founders: arrays of identifier and
  *                      incarnation, sorted by identifier, all of them members
  *
- * Each list is sorted by its bytes and free of duplicates. Fields 3 to 5 may be absent: empty. Field
+ * Each list is sorted by its bytes and free of duplicates. Absent fields 3 to 5 mean empty. Field
  * 6 is absent, or nil, in a history without an origin.
  */
 import type { NodeId } from "../ids.ts";
@@ -19,31 +19,31 @@ import { asAddress, asArray, asIdentifier, badField } from "./checks.ts";
 import { unpackFields } from "./body-reader.ts";
 import { packValue } from "./body-writer.ts";
 
-/** `configuration` as an entry's data, owned by the caller. */
+/** Encodes `configuration` as an entry's data. The caller owns the bytes. */
 export function encodeConfiguration(configuration: Configuration): Uint8Array {
   return packValue(configurationToFields(configuration));
 }
 
-/** The array of `configuration`, to stand in a message. */
+/** `configuration` as an array to embed in a message. */
 export function configurationToFields(configuration: Configuration): unknown[] {
   const { voters, votersOutgoing, learners, staging, addresses, retired } = configuration;
-  const places = addresses.map(({ id, address }) => [id, address]);
-  const fields = [voters, votersOutgoing, learners, staging, places, retired];
+  const addressPairs = addresses.map(({ id, address }) => [id, address]);
+  const fields = [voters, votersOutgoing, learners, staging, addressPairs, retired];
   return configuration.origin === undefined
     ? fields
     : [...fields, originToFields(configuration.origin)];
 }
 
 /**
- * The configuration in an entry's data.
+ * Decodes the data of a configuration entry.
  *
- * @throws DecodeError where `data` is not one, or breaks a rule of {@link Configuration}.
+ * @throws DecodeError if `data` is malformed, or violates an invariant of {@link Configuration}.
  */
 export function decodeConfiguration(data: Uint8Array): Configuration {
   return configurationFromFields(unpackFields(data));
 }
 
-/** As {@link decodeConfiguration}, of the array that stands in a message. */
+/** Like {@link decodeConfiguration}, for the array embedded in a message. */
 export function configurationFromFields(fields: readonly unknown[]): Configuration {
   const voters = asMembers(fields[0], "Configuration.voters");
   const votersOutgoing = asMembers(fields[1], "Configuration.votersOutgoing");
@@ -52,12 +52,12 @@ export function configurationFromFields(fields: readonly unknown[]): Configurati
   const addresses = asAddresses(fields[4] ?? []);
   const retired = asMembers(fields[5] ?? [], "Configuration.retired");
   const isVoter = (id: NodeId): boolean => voters.includes(id) || votersOutgoing.includes(id);
-  if (learners.some(isVoter)) throw badField("Configuration.learners", "free of voters");
+  if (learners.some(isVoter)) throw badField("Configuration.learners", "disjoint from the voters");
   if (!staging.every((id) => learners.includes(id))) {
-    throw badField("Configuration.staging", "a part of the learners");
+    throw badField("Configuration.staging", "a subset of the learners");
   }
   if (retired.some((id) => isVoter(id) || learners.includes(id))) {
-    throw badField("Configuration.retired", "free of members");
+    throw badField("Configuration.retired", "disjoint from the members");
   }
   const members = { voters, votersOutgoing, learners, staging, addresses, retired };
   const origin = fields[6] ?? null;
@@ -68,12 +68,12 @@ function originToFields({ id, founders }: Origin): unknown[] {
   return [id, foundersToFields(founders)];
 }
 
-/** Members with their data directories, to stand in a message. */
+/** Members and their incarnations, as an array to embed in a message. */
 export function foundersToFields(founders: readonly Founder[]): unknown[] {
   return founders.map(({ id, incarnation }) => [id, incarnation]);
 }
 
-/** As {@link foundersToFields} made it; sorted and free of duplicates. */
+/** The inverse of {@link foundersToFields}. The ids must be sorted and unique. */
 export function asFounders(value: unknown, field: string): Founder[] {
   const founders = asArray(value, field, (pair) => {
     const [id, incarnation] = asArray(pair, field, asIdentifier);

@@ -1,5 +1,5 @@
 /*
- * What a connection says about itself. Fields in their order, behind the type code:
+ * Connection-level messages. Their fields, after the type code:
  *
  *   Hello         protocolVersion, clusterId|nil, from, to|nil, role, incarnation|nil, bootId,
  *                 advertiseAddress|nil, softwareVersion, capabilities, bootNumber|nil,

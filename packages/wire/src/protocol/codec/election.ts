@@ -1,4 +1,4 @@
-/* Elections (Raft §5.2, Diss. §9.6, §3.10): fields in their order, behind the type code. */
+/* Elections (Raft §5.2, Diss. §9.6, §3.10). The fields follow the type code in this order. */
 import type {
   PreVote,
   PreVoteReply,

@@ -2,16 +2,15 @@ import type { LogEntry } from "../log-entry.ts";
 import { encodeEntries } from "./entries.ts";
 
 /*
- * A leader sends the same run of entries to each follower, one message after the other. The last
- * run that was encoded is kept, so that the followers after the first cost a comparison of
- * references instead of an encoding and a checksum. Entries are immutable, so nobody can tell
- * the difference, whoever else encodes in this process. Bounded: one AppendEntries.
+ * A leader sends the same entries to each follower in turn. The last encoding is cached, so further
+ * followers cost a comparison of references instead of an encoding and a checksum. Entries are
+ * immutable, so all nodes in a process can share the cache. It holds one AppendEntries at most.
  */
 const NO_RECORDS = new Uint8Array(0);
 let lastEntries: readonly LogEntry[] = [];
 let lastRecords: Uint8Array = NO_RECORDS;
 
-/** The records of `entries`. Shared with later callers: read it, never change or keep it. */
+/** The records of `entries`. They are shared with later callers: do not modify or keep them. */
 export function recordsOf(entries: readonly LogEntry[]): Uint8Array {
   if (entries.length === 0) return NO_RECORDS; // a heartbeat between two sends of one run
   if (!isSameRun(entries, lastEntries)) {

@@ -1,9 +1,9 @@
 /*
- * Log entries as bytes, in an AppendEntries and wherever else a run of entries is kept: records
- * one after the other, nothing before, between or behind them. All integers are big-endian.
+ * The encoding of log entries, in an AppendEntries and elsewhere: consecutive records
+ * without a header or padding. All integers are big-endian.
  *
  *   offset  bytes  field
- *        0      4  size      bytes of the record behind this field and the next: 17 + data
+ *        0      4  size      bytes of the record after the checksum: 17 + data
  *        4      4  checksum  CRC-32 (IEEE 802.3, as zlib's) of those bytes
  *        8      8  index     1 to 2^53 - 1
  *       16      8  term      1 to 2^53 - 1
@@ -27,23 +27,25 @@ const CHECKED_HEADER_BYTES = HEADER_BYTES - CHECKED_FROM;
 
 const KINDS: readonly EntryKind[] = ["noop", "command", "configuration"];
 
-/** Loaded with the first entry: a client never sees one, and waits for this longer than it runs. */
+/**
+ * Loaded on first use: a client never decodes entries, and loading it would slow short commands.
+ */
 let zlib: typeof import("node:zlib") | null = null;
 
 function checksumOf(bytes: Uint8Array, before = 0): number {
   zlib ??= process.getBuiltinModule("node:zlib");
-  // Empty bytes may have no address, and for that zlib forgets what came before (zlib.h).
+  // An empty array may have a null pointer, for which zlib resets the CRC (zlib.h).
   return bytes.length === 0 ? before : zlib.crc32(bytes, before);
 }
 
 /**
- * Checksums of large entries that were written or checked before. An entry never changes, so a node goes
- * through its data once, and not again for its disk and for each follower.
+ * Cached checksums of large entries. Entries are immutable, so a node computes each checksum once,
+ * not again for its disk and for each follower.
  */
 const knownChecksums = new WeakMap<LogEntry, number>();
-/** Below this, a checksum costs less than keeping it. */
+/** Below this size, computing a checksum is cheaper than caching it. */
 const KNOWN_FROM_BYTES = 4096;
-/** Below this, a copy costs less than one more part of a write. */
+/** Below this size, a copy is cheaper than an extra buffer in a write. */
 const APART_FROM_BYTES = 8192;
 
 function noteChecksum(entry: LogEntry, checksum: number): number {
@@ -62,11 +64,11 @@ function entryRecordBytes(entry: LogEntry): number {
 }
 
 /**
- * The records of `entries` in their order, owned by the caller: they fill an ArrayBuffer of their
- * own, which may be transferred to another thread.
+ * Encodes `entries` into a new ArrayBuffer, which the caller owns and may transfer to another
+ * thread.
  *
- * @throws EncodeError where an index or term is not an integer from 1 to 2^53 - 1, or data is
- * larger than `ENTRY_DATA_MAX_BYTES`.
+ * @throws EncodeError if an index or term is not an integer from 1 to 2^53 - 1, or data is larger
+ *   than `ENTRY_DATA_MAX_BYTES`.
  */
 export function encodeEntries(entries: readonly LogEntry[]): Uint8Array {
   let sizeBytes = 0;
@@ -77,8 +79,8 @@ export function encodeEntries(entries: readonly LogEntry[]): Uint8Array {
 }
 
 /**
- * As {@link encodeEntries}, to the beginning of `bytes`, which `view` shows. Returns the size of the records;
- * null: they have no room there.
+ * Like {@link encodeEntries}, but writes to the start of `bytes`; `view` covers the same memory.
+ * Returns the size of the records, or null if they do not fit.
  */
 export function encodeEntriesInto(
   entries: readonly LogEntry[],
@@ -93,7 +95,10 @@ export function encodeEntriesInto(
   return sizeBytes;
 }
 
-/** The bytes of {@link encodeEntries} without a copy of the data; null: the entries are too small for that to pay. */
+/**
+ * The bytes of {@link encodeEntries} without copying the data; null if the entries are too small to
+ * benefit.
+ */
 export function recordPartsOf(entries: readonly LogEntry[]): ByteParts | null {
   let dataBytes = 0;
   for (const { data } of entries) dataBytes += data.length;
@@ -113,7 +118,10 @@ export function recordPartsOf(entries: readonly LogEntry[]): ByteParts | null {
   return new ByteParts(parts);
 }
 
-/** Hands out the entries of records that this process has made, each with the checksum that it has there. */
+/**
+ * Visits each entry with its stored checksum, unverified. Only for records that this process
+ * encoded.
+ */
 export function visitRecords(
   bytes: Uint8Array,
   visit: (entry: LogEntry, checksum: number) => void,
@@ -126,14 +134,14 @@ export function visitRecords(
   }
 }
 
-/** Writes records one after the other, where entries come one by one. */
+/** Encodes entries one at a time. */
 export class EntryWriter {
   #bytes: Uint8Array<ArrayBuffer>;
   #view: DataView;
   #end = 0;
   #lastAt = 0;
 
-  /** Room for `sizeBytes` of records; it grows where that is not enough. */
+  /** `sizeBytes` is the initial capacity; the buffer grows as needed. */
   constructor(sizeBytes: number) {
     this.#bytes = new Uint8Array(sizeBytes);
     this.#view = new DataView(this.#bytes.buffer);
@@ -156,12 +164,12 @@ export class EntryWriter {
     return this.#view.getUint32(this.#lastAt + CHECKSUM_AT);
   }
 
-  /** Takes the entry back that was added last. Not twice. */
+  /** Undoes the last `add`. Only one can be undone. */
   removeLast(): void {
     this.#end = this.#lastAt;
   }
 
-  /** What was added since the last call, owned by the caller as that of `encodeEntries`. */
+  /** Returns the records added since the last call, in a new ArrayBuffer that the caller owns. */
   take(): Uint8Array {
     const records = this.#bytes.slice(0, this.#end);
     this.#end = 0;
@@ -178,11 +186,11 @@ export class EntryWriter {
 }
 
 /**
- * The entries whose records `bytes` holds. Their data are views of `bytes`: copy what outlives it.
- * `isChecked`: the records have not left this process since somebody checked them.
+ * Decodes records. The entries' data are views of `bytes`: copy them to keep them. `isChecked`
+ * skips the checksums, for records that this process has already verified.
  *
- * @throws DecodeError where a record is cut off or has a field out of range (`badField`,
- * `truncated`), or its checksum does not fit (`badChecksum`).
+ * @throws DecodeError if a record is incomplete (`truncated`), has a field out of range
+ *   (`badField`), or fails its checksum (`badChecksum`).
  */
 export function decodeEntries(bytes: Uint8Array, isChecked = false): LogEntry[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -197,8 +205,9 @@ export function decodeEntries(bytes: Uint8Array, isChecked = false): LogEntry[] 
 }
 
 /**
- * As {@link decodeEntries}, for a log: the entries outlive `bytes`, and nobody may change them. Small ones
- * share one copy. Large ones have memory each, so that a store can keep one without the others.
+ * Like {@link decodeEntries}, for a log: the entries are immutable and outlive `bytes`. Small
+ * entries share one copy. Each large one has its own memory, so that the store can keep it without
+ * the others.
  */
 export function decodeKeptEntries(bytes: Uint8Array, isChecked = false): LogEntry[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -216,10 +225,10 @@ export function decodeKeptEntries(bytes: Uint8Array, isChecked = false): LogEntr
   });
 }
 
-/** All of it but the checksum. Returns where the record ends. */
+/** Writes every header field except the checksum. Returns the end offset of the record. */
 function writeHeader(view: DataView, at: number, entry: LogEntry): number {
   if (!isPosition(entry.index) || !isPosition(entry.term)) {
-    throw new EncodeError("badField", `entry ${entry.index} of term ${entry.term} has no encoding`);
+    throw new EncodeError("badField", `entry ${entry.index} of term ${entry.term} is out of range`);
   }
   if (entry.data.byteLength > ENTRY_DATA_MAX_BYTES) {
     throw new EncodeError("tooLarge", `entry ${entry.index} has ${entry.data.byteLength} bytes`);
@@ -247,7 +256,7 @@ function readRecord(bytes: Uint8Array, view: DataView, at: number, isChecked: bo
   if (left < HEADER_BYTES) throw new DecodeError("truncated", "the bytes end inside an entry");
   const size = view.getUint32(at);
   if (size < CHECKED_HEADER_BYTES || size > CHECKED_HEADER_BYTES + ENTRY_DATA_MAX_BYTES) {
-    throw badEntry("size", `of ${size} bytes`);
+    throw badEntry("size", `has an invalid size of ${size} bytes`);
   }
   if (CHECKED_FROM + size > left) {
     throw new DecodeError("truncated", "the bytes end inside an entry");
@@ -258,12 +267,12 @@ function readRecord(bytes: Uint8Array, view: DataView, at: number, isChecked: bo
   const index = readUint64(view, at + INDEX_AT);
   const term = readUint64(view, at + TERM_AT);
   if (checksum !== stored) {
-    throw new DecodeError("badChecksum", `entry ${index} of term ${term}: checksum does not fit`);
+    throw new DecodeError("badChecksum", `entry ${index} of term ${term}: checksum mismatch`);
   }
   const kind = KINDS[view.getUint8(at + KIND_AT)];
-  if (kind === undefined) throw badEntry("kind", "of an unknown kind");
-  if (!isPosition(index)) throw badEntry("index", "with an index outside 1 to 2^53 - 1");
-  if (!isPosition(term)) throw badEntry("term", "with a term outside 1 to 2^53 - 1");
+  if (kind === undefined) throw badEntry("kind", "has an unknown kind");
+  if (!isPosition(index)) throw badEntry("index", "has an index outside 1 to 2^53 - 1");
+  if (!isPosition(term)) throw badEntry("term", "has a term outside 1 to 2^53 - 1");
   return { index, term, kind, data: bytes.subarray(at + HEADER_BYTES, end) };
 }
 
@@ -280,7 +289,7 @@ function writeUint64(view: DataView, at: number, value: number): void {
   view.setUint32(at + 4, value >>> 0);
 }
 
-/** Exact up to 2^53 - 1; above that some number that is not a safe integer. */
+/** Exact up to 2^53 - 1. Larger values give an unsafe integer. */
 function readUint64(view: DataView, at: number): number {
   return view.getUint32(at) * 0x1_0000_0000 + view.getUint32(at + 4);
 }

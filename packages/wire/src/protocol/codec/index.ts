@@ -30,7 +30,7 @@ import {
 } from "./replication.ts";
 import { installSnapshotCodec, installSnapshotReplyCodec } from "./snapshot.ts";
 
-/** What servers say to each other. A type without a codec does not compile. */
+/** Messages between servers. A type without a codec does not compile. */
 const RAFT_CODECS: { readonly [T in RaftMessage["type"]]: Codec<MessageOf<T>> } = {
   RequestVote: requestVoteCodec,
   RequestVoteReply: requestVoteReplyCodec,
@@ -45,7 +45,7 @@ const RAFT_CODECS: { readonly [T in RaftMessage["type"]]: Codec<MessageOf<T>> } 
   InstallSnapshotReply: installSnapshotReplyCodec,
 };
 
-/** By the type of the message. */
+/** The codec of each message type. */
 export const CODECS: { readonly [T in MessageType]: Codec<MessageOf<T>> } = {
   Hello: helloCodec,
   HelloRefused: helloRefusedCodec,
@@ -62,29 +62,28 @@ const CODECS_BY_CODE: ReadonlyMap<unknown, Codec<WireMessage>> = new Map(
   Object.values(CODECS).map((codec) => [codec.code, codec as Codec<WireMessage>]),
 );
 
-/** Whether servers may say it to each other. */
+/** Whether this is a Raft message between servers. */
 export function isRaftMessage(message: WireMessage): message is RaftMessage {
   return Object.hasOwn(RAFT_CODECS, message.type);
 }
 
-/** Whether a client may say it to a node. */
+/** Whether a client may send this message to a node. */
 export function isClientRequest(message: WireMessage): message is ClientRequest {
   return Object.hasOwn(REQUEST_CODECS, message.type);
 }
 
-/** Whether a node may say it to a client. */
+/** Whether a node may send this message to a client. */
 export function isClientReply(message: WireMessage): message is ClientReply {
   return Object.hasOwn(REPLY_CODECS, message.type);
 }
 
 /**
- * The frame of `message`: length prefix and body (docs/reference/protocol.md). The caller owns the bytes
- * and may keep or change them. Field ranges are not checked here, the receiver checks them;
- * texts for people are cut to their limit.
+ * Encodes `message` as a frame: length prefix and body (docs/reference/protocol.md). The caller
+ * owns the bytes. Field ranges are validated by the receiver, not here. Human-readable text is
+ * truncated to its limit.
  *
- * @throws EncodeError where the body would be over `FRAME_BODY_MAX_BYTES`, or over
- * `HELLO_BODY_MAX_BYTES` for a Hello or HelloRefused, or over `BODY_VALUES_MAX`, or an entry has no
- * encoding.
+ * @throws EncodeError if the body exceeds `FRAME_BODY_MAX_BYTES` (`HELLO_BODY_MAX_BYTES` for a
+ *   Hello or HelloRefused) or `BODY_VALUES_MAX`, or an entry cannot be encoded.
  */
 export function encodeFrame(message: WireMessage): Uint8Array {
   const isFirstFrame = message.type === "Hello" || message.type === "HelloRefused";
@@ -93,22 +92,22 @@ export function encodeFrame(message: WireMessage): Uint8Array {
 }
 
 /**
- * Gives the bytes of {@link encodeFrame} to `take` in parts, and returns how many they are. Large bytes of the message are
- * a part of their own, without a copy: nobody may change them any more. For all but the first frame
- * of a connection.
+ * Passes the bytes of {@link encodeFrame} to `take` in parts, and returns their total size. A large
+ * binary field is passed without a copy, and must not be modified afterwards. Not for the first
+ * frame of a connection.
  *
- * @throws EncodeError as {@link encodeFrame}.
+ * @throws EncodeError like {@link encodeFrame}.
  */
 export function encodeFrameParts(message: WireMessage, take: TakePart): number {
   return packFrameParts(fieldsOf(message), FRAME_BODY_MAX_BYTES, take);
 }
 
 /**
- * The message in one frame's body. Every field is checked; fields behind those that this version
- * knows are ignored. Keys and values are views of `body`: copy what outlives it. Entries of an
- * AppendEntries share memory that outlives it.
+ * Decodes and validates a frame's body. Trailing fields that this version does not know are
+ * ignored. Keys and values are views of `body`: copy them to keep them. The entries of an
+ * AppendEntries outlive `body`.
  *
- * @throws DecodeError for anything else; it is then unsafe to go on with the connection.
+ * @throws DecodeError if the body is invalid; the connection must then be closed.
  */
 export function decodeBody(body: Uint8Array): WireMessage {
   try {
@@ -122,7 +121,7 @@ export function decodeBody(body: Uint8Array): WireMessage {
   }
 }
 
-/** An unknown type counts as a request: those of later versions begin with their id, too. */
+/** An unknown type counts as a request: requests of later versions also begin with their id. */
 function requestIdIn(body: Uint8Array): number | null {
   const [code, id] = unpackHead(body);
   const codec = CODECS_BY_CODE.get(code);
@@ -131,7 +130,7 @@ function requestIdIn(body: Uint8Array): number | null {
 }
 
 function fieldsOf(message: WireMessage): unknown[] {
-  // TypeScript cannot see that a message meets the codec of its own type.
+  // TypeScript cannot infer that the codec matches the message's type.
   const codec = CODECS[message.type] as Codec<WireMessage>;
   return codec.toFields(message, codec.code);
 }

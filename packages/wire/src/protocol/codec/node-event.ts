@@ -1,7 +1,6 @@
 /*
- * One event of a node: a map from the names of NodeEvent to their values.
- * `details` is a map from names (a letter, then letters and digits, 64 at most) to text, numbers,
- * booleans and nil.
+ * A node event is a map keyed by the field names of NodeEvent. `details` maps names (a letter, then
+ * letters and digits, at most 64 characters) to text, numbers, booleans and nil.
  */
 import type { EventSeverity, NodeEvent } from "../node-event.ts";
 import { NODE_EVENT_KINDS } from "../node-event.ts";
@@ -32,12 +31,11 @@ const NODE_EVENT: Shape<NodeEvent> = {
   details: asDetails,
 };
 
-/** One event. */
 export function asNodeEvent(value: unknown, field: string): NodeEvent {
   return asShape(value, field, NODE_EVENT);
 }
 
-/** `event` with its texts cut to what {@link asNodeEvent} takes. */
+/** Truncates the texts of `event` to the length that {@link asNodeEvent} accepts. */
 export function cutNodeEvent(event: NodeEvent): NodeEvent {
   const details: Record<string, string | number | boolean | null> = {};
   for (const [name, detail] of Object.entries(event.details)) {
@@ -48,10 +46,12 @@ export function cutNodeEvent(event: NodeEvent): NodeEvent {
 
 function asDetails(value: unknown, field: string): NodeEvent["details"] {
   const entries = Object.entries(asMap(value, field));
-  if (entries.length > DETAILS_MAX) throw badField(field, `a map of at most ${DETAILS_MAX} facts`);
+  if (entries.length > DETAILS_MAX) {
+    throw badField(field, `a map of at most ${DETAILS_MAX} details`);
+  }
   const details: Record<string, string | number | boolean | null> = {};
   for (const [name, detail] of entries) {
-    if (!DETAIL_NAME.test(name)) throw badField(field, "a map with plain names");
+    if (!DETAIL_NAME.test(name)) throw badField(field, "a map with alphanumeric keys");
     details[name] = asDetail(detail, `${field}.${name}`);
   }
   return details;

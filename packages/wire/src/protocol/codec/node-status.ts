@@ -1,7 +1,6 @@
 /*
- * A node's status: a map from the names of NodeStatus to their values, in
- * any order. Members, peers and term runs are maps too. Names that were added later may be absent:
- * each has a default.
+ * A node's status is a map keyed by the field names of NodeStatus, in any order. Members, peers and
+ * term runs are maps too. Fields that were added later may be absent, and have defaults.
  */
 import type {
   MemberRole,
@@ -139,12 +138,11 @@ const NODE_STATUS: Shape<NodeStatus> = {
   ),
 };
 
-/** A whole status. */
 export function asNodeStatus(value: unknown, field: string): NodeStatus {
   return asShape(value, field, NODE_STATUS);
 }
 
-/** Some fields of a status. */
+/** A status with any subset of the fields. */
 export function asPartOfNodeStatus(value: unknown, field: string): Partial<NodeStatus> {
   return asPartOfShape(value, field, NODE_STATUS);
 }
@@ -161,7 +159,7 @@ function asMember(value: unknown, field: string): MemberStatus {
   };
 }
 
-/** `check`, or `absent` where the sender knows no such name. */
+/** Extends `check` with a default for a field that the sender's version does not have. */
 function orAbsent<T>(check: Check<T>, absent: T): Check<T> {
   return (value, field) => (value === undefined ? absent : check(value, field));
 }

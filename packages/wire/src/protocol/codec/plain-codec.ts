@@ -2,8 +2,8 @@ import type { Codec } from "./codec.ts";
 import type { Shape } from "./shape.ts";
 
 /**
- * The codec of a message whose fields stand behind the type code as they are, in the order of
- * `shape`: one check for each. A field that is added to the message without one does not compile.
+ * The codec of a message whose fields follow the type code unchanged, in the order of `shape`. A
+ * field without a check in `shape` does not compile.
  */
 export function plainCodec<M extends { readonly type: string }>(
   type: M["type"],

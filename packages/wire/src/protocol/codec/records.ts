@@ -13,17 +13,17 @@ export function isLeaseId(text: string): boolean {
 }
 
 export function asLeaseId(value: unknown, field: string): LeaseId {
-  if (typeof value !== "string" || !isLeaseId(value)) throw badField(field, "a lease's id");
+  if (typeof value !== "string" || !isLeaseId(value)) throw badField(field, "a lease id");
   return value;
 }
 
-/** An array within a message, unchecked. */
+/** An array whose elements are not validated yet. */
 export function asFields(value: unknown, field: string): Fields {
   if (!Array.isArray(value)) throw badField(field, "an array");
   return value;
 }
 
-/** The word that stands at this place in the list that both sides know. */
+/** A member of the enumeration `words`, encoded as its index. */
 export function asWordAt<T extends string>(words: readonly T[]): Check<T> {
   return (value, field) => {
     const word = typeof value === "number" ? words[value] : undefined;
@@ -54,7 +54,7 @@ export function asRecords(value: unknown, field: string): KeyRecord[] {
   return asArray(value, field, asRecord);
 }
 
-/** An event is an array: 0 for a put or 1 for a delete, the record, the one before|nil. */
+/** An event is an array: 0 for a put or 1 for a delete, the record, the previous record|nil. */
 export function eventFields({ type, kv, prevKv }: WatchEvent): unknown[] {
   return [type === "put" ? 0 : 1, recordFields(kv), prevKv === null ? null : recordFields(prevKv)];
 }

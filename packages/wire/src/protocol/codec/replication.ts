@@ -1,7 +1,7 @@
 /*
- * Replication and read indexes (Raft §5.3, Diss. §6.4). Fields of an AppendEntries in their order,
- * behind the type code: term, leaderId, prevLogIndex, prevLogTerm, leaderCommit, round, entries (one
- * binary of records, entries.ts).
+ * Replication and read indexes (Raft §5.3, Diss. §6.4). The fields of an AppendEntries, after the
+ * type code: term, leaderId, prevLogIndex, prevLogTerm, leaderCommit, round, entries (one binary
+ * field of records; see entries.ts).
  */
 import type { LogEntry } from "../log-entry.ts";
 import type {
@@ -57,7 +57,9 @@ function decodeAppendEntries(fields: Fields): AppendEntries {
   };
 }
 
-/** A log has no holes, and terms in it never fall (Raft §5.3): neither does a piece of it. */
+/**
+ * A log has no gaps and its terms never decrease (Raft §5.3). The same holds for any slice of it.
+ */
 function checkRun(
   entries: readonly LogEntry[],
   prevLogIndex: number,
@@ -68,14 +70,19 @@ function checkRun(
   let previousTerm = prevLogTerm;
   for (const entry of entries) {
     if (entry.index !== previousIndex + 1 || entry.term < previousTerm || entry.term > term) {
-      throw badField("AppendEntries.entries", "a run of the sender's log after prevLogIndex");
+      throw badField(
+        "AppendEntries.entries",
+        "a contiguous part of the sender's log after prevLogIndex",
+      );
     }
     previousIndex = entry.index;
     previousTerm = entry.term;
   }
 }
 
-/** By hand: each write and each round of reads has one of every follower. */
+/**
+ * Avoids `plainCodec` for speed: every follower sends one for each write and each round of reads.
+ */
 export const appendEntriesReplyCodec: Codec<AppendEntriesReply> = {
   code: 0x15,
   toFields: (m, code) => [

@@ -5,8 +5,8 @@ import { badField } from "./checks.ts";
 export type Shape<T> = { readonly [K in keyof T]-?: Check<T[K]> };
 
 /**
- * A map that has every field of `shape`, as an object of exactly these fields: whatever else the
- * map holds comes from a newer version and is left out.
+ * Validates a map that has every field of `shape`. Other fields come from a newer version, and are
+ * dropped.
  */
 export function asShape<T>(value: unknown, field: string, shape: Shape<T>): T {
   const map = asMap(value, field);
@@ -17,7 +17,7 @@ export function asShape<T>(value: unknown, field: string, shape: Shape<T>): T {
   return result as T; // every name of the shape was filled in
 }
 
-/** As {@link asShape}, for a map that has some of the fields. */
+/** Like {@link asShape}, but any field may be absent. */
 export function asPartOfShape<T>(value: unknown, field: string, shape: Shape<T>): Partial<T> {
   const map = asMap(value, field);
   const result: Partial<T> = {};

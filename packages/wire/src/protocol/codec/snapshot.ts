@@ -1,6 +1,6 @@
 /*
- * Snapshots in pieces (Raft §7, Figure 13). Fields of an InstallSnapshot in their order, behind the
- * type code: term, leaderId, lastIncludedIndex, lastIncludedTerm, configuration (array,
+ * Snapshot chunks (Raft §7, Figure 13). The fields of an InstallSnapshot, after the type code:
+ * term, leaderId, lastIncludedIndex, lastIncludedTerm, configuration (an array; see
  * configuration.ts), configurationIndex, snapshotId, totalBytes, offset, data, done.
  */
 import type { InstallSnapshot, InstallSnapshotReply } from "../raft-messages.ts";

@@ -1,7 +1,7 @@
 /*
- * A transaction is one flat array, whatever is nested in it: the limit on depth does not limit it.
- * Each step is an array that begins with its kind; behind a `txn` step stand as many compares, steps of
- * `success` and steps of `failure` as it says, and those of a nested one in its place.
+ * A transaction is encoded as one flat array, so the protocol's depth limit does not limit nesting.
+ * Each step is an array that begins with its kind. A `txn` step holds the numbers of compares,
+ * `success` steps and `failure` steps that follow it. A nested transaction's steps are inlined.
  *
  *   compare      target, result, key, rangeEnd, operand
  *   put          0, key, value, lease|nil, ignoreValue, ignoreLease, prevKv
@@ -40,7 +40,7 @@ const RANGE = 1;
 const DELETE_RANGE = 2;
 const TXN = 3;
 const COMPARE_TARGETS = ["version", "create", "mod", "value", "lease"] as const;
-/** Nested deeper than this it would be refused anyway, for its number of operations. */
+/** A transaction that is nested deeper would exceed the limit on operations anyway. */
 export const NESTED_MAX = 130;
 
 /** The steps of `transaction`, the outermost `txn` first. */
@@ -79,7 +79,7 @@ function addOperation(steps: unknown[][], operation: Operation): void {
   }
 }
 
-/** Hands out steps one after the other. */
+/** A cursor over the steps. */
 class Steps {
   readonly field: string;
   readonly #steps: Fields;
@@ -97,7 +97,7 @@ class Steps {
     return step;
   }
 
-  /** No more are made than there are steps, whatever `count` says. */
+  /** Allocation is bounded by the number of steps, however large `count` is. */
   repeat<T>(count: unknown, read: () => T): T[] {
     const results: T[] = [];
     for (let left = asInteger(count, this.field); left > 0; left--) results.push(read());
@@ -169,8 +169,8 @@ function readOperation(steps: Steps, depth: number): Operation {
 }
 
 /**
- * The answers, flat as the transaction is: put: 0, prevKv|nil. range: 1, records, count, more.
- * deleteRange: 2, deleted, records. txn: 3, succeeded, the number of answers, and behind it these.
+ * The responses, flattened like the transaction. put: 0, prevKv|nil. range: 1, records, count,
+ * more. deleteRange: 2, deleted, records. txn: 3, succeeded, the number of responses that follow.
  */
 export function answerFields(answer: TransactionAnswer): unknown[][] {
   const steps: unknown[][] = [];
@@ -206,7 +206,9 @@ export function asTransactionAnswer(value: unknown, field: string): TransactionA
 }
 
 function readAnswer(steps: Steps, fields: Fields, depth: number): TransactionAnswer {
-  if (fields[0] !== TXN || depth > NESTED_MAX) throw badField(steps.field, "an answer");
+  if (fields[0] !== TXN || depth > NESTED_MAX) {
+    throw badField(steps.field, "a transaction's response");
+  }
   return {
     succeeded: asBoolean(fields[1], `${steps.field}.succeeded`),
     responses: steps.repeat(fields[2], () => readResponse(steps, depth)),
@@ -235,16 +237,16 @@ function readResponse(steps: Steps, depth: number): OperationAnswer {
     case TXN:
       return { kind: "txn", ...readAnswer(steps, fields, depth + 1) };
     default:
-      throw badField(field, "made of known answers");
+      throw badField(field, "made of known responses");
   }
 }
 
-/** MessagePack of `transaction`, as an entry of the log has it. */
+/** Encodes `transaction` as MessagePack, for a log entry. */
 export function encodeTransaction(transaction: Transaction): Uint8Array {
   return packValue(transactionFields(transaction));
 }
 
-/** @throws DecodeError where `data` is nothing that {@link encodeTransaction} gives. */
+/** @throws DecodeError if `data` is not an encoded transaction. */
 export function decodeTransaction(data: Uint8Array): Transaction {
   return asTransaction(unpackFields(data), "transaction");
 }

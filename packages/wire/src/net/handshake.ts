@@ -5,24 +5,24 @@ import { ConnectionError } from "./connection-error.ts";
 import { FramedSocket } from "./framed-socket.ts";
 import type { ByteStream, NetworkStack, StackTimer } from "./network-stack.ts";
 
-export interface GreetingOptions {
+export interface HandshakeOptions {
   readonly helloTimeoutMs: number;
   readonly queueMaxBytes: number;
   readonly stack: NetworkStack;
   accept(hello: Hello, remoteAddress: string): Hello | HelloRefused | Promise<Hello | HelloRefused>;
-  /** The answer has been queued; the socket is the receiver's from here on. */
+  /** The reply has been queued, and the callee now owns the socket. */
   onAccepted(socket: FramedSocket, remoteHello: Hello): void;
   onRejected(error: ConnectionError): void;
 }
 
-/** An accepted socket until its hello has been answered. */
-export class Greeting {
-  readonly #options: GreetingOptions;
+/** The listener's side of the handshake. Owns an accepted socket until its hello has a reply. */
+export class Handshake {
+  readonly #options: HandshakeOptions;
   readonly #socket: FramedSocket;
   readonly #timer: StackTimer;
-  #state: "waiting" | "judging" | "over" = "waiting";
+  #state: "waiting" | "validating" | "over" = "waiting";
 
-  constructor(socket: ByteStream, options: GreetingOptions) {
+  constructor(socket: ByteStream, options: HandshakeOptions) {
     this.#options = options;
     this.#timer = options.stack.after(options.helloTimeoutMs, () => this.#timedOut());
     this.#socket = new FramedSocket(socket, {
@@ -39,14 +39,14 @@ export class Greeting {
     });
   }
 
-  /** Answers with `refusal`, then closes. */
+  /** Replies with `refusal`, then closes. */
   refuse(refusal: HelloRefused): void {
     const message = `${refusal.message} (${refusal.code})`;
     const error = new ConnectionError("helloRefused", this.#socket.address, { message, refusal });
     this.#refuse(refusal, error);
   }
 
-  /** Closes at once. */
+  /** Closes immediately. */
   abort(): void {
     this.#socket.destroy(null);
   }
@@ -59,35 +59,35 @@ export class Greeting {
       this.#refuse(HELLO_EXPECTED, error);
       return;
     }
-    const answer =
+    const reply =
       message.protocolVersion === PROTOCOL_VERSION
         ? this.#options.accept(message, this.#socket.address)
         : OTHER_VERSION;
-    if (answer instanceof Promise) {
-      this.#state = "judging";
-      answer.then(
-        (later) => this.#answer(message, later),
+    if (reply instanceof Promise) {
+      this.#state = "validating";
+      reply.then(
+        (later) => this.#reply(message, later),
         (error: unknown) => this.#failed(error),
       );
     } else {
-      this.#answer(message, answer);
+      this.#reply(message, reply);
     }
   }
 
-  #answer(hello: Hello, answer: Hello | HelloRefused): void {
+  #reply(hello: Hello, reply: Hello | HelloRefused): void {
     if (this.#state === "over") return;
-    if (answer.type === "HelloRefused") {
-      this.refuse(answer);
+    if (reply.type === "HelloRefused") {
+      this.refuse(reply);
       return;
     }
     this.#state = "over";
     this.#timer.cancel();
-    this.#socket.write(encodeFrame(answer));
+    this.#socket.write(encodeFrame(reply));
     this.#options.onAccepted(this.#socket, hello);
   }
 
   #failed(cause: unknown): void {
-    const message = "its hello could not be judged";
+    const message = "its hello could not be validated";
     this.#socket.destroy(new ConnectionError("closed", this.#socket.address, { message, cause }));
   }
 
@@ -109,7 +109,7 @@ export class Greeting {
   }
 }
 
-/** `host:port` of the other side; `?` where the socket is closed already. */
+/** `host:port` of the other side, or `?` if the socket is already closed. */
 export function remoteAddressOf(socket: ByteStream): string {
   const { remoteAddress, remotePort } = socket;
   if (remoteAddress === undefined || remotePort === undefined) return "?";
@@ -120,7 +120,7 @@ const HELLO_EXPECTED: HelloRefused = {
   type: "HelloRefused",
   code: "helloExpected",
   message: "the first frame must be a hello",
-  remedy: "connect with a client of Quorate: this port speaks no other protocol",
+  remedy: "connect with a Quorate client: this port speaks no other protocol",
 };
 
 const OTHER_VERSION: HelloRefused = {
@@ -130,10 +130,10 @@ const OTHER_VERSION: HelloRefused = {
   remedy: "use a client and nodes of the same major version",
 };
 
-/** For a socket above the listener's limit. */
+/** The reply to a connection beyond the listener's limit. */
 export const TOO_MANY_CONNECTIONS: HelloRefused = {
   type: "HelloRefused",
   code: "tooManyConnections",
-  message: "this node has as many connections as it takes",
+  message: "this node has reached its connection limit",
   remedy: "close idle clients, connect to another node, or raise the node's limit",
 };
