@@ -109,7 +109,7 @@ test("transactions, leases, watches, locks and elections, from a shell", async (
     const script = `trap 'echo TERM > ${file}' TERM; ${revoke}; while :; do sleep 0.1; done`;
     const flags = ["--ttl", "2", "--grace", "500ms"];
     const { stderr } = await quorate.fail(1, "lock", "jobs", ...flags, "--", "sh", "-c", script);
-    assert.match(stderr, /the lock or leadership was lost/u);
+    assert.match(stderr, /the lock "[^"]+" was lost/u);
     assert.equal(told(), "TERM\n");
   });
 

@@ -1,3 +1,4 @@
+import { textOfBytes } from "@quorate/wire/text";
 import type { CommandLine } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
@@ -55,7 +56,7 @@ function lead(
       await using leadership = await client.campaign(name, value, { ttlMs, signal: interrupted });
       const { key, token, signal } = leadership;
       await printLeader(context, { key, value, token });
-      await heldUntil(signal, interrupted);
+      await heldUntil(`leadership of "${textOfBytes(name)}"`, signal, interrupted);
     } catch (error) {
       interrupted.throwIfAborted();
       throw error;

@@ -50,10 +50,12 @@ async function lock(
       interrupted.throwIfAborted();
       throw error;
     }
+    const subject = `the lock "${nameText}"`;
     try {
-      if (words.length > 0) return await runWith(context, held, words, { grace, interrupted });
+      const options = { subject, grace, interrupted };
+      if (words.length > 0) return await runWith(context, held, words, options);
       await printLock(context, held);
-      await heldUntil(held.signal, interrupted);
+      await heldUntil(subject, held.signal, interrupted);
       return undefined;
     } finally {
       const wasHeld = !held.signal.aborted;
@@ -78,28 +80,35 @@ async function printLock({ printer }: CommandContext, { key, token }: Lock): Pro
 }
 
 /** Resolves when the user interrupts. @throws CommandError `failed` if the lease is lost first. */
-export async function heldUntil(lost: AbortSignal, interrupted: AbortSignal): Promise<void> {
+export async function heldUntil(
+  subject: string,
+  lost: AbortSignal,
+  interrupted: AbortSignal,
+): Promise<void> {
   const either = AbortSignal.any([lost, interrupted]);
   if (!either.aborted) await once(either, "abort");
-  if (!interrupted.aborted) throw lostError(lost);
+  if (!interrupted.aborted) throw lostError(subject, lost);
 }
 
-function lostError(lost: AbortSignal): CommandError {
+function lostError(subject: string, lost: AbortSignal): CommandError {
   const { reason } = lost as { readonly reason: unknown };
-  return new CommandError(
-    "failed",
-    "the lock or leadership was lost: another client may hold it now",
-    {
-      why: reason instanceof Error ? [reason.message] : [],
-    },
-  );
+  return new CommandError("failed", `${subject} was lost: another client may hold it now`, {
+    why: reason instanceof Error ? [reason.message] : [],
+  });
+}
+
+interface RunOptions {
+  /** Names the lock in the error when it is lost. */
+  readonly subject: string;
+  readonly grace: number;
+  readonly interrupted: AbortSignal;
 }
 
 async function runWith(
   context: CommandContext,
   held: Lock,
   words: readonly string[],
-  { grace, interrupted }: { readonly grace: number; readonly interrupted: AbortSignal },
+  { subject, grace, interrupted }: RunOptions,
 ): Promise<number> {
   const key = textOfBytes(held.key);
   const token = String(held.token);
@@ -128,7 +137,7 @@ async function runWith(
     if (!lost.aborted) await Promise.race([child.ended, once(lost, "abort")]);
     if (!held.signal.aborted) return await child.ended;
     await child.terminate(grace);
-    throw lostError(lost);
+    throw lostError(subject, lost);
   } finally {
     relay.end();
   }
