@@ -25,6 +25,7 @@ const DOORS: ReadonlyMap<string, string> = new Map([
  */
 const GROWING: readonly string[] = [
   "wire/src/hello.ts",
+  "wire/src/software-version.ts",
   "node/src/kv/kv-state.ts",
   "node/src/kv/snapshot-error.ts",
   "node/src/raft/raft-core.ts",
@@ -49,6 +50,7 @@ const CLIENT_CODES = "wire/src/client/request-error.ts";
 /** A program has to expect new members of these; those of the release are compared. */
 const UNIONS: ReadonlyMap<string, { readonly name: string; readonly key: string }> = new Map([
   ["wire/src/wire-message.ts", { name: "WireMessage", key: "type" }],
+  ["wire/src/requests/index.ts", { name: "ClientRequest", key: "type" }],
   ["node/src/kv/kv-command.ts", { name: "KvCommand", key: "kind" }],
   ["node/src/kv/kv-result.ts", { name: "KvResult", key: "kind" }],
 ]);

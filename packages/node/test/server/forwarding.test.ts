@@ -174,6 +174,18 @@ test("forwarding: a client behind a load balancer writes, locks and reads status
   assert.equal(lock.signal.aborted, false);
 });
 
+test("forwarding: a read is retried at the same endpoint when the load balancer's node stops", async (t) => {
+  const { leader, follower, other } = await startCluster(t);
+  const choices = [follower];
+  const client = await balancedClient(t, () => choices.shift() ?? other);
+  await client.put("a", "1");
+  // The node cannot serve this read before it stops.
+  await cut(t, follower, [leader, other]);
+  const read = client.get("a");
+  await follower.stop();
+  assert.equal((await read).found?.version, 1);
+});
+
 test("forwarding: a client leaves a partitioned node for the load balancer's next choice", async (t) => {
   const { leader, follower, other } = await startCluster(t);
   const choices = [follower];

@@ -27,8 +27,8 @@ const HURRIED_PAUSE_MS = 3;
  * that was reachable before may have died, and its followers need an election timeout to notice.
  */
 const FORWARD_AFTER_MS = 300;
-/** The same for a leader whose address has never worked from here. */
-const FIRST_FORWARD_AFTER_MS = 100;
+/** How long other addresses get to connect before the search settles for the one that works. */
+const CONNECT_GRACE_MS = 100;
 
 /** Longer than an election. */
 const RECONNECT_AFTER_MS = 1000;
@@ -36,7 +36,7 @@ const RECONNECT_AFTER_MS = 1000;
 /** A request that waits for a node. */
 export interface Waiter {
   readonly need: NodeNeed;
-  /** This node has just failed the request, so it is only taken if it leads. */
+  /** This node has just failed the request, so it is used only if it leads, or no other is reachable. */
   readonly avoid: string | null;
   onFound(endpoint: string): void;
 }
@@ -172,8 +172,10 @@ export class NodeSearch {
     if (this.#shouldForward(status)) this.#nodes.forwardThrough(endpoint, status.leaderId);
     const isLeader = this.#nodes.leader === endpoint;
     if (!isLeader) this.#failed(endpoint, notLeading(status));
+    const hasChoice = this.#searchedMs() < CONNECT_GRACE_MS || this.#reachesOther(endpoint);
     for (const waiter of this.#waiters) {
-      if (!isLeader && (waiter.avoid === endpoint || !meets(waiter.need, status))) continue;
+      const isAvoided = hasChoice && waiter.avoid === endpoint;
+      if (!isLeader && (isAvoided || !meets(waiter.need, status))) continue;
       this.#waiters.delete(waiter);
       waiter.onFound(endpoint);
     }
@@ -186,21 +188,29 @@ export class NodeSearch {
     const nowMs = this.#platform.stack.nowMs();
     if (nowMs - Math.max(this.#startedAt, this.#reconnectedAt) < RECONNECT_AFTER_MS) return;
     if (this.#waiters.size === 0 || members.some(({ address }) => address === endpoint)) return;
-    const isOther = (one: string): boolean => one !== endpoint && this.#nodes.link(one).isConnected;
-    if (this.#nodes.endpoints.some(isOther)) return;
+    if (this.#reachesOther(endpoint)) return;
     this.#reconnectedAt = nowMs;
     this.#nodes.link(endpoint).reconnect();
+  }
+
+  #searchedMs(): number {
+    return this.#platform.stack.nowMs() - this.#startedAt;
+  }
+
+  #reachesOther(endpoint: string): boolean {
+    const nodes = this.#nodes;
+    return nodes.endpoints.some((other) => other !== endpoint && nodes.link(other).isConnected);
   }
 
   #shouldForward(status: NodeStatus): boolean {
     if (![...this.#waiters].some(({ need }) => need === "leader")) return false;
     const direct = this.#nodes.unreachedLeader(status);
     if (direct === null) return false;
-    const searchedMs = this.#platform.stack.nowMs() - this.#startedAt;
+    const searchedMs = this.#searchedMs();
     if (direct.wasEverConnected || this.#nodes.leader !== null) {
       return searchedMs >= FORWARD_AFTER_MS;
     }
-    return direct.isUnreachable || searchedMs >= FIRST_FORWARD_AFTER_MS;
+    return direct.isUnreachable || searchedMs >= CONNECT_GRACE_MS;
   }
 }
 
