@@ -34,7 +34,7 @@ test("members: a cluster grows to five, loses its leader for good, and replaces 
     assert.deepEqual(await voters(), ["n1", "n2", "n3", "n4", "n5"]);
     await quorate.succeed("status", "--wait", "healthy", "--timeout", "30s");
     assert.equal((await quorate.status()).up, 5);
-    assert.match((await quorate.fail(9, "add-node", "n2")).stderr, /has a node "n2" already/u);
+    assert.match((await quorate.fail(9, "add-node", "n2")).stderr, /already has a node "n2"/u);
   });
 
   await context.test(
@@ -62,7 +62,7 @@ test("members: a cluster grows to five, loses its leader for good, and replaces 
       assert.equal((await voters()).includes(leader), false);
       assert.equal((await quorate.status()).members.length, 4);
       assert.ok(existsSync(join(quorate.nodeDirectory(leader), "data")));
-      assert.match((await quorate.fail(9, "add-node", leader)).stderr, /used once/u);
+      assert.match((await quorate.fail(9, "add-node", leader)).stderr, /names cannot be reused/u);
     },
   );
 
