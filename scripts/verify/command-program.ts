@@ -14,7 +14,7 @@ export async function commandProgram(): Promise<Command> {
     stdout: nowhere,
     stderr: nowhere,
     environment: {},
-    wayIn: "quorate",
+    commandPrefix: "quorate",
     script: "quorate",
     interrupts: { claim: () => new AbortController().signal, leaveToCommand: () => undefined },
   };

@@ -2,7 +2,7 @@ import { addCommandsFor } from "./commands/index.ts";
 import { runCommandLine } from "./shell/command-line.ts";
 import { exactArguments } from "./shell/exact-arguments.ts";
 import { installInterrupts } from "./process/interrupts.ts";
-import { wayIn } from "./cluster/way-in.ts";
+import { commandPrefixOf } from "./shell/command-prefix.ts";
 
 process.stdout.on("error", endQuietlyOnClosedPipe);
 process.stderr.on("error", endQuietlyOnClosedPipe);
@@ -21,7 +21,11 @@ process.exitCode = await runCommandLine(
     stdout: process.stdout,
     stderr: process.stderr,
     environment: process.env,
-    wayIn: wayIn({ environment: process.env, workingDirectory: process.cwd(), script }),
+    commandPrefix: commandPrefixOf({
+      environment: process.env,
+      workingDirectory: process.cwd(),
+      script,
+    }),
     script,
     interrupts: installInterrupts(),
   },

@@ -32,7 +32,7 @@ async function checkHistory(
       stdout: { write: (chunk) => (stdout += String(chunk)) },
       stderr: { write: (chunk) => (stderr += String(chunk)) },
       environment: { XDG_STATE_HOME: temporaryFolder(context) },
-      wayIn: "quorate",
+      commandPrefix: "quorate",
       script: "/nowhere/quorate",
       interrupts: { claim: () => new AbortController().signal, leaveToCommand: () => undefined },
     },

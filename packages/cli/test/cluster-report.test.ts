@@ -4,11 +4,11 @@ import { test } from "node:test";
 import type { MemberRole, NodeStatus, PeerStatus } from "@quorate/wire";
 
 import type { NodeObservation } from "../src/cluster/node-health.ts";
-import { CatchUp, isSettled, movesOf } from "../src/cluster/cluster-progress.ts";
+import { CatchUp, isSettled, progressFingerprint } from "../src/cluster/cluster-progress.ts";
 import { reportCluster } from "../src/cluster/cluster-report.ts";
 import { describeHealth, describeMissing, repairCommands } from "../src/cluster/cluster-wording.ts";
 import { withoutNode } from "../src/cluster/loss-plan.ts";
-import { admissionOf, isOut } from "../src/cluster/member-progress.ts";
+import { admissionOf, isRemoved } from "../src/cluster/member-progress.ts";
 import { statusOf } from "./dash/synthetic.ts";
 
 const MEMBERS = ["n1", "n2", "n3"].map((id) => ({
@@ -161,15 +161,15 @@ test("report: a staging member has no vote yet, tells how far it is, and nothing
   const report = reportCluster([leader, ...others]);
   assert.deepEqual([report.size, report.up, report.quorum], [3, 3, 2]);
   assert.equal(report.nodes[3]?.memberRole, "staging");
-  assert.equal(report.nodes[3]?.note, "round 2: 2 of 4 entries");
+  assert.equal(report.nodes[3]?.note, "catch-up round 2: 2 of 4 entries");
   assert.equal(isSettled(report), false);
   assert.deepEqual(admissionOf(report, "n4"), {
     kind: "staging",
-    progress: "round 2: 2 of 4 entries",
+    progress: "catch-up round 2: 2 of 4 entries",
   });
   const sent = { ...peer, snapshotOffset: 1_500_000, snapshotBytes: 12_000_000 };
   const installing = reportCluster([withFourth("staging", { peers: [sent] }), ...others]);
-  assert.equal(installing.nodes[3]?.note, "is sent a snapshot: 1.5 MB of 12.0 MB");
+  assert.equal(installing.nodes[3]?.note, "receiving a snapshot: 1.5 MB of 12.0 MB");
 });
 
 test("report: a new voter is not admitted before the change that gives it its vote is over", () => {
@@ -177,7 +177,7 @@ test("report: a new voter is not admitted before the change that gives it its vo
   const fourth = { id: "n4", address: "n4:1", voter: true, role: "voter" } as const;
   const outcomeOf = (facts: Partial<NodeStatus>): unknown[] => {
     const report = reportCluster([withFourth("voter", facts), ...others]);
-    return [admissionOf(report, "n4")?.kind, isSettled(report), isOut(report, "n9")];
+    return [admissionOf(report, "n4")?.kind, isSettled(report), isRemoved(report, "n9")];
   };
   const joint = { members: [...MEMBERS, { ...fourth, incoming: true as const }] };
   assert.deepEqual(outcomeOf(joint), ["staging", false, false]);
@@ -195,14 +195,14 @@ test("report: a learner and a retired node are told with the command that goes o
   assert.equal(retired.nodes[3]?.health, "retired");
   assert.equal(retired.nodes[3]?.note, "removed: quorate remove-node n4");
   assert.equal(isSettled(retired), true);
-  assert.equal(isOut(retired, "n4"), true);
-  assert.equal(isOut(learner, "n4"), false);
+  assert.equal(isRemoved(retired, "n4"), true);
+  assert.equal(isRemoved(learner, "n4"), false);
 });
 
 test("report: a leader that is to go is not out before another one leads", () => {
   const members = MEMBERS.filter(({ id }) => id !== "n1");
   const led = answered("n1", { role: "leader", members, configurationIndex: 4 });
-  assert.equal(isOut(reportCluster([led, answered("n2"), answered("n3")]), "n1"), false);
+  assert.equal(isRemoved(reportCluster([led, answered("n2"), answered("n3")]), "n1"), false);
   const next = answered("n2", {
     role: "leader",
     leaderId: "n2",
@@ -211,7 +211,7 @@ test("report: a leader that is to go is not out before another one leads", () =>
     configurationIndex: 4,
   });
   const follower = answered("n3", { leaderId: "n2", currentTerm: 3 });
-  assert.equal(isOut(reportCluster([next, follower]), "n1"), true);
+  assert.equal(isRemoved(reportCluster([next, follower]), "n1"), true);
   const uncommitted = {
     ...next,
     answer: {
@@ -225,7 +225,7 @@ test("report: a leader that is to go is not out before another one leads", () =>
       }),
     },
   };
-  assert.equal(isOut(reportCluster([uncommitted, follower]), "n1"), false);
+  assert.equal(isRemoved(reportCluster([uncommitted, follower]), "n1"), false);
 });
 
 test("report: a node that others refuse is told with what they say, remedy included", () => {
@@ -256,7 +256,7 @@ test("report: a node without its data, and a full disk, are told with what repai
   const report = reportCluster([LEADER, answered("n2", { storageState: "full" }), lost]);
   assert.equal(report.nodes[2]?.health, "lost data");
   assert.deepEqual(repairCommands(report.nodes), ["quorate member replace n3"]);
-  assert.match(describeMissing(report.nodes) ?? "", /n3 is down, with all data deleted/u);
+  assert.match(describeMissing(report.nodes) ?? "", /n3 is down \(data deleted\)/u);
   assert.equal(report.nodes[1]?.health, "disk full");
   assert.equal(report.health, "degraded");
 });
@@ -268,9 +268,12 @@ test("report: what a disk waits for is named, whether or not writes go on", () =
     answered("n2", { storageState: "full", storageShortage }),
     answered("n3", { storageShortage: "this process has no free file descriptor" }),
   ]).nodes;
-  assert.equal(full?.note, `waits: ${storageShortage}; reads go on`);
+  assert.equal(full?.note, `cannot write: ${storageShortage}; reads continue`);
   assert.equal(short?.health, "ok");
-  assert.match(short?.note ?? "", /^a snapshot waits: this process has no free file descriptor$/u);
+  assert.match(
+    short?.note ?? "",
+    /^snapshot postponed: this process has no free file descriptor$/u,
+  );
 });
 
 /** A node that reports its ends of the lines to `others` as cut. */
@@ -325,13 +328,15 @@ test("report: if both sides report a refusal, the leader's follower is not the r
   ]);
   const healths = report.nodes.map(({ health }) => health);
   assert.deepEqual(healths, ["ok", "ok", "refused"]);
-  assert.deepEqual(report.reasons, [`n3 is refused by others: ${refusal}`]);
+  assert.deepEqual(report.reasons, [`n3 is refused by its peers: ${refusal}`]);
 });
 
 test("report: what answers for another cluster is no node of this one", () => {
   const report = reportCluster([LEADER, answered("n2"), answered("n3", { clusterId: "other" })]);
   assert.deepEqual([report.up, report.size, report.health], [2, 3, "degraded"]);
-  assert.deepEqual(report.reasons, ["n3 is unreachable: node n3 of cluster other answers there"]);
+  assert.deepEqual(report.reasons, [
+    "n3 is unreachable: node n3 of cluster other answers at its address",
+  ]);
 });
 
 test("report: where a dead node leaves neither side a majority, nothing can be committed", () => {
@@ -382,11 +387,12 @@ test("report: a node that takes in its data is starting, not down, and nobody is
   assert.deepEqual(repairCommands(report.nodes), []);
   assert.equal(describeMissing(report.nodes), "n3 is starting");
   const all = reportCluster([starting("n1", 1, 1), starting("n2", 2, 2)]);
-  assert.equal(describeHealth(all).text, "no node answers yet: they start.");
+  assert.equal(describeHealth(all).text, "no node answers yet: the nodes are starting.");
 });
 
 test("report: what moves is of nodes that are not level, and a new term is none", () => {
-  const moves = (...nodes: readonly NodeObservation[]): string => movesOf(reportCluster(nodes));
+  const moves = (...nodes: readonly NodeObservation[]): string =>
+    progressFingerprint(reportCluster(nodes));
   assert.notEqual(moves(LEADER, starting("n3", 43, 9)), moves(LEADER, starting("n3", 43, 10)));
   const led = answered("n1", { role: "leader", commitIndex: 9_000, lastApplied: 9_000 });
   const at = (lastApplied: number): NodeObservation => answered("n2", { lastApplied });
@@ -412,7 +418,7 @@ test("report: a voter that answers but does not keep up makes no loss safe", () 
     describeHealth(report).text,
     "degraded: leader n1, term 2. 3/3 up, 1 lagging; no more loss is safe. n3 is not keeping up with the leader.",
   );
-  assert.equal(report.nodes[2]?.note, "has confirmed 2 of 4 entries");
+  assert.equal(report.nodes[2]?.note, "has acknowledged 2 of 4 entries");
   const left = ["n1", "n2", "n3"].map((id) => withoutNode(report, id).lossesSafe);
   assert.deepEqual(left, [-1, -1, 0]);
   const leaderless = answered("n3", { leaderId: null });

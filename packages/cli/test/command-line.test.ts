@@ -30,7 +30,7 @@ async function quorate(
       stdout: { write: (chunk) => (stdout += String(chunk)) },
       stderr: { write: (chunk) => (stderr += String(chunk)) },
       environment: { XDG_STATE_HOME: temporaryFolder(context), ...environment },
-      wayIn: "quorate",
+      commandPrefix: "quorate",
       script: "/nowhere/quorate",
       interrupts: { claim: () => new AbortController().signal, leaveToCommand: () => undefined },
     },
@@ -220,7 +220,7 @@ test("status: waiting in vain is exit 8", async (context) => {
   const args = ["status", "--wait", "leader", "--endpoints", NOBODY, "--timeout", "200ms"];
   const { code, stderr } = await quorate(context, args);
   assert.equal(code, 8);
-  assert.match(stderr, /not leader after 200 ms/u);
+  assert.match(stderr, /the cluster has no leader with a quorum after 200 ms/u);
 });
 
 test("local commands: what is left of a cluster is not offered in its own place", async (context) => {

@@ -5,8 +5,8 @@ import { Hints } from "../src/shell/hints.ts";
 
 const COMMANDS = ["up", "down", "start", "status", "get", "member", "ps", "help", "check-history"];
 
-function hints(wayIn = "npx quorate"): Hints {
-  return new Hints(wayIn, (name) => COMMANDS.includes(name));
+function hints(commandPrefix = "npx quorate"): Hints {
+  return new Hints(commandPrefix, (name) => COMMANDS.includes(name));
 }
 
 test("a command in a hint begins with the way in that was used", () => {

@@ -188,7 +188,7 @@ test("status and the dashboard: the same health, leader and reasons for any clus
 });
 
 const blamed = (node: string): string =>
-  `the state of ${node} is not that of the others: quorate member replace ${node}`;
+  `the state of ${node} differs from the majority's: quorate member replace ${node}`;
 const undecided = (sides: string): string =>
   `the states differ (${sides}), and no majority shows which is right`;
 const ALARM = { differsFrom: "n2" };
@@ -199,11 +199,11 @@ const STORES: readonly (readonly [string, (Partial<NodeStatus> | null)[], string
   ["a follower differs", [{}, {}, ALARM], [blamed("n3")]],
   ["the leader differs", [ALARM, {}, ALARM], [blamed("n2")]],
   ["the leader differs while a member is down", [ALARM, {}, ALARM, ALARM, null], [blamed("n2")]],
-  ["one against one", [ALARM, {}, null], [undecided("n2 against n1")]],
+  ["one versus one", [ALARM, {}, null], [undecided("n2 versus n1")]],
   [
     "three states",
     [{ ...A, ...ALARM }, B, { ...C, ...ALARM }],
-    [undecided("n1 against n2 against n3")],
+    [undecided("n1 versus n2 versus n3")],
   ],
   ["the wrong member is down", [null, A, { ...A, differsFrom: "n1" }], [blamed("n1")]],
   ["an idle cluster after the remedy", [{ ...A, ...ALARM }, A, { ...A, ...ALARM }], []],
@@ -218,12 +218,12 @@ const STORES: readonly (readonly [string, (Partial<NodeStatus> | null)[], string
   [
     "a nearly full store",
     [{}, { storeBytes: 80 }, {}],
-    ["the store is 80 % full; then puts are refused: delete keys, or quorate compact"],
+    ["the store is 80 % full; puts will be rejected at 100 %: delete keys, or run quorate compact"],
   ],
   [
     "a full store",
     [{}, { storeBytes: 100 }, {}],
-    ["the store is 100 % full; puts are refused: delete keys, or quorate compact"],
+    ["the store is 100 % full; puts are rejected: delete keys, or run quorate compact"],
   ],
 ];
 

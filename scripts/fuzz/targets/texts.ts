@@ -191,7 +191,7 @@ export function commandLineTarget(): Target {
           stdin: Readable.from([]),
           stdout: { write: (chunk) => (stdout += String(chunk)) },
           stderr: { write: (chunk) => (stderr += String(chunk)) },
-          wayIn: "quorate",
+          commandPrefix: "quorate",
           script: "/nowhere/quorate",
           environment: { XDG_STATE_HOME: "/nowhere" },
           interrupts: {

@@ -2,7 +2,7 @@ import type { NodeId } from "@quorate/wire";
 import type { QuorateClient } from "@quorate/wire/client";
 
 import { connect } from "../connect.ts";
-import type { ClusterReport } from "../cluster/cluster-report.ts";
+import type { ClusterReport } from "../cluster/report-types.ts";
 import { ClusterWatch } from "../cluster/cluster-watch.ts";
 import { lock, targetOf } from "../commands/local/lifecycle.ts";
 import type { CommandContext } from "../shell/context.ts";

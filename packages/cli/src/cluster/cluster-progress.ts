@@ -1,12 +1,12 @@
 import type { LogIndex, NodeId, NodeStatus } from "@quorate/wire";
 
-import type { ClusterReport, NodeReport } from "./cluster-report.ts";
-import { isChangeOver, leaderStatus } from "./member-progress.ts";
+import type { ClusterReport, NodeReport } from "./report-types.ts";
+import { isChangeComplete, leaderStatus } from "./member-progress.ts";
 import { statusOf } from "./node-health.ts";
 
 /**
- * Whether the leader has committed an entry of its own term: only from then on is its commit
- * index that of the cluster (Raft §5.4.2).
+ * Whether the leader has committed an entry of its own term. Until it has, its commit index may be
+ * behind the cluster's (Raft §5.4.2).
  */
 function hasCommittedInItsTerm({
   currentTerm,
@@ -23,12 +23,12 @@ function isFollowing(node: NodeReport, leader: NodeReport): boolean {
   return node.leaderId === leader.id && node.health !== "lagging";
 }
 
-/** How many entries a busy node may lack at any moment, or still have to apply. */
+/** How many entries a node under load may be missing, or have yet to apply, at any moment. */
 const IN_FLIGHT_MAX = 1_000;
 
 /**
- * Whether each of these nodes follows the one leader and has all that it has committed. A node that
- * has just started knows its whole log at once, but applies it afterwards. Until then reads wait.
+ * Whether each of these nodes follows the leader and has all committed entries. A restarted node
+ * has its whole log at once but still has to apply it, and reads block until then.
  */
 export function haveCaughtUp(report: ClusterReport, ids: readonly NodeId[]): boolean {
   const { leader } = report;
@@ -43,13 +43,13 @@ export function haveCaughtUp(report: ClusterReport, ids: readonly NodeId[]): boo
 }
 
 /**
- * Judges in several looks whether nodes have caught up. The goal is what was committed when a
- * leader was first seen, because clients may write all the time.
+ * Tracks, across successive reports, whether nodes have caught up. Clients may keep writing, so the
+ * target is fixed: the commit index when a leader was first seen.
  */
 export class CatchUp {
   #committed: LogIndex | null = null;
 
-  /** Whether these nodes follow the leader, and have applied all that there was. */
+  /** Whether these nodes follow the leader and have applied the log up to the target. */
   isDone({ leader, nodes }: ClusterReport, ids: readonly NodeId[]): boolean {
     const status = leader === null ? null : statusOf(leader);
     if (leader === null || status === null || !hasCommittedInItsTerm(status)) return false;
@@ -63,22 +63,22 @@ export class CatchUp {
   }
 }
 
-/** Whether a node follows this leader and lacks no more than a busy one does at any moment. */
-function isNearlyLevel(node: NodeReport, leader: NodeReport): boolean {
+/** Whether a node follows this leader and is no further behind than is normal under load. */
+function isNearlyCaughtUp(node: NodeReport, leader: NodeReport): boolean {
   const applied = statusOf(node)?.lastApplied ?? 0;
   const isNear = (leader.commitIndex ?? 0) - applied <= IN_FLIGHT_MAX;
   return node.leaderId === leader.id && isNear;
 }
 
 /**
- * Describes what moves while nodes start and catch up, if they lack much. A different text than
- * before means progress. Terms do not count, because they grow as long as nobody is elected. The
- * writes of clients do not count either.
+ * A fingerprint of the nodes that are starting or far behind: it changes when they make progress.
+ * Terms are left out, because they grow while elections fail. So are nodes that are nearly caught
+ * up, whose indexes change with every client write.
  */
-export function movesOf({ nodes, leader }: ClusterReport): string {
+export function progressFingerprint({ nodes, leader }: ClusterReport): string {
   const peers = leader === null ? [] : (statusOf(leader)?.peers ?? []);
-  const behind = nodes.filter((node) => leader === null || !isNearlyLevel(node, leader));
-  const moves = behind.map((node) => {
+  const behind = nodes.filter((node) => leader === null || !isNearlyCaughtUp(node, leader));
+  const positions = behind.map((node) => {
     const peer = peers.find(({ id }) => id === node.id);
     return [
       node.id,
@@ -90,19 +90,19 @@ export function movesOf({ nodes, leader }: ClusterReport): string {
       peer?.snapshotOffset ?? null,
     ];
   });
-  return JSON.stringify(moves);
+  return JSON.stringify(positions);
 }
 
 /**
- * Whether all members are up, follow one leader and know the same commit index, and no change of
- * members is under way.
+ * Whether all members are up, follow one leader and have the same commit index, and no membership
+ * change is in progress.
  */
 export function isSettled(report: ClusterReport): boolean {
   const members = report.nodes.filter((node) => node.memberRole !== null);
   const leader = leaderStatus(report);
-  const isMoving =
+  const isChanging =
     members.some(({ memberRole }) => memberRole === "staging") ||
-    (leader !== null && !isChangeOver(leader));
+    (leader !== null && !isChangeComplete(leader));
   const ids = members.map((node) => node.id);
-  return report.health === "healthy" && !isMoving && haveCaughtUp(report, ids);
+  return report.health === "healthy" && !isChanging && haveCaughtUp(report, ids);
 }

@@ -3,27 +3,24 @@ import type { Subscription } from "@quorate/wire/client";
 import type { QuorateClient } from "@quorate/wire/client";
 
 import { connect } from "../connect.ts";
-import type { ClusterReport } from "./cluster-report.ts";
+import type { ClusterReport } from "./report-types.ts";
 import type { NodeAnswer, NodeObservation } from "./node-health.ts";
 import { followNode } from "./follow-member.ts";
-import { movesOf } from "./cluster-progress.ts";
+import { progressFingerprint } from "./cluster-progress.ts";
 import { reportCluster } from "./cluster-report.ts";
 import type { Target } from "../shell/context.ts";
 import type { KnownNode } from "./observe.ts";
 import { answerOfFailure, observeNode } from "./node-answer.ts";
 import { knownNodes, membersNotAsked, startOf } from "./observe.ts";
-import type { PatienceLimits, Verdict } from "./patience.ts";
-import { Patience } from "./patience.ts";
+import type { ProgressLimits, ProgressState } from "./progress-timeout.ts";
+import { ProgressTimeout } from "./progress-timeout.ts";
 
 const RECONNECT_MS = 50;
 const CONNECT_TIMEOUT_MS = 1_000;
 const STATE_RATE_HZ = 50;
-const MOVES_INTERVAL_MS = 250;
+const PROGRESS_CHECK_INTERVAL_MS = 250;
 
-/**
- * Follows the state of every node over streams that stay open. So a change is seen at once, and not
- * only when somebody asks again.
- */
+/** Subscribes to the status of every node, so that changes are seen at once, without polling. */
 export class ClusterWatch {
   readonly #target: Target;
   readonly #client: QuorateClient;
@@ -33,13 +30,13 @@ export class ClusterWatch {
   readonly #reconnects: Map<string, NodeJS.Timeout> = new Map();
   readonly #listeners: Set<() => void> = new Set();
   /**
-   * Once for all that came in a turn of the loop. A look takes a while on a busy machine: with one for each
-   * state, the nodes that talk would keep this from hearing the others.
+   * Listeners are notified once per turn of the event loop. Building a report is slow on a busy
+   * machine, so a report per update would let the active nodes starve the others.
    */
-  #tellSoon: NodeJS.Immediate | null = null;
+  #pendingNotification: NodeJS.Immediate | null = null;
   #isClosed = false;
 
-  /** At most `stateRateHz` states of a node a second are told. */
+  /** Each node sends at most `stateRateHz` updates per second. */
   constructor(target: Target, stateRateHz: number = STATE_RATE_HZ) {
     this.#target = target;
     this.#stateRateHz = stateRateHz;
@@ -52,23 +49,21 @@ export class ClusterWatch {
     for (const address of addresses) this.#subscribe(address, null);
   }
 
-  /** The cluster as the newest state of each node tells it. */
+  /** A report built from each node's latest status. */
   report(): ClusterReport {
     const known = knownNodes(this.#target).map((node) => this.#observe(node));
     const more = membersNotAsked(known).map((node) => this.#observe(node));
     return reportCluster([...known, ...more]);
   }
 
-  /**
-   * Whether every node has answered, or is known to be silent. Only then are the counts no guess.
-   */
+  /** Whether every node has replied or is known not to. Until then the counts are incomplete. */
   hasHeardAll(): boolean {
-    const mute = knownNodes(this.#target).filter(
+    const stopped = knownNodes(this.#target).filter(
       ({ local }) => local !== null && local.state !== "running",
     );
     const asked = [...this.#subscriptions.keys()];
     return asked.every(
-      (address) => this.#answers.has(address) || mute.some((node) => node.address === address),
+      (address) => this.#answers.has(address) || stopped.some((node) => node.address === address),
     );
   }
 
@@ -78,11 +73,11 @@ export class ClusterWatch {
   }
 
   /**
-   * Resolves with what `look` finds, as soon as it is not null; with null after `timeoutMs`.
-   * `look` is called at once and after every change.
+   * Resolves with the first non-null result of `check`, or with null after `timeoutMs`. Calls
+   * `check` at once and after every change.
    */
   until<T>(
-    look: (report: ClusterReport) => T | null,
+    check: (report: ClusterReport) => T | null,
     timeoutMs: number,
     signal: AbortSignal | null,
   ): Promise<T | null> {
@@ -94,7 +89,7 @@ export class ClusterWatch {
         settle();
       };
       const onChange = (): void => {
-        const found = look(this.report());
+        const found = check(this.report());
         if (found !== null) finish(() => resolve(found));
       };
       const onAbort = (): void => finish(() => reject(signal?.reason as Error));
@@ -110,27 +105,27 @@ export class ClusterWatch {
   }
 
   /**
-   * Like {@link until}, but waits as long as the nodes that are behind make progress. If nothing
-   * was found, `verdict` says why it ended.
+   * Like {@link until}, but keeps waiting while the nodes that are behind make progress. If `found`
+   * is null, `state` gives the reason.
    */
-  async whileMoving<T>(
-    look: (report: ClusterReport) => T | null,
-    limits: PatienceLimits,
+  async untilOrStalled<T>(
+    check: (report: ClusterReport) => T | null,
+    limits: ProgressLimits,
     signal: AbortSignal | null,
-  ): Promise<{ readonly found: T | null; readonly verdict: Verdict }> {
-    const patience = new Patience(limits);
+  ): Promise<{ readonly found: T | null; readonly state: ProgressState }> {
+    const timeout = new ProgressTimeout(limits);
     for (;;) {
-      const verdict = patience.judge(movesOf(this.report()));
+      const state = timeout.check(progressFingerprint(this.report()));
       const leftMs =
-        verdict === "wait" ? Math.min(MOVES_INTERVAL_MS, limits.longestMs ?? Infinity) : 0;
-      const found = await this.until(look, leftMs, signal);
-      if (found !== null || verdict !== "wait") return { found, verdict };
+        state === "wait" ? Math.min(PROGRESS_CHECK_INTERVAL_MS, limits.totalMs ?? Infinity) : 0;
+      const found = await this.until(check, leftMs, signal);
+      if (found !== null || state !== "wait") return { found, state };
     }
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    if (this.#tellSoon !== null) clearImmediate(this.#tellSoon);
+    if (this.#pendingNotification !== null) clearImmediate(this.#pendingNotification);
     for (const timer of this.#reconnects.values()) clearTimeout(timer);
     for (const subscription of this.#subscriptions.values()) subscription.cancel();
     await this.#client.close();
@@ -146,38 +141,38 @@ export class ClusterWatch {
       stream: { stateRateMaxHz: this.#stateRateHz },
     };
     const subscription = followNode(options, {
-      onState: (status) => this.#learn(address, { kind: "answered", status }),
-      onForwardedState: (forwarded) => this.#learn(address, { kind: "answered", ...forwarded }),
-      onDelta: (changed) => this.#change(address, changed),
+      onState: (status) => this.#record(address, { kind: "answered", status }),
+      onForwardedState: (forwarded) => this.#record(address, { kind: "answered", ...forwarded }),
+      onDelta: (changed) => this.#applyDelta(address, changed),
       onEvents: () => undefined,
       onTick: () => undefined,
       onGap: () => undefined,
-      onDisconnect: (error) => this.#lose(address, member, error),
+      onDisconnect: (error) => this.#onDisconnect(address, member, error),
     });
     this.#subscriptions.set(address, subscription);
   }
 
-  #learn(address: string, answer: NodeAnswer): void {
+  #record(address: string, answer: NodeAnswer): void {
     this.#answers.set(address, answer);
     const members = answer.kind === "answered" ? answer.status.members : [];
     for (const member of members) {
       if (!this.#subscriptions.has(member.address)) this.#subscribe(member.address, member.id);
     }
-    this.#tellSoon ??= setImmediate(() => {
-      this.#tellSoon = null;
+    this.#pendingNotification ??= setImmediate(() => {
+      this.#pendingNotification = null;
       for (const listener of this.#listeners) listener();
     });
   }
 
-  #change(address: string, changed: Partial<NodeStatus>): void {
+  #applyDelta(address: string, changed: Partial<NodeStatus>): void {
     const before = this.#answers.get(address);
     if (before?.kind !== "answered") return;
-    this.#learn(address, { kind: "answered", status: { ...before.status, ...changed } });
+    this.#record(address, { kind: "answered", status: { ...before.status, ...changed } });
   }
 
-  #lose(address: string, member: NodeId | null, error: unknown): void {
+  #onDisconnect(address: string, member: NodeId | null, error: unknown): void {
     if (this.#isClosed) return;
-    this.#learn(address, answerOfFailure(error));
+    this.#record(address, answerOfFailure(error));
     this.#reconnects.set(
       address,
       setTimeout(() => this.#subscribe(address, member), RECONNECT_MS),

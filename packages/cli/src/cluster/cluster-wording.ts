@@ -1,9 +1,9 @@
-import type { ClusterReport, NodeReport } from "./cluster-report.ts";
-import { areWhat, MISSING_WORDS } from "./health-reasons.ts";
-import { isAimedAt, isStuck } from "./node-health.ts";
+import type { ClusterReport, NodeReport } from "./report-types.ts";
+import { describeNodesAs, MISSING_DESCRIPTIONS } from "./health-reasons.ts";
+import { hasInjectedFaults, isStuck } from "./node-health.ts";
 import { votingGroups } from "./safe-losses.ts";
 
-/** `2/3 up`, and whatever else decides whether that is enough. */
+/** `2/3 up`, followed by any other count that affects the quorum. */
 function describeVotes({ up, size, together, members, nodes }: ClusterReport): string {
   const [voters = [], old] = votingGroups(members);
   const stuck = nodes.filter((node) => isStuck(node) && voters.includes(node.id));
@@ -21,15 +21,15 @@ function describeVotes({ up, size, together, members, nodes }: ClusterReport): s
 /** `2/3 up; no more loss is safe`. */
 export function describeMargin(report: ClusterReport): string {
   const { quorum, lossesSafe, members } = report;
-  const there = describeVotes(report);
-  const needed = votingGroups(members).length > 1 ? "a majority of both is" : `${quorum} are`;
-  if (lossesSafe < 0) return `${there}, ${needed} needed: no quorum`;
-  if (lossesSafe === 0) return `${there}; no more loss is safe`;
-  if (lossesSafe === 1) return `${there}; one more loss is safe`;
-  return `${there}; ${lossesSafe} more losses are safe`;
+  const votes = describeVotes(report);
+  const needed = votingGroups(members).length > 1 ? "a majority of both sets is" : `${quorum} are`;
+  if (lossesSafe < 0) return `${votes}, ${needed} needed: no quorum`;
+  if (lossesSafe === 0) return `${votes}; no more loss is safe`;
+  if (lossesSafe === 1) return `${votes}; one more loss is safe`;
+  return `${votes}; ${lossesSafe} more losses are safe`;
 }
 
-/** One sentence on the cluster's health, with the sign that also says it without colour. */
+/** A summary of the cluster's health, with a sign that conveys it without colour. */
 export function describeHealth(report: ClusterReport): { sign: "✓" | "!" | "✗"; text: string } {
   const margin = [describeMargin(report), ...report.reasons].map((text) => `${text}.`).join(" ");
   const led = `leader ${report.leader?.id ?? "-"}, term ${report.term ?? "-"}`;
@@ -39,17 +39,17 @@ export function describeHealth(report: ClusterReport): { sign: "✓" | "!" | "�
     case "degraded":
       return { sign: "!", text: `degraded: ${led}. ${margin}` };
     case "noLeader":
-      return { sign: "!", text: `no leader: an election is under way. ${margin}` };
+      return { sign: "!", text: `no leader: an election is in progress. ${margin}` };
     case "noQuorum":
       return { sign: "✗", text: `nothing can be committed: ${margin}` };
     case "unreachable":
       return report.nodes.some(({ health }) => health === "starting")
-        ? { sign: "!", text: "no node answers yet: they start." }
+        ? { sign: "!", text: "no node answers yet: the nodes are starting." }
         : { sign: "✗", text: "no node answers." };
   }
 }
 
-/** Commands that bring back what is down or paused. */
+/** Commands that restore down or paused nodes, and remove injected faults. */
 export function repairCommands(nodes: readonly NodeReport[]): string[] {
   const local = nodes.filter((node) => node.localState !== null);
   const down = local.filter((node) => node.health === "down").map((node) => node.id);
@@ -58,17 +58,19 @@ export function repairCommands(nodes: readonly NodeReport[]): string[] {
   return [
     ...(down.length > 0 ? [`quorate start ${down.join(" ")}`] : []),
     ...(paused.length > 0 ? [`quorate resume ${paused.join(" ")}`] : []),
-    ...(nodes.some((node) => node.cutFrom.length > 0 || isAimedAt(node)) ? ["quorate heal"] : []),
-    // Last, because it takes the majority that the others bring back.
+    ...(nodes.some((node) => node.cutFrom.length > 0 || hasInjectedFaults(node))
+      ? ["quorate heal"]
+      : []),
+    // Last, because a replacement needs the majority that the other commands restore.
     ...lost.map((id) => `quorate member replace ${id}`),
   ];
 }
 
 /** Why nodes are missing: `n2 and n3 are down (connection refused)`. */
 export function describeMissing(nodes: readonly NodeReport[]): string | null {
-  const parts = MISSING_WORDS.flatMap(([health, words]) => {
+  const parts = MISSING_DESCRIPTIONS.flatMap(([health, words]) => {
     const found = nodes.filter((node) => node.health === health);
-    return found.length === 0 ? [] : [areWhat(found, words)];
+    return found.length === 0 ? [] : [describeNodesAs(found, words)];
   });
   return parts.length === 0 ? null : parts.join(", ");
 }

@@ -6,18 +6,18 @@ import type {
   SubscriptionHandlers,
 } from "@quorate/wire/client";
 
-/** A direct stream has this long to deliver its first state before another node is asked too. */
+/** How long a direct stream has to deliver its first status before other nodes are queried too. */
 const DIRECT_HEAD_START_MS = 200;
 const POLL_INTERVAL_MS = 200;
 const DIRECT_RETRY_MS = 1000;
 
-/** A member's status that the node at the endpoint `via` has fetched. */
+/** A member's status, fetched by the node at the endpoint `via`. */
 export interface ForwardedStatus {
   readonly status: NodeStatus;
   readonly via: string;
 }
 
-/** Asks the nodes at `endpoints` for the status of a member. Null: none of them reaches it. */
+/** Asks the nodes at `endpoints` for a member's status. Null if none of them can reach it. */
 export async function statusThrough(
   client: Pick<QuorateClient, "status">,
   endpoints: readonly string[],
@@ -31,16 +31,22 @@ export async function statusThrough(
 }
 
 export interface MemberHandlers extends SubscriptionHandlers {
-  /** Replaces the stream while the member is out of reach: no events are reported then. */
+  /**
+   * Called in place of the stream's handlers while the member is not directly reachable. No events
+   * are reported during that time.
+   */
   onForwardedState(forwarded: ForwardedStatus): void;
 }
 
 export interface FollowOptions {
   readonly client: Pick<QuorateClient, "status" | "subscribe">;
   readonly address: string;
-  /** The member that has this address; null: the user gave the address. */
+  /** The member at this address; null if the user gave the address. */
   readonly member: NodeId | null;
-  /** The endpoints that may be asked for the member. Empty for a local cluster, whose nodes are all in reach. */
+  /**
+   * Endpoints that may be asked for the member's status. Empty for a local cluster, whose nodes are
+   * all directly reachable.
+   */
   readonly endpoints: readonly string[];
   readonly stream: SubscribeOptions;
 }
@@ -48,8 +54,9 @@ export interface FollowOptions {
 type StreamError = Parameters<SubscriptionHandlers["onDisconnect"]>[0];
 
 /**
- * Subscribes to a member. While its address does not work from here, as behind a load balancer, its
- * status is polled through the user's endpoints. `onDisconnect` means that both ways have failed.
+ * Subscribes to a member. While its address is unreachable from here, as behind a load balancer,
+ * its status is polled through the user's endpoints. `onDisconnect` means that both routes have
+ * failed.
  */
 export function followNode(
   options: FollowOptions,
@@ -67,9 +74,9 @@ class MemberFollower {
   readonly #options: MemberOptions;
   readonly #handlers: MemberHandlers;
   #direct: Subscription;
-  /** Why the last direct attempt failed; null: none has. */
+  /** Why the last direct attempt failed; null if none has. */
   #directError: StreamError | null = null;
-  #state: "trying" | "forwarded" | "noOtherWay" | "streaming" | "ended" = "trying";
+  #state: "trying" | "forwarded" | "directOnly" | "streaming" | "ended" = "trying";
   #isPolling = false;
   #pollTimer: NodeJS.Timeout;
   #retryTimer: NodeJS.Timeout | undefined;
@@ -104,7 +111,7 @@ class MemberFollower {
 
   #directFailed(error: StreamError): void {
     this.#directError = error;
-    if (this.#state === "streaming" || this.#state === "noOtherWay") {
+    if (this.#state === "streaming" || this.#state === "directOnly") {
       this.#end(error);
       return;
     }
@@ -125,7 +132,7 @@ class MemberFollower {
       this.#pollTimer = setTimeout(() => void this.#poll(), POLL_INTERVAL_MS);
       this.#handlers.onForwardedState(forwarded);
     } else if (this.#directError === null) {
-      this.#state = "noOtherWay";
+      this.#state = "directOnly";
     } else {
       this.#end(this.#directError);
     }

@@ -1,27 +1,27 @@
 import { describeFault, type NodeId } from "@quorate/wire";
 
-import type { ClusterReport, NodeReport } from "./cluster-report.ts";
-import { describeCuts } from "./line-cuts.ts";
+import type { ClusterReport, NodeReport } from "./report-types.ts";
+import { describeCuts } from "./link-cuts.ts";
 import type { NodeHealth } from "./node-health.ts";
 import { refusalOf, statusOf } from "./node-health.ts";
 import { stateSplits } from "./state-splits.ts";
 
-/** What is known of a cluster before it is judged. */
+/** A cluster report before its health is assessed. */
 type Facts = Omit<ClusterReport, "health" | "reasons">;
 
-/** What to call nodes that do not answer. */
-export const MISSING_WORDS: readonly (readonly [NodeHealth, string])[] = [
+/** How to describe nodes that do not reply, by health. */
+export const MISSING_DESCRIPTIONS: readonly (readonly [NodeHealth, string])[] = [
   ["starting", "starting"],
   ["down", "down (connection refused)"],
-  ["lost data", "down, with all data deleted"],
+  ["lost data", "down (data deleted)"],
   ["paused", "paused"],
   ["silent", "silent (connected, no answer)"],
   ["unreachable", "unreachable"],
 ];
 
 /**
- * Each fault of the cluster in words, without an end mark. Everything that keeps it from being
- * healthy is listed, and a healthy cluster has none. Nodes that are no members do not count.
+ * Describes every fault that keeps the cluster from being healthy, without final punctuation. Empty
+ * for a healthy cluster. Non-members are ignored.
  */
 export function reasonsOf(facts: Facts): string[] {
   const ids = new Set(facts.members.map(({ id }) => id));
@@ -29,87 +29,96 @@ export function reasonsOf(facts: Facts): string[] {
     facts.members.length === 0 ? facts.nodes : facts.nodes.filter(({ id }) => ids.has(id));
   return [
     ...missing(nodes),
-    ...nodes.flatMap((node) => troubleOf(node, facts)),
-    ...misunderstandings(nodes, facts),
-    ...wrongPlaces(nodes, facts),
+    ...nodes.flatMap((node) => problemsOf(node, facts)),
+    ...notFollowing(nodes, facts),
+    ...wrongAddresses(nodes, facts),
     ...facts.brokenLinks.map(({ from, to }) => `${from} has no connection to ${to}`),
-    ...lineFaults(nodes, facts),
+    ...linkFaults(nodes, facts),
     ...nodes.flatMap((node) =>
       (statusOf(node)?.aimedFaults ?? []).map(
         (fault) => `${node.id} ${describeFault(fault)}, on purpose`,
       ),
     ),
-    ...differences(nodes),
+    ...stateMismatches(nodes),
     ...fullStore(facts),
   ];
 }
 
-/** With this part of its bytes used, the store is nearly full. */
-const STORE_WARNING_PART = 0.8;
+/** The fraction of its quota at which the store counts as nearly full. */
+const STORE_WARNING_FRACTION = 0.8;
 
 function fullStore({ leader }: Facts): string[] {
   const { storeBytes = 0, storeMaxBytes = 0 } = (leader === null ? null : statusOf(leader)) ?? {};
-  if (storeMaxBytes === 0 || storeBytes < STORE_WARNING_PART * storeMaxBytes) return [];
+  if (storeMaxBytes === 0 || storeBytes < STORE_WARNING_FRACTION * storeMaxBytes) return [];
   const percent = Math.floor((100 * storeBytes) / storeMaxBytes);
-  const then = storeBytes < storeMaxBytes ? "then puts are refused" : "puts are refused";
-  return [`the store is ${percent} % full; ${then}: delete keys, or quorate compact`];
+  const effect =
+    storeBytes < storeMaxBytes ? "puts will be rejected at 100 %" : "puts are rejected";
+  return [`the store is ${percent} % full; ${effect}: delete keys, or run quorate compact`];
 }
 
-/** Replacing a member deletes its data, so that is advised only against a majority of all members. */
-function differences(nodes: readonly NodeReport[]): string[] {
+/**
+ * Replacing a member deletes its data, so it is advised only if a majority of all members agree on
+ * another state.
+ */
+function stateMismatches(nodes: readonly NodeReport[]): string[] {
   const reasons = stateSplits(nodes).map((sides) => {
     const majority = sides.find((side) => side.length > nodes.length / 2);
     if (majority === undefined) {
-      const names = sides.map(namesOf).join(" against ");
+      const names = sides.map(namesOf).join(" versus ");
       return `the states differ (${names}), and no majority shows which is right`;
     }
     const wrong = sides.filter((side) => side !== majority).flat();
-    return `the state of ${namesOf(wrong)} is not that of the others: quorate member replace ${wrong[0]?.id}`;
+    return `the state of ${namesOf(wrong)} differs from the majority's: quorate member replace ${wrong[0]?.id}`;
   });
   return [...new Set(reasons)];
 }
 
 function missing(nodes: readonly NodeReport[]): string[] {
-  return MISSING_WORDS.flatMap(([health, words]) => {
+  return MISSING_DESCRIPTIONS.flatMap(([health, words]) => {
     const found = nodes.filter((node) => node.health === health);
     if (found.length === 0) return [];
-    if (health !== "unreachable") return [`${areWhat(found, words)}`];
+    if (health !== "unreachable") return [describeNodesAs(found, words)];
     return found.map(({ id, answer }) =>
       answer.kind === "unreachable" ? `${id} is ${words}: ${answer.detail}` : `${id} is ${words}`,
     );
   });
 }
 
-/** What a node that answers says of itself. */
-function troubleOf(node: NodeReport, { leader }: Facts): string[] {
+/** Problems of a node that replies. */
+function problemsOf(node: NodeReport, { leader }: Facts): string[] {
   const { id, health, term } = node;
   const leading = leader === null ? null : statusOf(leader);
   switch (health) {
     case "refused":
-      return [`${id} is refused by others: ${refusalOf(node, leading)}`];
+      return [`${id} is refused by its peers: ${refusalOf(node, leading)}`];
     case "disk full":
-      return [`${id} cannot write: ${statusOf(node)?.storageShortage ?? "no space on its disk"}`];
+      return [`${id} cannot write: ${statusOf(node)?.storageShortage ?? "its disk is full"}`];
     case "disk stalled":
-      return [`the disk of ${id} is stalled`];
+      return [`${id}'s disk is stalled`];
     case "lagging":
       return [`${id} is not keeping up with the leader`];
     case "stale leader":
-      return [`${id} still calls itself leader of term ${term}`];
+      return [`${id} is a stale leader from term ${term}`];
     default:
       return [];
   }
 }
 
-const TOLD_OTHERWISE: ReadonlySet<NodeHealth> = new Set(["refused", "stale leader", "minority"]);
+const REPORTED_ELSEWHERE: ReadonlySet<NodeHealth> = new Set([
+  "refused",
+  "stale leader",
+  "minority",
+]);
 
 /**
- * Nodes that answer but do not follow the leader. A cut line that causes this is listed separately.
+ * Nodes that reply but do not follow the leader. A cut link that causes this is listed separately.
  */
-function misunderstandings(nodes: readonly NodeReport[], { leader }: Facts): string[] {
+function notFollowing(nodes: readonly NodeReport[], { leader }: Facts): string[] {
   const open = nodes.filter(
-    (node) => statusOf(node) !== null && node.role !== "leader" && !TOLD_OTHERWISE.has(node.health),
+    (node) =>
+      statusOf(node) !== null && node.role !== "leader" && !REPORTED_ELSEWHERE.has(node.health),
   );
-  // A node that asks for votes has given up its leader, although it may still name it.
+  // A node that is campaigning has given up on its leader, although it may still name it.
   const isLost = ({ role, leaderId }: NodeReport): boolean =>
     role !== "follower" || leaderId === null;
   const late = open.filter(
@@ -117,28 +126,28 @@ function misunderstandings(nodes: readonly NodeReport[], { leader }: Facts): str
   );
   const lost = open.filter(isLost);
   const follows = late.length === 1 ? "follows" : "follow";
-  const whom = leader === null ? "a leader that is gone" : `another leader than ${leader.id}`;
+  const whom = leader === null ? "a leader that is gone" : `a leader other than ${leader.id}`;
   return [
     ...(lost.length === 0
       ? []
-      : [`${namesOf(lost)} ${lost.length === 1 ? "hears" : "hear"} no leader`]),
+      : [`${namesOf(lost)} ${lost.length === 1 ? "has" : "have"} no leader`]),
     ...(late.length === 0 ? [] : [`${namesOf(late)} ${follows} ${whom}`]),
   ];
 }
 
-/** Members whose address leads to a node that refuses the leader. */
-function wrongPlaces(nodes: readonly NodeReport[], { leader }: Facts): string[] {
+/** Members whose address leads to a node that rejects the leader. */
+function wrongAddresses(nodes: readonly NodeReport[], { leader }: Facts): string[] {
   const peers = (leader === null ? null : statusOf(leader))?.peers ?? [];
   return peers.flatMap(({ id, refusal }) => {
     const isMissing = nodes.some((node) => node.id === id && statusOf(node) === null);
-    return refusal === null || !isMissing ? [] : [`${leader?.id} does not reach ${id}: ${refusal}`];
+    return refusal === null || !isMissing ? [] : [`${leader?.id} cannot reach ${id}: ${refusal}`];
   });
 }
 
-function lineFaults(nodes: readonly NodeReport[], facts: Facts): string[] {
+function linkFaults(nodes: readonly NodeReport[], facts: Facts): string[] {
   const weak = nodes.filter((node) => {
     const { faults = [], aimedFaults = [] } = statusOf(node) ?? {};
-    // Aimed ones are told one by one.
+    // Faults in `aimedFaults` are listed individually.
     return (
       faults.some(({ dropRate }) => dropRate < 1) &&
       !aimedFaults.some(({ kind }) => kind === "link")
@@ -146,19 +155,21 @@ function lineFaults(nodes: readonly NodeReport[], facts: Facts): string[] {
   });
   return [
     ...(facts.cuts.length === 0 ? [] : [describePartition(facts)]),
-    ...(weak.length === 0 ? [] : [`lines of ${namesOf(weak)} lose or delay messages on purpose`]),
+    ...(weak.length === 0
+      ? []
+      : [`injected faults drop or delay messages on the links of ${namesOf(weak)}`]),
   ];
 }
 
 /** `Partitioned: {n1} | {n2 n3}`. */
 function describePartition({ cuts, nodes }: Facts): string {
-  const there = nodes.filter((node) => node.memberRole !== null || node.role !== null);
-  const ids: NodeId[] = there.map(({ id }) => id);
+  const present = nodes.filter((node) => node.memberRole !== null || node.role !== null);
+  const ids: NodeId[] = present.map(({ id }) => id);
   return `Partitioned: ${describeCuts(ids, cuts)}`;
 }
 
 /** `n2 and n3 are paused`. */
-export function areWhat(nodes: readonly NodeReport[], words: string): string {
+export function describeNodesAs(nodes: readonly NodeReport[], words: string): string {
   return `${namesOf(nodes)} ${nodes.length === 1 ? "is" : "are"} ${words}`;
 }
 

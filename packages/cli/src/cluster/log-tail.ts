@@ -1,6 +1,9 @@
 import type { LogIndex, NodeStatus, Term } from "@quorate/wire";
 
-/** The term of a node's entry at `index`; null: it is not among the newest, which a status describes. */
+/**
+ * The term of a node's entry at `index`; null if it is outside the log tail that the status
+ * reports.
+ */
 export function reportedTermAt(
   { lastLogIndex, logTail }: NodeStatus,
   index: LogIndex,

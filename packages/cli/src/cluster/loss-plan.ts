@@ -1,6 +1,7 @@
 import type { NodeId } from "@quorate/wire";
 
-import { type ClusterReport, reportCluster } from "./cluster-report.ts";
+import { reportCluster } from "./cluster-report.ts";
+import type { ClusterReport } from "./report-types.ts";
 import { describeMargin } from "./cluster-wording.ts";
 import { isStuck } from "./node-health.ts";
 import type { JsonValue } from "../output/json.ts";
@@ -14,29 +15,32 @@ export function withoutNode({ nodes, lagging }: ClusterReport, id: NodeId): Clus
   return reportCluster(left, lagging);
 }
 
-/** Prints the votes, the majority, and what the loss of each node would leave. Returns the same for JSON. */
+/**
+ * Prints the voters, the majority, and the effect of losing each node. Returns the same data for
+ * JSON output.
+ */
 export function printPlan(printer: Printer, report: ClusterReport): JsonValue {
   const stuck = report.nodes.filter(isStuck).map(({ id }) => id);
   if (stuck.length > 0) printer.line(`${stuck.join(", ")} cannot vote now, which counts as down.`);
   const [voters = [], old] = votingGroups(report.members);
   if (old !== undefined) {
     printer.line(
-      `The members change: it also takes a majority of the old voters, ${old.join(" ")}.`,
+      `A membership change is in progress, so a majority of the old voters is needed too: ${old.join(" ")}.`,
     );
   }
   printer.line(
-    `Votes: ${voters.join(" ")}. A majority is ${report.quorum} of ${report.size}. Now: ${describeMargin(report)}.`,
+    `Voters: ${voters.join(" ")}. A majority is ${report.quorum} of ${report.size}. Now: ${describeMargin(report)}.`,
   );
   const ifLost = report.nodes
     .filter(({ role }) => role !== null)
     .map(({ id }) => {
       const left = withoutNode(report, id);
-      const election = id === report.leader?.id && left.lossesSafe >= 0 ? "an election; " : "";
+      const election = id === report.leader?.id && left.lossesSafe >= 0 ? "new election; " : "";
       printer.line(`  without ${id}: ${election}${describeMargin(left)}`);
       return { id, lossesSafe: left.lossesSafe };
     });
   if (report.size % 2 === 0) {
-    printer.line(`${report.size} voters bear no more losses than ${report.size - 1}.`);
+    printer.line(`${report.size} voters tolerate no more failures than ${report.size - 1}.`);
   }
   return { voters, majority: report.quorum, ifLost };
 }

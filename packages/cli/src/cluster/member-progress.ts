@@ -1,41 +1,45 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
 
 import { describeCatchUp } from "./catch-up.ts";
-import type { ClusterReport } from "./cluster-report.ts";
+import type { ClusterReport } from "./report-types.ts";
 
-/** How far a new member is on its way to voting, as the leader tells of it. */
+/** A new member's progress towards becoming a voter, according to the leader. */
 export type Admission =
   | { readonly kind: "voter" }
-  /** It catches up; `progress` in words: `round 2: 1200 of 3400 entries`. */
+  /** It is catching up. Example of `progress`: `catch-up round 2: 1200 of 3400 entries`. */
   | { readonly kind: "staging"; readonly progress: string }
-  /** The leader gave up on it as too slow or silent, so it follows without a vote. */
+  /** It was too slow or silent to be promoted, so it replicates the log without a vote. */
   | { readonly kind: "learner" }
   | { readonly kind: "notMember" };
 
-/** What the leader of the newest term says; null where nobody leads. */
+/** The leader's status; null if there is no leader. */
 export function leaderStatus(report: ClusterReport): NodeStatus | null {
   const answer = report.leader?.answer;
   return answer?.kind === "answered" ? answer.status : null;
 }
 
 /**
- * Whether this node knows its members to be committed, and they are not those of a joint configuration. Until
- * then a change can be lost or is only half done, and the leader refuses the next one (Raft §6).
+ * Whether this node's configuration is committed and not joint. Until then a change can be lost or
+ * is only half done, and the leader rejects the next one (Raft §6).
  */
-export function isChangeOver({ commitIndex, configurationIndex, members }: NodeStatus): boolean {
+export function isChangeComplete({
+  commitIndex,
+  configurationIndex,
+  members,
+}: NodeStatus): boolean {
   const isJoint = members.some(({ role, incoming }) => role === "leaving" || incoming === true);
   return commitIndex >= configurationIndex && !isJoint;
 }
 
-/** Where a member that was added stands; null while nobody leads. */
+/** The progress of a newly added member; null while there is no leader. */
 export function admissionOf(report: ClusterReport, id: NodeId): Admission | null {
   const leader = leaderStatus(report);
   if (leader === null) return null;
   switch (leader.members.find((member) => member.id === id)?.role) {
     case "voter":
-      return isChangeOver(leader)
+      return isChangeComplete(leader)
         ? { kind: "voter" }
-        : { kind: "staging", progress: "has caught up, and the members agree on its vote" };
+        : { kind: "staging", progress: "caught up; its promotion is being committed" };
     case "staging":
       return { kind: "staging", progress: describeCatchUp(leader, id) };
     case "learner":
@@ -46,10 +50,10 @@ export function admissionOf(report: ClusterReport, id: NodeId): Admission | null
   }
 }
 
-/** Whether a leader that stays has committed a configuration without this node. */
-export function isOut(report: ClusterReport, id: NodeId): boolean {
+/** Whether a leader other than this node has committed a configuration without it. */
+export function isRemoved(report: ClusterReport, id: NodeId): boolean {
   const leader = leaderStatus(report);
   if (leader === null || leader.nodeId === id) return false;
   const isNamed = leader.members.some((member) => member.id === id);
-  return !isNamed && isChangeOver(leader);
+  return !isNamed && isChangeComplete(leader);
 }

@@ -1,27 +1,29 @@
 import type { LogIndex, MemberRole, NodeId, NodeStatus, PeerStatus } from "@quorate/wire";
 
 import { describeCatchUp } from "./catch-up.ts";
-import type { ClusterReport } from "./cluster-report.ts";
+import type { ClusterReport } from "./report-types.ts";
 import type { NodeHealth } from "./node-health.ts";
 import { leaderStatus } from "./member-progress.ts";
 
-/** One member, as the leader tells of it, or the node with the newest configuration. */
+/** One member, according to the leader or else the node with the latest configuration. */
 export interface ReportedMember {
   readonly id: NodeId;
   readonly address: string;
   readonly role: MemberRole;
   readonly isLeader: boolean;
-  /** Null: it was not asked, or is not known by that name. */
+  /** Null if it was not queried, or is not known by this id. */
   readonly health: NodeHealth | null;
-  /** What the reporting node knows of it. Null for that node itself, and if it does not lead. */
+  /**
+   * The reporting node's view of it. Null for that node itself, or if that node is not the leader.
+   */
   readonly peer: PeerStatus | null;
   readonly note: string;
 }
 
-/** Who belongs to the cluster, and which node reported it. */
+/** The cluster's members, and the node that reported them. */
 export interface ReportedMembers {
   readonly configurationIndex: LogIndex;
-  readonly toldBy: NodeId;
+  readonly reportedBy: NodeId;
   readonly members: readonly ReportedMember[];
 }
 
@@ -35,30 +37,29 @@ function newestStatus(report: ClusterReport): NodeStatus | null {
   return newest[0] ?? null;
 }
 
-function noteOf(teller: NodeStatus, id: NodeId, role: MemberRole): string {
-  if (role === "staging") return describeCatchUp(teller, id);
-  return role === "leaving" ? "goes when the change is committed" : "";
+function noteOf(reporter: NodeStatus, id: NodeId, role: MemberRole): string {
+  if (role === "staging") return describeCatchUp(reporter, id);
+  return role === "leaving" ? "leaves once the change is committed" : "";
 }
 
 /**
- * The members as the leader knows them. Without a leader, the node with the newest configuration is
- * asked.
+ * The members according to the leader or, without a leader, the node with the latest configuration.
  */
 export function findMembers(report: ClusterReport): ReportedMembers | null {
-  const teller = leaderStatus(report) ?? newestStatus(report);
-  if (teller === null) return null;
-  const members = teller.members.map(({ id, address, role }) => ({
+  const reporter = leaderStatus(report) ?? newestStatus(report);
+  if (reporter === null) return null;
+  const members = reporter.members.map(({ id, address, role }) => ({
     id,
     address,
     role,
     isLeader: report.leader?.id === id,
     health: report.nodes.find((node) => node.id === id)?.health ?? null,
-    peer: teller.peers.find((peer) => peer.id === id) ?? null,
-    note: noteOf(teller, id, role),
+    peer: reporter.peers.find((peer) => peer.id === id) ?? null,
+    note: noteOf(reporter, id, role),
   }));
   return {
-    configurationIndex: teller.configurationIndex,
-    toldBy: teller.nodeId,
+    configurationIndex: reporter.configurationIndex,
+    reportedBy: reporter.nodeId,
     members: members.toSorted((left, right) =>
       left.id.localeCompare(right.id, "en", { numeric: true }),
     ),

@@ -8,21 +8,21 @@ import type { StartProgress } from "../local-cluster/start-progress.ts";
 import { startOfRefusing } from "../local-cluster/start-progress.ts";
 import type { NodeAnswer, NodeObservation } from "./node-health.ts";
 
-/** What this machine knows of the process of a node. */
+/** What is known locally about a node's process. */
 export interface KnownProcess {
   readonly state: LocalNodeState;
   /** Null while it is down. */
   readonly pid: number | null;
-  /** The process that was started last; null: nobody noted it. */
+  /** The most recently started process; null if none was recorded. */
   readonly run: Pick<RunFile, "pid" | "bootId"> | null;
   readonly dataLost: boolean;
 }
 
-/** A node that was asked, or listened to. */
+/** A node that was queried or subscribed to. */
 export interface AskedNode {
   readonly id: NodeId;
   readonly address: string;
-  /** Null: not a process of a local cluster. */
+  /** Null if the node is not part of a local cluster. */
   readonly local: KnownProcess | null;
 }
 
@@ -35,7 +35,7 @@ function connectionErrorIn(error: unknown): ConnectionError | null {
   return error.cause instanceof ConnectionError ? error.cause : null;
 }
 
-/** What a failed request for a status, or the end of a stream, tells about the node. */
+/** Classifies a failed status request, or the error that ended a stream. */
 export function answerOfFailure(error: unknown): Exclude<NodeAnswer, { kind: "answered" }> {
   const failure = connectionErrorIn(error);
   if (failure === null) {
@@ -65,33 +65,35 @@ export function answerOfFailure(error: unknown): Exclude<NodeAnswer, { kind: "an
 }
 
 /**
- * Combines what was heard of a node with what this machine knows of its process. `told` is the
- * progress of its start, from its own file.
+ * Combines a node's reply with the state of its local process. `progress` is the startup progress
+ * from the node's own file.
  */
 export function observeNode(
   { id, address, local }: AskedNode,
-  heard: NodeAnswer,
-  told: StartProgress | null,
+  received: NodeAnswer,
+  progress: StartProgress | null,
 ): NodeObservation {
-  // A process that was killed or paused since is not described by what it said before.
-  const isMute = local?.state === "down" || local?.state === "paused";
+  // An earlier reply is out of date if the process has since been killed or paused.
+  const isStopped = local?.state === "down" || local?.state === "paused";
   const answer =
-    heard.kind === "answered" && local !== null ? checkAnswer(id, local, heard.status) : heard;
-  // A process that accepts a connection and stays silent listens already.
+    received.kind === "answered" && local !== null
+      ? checkAnswer(id, local, received.status)
+      : received;
+  // A process that accepts connections is already listening, even if it does not reply.
   const isRefusing = answer.kind === "refused" && local !== null;
   return {
     id,
     address,
-    answer: isMute ? { kind: "silent" } : answer,
+    answer: isStopped ? { kind: "silent" } : answer,
     localState: local?.state ?? null,
     dataLost: local?.dataLost === true,
-    starting: isRefusing ? startOfRefusing(local, told) : told,
+    starting: isRefusing ? startOfRefusing(local, progress) : progress,
   };
 }
 
 /**
- * Whether the answer comes from the process that is noted in `run.json`. Another process on its
- * port must not decide which process is signalled.
+ * Checks that the reply comes from the process recorded in `run.json`. Another process on the same
+ * port must not influence which process gets a signal.
  */
 function checkAnswer(id: NodeId, { run }: KnownProcess, status: NodeStatus): NodeAnswer {
   if (run === null) return { kind: "answered", status };

@@ -4,36 +4,42 @@ import { describeCatchUp, describeLag } from "./catch-up.ts";
 import type { LocalNodeState } from "../local-cluster/local-cluster.ts";
 import type { StartProgress } from "../local-cluster/start-progress.ts";
 
-/** How a node answered when it was asked for its status. */
+/** The outcome of a status request to a node. */
 export type NodeAnswer =
-  /** `via`: its address does not work from here, and the node at this endpoint fetched its status. */
+  /**
+   * `via`: the node is not directly reachable, and the node at this endpoint fetched its status.
+   */
   | { readonly kind: "answered"; readonly status: NodeStatus; readonly via?: string }
-  /** Nobody listens there. */
+  /** Nothing is listening at its address. */
   | { readonly kind: "refused" }
-  /** A connection may be open, but nothing comes over it. */
+  /** A connection may be open, but no reply arrives. */
   | { readonly kind: "silent" }
-  /** Somebody else listens there, or the network is in the way; `detail` says which. */
+  /** Something else is listening there, or the network failed; `detail` says which. */
   | { readonly kind: "unreachable"; readonly detail: string };
 
-/** A node with its answer, and with what the operating system says where it runs here. */
+/** A node's reply and, for a local node, the state of its process. */
 export interface NodeObservation {
   readonly id: NodeId;
   readonly address: string;
   readonly answer: NodeAnswer;
-  /** Null: not a process of a local cluster. */
+  /** Null if the node is not part of a local cluster. */
   readonly localState: LocalNodeState | null;
-  /** Whether its data on this machine was deleted after it had run. */
+  /** Whether it has run before and its local data has since been deleted. */
   readonly dataLost: boolean;
-  /** How far its start is, as long as it does not listen; null or absent: it has not said so. */
+  /** Its startup progress until it listens; null or absent if it has reported none. */
   readonly starting?: StartProgress | null;
 }
 
 /**
- * `starting`: its process runs and still loads its data. `minority`: its lines are cut, and too few
- * nodes are on its side for a majority. `stale leader`: calls itself leader in an older term than
- * another node's. `retired`: a member no more, and it knows. `refused`: others do not talk to it,
- * because its data is not what it was. `lost data`: it ran, and its data is gone: it cannot come
- * back by its name. `lagging`: a voter that follows the leader, but is not keeping up with its log.
+ * The values that are not self-explanatory:
+ *
+ * - `starting`: its process is running, but still loading its data.
+ * - `minority`: cut links leave it on a side without a majority.
+ * - `stale leader`: it acts as leader, but a leader of a higher term exists.
+ * - `retired`: it knows that it was removed from the cluster.
+ * - `refused`: its peers reject it, because its data is not what it was.
+ * - `lost data`: it has run before and its data is gone, so it cannot rejoin under its id.
+ * - `lagging`: a voter that follows the leader, but is not keeping up with its log.
  */
 export type NodeHealth =
   | "ok"
@@ -52,43 +58,43 @@ export type NodeHealth =
   | "disk stalled"
   | "disk full";
 
-/** It answers, and yet gives no vote and stores no entry. */
+/** Whether the node replies but can neither vote nor store entries. */
 export function isStuck({ health }: { readonly health: NodeHealth }): boolean {
   return health === "disk full" || health === "disk stalled" || health === "refused";
 }
 
-/** What the node said; null: it did not answer. */
+/** The node's status; null if it did not reply. */
 export function statusOf(node: NodeObservation): NodeStatus | null {
   return node.answer.kind === "answered" ? node.answer.status : null;
 }
 
-/** The endpoint through which the node was asked; null: it was asked directly. */
+/** The endpoint through which the node was queried; null if it was queried directly. */
 export function viaOf({ answer }: NodeObservation): string | null {
   return answer.kind === "answered" ? (answer.via ?? null) : null;
 }
 
-/** Whether it says that it has a weak line, a troubled disk or a gate on purpose. */
-export function isAimedAt(node: NodeObservation): boolean {
+/** Whether the node reports an injected link fault, disk fault or gate. */
+export function hasInjectedFaults(node: NodeObservation): boolean {
   return (statusOf(node)?.aimedFaults ?? []).length > 0;
 }
 
 /**
- * Why the other nodes refuse it, and what helps; null: they do not. Both sides of a connection
- * report a refusal. The leader and its followers are not the ones that are refused.
+ * Why its peers refuse this node, with the remedy; null if they do not. Both ends of a connection
+ * report a refusal, so the leader and its followers are never taken for the refused end.
  */
 export function refusalOf(node: NodeObservation, leader: NodeStatus | null): string | null {
   const status = statusOf(node);
-  if (status === null || (leader !== null && hears(status, leader))) return null;
+  if (status === null || (leader !== null && isOrFollows(status, leader))) return null;
   const refusals = status.peers.flatMap(({ refusal }) => refusal ?? []);
-  const isMeant = leader !== null || refusals.length > status.peers.length / 2;
-  return isMeant ? (refusals[0] ?? null) : null;
+  const isRefusedEnd = leader !== null || refusals.length > status.peers.length / 2;
+  return isRefusedEnd ? (refusals[0] ?? null) : null;
 }
 
-function hears({ nodeId, leaderId }: NodeStatus, leader: NodeStatus): boolean {
+function isOrFollows({ nodeId, leaderId }: NodeStatus, leader: NodeStatus): boolean {
   return nodeId === leader.nodeId || leaderId === leader.nodeId;
 }
 
-/** The health of a node, compared with the leader of the newest term. */
+/** A node's health, relative to the leader with the highest term. */
 export function healthOf(node: NodeObservation, leader: NodeStatus | null): NodeHealth {
   const status = statusOf(node);
   if (status !== null) {
@@ -98,11 +104,16 @@ export function healthOf(node: NodeObservation, leader: NodeStatus | null): Node
     if (status.role === "leader") return leader?.nodeId === status.nodeId ? "ok" : "stale leader";
     return status.leaderId === null ? "no leader" : "ok";
   }
-  return healthOfMute(node);
+  return healthWithoutReply(node);
 }
 
-/** The health of a node that did not answer, by the operating system and the node's files. */
-function healthOfMute({ localState, dataLost, starting, answer }: NodeObservation): NodeHealth {
+/** The health of a node that did not reply, from its process state and its files. */
+function healthWithoutReply({
+  localState,
+  dataLost,
+  starting,
+  answer,
+}: NodeObservation): NodeHealth {
   if (localState === "paused") return "paused";
   if (localState === "down") return dataLost ? "lost data" : "down";
   if (starting !== undefined && starting !== null) return "starting";
@@ -110,7 +121,7 @@ function healthOfMute({ localState, dataLost, starting, answer }: NodeObservatio
   return answer.kind === "silent" ? "silent" : "unreachable";
 }
 
-/** What to know about the node, and the command that helps. */
+/** The NOTE column: details about the node, and the command that fixes its problem. */
 export function noteOf(
   node: NodeObservation,
   health: NodeHealth,
@@ -123,12 +134,12 @@ export function noteOf(
       return `its data is gone: quorate member replace ${node.id}`;
     case "retired":
       return node.localState === null
-        ? "removed: it may be stopped"
+        ? "removed: safe to stop"
         : `removed: quorate remove-node ${node.id}`;
     case "disk stalled":
-      return "a write takes longer than an election may";
+      return "a write is taking longer than the election timeout";
     case "disk full":
-      return `waits: ${statusOf(node)?.storageShortage ?? "no space on its disk"}; reads go on`;
+      return `cannot write: ${statusOf(node)?.storageShortage ?? "its disk is full"}; reads continue`;
     case "down":
       return node.localState === null ? "connection refused" : `start it: quorate start ${node.id}`;
     case "starting":
@@ -146,10 +157,10 @@ export function noteOf(
     case "minority":
       return statusOf(node)?.role === "leader" ? "cannot commit" : "";
     case "no leader":
-      return statusOf(node)?.role === "follower" ? "hears no leader" : "asks for votes";
+      return statusOf(node)?.role === "follower" ? "waiting for a leader" : "campaigning";
     case "ok": {
       const shortage = statusOf(node)?.storageShortage ?? null;
-      return shortage === null ? noteOfMember(node.id, leader) : `a snapshot waits: ${shortage}`;
+      return shortage === null ? noteOfMember(node.id, leader) : `snapshot postponed: ${shortage}`;
     }
   }
 }
@@ -168,10 +179,10 @@ function noteOfMember(id: NodeId, leader: NodeStatus | null): string {
     case "learner":
       return `no vote: quorate member promote ${id}`;
     case "leaving":
-      return "goes when the change is committed";
+      return "leaves once the change is committed";
     case "voter":
       return "";
     case undefined:
-      return `no member: quorate remove-node ${id}`;
+      return `not a member: quorate remove-node ${id}`;
   }
 }

@@ -3,35 +3,35 @@ import type { NodeId, Role } from "@quorate/wire";
 import { CommandError } from "../shell/errors.ts";
 import type { LocalNodeState } from "../local-cluster/local-cluster.ts";
 
-/** What a selector looks at. */
+/** The properties of a node that selectors match on. */
 export interface SelectableNode {
   readonly id: NodeId;
   readonly state: LocalNodeState;
-  /** Null: the node does not answer. */
+  /** Null if the node does not reply. */
   readonly role: Role | null;
 }
 
 interface Selection {
   readonly selectors: readonly string[];
   readonly nodes: readonly SelectableNode[];
-  /** States that the command can act on; selectors other than names choose among these. */
+  /** The states that the command can act on. Selectors other than ids match only nodes in these. */
   readonly states: readonly LocalNodeState[];
-  /** A whole number from 0 to below `count`. */
+  /** Returns a random integer in [0, `count`). */
   readonly pick: (count: number) => number;
 }
 
 const WORDS = ["leader", "follower", "random", "all"] as const;
 
-/** Whether a selector needs to know who leads. */
+/** Whether any selector depends on the nodes' roles. */
 export function needsRoles(selectors: readonly string[]): boolean {
   return selectors.some((selector) => selector === "leader" || selector === "follower");
 }
 
 /**
- * The nodes that the selectors name, each once, in the order of the selectors. `leader`,
- * `follower` and `random` take one node that no earlier selector took.
+ * The selected nodes, without duplicates, in the order of the selectors. `leader`, `follower` and
+ * `random` each pick one node that no earlier selector picked.
  *
- * @throws CommandError `notFound` where a selector fits no node.
+ * @throws CommandError `notFound` if a selector matches no node.
  */
 export function selectNodes(selection: Selection): NodeId[] {
   const chosen: NodeId[] = [];
@@ -63,7 +63,7 @@ function chooseOne(selector: string, selection: Selection, chosen: readonly Node
 
 function firstOf(nodes: readonly SelectableNode[], role: Role): NodeId[] {
   const found = nodes.find((node) => node.role === role);
-  return [orNotFound(found, `no node says that it is a ${role} now`)];
+  return [orNotFound(found, `no eligible node is currently a ${role}`)];
 }
 
 function orNotFound(node: SelectableNode | undefined, what: string): NodeId {
@@ -74,7 +74,7 @@ function orNotFound(node: SelectableNode | undefined, what: string): NodeId {
 function unknownNode(selector: string, nodes: readonly SelectableNode[]): CommandError {
   const ids = nodes.map((node) => node.id);
   return new CommandError("notFound", `there is no node "${selector}"`, {
-    why: [`nodes: ${ids.join(", ")}; or ${WORDS.join(", ")}`],
+    why: [`name a node (${ids.join(", ")}) or a selector (${WORDS.join(", ")})`],
     try: ["quorate ps"],
   });
 }

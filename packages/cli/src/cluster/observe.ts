@@ -12,17 +12,20 @@ import type { StartProgress } from "../local-cluster/start-progress.ts";
 import { startProgressOf } from "../local-cluster/start-progress.ts";
 import { answerOfFailure, observeNode } from "./node-answer.ts";
 
-/** A node without an answer counts as silent after this: loopback and local networks are faster. */
+/**
+ * A node that has not replied by then counts as silent. Loopback and local networks are much
+ * faster.
+ */
 const STATUS_TIMEOUT_MS = 1_000;
 
-/** A node and its address, before it was asked anything. */
+/** A node and its address, before it has been queried. */
 export interface KnownNode {
   readonly id: string;
   readonly address: string;
   readonly local: LocalNodeReport | null;
 }
 
-/** The nodes of a target that are known before anybody was asked. */
+/** The nodes of a target that are known without querying any. */
 export function knownNodes(target: Target): KnownNode[] {
   if (target.cluster !== null) {
     return target.cluster.nodes().map((local) => ({ id: local.id, address: local.address, local }));
@@ -30,14 +33,14 @@ export function knownNodes(target: Target): KnownNode[] {
   return target.endpoints.map((address) => ({ id: address, address, local: null }));
 }
 
-/** Asks who answers at an address for its status. */
+/** Requests the status of the node at an address. */
 type AskStatus = (address: string) => Promise<NodeStatus>;
 
 async function observe(node: KnownNode, ask: AskStatus): Promise<NodeObservation> {
   return observeNode(node, await answerOf(node, ask), startOf(node));
 }
 
-/** How far its start is, as its own file says. */
+/** A local node's startup progress, from its own file. */
 export function startOf({ local }: KnownNode): StartProgress | null {
   return local === null ? null : startProgressOf(local);
 }
@@ -51,7 +54,7 @@ async function answerOf({ address, local }: KnownNode, ask: AskStatus): Promise<
   }
 }
 
-/** Members that nobody has heard yet, at addresses where nobody was asked. */
+/** Members that have not replied yet, and whose addresses have not been queried. */
 export function membersNotAsked(observations: readonly NodeObservation[]): KnownNode[] {
   const asked = new Set(observations.map(({ address }) => address));
   const { members, nodes } = identifyNodes(observations);
@@ -63,7 +66,7 @@ export function membersNotAsked(observations: readonly NodeObservation[]): Known
     .map(({ id, address }) => ({ id, address, local: null }));
 }
 
-/** Asks these nodes, and every member that they name. */
+/** Queries these nodes, then every other member that they list. */
 export async function observeNodes(
   known: readonly KnownNode[],
   ask: AskStatus,
@@ -73,7 +76,7 @@ export async function observeNodes(
   return [...first, ...more];
 }
 
-/** Asks every node of the target, and every member that they name, for its status. */
+/** Requests the status of every node of the target, and of every member that they list. */
 export async function observeCluster(
   target: Target,
   timeoutMs: number = STATUS_TIMEOUT_MS,
@@ -94,7 +97,10 @@ export async function observeCluster(
   }
 }
 
-/** Behind a load balancer only the given endpoints work: they are asked for the other members. */
+/**
+ * Behind a load balancer only the given endpoints are reachable, so the other members are queried
+ * through them.
+ */
 async function withForwarded(
   direct: readonly NodeObservation[],
   client: QuorateClient,
@@ -124,7 +130,7 @@ async function withForwarded(
   ];
 }
 
-/** A slow name server must not use up the short time in which a node has to reply. */
+/** Resolves the host first, so that a slow name server does not use up the short status timeout. */
 async function resolveWithin(address: string, timeoutMs: number): Promise<void> {
   const host = parseAddress(address)?.host;
   const found = host === undefined ? [] : await resolveHost(host, systemStack, timeoutMs);

@@ -1,17 +1,17 @@
 import type { NodeEvent } from "@quorate/wire";
 import type { QuorateClient } from "@quorate/wire/client";
 
-/** As many as a node sends in one message. */
+/** The most that a node sends in one message. */
 const EVENTS_MAX = 256;
 
-/** The newest events that the node at `address` remembers, oldest first; none if it does not answer. */
+/** The recent events of the node at `address`, oldest first. Empty if it does not reply. */
 export async function pastEvents(
   client: QuorateClient,
   address: string,
 ): Promise<readonly NodeEvent[]> {
   const { promise, resolve } = Promise.withResolvers<readonly NodeEvent[]>();
   const ignore = (): void => undefined;
-  // Its past comes before all of these.
+  // A node sends its backlog before any of these, so there is none.
   const none = (): void => resolve([]);
   const subscription = client.subscribe(
     address,

@@ -1,8 +1,8 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
 
-import type { LineCut } from "./line-cuts.ts";
+import type { LinkCut } from "./link-cuts.ts";
 
-/** A node that has just started is still dialing its peers, and they are still dialing it. */
+/** Until it has been up this long, a node and its peers may still be connecting to each other. */
 const CONNECTED_AFTER_MS = 5000;
 
 /** The voters that, according to `leader`, are not keeping up with its log. */
@@ -19,7 +19,7 @@ export function laggingVoters(leader: NodeStatus | null): NodeId[] {
  * The connections that are missing between these nodes. Two followers that cannot reach each other go
  * unnoticed until they have to elect a leader.
  */
-export function missingLinks(statuses: readonly NodeStatus[]): LineCut[] {
+export function missingLinks(statuses: readonly NodeStatus[]): LinkCut[] {
   const started = statuses.filter(({ uptimeMs }) => uptimeMs >= CONNECTED_AFTER_MS);
   return started.flatMap(({ nodeId: from, peers }) =>
     peers

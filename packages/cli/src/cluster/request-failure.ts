@@ -1,7 +1,7 @@
 import type { RequestError } from "@quorate/wire/client";
 import { ConnectionError } from "@quorate/wire/net";
 
-import type { ClusterReport } from "./cluster-report.ts";
+import type { ClusterReport } from "./report-types.ts";
 import { reportCluster } from "./cluster-report.ts";
 import { describeMissing, repairCommands } from "./cluster-wording.ts";
 import type { Target } from "../shell/context.ts";

@@ -1,6 +1,8 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
 
-/** From a node to its peer and back, in ms. Pings pass beside a weak line, so its delays are added. */
+/**
+ * Round-trip time from a node to its peer, in ms. Pings bypass injected delays, so those are added.
+ */
 export function roundTripBetween(
   from: NodeStatus | null,
   peerId: NodeId,

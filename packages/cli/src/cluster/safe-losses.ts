@@ -1,11 +1,17 @@
 import type { MemberStatus, NodeId } from "@quorate/wire";
 
-import { type LineCut, sidesOf } from "./line-cuts.ts";
+import { type LinkCut, sidesOf } from "./link-cuts.ts";
 
-/** With more voters than this, the losses beside single cut lines are not tried out: none counts as safe. */
-const TRIED_VOTERS_MAX = 13;
+/**
+ * With more voters than this, a partial partition is too costly to search, and no loss counts as
+ * safe.
+ */
+const SEARCH_VOTERS_MAX = 13;
 
-/** The groups of which each must give a majority: the voters, and during a change the old ones (Raft §6). */
+/**
+ * The groups that each need a majority: the voters and, during a membership change, the old voters
+ * (Raft §6).
+ */
 export function votingGroups(members: readonly MemberStatus[]): NodeId[][] {
   const idsOf = (counts: (member: MemberStatus) => boolean): NodeId[] =>
     members.filter(counts).map(({ id }) => id);
@@ -15,13 +21,13 @@ export function votingGroups(members: readonly MemberStatus[]): NodeId[][] {
 }
 
 /**
- * How many of the nodes `there` may be lost, whichever they are, while one of the rest still has lines to a
- * majority of each group. Negative: so many are missing now.
+ * How many of the `available` nodes, chosen arbitrarily, can be lost while some remaining node
+ * still has links to a majority of each group. If negative, that many are already missing.
  */
 export function safeLosses(
   groups: readonly (readonly NodeId[])[],
-  there: readonly NodeId[],
-  cuts: readonly LineCut[] = [],
+  available: readonly NodeId[],
+  cuts: readonly LinkCut[] = [],
 ): number {
   const marginOf = (ids: readonly NodeId[]): number =>
     Math.min(
@@ -33,14 +39,15 @@ export function safeLosses(
     !cuts.some(({ from, to }) => (from === a && to === b) || (from === b && to === a));
   const bestOf = (ids: readonly NodeId[]): number =>
     Math.max(marginOf([]), ...ids.map((hub) => marginOf(ids.filter((id) => areLinked(hub, id)))));
-  const voters = there.filter((id) => groups.some((group) => group.includes(id)));
+  const voters = available.filter((id) => groups.some((group) => group.includes(id)));
   if (cuts.length === 0) return marginOf(voters);
-  const areSidesWhole = sidesOf(voters, cuts).every((side) =>
+  const isCleanPartition = sidesOf(voters, cuts).every((side) =>
     side.every((a) => side.every((b) => areLinked(a, b))),
   );
-  if (areSidesWhole) return bestOf(voters);
-  if (voters.length > TRIED_VOTERS_MAX) return Math.min(0, bestOf(voters));
-  // Where single lines are cut, it matters which node is lost: one may be the only link between the others.
+  if (isCleanPartition) return bestOf(voters);
+  if (voters.length > SEARCH_VOTERS_MAX) return Math.min(0, bestOf(voters));
+  // In a partial partition it matters which node is lost: it may be the only one linked to the
+  // others.
   const known = new Map<string, number>();
   const lossesOf = (ids: readonly NodeId[]): number => {
     let losses = known.get(ids.join()) ?? bestOf(ids);

@@ -1,23 +1,25 @@
-import type { NodeReport } from "./cluster-report.ts";
+import type { NodeReport } from "./report-types.ts";
 import { statusOf } from "./node-health.ts";
 
-/** Two or more sides whose states differ. A member of which nothing is known is on none. */
+/**
+ * Two or more groups of members whose states differ. A member whose state is unknown is in none.
+ */
 type Split = readonly (readonly NodeReport[])[];
 
 /**
- * Finds members whose states differ. In a busy cluster their alarms tell. An idle cluster makes no
- * checks, so an alarm may be missing or out of date; but its members rest at one entry, where their
- * hashes can be compared.
+ * Finds members whose states differ. In a busy cluster their alarms show it. An idle cluster runs
+ * no checks, so an alarm may be missing or out of date; but its members have all applied the same
+ * entry, so their hashes can be compared.
  */
 export function stateSplits(members: readonly NodeReport[]): Split[] {
-  const places = Map.groupBy(members, placeOf);
-  places.delete(null);
-  const byHash = [...places.values()]
+  const comparable = Map.groupBy(members, comparisonKey);
+  comparable.delete(null);
+  const byHash = [...comparable.values()]
     .map((nodes) => [...Map.groupBy(nodes, hashOf).values()])
     .filter((sides) => sides.length > 1);
   const byAlarm = members.flatMap((leader) => alarmsAbout(leader, members));
-  const isAtRest = places.size === 1;
-  return byAlarm.length === 0 || (isAtRest && byHash.length > 0) ? byHash : byAlarm;
+  const isIdle = comparable.size === 1;
+  return byAlarm.length === 0 || (isIdle && byHash.length > 0) ? byHash : byAlarm;
 }
 
 function alarmsAbout(leader: NodeReport, members: readonly NodeReport[]): Split[] {
@@ -37,18 +39,25 @@ function alarmsAbout(leader: NodeReport, members: readonly NodeReport[]): Split[
   return [[along, against]];
 }
 
-/** Hashes can be compared between nodes with the same place; null: with none. */
-function placeOf(node: NodeReport): string | null {
+/**
+ * Hashes are comparable between nodes with the same key. Null if this node's hash is not
+ * comparable.
+ */
+function comparisonKey(node: NodeReport): string | null {
   const status = statusOf(node);
   if (status === null || status.stateHash === "" || node.health === "refused") return null;
-  // The first release, which tells no quota, takes no part in comparisons.
+  // Release 0.1, which reports no quota, is excluded from comparisons.
   if ((status.storeMaxBytes ?? 0) === 0) return null;
   const hasApplicationHash = (status.applicationHash ?? null) !== null;
   return `${status.softwareVersion} ${status.lastApplied} ${hasApplicationHash}`;
 }
 
 function isSame(one: NodeReport, other: NodeReport): boolean {
-  return placeOf(one) !== null && placeOf(one) === placeOf(other) && hashOf(one) === hashOf(other);
+  return (
+    comparisonKey(one) !== null &&
+    comparisonKey(one) === comparisonKey(other) &&
+    hashOf(one) === hashOf(other)
+  );
 }
 
 function hashOf(node: NodeReport): string | null {

@@ -8,14 +8,14 @@ import { LocalCluster } from "../local-cluster/local-cluster.ts";
 import { listClusterNames } from "../local-cluster/state-directory.ts";
 import { DEFAULT_RULE } from "./unreachable.ts";
 
-/** The cluster that `quorate up` makes where no other is named. */
+/** The name of the cluster that `quorate up` creates by default. */
 export const CLUSTER_NAME_DEFAULT = "demo";
 
 const DEFAULT_ENDPOINT = "127.0.0.1:7001";
 
-/** Reads `host:port,host:port`. */
+/** Parses `host:port,host:port`. */
 export function parseEndpoints(text: string, source: string): string[] {
-  // People keep such lists in files, so line ends and a comma left over are accepted.
+  // Such lists often come from files, so newlines and stray commas are accepted.
   const parts = text.split(/[,\s]+/u).filter((part) => part !== "");
   return (parts.length === 0 ? [text] : parts).map((part) => {
     const address = parseAddress(part);
@@ -27,8 +27,8 @@ export function parseEndpoints(text: string, source: string): string[] {
 }
 
 /**
- * Makes hints name the cluster that a command works on. This is not needed for the only cluster, if
- * it has the default name.
+ * Makes hints name the cluster that the command acts on, unless it is the only cluster and has the
+ * default name.
  */
 export function nameInHints(context: CommandContext, name: string): void {
   const isObvious = name === CLUSTER_NAME_DEFAULT;
@@ -44,27 +44,30 @@ function openNamed(context: CommandContext, name: string): LocalCluster {
   nameInHints(context, name);
   const cluster = LocalCluster.open(context.stateRoot, name);
   if (cluster !== null) return cluster;
-  // A folder of that name may be left, with files that a purge did not know.
+  // A directory of that name may remain, holding files that a purge did not recognize.
   const names = listClusterNames(context.stateRoot).filter((known) => known !== name);
   throw new CommandError("notFound", `there is no local cluster "${name}"`, {
-    why: names.length === 0 ? [] : [`there is ${names.map((known) => `"${known}"`).join(", ")}`],
+    why:
+      names.length === 0
+        ? []
+        : [`local clusters: ${names.map((known) => `"${known}"`).join(", ")}`],
     try: [`quorate up --name ${name}`, "quorate ps -a"],
   });
 }
 
 /**
- * The folder that a command means: the named one, otherwise that of the only cluster that runs,
- * otherwise the only one there is. Null where there is none. It may be a copy of a cluster, if that was
- * named or there is nothing else: for commands that look at it or delete it.
+ * The cluster directory that a command refers to: the named one, else the only running cluster,
+ * else the only cluster. Null if there is none. The result can be a copy of a cluster, if that was
+ * named or nothing else exists, so this is for commands that inspect or delete it.
  *
- * @throws CommandError `notFound` for a wrong name, `usage` where there are several to choose from,
- * `failed` where the only one cannot be read.
+ * @throws CommandError `notFound` for an unknown name, `usage` if there are several candidates,
+ *   `failed` if the only one is unreadable.
  */
 export function findClusterFolder(context: CommandContext): LocalCluster | null {
   const { clusterName } = context.options;
   if (clusterName !== null) return openNamed(context, clusterName);
   const { clusters, unreadable } = openAllClusters(context.stateRoot);
-  // If somebody copied a cluster as a backup, the original is meant.
+  // Prefer an original to a backup copy.
   const originals = clusters.filter((cluster) => cluster.place.kind !== "copy");
   const known = originals.length > 0 ? originals : clusters;
   const running = known.filter(isRunning);
@@ -83,9 +86,9 @@ export function findClusterFolder(context: CommandContext): LocalCluster | null 
 }
 
 /**
- * The local cluster that a command works on, chosen as by {@link findClusterFolder}.
+ * The local cluster that a command acts on, chosen by {@link findClusterFolder}.
  *
- * @throws CommandError `localConflict` for a copy: its nodes have the addresses of the original's.
+ * @throws CommandError `localConflict` for a copy, because its nodes have the original's addresses.
  */
 function findLocalCluster(context: CommandContext): LocalCluster | null {
   const cluster = findClusterFolder(context);
@@ -98,7 +101,7 @@ export function requireLocalCluster(context: CommandContext): LocalCluster {
   const cluster = findLocalCluster(context);
   if (cluster !== null) return cluster;
   throw new CommandError("notFound", "there is no local cluster on this machine", {
-    why: [`nothing was started in ${context.stateRoot}`],
+    why: [`no cluster was found in ${context.stateRoot}`],
     try: ["quorate up"],
   });
 }
@@ -107,7 +110,7 @@ function localTarget(cluster: LocalCluster): Target {
   const running = cluster.nodes().filter((node) => node.state === "running");
   const asked = running.length > 0 ? running.map(({ address }) => address) : null;
   return {
-    // Nodes that are down or paused do not answer, so asking them would only cost time.
+    // Down or paused nodes cannot reply, so querying them would only waste time.
     endpoints: asked ?? cluster.file.nodes.map((node) => addressOf(node)),
     rule: `the local cluster "${cluster.name}"`,
     cluster,
@@ -115,8 +118,8 @@ function localTarget(cluster: LocalCluster): Target {
 }
 
 /**
- * Whom to talk to: `--endpoints`, the cluster of `--name`, QUORATE_ENDPOINTS, the local cluster,
- * 127.0.0.1:7001, in this order.
+ * Chooses the nodes to contact. In order of precedence: `--endpoints`, the cluster of `--name`,
+ * QUORATE_ENDPOINTS, the local cluster, 127.0.0.1:7001.
  */
 export function resolveTarget(context: CommandContext): Target {
   const target = chooseTarget(context);

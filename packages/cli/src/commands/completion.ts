@@ -8,7 +8,7 @@ import { completionScript, FILES, SHELLS } from "../completion/scripts.ts";
 import type { CommandContext } from "../shell/context.ts";
 import { LocalCluster } from "../local-cluster/local-cluster.ts";
 import { listClusterNames } from "../local-cluster/state-directory.ts";
-import { quoteForShell } from "../cluster/way-in.ts";
+import { quoteForShell } from "../shell/shell-word.ts";
 
 const EXAMPLES = `
 Examples:
@@ -59,9 +59,9 @@ export function addCompletionCommand({ program, act }: CommandLine): void {
     .addArgument(shell())
     .addHelpText("after", EXAMPLES)
     .action((name: Shell) =>
-      act(({ printer, wayIn, script }) => {
+      act(({ printer, commandPrefix, script }) => {
         // Prefer the name on PATH, which still works after an update has moved the files.
-        const called = wayIn === "quorate" ? wayIn : quoteForShell(script);
+        const called = commandPrefix === "quorate" ? commandPrefix : quoteForShell(script);
         printer.bytes(completionScript(name, called));
       }),
     );

@@ -1,4 +1,4 @@
-import type { ClusterReport } from "../cluster/cluster-report.ts";
+import type { ClusterReport } from "../cluster/report-types.ts";
 import type { FeedLine } from "./event-feed.ts";
 import type { LocalNode } from "./local-actions.ts";
 import type { NodeLink } from "./node-link.ts";

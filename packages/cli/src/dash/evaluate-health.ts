@@ -1,4 +1,5 @@
-import { type ClusterReport, reportCluster } from "../cluster/cluster-report.ts";
+import { reportCluster } from "../cluster/cluster-report.ts";
+import type { ClusterReport } from "../cluster/report-types.ts";
 import { appendNote, type FeedNote } from "./event-feed.ts";
 import type { NodeLink } from "./node-link.ts";
 import { observationsOf } from "./observations.ts";

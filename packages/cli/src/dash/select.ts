@@ -1,5 +1,5 @@
 import type { NodeId, NodeStatus, PeerStatus } from "@quorate/wire";
-import type { ClusterHealth, ClusterReport, NodeReport } from "../cluster/cluster-report.ts";
+import type { ClusterHealth, ClusterReport, NodeReport } from "../cluster/report-types.ts";
 import { statusOf } from "../cluster/node-health.ts";
 import { roundTripBetween } from "../cluster/round-trip.ts";
 import type { FeedLine } from "./event-feed.ts";

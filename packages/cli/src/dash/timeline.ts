@@ -1,5 +1,5 @@
 import type { LogIndex, NodeId, Term } from "@quorate/wire";
-import type { ClusterReport } from "../cluster/cluster-report.ts";
+import type { ClusterReport } from "../cluster/report-types.ts";
 import { leaderStatus } from "../cluster/member-progress.ts";
 
 /** A period, starting at `atMs`, in which a node had this role or this kind of unavailability. */

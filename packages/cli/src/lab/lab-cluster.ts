@@ -5,7 +5,7 @@ import { type QuorateClient, RequestError } from "@quorate/wire/client";
 
 import { connect } from "../connect.ts";
 import { CommandError } from "../shell/errors.ts";
-import { cutsBetween, rulesAt } from "../cluster/line-cuts.ts";
+import { cutsBetween, rulesAt } from "../cluster/link-cuts.ts";
 import type { Cast, Daemons } from "./daemons.ts";
 import type { NodePicture } from "./log-picture.ts";
 

@@ -3,7 +3,7 @@ import { userInfo } from "node:os";
 import { dirname } from "node:path";
 
 import { CommandError } from "../shell/errors.ts";
-import { quoteForShell } from "../cluster/way-in.ts";
+import { quoteForShell } from "../shell/shell-word.ts";
 
 /** The `code` of an operating system error, or null for any other error. */
 export function systemCode(error: unknown): string | null {

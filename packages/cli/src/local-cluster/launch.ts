@@ -18,7 +18,7 @@ const STALL_TIMEOUT_MS = 30_000;
 
 export interface LaunchOptions {
   /** Overall timeout, even for nodes that make progress. Default: none. */
-  readonly longestMs?: number | null;
+  readonly totalMs?: number | null;
   /** Whether to stop waiting for a node once it reports a slow start. Default: false. */
   readonly leavesSlow?: boolean;
   readonly signal: AbortSignal | null;
@@ -50,12 +50,12 @@ export async function launchNodes(
   const nodes = cluster.file.nodes.filter((node) => toStart.includes(node.id));
   await checkPorts(nodes, cluster);
   options.signal?.throwIfAborted();
-  const { longestMs = null, leavesSlow = false, signal } = options;
+  const { totalMs = null, leavesSlow = false, signal } = options;
   const over = new AbortController();
   const signals = signal === null ? [over.signal] : [over.signal, signal];
   const wait = {
-    stillMs: STALL_TIMEOUT_MS,
-    longestMs,
+    stallMs: STALL_TIMEOUT_MS,
+    totalMs,
     leavesSlow,
     signal: AbortSignal.any(signals),
   };

@@ -2,15 +2,15 @@ import type { Hello, NodeId } from "@quorate/wire";
 
 import { formatDuration } from "../shell/durations.ts";
 import { CommandError } from "../shell/errors.ts";
-import type { PatienceLimits } from "../cluster/patience.ts";
-import { Patience } from "../cluster/patience.ts";
+import type { ProgressLimits } from "../cluster/progress-timeout.ts";
+import { ProgressTimeout } from "../cluster/progress-timeout.ts";
 import type { HandshakeTarget } from "./handshake.ts";
 import { handshakeUntilReady } from "./handshake.ts";
 import type { LocalNodeReport } from "./node-report.ts";
 import { startProgressOf } from "./start-progress.ts";
 
 /** How to wait for a node that was started. */
-export interface StartWait extends PatienceLimits {
+export interface StartWait extends ProgressLimits {
   /** Whether to stop waiting, and leave the node running, once it reports a slow start. */
   readonly leavesSlow: boolean;
   readonly signal: AbortSignal;
@@ -35,16 +35,16 @@ interface Starting {
  */
 export async function awaitReady(starting: Starting, wait: StartWait): Promise<Hello | null> {
   const { target, exited, observe } = starting;
-  const patience = new Patience(wait);
+  const timeout = new ProgressTimeout(wait);
   const over = new AbortController();
   let end: UnfinishedStart | null = null;
   const shouldContinue = (): boolean => {
     const node = observe();
     const progress = startProgressOf(node);
     if (wait.leavesSlow && progress !== null) return false;
-    const verdict = patience.judge(progress === null ? "" : String(progress.moves));
+    const verdict = timeout.check(progress === null ? "" : String(progress.moves));
     if (verdict === "wait") return true;
-    end = verdict === "late" ? lateStart(node, wait) : stalledStart(node, wait);
+    end = verdict === "expired" ? lateStart(node, wait) : stalledStart(node, wait);
     return false;
   };
   const ready = handshakeUntilReady(
@@ -77,8 +77,8 @@ function progressSuffix(node: LocalNodeReport): string {
   return progress === null ? "" : `: it is at ${progress.percent} %`;
 }
 
-function lateStart(node: LocalNodeReport, { longestMs }: StartWait): UnfinishedStart {
-  const waited = formatDuration(longestMs ?? 0);
+function lateStart(node: LocalNodeReport, { totalMs }: StartWait): UnfinishedStart {
+  const waited = formatDuration(totalMs ?? 0);
   const what = `${node.id} is not ready after ${waited}${progressSuffix(node)}`;
   return new UnfinishedStart("checkFailed", what, {
     why: [`it is still starting (pid ${node.pid ?? "-"})`],
@@ -86,9 +86,9 @@ function lateStart(node: LocalNodeReport, { longestMs }: StartWait): UnfinishedS
   });
 }
 
-function stalledStart(node: LocalNodeReport, { stillMs }: StartWait): UnfinishedStart {
+function stalledStart(node: LocalNodeReport, { stallMs }: StartWait): UnfinishedStart {
   const { id, pid, state } = node;
-  const forHowLong = `no progress for ${formatDuration(stillMs)}`;
+  const forHowLong = `no progress for ${formatDuration(stallMs)}`;
   const isPaused = state === "paused";
   const reason = isPaused
     ? "its process is paused"

@@ -1,4 +1,4 @@
-import type { NodeReport } from "../cluster/cluster-report.ts";
+import type { NodeReport } from "../cluster/report-types.ts";
 import { formatDuration } from "../shell/durations.ts";
 import type { Hints } from "../shell/hints.ts";
 import type { LocalCluster, LocalNodeReport } from "../local-cluster/local-cluster.ts";

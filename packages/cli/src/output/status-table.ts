@@ -1,4 +1,4 @@
-import type { ClusterReport, NodeReport } from "../cluster/cluster-report.ts";
+import type { ClusterReport, NodeReport } from "../cluster/report-types.ts";
 import { viaOf } from "../cluster/node-health.ts";
 import type { NodeHealth } from "../cluster/node-health.ts";
 import { describeHealth, repairCommands } from "../cluster/cluster-wording.ts";

@@ -242,7 +242,7 @@ export async function runCommandLine(
   let exitCode = exitCodeOf("done");
   const program = new Command("quorate");
   const isCommand = (name: string): boolean => program.commands.some((c) => c.name() === name);
-  const hints = new Hints(surroundings.wayIn, isCommand);
+  const hints = new Hints(surroundings.commandPrefix, isCommand);
   const line: CommandLine = {
     program,
     args,

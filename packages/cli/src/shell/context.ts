@@ -33,7 +33,7 @@ export interface Surroundings {
   readonly stderr: TextSink;
   readonly environment: Environment;
   /** How the user invokes this program: `quorate`, `npx quorate`, … Hints begin with it. */
-  readonly wayIn: string;
+  readonly commandPrefix: string;
   /** Path of the running script. */
   readonly script: string;
   readonly interrupts: Interrupts;

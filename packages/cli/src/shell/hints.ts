@@ -1,4 +1,4 @@
-import { quoteForShell } from "../cluster/way-in.ts";
+import { quoteForShell } from "./shell-word.ts";
 
 /**
  * Matches a suggested command. `rest` runs from its name to the next command or the end of the
@@ -18,13 +18,13 @@ const LOCAL_ONLY =
  * did, and select the same cluster.
  */
 export class Hints {
-  readonly #wayIn: string;
+  readonly #commandPrefix: string;
   readonly #isCommand: (name: string) => boolean;
   #endpoints: readonly string[] | null = null;
   #clusterName: string | null = null;
 
-  constructor(wayIn: string, isCommand: (name: string) => boolean) {
-    this.#wayIn = wayIn;
+  constructor(commandPrefix: string, isCommand: (name: string) => boolean) {
+    this.#commandPrefix = commandPrefix;
     this.#isCommand = isCommand;
   }
 
@@ -45,13 +45,13 @@ export class Hints {
   in(text: string): string {
     return text.replaceAll(COMMAND, (found, rest: string) => {
       const name = /^[\w-]+/u.exec(rest)?.[0] ?? "";
-      return this.#isCommand(name) ? `${this.#wayIn} ${this.#selectionFor(rest)}` : found;
+      return this.#isCommand(name) ? `${this.#commandPrefix} ${this.#selectionFor(rest)}` : found;
     });
   }
 
   /** Like {@link in}, for help text, whose examples select no cluster. */
   inHelp(text: string): string {
-    return text.replaceAll(/(?<![\w./-])quorate (?=[a-z<[-])/gu, `${this.#wayIn} `);
+    return text.replaceAll(/(?<![\w./-])quorate (?=[a-z<[-])/gu, `${this.#commandPrefix} `);
   }
 
   #selectionFor(command: string): string {

@@ -2,6 +2,12 @@ import { visibleText } from "@quorate/wire/text";
 
 const HEX_DIGIT = /[\dA-Fa-f]/u;
 
+/** Quotes a word so that a shell reads it back unchanged. */
+export function quoteForShell(word: string): string {
+  if (/^[\w@%+=:,./-]+$/u.test(word)) return word;
+  return visibleText(word) === word ? `'${word.replaceAll("'", `'\\''`)}'` : escapeForShell(word);
+}
+
 /**
  * Quotes text in the shell's `$'t\xfcr'` form. Use it for control characters and invalid UTF-8,
  * which ordinary quotes would send to the terminal unescaped.

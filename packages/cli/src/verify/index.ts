@@ -22,7 +22,7 @@ export {
   cutsOneWay,
   type CutOutcome,
   describeCuts,
-  type LineCut,
+  type LinkCut as LineCut,
   type NodeAddress,
   setCuts,
-} from "../cluster/line-cuts.ts";
+} from "../cluster/link-cuts.ts";

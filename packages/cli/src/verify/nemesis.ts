@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { ClusterReport } from "../cluster/cluster-report.ts";
+import type { ClusterReport } from "../cluster/report-types.ts";
 import type { Availability } from "./availability.ts";
 import type { Dice } from "./dice.ts";
 import type { FaultContext, FaultEvent, FaultKind, FaultTarget } from "./faults/fault-kind.ts";
@@ -33,7 +33,7 @@ export interface NemesisOptions {
  * Timeouts for catching up after a fault. A large backlog takes time, so the wait continues while
  * the nodes make progress.
  */
-const CATCH_UP_LIMITS = { stillMs: 30_000, longestMs: 600_000 };
+const CATCH_UP_LIMITS = { stallMs: 30_000, totalMs: 600_000 };
 
 /** Some bugs appear only in quiet periods, so there is a pause between faults. */
 const QUIET_MS = { min: 200, max: 1_200 };
@@ -145,7 +145,7 @@ export class Nemesis {
     // healing.
     const committed = highestCommit(watch.report());
     const isCaughtUp = await watch
-      .whileMoving(
+      .untilOrStalled(
         (report) => (isCaughtUpAt(report, committed) ? true : null),
         CATCH_UP_LIMITS,
         signal,

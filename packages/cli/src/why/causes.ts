@@ -2,10 +2,10 @@
 import type { AimedFault, NodeEvent, NodeId, NodeStatus } from "@quorate/wire";
 import { describeFault } from "@quorate/wire";
 
-import type { ClusterReport } from "../cluster/cluster-report.ts";
+import type { ClusterReport } from "../cluster/report-types.ts";
 import { describeMissing, repairCommands } from "../cluster/cluster-wording.ts";
 import { formatDuration } from "../shell/durations.ts";
-import { describeCuts } from "../cluster/line-cuts.ts";
+import { describeCuts } from "../cluster/link-cuts.ts";
 import { statusOf } from "../cluster/node-health.ts";
 import { safeLosses, votingGroups } from "../cluster/safe-losses.ts";
 

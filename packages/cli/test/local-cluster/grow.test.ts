@@ -90,8 +90,8 @@ test("a node whose data was deleted after it ran has lost it, and must not be st
   const refusedFor = async (message: RegExp, remedy: RegExp): Promise<void> =>
     assert.rejects(
       cluster.start("n3", {
-        stillMs: 1000,
-        longestMs: 1000,
+        stallMs: 1000,
+        totalMs: 1000,
         leavesSlow: false,
         signal: new AbortController().signal,
       }),

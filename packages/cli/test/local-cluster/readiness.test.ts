@@ -37,14 +37,14 @@ async function waitFor(
   const target = { address, clusterId: null, nodeId: "n1" };
   const exited = new Promise<never>(() => undefined);
   const { signal } = new AbortController();
-  const limits = { stillMs: 60_000, longestMs: null, leavesSlow: false, signal };
+  const limits = { stallMs: 60_000, totalMs: null, leavesSlow: false, signal };
   return awaitReady({ target, exited, observe }, { ...limits, ...wait }).catch(
     (error: unknown) => error,
   );
 }
 
 test("readiness: a start that stands still is named with its place, and was not ended", async (context) => {
-  const error = await waitFor(context, { stillMs: 100 });
+  const error = await waitFor(context, { stallMs: 100 });
   assert.ok(error instanceof UnfinishedStart);
   assert.equal(error.message, "n1 stalled while starting: it is at 43 %");
   assert.match(error.why.join("\n"), /no progress for 100 ms: its disk may be stalled/u);
@@ -52,14 +52,14 @@ test("readiness: a start that stands still is named with its place, and was not 
 });
 
 test("readiness: a paused process is told apart from a hanging disk", async (context) => {
-  const error = await waitFor(context, { stillMs: 100 }, "paused");
+  const error = await waitFor(context, { stallMs: 100 }, "paused");
   assert.ok(error instanceof UnfinishedStart);
   assert.match(error.why.join("\n"), /its process is paused/u);
   assert.equal(error.remedies[0], "quorate resume n1");
 });
 
 test("readiness: the longest time ends the wait, exit code 8, and not the node", async (context) => {
-  const error = await waitFor(context, { longestMs: 100 });
+  const error = await waitFor(context, { totalMs: 100 });
   assert.ok(error instanceof UnfinishedStart);
   assert.equal(error.code, "checkFailed");
   assert.equal(error.message, "n1 is not ready after 100 ms: it is at 43 %");

@@ -5,7 +5,7 @@ import { delimiter, join } from "node:path";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
 
-import { quoteForShell } from "../../src/cluster/way-in.ts";
+import { quoteForShell } from "../../src/shell/shell-word.ts";
 import { PROGRAM } from "./local-quorate.ts";
 import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
 

@@ -13,7 +13,7 @@ import { findFreeBasePort } from "../../src/local-cluster/ports.ts";
 import { signalProcess, stateOfProcess } from "../../src/local-cluster/process-identity.ts";
 import type { RunFile } from "../../src/local-cluster/run-file.ts";
 import { readRunFile } from "../../src/local-cluster/run-file.ts";
-import { wayIn } from "../../src/cluster/way-in.ts";
+import { commandPrefixOf } from "../../src/shell/command-prefix.ts";
 import { claimPorts } from "../../../node/test/harness/free-ports.ts";
 import { whenThisProcessEnds } from "../../../node/test/harness/own-end.ts";
 import type { Ended } from "./run-here.ts";
@@ -100,7 +100,7 @@ export class LocalQuorate {
     if (args.some((word) => OF_A_PROCESS.has(word))) return this.runApart(args, input);
     const environment = this.#environment();
     const invocation = { environment, workingDirectory: process.cwd(), script: PROGRAM };
-    const around = { environment, wayIn: wayIn(invocation), script: PROGRAM };
+    const around = { environment, commandPrefix: commandPrefixOf(invocation), script: PROGRAM };
     return runHere(TODAY, args, around, input);
   }
 

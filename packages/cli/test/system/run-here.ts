@@ -38,7 +38,7 @@ class Collector {
 export async function runHere(
   program: Program,
   args: readonly string[],
-  around: Pick<Surroundings, "environment" | "wayIn" | "script">,
+  around: Pick<Surroundings, "environment" | "commandPrefix" | "script">,
   input: string | Uint8Array = "",
 ): Promise<Ended> {
   const [stdout, stderr] = [new Collector(), new Collector()];

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type { LineCut } from "../../src/cluster/line-cuts.ts";
-import { sidesOf } from "../../src/cluster/line-cuts.ts";
+import type { LinkCut } from "../../src/cluster/link-cuts.ts";
+import { sidesOf } from "../../src/cluster/link-cuts.ts";
 import { Dice } from "../../src/verify/dice.ts";
 import type { PartitionShape } from "../../src/verify/faults/partition-shapes.ts";
 import { PARTITION_SHAPES, partitionOf } from "../../src/verify/faults/partition-shapes.ts";
@@ -12,7 +12,7 @@ function idsOf(size: number): string[] {
 }
 
 /** Every partition that a shape makes of so many nodes, over many throws. */
-function partitions(shape: PartitionShape, size: number): { leader: string; cuts: LineCut[] }[] {
+function partitions(shape: PartitionShape, size: number): { leader: string; cuts: LinkCut[] }[] {
   const ids = idsOf(size);
   return Array.from({ length: 60 }, (_unused, at) => {
     const dice = new Dice(`${shape}/${size}/${at}`);
@@ -22,7 +22,7 @@ function partitions(shape: PartitionShape, size: number): { leader: string; cuts
 }
 
 /** Nodes that a node reaches both ways, itself among them. */
-function reach(id: string, size: number, cuts: readonly LineCut[]): string[] {
+function reach(id: string, size: number, cuts: readonly LinkCut[]): string[] {
   return idsOf(size).filter(
     (other) =>
       !cuts.some(

@@ -1,11 +1,11 @@
 import type { MembersChange } from "@quorate/wire";
 import type { ChangeMembersOptions, ChangeMembersResult } from "@quorate/wire/client";
 
-import type { ClusterReport } from "../../cluster/cluster-report.ts";
+import type { ClusterReport } from "../../cluster/report-types.ts";
 import { ClusterWatch } from "../../cluster/cluster-watch.ts";
 import type { CommandContext, Target } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { isChangeOver } from "../../cluster/member-progress.ts";
+import { isChangeComplete } from "../../cluster/member-progress.ts";
 import { statusOf } from "../../cluster/node-health.ts";
 import type { JsonValue } from "../../output/json.ts";
 import { jsonCount } from "../../output/json.ts";
@@ -59,7 +59,7 @@ export async function waitForNewMembers(
       .find(
         (status) =>
           status.configurationIndex >= started.configurationIndex &&
-          (status.retired || isChangeOver(status)),
+          (status.retired || isChangeComplete(status)),
       ) ?? null;
   const watch = new ClusterWatch(target);
   try {

@@ -64,13 +64,13 @@ async function list(context: CommandContext): Promise<void> {
   const found = findMembers(report);
   if (found === null) throw noNodeAnswers(target, report);
   printer.table(membersTable(found, printer.paint));
-  if (found.toldBy !== report.leader?.id) {
-    printer.note(`There is no leader. This list comes from ${found.toldBy} and may be stale.`);
+  if (found.reportedBy !== report.leader?.id) {
+    printer.note(`There is no leader. This list comes from ${found.reportedBy} and may be stale.`);
   }
   printer.document("MemberList", {
     clusterId: report.clusterId,
     configurationIndex: jsonCount(found.configurationIndex),
-    toldBy: found.toldBy,
+    toldBy: found.reportedBy,
     members: found.members.map(memberFields),
   });
 }

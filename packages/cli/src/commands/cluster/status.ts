@@ -1,6 +1,6 @@
 import type { CommandLine } from "../../shell/command-line.ts";
 import { Option } from "commander";
-import type { ClusterReport } from "../../cluster/cluster-report.ts";
+import type { ClusterReport } from "../../cluster/report-types.ts";
 import { isSettled } from "../../cluster/cluster-progress.ts";
 import { reportCluster } from "../../cluster/cluster-report.ts";
 import { describeHealth, describeMissing, repairCommands } from "../../cluster/cluster-wording.ts";
@@ -36,6 +36,11 @@ const CONDITIONS: Readonly<Record<Awaited, (report: ClusterReport) => boolean>> 
   leader: (report) => report.leader !== null && report.lossesSafe >= 0,
 };
 
+const UNMET: Readonly<Record<Awaited, string>> = {
+  healthy: "the cluster is not healthy",
+  leader: "the cluster has no leader with a quorum",
+};
+
 async function waitFor(context: CommandContext, target: Target, wait: Awaited): Promise<void> {
   const { timeoutMs } = context.options;
   const isMet = CONDITIONS[wait];
@@ -45,7 +50,7 @@ async function waitFor(context: CommandContext, target: Target, wait: Awaited): 
     if (met !== null) return;
     const report = watch.report();
     printReport(context, report);
-    throw new CommandError("checkFailed", `not ${wait} after ${formatDuration(timeoutMs)}`, {
+    throw new CommandError("checkFailed", `${UNMET[wait]} after ${formatDuration(timeoutMs)}`, {
       why: [describeHealth(report).text],
       try: [...repairCommands(report.nodes), "quorate status"],
     });

@@ -12,7 +12,7 @@ import type { ExportSink } from "../../transfer/export-file.ts";
 import { ExportFile } from "../../transfer/export-file.ts";
 import { endLine, headLine, keyLine } from "../../transfer/record-line.ts";
 import { withNextStep } from "../../transfer/run-failure.ts";
-import { quoteForShell } from "../../cluster/way-in.ts";
+import { quoteForShell } from "../../shell/shell-word.ts";
 import type { KeyFlags } from "./key-argument.ts";
 import { addKeyBase64, bytesOfKey, startsWith } from "./key-argument.ts";
 import { requestKeys } from "./keys.ts";

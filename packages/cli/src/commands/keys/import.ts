@@ -11,7 +11,7 @@ import { KeyWriter } from "../../transfer/key-writer.ts";
 import { readKeys } from "../../transfer/read-keys.ts";
 import type { NumberedKey } from "../../transfer/read-keys.ts";
 import { withNextStep } from "../../transfer/run-failure.ts";
-import { quoteForShell } from "../../cluster/way-in.ts";
+import { quoteForShell } from "../../shell/shell-word.ts";
 import type { KeyFlags } from "./key-argument.ts";
 import { addKeyBase64, bytesOfKey, startsWith } from "./key-argument.ts";
 import { requestKeys } from "./keys.ts";

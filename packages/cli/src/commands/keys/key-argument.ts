@@ -2,8 +2,7 @@ import { bytesOfText, textOfBytes, visibleText } from "@quorate/wire/text";
 import type { Command } from "commander";
 
 import { CommandError } from "../../shell/errors.ts";
-import { escapeForShell } from "../../shell/shell-word.ts";
-import { quoteForShell } from "../../cluster/way-in.ts";
+import { escapeForShell, quoteForShell } from "../../shell/shell-word.ts";
 
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}(?:==)?|[A-Za-z0-9+/]{3}=?)?$/u;
 

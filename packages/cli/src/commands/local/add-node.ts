@@ -1,6 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 
-import type { ClusterReport } from "../../cluster/cluster-report.ts";
+import type { ClusterReport } from "../../cluster/report-types.ts";
 import { reportCluster } from "../../cluster/cluster-report.ts";
 import { describeMargin } from "../../cluster/cluster-wording.ts";
 import { ClusterWatch } from "../../cluster/cluster-watch.ts";
@@ -105,7 +105,7 @@ async function waitForVote(
   context: CommandContext,
   cluster: LocalCluster,
   id: NodeId,
-  longestMs: number | null,
+  totalMs: number | null,
 ): Promise<ClusterReport> {
   const began = performance.now();
   const watch = new ClusterWatch(targetOf(cluster));
@@ -127,8 +127,8 @@ async function waitForVote(
     return admission.kind === "voter" || wasStaging ? admission : null;
   };
   try {
-    const stillMs = longestMs === null ? STALL_TIMEOUT_MS : Infinity;
-    const { found } = await watch.whileMoving(check, { stillMs, longestMs }, null);
+    const stallMs = totalMs === null ? STALL_TIMEOUT_MS : Infinity;
+    const { found } = await watch.untilOrStalled(check, { stallMs, totalMs }, null);
     const report = watch.report();
     const tookMs = performance.now() - began;
     if (found?.kind !== "voter") throw notPromoted(id, admissionOf(report, id), tookMs);
@@ -158,9 +158,9 @@ export async function growByOne(
   await launchJoining(context, cluster, node, signal);
   await admit(context, cluster, node, options.learner);
   const isAwaited = !options.learner && options.wait !== false;
-  const longestMs = typeof options.wait === "number" ? options.wait : null;
+  const totalMs = typeof options.wait === "number" ? options.wait : null;
   if (isAwaited) {
-    return { id: node.id, report: await waitForVote(context, cluster, node.id, longestMs) };
+    return { id: node.id, report: await waitForVote(context, cluster, node.id, totalMs) };
   }
   const how = options.learner
     ? "joined as a learner"

@@ -1,11 +1,11 @@
-import type { NodeReport } from "../../cluster/cluster-report.ts";
+import type { NodeReport } from "../../cluster/report-types.ts";
 import { reportCluster } from "../../cluster/cluster-report.ts";
 import { describeHealth, repairCommands } from "../../cluster/cluster-wording.ts";
 import type { CommandLine } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { askEach, type NodeAddress } from "../../cluster/line-cuts.ts";
-import { isAimedAt, type NodeHealth } from "../../cluster/node-health.ts";
+import { askEach, type NodeAddress } from "../../cluster/link-cuts.ts";
+import { hasInjectedFaults, type NodeHealth } from "../../cluster/node-health.ts";
 import { observeCluster } from "../../cluster/observe.ts";
 import type { ObservedCluster } from "./observed-cluster.ts";
 import { clientOf, failureOf, observeTarget } from "./observed-cluster.ts";
@@ -27,7 +27,9 @@ function toHeal({ nodes, report }: ObservedCluster): NodeAddress[] {
     const node = report.nodes.find((other) => other.id === id);
     if (node === undefined || NOT_SERVING.has(node.health)) return false;
     return (
-      node.answer.kind !== "answered" || node.answer.status.faults.length > 0 || isAimedAt(node)
+      node.answer.kind !== "answered" ||
+      node.answer.status.faults.length > 0 ||
+      hasInjectedFaults(node)
     );
   });
 }
@@ -65,7 +67,9 @@ async function heal(context: CommandContext): Promise<void> {
     );
   }
   const { printer } = context;
-  const action = observed.report.nodes.some(isAimedAt) ? "Cleared the faults" : "Healed the links";
+  const action = observed.report.nodes.some(hasInjectedFaults)
+    ? "Cleared the faults"
+    : "Healed the links";
   const what = healed.length === 0 ? "Nothing to heal." : `${action} of ${healed.join(", ")}.`;
   const report = reportCluster(await observeCluster(observed.target, context.options.timeoutMs));
   printer.line(`${what} ${describeHealth(report).text}`);

@@ -2,7 +2,7 @@ import { constants } from "node:os";
 
 import type { NodeId, Term } from "@quorate/wire";
 
-import type { ClusterReport, NodeReport } from "../../cluster/cluster-report.ts";
+import type { ClusterReport, NodeReport } from "../../cluster/report-types.ts";
 import { describeMargin, describeMissing } from "../../cluster/cluster-wording.ts";
 import { ClusterWatch } from "../../cluster/cluster-watch.ts";
 import type { CommandLine } from "../../shell/command-line.ts";

@@ -3,7 +3,7 @@ import { randomInt } from "node:crypto";
 import type { NodeId, Role } from "@quorate/wire";
 import { Option } from "commander";
 
-import type { ClusterReport } from "../../cluster/cluster-report.ts";
+import type { ClusterReport } from "../../cluster/report-types.ts";
 import { CatchUp } from "../../cluster/cluster-progress.ts";
 import type { ClusterWatch } from "../../cluster/cluster-watch.ts";
 import { durationArgument } from "../../shell/command-line.ts";
@@ -112,8 +112,8 @@ export async function reportCatchUp(
   const catchUp = new CatchUp();
   const check = (report: ClusterReport): ClusterReport | null =>
     catchUp.isDone(report, ids) && watch.hasHeardAll() ? report : null;
-  const limits = { stillMs: options.timeoutMs, longestMs: null };
-  const { found } = await watch.whileMoving(check, limits, signal);
+  const limits = { stallMs: options.timeoutMs, totalMs: null };
+  const { found } = await watch.untilOrStalled(check, limits, signal);
   const report = found ?? watch.report();
   const took = formatDuration(performance.now() - began);
   if (found === null) {

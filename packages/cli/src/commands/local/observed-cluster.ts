@@ -2,13 +2,13 @@ import type { NodeId } from "@quorate/wire";
 import type { QuorateClient } from "@quorate/wire/client";
 
 import { connect } from "../../connect.ts";
-import type { ClusterReport } from "../../cluster/cluster-report.ts";
+import type { ClusterReport } from "../../cluster/report-types.ts";
 import { reportCluster } from "../../cluster/cluster-report.ts";
 import type { CommandContext, Target } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { ExitReason } from "../../shell/exit-codes.ts";
-import type { CutOutcome, LineCut, NodeAddress } from "../../cluster/line-cuts.ts";
-import { setCuts } from "../../cluster/line-cuts.ts";
+import type { CutOutcome, LinkCut, NodeAddress } from "../../cluster/link-cuts.ts";
+import { setCuts } from "../../cluster/link-cuts.ts";
 import { observeCluster } from "../../cluster/observe.ts";
 import { resolveTarget } from "../../cluster/target.ts";
 import { noNodeAnswers } from "../../cluster/unreachable.ts";
@@ -56,7 +56,7 @@ export function clientOf({
 export async function sendCuts(
   observed: ObservedCluster,
   nodes: readonly NodeAddress[],
-  cuts: readonly LineCut[],
+  cuts: readonly LinkCut[],
   ttlMs: number,
 ): Promise<CutOutcome[]> {
   await using client = clientOf(observed);

@@ -5,14 +5,14 @@ import type { CommandLine } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
-import type { CutOutcome, LineCut } from "../../cluster/line-cuts.ts";
+import type { CutOutcome, LinkCut } from "../../cluster/link-cuts.ts";
 import {
   cutsBetween,
   cutsOneWay,
   describeCuts,
-  hasObeyed,
-  uncutLines,
-} from "../../cluster/line-cuts.ts";
+  hasAccepted,
+  uncutLinks,
+} from "../../cluster/link-cuts.ts";
 import type { JsonValue } from "../../output/json.ts";
 import { forOption } from "./fault-request.ts";
 import type { ObservedCluster } from "./observed-cluster.ts";
@@ -63,7 +63,7 @@ function sidesFrom(args: readonly string[], observed: ObservedCluster): NodeId[]
   return [...sides, rest].filter((side) => side.length > 0);
 }
 
-function cutsFor(sides: readonly NodeId[][], oneWay: boolean): LineCut[] {
+function cutsFor(sides: readonly NodeId[][], oneWay: boolean): LinkCut[] {
   const [first, ...others] = sides;
   if (first === undefined || others.length === 0) {
     throw new CommandError("usage", "a partition needs at least two sides", {
@@ -76,12 +76,12 @@ function cutsFor(sides: readonly NodeId[][], oneWay: boolean): LineCut[] {
 /** Cuts all of these links, or none if any of them cannot be cut. */
 async function cutLinks(
   observed: ObservedCluster,
-  cuts: readonly LineCut[],
+  cuts: readonly LinkCut[],
   ttlMs: number,
 ): Promise<CutOutcome[]> {
   const outcomes = await sendCuts(observed, reachable(observed), cuts, ttlMs);
   const refused = outcomes.find(({ error }) => error !== null && isRefusal(error.code));
-  const uncut = uncutLines(cuts, outcomes);
+  const uncut = uncutLinks(cuts, outcomes);
   if (refused === undefined && uncut.length === 0) return outcomes;
   const undone = await rollBackCuts(observed);
   if (refused?.error !== undefined && refused.error !== null) {
@@ -159,7 +159,7 @@ async function partition(
   const undo = printer.paint("dim", printer.hints.in("Undo: quorate heal"));
   const limit = `It heals automatically after ${formatDuration(options.for)}.`;
   printer.line(`Partition set: ${describeCuts(ids, cuts)}. ${limit}   ${undo}`);
-  const silent = ids.filter((id) => !hasObeyed(outcomes, id));
+  const silent = ids.filter((id) => !hasAccepted(outcomes, id));
   if (silent.length > 0) {
     const names = silent.join(", ");
     printer.line(`! ${names} did not reply: the links are cut at their other ends`);
@@ -173,7 +173,7 @@ async function partition(
   });
 }
 
-function cutFields(cuts: readonly LineCut[]): JsonValue {
+function cutFields(cuts: readonly LinkCut[]): JsonValue {
   return cuts.map(({ from, to }) => ({ from, to }));
 }
 

@@ -1,6 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 
-import type { ClusterReport } from "../../cluster/cluster-report.ts";
+import type { ClusterReport } from "../../cluster/report-types.ts";
 import { reportCluster } from "../../cluster/cluster-report.ts";
 import { describeMargin } from "../../cluster/cluster-wording.ts";
 import { ClusterWatch } from "../../cluster/cluster-watch.ts";
@@ -10,7 +10,7 @@ import type { CommandContext } from "../../shell/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { LocalCluster } from "../../local-cluster/local-cluster.ts";
-import { isOut, leaderStatus } from "../../cluster/member-progress.ts";
+import { isRemoved, leaderStatus } from "../../cluster/member-progress.ts";
 import { observeCluster } from "../../cluster/observe.ts";
 import { reportFields } from "../../output/status-table.ts";
 import { requireLocalCluster } from "../../cluster/target.ts";
@@ -59,7 +59,7 @@ async function waitUntilRemoved(
   const watch = new ClusterWatch(targetOf(cluster));
   try {
     const check = (report: ClusterReport): ClusterReport | null =>
-      isOut(report, id) ? report : null;
+      isRemoved(report, id) ? report : null;
     const report = await watch.until(check, REMOVAL_TIMEOUT_MS, null);
     if (report === null) {
       const waited = formatDuration(REMOVAL_TIMEOUT_MS);

@@ -1,6 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 
-import type { ClusterReport } from "../../cluster/cluster-report.ts";
+import type { ClusterReport } from "../../cluster/report-types.ts";
 import { describeMargin } from "../../cluster/cluster-wording.ts";
 import { ClusterWatch } from "../../cluster/cluster-watch.ts";
 import type { CommandLine } from "../../shell/command-line.ts";

@@ -1,6 +1,6 @@
 import type { NodeId } from "@quorate/wire";
 
-import type { ClusterReport } from "../../cluster/cluster-report.ts";
+import type { ClusterReport } from "../../cluster/report-types.ts";
 import { CatchUp, haveCaughtUp } from "../../cluster/cluster-progress.ts";
 import { describeMargin } from "../../cluster/cluster-wording.ts";
 import { ClusterWatch } from "../../cluster/cluster-watch.ts";
@@ -92,7 +92,7 @@ async function launch(context: CommandContext, startup: Startup): Promise<Launch
       cluster,
       down.map(({ id }) => id),
       {
-        longestMs: waitMs === false ? null : waitMs,
+        totalMs: waitMs === false ? null : waitMs,
         leavesSlow: waitMs === false,
         signal,
         reason: "quorate up",
@@ -124,10 +124,10 @@ async function waitForLeader(context: CommandContext, startup: Startup): Promise
     catchUp.isDone(report, runningIn(report)) ? report : null;
   // An explicit `--wait` is a hard deadline, even if the nodes are still making progress.
   const leftMs = typeof waitMs === "number" ? began + waitMs - performance.now() : null;
-  const limits = { stillMs: leftMs === null ? STALL_TIMEOUT_MS : Infinity, longestMs: leftMs };
+  const limits = { stallMs: leftMs === null ? STALL_TIMEOUT_MS : Infinity, totalMs: leftMs };
   try {
     const { found } = await showingStarts(context, cluster, () =>
-      watch.whileMoving(check, limits, signal),
+      watch.untilOrStalled(check, limits, signal),
     );
     if (found !== null) return found;
     throw notSettled(cluster, watch.report(), performance.now() - began);

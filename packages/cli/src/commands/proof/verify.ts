@@ -121,9 +121,9 @@ async function openTarget(context: CommandContext, selected: Target): Promise<Op
   const close = async (): Promise<void> => {
     await Promise.all([watch.close(), client.close()]);
   };
-  const { found } = await watch.whileMoving(
+  const { found } = await watch.untilOrStalled(
     (now) => (isSettled(now) ? true : null),
-    { stillMs: STALL_TIMEOUT_MS, longestMs: null },
+    { stallMs: STALL_TIMEOUT_MS, totalMs: null },
     null,
   );
   if (found === null) {

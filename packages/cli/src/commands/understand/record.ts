@@ -5,7 +5,7 @@ import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { runLabProgram } from "../../lab/lab-program.ts";
 import type { JsonValue } from "../../output/json.ts";
-import { quoteForShell } from "../../cluster/way-in.ts";
+import { quoteForShell } from "../../shell/shell-word.ts";
 import { checkOutputs, recordTo, withScratchFile } from "./recording-run.ts";
 
 const EXAMPLES = `

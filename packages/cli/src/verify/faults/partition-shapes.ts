@@ -1,7 +1,7 @@
 import type { NodeId } from "@quorate/wire";
 
-import type { LineCut } from "../../cluster/line-cuts.ts";
-import { cutsBetween, cutsOneWay } from "../../cluster/line-cuts.ts";
+import type { LinkCut } from "../../cluster/link-cuts.ts";
+import { cutsBetween, cutsOneWay } from "../../cluster/link-cuts.ts";
 import type { Dice } from "../dice.ts";
 
 /**
@@ -34,7 +34,7 @@ export interface PartitionedCluster {
 export function partitionOf(
   shape: PartitionShape,
   { leader, ids, dice }: PartitionedCluster,
-): LineCut[] | null {
+): LinkCut[] | null {
   const others = dice.shuffle(ids.filter((id) => id !== leader));
   if (others.length === 0) return null;
   switch (shape) {
@@ -60,7 +60,7 @@ export function partitionOf(
   }
 }
 
-function ringOf(ring: readonly NodeId[]): LineCut[] | null {
+function ringOf(ring: readonly NodeId[]): LinkCut[] | null {
   if (ring.length < 4) return null;
   return ring.flatMap((from, at) =>
     ring

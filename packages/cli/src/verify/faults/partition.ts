@@ -2,8 +2,8 @@ import type { NodeId, NodeStatus } from "@quorate/wire";
 import { RequestError } from "@quorate/wire/client";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { LineCut } from "../../cluster/line-cuts.ts";
-import { cutsIn, describeCuts, setCuts } from "../../cluster/line-cuts.ts";
+import type { LinkCut } from "../../cluster/link-cuts.ts";
+import { cutsIn, describeCuts, setCuts } from "../../cluster/link-cuts.ts";
 import type { FaultContext, FaultEvent, FaultKind, FaultTarget } from "./fault-kind.ts";
 import type { PartitionedCluster, PartitionShape } from "./partition-shapes.ts";
 import { PARTITION_SHAPES, partitionOf } from "./partition-shapes.ts";
@@ -56,7 +56,7 @@ export class PartitionFault implements FaultKind {
   }
 
   /** The next shape that is possible with this many nodes. Isolating the leader always is. */
-  #choose(cluster: PartitionedCluster): { shape: PartitionShape; cuts: readonly LineCut[] } {
+  #choose(cluster: PartitionedCluster): { shape: PartitionShape; cuts: readonly LinkCut[] } {
     for (;;) {
       const shape = this.#shapes.next(cluster.dice);
       const cuts = partitionOf(shape, cluster);
@@ -84,7 +84,7 @@ export class PartitionFault implements FaultKind {
 async function awaitEffect(
   { target, signal }: FaultContext,
   leader: NodeId,
-  cuts: readonly LineCut[],
+  cuts: readonly LinkCut[],
 ): Promise<string | null> {
   const deadline = performance.now() + EFFECT_WAIT_MS;
   while (performance.now() < deadline && !signal.aborted) {
@@ -115,7 +115,7 @@ async function askAll({ client, nodes }: FaultTarget): Promise<NodeStatus[]> {
 function lostContact(
   statuses: readonly NodeStatus[],
   leader: NodeId,
-  cuts: readonly LineCut[],
+  cuts: readonly LinkCut[],
 ): string | null {
   const old = statuses.find(({ nodeId }) => nodeId === leader);
   if (old !== undefined && old.role !== "leader") return `${leader} is no longer leader`;

@@ -2,20 +2,19 @@ import type { LinkFault, NodeId, NodeStatus } from "@quorate/wire";
 import type { QuorateClient } from "@quorate/wire/client";
 import { RequestError } from "@quorate/wire/client";
 
-/** A line that is cut in one direction: what `from` sends does not arrive at `to`. */
-export interface LineCut {
+/** A link that is cut in one direction: messages from `from` do not reach `to`. */
+export interface LinkCut {
   readonly from: NodeId;
   readonly to: NodeId;
 }
 
-/** Where a node is asked. */
 export interface NodeAddress {
   readonly id: NodeId;
   readonly address: string;
 }
 
-/** Every line between nodes of different groups, both ways. */
-export function cutsBetween(groups: readonly (readonly NodeId[])[]): LineCut[] {
+/** Cuts every link between nodes of different groups, in both directions. */
+export function cutsBetween(groups: readonly (readonly NodeId[])[]): LinkCut[] {
   return groups.flatMap((group, at) =>
     groups
       .filter((_other, otherAt) => otherAt !== at)
@@ -23,13 +22,13 @@ export function cutsBetween(groups: readonly (readonly NodeId[])[]): LineCut[] {
   );
 }
 
-/** What `senders` send to `receivers`, and nothing that comes the other way. */
-export function cutsOneWay(senders: readonly NodeId[], receivers: readonly NodeId[]): LineCut[] {
+/** Cuts the links from `senders` to `receivers`, but not the reverse direction. */
+export function cutsOneWay(senders: readonly NodeId[], receivers: readonly NodeId[]): LinkCut[] {
   return senders.flatMap((from) => receivers.map((to) => ({ from, to })));
 }
 
-/** What to tell node `id` so that it cuts its ends of these lines. */
-export function rulesAt(id: NodeId, cuts: readonly LineCut[]): LinkFault[] {
+/** The fault rules with which node `id` cuts its ends of these links. */
+export function rulesAt(id: NodeId, cuts: readonly LinkCut[]): LinkFault[] {
   const cut = { dropRate: 1, delayMs: 0 } as const;
   return cuts.flatMap(({ from, to }): LinkFault[] => {
     if (from === id) return [{ peer: to, direction: "to", ...cut }];
@@ -37,25 +36,25 @@ export function rulesAt(id: NodeId, cuts: readonly LineCut[]): LinkFault[] {
   });
 }
 
-/** What became of the request to one node; null: it obeyed. */
+/** The outcome of the request to one node. `error` is null if the node accepted it. */
 export interface CutOutcome extends NodeAddress {
   readonly error: RequestError | null;
 }
 
 /**
- * Makes these the only cuts, for `ttlMs`. Both ends of a line are told: it stays cut when one of
- * them does not answer now, or is started again.
+ * Replaces all cuts with these, for `ttlMs`. Both ends of a link get the rule, so it stays cut if
+ * one of them does not reply now or restarts later.
  */
 export function setCuts(
   client: QuorateClient,
   nodes: readonly NodeAddress[],
-  cuts: readonly LineCut[],
+  cuts: readonly LinkCut[],
   ttlMs: number,
 ): Promise<CutOutcome[]> {
   return askEach(nodes, ({ id, address }) => client.setFaults(address, rulesAt(id, cuts), ttlMs));
 }
 
-/** Asks all at once, and tells who obeyed. */
+/** Sends a request to all nodes concurrently, and returns each outcome. */
 export function askEach(
   nodes: readonly NodeAddress[],
   ask: (node: NodeAddress) => Promise<unknown>,
@@ -73,18 +72,18 @@ export function askEach(
   );
 }
 
-export function hasObeyed(outcomes: readonly CutOutcome[], id: NodeId): boolean {
-  return outcomes.some((told) => told.id === id && told.error === null);
+export function hasAccepted(outcomes: readonly CutOutcome[], id: NodeId): boolean {
+  return outcomes.some((outcome) => outcome.id === id && outcome.error === null);
 }
 
-/** The lines that are not cut, because neither end has obeyed. */
-export function uncutLines(cuts: readonly LineCut[], outcomes: readonly CutOutcome[]): LineCut[] {
-  return cuts.filter(({ from, to }) => !hasObeyed(outcomes, from) && !hasObeyed(outcomes, to));
+/** The links that remain intact because neither end accepted the request. */
+export function uncutLinks(cuts: readonly LinkCut[], outcomes: readonly CutOutcome[]): LinkCut[] {
+  return cuts.filter(({ from, to }) => !hasAccepted(outcomes, from) && !hasAccepted(outcomes, to));
 }
 
-/** The cuts that these nodes report, each once. */
-export function cutsIn(statuses: readonly NodeStatus[]): LineCut[] {
-  const found = new Map<string, LineCut>();
+/** The cuts that these nodes report, without duplicates. */
+export function cutsIn(statuses: readonly NodeStatus[]): LinkCut[] {
+  const found = new Map<string, LinkCut>();
   for (const { nodeId, faults } of statuses) {
     for (const { peer, direction, dropRate } of faults) {
       if (dropRate < 1) continue;
@@ -95,8 +94,8 @@ export function cutsIn(statuses: readonly NodeStatus[]): LineCut[] {
   return [...found.values()];
 }
 
-/** Nodes that hear each other, directly or through others, as groups: the largest first. */
-export function sidesOf(ids: readonly NodeId[], cuts: readonly LineCut[]): NodeId[][] {
+/** Groups the nodes that are connected, directly or through others. Largest group first. */
+export function sidesOf(ids: readonly NodeId[], cuts: readonly LinkCut[]): NodeId[][] {
   const isCut = (a: NodeId, b: NodeId): boolean =>
     cuts.some(({ from, to }) => (from === a && to === b) || (from === b && to === a));
   const left = new Set(ids);
@@ -116,19 +115,19 @@ export function sidesOf(ids: readonly NodeId[], cuts: readonly LineCut[]): NodeI
   return sides.toSorted((a, b) => b.length - a.length);
 }
 
-/** `{n1 n4} | {n2 n3 n5}`, or, where no side is whole, the cut lines: `n1-n2, n3→n4`. */
-export function describeCuts(ids: readonly NodeId[], cuts: readonly LineCut[]): string {
+/** `{n1 n4} | {n2 n3 n5}` for a clean partition, otherwise the cut links: `n1-n2, n3→n4`. */
+export function describeCuts(ids: readonly NodeId[], cuts: readonly LinkCut[]): string {
   const sides = sidesOf(ids, cuts);
-  const whole = cutsBetween(sides);
+  const cleanCuts = cutsBetween(sides);
   const known = cuts.filter(({ from, to }) => ids.includes(from) && ids.includes(to));
-  if (sides.length > 1 && whole.length === known.length) {
+  if (sides.length > 1 && cleanCuts.length === known.length) {
     const inOrder = sides.toSorted((a, b) => byNumber(a[0] ?? "", b[0] ?? ""));
     return inOrder.map((side) => `{${side.join(" ")}}`).join(" | ");
   }
-  return describeLines(cuts);
+  return describeLinks(cuts);
 }
 
-function describeLines(cuts: readonly LineCut[]): string {
+function describeLinks(cuts: readonly LinkCut[]): string {
   const has = (from: NodeId, to: NodeId): boolean =>
     cuts.some((cut) => cut.from === from && cut.to === to);
   return cuts

@@ -3,7 +3,8 @@ import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 
-import { quoteForShell, wayIn } from "../src/cluster/way-in.ts";
+import { quoteForShell } from "../src/shell/shell-word.ts";
+import { commandPrefixOf } from "../src/shell/command-prefix.ts";
 import { temporaryFolder } from "../../node/test/harness/temporary-folder.ts";
 
 function program(path: string): string {
@@ -28,27 +29,34 @@ test("quorate: where the shell finds this very program", (context) => {
   const root = temporaryFolder(context);
   const { script, local, elsewhere } = installed(root);
   const environment = { PATH: `/nowhere:${local}` };
-  assert.equal(wayIn({ environment, workingDirectory: elsewhere, script }), "quorate");
+  assert.equal(commandPrefixOf({ environment, workingDirectory: elsewhere, script }), "quorate");
   const other = dirname(program(join(root, "other/quorate.js")));
   symlinkSync(join(other, "quorate.js"), join(other, "quorate"));
   const elseFirst = { environment: { PATH: other }, workingDirectory: elsewhere, script };
-  assert.equal(wayIn(elseFirst), script, "another program of that name is not this one");
+  assert.equal(commandPrefixOf(elseFirst), script, "another program of that name is not this one");
 });
 
 test("npx quorate: typed so, or in a project that it belongs to", (context) => {
   const { script, local, within, elsewhere } = installed(temporaryFolder(context));
   const typed = { environment: { npm_command: "exec", PATH: local }, script };
-  assert.equal(wayIn({ ...typed, workingDirectory: elsewhere }), "npx quorate");
-  assert.equal(wayIn({ environment: {}, workingDirectory: within, script }), "npx quorate");
+  assert.equal(commandPrefixOf({ ...typed, workingDirectory: elsewhere }), "npx quorate");
+  assert.equal(
+    commandPrefixOf({ environment: {}, workingDirectory: within, script }),
+    "npx quorate",
+  );
   // `npm start` puts the project's programs into PATH: the shell that it came from has them not.
   const started = { environment: { npm_command: "start", PATH: local }, script };
-  assert.equal(wayIn({ ...started, workingDirectory: within }), "npx quorate");
+  assert.equal(commandPrefixOf({ ...started, workingDirectory: within }), "npx quorate");
 });
 
 test("its path: anywhere else, quoted for a shell", (context) => {
   const root = join(temporaryFolder(context), "it's here");
   const { script, elsewhere } = installed(root);
-  const found = wayIn({ environment: { PATH: "/nowhere" }, workingDirectory: elsewhere, script });
+  const found = commandPrefixOf({
+    environment: { PATH: "/nowhere" },
+    workingDirectory: elsewhere,
+    script,
+  });
   assert.equal(found, quoteForShell(script));
   assert.match(found, /^'.*it'\\''s here.*'$/u);
 });

@@ -1,26 +1,26 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type { PatienceLimits, Verdict } from "../src/cluster/patience.ts";
-import { Patience } from "../src/cluster/patience.ts";
+import type { ProgressLimits, ProgressState } from "../src/cluster/progress-timeout.ts";
+import { ProgressTimeout } from "../src/cluster/progress-timeout.ts";
 
 /** Looks once a second, at one picture after the other, until a verdict other than `wait`. */
 function judgeEach(
-  limits: PatienceLimits,
+  limits: ProgressLimits,
   pictureAt: (second: number) => string,
-): [Verdict, number] {
+): [ProgressState, number] {
   let nowMs = 0;
-  const patience = new Patience(limits, () => nowMs);
+  const timeout = new ProgressTimeout(limits, () => nowMs);
   for (let second = 0; second < 1_000; second++) {
     nowMs = second * 1_000;
-    const verdict = patience.judge(pictureAt(second));
+    const verdict = timeout.check(pictureAt(second));
     if (verdict !== "wait") return [verdict, second];
   }
   return ["wait", 1_000];
 }
 
 test("patience: what moves is waited for without an end", () => {
-  const limits = { stillMs: 5_000, longestMs: null };
+  const limits = { stallMs: 5_000, totalMs: null };
   assert.deepEqual(
     judgeEach(limits, (second) => String(Math.floor(second / 4))),
     ["wait", 1_000],
@@ -28,21 +28,21 @@ test("patience: what moves is waited for without an end", () => {
 });
 
 test("patience: what has not moved for long enough stands still, wherever it is", () => {
-  const limits = { stillMs: 5_000, longestMs: null };
+  const limits = { stallMs: 5_000, totalMs: null };
   assert.deepEqual(
     judgeEach(limits, (second) => String(Math.min(second, 40))),
-    ["still", 45],
+    ["stalled", 45],
   );
 });
 
 test("patience: the longest time is the end, also of what moves", () => {
-  assert.deepEqual(judgeEach({ stillMs: 5_000, longestMs: 20_000 }, String), ["late", 20]);
+  assert.deepEqual(judgeEach({ stallMs: 5_000, totalMs: 20_000 }, String), ["expired", 20]);
 });
 
 test("patience: time in which the command itself was paused does not count as a standstill", () => {
   let nowMs = 0;
-  const patience = new Patience({ stillMs: 5_000, longestMs: null }, () => nowMs);
-  patience.judge("");
+  const timeout = new ProgressTimeout({ stallMs: 5_000, totalMs: null }, () => nowMs);
+  timeout.check("");
   nowMs = 600_000;
-  assert.equal(patience.judge(""), "wait");
+  assert.equal(timeout.check(""), "wait");
 });

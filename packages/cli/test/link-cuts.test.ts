@@ -4,15 +4,15 @@ import { test } from "node:test";
 import { RequestError } from "@quorate/wire/client";
 
 import { failureOf } from "../src/commands/local/observed-cluster.ts";
-import type { CutOutcome } from "../src/cluster/line-cuts.ts";
+import type { CutOutcome } from "../src/cluster/link-cuts.ts";
 import {
-  uncutLines,
+  uncutLinks,
   cutsBetween,
   cutsOneWay,
   describeCuts,
   rulesAt,
   sidesOf,
-} from "../src/cluster/line-cuts.ts";
+} from "../src/cluster/link-cuts.ts";
 
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];
 
@@ -59,9 +59,9 @@ test("cuts: a line is cut where one of its ends has obeyed; the failure tells wh
   const silent = new RequestError("unreachable", "notApplied", { message: "no answer" });
   const slow = new RequestError("timeout", "unknown", { message: "no answer in time" });
   const cuts = cutsBetween([["n1"], ["n2"], ["n3"]]);
-  assert.deepEqual(uncutLines(cuts, [outcome("n1", null), outcome("n2", null)]), []);
+  assert.deepEqual(uncutLinks(cuts, [outcome("n1", null), outcome("n2", null)]), []);
   const one = [outcome("n1", null), outcome("n2", silent), outcome("n3", silent)];
-  assert.equal(describeCuts([], uncutLines(cuts, one)), "n2-n3");
+  assert.equal(describeCuts([], uncutLinks(cuts, one)), "n2-n3");
   assert.equal(failureOf(one), "failed");
   assert.equal(failureOf([outcome("n2", silent)]), "notApplied");
   assert.equal(failureOf([outcome("n1", null), outcome("n2", slow)]), "outcomeUnknown");

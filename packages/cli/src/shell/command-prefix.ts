@@ -1,10 +1,8 @@
 import { accessSync, constants, existsSync, lstatSync, realpathSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 
-import { visibleText } from "@quorate/wire/text";
-
-import type { Environment } from "../shell/environment.ts";
-import { escapeForShell } from "../shell/shell-word.ts";
+import type { Environment } from "./environment.ts";
+import { quoteForShell } from "./shell-word.ts";
 
 const PROGRAM = "quorate";
 const LOCAL_PROGRAMS = join("node_modules", ".bin");
@@ -13,15 +11,15 @@ const LOCAL_PROGRAMS = join("node_modules", ".bin");
 export interface Invocation {
   readonly environment: Environment;
   readonly workingDirectory: string;
-  /** The script that runs, as Node has it in `process.argv[1]`. */
+  /** The running script: `process.argv[1]`. */
   readonly script: string;
 }
 
 /**
- * What a person types to start this program again from the same shell: `quorate` where the shell
- * finds it, `npx quorate` where it belongs to a project, or else the path of the script.
+ * What the user types to run this program again from the same shell: `quorate` if it is on the
+ * PATH, `npx quorate` if it is installed in a project, or else the script's path.
  */
-export function wayIn(invocation: Invocation): string {
+export function commandPrefixOf(invocation: Invocation): string {
   const { environment, workingDirectory, script } = invocation;
   if (environment["npm_command"] === "exec") return `npx ${PROGRAM}`;
   if (searchPathOf(environment).some((folder) => leadsTo(join(folder, PROGRAM), script))) {
@@ -30,13 +28,7 @@ export function wayIn(invocation: Invocation): string {
   return belongsToProject(workingDirectory, script) ? `npx ${PROGRAM}` : quoteForShell(script);
 }
 
-/** A word as a shell reads it back unchanged. */
-export function quoteForShell(word: string): string {
-  if (/^[\w@%+=:,./-]+$/u.test(word)) return word;
-  return visibleText(word) === word ? `'${word.replaceAll("'", `'\\''`)}'` : escapeForShell(word);
-}
-
-/** The folders of the person's own PATH: npm puts those of the project before them. */
+/** The directories on the user's own PATH, without the project's, which npm prepends. */
 function searchPathOf(environment: Environment): string[] {
   const folders = (environment["PATH"] ?? "").split(delimiter).filter((folder) => folder !== "");
   const isInsideNpm = environment["npm_command"] !== undefined;
@@ -44,8 +36,8 @@ function searchPathOf(environment: Environment): string[] {
 }
 
 /**
- * Whether `path` starts `script`. Package managers link to it, or write a small shell program that
- * calls it: one of our name is taken for that.
+ * Whether `path` runs `script`. Package managers install either a symlink or a shell shim; any
+ * executable with our name that is not a symlink is assumed to be such a shim.
  */
 function leadsTo(path: string, script: string): boolean {
   try {
@@ -57,8 +49,8 @@ function leadsTo(path: string, script: string): boolean {
 }
 
 /**
- * Whether `npx quorate` starts the program from here: a project around the working directory has it
- * and holds `script`, which need not be the file that the project's own link leads to.
+ * Whether `npx quorate` runs this program from here: an enclosing project has the command installed
+ * and contains `script`, which need not be the target of the project's own link.
  */
 function belongsToProject(workingDirectory: string, script: string): boolean {
   for (let folder = workingDirectory; ; folder = dirname(folder)) {

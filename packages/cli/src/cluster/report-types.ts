@@ -1,0 +1,77 @@
+import type {
+  ClusterId,
+  LogIndex,
+  MemberRole,
+  MemberStatus,
+  NodeId,
+  Role,
+  Term,
+} from "@quorate/wire";
+
+import type { LinkCut } from "./link-cuts.ts";
+import type { NodeHealth, NodeObservation } from "./node-health.ts";
+
+/**
+ * One row of the status table. Fields that the node itself reports are null if it did not reply.
+ */
+export interface NodeReport extends NodeObservation {
+  readonly health: NodeHealth;
+  readonly role: Role | null;
+  readonly term: Term | null;
+  readonly commitIndex: LogIndex | null;
+  readonly lastLogIndex: LogIndex | null;
+  /** How far its commit index is behind the highest that any node reports. */
+  readonly behind: number | null;
+  /** Last index of its latest snapshot; 0 if it has none. */
+  readonly snapshotIndex: LogIndex | null;
+  readonly leaderId: NodeId | null;
+  /** Its member role according to the leader; null if it is not a member, or there is no leader. */
+  readonly memberRole: MemberRole | null;
+  readonly note: string;
+  /** Nodes to which its link is cut, in either direction. */
+  readonly cutFrom: readonly NodeId[];
+}
+
+export type ClusterHealth = "healthy" | "degraded" | "noLeader" | "noQuorum" | "unreachable";
+
+/** The cluster as its nodes report it at one moment. */
+export interface ClusterReport {
+  readonly clusterId: ClusterId | null;
+  readonly health: ClusterHealth;
+  /** A description of each fault, worst first. Empty if the cluster is healthy. */
+  readonly reasons: readonly string[];
+  readonly nodes: readonly NodeReport[];
+  /**
+   * The members according to the leader or, without a leader, the node with the highest term. Empty
+   * if no node replies.
+   */
+  readonly members: readonly MemberStatus[];
+  /**
+   * The leader with the highest term; null if there is none. A leader that is cut off from a
+   * majority does not count.
+   */
+  readonly leader: NodeReport | null;
+  /** The highest term that any node reports. */
+  readonly term: Term | null;
+  /** The number of voters, how many of them reply, and the size of a majority (Raft §5.1). */
+  readonly size: number;
+  readonly up: number;
+  readonly quorum: number;
+  /**
+   * How many of the replying voters are on the largest side of a partition. Equals `up` if no link
+   * is cut.
+   */
+  readonly together: number;
+  /** Links that were cut by fault injection. */
+  readonly cuts: readonly LinkCut[];
+  /** Voters that are not keeping up with the leader's log, whether or not they reply. */
+  readonly lagging: readonly NodeId[];
+  /** Missing connections between otherwise working voters, apart from injected cuts. */
+  readonly brokenLinks: readonly LinkCut[];
+  /**
+   * How many more nodes, chosen arbitrarily, can fail before the cluster loses its quorum; negative
+   * if it already has. Stuck and lagging nodes count as failed. During a membership change the old
+   * voters count too.
+   */
+  readonly lossesSafe: number;
+}
