@@ -151,7 +151,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "idle-watch-misses-a-compaction",
     file: "packages/node/src/service/watch/watch-hub.ts",
-    find: "toldRevision + 1 < compactRevision || ",
+    find: "sentRevision + 1 < compactRevision || ",
     replace: "",
     test: WATCHES,
   },

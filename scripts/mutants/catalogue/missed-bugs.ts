@@ -14,7 +14,7 @@ export const MISSED_BUG_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "transaction-overtakes-gathered-puts",
     file: "packages/node/src/service/write-requests.ts",
-    find: "this.#gathered.propose();",
+    find: "this.#batcher.propose();",
     replace: "",
     test: "packages/node/test/server/shared-entries.test.ts",
   },

@@ -20,11 +20,11 @@ export const RARE_MEETING_MUTANTS: readonly Mutant[] = [
     name: "reads-join-those-on-their-way",
     file: "packages/node/src/service/read-requests.ts",
     find:
-      "      const asked = this.#asked;\n      this.#asked = [];\n" +
+      "      const batch = this.#batch;\n      this.#batch = [];\n" +
       "      driver.readIndex((outcome) => {\n",
     replace:
       "      driver.readIndex((outcome) => {\n" +
-      "        const asked = this.#asked;\n        this.#asked = [];\n",
+      "        const batch = this.#batch;\n        this.#batch = [];\n",
     test: TEST,
   },
   {

@@ -97,10 +97,10 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "answers-of-a-shared-entry-are-mixed-up",
-    file: "packages/node/src/service/gathered-changes.ts",
+    file: "packages/node/src/service/write-batcher.ts",
     find: "const result = results[at];",
     replace: "const result = results[0];",
-    test: "packages/node/test/service/gathered-changes.test.ts",
+    test: "packages/node/test/service/write-batcher.test.ts",
   },
   {
     rule: "store",

@@ -32,7 +32,7 @@ export class MemberWatch implements DriverObserver {
 
   onStep(before: RaftView, after: RaftView): void {
     const { nodeId, startupAddressOf, setPeers, onStep, freshness } = this.#options;
-    freshness.turned(after);
+    freshness.stepped(after);
     if (before.configuration !== after.configuration) {
       const { configuration } = after;
       setPeers(peersOf(configuration, nodeId, startupAddressOf), configuration.retired);

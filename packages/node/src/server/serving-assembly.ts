@@ -1,8 +1,8 @@
 import type { LogEntry, LogIndex, NodeStatus, StorageState } from "@quorate/wire";
 import type { Connection, ConnectionHandlers } from "@quorate/wire/net";
-import { AnswerTurns } from "../api/native/answer-turns.ts";
+import { ReplyScheduler } from "../api/native/reply-scheduler.ts";
 import { ClientSession } from "../api/native/client-session.ts";
-import { UnreadAnswers } from "../api/native/unread-answers.ts";
+import { UnreadReplies } from "../api/native/unread-replies.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import type { FaultSwitch } from "../faults/fault-switch.ts";
 import type { Gates } from "../faults/gates.ts";
@@ -58,15 +58,15 @@ export class ServingAssembly {
   readonly #options: NodeAssemblyOptions;
   readonly #replica: ReplicaParts;
   readonly #service: NodeService;
-  readonly #answerTurns: AnswerTurns;
+  readonly #replyScheduler: ReplyScheduler;
   readonly #leadershipWaits: LeadershipWaits;
-  readonly #unread = new UnreadAnswers();
+  readonly #unread = new UnreadReplies();
 
   constructor(options: NodeAssemblyOptions, replica: ReplicaParts) {
     const { clock, store } = options;
     this.#options = options;
     this.#replica = replica;
-    this.#answerTurns = new AnswerTurns(clock);
+    this.#replyScheduler = new ReplyScheduler(clock);
     this.#leadershipWaits = new LeadershipWaits(clock);
     this.watches = new WatchHub(store, clock);
     this.forwarder = this.#createForwarder();
@@ -90,7 +90,7 @@ export class ServingAssembly {
       connection,
       service: this.#service,
       log: this.#options.log,
-      turns: this.#answerTurns,
+      scheduler: this.#replyScheduler,
       unread: this.#unread,
       leadershipWaits: this.#leadershipWaits,
     });

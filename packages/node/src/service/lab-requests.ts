@@ -18,25 +18,25 @@ export interface LabRequestsOptions {
   readonly driver: () => Pick<RaftDriver<unknown>, "view" | "entryAt">;
   readonly clock: Clock;
   readonly wallMs: () => number;
-  /** Null: the node keeps none. */
+  /** Null if the node does not record a trace. */
   readonly trace: NodeTrace | null;
-  /** Null: the node takes none. */
+  /** Null if fault injection is disabled. */
   readonly faults: AimedFaults | null;
 }
 
-type Answer = ClientReply | Refusal;
+type Result = ClientReply | Refusal;
 
 const ENTRIES_MAX = 100;
-/** No more of the log is decoded for one answer: heartbeats wait meanwhile. */
+/** Limits how much of the log is decoded for one reply, because decoding delays heartbeats. */
 const DECODED_MAX_BYTES = 4 * 1024 * 1024;
 const MEASURE_MAX_MS = 10_000;
 const MEASUREMENTS_MAX = 8;
 const PROBE_MS = 10;
 
-/** Answers those who look into this node, or give it a fault. */
+/** Serves the requests that inspect this node or inject a fault into it. */
 export class LabRequests implements DriverObserver {
   readonly #options: LabRequestsOptions;
-  /** One for each measurement under way. */
+  /** Sync latencies: one window for each measurement in progress. */
   readonly #syncs = new Set<LatencyWindow>();
 
   constructor(options: LabRequestsOptions) {
@@ -49,14 +49,14 @@ export class LabRequests implements DriverObserver {
     for (const syncs of this.#syncs) syncs.add(durationMs);
   }
 
-  aimFault({ requestId, fault, ttlMs }: AimFaultRequest): Answer {
+  aimFault({ requestId, fault, ttlMs }: AimFaultRequest): Result {
     const { faults } = this.#options;
     if (faults === null) return { code: "faultsNotAllowed" };
     const message = faults.aim(fault, ttlMs);
     return message === null ? { type: "AimFaultReply", requestId } : { code: "invalid", message };
   }
 
-  readLog({ requestId, lastIndex, count }: ReadLogRequest): Answer {
+  readLog({ requestId, lastIndex, count }: ReadLogRequest): Result {
     const driver = this.#options.driver();
     const last = Math.min(lastIndex ?? Infinity, driver.view().lastLogIndex);
     const entries = [];
@@ -70,17 +70,17 @@ export class LabRequests implements DriverObserver {
     return { type: "ReadLogReply", requestId, entries: entries.reverse() };
   }
 
-  readTrace({ requestId, bootId, position }: ReadTraceRequest): Answer {
+  readTrace({ requestId, bootId, position }: ReadTraceRequest): Result {
     const { trace } = this.#options;
-    if (trace === null) return { code: "invalid", message: "this node keeps no trace" };
+    if (trace === null) return { code: "invalid", message: "this node does not record a trace" };
     const message = trace.whyNotSent(bootId, position);
     if (message !== null) return { code: "invalid", message };
     return { type: "ReadTraceReply", requestId, ...trace.page(bootId, position) };
   }
 
-  measure({ requestId, durationMs }: MeasureRequest, done: (answer: Answer) => void): void {
+  measure({ requestId, durationMs }: MeasureRequest, done: (result: Result) => void): void {
     if (durationMs > MEASURE_MAX_MS || this.#syncs.size >= MEASUREMENTS_MAX) {
-      const message = `a node makes ${MEASUREMENTS_MAX} measurements at a time, of at most ${MEASURE_MAX_MS} ms`;
+      const message = `a node runs at most ${MEASUREMENTS_MAX} measurements at a time, each for at most ${MEASURE_MAX_MS} ms`;
       done({ code: "invalid", message });
       return;
     }

@@ -1,15 +1,17 @@
 import type { Clock, Timer } from "../ports/clock.ts";
 
-/** No wait is longer: it counts among its connection's unanswered requests, which are limited. */
+/** Waits are short because each counts against its connection's limit on pending requests. */
 export const LEADERSHIP_WAIT_MAX_MS = 1000;
 
 interface Wait {
-  readonly asker: object;
+  readonly client: object;
   readonly done: () => void;
-  readonly limit: Timer;
+  readonly timeout: Timer;
 }
 
-/** Clients that look for the leader, and want to hear at once if this node wins the election. */
+/**
+ * Long polls of clients that are looking for the leader. They end as soon as this node is elected.
+ */
 export class LeadershipWaits {
   readonly #clock: Clock;
   readonly #waits = new Set<Wait>();
@@ -19,21 +21,21 @@ export class LeadershipWaits {
     this.#clock = clock;
   }
 
-  /** Calls `done` once: as soon as this node leads, which may be now, or after `waitMs`. */
-  add(asker: object, waitMs: number, done: () => void): void {
+  /** Calls `done` once: as soon as this node is the leader, which may be now, or after `waitMs`. */
+  add(client: object, waitMs: number, done: () => void): void {
     if (this.#leads) {
       done();
       return;
     }
-    const limit = this.#clock.after(Math.min(waitMs, LEADERSHIP_WAIT_MAX_MS), () => {
+    const timeout = this.#clock.after(Math.min(waitMs, LEADERSHIP_WAIT_MAX_MS), () => {
       this.#waits.delete(wait);
       done();
     });
-    const wait: Wait = { asker, done, limit };
+    const wait: Wait = { client, done, timeout };
     this.#waits.add(wait);
   }
 
-  /** After each step of the core. */
+  /** Call after each step of the core. */
   observe(leads: boolean): void {
     this.#leads = leads;
     if (!leads || this.#waits.size === 0) return;
@@ -43,13 +45,13 @@ export class LeadershipWaits {
     }
   }
 
-  /** `asker` has gone, and is not called any more. */
-  forget(asker: object): void {
-    for (const wait of this.#waits) if (wait.asker === asker) this.#remove(wait);
+  /** Cancels the waits of a client that has disconnected, without calling them back. */
+  cancel(client: object): void {
+    for (const wait of this.#waits) if (wait.client === client) this.#remove(wait);
   }
 
   #remove(wait: Wait): void {
     this.#waits.delete(wait);
-    wait.limit.cancel();
+    wait.timeout.cancel();
   }
 }

@@ -14,7 +14,7 @@ import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { ClusterClock } from "../maintenance/cluster-clock.ts";
-import type { ReadRequests, WhenRoom } from "./read-requests.ts";
+import type { ReadRequests, WhenWritable } from "./read-requests.ts";
 import type { Refusal } from "./refusal.ts";
 
 export interface LeaseRequestsOptions {
@@ -24,37 +24,37 @@ export interface LeaseRequestsOptions {
   readonly clock: Clock;
   readonly clusterClock: ClusterClock;
   readonly reads: ReadRequests;
-  /** Why a leader's disk takes nothing; null: it does. */
+  /** Returns a refusal if this node is the leader and its disk accepts no writes. */
   readonly refuseByDisk: () => Refusal | null;
 }
 
-type Done = (answer: ClientReply | Refusal) => void;
+type Done = (result: ClientReply | Refusal) => void;
 
 interface KeepAlive {
   readonly request: LeaseKeepAliveRequest;
   readonly done: Done;
 }
 
-/** Leases in one entry of the log. */
-const KEPT_MAX = 4096;
+/** Maximum number of keep-alives in one log entry. */
+const BATCH_MAX_LEASES = 4096;
 
-/** A batch of keep-alives is under way for so long at least: thousands a second are a few entries. */
+/** Minimum interval between batches, so that thousands of keep-alives a second need few entries. */
 const BATCH_MS = 50;
 
-/** Bytes of keys in one page of a lease's keys. */
+/** Maximum total size of the keys in one page of a lease's keys. */
 const PAGE_BYTES: number = 4 * 1024 * 1024;
 
-/** Answers what leaders are asked about leases. */
+/** Serves lease keep-alives and queries on the leader. */
 export class LeaseRequests {
   readonly #options: LeaseRequestsOptions;
   #waiting: KeepAlive[] = [];
-  #isUnderWay = false;
+  #isScheduled = false;
 
   constructor(options: LeaseRequestsOptions) {
     this.#options = options;
   }
 
-  /** Gives a lease its whole time again. All that are asked for meanwhile share an entry of the log. */
+  /** Resets a lease to its full TTL. Concurrent keep-alives share a log entry. */
   keepAlive(request: LeaseKeepAliveRequest, done: Done): void {
     const refusal = this.#refuse() ?? this.#options.refuseByDisk();
     if (refusal !== null) {
@@ -62,12 +62,12 @@ export class LeaseRequests {
       return;
     }
     this.#waiting.push({ request, done });
-    if (!this.#isUnderWay) this.#schedule(0);
+    if (!this.#isScheduled) this.#schedule(0);
   }
 
-  timeToLive(request: LeaseTimeToLiveRequest, done: Done, whenRoom?: WhenRoom): void {
+  timeToLive(request: LeaseTimeToLiveRequest, done: Done, whenWritable?: WhenWritable): void {
     const { requestId, leaseId, keysAfter } = request;
-    this.#whenFresh(done, whenRoom, () => {
+    this.#whenFresh(done, whenWritable, () => {
       const { store, clusterClock } = this.#options;
       const { revision } = store;
       const lease = store.leaseOf(leaseId);
@@ -75,7 +75,7 @@ export class LeaseRequests {
       const count = countWithin(keys, keysAfter === undefined ? FRAME_BODY_MAX_BYTES : PAGE_BYTES);
       const hasMoreKeys = count < keys.length;
       if (hasMoreKeys && keysAfter === undefined) {
-        const message = `the ${keys.length} keys of the lease do not fit into one reply: use a client that reads them in pages`;
+        const message = `the lease's ${keys.length} keys do not fit into one reply: use a client that reads them in pages`;
         done({ code: "tooLarge", message });
         return;
       }
@@ -92,8 +92,8 @@ export class LeaseRequests {
     });
   }
 
-  list({ requestId, acceptsJoined }: LeasesRequest, done: Done, whenRoom?: WhenRoom): void {
-    this.#whenFresh(done, whenRoom, () => {
+  list({ requestId, acceptsJoined }: LeasesRequest, done: Done, whenWritable?: WhenWritable): void {
+    this.#whenFresh(done, whenWritable, () => {
       const { store } = this.#options;
       const leases = store.leases().map(({ id }) => id);
       const form = acceptsJoined === true ? { isJoined: acceptsJoined } : {};
@@ -101,9 +101,9 @@ export class LeaseRequests {
     });
   }
 
-  #whenFresh(done: Done, whenRoom: WhenRoom | undefined, read: () => void): void {
+  #whenFresh(done: Done, whenWritable: WhenWritable | undefined, read: () => void): void {
     const refusal = this.#refuse();
-    if (refusal === null) this.#options.reads.whenFresh(done, read, whenRoom);
+    if (refusal === null) this.#options.reads.whenFresh(done, read, whenWritable);
     else done(refusal);
   }
 
@@ -115,14 +115,14 @@ export class LeaseRequests {
   }
 
   #schedule(delayMs: number): void {
-    this.#isUnderWay = true;
+    this.#isScheduled = true;
     this.#options.clock.after(delayMs, () => this.#propose());
   }
 
   #propose(): void {
-    const batch = this.#waiting.splice(0, KEPT_MAX);
+    const batch = this.#waiting.splice(0, BATCH_MAX_LEASES);
     if (batch.length === 0) {
-      this.#isUnderWay = false;
+      this.#isScheduled = false;
       return;
     }
     const refusal = this.#options.refuseByDisk();
@@ -133,20 +133,20 @@ export class LeaseRequests {
     }
     const leaseIds = [...new Set(batch.map(({ request }) => request.leaseId))];
     this.#options.proposer.propose({ kind: "leaseKeepAlive", leaseIds }, null, (outcome) => {
-      for (const { request, done } of batch) done(answerOf(request, outcome));
+      for (const { request, done } of batch) done(replyFor(request, outcome));
     });
     this.#schedule(BATCH_MS);
   }
 }
 
-/** How many of the first keys have no more than `maxBytes` together. */
+/** The number of leading keys that fit into `maxBytes`. */
 function countWithin(keys: readonly Uint8Array[], maxBytes: number): number {
   let bytes = 0;
   const over = keys.findIndex((key) => (bytes += key.length) > maxBytes);
   return over < 0 ? keys.length : over;
 }
 
-function answerOf(
+function replyFor(
   { requestId, leaseId }: LeaseKeepAliveRequest,
   outcome: ProposalOutcome<KvResult>,
 ): ClientReply | Refusal {

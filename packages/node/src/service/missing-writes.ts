@@ -5,32 +5,35 @@ export interface MissingWritesOptions {
   /** False while the node waits to be added to a cluster. */
   readonly isMember: boolean;
   readonly lastApplied: LogIndex;
-  /** Entries up to it are known to be committed, and are being applied. */
+  /** Entries up to this index are known to be committed, but may not be applied yet. */
   readonly commitIndex: LogIndex;
   readonly lastLogIndex: LogIndex;
   readonly entryAt: (index: LogIndex) => LogEntry | null;
 }
 
 /**
- * What the state of this node, which has heard no leader since it started, may lack of `key` (null: of
- * any key); null: nothing that this node could know. A start knows from its disk what was committed, and applies that
- * first; but not of the last moments before a crash. What the log says of them may be committed or not:
- * a key that the state has is answered as it was before, one that it has not is not called missing.
+ * For a node that has not heard from a leader since it started: explains why its state may lack a
+ * write to `key` (null: to any key). Returns null if the node knows of no such write.
+ *
+ * At startup a node reads its commit index from disk and applies up to it. After a crash that index
+ * may be slightly behind, so later entries may or may not be committed. A key that exists is
+ * returned with its older value, but a key that such an entry may create is not reported as
+ * missing.
  */
 export function describeMissingWrite(
   key: Uint8Array | null,
   isFound: boolean,
   { isMember, lastApplied, commitIndex, lastLogIndex, entryAt }: MissingWritesOptions,
 ): string | null {
-  if (!isMember) return "it waits to be added to the cluster, and has nothing of its state";
+  if (!isMember) return "it is waiting to be added to the cluster, and has no data";
   if (lastApplied < commitIndex) {
-    return `it has started, and has applied ${lastApplied} of ${commitIndex} committed entries`;
+    return `it has just started, and has applied only ${lastApplied} of ${commitIndex} committed entries`;
   }
   if (isFound) return null;
   for (let index = lastApplied + 1; index <= lastLogIndex; index += 1) {
     const entry = entryAt(index);
     if (entry !== null && mayWrite(entry, key)) {
-      return `entry ${index} of its log writes it, and may be committed or not`;
+      return `entry ${index} of its log may affect the result, and is not known to be committed`;
     }
   }
   return null;

@@ -13,8 +13,8 @@ import type { Telemetry } from "../reports/telemetry.ts";
 import type { Forwarder } from "./forwarding/forwarder.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Policy, RequestContext } from "./request-context.ts";
-import type { AnsweredRequest, RequestRouter } from "./request-router.ts";
-import type { WatchLine } from "./watch/watch-hub.ts";
+import type { UnaryRequest, RequestRouter } from "./request-router.ts";
+import type { WatchSink } from "./watch/watch-hub.ts";
 import type { OpenWatch, WatchRequests } from "./watch/watch-requests.ts";
 
 export interface NodeServiceOptions {
@@ -26,10 +26,10 @@ export interface NodeServiceOptions {
   readonly subscriptions: Omit<SubscriptionOptions, "request" | "sink">;
 }
 
-/** A stream of a node's states and events. It sends nothing before `start`. */
+/** A stream of a node's status and events. It sends nothing before `start`. */
 export type OpenSubscription = Pick<Subscription, "start" | "onDrain" | "end">;
 
-/** All that a front end can ask of a node. Every request and every stream passes the policy here. */
+/** The node's API for front ends. Every request and stream is checked against the policy here. */
 export class NodeService {
   readonly #options: NodeServiceOptions;
 
@@ -39,7 +39,7 @@ export class NodeService {
 
   /** Calls `reply` once, now or later. */
   handle(
-    request: AnsweredRequest,
+    request: UnaryRequest,
     context: RequestContext,
     reply: (reply: ClientReply) => void,
   ): void {
@@ -48,8 +48,8 @@ export class NodeService {
     else reply(this.refuse(request.requestId, refusal));
   }
 
-  watch(request: WatchRequest, context: RequestContext, line: WatchLine): OpenWatch | Refusal {
-    return this.#authorize(request, context) ?? this.#options.watches.open(request, line);
+  watch(request: WatchRequest, context: RequestContext, sink: WatchSink): OpenWatch | Refusal {
+    return this.#authorize(request, context) ?? this.#options.watches.open(request, sink);
   }
 
   subscribe(
@@ -72,12 +72,12 @@ export class NodeService {
     };
   }
 
-  /** The caller has disconnected. */
+  /** Call when the caller has disconnected. */
   release(context: RequestContext): void {
     this.#options.forwarder.release(context);
   }
 
-  /** The reply to a request that failed. It is counted as a failure. */
+  /** Builds the reply to a failed request, and counts the failure. */
   refuse(requestId: RequestId, refusal: Refusal): ErrorReply {
     return this.#options.router.refuse(requestId, refusal);
   }

@@ -9,7 +9,7 @@ import type { Refusal } from "./refusal.ts";
 
 type Command = Parameters<typeof encodeCommand>[0];
 
-/** The only way from a command of the store into the log. */
+/** The only path by which store commands enter the log. */
 export class Proposer {
   readonly #driver: Pick<RaftDriver<KvResult>, "propose" | "live">;
   readonly #clusterClock: ClusterClock;

@@ -14,33 +14,33 @@ export interface ReadRequestsOptions {
   readonly driver: Pick<RaftDriver<unknown>, "readIndex" | "leaseRead" | "lastApplied">;
   readonly store: Pick<KvStateMachine, "read" | "readRange" | "revision" | "level">;
   readonly clock: Clock;
-  /** How old this node's state may be at most, in ms. */
+  /** Upper bound on the age of this node's state. */
   readonly ageMs: () => number;
   /**
-   * Why a state of unknown age tells less of a key (null: of any) than this node may know soon; null: it
-   * does not.
+   * Explains why a state of unknown age may lack a write to `key` (null: to any key). Returns null
+   * if no such write is known.
    */
   readonly missingWrite: (key: Uint8Array | null, isFound: boolean) => string | null;
 }
 
 type ReadRequest = GetRequest | RangeRequest;
 
-type Done = (answer: ClientReply | Refusal) => void;
+type Done = (result: ClientReply | Refusal) => void;
 
-/** Calls `answer` once, now or when there is room for what may be a large answer. */
-export type WhenRoom = (answer: () => void) => void;
+/** Backpressure: calls `build` once, as soon as the caller can accept a reply that may be large. */
+export type WhenWritable = (build: () => void) => void;
 
-const AT_ONCE: WhenRoom = (answer) => answer();
+const AT_ONCE: WhenWritable = (build) => build();
 
 /** How long a read waits for a revision that this node has not applied. */
-const PATIENCE_MS = 1000;
+const REVISION_TIMEOUT_MS = 1000;
 
-/** Answers reads: linearizable ones, and those of whatever this node has. */
+/** Serves linearizable and stale reads. */
 export class ReadRequests {
   readonly #options: ReadRequestsOptions;
   readonly #waits: RevisionWaits;
-  /** Linearizable reads of this turn of the loop. */
-  #asked: ((outcome: ReadOutcome) => void)[] = [];
+  /** The linearizable reads of this event loop iteration. */
+  #batch: ((outcome: ReadOutcome) => void)[] = [];
 
   constructor(options: ReadRequestsOptions) {
     this.#options = options;
@@ -48,32 +48,32 @@ export class ReadRequests {
   }
 
   /**
-   * Calls `done` once, now or later. The store is read when there is room for the answer, not before:
-   * what was linearizable then still is, since the state only moves on.
+   * Calls `done` once, now or later. The store is read only when the reply can be sent. A delayed
+   * read is still linearizable, because the state only advances.
    */
-  read(request: ReadRequest, done: Done, whenRoom: WhenRoom = AT_ONCE): void {
+  read(request: ReadRequest, done: Done, whenWritable: WhenWritable = AT_ONCE): void {
     const { driver } = this.#options;
-    const read = (): void => whenRoom(() => done(this.#read(request, 0)));
+    const read = (): void => whenWritable(() => done(this.#read(request, 0)));
     if (!isKeySize(request.key.length)) {
       done(keySizeRefusal(request.key));
     } else if (request.consistency === "stale") {
-      this.#atRevision(request, done, () => whenRoom(() => done(this.#readStale(request))));
+      this.#atRevision(request, done, () => whenWritable(() => done(this.#readStale(request))));
     } else if (driver.leaseRead() !== null) {
-      // The lease is judged in this turn and holds for nothing that waits for a revision.
-      const isThere = request.minRevision <= this.#options.store.revision;
-      if (isThere) read();
+      // The lease was checked just now, and does not cover a read that has to wait for a revision.
+      const isReached = request.minRevision <= this.#options.store.revision;
+      if (isReached) read();
       else this.#readLinearizable(request, done, read);
     } else {
       this.#readLinearizable(request, done, read);
     }
   }
 
-  /** Calls `read` once the store has all that was acknowledged until now, or `done` where it never does. */
-  whenFresh(done: Done, read: () => void, whenRoom: WhenRoom = AT_ONCE): void {
-    this.#readLinearizable({ minRevision: 0 }, done, () => whenRoom(read));
+  /** Calls `read` once the store has every write acknowledged so far, or `done` with a refusal. */
+  whenFresh(done: Done, read: () => void, whenWritable: WhenWritable = AT_ONCE): void {
+    this.#readLinearizable({ minRevision: 0 }, done, () => whenWritable(read));
   }
 
-  /** Entries were applied. */
+  /** Call after entries were applied. */
   applied(): void {
     this.#waits.reached(this.#options.store.revision);
   }
@@ -86,24 +86,24 @@ export class ReadRequests {
   }
 
   /**
-   * All linearizable reads of a turn share one read index. Each was asked for before the driver is, so
-   * the index covers every write that was acknowledged before it (Diss. §6.4); a read of a later turn
-   * never joins an earlier one's round.
+   * All linearizable reads of one event loop iteration share a read index. Each arrived before the
+   * index was requested, so the index covers every write acknowledged before the read (Diss. §6.4).
+   * A later read never joins an earlier round.
    */
   #confirm(done: (outcome: ReadOutcome) => void): void {
     const { driver, clock } = this.#options;
-    this.#asked.push(done);
-    if (this.#asked.length > 1) return;
+    this.#batch.push(done);
+    if (this.#batch.length > 1) return;
     clock.soon(() => {
-      const asked = this.#asked;
-      this.#asked = [];
+      const batch = this.#batch;
+      this.#batch = [];
       driver.readIndex((outcome) => {
-        for (const one of asked) one(outcome);
+        for (const waiter of batch) waiter(outcome);
       });
     });
   }
 
-  /** What was linearizable before the wait still is after it: the state has only moved on. */
+  /** Waits for `minRevision`. The read stays linearizable, because the state only advances. */
   #atRevision(
     { minRevision }: Pick<ReadRequest, "minRevision">,
     done: Done,
@@ -114,8 +114,8 @@ export class ReadRequests {
       read();
       return;
     }
-    this.#waits.add(minRevision, PATIENCE_MS, (isReached) => {
-      const message = `this node is at revision ${store.revision}, not yet at ${minRevision}`;
+    this.#waits.add(minRevision, REVISION_TIMEOUT_MS, (isReached) => {
+      const message = `this node is at revision ${store.revision}, and has not reached ${minRevision} yet; retry, or use another node`;
       if (isReached) read();
       else done({ code: "behind", message });
     });
@@ -130,11 +130,11 @@ export class ReadRequests {
       if (missing === null) return reply;
       return {
         code: "behind",
-        message: `this node cannot tell yet: ${missing}`,
+        message: `this node cannot serve the read yet: ${missing}`,
       };
     }
     const age = ageMs === UNKNOWN_AGE_MS ? "of unknown age" : `up to ${ageMs} ms old`;
-    const message = `this node's state is ${age}, and ${maxStalenessMs} ms were asked for`;
+    const message = `this node's state is ${age}, but the read allows at most ${maxStalenessMs} ms; use another node, or a linearizable read`;
     return { code: "tooStale", message };
   }
 

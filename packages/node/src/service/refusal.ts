@@ -1,68 +1,70 @@
 import type { NodeId, Outcome, RequestErrorCode } from "@quorate/wire";
 import { KEY_MAX_BYTES } from "@quorate/wire";
 
-/** Why a request is not answered as asked. */
+/** The reason why a request failed. */
 export interface Refusal {
   readonly code: RequestErrorCode;
   /** Default: `notApplied`. */
   readonly outcome?: Outcome;
   readonly leaderId?: NodeId | null;
-  /** Default: the words for `code`. */
+  /** Default: the standard message for `code`. */
   readonly message?: string;
   /** The oldest revision that can be read. */
   readonly compactRevision?: number;
 }
 
-/** For a key of a size that no key has. */
+/** Refuses a key that is empty or too long. */
 export function keySizeRefusal(key: Uint8Array): Refusal {
   return key.length === 0
-    ? { code: "invalid", message: "a key has at least one byte" }
+    ? { code: "invalid", message: "a key must not be empty" }
     : {
         code: "tooLarge",
         message: `a key has at most ${KEY_MAX_BYTES} bytes, not ${key.length}`,
       };
 }
 
-/** For what was to be read at a revision that is forgotten. */
+/** Refuses a read or watch at a revision that has been compacted. */
 export function compactedRefusal(revision: number, compactRevision: number): Refusal {
   const message = `revision ${revision} is compacted: the oldest that can be read is ${compactRevision}`;
   return { code: "compacted", message, compactRevision };
 }
 
-const WORDS: Readonly<Record<Exclude<RequestErrorCode, "notLeader">, string>> = {
-  noLeader: "this node knows no leader",
-  leadershipLost: "leadership was lost before the request was decided",
-  proposalDropped: "another leader's entry took the place of this one",
-  transferring: "leadership is being handed over",
-  overloaded: "too much waits to be committed; try again later",
+const MESSAGES: Readonly<Record<Exclude<RequestErrorCode, "notLeader">, string>> = {
+  noLeader:
+    "this node knows of no leader: an election is in progress, or it cannot reach a majority",
+  leadershipLost: "leadership was lost while the request was in flight",
+  proposalDropped: "a new leader overwrote the request's log entry, so it was not applied; retry",
+  transferring: "a leadership transfer is in progress; retry shortly",
+  overloaded: "too many writes are waiting to be committed; retry later",
   tooLarge: "the request is too large",
-  invalid: "the request is not valid",
-  stopping: "this node is stopping",
-  transferFailed: "leadership did not move",
-  conditionFailed: "the key is not at the revision that was asked for",
-  sessionExpired: "the session is over or never was",
-  behind: "this node has not applied the revision that was asked for",
-  tooStale: "this node may be further behind than was asked for",
-  changeInProgress: "another change of members is under way",
-  notReady: "the leader is new and has committed nothing yet",
-  conflict: "the members are not those that the change was thought of for",
-  quorumAtRisk: "too few of the voters that there would be answer",
-  storageFull: "the leader's disk is full: make room on it; reads go on",
-  faultsNotAllowed: "this node was not started with --allow-faults: its lines cannot be cut",
-  compacted: "the revision is compacted: what the keys held then is forgotten",
+  invalid: "the request is invalid",
+  stopping: "this node is stopping; use another node",
+  transferFailed: "the leadership transfer failed",
+  conditionFailed: "the key is not at the expected revision",
+  sessionExpired: "the session has expired or never existed",
+  behind: "this node has not applied the requested revision yet; retry, or use another node",
+  tooStale: "this node's state may be older than the read allows; use another node",
+  changeInProgress: "another membership change is in progress; retry when it has finished",
+  notReady: "the new leader has not committed an entry yet; retry shortly",
+  conflict: "membership no longer matches the expected configuration; list the members again",
+  quorumAtRisk: "after this change, too few voters would be responding to form a quorum",
+  storageFull: "the leader's disk is full: free some space on it; reads still work",
+  faultsNotAllowed: "fault injection is disabled: this node was not started with --allow-faults",
+  compacted: "the revision is compacted, and can no longer be read",
   futureRevision: "the store has not reached the revision yet",
   keyNotFound: "there is no such key",
-  leaseNotFound: "there is no such lease: it has ended, or never was",
-  leaseExists: "there is a lease with this id",
-  leaseTtlTooLarge: "a lease lasts 9,000,000,000 seconds at most",
-  tooManyOperations: "a transaction has at most 128 operations",
-  duplicateKey: "a transaction changes a key once at most",
-  notUpgraded: "a member of the cluster runs an older version: upgrade it",
-  notMember: "this node was removed from the cluster: ask another one",
+  leaseNotFound: "there is no such lease: it has expired, was revoked, or never existed",
+  leaseExists: "a lease with this id already exists",
+  leaseTtlTooLarge: "a lease's TTL can be at most 9,000,000,000 seconds",
+  tooManyOperations: "a transaction can have at most 128 operations",
+  duplicateKey: "a transaction cannot change the same key twice",
+  notUpgraded:
+    "this feature is not enabled yet: a member runs an older version, or has not been up yet; upgrade or start that member",
+  notMember: "this node was removed from the cluster; use another node",
 };
 
-/** What `code` says to people. */
+/** The human-readable message for `code`. */
 export function describeRefusal(code: RequestErrorCode, leaderId: NodeId | null): string {
-  if (code !== "notLeader") return WORDS[code];
-  return `this node does not lead; ${leaderId ?? "another node"} does`;
+  if (code !== "notLeader") return MESSAGES[code];
+  return `this node is not the leader; ${leaderId ?? "another node"} is`;
 }

@@ -3,7 +3,7 @@ import type { Refusal } from "./refusal.ts";
 
 /** The sender of a request, as far as its front end knows. */
 export interface Caller {
-  /** What the client calls itself. It is not authenticated. */
+  /** The name that the client gives itself. It is not authenticated. */
   readonly name: string;
   /** `host:port` of its connection. */
   readonly address: string;
@@ -16,13 +16,16 @@ export interface RequestContext {
   readonly sharesEntries: boolean;
   /** Whether a follower forwards its requests to the leader, instead of replying `notLeader`. */
   readonly allowsForwarding: boolean;
-  /** The leader's epochs. A forwarded reply may belong to one that this node has not applied yet. */
+  /**
+   * Receives the leader's epochs. A forwarded reply may belong to one that this node has not
+   * applied yet.
+   */
   onHistory(update: HistoryUpdate): void;
-  /** Backpressure: calls `build` once the caller can take a reply that may be large. */
-  whenRoom(requestId: RequestId, build: () => void): void;
+  /** Backpressure: calls `build` once the caller can accept a reply that may be large. */
+  whenWritable(requestId: RequestId, build: () => void): void;
 }
 
-/** Decides whether a caller may make a request. Null: it may. */
+/** Decides whether a caller may make a request. Returns null to allow it. */
 export type Policy = (
   caller: Caller,
   permission: Permission,

@@ -29,7 +29,7 @@ import { LeaseRequests } from "./lease-requests.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import { ReadRequests } from "./read-requests.ts";
-import type { WhenRoom } from "./read-requests.ts";
+import type { WhenWritable } from "./read-requests.ts";
 import type { Refusal } from "./refusal.ts";
 import { describeRefusal } from "./refusal.ts";
 import type { Telemetry } from "../reports/telemetry.ts";
@@ -38,8 +38,8 @@ import type { WriteRequest, WriteRequestsOptions } from "./write-requests.ts";
 import { WriteRequests } from "./write-requests.ts";
 import { WriteWindow } from "./write-window.ts";
 
-/** Requests that have exactly one answer. */
-export type AnsweredRequest = RequestAnsweredBy<"anyNode" | "anyMember" | "leader">;
+/** A request that has exactly one reply, as opposed to a stream. */
+export type UnaryRequest = RequestAnsweredBy<"anyNode" | "anyMember" | "leader">;
 
 export interface RouterOptions extends Pick<WriteRequestsOptions, "random" | "supportedLevel"> {
   readonly driver: Pick<
@@ -60,36 +60,36 @@ export interface RouterOptions extends Pick<WriteRequestsOptions, "random" | "su
   readonly membership: Pick<Membership, "change">;
   readonly telemetry: Pick<Telemetry, "noteCommit" | "noteRead" | "noteFailure">;
   readonly clock: Clock;
-  /** How long clients' sessions last in which nothing happens. */
+  /** How long an idle client session lasts. */
   readonly sessionTtlMs?: number | undefined;
-  /** Absent: the store may grow without end. */
+  /** If absent, the store's size is unlimited. */
   readonly quota?: StoreQuota;
   readonly status: () => NodeStatus;
-  /** `host:port` of a member, or null. */
+  /** A member's `host:port`, or null if it is unknown. */
   readonly addressOf: (id: NodeId) => string | null;
-  /** How old this node's state may be at most, in ms. */
+  /** Upper bound on the age of this node's state. */
   readonly ageMs: () => number;
   readonly missingWrite: (key: Uint8Array | null, isFound: boolean) => string | null;
   readonly storageState: () => StorageState;
   readonly storageShortage: () => Shortage | null;
-  /** Null: clients may not. */
+  /** Null if fault injection is disabled. */
   readonly setFaults: ((rules: readonly LinkFault[], ttlMs: number) => FaultsOutcome) | null;
   readonly lab: LabRequests;
-  /** Absent: the node takes no faults. */
+  /** Absent if fault injection is disabled. */
   readonly gates?: Gates | undefined;
-  /** This node is a member no more: it answers nothing but its status. */
+  /** Whether this node was removed. It then serves only requests that need no membership. */
   readonly isRetired: () => boolean;
 }
 
 type Reply = (reply: ClientReply) => void;
-type Done = (answer: ClientReply | Refusal) => void;
-/** Puts and deletes are most of what a leader gets: they go to the log without a handler, and its closure. */
-type HandledRequest = Exclude<AnsweredRequest, { readonly type: "Put" | "Delete" }>;
+type Done = (result: ClientReply | Refusal) => void;
+/** Puts and deletes are the hot path. They bypass the handlers, which saves a closure for each. */
+type HandledRequest = Exclude<UnaryRequest, { readonly type: "Put" | "Delete" }>;
 type Handler<Request> = (request: Request, done: Done, context: RequestContext) => void;
 
 /** Dispatches authorized requests that have one reply: reads to the store, writes to the log. */
 export class RequestRouter {
-  /** What this node's commands are stamped with while it leads. */
+  /** The source of timestamps for the commands that this node proposes as the leader. */
   readonly clusterClock: ClusterClock;
   readonly proposer: Proposer;
   readonly #options: RouterOptions;
@@ -97,16 +97,16 @@ export class RequestRouter {
   readonly #writes: WriteRequests;
   readonly #leases: LeaseRequests;
   readonly #window: WriteWindow;
-  /** A request without a handler does not compile. */
+  /** The type makes a missing handler a compile error. */
   readonly #handlers: { readonly [R in HandledRequest as R["type"]]: Handler<R> } = {
-    Get: (request, done, context) => this.#read(request, done, roomFor(request, context)),
+    Get: (request, done, context) => this.#read(request, done, backpressureFor(request, context)),
     OpenSession: (request, done) => this.#write(request, done),
     KeepSession: (request, done) => this.#write(request, done),
     CloseSession: (request, done) => this.#write(request, done),
     MoveLeader: (request, done) => this.#moveLeader(request, done),
     ChangeMembers: (request, done) => this.#changeMembers(request, done),
     SetFaults: (request, done) => this.#setFaults(request, done),
-    Range: (request, done, context) => this.#read(request, done, roomFor(request, context)),
+    Range: (request, done, context) => this.#read(request, done, backpressureFor(request, context)),
     Txn: (request, done) => this.#write(request, done),
     Apply: (request, done) => this.#write(request, done),
     Compact: (request, done) => this.#write(request, done),
@@ -114,8 +114,9 @@ export class RequestRouter {
     LeaseRevoke: (request, done) => this.#write(request, done),
     LeaseKeepAlive: (request, done) => this.#leases.keepAlive(request, done),
     LeaseTimeToLive: (request, done, context) =>
-      this.#leases.timeToLive(request, done, roomFor(request, context)),
-    Leases: (request, done, context) => this.#leases.list(request, done, roomFor(request, context)),
+      this.#leases.timeToLive(request, done, backpressureFor(request, context)),
+    Leases: (request, done, context) =>
+      this.#leases.list(request, done, backpressureFor(request, context)),
     AimFault: (request, done) => done(this.#options.lab.aimFault(request)),
     ReadLog: (request, done) => done(this.#options.lab.readLog(request)),
     ReadTrace: (request, done) => done(this.#options.lab.readTrace(request)),
@@ -156,37 +157,32 @@ export class RequestRouter {
   }
 
   /**
-   * From now on writes, transfers and changes of members are refused as `stopping`; reads and status
-   * are still answered.
+   * From now on, requests that need the leader are refused with `stopping`. Reads of keys and
+   * status requests are still served.
    */
   beginStop(): void {
     this.#stopping = true;
   }
 
-  /** Entries were applied to the store. */
+  /** Call after entries were applied to the store. */
   applied(): void {
     this.clusterClock.applied();
     this.#reads.applied();
   }
 
   /** Calls `reply` once, now or later. */
-  handle(request: AnsweredRequest, reply: Reply, context: RequestContext): void {
+  handle(request: UnaryRequest, reply: Reply, context: RequestContext): void {
     const { gates } = this.#options;
     if (gates === undefined || gates.areNone) this.#route(request, reply, context);
     else this.#routeThrough(gates, request, reply, context);
   }
 
-  #routeThrough(
-    gates: Gates,
-    request: AnsweredRequest,
-    reply: Reply,
-    context: RequestContext,
-  ): void {
-    const gated: Reply = (answer) => gates.meet("to", null, answer, reply);
+  #routeThrough(gates: Gates, request: UnaryRequest, reply: Reply, context: RequestContext): void {
+    const gated: Reply = (outgoing) => gates.meet("to", null, outgoing, reply);
     gates.meet("from", null, request, (passed) => this.#route(passed, gated, context));
   }
 
-  #route(request: AnsweredRequest, reply: Reply, context: RequestContext): void {
+  #route(request: UnaryRequest, reply: Reply, context: RequestContext): void {
     const { requestId, type } = request;
     const refusal = this.#refuseByState(type);
     const leaderId = context.allowsForwarding ? this.#leaderToForwardTo(type) : null;
@@ -201,8 +197,8 @@ export class RequestRouter {
     }
   }
 
-  /** Null: this node serves the request, or refuses it because it knows no leader. */
-  #leaderToForwardTo(type: AnsweredRequest["type"]): NodeId | null {
+  /** Null if this node serves the request itself, or knows of no leader to forward it to. */
+  #leaderToForwardTo(type: UnaryRequest["type"]): NodeId | null {
     const { driver } = this.#options;
     if (driver.live.role === "leader" || CLIENT_REQUESTS[type].answeredBy !== "leader") return null;
     return driver.view().leaderId;
@@ -213,12 +209,12 @@ export class RequestRouter {
   }
 
   #callHandler(request: HandledRequest, reply: Reply, context: RequestContext): void {
-    // TypeScript cannot see that a request meets the handler of its own type.
+    // TypeScript cannot infer that the handler matches the request's type.
     const handler = this.#handlers[request.type] as Handler<HandledRequest>;
     handler(request, this.#doneOf(request.requestId, reply), context);
   }
 
-  /** The answer to a request that failed; it counts as one. */
+  /** Builds the reply to a failed request, and counts the failure. */
   refuse(requestId: RequestId, refusal: Refusal): ErrorReply {
     const { telemetry, addressOf } = this.#options;
     const { code, outcome = "notApplied", leaderId = null, message, compactRevision } = refusal;
@@ -236,7 +232,7 @@ export class RequestRouter {
   }
 
   /** Rejects requests that a removed or stopping node must not serve. */
-  #refuseByState(type: AnsweredRequest["type"]): Refusal | null {
+  #refuseByState(type: UnaryRequest["type"]): Refusal | null {
     const { isRetired, driver } = this.#options;
     if (!this.#stopping && !isRetired()) return null;
     const { answeredBy } = CLIENT_REQUESTS[type];
@@ -245,7 +241,7 @@ export class RequestRouter {
     return { code: "stopping", leaderId: driver.view().leaderId };
   }
 
-  /** A leader whose disk takes nothing accepts nothing: it could not answer. */
+  /** A leader whose disk is full or stalled rejects writes, because it could not complete them. */
   #refuseByDisk(): Refusal | null {
     const { driver, storageState, storageShortage } = this.#options;
     const state = storageState();
@@ -253,18 +249,18 @@ export class RequestRouter {
     if (state === "full") {
       const shortage = storageShortage();
       if (shortage === null) return { code: "storageFull" };
-      const message = `the leader waits: ${shortage.what}. ${shortage.remedy}; reads go on`;
+      const message = `the leader cannot write: ${shortage.what}. ${shortage.remedy}; reads still work`;
       return { code: "storageFull", message };
     }
-    return { code: "overloaded", message: "the leader waits for its disk; try again later" };
+    return { code: "overloaded", message: "the leader's disk is stalled; retry later" };
   }
 
-  #read(request: GetRequest | RangeRequest, done: Done, whenRoom: WhenRoom): void {
-    const counted: Done = (answer) => {
-      if ("type" in answer) this.#options.telemetry.noteRead();
-      done(answer);
+  #read(request: GetRequest | RangeRequest, done: Done, whenWritable: WhenWritable): void {
+    const counted: Done = (result) => {
+      if ("type" in result) this.#options.telemetry.noteRead();
+      done(result);
     };
-    this.#reads.read(request, counted, whenRoom);
+    this.#reads.read(request, counted, whenWritable);
   }
 
   #write(request: WriteRequest, reply: Reply, sharesEntries = false): void {
@@ -273,12 +269,12 @@ export class RequestRouter {
   }
 
   #writeThroughWindow(request: WriteRequest, reply: Reply, sharesEntries: boolean): void {
-    const isTaken = this.#window.add(request, reply, (admitted, counted) => {
+    const isAccepted = this.#window.add(request, reply, (admitted, counted) => {
       const refusal = this.#refuseByState(admitted.type);
       if (refusal === null) this.#propose(admitted, counted, sharesEntries);
       else counted(this.refuse(admitted.requestId, refusal));
     });
-    if (!isTaken) reply(this.refuse(request.requestId, { code: "overloaded" }));
+    if (!isAccepted) reply(this.refuse(request.requestId, { code: "overloaded" }));
   }
 
   #propose(request: WriteRequest, reply: Reply, sharesEntries: boolean): void {
@@ -319,7 +315,7 @@ export class RequestRouter {
   }
 
   #moveLeader({ requestId, target }: MoveLeaderRequest, done: Done): void {
-    // What is refused at once has had no effect; a transfer that was begun may still come about.
+    // A synchronous refusal has had no effect, but a transfer that has begun may still succeed.
     let begun = false;
     this.#options.driver.transferLeadership(target, (outcome) => {
       if (outcome.kind === "moved") {
@@ -335,6 +331,6 @@ export class RequestRouter {
   }
 }
 
-function roomFor({ requestId }: AnsweredRequest, context: RequestContext): WhenRoom {
-  return (build) => context.whenRoom(requestId, build);
+function backpressureFor({ requestId }: UnaryRequest, context: RequestContext): WhenWritable {
+  return (build) => context.whenWritable(requestId, build);
 }

@@ -3,10 +3,10 @@ import type { Clock, Timer } from "../ports/clock.ts";
 interface Wait {
   readonly revision: number;
   readonly done: (isReached: boolean) => void;
-  readonly limit: Timer;
+  readonly timeout: Timer;
 }
 
-/** Reads that ask for a revision of the store that is not there yet. */
+/** Reads that wait for the store to reach a revision. */
 export class RevisionWaits {
   readonly #clock: Clock;
   readonly #waits = new Set<Wait>();
@@ -15,22 +15,24 @@ export class RevisionWaits {
     this.#clock = clock;
   }
 
-  /** Calls `done` once, later: with true at `revision`, with false after `patienceMs`. */
-  add(revision: number, patienceMs: number, done: (isReached: boolean) => void): void {
-    const limit = this.#clock.after(patienceMs, () => {
+  /**
+   * Calls `done` once, asynchronously: with true at `revision`, or with false after `timeoutMs`.
+   */
+  add(revision: number, timeoutMs: number, done: (isReached: boolean) => void): void {
+    const timeout = this.#clock.after(timeoutMs, () => {
       this.#waits.delete(wait);
       done(false);
     });
-    const wait: Wait = { revision, done, limit };
+    const wait: Wait = { revision, done, timeout };
     this.#waits.add(wait);
   }
 
-  /** The store is at `revision` now. */
+  /** Call when the store has advanced to `revision`. */
   reached(revision: number): void {
     for (const wait of this.#waits) {
       if (wait.revision > revision) continue;
       this.#waits.delete(wait);
-      wait.limit.cancel();
+      wait.timeout.cancel();
       wait.done(true);
     }
   }

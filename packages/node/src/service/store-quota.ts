@@ -4,7 +4,7 @@ import type { StoreLimits } from "../kv/store-limits.ts";
 import type { Refusal } from "./refusal.ts";
 import type { WriteRequest } from "./write-requests.ts";
 
-/** Refuses what would make a full store grow. Deletes and compaction always go through, and end it. */
+/** Rejects writes that would grow a full store. Deletes and compaction are always allowed. */
 export class StoreQuota {
   readonly #store: Pick<KvStateMachine, "usedBytes">;
   readonly #limits: StoreLimits;
@@ -14,13 +14,13 @@ export class StoreQuota {
     this.#limits = limits;
   }
 
-  /** Null: it may be done. */
+  /** Returns null if the write is allowed. */
   refuse(request: WriteRequest): Refusal | null {
     const { maxBytes } = this.#limits;
     if (this.#store.usedBytes < maxBytes || !grows(request)) return null;
     const message =
-      `the store has its ${maxBytes} bytes (--store-max-bytes): delete keys, or compact older ` +
-      "revisions; reads and deletes go on";
+      `the store has reached its limit of ${maxBytes} bytes (--store-max-bytes): delete keys, or ` +
+      "compact old revisions; reads and deletes still work";
     return { code: "storageFull", message };
   }
 }

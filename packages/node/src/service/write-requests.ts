@@ -35,11 +35,11 @@ import type { Random } from "../ports/random.ts";
 import { refuseTransaction } from "../kv/transaction-check.ts";
 import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
-import { GatheredChanges } from "./gathered-changes.ts";
+import { WriteBatcher } from "./write-batcher.ts";
 import type { Refusal } from "./refusal.ts";
 import { keySizeRefusal } from "./refusal.ts";
 
-/** Changes of the store, which a session does once. */
+/** Requests that change the store. Within a session, each is applied at most once. */
 type ChangeRequest =
   | PutRequest
   | DeleteRequest
@@ -60,16 +60,16 @@ export interface WriteRequestsOptions {
   readonly store: Pick<KvStateMachine, "level" | "hasApplication">;
   readonly clock: Clock;
   readonly proposer: Proposer;
-  /** How long a session lasts in which nothing happens. Default: {@link SESSION_TTL_DEFAULT_MS}. */
+  /** How long an idle session lasts. Default: {@link SESSION_TTL_DEFAULT_MS}. */
   readonly sessionTtlMs?: number | undefined;
   readonly random: Random;
-  /** The highest level of the store that every member is known to support. */
+  /** The highest store level that every member is known to support. */
   readonly supportedLevel: () => StoreLevel;
-  /** A write was applied, so many ms after it was proposed. */
+  /** Records the time from proposing a write to applying it. */
   readonly noteCommit: (durationMs: number) => void;
-  /** Why the disk takes no write now, or null. */
+  /** Returns a refusal if the disk currently accepts no writes. */
   readonly refuseByDisk: () => Refusal | null;
-  /** The answer to a request that failed. */
+  /** Builds the reply to a failed request. */
   readonly refuse: (requestId: RequestId, refusal: Refusal) => ErrorReply;
 }
 
@@ -77,43 +77,43 @@ type Applied = Extract<ProposalOutcome<KvResult>, { kind: "applied" }>;
 type Reply = (reply: ClientReply) => void;
 
 /**
- * What the answer to a write needs. Not the request itself: its frame would live until the answer, and then
- * wait for a full collection.
+ * The data needed to reply to a write. It excludes the request, whose frame would otherwise stay
+ * alive until the reply, and then until a full garbage collection.
  */
 interface Waiter {
   readonly reply: Reply;
   readonly requestId: RequestId;
   readonly leaseId: LeaseId;
-  /** Null: changes of one entry take the same time, and the first one measures it. */
+  /** Null for all but the first write of a batch, whose latency stands for the whole batch. */
   readonly proposedMs: number | null;
 }
 
-/** Answers what goes through the log: changes of keys, and of sessions (Diss. §6.3). */
+/** Serves requests that go through the log: store changes and session changes (Diss. §6.3). */
 export class WriteRequests {
   readonly #options: WriteRequestsOptions;
-  readonly #gathered: GatheredChanges<Waiter>;
+  readonly #batcher: WriteBatcher<Waiter>;
 
   constructor(options: WriteRequestsOptions) {
     this.#options = options;
-    this.#gathered = new GatheredChanges(options.driver, options.proposer, {
+    this.#batcher = new WriteBatcher(options.driver, options.proposer, {
       refuseByDisk: options.refuseByDisk,
       refuse: ({ reply, requestId }, refusal) => reply(options.refuse(requestId, refusal)),
       settle: (waiter, outcome) => this.#settle(waiter, outcome),
     });
   }
 
-  /** Calls `reply` once, now or later. `sharesEntries`: what is written may share an entry of the log. */
+  /** Calls `reply` once, now or later. `sharesEntries` allows batching with other writes. */
   write(request: WriteRequest, reply: Reply, sharesEntries = false): void {
-    const refusal = refuseForm(request) ?? this.#refuseLevel(request);
+    const refusal = validate(request) ?? this.#refuseUnsupported(request);
     if (refusal !== null) reply(this.#options.refuse(request.requestId, refusal));
-    else if (sharesEntries && this.#mayGather(request)) this.#gather(request, reply);
+    else if (sharesEntries && this.#canBatch(request)) this.#addToBatch(request, reply);
     else this.#proposeAlone(request, reply);
   }
 
-  #gather(request: PutRequest | DeleteRequest, reply: Reply): void {
+  #addToBatch(request: PutRequest | DeleteRequest, reply: Reply): void {
     const { requestId } = request;
-    const proposedMs = this.#gathered.isEmpty ? this.#options.clock.nowMs() : null;
-    this.#gathered.add(changeOf(request), { reply, requestId, leaseId: "", proposedMs });
+    const proposedMs = this.#batcher.isEmpty ? this.#options.clock.nowMs() : null;
+    this.#batcher.add(changeOf(request), { reply, requestId, leaseId: "", proposedMs });
   }
 
   #proposeAlone(request: WriteRequest, reply: Reply): void {
@@ -121,8 +121,8 @@ export class WriteRequests {
     const { requestId } = request;
     const leaseId = "leaseId" in request ? request.leaseId : "";
     const waiter = { reply, requestId, leaseId, proposedMs: clock.nowMs() };
-    // Requests of one connection keep their order.
-    this.#gathered.propose();
+    // Propose the pending batch first, to keep each connection's requests in order.
+    this.#batcher.propose();
     const refusal = proposer.propose(this.#commandOf(request), sessionOf(request), (outcome) =>
       this.#settle(waiter, outcome),
     );
@@ -138,38 +138,42 @@ export class WriteRequests {
       return;
     }
     if (proposedMs !== null) noteCommit(clock.nowMs() - proposedMs);
-    const answer = answerOf(requestId, leaseId, outcome);
-    reply("type" in answer ? answer : refuse(requestId, answer));
+    const built = replyFor(requestId, leaseId, outcome);
+    reply("type" in built ? built : refuse(requestId, built));
   }
 
-  /** A member of the first release knows no entry with several changes. */
-  #mayGather(request: WriteRequest): request is PutRequest | DeleteRequest {
+  /** A member on version 0.1 cannot apply an entry with several changes. */
+  #canBatch(request: WriteRequest): request is PutRequest | DeleteRequest {
     const isKeyChange = request.type === "Put" || request.type === "Delete";
     const { store, driver } = this.#options;
     return isKeyChange && hasFeature(store, "batchedWrites") && driver.live.role === "leader";
   }
 
-  /** A member of the first release would pass over a command that it does not know. */
-  #refuseLevel({ type }: WriteRequest): Refusal | null {
+  /** Rejects commands that a member may not support: version 0.1 would silently skip them. */
+  #refuseUnsupported({ type }: WriteRequest): Refusal | null {
     const { store, driver } = this.#options;
     if (type === "Apply" && !store.hasApplication) {
-      return { code: "invalid", message: "the cluster runs no application beside the store" };
+      return {
+        code: "invalid",
+        message: "the cluster has no custom state machine to apply the command to",
+      };
     }
     if (
       type === "OpenSession" &&
       !hasFeature(store, "randomSessionIds") &&
       driver.live.role === "leader"
     ) {
-      // Its id would be a log index, which a cluster that is rebuilt at these addresses uses again.
-      const message = "the members are about to agree on their release";
+      // The session's id would be a log index, which a cluster rebuilt at the same addresses
+      // reuses.
+      const message =
+        "the cluster is still enabling the features that its members support; retry shortly";
       return hasFeature({ level: this.#options.supportedLevel() }, "randomSessionIds")
         ? { code: "notReady", message }
         : null;
     }
-    const isKnownToAll =
-      hasFeature(store, "mvcc") || CLIENT_REQUESTS[type].capability === undefined;
-    // Others than the leader say who leads.
-    return isKnownToAll || driver.live.role !== "leader" ? null : { code: "notUpgraded" };
+    const isSupported = hasFeature(store, "mvcc") || CLIENT_REQUESTS[type].capability === undefined;
+    // On a follower the proposal fails anyway, with a reply that names the leader.
+    return isSupported || driver.live.role !== "leader" ? null : { code: "notUpgraded" };
   }
 
   #commandOf(request: WriteRequest): KvCommand {
@@ -205,7 +209,7 @@ export class WriteRequests {
   }
 }
 
-function refuseForm(request: WriteRequest): Refusal | null {
+function validate(request: WriteRequest): Refusal | null {
   if (request.type === "Put" && !isValueSize(request.value.length)) {
     const { length } = request.value;
     const message = `a value has at most ${VALUE_MAX_BYTES} bytes, not ${length}`;
@@ -219,10 +223,14 @@ function refuseForm(request: WriteRequest): Refusal | null {
   if (hasKey && !isKeySize(request.key.length)) return keySizeRefusal(request.key);
   const session = sessionOf(request);
   if (session === null || isSessionOperation(session)) return null;
-  return { code: "invalid", message: "serials of a session begin at 1, its own not acknowledged" };
+  return {
+    code: "invalid",
+    message:
+      "the session id and serial must be at least 1, and ackedBelow must not exceed the serial",
+  };
 }
 
-/** Its cluster time is 0: the entry has the time. */
+/** The cluster time is 0 here, because the entry carries the timestamp. */
 function changeOf(request: PutRequest | DeleteRequest): KeyChange & CommandEnvelope {
   const { key, ifRevision, session } = request;
   return request.type === "Put"
@@ -234,14 +242,14 @@ function sessionOf(request: WriteRequest): SessionOperation | null {
   return "session" in request ? request.session : null;
 }
 
-/** Not `notApplied`: sending the command again would apply it twice. */
+/** The outcome is not `notApplied`, because a retry would apply the command twice. */
 const MALFORMED_REPLY: Refusal = {
   code: "invalid",
   outcome: "unknown",
   message: "the command was applied, but the application's apply() did not return a Uint8Array",
 };
 
-function answerOf(requestId: RequestId, leaseId: LeaseId, applied: Applied): ClientReply | Refusal {
+function replyFor(requestId: RequestId, leaseId: LeaseId, applied: Applied): ClientReply | Refusal {
   const { result } = applied;
   const { revision } = result;
   switch (result.kind) {
@@ -268,11 +276,11 @@ function answerOf(requestId: RequestId, leaseId: LeaseId, applied: Applied): Cli
     case "sessionExpired":
       return { code: "sessionExpired" };
     case "sessionFull": {
-      const message = `${result.outstanding} answers of the session are not acknowledged`;
+      const message = `the session has too many unacknowledged replies (${result.outstanding})`;
       return { code: "overloaded", message };
     }
     case "serialDropped": {
-      const message = `serial ${result.serial} was acknowledged: its answer is gone`;
+      const message = `serial ${result.serial} was already acknowledged, and its reply has been discarded`;
       return { code: "invalid", outcome: "unknown", message };
     }
     case "txnAnswer": {
@@ -303,6 +311,8 @@ function answerOf(requestId: RequestId, leaseId: LeaseId, applied: Applied): Cli
     case "maintained":
     case "upgraded":
     case "epochBegun":
-      throw new AssertionError({ message: `no client asks for what is ${result.kind}` });
+      throw new AssertionError({
+        message: `unexpected result of a client's write: ${result.kind}`,
+      });
   }
 }

@@ -8,7 +8,10 @@ const LARGE_BYTES: number = 16 * 1024;
 const WINDOW_MIN_BYTES: number = 256 * 1024;
 const WINDOW_MAX_BYTES: number = 64 * 1024 * 1024;
 const QUEUE_MAX_BYTES: number = 64 * 1024 * 1024;
-/** The window grows while large writes commit sooner than this, and shrinks when they take twice as long. */
+/**
+ * The window grows while large writes commit faster than this, and shrinks when they take twice as
+ * long.
+ */
 const TARGET_MS = 500;
 
 type Reply = (reply: ClientReply) => void;
@@ -22,9 +25,9 @@ interface QueuedWrite {
 }
 
 /**
- * Backpressure for large writes. Entries commit in log order, so on a slow link a lease's keep-alive would wait
- * for every large write before it, and the lease would run out. Writes beyond the window wait here instead,
- * in their order, where keep-alives pass them.
+ * Backpressure for large writes. Entries commit in log order, so on a slow link a keep-alive would
+ * wait for every large write before it, and its lease would expire. Writes that exceed the window
+ * are queued here in order instead, and keep-alives overtake them.
  */
 export class WriteWindow {
   readonly #clock: Pick<Clock, "nowMs" | "soon">;
@@ -37,12 +40,12 @@ export class WriteWindow {
     this.#clock = clock;
   }
 
-  /** Whether `request` need not go through {@link add}. */
+  /** Whether `request` can skip {@link add}. */
   passes(request: WriteRequest): boolean {
     return this.#queue.length === 0 && sizeOf(request) < LARGE_BYTES;
   }
 
-  /** Calls `propose` now or later. False: the queue is full, and nothing was done. */
+  /** Calls `propose` now or later. Returns false, and does nothing, if the queue is full. */
   add(request: WriteRequest, reply: Reply, propose: Propose): boolean {
     const sizeBytes = sizeOf(request);
     if (this.#queue.length === 0 && this.#fits(sizeBytes)) {
@@ -50,7 +53,7 @@ export class WriteWindow {
       return true;
     }
     if (this.#queuedBytes + sizeBytes > QUEUE_MAX_BYTES) return false;
-    // Its keys and values are views of a read buffer.
+    // Copy the request: its keys and values are views of a read buffer.
     const copy = decodeBody(encodeFrame(request).subarray(FRAME_PREFIX_BYTES)) as WriteRequest;
     this.#queue.push({ request: copy, sizeBytes, reply, propose });
     this.#queuedBytes += sizeBytes;
@@ -66,14 +69,14 @@ export class WriteWindow {
     propose(request, sizeBytes < LARGE_BYTES ? reply : this.#counted(sizeBytes, reply));
   }
 
-  /** Apart from `#start`, so that the closure does not keep the request's frame. */
+  /** Separate from `#start`, so that the closure does not retain the request's frame. */
   #counted(sizeBytes: number, reply: Reply): Reply {
     const startMs = this.#clock.nowMs();
     this.#inFlightBytes += sizeBytes;
     return (outcome) => {
       this.#inFlightBytes -= sizeBytes;
       if (outcome.type !== "ErrorReply") this.#adapt(sizeBytes, this.#clock.nowMs() - startMs);
-      // Not at once: the driver may be in the middle of applying entries.
+      // Deferred, because the driver may be in the middle of applying entries.
       if (this.#queue.length > 0) this.#clock.soon(() => this.#drain());
       reply(outcome);
     };
@@ -83,7 +86,7 @@ export class WriteWindow {
     if (tookMs > 2 * TARGET_MS) {
       this.#windowBytes = Math.max(WINDOW_MIN_BYTES, this.#windowBytes / 2);
     } else if (tookMs < TARGET_MS && this.#queue.length > 0) {
-      // Only while writes wait: a window that was never filled says nothing of the link.
+      // Grow only while writes are queued: a window that is not full does not test the link.
       this.#windowBytes = Math.min(WINDOW_MAX_BYTES, this.#windowBytes + sizeBytes);
     }
   }

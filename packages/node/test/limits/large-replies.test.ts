@@ -89,7 +89,7 @@ test("large replies: an application's result over a frame fails that request, wh
   const node = await LimitsNode.start(t);
   assert.equal((await node.client.apply(commandFor(8 * MIB - 64))).length, 8 * MIB - 64);
   const { requestsFailed } = node.server.status();
-  const failure = { code: "tooLarge", outcome: "unknown", message: /was carried out/u };
+  const failure = { code: "tooLarge", outcome: "unknown", message: /was executed/u };
   await assert.rejects(node.client.apply(commandFor(8 * MIB)), failure);
   assert.equal(node.server.status().requestsFailed, requestsFailed + 1, "it was sent once");
   await withReleasedClient(t, node, (client) =>

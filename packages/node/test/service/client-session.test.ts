@@ -6,10 +6,10 @@ import { ALLOW_ALL } from "../../src/service/request-context.ts";
 import { NodeService } from "../../src/service/node-service.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { AnswerTurns } from "../../src/api/native/answer-turns.ts";
+import { ReplyScheduler } from "../../src/api/native/reply-scheduler.ts";
 import { LeadershipWaits } from "../../src/service/leadership-waits.ts";
 import { WatchHub } from "../../src/service/watch/watch-hub.ts";
-import { UnreadAnswers } from "../../src/api/native/unread-answers.ts";
+import { UnreadReplies } from "../../src/api/native/unread-replies.ts";
 import { ClientSession } from "../../src/api/native/client-session.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
 import { EventRing } from "../../src/reports/event-ring.ts";
@@ -98,8 +98,8 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
         connection,
         service,
         log: silentLogger(),
-        turns: new AnswerTurns(systemClock),
-        unread: new UnreadAnswers(),
+        scheduler: new ReplyScheduler(systemClock),
+        unread: new UnreadReplies(),
         leadershipWaits: new LeadershipWaits(systemClock),
       }),
   });

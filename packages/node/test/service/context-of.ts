@@ -8,6 +8,6 @@ export function contextOf({ sharesEntries = false } = {}): RequestContext {
     sharesEntries,
     allowsForwarding: false,
     onHistory: () => undefined,
-    whenRoom: (_requestId, build) => build(),
+    whenWritable: (_requestId, build) => build(),
   };
 }

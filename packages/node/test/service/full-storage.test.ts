@@ -4,7 +4,7 @@ import type { ClientReply, ClientRequest, Role, StorageState } from "@quorate/wi
 import { contextOf } from "./context-of.ts";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import type { AnsweredRequest, RouterOptions } from "../../src/service/request-router.ts";
+import type { UnaryRequest, RouterOptions } from "../../src/service/request-router.ts";
 import { RequestRouter } from "../../src/service/request-router.ts";
 import { shortageOf } from "../../src/storage/index.ts";
 import { viewOf } from "../testing/checkers/view-of.ts";
@@ -23,7 +23,7 @@ const PUT: Extract<ClientRequest, { type: "Put" }> = {
 };
 
 /** What a node of `role` answers while its storage is in `state`; its proposals lead nowhere. */
-function answersOf(role: Role, state: StorageState): (request: AnsweredRequest) => ClientReply[] {
+function answersOf(role: Role, state: StorageState): (request: UnaryRequest) => ClientReply[] {
   const router = routerOf(role, () => state);
   return (request) => {
     const replies: ClientReply[] = [];
@@ -116,7 +116,7 @@ for (const [later, code] of [
       propose: () => assert.fail("the log grew although the disk takes nothing"),
     };
     const router = routerOf("leader", () => state, driver, clock);
-    const requests: AnsweredRequest[] = [
+    const requests: UnaryRequest[] = [
       { type: "LeaseKeepAlive", requestId: 3, leaseId: "a1" },
       PUT,
       { type: "Delete", requestId: 2, key: KEY, ifRevision: null, session: null },

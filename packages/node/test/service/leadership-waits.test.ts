@@ -46,7 +46,7 @@ test("LeadershipWaits: a client that has gone is not told, and others are", () =
   const gone = {};
   add("gone", 50, gone);
   add("there", 50);
-  waits.forget(gone);
+  waits.cancel(gone);
   clock.pass(100);
   assert.deepEqual(told, [["there", 50]]);
 });

@@ -234,7 +234,7 @@ const HEARTBEAT: AppendEntries = {
 
 test("reads: whether there is a key that only the undecided end of the log has, nobody is told", () => {
   const node = new Node();
-  node.missingWrite = "entry 7 of its log writes it";
+  node.missingWrite = "entry 7 of its log may affect the result";
   node.ageMs = 300;
   assert.equal(codeOf(node.get()[0]), "GetReply", "a leader was heard: it knows what is committed");
   node.ageMs = UNKNOWN_AGE_MS;
@@ -259,9 +259,9 @@ test("describeMissingWrite: only a write of that key in the undecided end of the
       lastLogIndex: 3,
       entryAt: (index) => log[index - 1] ?? null,
     });
-  assert.match(missing(2, 1) ?? "", /^entry 3 of its log writes it/u);
+  assert.match(missing(2, 1) ?? "", /^entry 3 of its log may affect the result/u);
   assert.deepEqual([missing(1, 1), missing(2, 3)], [null, null]);
-  assert.match(missing(3, 0, false) ?? "", /waits to be added/u);
+  assert.match(missing(3, 0, false) ?? "", /waiting to be added/u);
   const known = { isMember: true, lastLogIndex: 3, entryAt: () => null };
   const restarted = { ...known, lastApplied: 1, commitIndex: 3 };
   assert.match(describeMissingWrite(KEY, true, restarted) ?? "", /1 of 3 committed/u);
@@ -279,14 +279,14 @@ test("ReadFreshness: after a stall nothing that comes in is new until a read has
   // It was in the socket for a minute.
   freshness.received("n2", HEARTBEAT, follower, 5);
   assert.equal(freshness.ageMs(follower, 5), 60_300);
-  freshness.turned(follower);
+  freshness.stepped(follower);
   asked.shift()?.(false);
   clock.pass(50);
-  freshness.turned(follower);
+  freshness.stepped(follower);
   assert.equal(asked.length, 0, "it does not ask again at once");
   for (let turns = 0; turns < 6; turns += 1) {
     clock.pass(50);
-    freshness.turned(follower);
+    freshness.stepped(follower);
   }
   clock.pass(20);
   asked.shift()?.(true);
@@ -301,11 +301,11 @@ test("ReadFreshness: nor when a line was cut, and brings what was sent into it",
   freshness.received("n2", HEARTBEAT, follower, 5);
   for (let turns = 0; turns < 100; turns += 1) {
     clock.pass(50);
-    freshness.turned(follower);
+    freshness.stepped(follower);
   }
   freshness.received("n2", HEARTBEAT, follower, 5);
   assert.equal(freshness.ageMs(follower, 5), 5300);
-  freshness.turned(follower);
+  freshness.stepped(follower);
   asked.shift()?.(true);
   freshness.received("n2", HEARTBEAT, follower, 5);
   assert.equal(freshness.ageMs(follower, 5), 300);
@@ -316,9 +316,9 @@ test("ReadFreshness: a new leader asks for the round that tells how fresh its st
   const freshness = freshnessBy(new SimClock(), (done) => asked.push(done));
   const leader = viewOf({ role: "leader", currentTerm: 2 });
   assert.equal(freshness.ageMs(leader, 5), UNKNOWN_AGE_MS);
-  freshness.turned(leader);
+  freshness.stepped(leader);
   assert.equal(asked.length, 1);
-  freshness.turned({ ...leader, confirmedRound: 1 });
+  freshness.stepped({ ...leader, confirmedRound: 1 });
   assert.equal(freshness.ageMs({ ...leader, confirmedRound: 1 }, 5), 300);
 });
 
@@ -326,7 +326,7 @@ test("ReadFreshness: a leader that slept does not know whether it still leads", 
   const clock = new SimClock();
   const freshness = freshnessBy(clock);
   const leader = viewOf({ role: "leader", currentTerm: 2, confirmedRound: 1 });
-  freshness.turned(leader);
+  freshness.stepped(leader);
   assert.equal(freshness.ageMs(leader, 5), 300);
   clock.pass(5000);
   assert.equal(freshness.ageMs(leader, 5), 5300);

@@ -13,39 +13,39 @@ import type { Connection, ConnectionHandlers } from "@quorate/wire/net";
 import { ConnectionError } from "@quorate/wire/net";
 import type { RequestContext } from "../../service/request-context.ts";
 import type { NodeService, OpenSubscription } from "../../service/node-service.ts";
-import { AnswerQueue } from "./answer-queue.ts";
-import type { AnswerTurns } from "./answer-turns.ts";
+import { ReplyQueue } from "./reply-queue.ts";
+import type { ReplyScheduler } from "./reply-scheduler.ts";
 import { ClientWatches } from "./client-watches.ts";
 import type { LeadershipWaits } from "../../service/leadership-waits.ts";
 import { copyRange } from "../../kv/mvcc/key-range.ts";
 import type { Log } from "../../reports/log.ts";
 import { refuseMalformed } from "./malformed-request.ts";
 import type { Refusal } from "../../service/refusal.ts";
-import { refuseCrowdedReply, refuseFailedReply } from "./reply-failure.ts";
-import type { AnsweredRequest } from "../../service/request-router.ts";
+import { refuseOverflowingReply, refuseFailedReply } from "./reply-failure.ts";
+import type { UnaryRequest } from "../../service/request-router.ts";
 import type { StreamSink } from "../../reports/subscription.ts";
-import type { UnreadAnswers } from "./unread-answers.ts";
+import type { UnreadReplies } from "./unread-replies.ts";
 
 export interface ClientSessionOptions {
   readonly connection: Connection;
   readonly service: NodeService;
   readonly log: Log;
   /** Shared by all clients of the node. */
-  readonly turns: AnswerTurns;
+  readonly scheduler: ReplyScheduler;
   /** Shared by all clients of the node. */
-  readonly unread: UnreadAnswers;
+  readonly unread: UnreadReplies;
   /** Shared by all clients of the node. */
   readonly leadershipWaits: LeadershipWaits;
 }
 
-/** With this many requests unanswered no more are read, until half of them are answered. */
-const UNANSWERED_MAX = 512;
+/** Reading pauses at this many pending requests, and resumes at half as many. */
+const PENDING_MAX = 512;
 
 /**
- * The same of values that are to be stored: they go through one log, in order, and what others write
- * comes behind them.
+ * The same limit for the value bytes of pending puts. The log is ordered, so they delay other
+ * clients' writes.
  */
-const UNANSWERED_MAX_BYTES = 4 * 1024 * 1024;
+const PENDING_MAX_BYTES = 4 * 1024 * 1024;
 
 /** Bounds how long the connection of a lease holder that has vanished stays open. */
 const HOLDER_SILENCE_MAX_MS = 5 * 60 * 1000;
@@ -58,26 +58,26 @@ const UNPACED_REPLIES: ReadonlySet<ClientReply["type"]> = new Set([
   "LeaseTimeToLiveReply",
 ]);
 
-/** Streams of one connection. */
+/** Maximum number of subscriptions per connection. */
 const STREAMS_MAX = 16;
 
-/** One client's connection: its requests in, answers out in any order, streams until cancelled. */
+/** One client's connection. Replies may be sent in any order, and streams run until cancelled. */
 export class ClientSession implements ConnectionHandlers {
   readonly #options: ClientSessionOptions;
   readonly #streams = new Map<RequestId, OpenSubscription>();
-  readonly #answers: AnswerQueue;
+  readonly #replies: ReplyQueue;
   readonly #watches: ClientWatches;
-  readonly #reply = (reply: ClientReply): void => this.#answer(reply);
+  readonly #reply = (reply: ClientReply): void => this.#sendReply(reply);
   readonly #context: RequestContext & { allowsForwarding: boolean };
-  #unanswered = 0;
-  #unansweredBytes = 0;
+  #pendingCount = 0;
+  #pendingBytes = 0;
   #paused = false;
 
   constructor(options: ClientSessionOptions) {
     this.#options = options;
-    const { connection, service, turns, unread } = options;
+    const { connection, service, scheduler, unread } = options;
     const { capabilities, from } = connection.remoteHello;
-    this.#answers = new AnswerQueue(connection, turns, unread);
+    this.#replies = new ReplyQueue(connection, scheduler, unread);
     this.#context = {
       caller: { name: from, address: connection.remoteAddress },
       sharesEntries: capabilities.includes(SHARED_ENTRIES_CAPABILITY),
@@ -85,14 +85,14 @@ export class ClientSession implements ConnectionHandlers {
       onHistory: (update) => {
         if (capabilities.includes(HISTORY_CAPABILITY)) connection.send(update);
       },
-      whenRoom: (requestId, build) =>
-        this.#answers.whenRoom(requestId, () => this.#read(requestId, build)),
+      whenWritable: (requestId, build) =>
+        this.#replies.whenWritable(requestId, () => this.#read(requestId, build)),
     };
     this.#watches = new ClientWatches({
       service,
       context: this.#context,
-      answers: this.#answers,
-      turns,
+      replies: this.#replies,
+      scheduler,
       refuse: (requestId, refusal) => this.#refuse(requestId, refusal),
     });
   }
@@ -125,7 +125,7 @@ export class ClientSession implements ConnectionHandlers {
       case "Cancel":
         this.#endStream(message.requestId);
         this.#watches.cancel(message.requestId);
-        if (this.#answers.cancel(message.requestId)) this.#end();
+        if (this.#replies.cancel(message.requestId)) this.#end();
         break;
       default:
         this.#begin(0);
@@ -139,54 +139,55 @@ export class ClientSession implements ConnectionHandlers {
   }
 
   onBatchEnd(): void {
-    // Each request is taken up as it comes; the driver and the reads batch by themselves.
+    // Each request is handled on arrival. The driver and the read path do their own batching.
   }
 
   onDrain(): void {
-    // Before the next large answer, or a client that reads many would hear nothing else.
+    // Subscriptions go first, or a steady flow of large replies would starve them.
     for (const subscription of this.#streams.values()) subscription.onDrain();
-    this.#answers.drained();
+    this.#replies.drained();
     this.#watches.drained();
   }
 
   onClose(): void {
-    this.#answers.close();
+    this.#replies.close();
     this.#watches.close();
     this.#options.service.release(this.#context);
-    this.#options.leadershipWaits.forget(this);
+    this.#options.leadershipWaits.cancel(this);
     for (const requestId of this.#streams.keys()) this.#endStream(requestId);
   }
 
   #begin(bytes: number): void {
-    this.#unanswered += 1;
-    this.#unansweredBytes += bytes;
-    const isOver =
-      this.#unanswered >= UNANSWERED_MAX || this.#unansweredBytes >= UNANSWERED_MAX_BYTES;
+    this.#pendingCount += 1;
+    this.#pendingBytes += bytes;
+    const isOver = this.#pendingCount >= PENDING_MAX || this.#pendingBytes >= PENDING_MAX_BYTES;
     if (!isOver || this.#paused) return;
     this.#paused = true;
     this.#options.connection.pauseReading();
   }
 
-  /** Apart from `#handle`, whose closures would keep the value's frame until the answer. */
+  /** Separate from `#handle`, whose closures would retain the value's frame until the reply. */
   #put(request: PutRequest): void {
     const { length } = request.value;
     this.#begin(length);
-    this.#options.service.handle(request, this.#context, (reply) => this.#answer(reply, length));
+    this.#options.service.handle(request, this.#context, (reply) => this.#sendReply(reply, length));
   }
 
-  #handle(request: AnsweredRequest): void {
+  #handle(request: UnaryRequest): void {
     const { requestId } = request;
     if (request.type === "Status") {
       this.#status(request);
     } else if (request.type === "AimFault") {
-      // The fault may end the process before this turn does.
+      // Flush now: the fault may end the process within this event loop iteration.
       this.#submit(request);
       this.#options.connection.flush();
     } else if (request.type === "ReadLog" || request.type === "ReadTrace") {
-      this.#answers.inOwnTurn(requestId, () => this.#read(requestId, () => this.#submit(request)));
+      this.#replies.whenWritableAlone(requestId, () =>
+        this.#read(requestId, () => this.#submit(request)),
+      );
     } else if (request.type === "Get") {
-      // One that will wait must not hold on to all that was read with it.
-      const isWaiting = this.#answers.isWaiting;
+      // Copy the key of a request that will wait, so that it does not retain the whole read buffer.
+      const isWaiting = this.#replies.isWaiting;
       this.#submit(isWaiting ? { ...request, key: new Uint8Array(request.key) } : request);
     } else if (request.type === "Range") {
       this.#submit({ ...request, ...copyRange(request) });
@@ -195,14 +196,14 @@ export class ClientSession implements ConnectionHandlers {
     }
   }
 
-  #submit(request: AnsweredRequest): void {
+  #submit(request: UnaryRequest): void {
     this.#options.service.handle(request, this.#context, this.#reply);
   }
 
-  /** A read changes no state, so the node can go on after one has thrown. */
-  #read(requestId: RequestId, answer: () => void): void {
+  /** A read changes no state, so the node can continue after one has thrown. */
+  #read(requestId: RequestId, build: () => void): void {
     try {
-      answer();
+      build();
     } catch (error) {
       this.#fail(requestId, error, null);
       this.#end();
@@ -212,21 +213,21 @@ export class ClientSession implements ConnectionHandlers {
   #status(request: StatusRequest): void {
     const { leadershipWaits } = this.#options;
     const { requestId, leadWaitMs } = request;
-    // It tells whether the node is well: that does not wait behind values.
+    // Status serves as a health check, so it does not wait behind large replies.
     const read = (): void => this.#read(requestId, () => this.#submit(request));
-    const answer = (): void => this.#answers.whenRoom(requestId, read, true);
-    if (leadWaitMs === undefined) answer();
-    else leadershipWaits.add(this, leadWaitMs, answer);
+    const enqueue = (): void => this.#replies.whenWritable(requestId, read, true);
+    if (leadWaitMs === undefined) enqueue();
+    else leadershipWaits.add(this, leadWaitMs, enqueue);
   }
 
-  #answer(reply: ClientReply, requestBytes = 0): void {
+  #sendReply(reply: ClientReply, requestBytes = 0): void {
     // A holder that blocks its event loop cannot finish a new handshake in time, but it can renew on this connection.
     if (reply.type === "LeaseReply") {
       this.#options.connection.tolerateSilence(Math.min(reply.ttlMs, HOLDER_SILENCE_MAX_MS));
     }
     try {
-      if (!UNPACED_REPLIES.has(reply.type) || this.#answers.fits(reply)) this.#answers.send(reply);
-      else this.#refuse(reply.requestId, refuseCrowdedReply(reply));
+      if (!UNPACED_REPLIES.has(reply.type) || this.#replies.fits(reply)) this.#replies.send(reply);
+      else this.#refuse(reply.requestId, refuseOverflowingReply(reply));
     } catch (error) {
       this.#fail(reply.requestId, error, reply);
     }
@@ -236,7 +237,7 @@ export class ClientSession implements ConnectionHandlers {
   /** Fails one request whose reply could not be built or encoded. */
   #fail(requestId: RequestId, error: unknown, reply: ClientReply | null): void {
     const refusal = refuseFailedReply(error, reply);
-    // Any client can ask for too much; everything else is a bug that an operator should see.
+    // Any client can request too much. Any other failure is a bug that an operator should see.
     if (refusal.code !== "tooLarge") this.#options.log.warn({ err: error }, "a reply failed");
     this.#refuse(requestId, refusal);
   }
@@ -245,12 +246,12 @@ export class ClientSession implements ConnectionHandlers {
     this.#options.connection.send(this.#options.service.refuse(requestId, refusal));
   }
 
-  /** A request is answered, or not to be. */
+  /** Call when a request has been replied to or cancelled. */
   #end(bytes = 0): void {
-    this.#unanswered -= 1;
-    this.#unansweredBytes -= bytes;
-    if (!this.#paused || this.#unanswered > UNANSWERED_MAX / 2) return;
-    if (this.#unansweredBytes > UNANSWERED_MAX_BYTES / 2) return;
+    this.#pendingCount -= 1;
+    this.#pendingBytes -= bytes;
+    if (!this.#paused || this.#pendingCount > PENDING_MAX / 2) return;
+    if (this.#pendingBytes > PENDING_MAX_BYTES / 2) return;
     this.#paused = false;
     this.#options.connection.resumeReading();
   }
@@ -260,8 +261,8 @@ export class ClientSession implements ConnectionHandlers {
     const { requestId } = request;
     if (this.#streams.has(requestId) || this.#streams.size >= STREAMS_MAX) {
       const message = this.#streams.has(requestId)
-        ? `stream ${requestId} is open`
-        : `a connection has at most ${STREAMS_MAX} streams`;
+        ? `stream ${requestId} is already open`
+        : `a connection can have at most ${STREAMS_MAX} streams`;
       this.#refuse(requestId, { code: "invalid", message });
       return;
     }

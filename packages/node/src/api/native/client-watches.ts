@@ -2,21 +2,21 @@ import type { RequestId, WatchRequest } from "@quorate/wire";
 import type { NodeService } from "../../service/node-service.ts";
 import type { Refusal } from "../../service/refusal.ts";
 import type { RequestContext } from "../../service/request-context.ts";
-import type { Watcher, WatchLine } from "../../service/watch/watch-hub.ts";
+import type { Watcher, WatchSink } from "../../service/watch/watch-hub.ts";
 import type { OpenWatch } from "../../service/watch/watch-requests.ts";
-import type { AnswerQueue } from "./answer-queue.ts";
-import type { AnswerSource, AnswerTurns } from "./answer-turns.ts";
+import type { ReplyQueue } from "./reply-queue.ts";
+import type { ReplySource, ReplyScheduler } from "./reply-scheduler.ts";
 
-/** Watches of one connection. */
+/** Maximum number of watches per connection. */
 const WATCHES_MAX = 50_000;
-/** Each message counts as at least this many bytes towards the budget of a turn of the event loop. */
+/** Each message is charged at least this many bytes of the scheduler's budget. */
 const MESSAGE_MIN_BYTES = 1024;
 
 export interface ClientWatchesOptions {
   readonly service: Pick<NodeService, "watch">;
   readonly context: RequestContext;
-  readonly answers: AnswerQueue;
-  readonly turns: AnswerTurns;
+  readonly replies: ReplyQueue;
+  readonly scheduler: ReplyScheduler;
   /** Ends a watch with an ErrorReply. */
   readonly refuse: (requestId: RequestId, refusal: Refusal) => void;
 }
@@ -25,20 +25,20 @@ export interface ClientWatchesOptions {
  * The watches of one connection. Backpressure: events are built one message at a time, once the client has
  * read the previous ones. Until then a watch holds only its position.
  */
-export class ClientWatches implements WatchLine, AnswerSource {
+export class ClientWatches implements WatchSink, ReplySource {
   readonly #options: ClientWatchesOptions;
   readonly #watches = new Map<RequestId, OpenWatch>();
-  /** Watches that may have events, in the order of their turns. */
+  /** Watches that may have events, in round-robin order. */
   readonly #ready = new Set<RequestId>();
-  /** Kept between turns: a new iterator would scan all deleted entries again. */
-  #turn = this.#ready.values();
+  /** Reused between calls: a new iterator would scan all deleted entries again. */
+  #cursor = this.#ready.values();
 
   constructor(options: ClientWatchesOptions) {
     this.#options = options;
   }
 
   open(request: WatchRequest): void {
-    const { service, context, answers, refuse } = this.#options;
+    const { service, context, replies, refuse } = this.#options;
     const { requestId } = request;
     const watch = this.#refuseByConnection(requestId) ?? service.watch(request, context, this);
     if ("code" in watch) {
@@ -46,7 +46,7 @@ export class ClientWatches implements WatchLine, AnswerSource {
       return;
     }
     this.#watches.set(requestId, watch);
-    answers.send(watch.created);
+    replies.send(watch.created);
   }
 
   cancel(requestId: RequestId): void {
@@ -59,22 +59,22 @@ export class ClientWatches implements WatchLine, AnswerSource {
     for (const watch of this.#watches.values()) watch.close();
     this.#watches.clear();
     this.#ready.clear();
-    this.#options.turns.remove(this);
+    this.#options.scheduler.remove(this);
   }
 
   ready({ request }: Watcher): void {
     this.#ready.add(request.requestId);
-    this.#options.turns.add(this);
+    this.#options.scheduler.add(this);
   }
 
-  /** The client has read what was queued for it. */
+  /** Call when the connection has drained. */
   drained(): void {
-    if (this.#ready.size > 0) this.#options.turns.add(this);
+    if (this.#ready.size > 0) this.#options.scheduler.add(this);
   }
 
-  answerNext(): number {
-    const { answers, turns, refuse } = this.#options;
-    if (!answers.hasRoom()) return 0;
+  sendNext(): number {
+    const { replies, scheduler, refuse } = this.#options;
+    if (!replies.isWritable()) return 0;
     const requestId = this.#takeReady();
     if (requestId === null) return 0;
     const message = this.#watches.get(requestId)?.next() ?? null;
@@ -83,29 +83,29 @@ export class ClientWatches implements WatchLine, AnswerSource {
       this.cancel(requestId);
       refuse(requestId, message);
     } else if (message !== null) {
-      bytes = answers.send(message);
+      bytes = replies.send(message);
     }
-    if (this.#ready.size > 0) turns.add(this);
+    if (this.#ready.size > 0) scheduler.add(this);
     return Math.max(bytes, MESSAGE_MIN_BYTES);
   }
 
   #takeReady(): RequestId | null {
     if (this.#ready.size === 0) return null;
-    let turn = this.#turn.next();
-    if (turn.done === true) {
-      this.#turn = this.#ready.values();
-      turn = this.#turn.next();
+    let next = this.#cursor.next();
+    if (next.done === true) {
+      this.#cursor = this.#ready.values();
+      next = this.#cursor.next();
     }
-    const requestId = turn.value ?? null;
+    const requestId = next.value ?? null;
     if (requestId !== null) this.#ready.delete(requestId);
     return requestId;
   }
 
   #refuseByConnection(requestId: RequestId): Refusal | null {
     if (this.#watches.has(requestId)) {
-      return { code: "invalid", message: `watch ${requestId} is open` };
+      return { code: "invalid", message: `watch ${requestId} is already open` };
     }
     if (this.#watches.size < WATCHES_MAX) return null;
-    return { code: "overloaded", message: `a connection has at most ${WATCHES_MAX} watches` };
+    return { code: "overloaded", message: `a connection can have at most ${WATCHES_MAX} watches` };
   }
 }

@@ -3,7 +3,7 @@ import { CONNECTION_REQUEST_ID, DecodeError, FrameError } from "@quorate/wire";
 import type { ConnectionError } from "@quorate/wire/net";
 import type { Refusal } from "../../service/refusal.ts";
 
-/** Why a node closes the connection of a client that broke the protocol, and which request did it. */
+/** Builds the refusal for a protocol violation, and identifies the request that caused it. */
 export function refuseMalformed(error: ConnectionError): {
   readonly requestId: RequestId;
   readonly refusal: Refusal;

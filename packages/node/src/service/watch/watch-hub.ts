@@ -4,12 +4,12 @@ import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { WatcherIndex } from "./watcher-index.ts";
 
-/** What a message tells at most: a client is to get something soon, and the loop to go on. */
+/** Limits of one message, so that the client gets events soon and the event loop is not blocked. */
 const EVENTS_MAX = 1000;
 const EVENT_BYTES_MAX: number = 256 * 1024;
-/** Changes that one turn looks through for a watcher that is behind. */
-const LOOKED_MAX = 4096;
-/** Changes that wait for a watcher by themselves; with more, it looks through all of them. */
+/** Maximum number of changes scanned in one step for a watcher that is behind. */
+const SCAN_MAX = 4096;
+/** Maximum number of changes queued for a watcher. Beyond that, it scans the history instead. */
 const PENDING_MAX = 1024;
 /**
  * An idle watcher is notified of the store's revision this often, so that it can resume from there after a
@@ -18,55 +18,60 @@ const PENDING_MAX = 1024;
 const PROGRESS_MIN_MS = 500;
 const PROGRESS_MAX_MS = 10_000;
 const PROGRESS_MS_PER_WATCHER = 2;
-/** Changes stay available for one to two of these intervals: a compaction ends no watch whose client reads. */
+/**
+ * Changes are retained for one to two of these intervals, so that a compaction does not end a watch
+ * whose client keeps up.
+ */
 const HOLD_MS = 2500;
 
-/** Where a watcher's events go: one connection. */
-export interface WatchLine {
-  /** The watcher has something to tell, as soon as there is room. */
+/** The destination of a watcher's events: one connection. */
+export interface WatchSink {
+  /** Signals that the watcher may have a message. The sink pulls it when it has capacity. */
   ready(watcher: Watcher): void;
 }
 
-/** What a watcher is told next. */
+/** The next message for a watcher. */
 export interface WatchMessage {
   readonly revision: number;
   readonly isPart: boolean;
   readonly events: readonly WatchEvent[];
 }
 
-/** One watch. It remembers how far it is, and nothing of what it has still to tell. */
+/** One watch. It stores positions in the history, and no events. */
 export interface Watcher {
   readonly request: WatchRequest;
   readonly range: KeyRange;
-  readonly line: WatchLine;
-  /** The first change that it was not told, and did not pass over: a revision and a place in it. */
+  readonly sink: WatchSink;
+  /**
+   * The first change that was neither sent nor skipped: its revision, and its offset (`sub`) in it.
+   */
   revision: number;
   sub: number;
-  /** Places of changes that it has to tell; null: it is behind, and looks through all of them. */
+  /** Positions of the changes to send. Null if the watcher is behind, and scans the history. */
   pending: number[] | null;
-  /** The revision of which it was told a part, and has still to be told the rest; 0: none. */
+  /** The revision that has been sent only in part, or 0. */
   partRevision: number;
-  /** Everything up to this revision was told. */
-  toldRevision: number;
-  toldMs: number;
+  /** All events up to this revision have been sent. */
+  sentRevision: number;
+  sentMs: number;
 }
 
 /**
- * Tells watchers what has changed. Those that are up to date are found by the key that changed; one
- * that is behind, because it begins in the past or its client reads slowly, looks through the store's
- * changes from where it is. So a slow client costs as much memory as its place, and nobody else's time.
+ * Notifies watchers of changes. Watchers that are up to date are looked up by the changed key. A
+ * watcher that is behind, because it starts in the past or its client reads slowly, scans the
+ * history from its own position. A slow client therefore needs no buffer, and delays no other.
  */
 export class WatchHub {
   readonly #store: KvStateMachine;
   readonly #clock: Clock;
   readonly #watchers = new Set<Watcher>();
   readonly #index = new WatcherIndex<Watcher>();
-  /** The first change that was not handed to those that are up to date. */
+  /** Position of the first change that has not been dispatched to the up-to-date watchers. */
   #next = 0;
-  /** {@link #next} when the hold was last moved. */
+  /** The value of {@link #next} when the hold was last moved. */
   #nextBefore = 0;
-  /** The store's revision when changes were handed out last. */
-  #handedRevision = 0;
+  /** The store's revision at the last dispatch. */
+  #dispatchedRevision = 0;
   #isScheduled = false;
   #isStopping = false;
   /** The store's compactRevision when watchers were last checked against it. */
@@ -83,43 +88,45 @@ export class WatchHub {
     return this.#watchers.size;
   }
 
-  /** The node is about to stop: its watchers should resume from the newest revision that it can vouch for. */
+  /**
+   * Call before the node stops. Sends progress, so that clients resume from the newest revision.
+   */
   beginStop(): void {
     this.#isStopping = true;
-    this.#handOut();
+    this.#dispatch();
     this.#notifyIdle();
   }
 
-  /** For good: nobody is told anything more. */
+  /** Drops all watchers without notifying them. */
   stop(): void {
     this.#holdTimer?.cancel();
     this.#progressTimer?.cancel();
     this.#watchers.clear();
   }
 
-  /** Opens a watch; null: it begins before the oldest change that is known. */
-  open(request: WatchRequest, line: WatchLine): Watcher | null {
+  /** Opens a watch. Returns null if its start revision has been compacted. */
+  open(request: WatchRequest, sink: WatchSink): Watcher | null {
     const { revision, compactRevision } = this.#store;
     const { startRevision, minRevision } = request;
     if (startRevision !== 0 && startRevision < compactRevision) return null;
-    // What the client has seen elsewhere is not told again, though this node may not have it yet.
+    // Skip what the client has seen on another node, even if this node has not applied it yet.
     const start = startRevision === 0 ? Math.max(revision, minRevision) + 1 : startRevision;
     const watcher: Watcher = {
       request,
       range: { key: request.key.slice(), rangeEnd: request.rangeEnd.slice() },
-      line,
+      sink,
       revision: start,
       sub: 0,
       pending: null,
       partRevision: 0,
-      toldRevision: start - 1,
-      toldMs: this.#clock.nowMs(),
+      sentRevision: start - 1,
+      sentMs: this.#clock.nowMs(),
     };
-    // Nobody was waiting for what has not been handed out.
-    if (this.#watchers.size === 0) this.#beginHere();
+    // Without watchers nothing was dispatched, so skip those changes.
+    if (this.#watchers.size === 0) this.#skipToEnd();
     this.#watchers.add(watcher);
     if (start > revision) this.#catchUp(watcher);
-    else line.ready(watcher);
+    else sink.ready(watcher);
     this.#holdTimer ??= this.#clock.after(HOLD_MS, () => this.#moveHold());
     this.#progressTimer ??= this.#clock.after(this.#progressMs, () => this.#progressTick());
     return watcher;
@@ -131,97 +138,99 @@ export class WatchHub {
     if (this.#watchers.size === 0) this.#store.holdChanges(Infinity);
   }
 
-  /** Entries were applied: their changes are handed out at the end of this turn of the loop. */
+  /**
+   * Call after entries were applied. Dispatches their changes at the end of this loop iteration.
+   */
   applied(): void {
     if (this.#isScheduled || this.#watchers.size === 0) return;
     const isCompacted = this.#store.compactRevision > this.#compactRevision;
-    if (!isCompacted && this.#passUnwatched()) return;
+    if (!isCompacted && this.#skipUnwatched()) return;
     this.#isScheduled = true;
     this.#clock.soon(() => {
       this.#isScheduled = false;
-      this.#handOut();
+      this.#dispatch();
       if (this.#store.compactRevision <= this.#compactRevision) return;
       this.#compactRevision = this.#store.compactRevision;
       this.#notifyIdle();
     });
   }
 
-  /** Another state took the place of this one: places of changes mean nothing any more. */
+  /** Call after a snapshot has replaced the state, which invalidates all positions. */
   restored(): void {
     for (const watcher of this.#watchers) {
-      // Nothing waited for it: it has missed nothing so far.
-      if (watcher.pending?.length === 0 && watcher.revision <= this.#handedRevision) {
-        watcher.revision = this.#handedRevision + 1;
+      // Nothing was pending for this watcher, so it is up to date with the last dispatch.
+      if (watcher.pending?.length === 0 && watcher.revision <= this.#dispatchedRevision) {
+        watcher.revision = this.#dispatchedRevision + 1;
         watcher.sub = 0;
       }
       this.#fallBehind(watcher);
-      watcher.line.ready(watcher);
+      watcher.sink.ready(watcher);
     }
-    if (this.#watchers.size > 0) this.#beginHere();
+    if (this.#watchers.size > 0) this.#skipToEnd();
   }
 
   /**
-   * What `watcher` is told next: null, nothing now; `compacted`, changes that it has still to tell are
-   * forgotten.
+   * Returns the watcher's next message: null if there is none yet, or `compacted` if changes that
+   * it still needs have been discarded.
    */
   next(watcher: Watcher): WatchMessage | "compacted" | null {
     if (watcher.pending !== null) return this.#nextPending(watcher, watcher.pending);
     if (watcher.revision < this.#store.compactRevision) return "compacted";
     const { changes } = this.#store;
     const from = changes.placeOf(watcher.revision) + watcher.sub;
-    const stop = Math.min(changes.end, from + LOOKED_MAX);
-    const told = new Telling(this.#store, watcher);
-    let place = from;
-    for (; place < stop && told.hasRoom; place++) {
-      if (isInRange(watcher.range, this.#store.changedKeyAt(place))) told.add(place);
+    const stop = Math.min(changes.end, from + SCAN_MAX);
+    const batch = new EventBatch(this.#store, watcher);
+    let position = from;
+    for (; position < stop && !batch.isFull; position++) {
+      if (isInRange(watcher.range, this.#store.changedKeyAt(position))) batch.add(position);
     }
-    const isDone = place === changes.end;
-    this.#moveTo(watcher, place);
+    const isDone = position === changes.end;
+    this.#moveTo(watcher, position);
     if (isDone) this.#catchUp(watcher);
-    else watcher.line.ready(watcher);
-    return this.#messageOf(watcher, told);
+    else watcher.sink.ready(watcher);
+    return this.#messageOf(watcher, batch);
   }
 
   #nextPending(watcher: Watcher, pending: number[]): WatchMessage | "compacted" | null {
     const [first] = pending;
     if (first !== undefined && first < this.#store.changes.start) return "compacted";
-    const told = new Telling(this.#store, watcher);
+    const batch = new EventBatch(this.#store, watcher);
     let count = 0;
-    for (; count < pending.length && told.hasRoom; count++) told.add(pending[count] ?? 0);
+    for (; count < pending.length && !batch.isFull; count++) batch.add(pending[count] ?? 0);
     pending.splice(0, count);
     const [left] = pending;
     this.#moveTo(watcher, left ?? this.#next);
-    if (left !== undefined) watcher.line.ready(watcher);
-    return this.#messageOf(watcher, told);
+    if (left !== undefined) watcher.sink.ready(watcher);
+    return this.#messageOf(watcher, batch);
   }
 
-  #messageOf(watcher: Watcher, { events, lastRevision }: Telling): WatchMessage | null {
+  #messageOf(watcher: Watcher, { events, lastRevision }: EventBatch): WatchMessage | null {
     const { revision } = watcher;
     const hadPart = watcher.partRevision > 0;
     const isPart = lastRevision === revision || watcher.partRevision === revision;
     watcher.partRevision = isPart ? revision : 0;
     const nowMs = this.#clock.nowMs();
     const isOverdue = !isPart && this.#needsProgress(watcher, nowMs);
-    // A client that has a part waits for the end, though there may be nothing more for it.
+    // After a partial revision the client waits for the final message, even if that has no events.
     if (events.length === 0 && !isOverdue && (isPart || !hadPart)) return null;
-    if (!isPart) watcher.toldRevision = Math.max(watcher.toldRevision, revision - 1);
-    watcher.toldMs = nowMs;
+    if (!isPart) watcher.sentRevision = Math.max(watcher.sentRevision, revision - 1);
+    watcher.sentMs = nowMs;
     return { revision: isPart ? revision : revision - 1, isPart, events };
   }
 
-  /** Everything before `place` was told or passed over. */
-  #moveTo(watcher: Watcher, place: number): void {
+  /** Records that every change before `position` has been sent or skipped. */
+  #moveTo(watcher: Watcher, position: number): void {
     const { changes, revision } = this.#store;
-    if (place >= changes.end) {
+    if (position >= changes.end) {
       watcher.revision = Math.max(watcher.revision, revision + 1);
       watcher.sub = 0;
       return;
     }
-    watcher.revision = changes.revisionAt(place);
-    watcher.sub = place - changes.placeOf(watcher.revision);
+    watcher.revision = changes.revisionAt(position);
+    watcher.sub = position - changes.placeOf(watcher.revision);
   }
 
-  /** It has no more to look through: from now on changes find it. */
+  /** Ends the watcher's scan. From now on, changes are dispatched to it through the index. */
   #catchUp(watcher: Watcher): void {
     if (watcher.pending !== null) return;
     watcher.pending = [];
@@ -234,45 +243,48 @@ export class WatchHub {
     this.#index.remove(watcher);
   }
 
-  /** Whether no new change can be for anybody: then they count as handed out, without another turn. */
-  #passUnwatched(): boolean {
+  /**
+   * If no new change can match a watcher, marks them all as dispatched and returns true. This saves
+   * scheduling a dispatch.
+   */
+  #skipUnwatched(): boolean {
     const { end } = this.#store.changes;
-    for (let place = this.#next; place < end; place++) {
-      if (this.#index.mayWatch(this.#store.changedDigestAt(place))) return false;
+    for (let position = this.#next; position < end; position++) {
+      if (this.#index.mayWatch(this.#store.changedDigestAt(position))) return false;
     }
     this.#next = end;
-    this.#handedRevision = this.#store.revision;
+    this.#dispatchedRevision = this.#store.revision;
     return true;
   }
 
-  #handOut(): void {
-    // Without watchers no change is held, and the position may lie in what was compacted.
+  #dispatch(): void {
+    // Without watchers no changes are retained, so the position may have been compacted.
     if (this.#watchers.size === 0) return;
     const { changes } = this.#store;
-    for (let place = this.#next; place < changes.end; place++) {
-      if (!this.#index.mayWatch(this.#store.changedDigestAt(place))) continue;
-      const revision = changes.revisionAt(place);
-      this.#index.visit(this.#store.changedKeyAt(place), (watcher) => {
-        // It begins later, or has looked at it while it was behind.
+    for (let position = this.#next; position < changes.end; position++) {
+      if (!this.#index.mayWatch(this.#store.changedDigestAt(position))) continue;
+      const revision = changes.revisionAt(position);
+      this.#index.visit(this.#store.changedKeyAt(position), (watcher) => {
+        // The watcher starts later, or has already scanned this change while it was behind.
         if (revision < watcher.revision || watcher.pending === null) return;
         if (watcher.pending.length === 0) {
           watcher.revision = revision;
-          watcher.sub = place - changes.placeOf(revision);
-          watcher.line.ready(watcher);
+          watcher.sub = position - changes.placeOf(revision);
+          watcher.sink.ready(watcher);
         }
-        watcher.pending.push(place);
+        watcher.pending.push(position);
         if (watcher.pending.length > PENDING_MAX) this.#fallBehind(watcher);
       });
     }
     this.#next = changes.end;
-    this.#handedRevision = this.#store.revision;
+    this.#dispatchedRevision = this.#store.revision;
   }
 
-  /** All changes so far are handed out, or were for nobody. */
-  #beginHere(): void {
+  /** Treats all changes so far as dispatched. */
+  #skipToEnd(): void {
     this.#next = this.#store.changes.end;
     this.#nextBefore = this.#next;
-    this.#handedRevision = this.#store.revision;
+    this.#dispatchedRevision = this.#store.revision;
     this.#store.holdChanges(this.#next);
   }
 
@@ -281,19 +293,19 @@ export class WatchHub {
     return Math.min(PROGRESS_MAX_MS, Math.max(PROGRESS_MIN_MS, scaledMs));
   }
 
-  /** At once if its client could no longer resume from the last revision that it was sent. */
-  #needsProgress({ toldRevision, toldMs }: Watcher, nowMs: number): boolean {
+  /** Progress is due immediately if the client could no longer resume from its last revision. */
+  #needsProgress({ sentRevision, sentMs }: Watcher, nowMs: number): boolean {
     const { revision, compactRevision } = this.#store;
     // A watch that waits for a future revision is sent nothing before it.
-    if (toldRevision >= revision) return false;
+    if (sentRevision >= revision) return false;
     if (this.#isStopping) return true;
-    return toldRevision + 1 < compactRevision || nowMs - toldMs >= this.#progressMs;
+    return sentRevision + 1 < compactRevision || nowMs - sentMs >= this.#progressMs;
   }
 
   #notifyIdle(): void {
     const nowMs = this.#clock.nowMs();
     for (const watcher of this.#watchers) {
-      if (this.#needsProgress(watcher, nowMs)) watcher.line.ready(watcher);
+      if (this.#needsProgress(watcher, nowMs)) watcher.sink.ready(watcher);
     }
   }
 
@@ -313,10 +325,10 @@ export class WatchHub {
   }
 }
 
-/** The events of one message. */
-class Telling {
+/** Collects the events of one message. */
+class EventBatch {
   readonly events: WatchEvent[] = [];
-  /** Of the last event; 0: there is none. */
+  /** The revision of the last event, or 0 if there is none. */
   lastRevision = 0;
   readonly #store: KvStateMachine;
   readonly #request: WatchRequest;
@@ -327,13 +339,13 @@ class Telling {
     this.#request = request;
   }
 
-  get hasRoom(): boolean {
-    return this.events.length < EVENTS_MAX && this.#bytes < EVENT_BYTES_MAX;
+  get isFull(): boolean {
+    return this.events.length >= EVENTS_MAX || this.#bytes >= EVENT_BYTES_MAX;
   }
 
-  add(place: number): void {
+  add(position: number): void {
     const { prevKv, noPut, noDelete } = this.#request;
-    const event = this.#store.eventAt(place, prevKv);
+    const event = this.#store.eventAt(position, prevKv);
     if (event.type === "put" ? noPut : noDelete) return;
     this.lastRevision = event.kv.modRevision;
     this.events.push(event);

@@ -5,15 +5,15 @@ import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import { copyRange } from "../../kv/mvcc/key-range.ts";
 import type { Refusal } from "../refusal.ts";
 import { compactedRefusal, keySizeRefusal } from "../refusal.ts";
-import type { WatchHub, WatchLine } from "./watch-hub.ts";
+import type { WatchHub, WatchSink } from "./watch-hub.ts";
 
 type WatchedStore = Pick<KvStateMachine, "revision" | "compactRevision" | "level">;
 
-/** A watch that a front end pulls events from, whenever its line is notified and has capacity. */
+/** A watch that a front end pulls events from, whenever its sink is notified and has capacity. */
 export interface OpenWatch {
-  /** Its first reply. */
+  /** The first reply to send. */
   readonly created: WatchCreated;
-  /** Null: there is nothing to send. After a refusal the watch must be closed. */
+  /** Returns null if there is nothing to send. After a refusal the watch must be closed. */
   next(): WatchEvents | Refusal | null;
   close(): void;
 }
@@ -28,13 +28,13 @@ export class WatchRequests {
     this.#store = store;
   }
 
-  open(request: WatchRequest, line: WatchLine): OpenWatch | Refusal {
+  open(request: WatchRequest, sink: WatchSink): OpenWatch | Refusal {
     const [hub, store] = [this.#hub, this.#store];
     const refusal = this.#validate(request);
     if (refusal !== null) return refusal;
     const { requestId, startRevision } = request;
-    // The watcher keeps its request, which must not keep the frame.
-    const watcher = hub.open({ ...request, ...copyRange(request) }, line);
+    // Copy the range: the watcher keeps its request, which must not retain the frame.
+    const watcher = hub.open({ ...request, ...copyRange(request) }, sink);
     if (watcher === null) return compactedRefusal(startRevision, store.compactRevision);
     const { revision } = store;
     return {
@@ -55,6 +55,6 @@ export class WatchRequests {
     if (key.length === 0) return { code: "invalid", message: "key is not provided" };
     if (!isKeySize(key.length)) return keySizeRefusal(key);
     if (minRevision < Number.MAX_SAFE_INTEGER) return null;
-    return { code: "invalid", message: `no revision follows ${minRevision}` };
+    return { code: "invalid", message: `minRevision ${minRevision} is too large` };
   }
 }

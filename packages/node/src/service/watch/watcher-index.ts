@@ -2,37 +2,37 @@ import type { KeyRange } from "@quorate/wire";
 import { digestOf } from "../../kv/mvcc/key-hash.ts";
 import { endOf, isOneKey } from "../../kv/mvcc/key-range.ts";
 
-/** What is watched, by a watcher that holds it as long as it is in the index. */
+/** A watcher's range must not change while the watcher is in the index. */
 export interface Watched {
   readonly range: KeyRange;
 }
 
 interface Interval<W> {
   readonly start: string;
-  /** Null: there is no end. */
+  /** Null if the range is unbounded. */
   readonly end: string | null;
   readonly watchers: Set<W>;
 }
 
-/** The bits of a key's digest that are its class: a number that a map finds at once. */
-const CLASS_MASK = 0x3fff_ffff;
+/** Selects the digest bits that form a key's bucket: a small integer, which is a fast map key. */
+const BUCKET_MASK = 0x3fff_ffff;
 
-/** Bytes as text of one character each: it has their order, and can be the key of a map. */
+/** Converts bytes to a string that sorts in the same order, and can be a map key. */
 function keyText(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString("latin1");
 }
 
 /**
- * Finds the watchers of a key, however many watch others. Watchers of single keys are in a map. Ranges are
- * sorted by their starts, and know the furthest end up to them: a search ends where no range reaches
- * the key any more.
+ * Finds the watchers of a key without scanning all watchers. Single keys are in a map. Ranges are
+ * sorted by start, with the running maximum of their ends, so a search stops as soon as no earlier
+ * range can reach the key.
  */
 export class WatcherIndex<W extends Watched> {
   readonly #byKey = new Map<string, Set<W>>();
-  /** How many watched keys are in a class, for those that have any. */
-  readonly #keysInClass = new Map<number, number>();
+  /** The number of watched keys in each non-empty bucket. */
+  readonly #keysInBucket = new Map<number, number>();
   readonly #byRange = new Map<string, Interval<W>>();
-  /** Null: ranges have come or gone since they were sorted. */
+  /** Null if ranges were added or removed since the last sort. */
   #sorted: { readonly intervals: Interval<W>[]; readonly furthest: (string | null)[] } | null =
     null;
 
@@ -81,12 +81,14 @@ export class WatcherIndex<W extends Watched> {
     this.#sorted = null;
   }
 
-  /** False: nobody watches a key with this digest. That takes a fraction of the time of a visit. */
+  /**
+   * A filter that is much faster than {@link visit}. False if no key with this digest is watched.
+   */
   mayWatch(digest: number): boolean {
-    return this.#byRange.size > 0 || this.#keysInClass.has(digest & CLASS_MASK);
+    return this.#byRange.size > 0 || this.#keysInBucket.has(digest & BUCKET_MASK);
   }
 
-  /** Calls `visit` for everybody who watches `key`. */
+  /** Calls `visit` for each watcher of `key`. */
   visit(key: Uint8Array, visit: (watcher: W) => void): void {
     const text = keyText(key);
     for (const watcher of this.#byKey.get(text) ?? []) visit(watcher);
@@ -102,10 +104,10 @@ export class WatcherIndex<W extends Watched> {
   }
 
   #count(key: Uint8Array, change: number): void {
-    const itsClass = digestOf(key) & CLASS_MASK;
-    const count = (this.#keysInClass.get(itsClass) ?? 0) + change;
-    if (count === 0) this.#keysInClass.delete(itsClass);
-    else this.#keysInClass.set(itsClass, count);
+    const bucket = digestOf(key) & BUCKET_MASK;
+    const count = (this.#keysInBucket.get(bucket) ?? 0) + change;
+    if (count === 0) this.#keysInBucket.delete(bucket);
+    else this.#keysInBucket.set(bucket, count);
   }
 
   #sort(): { readonly intervals: Interval<W>[]; readonly furthest: (string | null)[] } {
@@ -127,7 +129,7 @@ function nameOf(start: string, rangeEnd: Uint8Array): string {
   return `${start.length}:${start}${keyText(rangeEnd)}`;
 }
 
-/** How many of the intervals begin at `text` or before it. */
+/** The number of intervals that start at or before `text`. */
 function countUpTo(intervals: readonly Interval<unknown>[], text: string): number {
   let low = 0;
   let high = intervals.length;

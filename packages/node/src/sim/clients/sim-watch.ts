@@ -1,5 +1,5 @@
 import type { WatchRequest } from "@quorate/wire";
-import type { Watcher, WatchHub, WatchLine, WatchMessage } from "../../service/watch/watch-hub.ts";
+import type { Watcher, WatchHub, WatchSink, WatchMessage } from "../../service/watch/watch-hub.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { SimProcess } from "../machine/sim-process.ts";
 import type { SimScheduler } from "../machine/sim-scheduler.ts";
@@ -13,7 +13,7 @@ export interface WatchingNode {
 }
 
 /** A watch on one node, paced by how fast its client reads. Silent after {@link close}. */
-export class SimWatch implements WatchLine {
+export class SimWatch implements WatchSink {
   onOpened: (startRevision: number) => void = () => undefined;
   onMessage: (message: WatchMessage, compactRevision: number) => void = () => undefined;
   onCompacted: (compactRevision: number) => void = () => undefined;

@@ -6,25 +6,27 @@ import type { KvResult } from "../kv/commands/kv-result.ts";
 import { assert } from "../raft/index.ts";
 import type { Refusal } from "./refusal.ts";
 
-/** The waiter of each change is either settled or refused, once. */
+/** Each write's waiter is either settled or refused, exactly once. */
 interface BatchHandlers<Waiter> {
-  /** Checked when the batch is proposed: the disk may have filled since its changes were admitted. */
+  /**
+   * Checked when the batch is proposed: the disk may have filled since its writes were admitted.
+   */
   readonly refuseByDisk: () => Refusal | null;
   readonly refuse: (waiter: Waiter, refusal: Refusal) => void;
   readonly settle: (waiter: Waiter, outcome: ProposalOutcome<KvResult>) => void;
 }
 
 /** Maximum size of a batch. A larger write is proposed alone. */
-const GATHERED_MAX_BYTES: number = 64 * 1024;
+const BATCH_MAX_BYTES: number = 64 * 1024;
 
-/** What a change takes in an entry beside its key and value, at most. */
+/** Upper bound on the bytes that a write adds to an entry besides its key and value. */
 const CHANGE_OVERHEAD_BYTES = 64;
 
 /**
- * Batches the puts and deletes that arrive within one turn into one log entry. Every member then pays for the
- * checksum and the row on its disk only once.
+ * Batches the puts and deletes that arrive in one event loop iteration into one log entry. Every
+ * member then pays for the checksum and the database row only once.
  */
-export class GatheredChanges<Waiter> {
+export class WriteBatcher<Waiter> {
   readonly #driver: Pick<RaftDriver<KvResult>, "beforeNextBatch">;
   readonly #proposer: Proposer;
   readonly #handlers: BatchHandlers<Waiter>;
@@ -47,20 +49,19 @@ export class GatheredChanges<Waiter> {
     return this.#changes.length === 0;
   }
 
-  /** The bytes of `change` are read later, within a tick: nobody may change them. */
+  /** The bytes of `change` are read up to a tick later, so the caller must not modify them. */
   add(change: KeyChange & CommandEnvelope, waiter: Waiter): void {
     const valueBytes = change.kind === "put" ? change.value.length : 0;
     const sizeBytes = change.key.length + valueBytes + CHANGE_OVERHEAD_BYTES;
-    if (this.#sizeBytes + sizeBytes > GATHERED_MAX_BYTES) this.propose();
+    if (this.#sizeBytes + sizeBytes > BATCH_MAX_BYTES) this.propose();
     this.#changes.push(change);
     this.#waiters.push(waiter);
     this.#sizeBytes += sizeBytes;
-    // A full batch does not wait.
-    if (this.#sizeBytes >= GATHERED_MAX_BYTES) this.propose();
+    if (this.#sizeBytes >= BATCH_MAX_BYTES) this.propose();
     else if (this.#changes.length === 1) this.#driver.beforeNextBatch(this.#propose);
   }
 
-  /** Proposes what was gathered, before anything else that is proposed from now on. */
+  /** Proposes the current batch now, so that it precedes every later proposal in the log. */
   propose(): void {
     const changes = this.#changes;
     const waiters = this.#waiters;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Proposer } from "../../src/service/proposer.ts";
 import { ClusterClock } from "../../src/maintenance/cluster-clock.ts";
-import { GatheredChanges } from "../../src/service/gathered-changes.ts";
+import { WriteBatcher } from "../../src/service/write-batcher.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
 import { decodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { CommandEnvelope, KeyChange } from "../../src/kv/commands/kv-command.ts";
@@ -20,7 +20,7 @@ function put(key: string, valueBytes = 1): KeyChange & CommandEnvelope {
 /** A leader that applies what is proposed at once, in turns that end when the test says so. */
 class Leader {
   readonly entries: Uint8Array[] = [];
-  readonly gathered: GatheredChanges<Outcome[]>;
+  readonly batcher: WriteBatcher<Outcome[]>;
   refuses: Outcome | null = null;
   readonly #store = new KvStateMachine();
   #beforeNextBatch: (() => void)[] = [];
@@ -35,20 +35,16 @@ class Leader {
     };
     const live = viewOf({ role: "leader", currentTerm: 3 });
     const beforeNextBatch = (then: () => void): void => void this.#beforeNextBatch.push(then);
-    this.gathered = new GatheredChanges(
-      { beforeNextBatch },
-      new Proposer({ propose, live }, clock),
-      {
-        refuseByDisk: () => null,
-        refuse: () => assert.fail("the disk takes writes"),
-        settle: (told: Outcome[], outcome) => told.push(outcome),
-      },
-    );
+    this.batcher = new WriteBatcher({ beforeNextBatch }, new Proposer({ propose, live }, clock), {
+      refuseByDisk: () => null,
+      refuse: () => assert.fail("the disk takes writes"),
+      settle: (told: Outcome[], outcome) => told.push(outcome),
+    });
   }
 
   add(...changes: readonly (KeyChange & CommandEnvelope)[]): Outcome[] {
     const outcomes: Outcome[] = [];
-    for (const change of changes) this.gathered.add(change, outcomes);
+    for (const change of changes) this.batcher.add(change, outcomes);
     return outcomes;
   }
 
@@ -65,7 +61,7 @@ class Leader {
   }
 }
 
-test("GatheredChanges: those of one turn share an entry, and each has its own answer", () => {
+test("WriteBatcher: those of one turn share an entry, and each has its own answer", () => {
   const leader = new Leader();
   const outcomes = leader.add(put("a"), put("b"), put("a"));
   assert.deepEqual([leader.entries.length, outcomes.length], [0, 0]);
@@ -87,20 +83,20 @@ test("GatheredChanges: those of one turn share an entry, and each has its own an
   assert.equal(decodeCommand(leader.entries[1] ?? new Uint8Array(0)).kind, "put");
 });
 
-test("GatheredChanges: an entry stays small, and a large value goes by itself", () => {
+test("WriteBatcher: an entry stays small, and a large value goes by itself", () => {
   const leader = new Leader();
   leader.add(put("a", 30_000), put("b", 30_000), put("c", 30_000), put("d", 1_000_000), put("e"));
   leader.endTurn();
   assert.deepEqual(leader.sizes, [2, 1, 1, 1]);
 });
 
-test("GatheredChanges: a value that fills an entry does not wait for the next batch", () => {
+test("WriteBatcher: a value that fills an entry does not wait for the next batch", () => {
   const leader = new Leader();
   leader.add(put("a"), put("b", 65_536));
   assert.deepEqual(leader.sizes, [1, 1]);
 });
 
-test("GatheredChanges: where the entry is refused, every change is told so", () => {
+test("WriteBatcher: where the entry is refused, every change is told so", () => {
   const leader = new Leader();
   leader.refuses = { kind: "notApplied", code: "overloaded", leaderId: null };
   const outcomes = leader.add(put("a"), put("b"));
@@ -108,10 +104,10 @@ test("GatheredChanges: where the entry is refused, every change is told so", () 
   assert.deepEqual(outcomes, [leader.refuses, leader.refuses]);
 });
 
-test("GatheredChanges: what else is proposed comes behind them", () => {
+test("WriteBatcher: what else is proposed comes behind them", () => {
   const leader = new Leader();
   leader.add(put("a"), put("b"));
-  leader.gathered.propose();
+  leader.batcher.propose();
   assert.deepEqual(leader.sizes, [2]);
   leader.endTurn();
   assert.deepEqual(leader.sizes, [2]);

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AnswerQueue } from "../../src/api/native/answer-queue.ts";
-import { AnswerTurns, TURN_BYTES } from "../../src/api/native/answer-turns.ts";
-import { UnreadAnswers } from "../../src/api/native/unread-answers.ts";
+import { ReplyQueue } from "../../src/api/native/reply-queue.ts";
+import { ReplyScheduler, BUDGET_BYTES } from "../../src/api/native/reply-scheduler.ts";
+import { UnreadReplies } from "../../src/api/native/unread-replies.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
 const VALUE_BYTES = 1_000_000;
@@ -18,15 +18,15 @@ const NOT_FOUND = {
 /** The other clients and the loop's turns that all of them share. */
 class Node {
   readonly clock = new SimClock();
-  readonly turns = new AnswerTurns(this.clock);
-  readonly unread = new UnreadAnswers(10 * VALUE_BYTES);
+  readonly scheduler = new ReplyScheduler(this.clock);
+  readonly unread = new UnreadReplies(10 * VALUE_BYTES);
   /** The clients that were answered, in order. */
   readonly answered: string[] = [];
 }
 
 /** A client whose connection takes everything, or nothing any more after the next answer. */
 class Client {
-  readonly answers: AnswerQueue;
+  readonly replies: ReplyQueue;
   sentBytes = 0;
   unreadBytes = 0;
   isReading = true;
@@ -38,7 +38,7 @@ class Client {
     const unreadBytes = (): number => this.unreadBytes;
     this.#name = name;
     this.#node = node;
-    this.answers = new AnswerQueue(
+    this.replies = new ReplyQueue(
       {
         get queuedBytes() {
           return unreadBytes();
@@ -50,11 +50,11 @@ class Client {
         destroy: (error) => {
           assert.equal(error?.kind, "overflow");
           this.isGivenUp = true;
-          this.answers.close();
+          this.replies.close();
         },
         sendShared: (reply) => this.#send("requestId" in reply ? reply.requestId : 0),
       },
-      node.turns,
+      node.scheduler,
       node.unread,
     );
   }
@@ -62,8 +62,8 @@ class Client {
   /** Its answers name their size as the request's number. */
   ask(count: number, answerBytes = VALUE_BYTES): void {
     for (let asked = 0; asked < count; asked += 1) {
-      this.answers.whenRoom(asked, () => {
-        this.answers.send({ ...NOT_FOUND, requestId: answerBytes });
+      this.replies.whenWritable(asked, () => {
+        this.replies.send({ ...NOT_FOUND, requestId: answerBytes });
       });
     }
   }
@@ -71,7 +71,7 @@ class Client {
   read(): void {
     this.isReading = true;
     this.unreadBytes = 0;
-    this.answers.drained();
+    this.replies.drained();
   }
 
   #send(bytes: number): number {
@@ -82,12 +82,12 @@ class Client {
   }
 }
 
-test("AnswerTurns: a turn answers a bounded number of bytes, however many ask", () => {
+test("ReplyScheduler: a turn answers a bounded number of bytes, however many ask", () => {
   const node = new Node();
   const clients = Array.from({ length: 20 }, (_, at) => new Client(node, `c${at}`));
   const sentBytes = (): number => clients.reduce((sum, client) => sum + client.sentBytes, 0);
   for (const client of clients) client.ask(10);
-  const turnMaxBytes = TURN_BYTES + VALUE_BYTES;
+  const turnMaxBytes = BUDGET_BYTES + VALUE_BYTES;
   assert.ok(sentBytes() > 0 && sentBytes() <= turnMaxBytes, `${sentBytes()} bytes at once`);
   let before = sentBytes();
   let isOver = false;
@@ -102,7 +102,7 @@ test("AnswerTurns: a turn answers a bounded number of bytes, however many ask", 
   assert.equal(sentBytes(), 200 * VALUE_BYTES, "all of them are answered");
 });
 
-test("AnswerTurns: connections take turns, whoever asked for more or before", () => {
+test("ReplyScheduler: connections take turns, whoever asked for more or before", () => {
   const node = new Node();
   const [greedy, modest] = [new Client(node, "greedy"), new Client(node, "modest")];
   greedy.ask(100);
@@ -112,7 +112,7 @@ test("AnswerTurns: connections take turns, whoever asked for more or before", ()
   assert.equal(node.answered.length, 103);
 });
 
-test("AnswerQueue: a client that does not read has one answer pending and delays no other", () => {
+test("ReplyQueue: a client that does not read has one answer pending and delays no other", () => {
   const node = new Node();
   const [deaf, other] = [new Client(node, "deaf"), new Client(node, "other")];
   deaf.isReading = false;
@@ -126,7 +126,7 @@ test("AnswerQueue: a client that does not read has one answer pending and delays
   assert.equal(deaf.sentBytes, 500 * VALUE_BYTES, "nothing that was asked for is dropped");
 });
 
-test("AnswerQueue: what is urgent goes before all that wait, and small answers go at once", () => {
+test("ReplyQueue: what is urgent goes before all that wait, and small answers go at once", () => {
   const node = new Node();
   const client = new Client(node, "client");
   client.ask(1000, 100);
@@ -134,36 +134,36 @@ test("AnswerQueue: what is urgent goes before all that wait, and small answers g
   client.isReading = false;
   client.ask(5);
   const order: string[] = [];
-  client.answers.whenRoom(7, () => order.push("value"));
-  client.answers.whenRoom(8, () => order.push("status"), true);
+  client.replies.whenWritable(7, () => order.push("value"));
+  client.replies.whenWritable(8, () => order.push("status"), true);
   client.read();
   node.clock.pass(1);
   assert.deepEqual(order, ["status", "value"]);
 });
 
-test("AnswerQueue: an answer that nobody wants any more is not made", () => {
+test("ReplyQueue: an answer that nobody wants any more is not made", () => {
   const node = new Node();
   const client = new Client(node, "client");
   client.isReading = false;
   client.ask(5);
-  assert.deepEqual([client.answers.cancel(0), client.answers.cancel(3)], [false, true]);
+  assert.deepEqual([client.replies.cancel(0), client.replies.cancel(3)], [false, true]);
   client.read();
   node.clock.pass(1);
   assert.equal(node.answered.length, 4);
 });
 
-test("AnswerQueue: a connection that closed is not answered", () => {
+test("ReplyQueue: a connection that closed is not answered", () => {
   const node = new Node();
   const client = new Client(node, "client");
   client.isReading = false;
   client.ask(5);
-  client.answers.close();
+  client.replies.close();
   client.read();
   node.clock.pass(1);
   assert.equal(node.answered.length, 1);
 });
 
-test("UnreadAnswers: over a node's limit, the longest-stalled reader is dropped", () => {
+test("UnreadReplies: over a node's limit, the longest-stalled reader is dropped", () => {
   const node = new Node();
   const clients = Array.from({ length: 13 }, (_, at) => new Client(node, `c${at}`));
   const [first, second] = clients;

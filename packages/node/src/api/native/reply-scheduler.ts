@@ -1,0 +1,78 @@
+import type { Clock } from "../../ports/clock.ts";
+
+/** One connection's replies that are waiting to be scheduled. */
+export interface ReplySource {
+  /**
+   * Sends the next reply, unless the connection is not writable. A source that has more replies
+   * adds itself to the scheduler again.
+   *
+   * @returns the size of the reply in bytes.
+   */
+  sendNext(): number;
+}
+
+/**
+ * The reply budget for each of the two phases of an event loop iteration: while sockets are read,
+ * and afterwards. It may be exceeded by one large value.
+ */
+export const BUDGET_BYTES: number = 512 * 1024;
+
+/**
+ * Bounds the reply bytes that a node sends per event loop iteration, whatever the load, and so
+ * bounds the delay for heartbeats, votes and writes. Connections are served round-robin, one reply
+ * each.
+ */
+export class ReplyScheduler {
+  readonly #clock: Clock;
+  /** In round-robin order. */
+  readonly #sources = new Set<ReplySource>();
+  /** Bytes of the replies that were sent without queueing since the last round. */
+  #immediateBytes = 0;
+  #isScheduled = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Whether a reply may be sent immediately. */
+  get hasBudget(): boolean {
+    return this.#immediateBytes < BUDGET_BYTES;
+  }
+
+  /** Charges a reply that was sent immediately to the budget. */
+  charge(bytes: number): void {
+    this.#immediateBytes += bytes;
+    if (!this.hasBudget) this.#schedule();
+  }
+
+  /** Schedules a source that has a reply to send. */
+  add(source: ReplySource): void {
+    this.#sources.add(source);
+    this.#schedule();
+  }
+
+  remove(source: ReplySource): void {
+    this.#sources.delete(source);
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#clock.soon(() => {
+      this.#isScheduled = false;
+      this.#runRound();
+    });
+  }
+
+  #runRound(): void {
+    this.#immediateBytes = 0;
+    let bytes = 0;
+    // A source that adds itself again is visited again, after the others.
+    for (const source of this.#sources) {
+      this.#sources.delete(source);
+      bytes += source.sendNext();
+      if (bytes >= BUDGET_BYTES) break;
+    }
+    if (this.#sources.size > 0) this.#schedule();
+  }
+}
