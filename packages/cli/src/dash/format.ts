@@ -1,11 +1,24 @@
 import stringWidth from "string-width";
 import { formatBytes } from "@quorate/wire/text";
 
-const PRINTABLE_ASCII = /^[ -~]*$/u;
+/**
+ * ASCII and the dashboard's own glyphs, which all take one column. Measuring other text needs
+ * grapheme segmentation, which is too slow for every line of every frame.
+ */
+const NARROW = /^[ -~·×±§²³¹–—…‖⁰⁴-⁹←-↓≠─-▟■▲▸►▼◀◄◆◇◌○●◐★♥✓✗\u2800-\u28FF]*$/u;
+
+const COLOUR_CODE = new RegExp(String.raw`${String.fromCharCode(27)}\[[\d;]*m`, "gu");
 
 /** Columns that `text` takes on a terminal. */
 export function widthOf(text: string): number {
-  return PRINTABLE_ASCII.test(text) ? text.length : stringWidth(text);
+  return NARROW.test(text) ? text.length : stringWidth(text);
+}
+
+/** Pads or truncates painted text to exactly `columns`. Truncated text loses its colours. */
+export function fitPainted(text: string, columns: number): string {
+  const plain = text.replaceAll(COLOUR_CODE, "");
+  const missing = columns - widthOf(plain);
+  return missing < 0 ? fit(plain, columns) : text + " ".repeat(missing);
 }
 
 /** Replaces control and invisible characters. The text may come from the network. */
@@ -22,6 +35,7 @@ export function graphemesOf(text: string): readonly string[] {
 export function truncate(text: string, columns: number): string {
   if (widthOf(text) <= columns) return text;
   if (columns <= 0) return "";
+  if (NARROW.test(text)) return `${text.slice(0, columns - 1)}…`;
   let kept = "";
   let width = 0;
   for (const segment of graphemesOf(text)) {

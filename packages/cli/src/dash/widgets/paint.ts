@@ -4,7 +4,20 @@ import type { Term } from "@quorate/wire";
 export type ColourDepth = "none" | "16" | "256";
 
 /** A text style. A tone never carries information that the glyph or word does not. */
-export type Tone = "plain" | "bold" | "dim" | "good" | "warning" | "bad" | "leader";
+export type Tone =
+  | "plain"
+  | "bold"
+  | "dim"
+  | "good"
+  | "warning"
+  | "bad"
+  | "leader"
+  /** Keys, the selection and throughput. */
+  | "accent"
+  /** Latencies. */
+  | "latency"
+  /** Frames, axes and idle links: fainter than `dim`. */
+  | "frame";
 
 /** Adds terminal colours to text. Painted text must not be painted again. */
 export interface Paint {
@@ -23,6 +36,17 @@ const TONE_CODES: Readonly<Record<Exclude<Tone, "plain">, string>> = {
   warning: "33",
   bad: "31",
   leader: "1;32",
+  accent: "36",
+  latency: "35",
+  frame: "2",
+};
+
+/** With 256 colours. These are legible on dark and on light backgrounds. */
+const TONE_CODES_256: typeof TONE_CODES = {
+  ...TONE_CODES,
+  accent: "38;5;38",
+  latency: "38;5;140",
+  frame: "38;5;60",
 };
 
 /** Terms cycle through six colours that the colour-blind can tell apart (Okabe and Ito). */
@@ -31,8 +55,9 @@ const TERM_COLOURS_16 = [1, 6, 3, 5, 7, 2] as const;
 
 export function createPaint(depth: ColourDepth): Paint {
   if (depth === "none") return { tone: (_tone, text) => text, term: (_term, text) => text };
+  const codes = depth === "256" ? TONE_CODES_256 : TONE_CODES;
   return {
-    tone: (tone, text) => (tone === "plain" ? text : wrap(TONE_CODES[tone], text)),
+    tone: (tone, text) => (tone === "plain" ? text : wrap(codes[tone], text)),
     term: (term, text, fill) => wrap(termCode(term, fill, depth), text),
   };
 }

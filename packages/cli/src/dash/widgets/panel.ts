@@ -1,0 +1,53 @@
+import { fitPainted, truncate, widthOf } from "../format.ts";
+import type { Paint } from "./paint.ts";
+
+interface Size {
+  readonly columns: number;
+  readonly rows: number;
+}
+
+/** The plain, sanitized texts on a panel's frame. */
+export interface PanelHeading {
+  readonly title: string;
+  /** At the top right. It is omitted if it does not fit beside the title. */
+  readonly caption?: string;
+}
+
+/**
+ * Draws a rounded frame of exactly `size`. `content` returns painted lines for the space inside the
+ * frame, which has no padding. They are padded or cut to fit.
+ */
+export function panel(
+  heading: PanelHeading,
+  size: Size,
+  paint: Paint,
+  content: (inner: Size) => readonly string[],
+): readonly string[] {
+  const inner = { columns: size.columns - 2, rows: size.rows - 2 };
+  if (inner.columns < 4 || inner.rows < 0) {
+    return Array.from({ length: size.rows }, () => " ".repeat(Math.max(0, size.columns)));
+  }
+  const lines = inner.rows === 0 ? [] : content(inner);
+  const side = paint.tone("frame", "│");
+  return [
+    topBorder(heading, inner.columns, paint),
+    ...Array.from(
+      { length: inner.rows },
+      (_, row) => side + fitPainted(lines[row] ?? "", inner.columns) + side,
+    ),
+    paint.tone("frame", `╰${"─".repeat(inner.columns)}╯`),
+  ];
+}
+
+function topBorder({ title, caption = "" }: PanelHeading, columns: number, paint: Paint): string {
+  const left = ` ${truncate(title, columns - 4)} `;
+  const available = columns - 2 - widthOf(left);
+  const right = caption !== "" && widthOf(caption) + 3 <= available ? ` ${caption} ` : "";
+  return (
+    paint.tone("frame", "╭─") +
+    paint.tone("bold", left) +
+    paint.tone("frame", "─".repeat(available - widthOf(right))) +
+    paint.tone("dim", right) +
+    paint.tone("frame", "─╮")
+  );
+}
