@@ -10,7 +10,7 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "client-takes-any-node",
-    file: `${CLIENT}/known-nodes.ts`,
+    file: `${CLIENT}/history-guard.ts`,
     find: "link.setMismatch(found);",
     replace: "",
     test: HISTORIES,
@@ -18,7 +18,7 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "client-trusts-a-cluster-id",
-    file: `${CLIENT}/known-nodes.ts`,
+    file: `${CLIENT}/history-guard.ts`,
     find: "history.recognizes(hello)",
     replace: "true",
     test: HISTORIES,
@@ -26,7 +26,7 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "client-follows-a-stranger",
-    file: `${CLIENT}/known-nodes.ts`,
+    file: `${CLIENT}/history-guard.ts`,
     find: "2 * taken.length > voterLinks.length",
     replace: "taken.length > 0",
     test: HISTORIES,
@@ -34,7 +34,7 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "client-never-follows",
-    file: `${CLIENT}/known-nodes.ts`,
+    file: `${CLIENT}/history-guard.ts`,
     find: "this.#follow(next, found.refusal.message);",
     replace: "",
     test: HISTORIES,
@@ -42,7 +42,7 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "client-follows-silently",
-    file: `${CLIENT}/known-nodes.ts`,
+    file: `${CLIENT}/history-guard.ts`,
     find: "this.#options.onHistoryChanged(why);",
     replace: "",
     test: HISTORIES,

@@ -1,48 +1,50 @@
 import type { MemberStatus, NodeStatus } from "../protocol/client-messages.ts";
-import type { Hello } from "../protocol/hello.ts";
-import type { ClusterId, LogIndex, NodeId, Term } from "../protocol/ids.ts";
+import type { LogIndex, NodeId, Term } from "../protocol/ids.ts";
+import { HistoryGuard, type HistoryGuardOptions } from "./history-guard.ts";
 import { NodeLink, type LinkOptions } from "./node-link.ts";
-import { type Mismatch, mismatch, PinnedHistory } from "./pinned-history.ts";
+import type { Mismatch, PinnedHistory } from "./pinned-history.ts";
 
-export interface KnownNodesOptions {
-  readonly endpoints: readonly string[];
-  /** Null: whichever cluster answers first. */
-  readonly clusterId: ClusterId | null;
+export interface KnownNodesOptions extends HistoryGuardOptions {
   readonly link: Omit<LinkOptions, "endpoint" | "onHello" | "onLost">;
-  /** The client has left its history, for the one that has replaced it. */
-  onHistoryChanged(why: string): void;
 }
 
-/** The endpoints given and learned, their links, which of them belong to the client's history, and the leader. */
+/**
+ * A client's view of the cluster: the configured and discovered endpoints, their links, the voters
+ * and the leader.
+ */
 export class KnownNodes {
   readonly #options: KnownNodesOptions;
   readonly #links: Map<string, NodeLink> = new Map();
   readonly #inOrder: NodeLink[] = [];
-  /** Only of nodes of the client's history. */
+  /** Only nodes of the client's history. */
   readonly #nodeIds: Map<string, NodeId> = new Map();
-  /** Endpoints that may decide the client's cluster. One that is only asked for its status may not. */
-  readonly #given: ReadonlySet<string>;
-  /** Endpoints that the caller has read from by name. They may decide it too. */
-  readonly #trusted = new Set<string>();
-  #history: PinnedHistory;
+  readonly #guard: HistoryGuard;
   #voters: readonly MemberStatus[] = [];
   #configurationIndex: LogIndex = 0;
   #leader: string | null = null;
   /** Set while `#leader` is a follower that forwards: the leader that this client cannot reach. */
   #forwardsTo: NodeId | null = null;
-  /** Highest term that is known to have a leader: one of an earlier term leads no more. */
+  /** The highest term known to have a leader. A leader of an earlier term is stale. */
   #leaderTerm: Term = 0;
   #turn = 0;
 
   constructor(options: KnownNodesOptions) {
     this.#options = options;
-    this.#given = new Set(options.endpoints);
-    this.#history = new PinnedHistory(options.clusterId);
+    this.#guard = new HistoryGuard(options, {
+      links: () => this.#inOrder,
+      voters: () => this.#voters,
+      voterLinks: () => this.#voterLinks(),
+      expectedNodeId: (endpoint) => this.#nodeIds.get(endpoint),
+      hasSeenLeader: () => this.#leaderTerm !== 0,
+      onAccepted: (endpoint, nodeId) => this.#nodeIds.set(endpoint, nodeId),
+      onRejected: (endpoint) => this.forgetLeader(endpoint),
+      reset: () => this.#forgetMembers(),
+    });
     for (const endpoint of options.endpoints) this.link(endpoint);
   }
 
   get history(): PinnedHistory {
-    return this.#history;
+    return this.#guard.history;
   }
 
   get endpoints(): string[] {
@@ -66,14 +68,14 @@ export class KnownNodes {
     return this.#links.get(endpoint)?.nodeHello?.from ?? this.#nodeIds.get(endpoint) ?? null;
   }
 
-  /** The link to `endpoint`, which is known from now on. */
+  /** Returns the link to `endpoint`, creating it if necessary. */
   link(endpoint: string): NodeLink {
     const known = this.#links.get(endpoint);
     if (known !== undefined) return known;
     const link = new NodeLink({
       ...this.#options.link,
       endpoint,
-      onHello: () => this.#greeted(link),
+      onHello: () => this.#onHello(link),
       onLost: () => this.#lost(endpoint),
     });
     this.#links.set(endpoint, link);
@@ -81,7 +83,9 @@ export class KnownNodes {
     return link;
   }
 
-  /** The next connected endpoint, in turn; `avoid` only if there is no other; null if there is none. */
+  /**
+   * The next connected endpoint, round-robin, or null. Returns `avoid` only if there is no other.
+   */
   anyConnected(avoid: string | null = null): string | null {
     const links = this.#inOrder;
     let avoided: string | null = null;
@@ -95,50 +99,19 @@ export class KnownNodes {
     return avoided;
   }
 
-  /** The caller reads from this endpoint by name. */
+  /** The caller reads from this endpoint explicitly, so it may decide the client's cluster. */
   trust(endpoint: string): void {
-    if (this.#trusted.has(endpoint)) return;
-    this.#trusted.add(endpoint);
-    this.#greeted(this.link(endpoint));
+    if (this.#guard.trust(endpoint)) this.#onHello(this.link(endpoint));
   }
 
   /**
-   * Learns from a status who the members are, and whether `endpoint` leads. Returns why the node does not
-   * belong to the client's history; then nothing is learned.
+   * Updates the members and the leader from a node's status. If the node is not in the client's
+   * history, returns the mismatch instead.
    */
   learn(endpoint: string, status: NodeStatus): Mismatch | null {
-    const link = this.link(endpoint);
-    if (link.mismatch?.refusal.code === "otherHistory") this.#proveByStatus(link, status);
-    if (link.mismatch !== null && status.leaderId !== null) this.#followIfReplaced(link, status);
-    const found = link.mismatch;
+    const found = this.#guard.checkStatus(this.link(endpoint), status);
     if (found === null) this.#learnOwn(endpoint, status);
-    else if (found.kind === "unproven") link.renewHello();
     return found;
-  }
-
-  /** For a history without an origin: a new cluster's, or one of the first release. */
-  #proveByStatus(link: NodeLink, status: NodeStatus): void {
-    const hasNoTies = this.#history.isBlank && this.#leaderTerm === 0;
-    if (link.mismatch?.kind === "unproven" && this.#hasOwnMembers(status)) {
-      this.#check(link, true);
-    } else if (hasNoTies && status.leaderId !== null && this.#mayDecide(link.endpoint)) {
-      // The node that answered first may be waiting to join, or be long removed.
-      this.#history.reopen();
-      this.#forgetMembers();
-      for (const one of [link, ...this.#inOrder]) this.#check(one);
-    }
-  }
-
-  #hasOwnMembers({ members }: NodeStatus): boolean {
-    if (this.#voters.length === 0) return !this.#hasOwnNode();
-    const shared = this.#voters.filter((voter) =>
-      members.some(({ id, address }) => id === voter.id && address === voter.address),
-    );
-    return 2 * shared.length > this.#voters.length;
-  }
-
-  #hasOwnNode(): boolean {
-    return this.#inOrder.some((link) => link.isConnected && link.mismatch === null);
   }
 
   #learnOwn(endpoint: string, status: NodeStatus): void {
@@ -148,7 +121,7 @@ export class KnownNodes {
       this.#configurationIndex = status.configurationIndex;
       this.#voters = status.members.filter(({ voter }) => voter);
     }
-    this.#recheckUnproven();
+    this.#guard.recheckUnproven();
     const isLeader = status.role === "leader" && status.currentTerm >= this.#leaderTerm;
     if (isLeader) this.#setLeader(endpoint, null);
     else if (!this.#stillForwards(endpoint, status)) this.forgetLeader(endpoint);
@@ -202,7 +175,7 @@ export class KnownNodes {
     return endpoint;
   }
 
-  /** `endpoint` does not lead. */
+  /** Clears the cached leader if it is `endpoint`. */
   forgetLeader(endpoint: string): void {
     if (this.#leader === endpoint) this.#setLeader(null, null);
   }
@@ -211,93 +184,19 @@ export class KnownNodes {
     for (const link of this.#links.values()) link.close();
   }
 
-  #greeted(link: NodeLink): void {
-    this.#check(link);
+  #onHello(link: NodeLink): void {
+    this.#guard.checkHello(link);
     if (link.mismatch !== null) return;
     if (link.nodeHello?.from === this.#forwardsTo) this.#setLeader(link.endpoint, null);
-    this.#recheckUnproven();
+    this.#guard.recheckUnproven();
   }
 
-  /** The client has learned the cluster's id, its origin or its members. */
-  #recheckUnproven(): void {
-    for (const link of this.#inOrder) if (link.mismatch?.kind === "unproven") this.#check(link);
-  }
-
-  #check(link: NodeLink, hasOwnMembers = false): void {
-    const { endpoint, nodeHello } = link;
-    if (nodeHello === null) return;
-    const found = this.#mismatchOf(endpoint, nodeHello, hasOwnMembers);
-    if (found === null) {
-      this.#history.accept(nodeHello);
-      this.#nodeIds.set(endpoint, nodeHello.from);
-    } else {
-      this.forgetLeader(endpoint);
-    }
-    link.setMismatch(found);
-  }
-
-  #mayDecide(endpoint: string): boolean {
-    return this.#given.size === 0 || this.#given.has(endpoint) || this.#trusted.has(endpoint);
-  }
-
-  #mismatchOf(endpoint: string, hello: Hello, hasOwnMembers: boolean): Mismatch | null {
-    const history = this.#history;
-    if (history.isOpen && !this.#mayDecide(endpoint)) {
-      return mismatch("unproven", `none of the client's own endpoints has confirmed ${hello.from}`);
-    }
-    const found = history.compare(hello);
-    if (found !== null || hasOwnMembers || history.recognizes(hello)) return found;
-    // Neither side has an origin to compare, but a member or the caller has named this node.
-    const isNamed = this.#nodeIds.get(endpoint) === hello.from || this.#trusted.has(endpoint);
-    if (isNamed && hello.origin === undefined) return null;
-    return mismatch("unproven", `${hello.from} has not shown that it has this cluster's members`);
-  }
-
-  /**
-   * `link` leads to a working cluster of another history. The client follows it only if its own history
-   * cannot have a quorum any more: the other one answers at the addresses of a majority of the voters.
-   */
-  #followIfReplaced(link: NodeLink, { members }: NodeStatus): void {
-    const { nodeHello, mismatch: found } = link;
-    const voterLinks = this.#voterLinks();
-    if (nodeHello === null || found === null || !voterLinks.includes(link)) return;
-    const next = new PinnedHistory(this.#options.clusterId);
-    if (next.compare(nodeHello) !== null) return;
-    next.accept(nodeHello);
-    const hasOwnNode = this.#hasOwnNode();
-    const taken = voterLinks.filter(({ nodeHello: hello, mismatch: other }) => {
-      if (hello === null || other === null || (other.kind === "unproven" && hasOwnNode)) {
-        return false;
-      }
-      const isMember = members.some(({ id }) => id === hello.from);
-      return isMember && next.compare(hello)?.kind !== "foreign";
-    });
-    // Members refuse a node that was restored alone: if it has a leader, they all have its history.
-    if (found.kind === "superseded" || 2 * taken.length > voterLinks.length) {
-      this.#follow(next, found.refusal.message);
-    } else {
-      for (const one of voterLinks) one.warm();
-    }
-  }
-
-  /** Without a status so far, the nodes that have answered stand for the voters. */
+  /** Until a status has listed the voters, the nodes that have replied stand in for them. */
   #voterLinks(): NodeLink[] {
     const endpoints = this.#voters.map(({ id, address }) => this.#endpointOf(id, address));
     return (endpoints.length > 0 ? endpoints : [...this.#nodeIds.keys()]).map((one) =>
       this.link(one),
     );
-  }
-
-  #follow(next: PinnedHistory, why: string): void {
-    // No link may be usable until the calls of the old history have ended: they would be retried on it.
-    for (const link of this.#inOrder) {
-      if (link.isConnected) link.setMismatch(link.mismatch ?? mismatch("foreign", why));
-    }
-    this.#history.endedBy = why;
-    this.#history = next;
-    this.#forgetMembers();
-    this.#options.onHistoryChanged(why);
-    for (const link of this.#inOrder) this.#check(link);
   }
 
   #forgetMembers(): void {
@@ -309,8 +208,8 @@ export class KnownNodes {
   }
 
   /**
-   * One node may have several addresses. One that the caller gave is preferred to the cluster's, which may
-   * not be reachable from here, but only for as long as it works: the node may have moved.
+   * A node may have several addresses. One that the caller gave is preferred to the advertised one,
+   * which may be unreachable from here, but only while it works: the node may have moved.
    */
   #endpointOf(nodeId: NodeId, address: string): string {
     const known = [...this.#nodeIds].flatMap(([endpoint, id]) => (id === nodeId ? [endpoint] : []));
@@ -325,7 +224,7 @@ export class KnownNodes {
     return address;
   }
 
-  /** The leader is gone, so another node will be needed soon. Connect to it now. */
+  /** When the leader's connection is lost, connects to the other nodes ahead of the failover. */
   #lost(endpoint: string): void {
     if (this.#leader !== endpoint) return;
     this.#setLeader(null, null);
