@@ -7,7 +7,7 @@ import type { AnswerError, Attempt } from "./request-error.ts";
  * retried.
  */
 export class AttemptLog {
-  /** Null: nothing has failed, as with most requests. */
+  /** Null until something fails, which most requests never do. */
   #attempts: Map<string, Attempt> | null = null;
 
   add(endpoint: string, nodeId: NodeId | null, error: ConnectionError | AnswerError): void {
@@ -18,7 +18,7 @@ export class AttemptLog {
     return this.#attempts?.has(endpoint) ?? false;
   }
 
-  /** Replaces what is known by what `newer` knows of the same endpoints. */
+  /** Adds the attempts of `newer`, replacing those for the same endpoints. */
   merge(newer: Iterable<Attempt>): void {
     for (const attempt of newer) this.#set(attempt);
   }

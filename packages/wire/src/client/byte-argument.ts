@@ -5,8 +5,9 @@ import { invalidArgument } from "./invalid-argument.ts";
 import { RequestError } from "./request-error.ts";
 
 /**
- * Text, which is sent as UTF-8, or bytes: of a view (a Buffer, any typed array, a DataView) those
- * that it shows, of a buffer all. They are copied when they are passed, and may be changed after.
+ * A string, which is sent as UTF-8, or bytes: a view (a Buffer, any typed array, a DataView) or a
+ * whole buffer. The client copies the bytes during the call, so the caller may modify them
+ * afterwards.
  */
 export type ByteSource = string | ArrayBufferView | ArrayBuffer | SharedArrayBuffer;
 
@@ -21,7 +22,7 @@ export function keyArgument(key: unknown): Uint8Array {
   throw new RequestError(size === 0 ? "invalid" : "tooLarge", "notApplied", { message });
 }
 
-/** The bytes that keys begin with, which may be none. @throws RequestError `invalid`, or `tooLarge`. */
+/** The bytes of a key prefix, which may be empty. @throws RequestError `invalid`, or `tooLarge`. */
 export function prefixArgument(name: string, prefix: unknown): Uint8Array {
   const bytes = bytesOf(name, prefix, KEY_MAX_BYTES);
   if (typeof bytes !== "number") return bytes;
@@ -29,15 +30,18 @@ export function prefixArgument(name: string, prefix: unknown): Uint8Array {
   throw new RequestError("tooLarge", "notApplied", { message });
 }
 
-/** The bytes of a value, which may be none. @throws RequestError `invalid`, or `tooLarge`. */
-export function valueArgument(value: unknown): Uint8Array {
-  const bytes = bytesOf("value", value, VALUE_MAX_BYTES);
+/**
+ * The bytes of a value or a command, which may be empty. @throws RequestError `invalid`, or
+ * `tooLarge`.
+ */
+export function valueArgument(value: unknown, name: "value" | "command" = "value"): Uint8Array {
+  const bytes = bytesOf(name, value, VALUE_MAX_BYTES);
   if (typeof bytes !== "number") return bytes;
-  const message = `a value has at most ${VALUE_MAX_BYTES} bytes, this one has ${bytes}`;
+  const message = `a ${name} has at most ${VALUE_MAX_BYTES} bytes, this one has ${bytes}`;
   throw new RequestError("tooLarge", "notApplied", { message });
 }
 
-/** A copy, or where there is too much to copy, how many bytes there are. */
+/** Returns a copy of the bytes, or only their count if it exceeds `maxBytes`. */
 function bytesOf(name: string, source: unknown, maxBytes: number): Uint8Array | number {
   if (typeof source === "string") return utf8Of(name, source, maxBytes);
   const view = viewOf(name, source);
@@ -45,14 +49,14 @@ function bytesOf(name: string, source: unknown, maxBytes: number): Uint8Array | 
 }
 
 function utf8Of(name: string, text: string, maxBytes: number): Uint8Array | number {
-  // A code unit has three bytes at most: short text need not be measured.
+  // A UTF-16 code unit encodes to at most three bytes, so a short string need not be measured.
   if (3 * text.length > maxBytes) {
     const sizeBytes = Buffer.byteLength(text, "utf8");
     if (sizeBytes > maxBytes) return sizeBytes;
   }
-  // Half a surrogate pair has no UTF-8. All such halves would become the same three bytes.
+  // An unpaired surrogate has no UTF-8 encoding. All of them would become the same three bytes.
   if (text.isWellFormed()) return Buffer.from(text, "utf8");
-  throw invalidArgument(name, text, "text without half a surrogate pair (pass its bytes instead)");
+  throw invalidArgument(name, text, "text without unpaired surrogates (pass its bytes instead)");
 }
 
 function viewOf(name: string, source: unknown): Uint8Array {
@@ -68,7 +72,7 @@ function viewOf(name: string, source: unknown): Uint8Array {
   } else {
     throw invalidArgument(name, source, EXPECTED);
   }
-  throw invalidArgument(name, source, "bytes that are still there, not a buffer handed on or cut");
+  throw invalidArgument(name, source, "bytes whose buffer was not transferred or shrunk");
 }
 
 function isDetached(buffer: ArrayBufferLike): boolean {
@@ -76,12 +80,12 @@ function isDetached(buffer: ArrayBufferLike): boolean {
 }
 
 /**
- * Whether the buffer behind the view was transferred, or shrank below its end. The view says then
- * that it is empty; only its methods tell that from a view of nothing.
+ * Whether the view's buffer was transferred, or shrank below the end of the view. Such a view
+ * reports a length of 0; unlike an empty view, its methods throw.
  */
 function isOutOfBounds(view: ArrayBufferView): boolean {
   try {
-    // A DataView has no such methods, and throws by itself.
+    // A DataView has no such methods, but its `byteLength` throws.
     if (view.byteLength === 0 && "keys" in view) Uint8Array.prototype.keys.call(view as Uint8Array);
     return false;
   } catch (error) {

@@ -5,46 +5,46 @@ import { CLIENT_REQUESTS } from "../protocol/requests/index.ts";
 import type { MessageOf } from "../protocol/wire-message.ts";
 import type { NodeNeed } from "./node-search.ts";
 
-/** One operation of the client, with all attempts that it takes. */
+/** Describes one client operation, for all of its attempts. */
 export interface CallRequest<Result> {
-  /** In words, for messages: `put`. */
+  /** The operation's name in error messages, such as `put`. */
   readonly verb: string;
   build(requestId: RequestId): ClientRequest;
-  /** The result in a reply; null: it is not the answer to this request. */
+  /** Extracts the result. Null: the reply does not match this request. */
   read(reply: ClientReply): Result | null;
   /**
-   * A repeated read has no effect, and a `once` has none but that of the first, by its session:
-   * they may be sent any number of times. A write may not.
+   * A `read` has no effect and a `once` is deduplicated by its session, so both may be resent any
+   * number of times. A `write` may not.
    */
   readonly effect: "read" | "write" | "once";
   readonly need: NodeNeed;
-  /** Asks only this endpoint, once. */
+  /** Sends the request only to this endpoint, without failover. */
   readonly pinnedTo: string | null;
-  /** One node gets a part of this before another is asked too. Default: the time of the call. */
-  readonly attemptOfMs?: number;
+  /** The per-attempt timeout is a fraction of this. Default: the call's timeout. */
+  readonly attemptBaseMs?: number;
 }
 
-/** How a request of the type `T` is asked and answered. */
-export interface Question<T extends ClientRequest["type"], Result> {
-  /** In words, for messages: `put`. */
+/** How to build a request of type `T` and read its reply. */
+export interface RequestSpec<T extends ClientRequest["type"], Result> {
+  /** The operation's name in error messages, such as `put`. */
   readonly verb: string;
-  /** What it says, each time that it is sent. */
-  say(): Omit<MessageOf<T>, "type" | "requestId">;
-  /** The result in the answer; null: it does not answer this. */
+  /** The request's fields. Called for each attempt. */
+  fields(): Omit<MessageOf<T>, "type" | "requestId">;
+  /** Extracts the result. Null: the reply does not match this request. */
   read(reply: ReplyTo<T>): Result | null;
 }
 
-/** The type decides which node it needs, and whether it may be repeated. */
+/** The request type determines which node is needed and whether resending is safe. */
 export function callRequest<T extends ClientRequest["type"], Result>(
   type: T,
-  question: Question<T, Result>,
+  spec: RequestSpec<T, Result>,
 ): CallRequest<Result> {
   const { answeredBy, effect, replies } = CLIENT_REQUESTS[type];
   return {
-    verb: question.verb,
-    build: (requestId) => ({ type, requestId, ...question.say() }) as unknown as MessageOf<T>,
+    verb: spec.verb,
+    build: (requestId) => ({ type, requestId, ...spec.fields() }) as unknown as MessageOf<T>,
     read: (reply) =>
-      Object.hasOwn(replies, reply.type) ? question.read(reply as unknown as ReplyTo<T>) : null,
+      Object.hasOwn(replies, reply.type) ? spec.read(reply as unknown as ReplyTo<T>) : null,
     effect,
     need: answeredBy === "leader" ? "leader" : "any",
     pinnedTo: null,

@@ -2,7 +2,7 @@ import type { ClientReply, ErrorReply, Outcome } from "../protocol/client-messag
 import { afterTurns } from "../net/after-turns.ts";
 import { ConnectionError, type StackTimer } from "../net/index.ts";
 import { AttemptLog } from "./attempt-log.ts";
-import type { CallsUnderWay, TimedCall } from "./calls-under-way.ts";
+import type { InFlightCalls, TimedCall } from "./in-flight-calls.ts";
 import type { CallRequest } from "./call-request.ts";
 import type { ClientPlatform } from "./client-platform.ts";
 import type { KnownNodes } from "./known-nodes.ts";
@@ -10,7 +10,7 @@ import type { LinkRequest, LinkRequestHandlers } from "./node-link.ts";
 import type { MemberSync } from "./member-sync.ts";
 import type { NodeSearch } from "./node-search.ts";
 import type { RequestLimits } from "./options-argument.ts";
-import { FINAL_CODES, PASSING_CODES } from "./refusal-codes.ts";
+import { FINAL_CODES, TRANSIENT_CODES } from "./refusal-codes.ts";
 import {
   AnswerError,
   type ClientErrorCode,
@@ -20,21 +20,25 @@ import {
 } from "./request-error.ts";
 import { retryPauseMs } from "./retry-pause.ts";
 
-/** The part of a read's time that one node gets before another is asked as well as it. */
-const READ_ATTEMPT_PART = 0.25;
+/** Fraction of a read's timeout that one node gets before the read moves to another. */
+const READ_ATTEMPT_FRACTION = 0.25;
 const READ_ATTEMPT_MIN_MS = 250;
 
-/** The same for a write in a session. Another node rarely helps, unless the leader is stuck. */
-const WRITE_ATTEMPT_PART = 0.4;
+/**
+ * The same for a write in a session. Larger, because another node helps only if the leader is
+ * stuck.
+ */
+const WRITE_ATTEMPT_FRACTION = 0.4;
 const WRITE_ATTEMPT_MIN_MS = 1000;
 
 /**
- * A node that has said nothing for so long may be frozen or cut off, and no leader any more: no election
- * begins earlier, as nodes come from the box. What may be sent again then looks for another node.
+ * A node that is silent for this long may be frozen or partitioned, and deposed: this is the
+ * default minimum election timeout. A request that is safe to resend then starts looking for
+ * another node.
  */
-const DOUBT_MS = 300;
+const SUSPECT_AFTER_MS = 300;
 
-/** Even a request without a time limit must not wait for ever for one node that is stuck. */
+/** Even a request without a timeout must not wait forever on one stuck node. */
 const ATTEMPT_MAX_MS = 60_000;
 
 /** What all calls of a client share. */
@@ -43,26 +47,26 @@ export interface CallContext {
   readonly nodes: KnownNodes;
   readonly search: NodeSearch;
   readonly members: MemberSync;
-  readonly underWay: CallsUnderWay;
+  readonly inFlight: InFlightCalls;
 }
 
-/** Is told what came of a call: by one of its methods, once. */
+/** Receives a call's outcome. Exactly one method is called, once. */
 export interface CallOwner<Result> {
   done(result: Result): void;
   failed(error: unknown): void;
 }
 
-/** One node that is asked. */
+/** The attempt in flight, at one node. */
 class CurrentAttempt implements LinkRequestHandlers {
   readonly endpoint: string;
   readonly beganMs: number;
-  /** The connection was there before: it may have broken unnoticed, long ago. */
+  /** The connection predates the attempt, so it may have broken unnoticed long ago. */
   readonly isOnOldConnection: boolean;
   request: LinkRequest | null = null;
-  /** When it is looked at again; Infinity: never. */
-  lookMs = Infinity;
-  /** Ends the search for another node; null: there is none. */
-  stopLooking: (() => void) | null = null;
+  /** When to check the node for silence next. Infinity: never. */
+  checkAtMs = Infinity;
+  /** Cancels the leader search or liveness probe. Null: none is running. */
+  stopProbing: (() => void) | null = null;
   readonly #call: AttemptOwner;
 
   constructor(
@@ -85,24 +89,23 @@ class CurrentAttempt implements LinkRequestHandlers {
   }
 }
 
-/** What a call is to do, and for whom. */
-export interface AskedCall<Result> {
+export interface CallSpec<Result> {
   readonly request: CallRequest<Result>;
-  /** That of the request, or `once` where its session sees to that. */
+  /** The request's own effect, or `once` if a session deduplicates it. */
   readonly effect: CallRequest<Result>["effect"];
   readonly limits: RequestLimits;
   readonly owner: CallOwner<Result>;
 }
 
-/** What an attempt tells its call. */
 interface AttemptOwner {
   replied(endpoint: string, reply: ClientReply): void;
   connectionFailed(endpoint: string, error: ConnectionError, sent: boolean): void;
 }
 
 /**
- * Sends one request until it is answered, it fails for good, or its time is over. What is retried:
- * everything that never left this process or that a node says it did not apply; reads always.
+ * Retries one request until it succeeds, fails permanently or times out. Reads and writes in a
+ * session are retried freely; other writes only if they never left this process or a node reports
+ * them as not applied.
  */
 export class Call<Result> implements TimedCall, AttemptOwner {
   readonly #request: CallRequest<Result>;
@@ -111,7 +114,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   readonly #context: CallContext;
   readonly #owner: CallOwner<Result>;
   readonly #log: AttemptLog = new AttemptLog();
-  /** Among the calls that are under way. */
+  /** This call's key in {@link InFlightCalls}. */
   #number = 0;
   #deadlineMs = Infinity;
   #onAbort: (() => void) | null = null;
@@ -119,15 +122,15 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   #stopWaiting: (() => void) | null = null;
   #pause: StackTimer | null = null;
   #retryCount = 0;
-  /** The nodes that refused this or were given up since the last retry; null: none. */
+  /** Endpoints that rejected the request or were abandoned since the last retry. Null: none. */
   #visited: string[] | null = null;
   #failedAt: string | null = null;
   #lastAnswer: AnswerError | null = null;
-  /** Whether an attempt that has ended may have had an effect, or may still have one. */
+  /** Whether an earlier attempt may have taken effect, or still may. */
   #mayHaveEffect = false;
   #settled = false;
 
-  constructor(context: CallContext, { request, effect, limits, owner }: AskedCall<Result>) {
+  constructor(context: CallContext, { request, effect, limits, owner }: CallSpec<Result>) {
     this.#context = context;
     this.#request = request;
     this.#effect = effect;
@@ -135,16 +138,17 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     this.#owner = owner;
   }
 
-  /** @throws EncodeError where the request has no encoding. */
+  /** @throws EncodeError if the request cannot be encoded. */
   start(): void {
-    const { platform, underWay } = this.#context;
+    const { platform, inFlight } = this.#context;
     const { timeoutMs, signal } = this.#options;
     const nowMs = platform.stack.nowMs();
     this.#deadlineMs = nowMs + timeoutMs;
-    this.#number = underWay.add(this);
-    underWay.expect(this.#deadlineMs, nowMs);
+    this.#number = inFlight.add(this);
+    inFlight.expect(this.#deadlineMs, nowMs);
     if (signal !== null) {
-      this.#onAbort = () => this.interrupt("canceled", "the caller gave it up");
+      this.#onAbort = () =>
+        this.interrupt("canceled", "the request was canceled by its abort signal");
       signal.addEventListener("abort", this.#onAbort);
       if (signal.aborted) {
         this.#onAbort();
@@ -160,35 +164,37 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   get dueMs(): number {
-    return Math.min(this.#deadlineMs, this.#attempt?.lookMs ?? Infinity);
+    return Math.min(this.#deadlineMs, this.#attempt?.checkAtMs ?? Infinity);
   }
 
   wake(nowMs: number): void {
     if (this.#deadlineMs <= nowMs) {
       this.#deadlineMs = Infinity;
-      // After a stall of this process the answer may be in the socket already: two turns read it.
+      // After this process stalls, the reply may already be in the socket. Two event loop turns
+      // read it.
       const { stack } = this.#context.platform;
       stack.soon(() => stack.soon(() => this.#timeOut()));
     }
     const attempt = this.#attempt;
-    if (attempt !== null && attempt.lookMs <= nowMs) {
-      attempt.lookMs = Infinity;
-      // A blocked event loop runs its timers first: the node is not silent until the sockets have been read.
+    if (attempt !== null && attempt.checkAtMs <= nowMs) {
+      attempt.checkAtMs = Infinity;
+      // After a blocked event loop, timers run before I/O. Read the sockets before calling the node
+      // silent.
       const { stack } = this.#context.platform;
       const check = (): void => {
-        if (this.#attempt === attempt) this.#stillSilent(attempt, stack.nowMs());
+        if (this.#attempt === attempt) this.#checkSilence(attempt, stack.nowMs());
       };
       stack.soon(() => stack.soon(check));
     }
   }
 
   interrupt(code: "canceled" | "closed", why: string): void {
-    this.#fail(code, this.#presentOutcome(), why);
+    this.#fail(code, this.#currentOutcome(), why);
   }
 
   historyChanged(why: string): void {
     if (this.#settled || this.#request.pinnedTo !== null) return;
-    const error = historyChangedError(why, this.#presentOutcome());
+    const error = historyChangedError(why, this.#currentOutcome());
     this.#settle();
     this.#owner.failed(error);
   }
@@ -221,27 +227,27 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   #send(endpoint: string, beganMs: number = this.#context.platform.stack.nowMs()): void {
-    const { nodes, underWay } = this.#context;
+    const { nodes, inFlight } = this.#context;
     const link = nodes.link(endpoint);
     const { isConnected: isOnOldConnection } = link;
     const attempt = new CurrentAttempt(this, endpoint, { beganMs, isOnOldConnection });
     this.#attempt = attempt;
     const limitMs = this.#attemptLimitMs();
     if (limitMs !== null) {
-      attempt.lookMs = beganMs + Math.min(DOUBT_MS, limitMs);
-      underWay.expect(attempt.lookMs, beganMs);
+      attempt.checkAtMs = beganMs + Math.min(SUSPECT_AFTER_MS, limitMs);
+      inFlight.expect(attempt.checkAtMs, beganMs);
     }
     attempt.request = link.request((requestId) => this.#request.build(requestId), attempt);
   }
 
   #attemptLimitMs(): number | null {
     const effect = this.#effect;
-    const { pinnedTo, attemptOfMs = this.#options.timeoutMs } = this.#request;
+    const { pinnedTo, attemptBaseMs = this.#options.timeoutMs } = this.#request;
     if (effect === "write" || pinnedTo !== null) return null;
     const limitMs =
       effect === "read"
-        ? Math.max(READ_ATTEMPT_MIN_MS, attemptOfMs * READ_ATTEMPT_PART)
-        : Math.max(WRITE_ATTEMPT_MIN_MS, attemptOfMs * WRITE_ATTEMPT_PART);
+        ? Math.max(READ_ATTEMPT_MIN_MS, attemptBaseMs * READ_ATTEMPT_FRACTION)
+        : Math.max(WRITE_ATTEMPT_MIN_MS, attemptBaseMs * WRITE_ATTEMPT_FRACTION);
     return Math.min(limitMs, ATTEMPT_MAX_MS);
   }
 
@@ -257,7 +263,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       this.#owner.done(result);
       return;
     }
-    const message = `it answered a ${this.#request.verb} with a ${reply.type}`;
+    const message = `unexpected ${reply.type} in reply to the ${this.#request.verb} request`;
     const error = new ConnectionError("protocol", endpoint, { message });
     this.connectionFailed(endpoint, error, true);
   }
@@ -277,8 +283,8 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       this.#send(redirect);
       return;
     }
-    // None of these refusals means that another node leads.
-    if (!PASSING_CODES.has(reply.code)) this.#context.nodes.forgetLeader(endpoint);
+    // A transient error does not mean that the leader has changed.
+    if (!TRANSIENT_CODES.has(reply.code)) this.#context.nodes.forgetLeader(endpoint);
     this.#retry();
   }
 
@@ -288,13 +294,18 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     return isSafe && !isFinal && this.#request.pinnedTo === null;
   }
 
-  /** A condition that failed is the answer to the first of all attempts: the others are copies. */
+  /**
+   * `conditionFailed` is definite even after retries: the session returns the first execution's
+   * result.
+   */
   #outcomeOf({ code, outcome }: ErrorReply): Outcome {
     if (this.#effect === "read" || code === "conditionFailed") return "notApplied";
     return this.#mayHaveEffect ? "unknown" : outcome;
   }
 
-  /** The hint is followed at once, but never back to a node that was just asked, to avoid loops. */
+  /**
+   * Follows the leader hint at once, but never back to a node that was just tried, to avoid loops.
+   */
   #redirectOf({ leaderId, leaderAddress }: ErrorReply): string | null {
     if (leaderAddress === null || this.#request.need === "any") return null;
     const endpoint = this.#context.nodes.leaderNamed(leaderId, leaderAddress);
@@ -304,42 +315,43 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   connectionFailed(endpoint: string, error: ConnectionError, sent: boolean): void {
-    const mayBeThere = this.#attempt?.isOnOldConnection === true && error.kind !== "helloRefused";
+    const mayBeReachable =
+      this.#attempt?.isOnOldConnection === true && error.kind !== "helloRefused";
     this.#endAttempt();
     this.#log.add(endpoint, this.#context.nodes.nodeIdAt(endpoint), error);
     this.#context.nodes.forgetLeader(endpoint);
     this.#failedAt = endpoint;
     if (sent) this.#mayHaveEffect = true;
     if (sent && this.#effect === "write") {
-      const why = `${describe(this.#log)}; the node may have the ${this.#request.verb}`;
+      const why = `${describe(this.#log)}; the node may have received the ${this.#request.verb}`;
       this.#fail("connectionLost", "unknown", why, error);
-    } else if (this.#request.pinnedTo === null || mayBeThere) {
+    } else if (this.#request.pinnedTo === null || mayBeReachable) {
       this.#retry();
     } else {
       this.#fail("unreachable", "notApplied", describe(this.#log), error);
     }
   }
 
-  #stillSilent(attempt: CurrentAttempt, nowMs: number): void {
+  #checkSilence(attempt: CurrentAttempt, nowMs: number): void {
     const silentMs = this.#silenceOf(attempt);
     const limitMs = this.#limitOf(attempt);
     if (silentMs >= limitMs) {
       this.#tooSlow(attempt, limitMs);
       return;
     }
-    const isDoubted = silentMs >= DOUBT_MS;
-    if (isDoubted) {
-      attempt.stopLooking ??=
-        this.#effect === "read" ? this.#askForLife(attempt) : this.#lookForLeader(attempt);
+    const isSuspect = silentMs >= SUSPECT_AFTER_MS;
+    if (isSuspect) {
+      attempt.stopProbing ??=
+        this.#effect === "read" ? this.#probeLiveness(attempt) : this.#searchForLeader(attempt);
     }
-    const nextMs = isDoubted ? limitMs : Math.min(DOUBT_MS, limitMs);
-    attempt.lookMs = nowMs + nextMs - silentMs;
-    this.#context.underWay.expect(attempt.lookMs, nowMs);
+    const nextMs = isSuspect ? limitMs : Math.min(SUSPECT_AFTER_MS, limitMs);
+    attempt.checkAtMs = nowMs + nextMs - silentMs;
+    this.#context.inFlight.expect(attempt.checkAtMs, nowMs);
   }
 
   /**
-   * A second copy of a large write would be replicated behind the first, and delay both. It is sent
-   * again when another node leads, or when the connection breaks.
+   * A second copy of a large write would be replicated behind the first and delay both. So it is
+   * resent only if the leader changes, the connection breaks or {@link ATTEMPT_MAX_MS} passes.
    */
   #limitOf({ endpoint }: CurrentAttempt): number {
     const isLarge = this.#effect === "once" && this.#context.nodes.link(endpoint).hasLargeWrites;
@@ -347,8 +359,8 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   /**
-   * A node that answers one request after the other is not stuck, and another node would make this wait
-   * again.
+   * Replies to other requests of the same type count as progress: the node is busy, not stuck, and
+   * failing over would only restart the wait.
    */
   #silenceOf({ endpoint, beganMs, request }: CurrentAttempt): number {
     const waitedMs = this.#context.platform.stack.nowMs() - beganMs;
@@ -358,56 +370,59 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       : Math.min(waitedMs, this.#context.nodes.link(endpoint).idleMs(type));
   }
 
-  /** A node that reports its status is slow, and reading elsewhere would only add to its work. */
-  #askForLife(attempt: CurrentAttempt): () => void {
+  /**
+   * Probes with a status request. A node that replies is just slow, and resending the read would
+   * add load.
+   */
+  #probeLiveness(attempt: CurrentAttempt): () => void {
     const { stack } = this.#context.platform;
     const check = (): void => {
       // The status may be queued behind a large reply that has begun to arrive.
-      if (this.#silenceOf(attempt) < DOUBT_MS) {
-        timer = afterTurns(stack, DOUBT_MS, check);
+      if (this.#silenceOf(attempt) < SUSPECT_AFTER_MS) {
+        timer = afterTurns(stack, SUSPECT_AFTER_MS, check);
         return;
       }
-      this.#giveUp(attempt, "no answer, and none to a question for its status");
+      this.#giveUp(attempt, "no answer to the request or to a status probe");
       this.#retry();
     };
-    let timer = afterTurns(stack, DOUBT_MS, check);
+    let timer = afterTurns(stack, SUSPECT_AFTER_MS, check);
     const isAlive = (): void => timer.cancel();
-    const question = this.#context.nodes
+    const probe = this.#context.nodes
       .link(attempt.endpoint)
       .request((requestId) => ({ type: "Status", requestId }), {
         onReply: isAlive,
-        // The request itself is told that the connection broke.
+        // The read has its own handler for a broken connection.
         onFailure: isAlive,
       });
     return () => {
       timer.cancel();
-      question.abandon();
+      probe.abandon();
     };
   }
 
-  #lookForLeader(attempt: CurrentAttempt): () => void {
+  #searchForLeader(attempt: CurrentAttempt): () => void {
     const { endpoint } = attempt;
     return this.#context.search.wait({
       need: "leader",
       avoid: endpoint,
       onFound: (found) => {
-        attempt.stopLooking = null;
+        attempt.stopProbing = null;
         if (found === endpoint) {
-          this.#lookAgain(attempt);
+          this.#scheduleRecheck(attempt);
           return;
         }
-        this.#giveUp(attempt, `no answer, and ${found} leads`);
+        this.#giveUp(attempt, `no answer, and the leader is now at ${found}`);
         (this.#visited ??= []).push(endpoint);
         this.#send(found);
       },
     });
   }
 
-  /** The node says that it leads. It may be slow, or cut off from the others and about to find out. */
-  #lookAgain(attempt: CurrentAttempt): void {
+  /** The node still claims to lead. It may be slow, or partitioned and about to step down. */
+  #scheduleRecheck(attempt: CurrentAttempt): void {
     const nowMs = this.#context.platform.stack.nowMs();
-    attempt.lookMs = Math.min(attempt.lookMs, nowMs + (nowMs - attempt.beganMs) / 4);
-    this.#context.underWay.expect(attempt.lookMs, nowMs);
+    attempt.checkAtMs = Math.min(attempt.checkAtMs, nowMs + (nowMs - attempt.beganMs) / 4);
+    this.#context.inFlight.expect(attempt.checkAtMs, nowMs);
   }
 
   #tooSlow(attempt: CurrentAttempt, limitMs: number): void {
@@ -415,7 +430,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     this.#retry();
   }
 
-  /** Only what may be sent again is given up. */
+  /** Only for requests that are safe to resend. */
   #giveUp(attempt: CurrentAttempt, message: string): void {
     const { endpoint, request } = attempt;
     if (request?.sent === true) this.#mayHaveEffect = true;
@@ -439,7 +454,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
   }
 
   #endAttempt(): void {
-    this.#attempt?.stopLooking?.();
+    this.#attempt?.stopProbing?.();
     this.#attempt = null;
   }
 
@@ -458,7 +473,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       this.#log.add(attempt.endpoint, this.#context.nodes.nodeIdAt(attempt.endpoint), error);
     }
     const after = `${this.#request.verb} gave up after ${timeoutMs} ms`;
-    return new RequestError(this.#timeOutCode(), this.#presentOutcome(), {
+    return new RequestError(this.#timeOutCode(), this.#currentOutcome(), {
       message: `${after}: ${describe(this.#log)}`,
       attempts: this.#log.list(),
     });
@@ -466,7 +481,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
 
   #whyNoAnswer({ endpoint, request }: CurrentAttempt): string {
     if (request?.sent === true) return "no answer in time";
-    // A large request waits here until the node has read those before it.
+    // A large request is queued in the client until the node has read the earlier ones.
     const isConnected = this.#context.nodes.link(endpoint).isConnected;
     return isConnected ? "it did not read the request in time" : "no connection in time";
   }
@@ -477,14 +492,14 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       return "timeout";
     }
     const { code } = this.#lastAnswer ?? {};
-    if (code !== undefined && PASSING_CODES.has(code)) return code;
+    if (code !== undefined && TRANSIENT_CODES.has(code)) return code;
     const wasAnswered = this.#log.list().some(({ error }) => error instanceof AnswerError);
     return wasAnswered ? "noLeader" : "unreachable";
   }
 
-  #presentOutcome(): Outcome {
-    const isWithNode = this.#attempt?.request?.sent === true || this.#mayHaveEffect;
-    return isWithNode && this.#effect !== "read" ? "unknown" : "notApplied";
+  #currentOutcome(): Outcome {
+    const mayBeReceived = this.#attempt?.request?.sent === true || this.#mayHaveEffect;
+    return mayBeReceived && this.#effect !== "read" ? "unknown" : "notApplied";
   }
 
   #fail(code: ClientErrorCode, outcome: Outcome, message: string, cause?: unknown): void {
@@ -496,7 +511,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
 
   #settle(): void {
     this.#settled = true;
-    this.#context.underWay.delete(this.#number);
+    this.#context.inFlight.delete(this.#number);
     if (this.#onAbort !== null) this.#options.signal?.removeEventListener("abort", this.#onAbort);
     this.#pause?.cancel();
     this.#stopWaiting?.();

@@ -9,19 +9,22 @@ const RULES_MAX = 1024;
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** The name of a node. @throws RequestError `invalid`. */
+/** Validates a node id. @throws RequestError `invalid`. */
 export function nodeIdArgument(name: string, id: unknown): NodeId {
   if (typeof id === "string" && isIdentifier(id)) return id;
-  throw invalidArgument(name, id, "the name of a node, such as n1");
+  throw invalidArgument(name, id, "a node id, such as n1");
 }
 
-/** The id of a cluster. @throws RequestError `invalid`. */
+/** Validates a cluster id. @throws RequestError `invalid`. */
 export function clusterIdArgument(id: unknown): string {
   if (typeof id === "string" && isIdentifier(id)) return id;
-  throw invalidArgument("clusterId", id, "the id of a cluster, such as prod");
+  throw invalidArgument("clusterId", id, "a cluster id, such as prod");
 }
 
-/** A change of members with the fields of its kind. @throws RequestError `invalid`. */
+/**
+ * Validates a membership change and keeps only the fields of its kind. @throws RequestError
+ * `invalid`.
+ */
 export function changeArgument(change: unknown): MembersChange {
   const fields = fieldsOf("change", change);
   const { kind } = fields as { readonly kind?: unknown };
@@ -47,7 +50,7 @@ export function changeArgument(change: unknown): MembersChange {
   }
 }
 
-/** Faults of a node's lines. @throws RequestError `invalid`. */
+/** Validates link faults. @throws RequestError `invalid`. */
 export function faultsArgument(rules: unknown): LinkFault[] {
   const isList = Array.isArray(rules) && rules.length <= RULES_MAX;
   if (!isList) throw invalidArgument("rules", rules, `an array of at most ${RULES_MAX} faults`);
@@ -65,12 +68,12 @@ function faultArgument(name: string, rule: unknown): LinkFault {
     throw invalidArgument(`${name}.dropRate`, dropRate, "a number from 0 to 1");
   }
   if (typeof delayMs !== "number" || !(delayMs >= 0 && delayMs < Infinity)) {
-    throw invalidArgument(`${name}.delayMs`, delayMs, "a number of ms from 0 on");
+    throw invalidArgument(`${name}.delayMs`, delayMs, "a finite number of ms, 0 or more");
   }
   return { peer, direction, dropRate, delayMs };
 }
 
-/** How long faults last. @throws RequestError `invalid`. */
+/** Validates the duration of faults. @throws RequestError `invalid`. */
 export function faultsTtlArgument(ttlMs: unknown): number {
   if (typeof ttlMs === "number" && ttlMs > 0 && ttlMs <= FAULTS_TTL_MAX_MS) return ttlMs;
   const expected = `a number of ms above 0 and at most ${FAULTS_TTL_MAX_MS}`;

@@ -1,24 +1,24 @@
 import type { SessionOperation, SessionReply } from "../protocol/client-messages.ts";
-import { type AskedCall, Call, type CallContext, type CallOwner } from "./call.ts";
+import { type CallSpec, Call, type CallContext, type CallOwner } from "./call.ts";
 import { type CallRequest, callRequest } from "./call-request.ts";
 import { invalidArgument } from "./invalid-argument.ts";
 import type { PassedOptions, RequestLimits } from "./options-argument.ts";
 import { historyChangedError, RequestError } from "./request-error.ts";
 import { type SendWrite, SessionWrite } from "./session-writes.ts";
 import { type OpenedSession, Sessions } from "./sessions.ts";
-import type { BegunCall } from "./shared-call.ts";
+import type { StartedCall } from "./shared-call.ts";
 
 const OUTSTANDING_MAX = 4096;
 const OUTSTANDING_MAX_BYTES: number = 256 * 1024 * 1024;
 
 export interface ClientCallsOptions {
-  /** Of a request that has no time limit of its own, in ms. */
+  /** Default request timeout, in ms. */
   readonly timeoutMs: number;
-  /** Whether writes are made in a session. */
+  /** Whether writes use sessions. */
   readonly sessions: boolean;
 }
 
-/** What lives as long as the client at most: a watch, a lease. */
+/** A long-lived object that ends when the client closes, such as a watch or a lease. */
 export interface ClientPart {
   /** The client was closed. */
   end(error: RequestError): void;
@@ -27,12 +27,12 @@ export interface ClientPart {
 }
 
 /**
- * Every request of one client from its first attempt to its answer. It limits how many are under way,
- * makes writes in the client's sessions, and knows the newest revision that an answer told.
+ * Runs all requests of one client. Limits how many are in flight, assigns writes to sessions, and
+ * tracks the highest revision in any reply.
  */
 export class ClientCalls {
   readonly context: CallContext;
-  /** Of a request that has no time limit of its own, in ms. */
+  /** Default request timeout, in ms. */
   readonly timeoutMs: number;
   readonly #parts: Set<ClientPart> = new Set();
   #sessions: Sessions | null;
@@ -48,7 +48,7 @@ export class ClientCalls {
     this.#sessions = sessions ? this.#createSessions() : null;
   }
 
-  /** Highest revision of the store that an answer told: no read may go back behind it. */
+  /** The highest store revision in any reply. No read may return an older one. */
   get revision(): number {
     return this.context.nodes.history.revision;
   }
@@ -58,30 +58,32 @@ export class ClientCalls {
     if (revision > history.revision) history.revision = revision;
   }
 
-  /** Ends all that depends on the former history. The program is told at least once. */
+  /**
+   * Fails everything that depends on the old history. The application sees the error at least once.
+   */
   historyChanged(why: string): void {
     const error = historyChangedError(why);
     const parts = [...this.#parts].filter((part) => part.historyChanged !== undefined);
     this.#unreported = parts.length === 0 ? error : null;
     this.#sessions?.abandon(error);
     this.#sessions &&= this.#createSessions();
-    this.context.underWay.historyChanged(why);
+    this.context.inFlight.historyChanged(why);
     for (const part of parts) part.historyChanged?.(error);
   }
 
-  /** The error of a change of history that the program has not been told of; null: there is none. */
+  /** Returns and clears a `historyChanged` error that the application has not seen yet, if any. */
   takeUnreported(): RequestError | null {
     const error = this.#unreported;
     this.#unreported = null;
     return error;
   }
 
-  /** What limits a request with these options. */
+  /** The timeout and signal of a request with these options. */
   limitsOf(options: PassedOptions): RequestLimits {
     return options.limits(this.timeoutMs);
   }
 
-  /** `build` gets the position of the write in its session. Null: there is no session. */
+  /** `build` gets the write's session id and serial number, or null if sessions are off. */
   write<Result>(
     sizeBytes: number,
     limits: RequestLimits,
@@ -116,12 +118,12 @@ export class ClientCalls {
     );
   }
 
-  /** As {@link call}, however many are under way: for what keeps something alive. */
-  callAnyway<Result>(limits: RequestLimits, request: CallRequest<Result>): Promise<Result> {
+  /** Like {@link call}, but exempt from the in-flight limits. For keep-alives. */
+  callUnthrottled<Result>(limits: RequestLimits, request: CallRequest<Result>): Promise<Result> {
     return this.#start(limits, request).promise;
   }
 
-  /** `part` ends with the client, unless it is removed before. @throws RequestError `closed`. */
+  /** Registers `part` to be ended when the client closes. @throws RequestError `closed`. */
   add(part: ClientPart): void {
     if (this.#closed) throw closedError();
     this.#parts.add(part);
@@ -132,8 +134,8 @@ export class ClientCalls {
   }
 
   /**
-   * Ends every request and part with a RequestError `closed`, and the sessions where a leader is
-   * connected.
+   * Ends every request and part with a RequestError `closed`. Also closes the sessions if the
+   * leader is connected.
    */
   close(): void {
     this.#closed = true;
@@ -142,31 +144,31 @@ export class ClientCalls {
     this.#parts.clear();
     this.#sessions?.close();
     this.context.members.stop();
-    this.context.underWay.close("the client was closed");
+    this.context.inFlight.close("the client was closed");
   }
 
   #createSessions(): Sessions {
     return new Sessions({
       stack: this.context.platform.stack,
       open: () =>
-        // Writes wait for this, each up to its own time limit. So it has none itself.
+        // No timeout: each write that waits for the session applies its own.
         this.#start(
           { timeoutMs: Infinity, signal: null },
           {
             ...callRequest("OpenSession", {
-              verb: "opening of a session",
-              say: () => ({}),
+              verb: "session setup",
+              fields: () => ({}),
               read: sessionOf,
             }),
-            attemptOfMs: this.timeoutMs,
+            attemptBaseMs: this.timeoutMs,
           },
         ),
       keep: (sessionId) =>
         this.#start(
           { timeoutMs: this.timeoutMs, signal: null },
           callRequest("KeepSession", {
-            verb: "keeping of the session",
-            say: () => ({ sessionId }),
+            verb: "session keep-alive",
+            fields: () => ({ sessionId }),
             read: sessionOf,
           }),
         ).promise,
@@ -174,7 +176,7 @@ export class ClientCalls {
     });
   }
 
-  /** Tells a connected leader to forget the session. Without one, the session expires by itself. */
+  /** Closes the session if the leader is connected. Otherwise the session expires by itself. */
   #endSession(sessionId: number): void {
     const { nodes } = this.context;
     if (nodes.leader === null) return;
@@ -186,7 +188,7 @@ export class ClientCalls {
     });
   }
 
-  /** Counts requests that are under way, whatever they wait for. */
+  /** Admission control: a request counts against the limits until it settles, even while queued. */
   #admit<Result>(sizeBytes: number, begin: (owner: CallOwner<Result>) => void): Promise<Result> {
     const refusal = this.#refusal(sizeBytes);
     if (refusal !== null) return Promise.reject(refusal);
@@ -218,22 +220,22 @@ export class ClientCalls {
     });
   }
 
-  #start<Result>(limits: RequestLimits, request: CallRequest<Result>): BegunCall<Result> {
+  #start<Result>(limits: RequestLimits, request: CallRequest<Result>): StartedCall<Result> {
     const { promise, resolve, reject } = Promise.withResolvers<Result>();
     const owner = { done: resolve, failed: reject };
     const call = this.#begin({ request, effect: request.effect, limits, owner });
     return { call, promise };
   }
 
-  /** @throws RequestError `closed`, or `invalid` where there is no node to ask. */
-  #begin<Result>(asked: AskedCall<Result>): Call<Result> {
+  /** @throws RequestError `closed`, or `invalid` if the client has no endpoints. */
+  #begin<Result>(spec: CallSpec<Result>): Call<Result> {
     if (this.#closed) throw closedError();
-    if (asked.request.pinnedTo === null && this.context.nodes.isEmpty) {
+    if (spec.request.pinnedTo === null && this.context.nodes.isEmpty) {
       throw invalidArgument("endpoints", [], "at least one host:port");
     }
-    // A client that only asks nodes by name connects to no others.
-    if (asked.request.pinnedTo === null) this.context.members.start();
-    const call = new Call(this.context, asked);
+    // A client that sends only pinned requests must not connect to other nodes.
+    if (spec.request.pinnedTo === null) this.context.members.start();
+    const call = new Call(this.context, spec);
     call.start();
     return call;
   }
@@ -244,12 +246,12 @@ export class ClientCalls {
       this.#outstanding >= OUTSTANDING_MAX ||
       this.#outstandingBytes + sizeBytes > OUTSTANDING_MAX_BYTES;
     if (!isFull) return null;
-    const message = `${this.#outstanding} requests are under way: wait for some of them`;
+    const message = `too many requests or bytes in flight (${this.#outstanding} requests): wait for some to finish`;
     return new RequestError("tooManyOutstanding", "notApplied", { message });
   }
 }
 
-/** A refused argument rejects like every other failure. So does an error in an option's getter. */
+/** Turns a synchronous throw, from argument validation or an option's getter, into a rejection. */
 export function orRejected<Result>(run: () => Promise<Result>): Promise<Result> {
   try {
     return run();

@@ -3,89 +3,101 @@ import type { LogIndex, NodeId, Term } from "../protocol/ids.ts";
 import type { StoredRecord } from "./store/stored-record.ts";
 
 export interface QuorateClientOptions {
-  /** `host:port` of one node or more of the cluster: the others are learned from these. */
+  /** The `host:port` of one or more nodes. The client discovers the other members from them. */
   readonly endpoints: readonly string[];
   /**
-   * The client uses no cluster with another id. Default: the cluster that answers first, and later the one
-   * that replaces it at its members' addresses.
+   * Rejects any cluster with a different id. Default: the client uses the first cluster that
+   * replies, and later any cluster that replaces it at its members' addresses.
    */
   readonly clusterId?: string;
   /**
-   * Of a request, from call to answer with all retries. In ms, above 0; default 5,000. Infinity: a
-   * request waits for as long as it takes.
+   * Timeout of each request in ms, including all retries. Must be above 0; Infinity disables it.
+   * Default: 5,000.
    */
   readonly timeoutMs?: number;
-  /** Shown by the nodes, which cut it after 64 characters. Default "client". */
+  /**
+   * The name under which nodes report this client, truncated to 64 characters. Default: "client".
+   */
   readonly clientName?: string;
   /**
-   * Writes are made in a session, which the first of them opens: each may be sent again until its
-   * time is over, and takes effect once. Default: true. False: a write whose answer is lost is
-   * `unknown`, and is not repeated; it spares a client of few writes the opening.
+   * Whether writes use a session, which the first write opens. The cluster then deduplicates them,
+   * so a write can be retried until it times out and still takes effect at most once. With false, a
+   * write whose reply is lost is not retried and has the outcome `unknown`; in return, a client
+   * that rarely writes saves opening the session. Default: true.
    */
   readonly sessions?: boolean;
 }
 
-/** For one request. */
+/** Options that every request accepts. */
 export interface RequestOptions {
-  /** In ms. Default: the client's. */
+  /** Timeout in ms, including all retries. Default: the client's `timeoutMs`. */
   readonly timeoutMs?: number;
-  /** Gives the request up when it is aborted: a RequestError `canceled` says what is known. */
+  /**
+   * Aborting it fails the request with a RequestError `canceled`. Check `outcome`: a write may
+   * still apply.
+   */
   readonly signal?: AbortSignal;
 }
 
 export interface GetOptions extends RequestOptions {
-  /** Default `linearizable`. */
+  /** Default: `linearizable`. */
   readonly consistency?: ReadConsistency;
-  /** A stale answer that may not be older than this; makes the read a stale one. */
+  /** Accepts a stale result that is at most this old, in ms. Implies `consistency: "stale"`. */
   readonly maxStalenessMs?: number;
-  /** Asks this node (`host:port`) and no other. */
+  /** Reads only from the node at this `host:port`. */
   readonly endpoint?: string;
 }
 
-/** For one write. */
+/** Options of a single-key write. */
 export interface WriteOptions extends RequestOptions {
-  /** Only where the key's modRevision is this; 0: only where there is no such key. Default: always. */
+  /**
+   * Writes only if the key's modRevision equals this; 0: only if the key does not exist. Default:
+   * no condition.
+   */
   readonly ifRevision?: number | null;
 }
 
-/** For a change of members. */
+/** Options of a membership change. */
 export interface ChangeMembersOptions extends RequestOptions {
-  /** Refused as `conflict` unless the members are those of this entry. Default: whichever. */
+  /**
+   * Fails with `conflict` unless this is the log index of the current configuration. Default: no
+   * check.
+   */
   readonly expectedConfigurationIndex?: number | null;
-  /** Begin even though too few of the voters that there would be answer. Default: no. */
+  /** Proceeds even if too few voters of the new configuration are reachable. Default: false. */
   readonly force?: boolean;
-  /** Only tell what would be done. Default: no. */
+  /** Returns the planned steps without changing anything. Default: false. */
   readonly dryRun?: boolean;
 }
 
 export interface ChangeMembersResult {
-  /** Names the members that there are now: the index of their entry. */
+  /** The log index of the current configuration. */
   readonly configurationIndex: LogIndex;
-  /** In words for people: what was done, or would be. */
+  /** Human-readable steps that were taken, or would be in a dry run. */
   readonly steps: readonly string[];
 }
 
 export interface GetResult {
-  /** Null: there is no such key. */
+  /** Null if the key does not exist. */
   readonly found: KeyValue | null;
-  /** The store's revision, and the applied index, that were read at. */
+  /** The store revision at which the key was read. */
   readonly revision: number;
   readonly appliedIndex: LogIndex;
-  /** How old the answer may be at most; 0 for a linearizable read. */
+  /** Upper bound on the result's staleness, in ms; 0 for a linearizable read. */
   readonly ageMs: number;
 }
 
 export interface PutResult extends WritePosition {
-  /** Whether the key did not exist before. */
+  /** True if the key did not exist before. */
   readonly created: boolean;
-  /** What the key held before, where that was asked for; null: nothing. */
+  /** The previous record, if `prevKv` was requested; null if the key did not exist. */
   readonly prevKv?: StoredRecord | null;
 }
 
 export interface DeleteResult extends WritePosition {
   /** Whether the key existed. */
   readonly deleted: boolean;
-  /** What the key held, where that was asked for; null: nothing. */
+  /** The deleted record, if `prevKv` was requested; null if the key did not exist. */
   readonly prevKv?: StoredRecord | null;
 }
 
@@ -95,6 +107,9 @@ export interface MoveLeaderResult {
 }
 
 export interface StatusOptions extends RequestOptions {
-  /** The node asks this member and returns its status: for members that the client cannot reach. */
+  /**
+   * Has the node fetch and return this member's status instead. For members that the client cannot
+   * reach.
+   */
   readonly member?: NodeId | null;
 }

@@ -1,22 +1,22 @@
 import { type NetworkStack, systemStack } from "../net/index.ts";
 
-/** What a client runs on. */
+/** The client's access to the network, time and randomness. A simulator supplies its own. */
 export interface ClientPlatform {
-  /** Its sockets, clock and timers. */
+  /** Sockets, clock and timers. */
   readonly stack: NetworkStack;
-  /** From 0 to below 1, so that clients do not all retry at the same moment. */
+  /** Returns a number in [0, 1), for retry jitter. */
   readonly random: () => number;
-  /** A name that no other client has had. */
+  /** Returns an id that no other client has used. */
   readonly newBootId: () => string;
   /** Time since the machine started, in ms. Unlike the stack's clock, it includes suspensions. */
   readonly uptimeMs?: () => number;
 }
 
-/** The machine's own network, clock and dice. */
+/** The real network, clock and random source. */
 export const systemPlatform: ClientPlatform = {
   stack: systemStack,
   random: () => Math.random(),
-  // This protects nothing, and loading Node's cryptography takes longer than a request.
+  // The id needs no cryptographic strength, and loading `node:crypto` takes longer than a request.
   newBootId: () => `${process.pid}-${randomDigits()}${randomDigits()}`,
   uptimeMs: () => {
     try {

@@ -5,7 +5,10 @@ import { invalidArgument } from "./invalid-argument.ts";
 
 const PORT = 7001;
 
-/** `host:port` or `[ipv6]:port` in its one spelling. @throws RequestError `invalid`. */
+/**
+ * Validates `host:port` or `[ipv6]:port` and returns its canonical form. @throws RequestError
+ * `invalid`.
+ */
 export function endpointArgument(name: string, endpoint: unknown, portMin = 0): string {
   if (typeof endpoint === "string") {
     const address = parseAddress(endpoint.trim());
@@ -15,7 +18,7 @@ export function endpointArgument(name: string, endpoint: unknown, portMin = 0): 
   throw invalidArgument(name, endpoint, `host:port or [ipv6]:port${hint}`);
 }
 
-/** What was probably meant, for the most common mistakes. */
+/** A hint for the most common mistakes. */
 function hintOf(text: string): string {
   if (isIPv6(text)) return ` (as in [${text}]:${PORT})`;
   if (/^[a-z][a-z\d+.-]*:\/\//iu.test(text)) return " (no URL)";
@@ -24,8 +27,8 @@ function hintOf(text: string): string {
 }
 
 /**
- * The endpoints of a client: any iterable of them, also of none. What a comma at the end of a list
- * leaves behind when it is split is passed over.
+ * Validates a client's endpoints: any iterable, even an empty one. Skips blank entries, such as
+ * splitting a list with a trailing comma produces.
  *
  * @throws RequestError `invalid`.
  */

@@ -3,13 +3,13 @@ import { RequestError } from "./request-error.ts";
 
 const SHOWN_UNITS = 60;
 
-/** Refuses what a program passed, before anything of it is sent. */
+/** The error for an invalid argument. Nothing has been sent, so the outcome is `notApplied`. */
 export function invalidArgument(name: string, given: unknown, expected: string): RequestError {
   const message = `${name}: expected ${expected}, was given ${describeValue(given)}`;
   return new RequestError("invalid", "notApplied", { message });
 }
 
-/** Any value in a few words on one line: `"5"`, `5`, `an array of 2`, `an AbortController`. */
+/** Describes any value briefly, on one line: `"5"`, `5`, `an array of 2`, `an AbortController`. */
 function describeValue(value: unknown): string {
   switch (typeof value) {
     case "string":

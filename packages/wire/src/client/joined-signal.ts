@@ -1,6 +1,6 @@
 /**
- * Aborts when one of several signals does, or when it is told to. `AbortSignal.any` takes no signals that
- * a program made itself.
+ * Aborts when any source signal does, or on {@link abort}. Unlike `AbortSignal.any`, it accepts
+ * custom signal implementations.
  */
 export class JoinedSignal {
   readonly #controller: AbortController = new AbortController();
@@ -24,7 +24,7 @@ export class JoinedSignal {
     this.#controller.abort(reason);
   }
 
-  /** Its sources do not hold on to it any more. */
+  /** Removes the listeners from the source signals. */
   release(): void {
     for (const source of this.#sources) source.removeEventListener("abort", this.#onAbort);
   }

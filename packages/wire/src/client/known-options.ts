@@ -1,9 +1,9 @@
-/** What limits a request. */
+/** The options that end a request early. */
 export const LIMIT_OPTIONS: readonly string[] = ["timeoutMs", "signal"];
 
 /**
- * Options of all requests of the first release except changes of members, because programs use one object
- * for several requests.
+ * The options of all requests in 0.1, except membership changes. They are accepted together because
+ * applications reuse one options object for several requests.
  */
 export const REQUEST_OPTIONS: readonly string[] = [
   ...LIMIT_OPTIONS,

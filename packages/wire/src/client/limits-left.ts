@@ -1,7 +1,10 @@
 import type { NetworkStack } from "../net/index.ts";
 import type { RequestLimits } from "./options-argument.ts";
 
-/** What is left of the limits of a call that takes several requests, whenever it is asked. */
+/**
+ * For a call that makes several requests: returns a function that gives the remaining timeout and
+ * the signal.
+ */
 export function limitsLeft(
   stack: NetworkStack,
   { timeoutMs, signal }: RequestLimits,

@@ -1,9 +1,9 @@
 import type { NetworkStack, StackTimer } from "../net/index.ts";
 
-/** Node's timers fire at once, with a warning, when they are to wait longer. */
+/** With a longer delay, Node's timers print a warning and fire at once. */
 const TIMER_MAX_MS: number = 2 ** 31 - 1;
 
-/** Calls `fn` after `delayMs`, of any length; after Infinity never. */
+/** Calls `fn` after `delayMs`, however long. Infinity never fires. */
 export function afterLong(stack: NetworkStack, delayMs: number, fn: () => void): StackTimer {
   if (delayMs <= TIMER_MAX_MS) return stack.after(delayMs, fn);
   let timer = stack.after(TIMER_MAX_MS, () => {
@@ -13,8 +13,8 @@ export function afterLong(stack: NetworkStack, delayMs: number, fn: () => void):
 }
 
 /**
- * As {@link afterLong}, for the end of a wait for an answer: after a stall of this process it may be
- * in the socket already, and two turns of the loop read it.
+ * Like {@link afterLong}, for a reply timeout. After this process stalls, the reply may already be
+ * in the socket, so `fn` waits for two event loop turns, which read it.
  */
 export function atDeadline(stack: NetworkStack, delayMs: number, fn: () => void): StackTimer {
   return afterLong(stack, delayMs, () => stack.soon(() => stack.soon(fn)));

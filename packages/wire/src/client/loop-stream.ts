@@ -1,17 +1,17 @@
 import { JoinedSignal } from "./joined-signal.ts";
 
 /**
- * Values for a `for await` loop. An async generator that waits for something would end only after it: here
- * a loop that is left takes back what is under way.
+ * An async iterator that cancels its pending work on `return()`. A plain async generator would
+ * first wait for its current `await` to finish.
  */
 export abstract class LoopStream<Value> implements AsyncIterableIterator<Value>, AsyncDisposable {
-  /** Aborts with the program's own signal, and when the loop was left. */
-  readonly #given: JoinedSignal;
+  /** Aborts when the caller's signal does, or when the loop exits. */
+  readonly #abort: JoinedSignal;
   readonly #values: AsyncGenerator<Value, undefined>;
-  #isLeft = false;
+  #hasReturned = false;
 
   constructor(signal: AbortSignal | null) {
-    this.#given = new JoinedSignal(signal);
+    this.#abort = new JoinedSignal(signal);
     this.#values = this.#run();
   }
 
@@ -20,8 +20,8 @@ export abstract class LoopStream<Value> implements AsyncIterableIterator<Value>,
   }
 
   return(): Promise<IteratorResult<Value, undefined>> {
-    this.#isLeft = true;
-    this.#given.abort();
+    this.#hasReturned = true;
+    this.#abort.abort();
     return this.#values.return(undefined);
   }
 
@@ -33,16 +33,16 @@ export abstract class LoopStream<Value> implements AsyncIterableIterator<Value>,
     return this;
   }
 
-  /** The values. Everything that it waits for ends with `signal`. */
+  /** Produces the values. Every wait must end when `signal` aborts. */
   protected abstract read(signal: AbortSignal): AsyncGenerator<Value, undefined>;
 
   async *#run(): AsyncGenerator<Value, undefined> {
     try {
-      yield* this.read(this.#given.signal);
+      yield* this.read(this.#abort.signal);
     } catch (error) {
-      if (!this.#isLeft) throw error;
+      if (!this.#hasReturned) throw error;
     } finally {
-      this.#given.abort();
+      this.#abort.abort();
     }
   }
 }

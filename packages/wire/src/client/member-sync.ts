@@ -2,17 +2,17 @@ import type { NetworkStack, StackTimer } from "../net/index.ts";
 import type { NodeStatus } from "../protocol/node-status.ts";
 import type { KnownNodes } from "./known-nodes.ts";
 
-/** Far less than it takes to replace every member of a cluster, one after the other. */
+/** Far shorter than a rolling replacement of all members. */
 const INTERVAL_MS = 5000;
 
 /**
- * Asks now and then who the members are. A client that is idle, or whose leader stays, looks for no
- * node. Without this it would know only former members on the day that it needs another.
+ * Refreshes the member list periodically. A client that is idle, or whose leader is stable, never
+ * searches for a node, and would otherwise know only former members when it has to fail over.
  */
 export class MemberSync {
   readonly #nodes: KnownNodes;
   readonly #stack: NetworkStack;
-  /** Endpoints that have not answered the last question. */
+  /** Endpoints with a status request in flight. */
   readonly #asked: Set<string> = new Set();
   #timer: StackTimer | null = null;
 
@@ -21,7 +21,7 @@ export class MemberSync {
     this.#stack = stack;
   }
 
-  /** Harmless when repeated. */
+  /** Idempotent. */
   start(): void {
     if (this.#timer === null) this.#askLater();
   }
@@ -33,7 +33,8 @@ export class MemberSync {
   #askLater(): void {
     this.#timer = this.#stack.after(INTERVAL_MS, () => {
       this.#askLater();
-      // A client that was given one node nearby keeps reading there: it dials others only where it must.
+      // Dial other nodes only if necessary, so that a client given one nearby node keeps reading
+      // from it.
       const endpoint = this.#nodes.leader ?? this.#nodes.anyConnected();
       if (endpoint === null) this.#askAll();
       else this.#ask(endpoint, () => this.#askAll());
@@ -45,14 +46,14 @@ export class MemberSync {
     for (const endpoint of this.#nodes.endpoints) this.#ask(endpoint);
   }
 
-  /** `onDoubt`: the node may not know who the members are. */
-  #ask(endpoint: string, onDoubt?: () => void): void {
+  /** Calls `onUnreliable` if the request fails or the node's member list may be out of date. */
+  #ask(endpoint: string, onUnreliable?: () => void): void {
     if (this.#asked.has(endpoint)) return;
     this.#asked.add(endpoint);
     const end = (status: NodeStatus | null): void => {
       // Another cluster may have taken the address of a former member.
       const isOurs = status !== null && this.#nodes.learn(endpoint, status) === null;
-      if (!isOurs || status.retired || status.leaderId === null) onDoubt?.();
+      if (!isOurs || status.retired || status.leaderId === null) onUnreliable?.();
       this.#asked.delete(endpoint);
     };
     this.#nodes.link(endpoint).request((requestId) => ({ type: "Status", requestId }), {

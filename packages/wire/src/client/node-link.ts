@@ -21,26 +21,32 @@ import type { WireMessage } from "../protocol/wire-message.ts";
 import type { Mismatch } from "./pinned-history.ts";
 
 /**
- * If more than this waits to be written, large requests wait here, unsent. Small ones pass them. If
- * a waiting request is given up, it is known to have had no effect.
+ * Backpressure: while the connection has more than this queued, large requests are held back and
+ * small ones overtake them. A request that is abandoned while held back is known to have had no
+ * effect.
  */
 const UNWRITTEN_MAX_BYTES = 256 * 1024;
 
-/** Values from this size on make a request a large one. */
+/** A request is large if its values total at least this size. */
 const LARGE_VALUE_BYTES = 16 * 1024;
 
-/** They are answered by many messages, until they are canceled. */
+/** Requests that get a stream of replies until they are canceled. */
 const STREAMS: ReadonlySet<ClientRequest["type"]> = new Set(["Subscribe", "Watch"]);
 
-/** The node would make an answer that nobody wants, and delay those that are wanted. */
+/**
+ * Requests that are canceled at the node when abandoned, since their unwanted replies would delay
+ * others.
+ */
 const CANCELED: ReadonlySet<ClientRequest["type"]> = new Set([...STREAMS, "Get", "Range"]);
 
-/** What became of a request on its link. */
 export interface LinkRequestHandlers {
-  /** The answer; of a stream each message, the last of which is an ErrorReply if it fails. */
+  /**
+   * Called with the reply, or with each message of a stream. A failed stream ends with an
+   * ErrorReply.
+   */
   onReply(reply: ClientReply): void;
   /**
-   * Called once, instead of further replies. Not `sent`: no byte of the request has left this
+   * Called once; no replies follow. If `sent` is false, no byte of the request has left this
    * process.
    */
   onFailure(error: ConnectionError, sent: boolean): void;
@@ -58,12 +64,12 @@ export interface LinkOptions {
   onLost(error: ConnectionError | null): void;
 }
 
-/** A request on its way over one link. */
+/** A request in flight on one link. */
 export class LinkRequest {
   readonly requestId: RequestId;
   readonly message: ClientRequest;
   readonly handlers: LinkRequestHandlers;
-  /** Whether the node may have it. */
+  /** Whether the node may have received it. */
   sent = false;
   readonly #link: NodeLink;
 
@@ -80,16 +86,16 @@ export class LinkRequest {
   }
 }
 
-/** The one connection to one endpoint: made when it is first needed, then kept. */
+/** The single connection to an endpoint, opened on first use and then kept. */
 export class NodeLink {
   readonly endpoint: string;
   readonly #options: LinkOptions;
   readonly #requests = new SequenceMap<LinkRequest>();
-  /** Large ones that are not sent yet, in order. */
+  /** Large requests that backpressure holds back, in order. */
   readonly #unsent: Set<LinkRequest> = new Set();
-  /** When the node last answered a request of the kind. */
+  /** When the node last replied to a request of each type. */
   readonly #answeredAtMs: Map<ClientRequest["type"], number> = new Map();
-  /** Answers that are read together came at one time: that of this kind is noted. */
+  /** The type last timestamped in this batch of replies. Saves reading the clock for each reply. */
   #notedType: ClientRequest["type"] | null = null;
   #connection: Connection | null = null;
   #nodeHello: Hello | null = null;
@@ -101,7 +107,7 @@ export class NodeLink {
   /** Whether the node forwards the requests of the current connection. */
   #isForwarding = false;
   #closed = false;
-  /** Whether the newest attempt that failed had been taken by the other side. */
+  /** Whether the peer had accepted the socket in the last failed connection attempt. */
   #wasAccepted = false;
 
   constructor(options: LinkOptions) {
@@ -113,7 +119,7 @@ export class NodeLink {
     return this.#connection !== null;
   }
 
-  /** Whether the last attempt to connect has failed. */
+  /** Whether the last connection attempt failed. */
   get isUnreachable(): boolean {
     return this.#isUnreachable;
   }
@@ -139,7 +145,7 @@ export class NodeLink {
     return this.#nodeHello;
   }
 
-  /** Why the connected node is sent no request for the store; null: it may be. */
+  /** Why the connected node must not be sent store requests. Null: it may be. */
   get mismatch(): Mismatch | null {
     return this.#mismatch;
   }
@@ -156,7 +162,10 @@ export class NodeLink {
     for (const request of inFlight) this.#reject(request, mismatch);
   }
 
-  /** A node of an earlier release sends no updates: only a new connection shows that it has caught up. */
+  /**
+   * A node of an earlier release sends no hello updates, so only a new handshake shows that it has
+   * caught up.
+   */
   renewHello(): void {
     if (this.#nodeHello?.capabilities.includes(HISTORY_CAPABILITY) === false) this.reconnect();
   }
@@ -167,8 +176,8 @@ export class NodeLink {
   }
 
   /**
-   * The error for a time that is over. It says whether something accepts connections there but
-   * stays silent.
+   * Builds a timeout error, which records whether the endpoint accepts connections but stays
+   * silent.
    */
   timedOut(message: string): ConnectionError {
     const accepted = this.isConnected || this.#wasAccepted || this.#dialing?.isAccepted() === true;
@@ -176,14 +185,18 @@ export class NodeLink {
     return new ConnectionError("timeout", this.endpoint, { message: message + why, accepted });
   }
 
-  /** For how long the node has not answered any request of the kind, and no large message has made progress. */
+  /**
+   * Time since the node last replied to a request of this type, or a large message made progress.
+   */
   idleMs(type: ClientRequest["type"]): number {
     const answeredAtMs = this.#answeredAtMs.get(type) ?? Number.NEGATIVE_INFINITY;
     const progressAtMs = this.#connection?.bulkProgress.atMs ?? Number.NEGATIVE_INFINITY;
     return this.#options.stack.nowMs() - Math.max(answeredAtMs, progressAtMs);
   }
 
-  /** Whether the unanswered writes are large enough, together, that a slow link takes long to replicate them. */
+  /**
+   * Whether the writes in flight are large enough in total to replicate slowly over a slow link.
+   */
   get hasLargeWrites(): boolean {
     let bytes = 0;
     for (const { message } of this.#requests.values()) bytes += writtenBytesOf(message);
@@ -203,7 +216,7 @@ export class NodeLink {
     return request;
   }
 
-  /** Connects, unless that is done or under way. */
+  /** Starts connecting, unless already connected or connecting. */
   warm(): void {
     if (this.#connection !== null || this.#dialing !== null || this.#closed) return;
     const { endpoint, hello, connectTimeoutMs, keepAlive, dialer } = this.#options;
@@ -238,7 +251,7 @@ export class NodeLink {
     }
   }
 
-  /** For good. Requests under way are not told. */
+  /** Closes the link permanently, without notifying the requests in flight. */
   close(): void {
     this.#closed = true;
     this.#requests.clear();
@@ -298,13 +311,13 @@ export class NodeLink {
       this.#options.stack.soon(() => this.#reject(request, mismatch));
       return;
     }
-    if (!isKnownTo(connection, request.message)) {
-      // The node would close the connection at it, and with it end all other requests.
-      const message = `this node runs a release that does not know ${request.message.type}`;
+    if (!isSupportedBy(connection, request.message)) {
+      // The node would close the connection on an unknown request, failing all the others too.
+      const message = `this node runs a release that does not support ${request.message.type}`;
       this.#options.stack.soon(() => this.#refuse(request, "notUpgraded", message));
       return;
     }
-    if (writtenBytesOf(request.message) >= LARGE_VALUE_BYTES && !hasRoom(connection)) {
+    if (writtenBytesOf(request.message) >= LARGE_VALUE_BYTES && !hasCapacity(connection)) {
       this.#unsent.add(request);
       return;
     }
@@ -319,7 +332,7 @@ export class NodeLink {
       const message = `the request cannot be sent: ${error.message}`;
       this.#options.stack.soon(() => this.#refuse(request, code, message));
     }
-    // The program may block the event loop before this turn ends, and the lease is running out.
+    // The application may block the event loop before this turn ends, while the lease runs out.
     if (request.message.type === "LeaseKeepAlive") connection.flush();
   }
 
@@ -353,11 +366,11 @@ export class NodeLink {
     });
   }
 
-  /** The node reads, so everything that waits for an answer is on its way. */
+  /** A drain shows that the node is reading, which counts as progress for pending puts. */
   #drained(): void {
     this.#answeredAtMs.set("Put", this.#options.stack.nowMs());
     for (const request of this.#unsent) {
-      if (this.#connection === null || !hasRoom(this.#connection)) return;
+      if (this.#connection === null || !hasCapacity(this.#connection)) return;
       this.#unsent.delete(request);
       this.#transmit(this.#connection, request);
     }
@@ -369,16 +382,16 @@ export class NodeLink {
       return;
     }
     if (!isClientReply(message)) {
-      const text = `a node does not send ${message.type} to a client`;
+      const text = `unexpected ${message.type} on a client connection`;
       this.#connection?.destroy(new ConnectionError("protocol", this.endpoint, { message: text }));
       return;
     }
     if (message.type === "ErrorReply" && message.requestId === CONNECTION_REQUEST_ID) {
-      const text = `the node closes the connection: ${message.message}`;
+      const text = `the node closed the connection: ${message.message}`;
       this.#connection?.destroy(new ConnectionError("closed", this.endpoint, { message: text }));
       return;
     }
-    // The request was given up, so nobody waits for this answer.
+    // Replies to abandoned requests are dropped.
     const request = this.#requests.get(message.requestId);
     if (request === undefined) return;
     const { type } = request.message;
@@ -396,7 +409,7 @@ function isForStore({ type }: ClientRequest): boolean {
   return type !== "Subscribe" && CLIENT_REQUESTS[type].answeredBy !== "anyNode";
 }
 
-function isKnownTo({ remoteHello }: Connection, request: ClientRequest): boolean {
+function isSupportedBy({ remoteHello }: Connection, request: ClientRequest): boolean {
   const isForwarded = request.type === "Status" && request.member !== undefined;
   const capability = isForwarded ? FORWARDING_CAPABILITY : CLIENT_REQUESTS[request.type].capability;
   return capability === undefined || remoteHello.capabilities.includes(capability);
@@ -407,7 +420,7 @@ function writtenBytesOf(message: ClientRequest): number {
   return message.type === "Txn" ? valueBytesOf(message.transaction) : 0;
 }
 
-/** Of all values that a transaction may put. */
+/** Total size of the values that a transaction may put. */
 function valueBytesOf({ success, failure }: Transaction): number {
   let bytes = 0;
   for (const operation of [...success, ...failure]) {
@@ -417,8 +430,8 @@ function valueBytesOf({ success, failure }: Transaction): number {
   return bytes;
 }
 
-/** If there is no room, the connection will tell when it has drained. */
-function hasRoom(connection: Connection): boolean {
+/** After a false result, the connection calls `onDrain` once it has drained. */
+function hasCapacity(connection: Connection): boolean {
   if (connection.queuedBytes > UNWRITTEN_MAX_BYTES) connection.flush();
   return connection.queuedBytes <= UNWRITTEN_MAX_BYTES;
 }

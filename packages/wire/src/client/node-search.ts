@@ -11,16 +11,21 @@ import { AnswerError, type Attempt } from "./request-error.ts";
  */
 export type NodeNeed = "leader" | "led" | "any";
 
-/** A node that did not lead is asked to answer as soon as it does, and after so long in any case. */
+/**
+ * Long poll: a node that is not the leader replies as soon as it is elected, or after this long.
+ */
 const LEAD_WAIT_MS = 50;
 
-/** How often nodes that do not wait, or are down, are asked during an election, which takes a few hundred milliseconds. */
-const EAGER_MS = 1000;
-const EAGER_PAUSE_MS = 10;
-const PATIENT_PAUSE_MS = 100;
-/** After a leader's death it takes only some tens, and a pause would be a large part of that. */
-const HURRIED_MS = 60;
-const HURRIED_PAUSE_MS = 3;
+/**
+ * An election takes a few hundred ms, so poll quickly for this long. It matters for nodes that are
+ * down or do not support the long poll.
+ */
+const FAST_PHASE_MS = 1000;
+const FAST_PAUSE_MS = 10;
+const SLOW_PAUSE_MS = 100;
+/** After a leader crash, an election takes only tens of ms, so poll faster still at first. */
+const BURST_PHASE_MS = 60;
+const BURST_PAUSE_MS = 3;
 
 /**
  * How long a search tries to reach the leader itself before it uses a follower that forwards. A leader
@@ -41,7 +46,7 @@ export interface Waiter {
   onFound(endpoint: string): void;
 }
 
-type Question = Pick<StatusRequest, "leadWaitMs">;
+type PollOptions = Pick<StatusRequest, "leadWaitMs">;
 
 interface Probe {
   request: LinkRequest | null;
@@ -49,9 +54,9 @@ interface Probe {
 }
 
 /**
- * Looks for a node on behalf of every request that waits for one: asks all known nodes for their
- * status side by side, again and again, so that a thousand waiting requests ask no more than one.
- * For `leader` it takes the leader itself, or a follower that forwards if the leader is out of reach.
+ * Finds a node for all waiting requests at once. It polls the status of all known nodes in
+ * parallel, so a thousand waiting requests cause no more traffic than one. For `leader` it picks
+ * the leader itself, or a forwarding follower if the leader is unreachable.
  */
 export class NodeSearch {
   readonly #nodes: KnownNodes;
@@ -77,12 +82,12 @@ export class NodeSearch {
     };
   }
 
-  /** What each node asked in this search has said. */
+  /** The latest result from each node in this search. */
   answers(): Attempt[] {
     return this.#log.list();
   }
 
-  /** The same, with the nodes that have not answered. */
+  /** Like {@link answers}, plus the nodes that have not replied yet. */
   attempts(): Attempt[] {
     const all = new AttemptLog();
     all.merge(this.answers());
@@ -117,14 +122,17 @@ export class NodeSearch {
     }
   }
 
-  /** The first question to a node does not wait: its answer may name the leader, or be all that is needed. */
-  #ask(endpoint: string, probe: Probe, question: Question = {}): void {
+  /**
+   * The first request to a node is not a long poll: its reply may name the leader, or be all that
+   * is needed.
+   */
+  #ask(endpoint: string, probe: Probe, poll: PollOptions = {}): void {
     const { stack } = this.#platform;
     const askedMs = stack.nowMs();
     probe.pause = null;
     probe.request = this.#nodes
       .link(endpoint)
-      .request((requestId) => ({ type: "Status", requestId, ...question }), {
+      .request((requestId) => ({ type: "Status", requestId, ...poll }), {
         onReply: (reply) => {
           if (reply.type === "StatusReply") {
             this.#learn(endpoint, reply.status);
@@ -132,28 +140,28 @@ export class NodeSearch {
           } else if (reply.type === "ErrorReply") {
             this.#failed(endpoint, new AnswerError(reply));
           }
-          const isFirst = question.leadWaitMs === undefined;
-          const pauseMs = isFirst ? 0 : this.#pauseMs(HURRIED_PAUSE_MS) - (stack.nowMs() - askedMs);
+          const isFirst = poll.leadWaitMs === undefined;
+          const pauseMs = isFirst ? 0 : this.#pauseMs(BURST_PAUSE_MS) - (stack.nowMs() - askedMs);
           this.#askAgain(endpoint, probe, pauseMs, { leadWaitMs: LEAD_WAIT_MS });
         },
         onFailure: (error) => {
           this.#failed(endpoint, error);
-          // A node that is down will not lead so soon, and to dial it takes longer than to ask another.
-          this.#askAgain(endpoint, probe, this.#pauseMs(EAGER_PAUSE_MS), {});
+          // A node that is down will not lead soon, and redialing costs more than polling another.
+          this.#askAgain(endpoint, probe, this.#pauseMs(FAST_PAUSE_MS), {});
         },
       });
   }
 
-  /** From one question to the next. */
+  /** The interval between polls, with jitter. */
   #pauseMs(minMs: number): number {
     const { stack, random } = this.#platform;
     return Math.max(minMs, pauseAfter(stack.nowMs() - this.#startedAt)) * (1 + random());
   }
 
-  #askAgain(endpoint: string, probe: Probe, pauseMs: number, question: Question): void {
+  #askAgain(endpoint: string, probe: Probe, pauseMs: number, poll: PollOptions): void {
     probe.request = null;
     if (this.#probes.get(endpoint) !== probe) return;
-    const ask = (): void => this.#ask(endpoint, probe, question);
+    const ask = (): void => this.#ask(endpoint, probe, poll);
     if (pauseMs > 0) probe.pause = this.#platform.stack.after(pauseMs, ask);
     else ask();
   }
@@ -215,11 +223,11 @@ export class NodeSearch {
 }
 
 function pauseAfter(searchedMs: number): number {
-  if (searchedMs < HURRIED_MS) return HURRIED_PAUSE_MS;
-  return searchedMs < EAGER_MS ? EAGER_PAUSE_MS : PATIENT_PAUSE_MS;
+  if (searchedMs < BURST_PHASE_MS) return BURST_PAUSE_MS;
+  return searchedMs < FAST_PHASE_MS ? FAST_PAUSE_MS : SLOW_PAUSE_MS;
 }
 
-/** Whether a node that does not lead will do. */
+/** Whether a node that is not the leader meets the need. */
 function meets(need: NodeNeed, { leaderId, nodeId }: NodeStatus): boolean {
   switch (need) {
     case "leader":
@@ -231,13 +239,13 @@ function meets(need: NodeNeed, { leaderId, nodeId }: NodeStatus): boolean {
   }
 }
 
-/** Why a node is of no use to a request that needs the leader. */
+/** Explains why a node cannot serve a request that needs the leader. */
 function notLeading({ leaderId, members, role, nodeId, currentTerm }: NodeStatus): AnswerError {
   const leaderAddress = members.find(({ id }) => id === leaderId)?.address ?? null;
   const knowsOther = leaderId !== null && leaderId !== nodeId;
   const message =
     role === "leader"
-      ? `leads term ${currentTerm}, which is over`
+      ? `is a stale leader of term ${currentTerm}`
       : knowsOther
         ? `follows ${leaderId} in term ${currentTerm}`
         : `knows no leader in term ${currentTerm}`;

@@ -1,20 +1,23 @@
 import type { ReadConsistency } from "../protocol/client-messages.ts";
 import { invalidArgument } from "./invalid-argument.ts";
 
-/** What limits one request, in full. */
+/** A request's timeout and abort signal, with defaults applied. */
 export interface RequestLimits {
-  /** Infinity: for as long as it takes. */
+  /** Infinity: no timeout. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal | null;
 }
 
-/** A program that passes one of these relies on it. Ignoring it would do more than was meant. */
+/** Options that restrict a call. Silently ignoring one would do more than the caller intended. */
 const CONDITIONS = ["ifRevision", "expectedConfigurationIndex", "dryRun"];
 
 const ABBREVIATION_MIN_LETTERS = 5;
 
-/** Whether `name` is `option` in other capitals, shortened, or with one letter wrong. */
-function isSlip(name: string, option: string): boolean {
+/**
+ * Whether `name` is `option` in a different case, abbreviated, or with one letter wrong or two
+ * swapped.
+ */
+function isTypoOf(name: string, option: string): boolean {
   const [given, meant] = [name.toLowerCase(), option.toLowerCase()];
   const isPart = meant.startsWith(given) || meant.endsWith(given);
   if (isPart && given.length >= ABBREVIATION_MIN_LETTERS) return true;
@@ -30,18 +33,18 @@ function isSlip(name: string, option: string): boolean {
 }
 
 /**
- * The options that a program passed to one call, each checked when it is read. `null` and what is
- * left out mean the default. Read at the call: what the program changes later changes nothing.
+ * The options passed to one call, each validated when it is read. A null or missing option means
+ * the default. Options are read during the call, so later changes to the object have no effect.
  */
 export class PassedOptions {
   readonly #options: Readonly<Record<string, unknown>> | null;
 
   /**
-   * @param known every option that the call takes, or that calls of its kind take: one object may
-   *   serve several of them. What else it has is passed over, as a program's whole configuration
-   *   may be given, unless it would be taken for one of them.
-   * @throws RequestError `invalid` for what is no object, a slip of the pen, or a condition that the
-   *   call does not know.
+   * @param known the options of this call and of similar calls, which may share one object. Other
+   *   properties are ignored unless they look like typos, so an application can pass its whole
+   *   configuration.
+   * @throws RequestError `invalid` for a non-object, a likely typo, or a condition that the call
+   *   does not support.
    */
   constructor(options: unknown, known: readonly string[]) {
     if (options === undefined || options === null) {
@@ -54,12 +57,12 @@ export class PassedOptions {
     this.#options = options as Readonly<Record<string, unknown>>;
     for (const name of Object.keys(options)) {
       if (known.includes(name) || this.#options[name] === undefined) continue;
-      const isMistake = CONDITIONS.includes(name) || known.some((option) => isSlip(name, option));
+      const isMistake = CONDITIONS.includes(name) || known.some((option) => isTypoOf(name, option));
       if (isMistake) throw invalidArgument("options", name, `one of ${known.join(", ")}`);
     }
   }
 
-  /** Whether the program passed no object. */
+  /** Whether the caller passed no options object. */
   get isEmpty(): boolean {
     return this.#options === null;
   }
@@ -69,7 +72,7 @@ export class PassedOptions {
     return this.#options?.[name] ?? null;
   }
 
-  /** Whether a choice was made that is not the default: neither null nor false. */
+  /** Whether the option is set to something other than null or false. */
   isChosen(name: string): boolean {
     return this.get(name) !== null && this.get(name) !== false;
   }
@@ -80,7 +83,7 @@ export class PassedOptions {
     return value;
   }
 
-  /** One of `words`; the first where none is given. */
+  /** One of `words`. The first is the default. */
   word<Word extends string>(name: string, words: readonly [Word, ...Word[]]): Word {
     const value = this.get(name) ?? words[0];
     const word = words.find((known) => known === value);
@@ -95,7 +98,7 @@ export class PassedOptions {
     throw invalidArgument("timeoutMs", value, "a number of ms above 0, or Infinity");
   }
 
-  /** With the client's own time where none is given. */
+  /** `timeoutMs` is the default timeout. */
   limits(timeoutMs: number): RequestLimits {
     return { timeoutMs: this.timeoutMs(timeoutMs), signal: this.#signal() };
   }
@@ -106,7 +109,7 @@ export class PassedOptions {
     return value === null ? null : wholeNumber(name, value, min, max);
   }
 
-  /** Whether a read may be stale, and how much; null: however much. */
+  /** A read's consistency and staleness bound. A null bound means unbounded. */
   freshness(): { readonly consistency: ReadConsistency; readonly maxStalenessMs: number | null } {
     const consistency = this.get("consistency") ?? "linearizable";
     if (consistency !== "linearizable" && consistency !== "stale") {
@@ -115,7 +118,7 @@ export class PassedOptions {
     const maxStalenessMs = this.get("maxStalenessMs");
     if (maxStalenessMs === null) return { consistency, maxStalenessMs };
     if (typeof maxStalenessMs !== "number" || !(maxStalenessMs >= 0)) {
-      throw invalidArgument("maxStalenessMs", maxStalenessMs, "a number of ms from 0 on");
+      throw invalidArgument("maxStalenessMs", maxStalenessMs, "a number of ms, 0 or more");
     }
     return {
       consistency: "stale",
@@ -123,7 +126,10 @@ export class PassedOptions {
     };
   }
 
-  /** Any object that works like an `AbortSignal`: some programs bring their own. */
+  /**
+   * Accepts any object that works like an `AbortSignal`, since some applications use their own
+   * implementation.
+   */
   #signal(): AbortSignal | null {
     const value = this.get("signal");
     if (value === null || isSignal(value)) return value;
@@ -132,7 +138,7 @@ export class PassedOptions {
   }
 }
 
-/** @throws RequestError `invalid` unless `value` is one. */
+/** @throws RequestError `invalid` unless `value` is a safe integer from `min` to `max`. */
 export function wholeNumber(name: string, value: unknown, min: number, max: number): number {
   if (Number.isSafeInteger(value) && Number(value) >= min && Number(value) <= max) {
     return Number(value) + 0; // -0 becomes 0

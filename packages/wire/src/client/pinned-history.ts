@@ -6,8 +6,9 @@ import type { ClusterId, NodeId, OriginId } from "../protocol/ids.ts";
 export interface Mismatch {
   readonly refusal: HelloRefused;
   /**
-   * `unproven`: it may be a member that is far behind. `foreign`: it has other data. `superseded`: it has
-   * the client's origin, but not the data directory that the client met: that was restored, or replaced.
+   * `unproven`: it may be a member that is far behind. `foreign`: it has other data. `superseded`:
+   * it has the client's origin, but its data directory was restored or replaced since the client
+   * last saw it.
    */
   readonly kind: "unproven" | "foreign" | "superseded";
 }
@@ -15,13 +16,16 @@ export interface Mismatch {
 type Directory = Pick<Hello, "incarnation" | "bootNumber" | "bootId">;
 
 /**
- * The one history of one cluster that a client belongs to, and how much of it the client has seen. Every
- * node is compared with it before the node is sent a request for the store (decision 0017).
+ * The cluster history that a client is pinned to, and how much of it the client has seen. Every
+ * node is checked against it before the node is sent a store request (decision 0017).
  */
 export class PinnedHistory {
-  /** The highest revision in any reply: no read may go back behind it. */
+  /** The highest revision in any reply. No read may return an older one. */
   revision = 0;
-  /** Set when the cluster was rebuilt or restored: what was learned from this history is void. */
+  /**
+   * Set to the reason once the cluster was rebuilt or restored, which voids everything from this
+   * history.
+   */
   endedBy: string | null = null;
   #clusterId: ClusterId | null;
   #origin: OriginId | null = null;
@@ -29,7 +33,7 @@ export class PinnedHistory {
   #epochs: readonly Epoch[] = [];
   readonly #directories = new Map<NodeId, Directory>();
 
-  /** @param clusterId null: that of the first node that is accepted. */
+  /** @param clusterId null: adopt the id of the first node that is accepted. */
   constructor(clusterId: ClusterId | null) {
     this.#clusterId = clusterId;
   }
@@ -39,7 +43,7 @@ export class PinnedHistory {
     return this.#directories.size === 0;
   }
 
-  /** Whether the client has neither an origin nor a revision to hold on to. */
+  /** Whether the client has seen neither an origin nor a revision. */
   get isBlank(): boolean {
     return this.#origin === null && this.revision === 0;
   }
@@ -49,7 +53,10 @@ export class PinnedHistory {
     this.#directories.clear();
   }
 
-  /** Whether a node without a mismatch is proven by its hello alone. A cluster id is only a name. */
+  /**
+   * Whether a hello without a mismatch is proof enough. A matching cluster id is not: it is only a
+   * name.
+   */
   recognizes({ from }: Hello): boolean {
     return this.isOpen || this.#origin !== null || this.#directories.has(from);
   }
@@ -83,10 +90,11 @@ export class PinnedHistory {
       return mismatch("unproven", `${from} cannot show that it has this cluster's data`);
     }
     if (known.incarnation !== incarnation) {
-      // The client may have met a history before it had an origin, and got the origin from its successor.
+      // The client may have seen a history that had no origin yet, and learned the origin from its
+      // successor.
       return mismatch(origin === this.#origin ? "superseded" : "foreign", hasOtherData(node));
     }
-    if (!isEarlierStart(node, known)) return null;
+    if (!isEarlierBoot(node, known)) return null;
     return mismatch("superseded", `${from} was restored from a copy of its data`);
   }
 
@@ -115,8 +123,8 @@ function epochAt(epochs: readonly Epoch[], number: number): Epoch | undefined {
   return epochs[number - (epochs[0]?.number ?? 0)];
 }
 
-/** A directory counts its starts. This detects a restore even where the nodes have no epochs. */
-function isEarlierStart(now: Directory, before: Directory): boolean {
+/** A data directory counts its boots, which reveals a restore even if the nodes have no epochs. */
+function isEarlierBoot(now: Directory, before: Directory): boolean {
   if (now.bootNumber === null || before.bootNumber === null) return false;
   return now.bootNumber <= before.bootNumber && now.bootId !== before.bootId;
 }

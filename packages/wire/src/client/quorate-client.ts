@@ -19,7 +19,7 @@ import {
   faultsTtlArgument,
   nodeIdArgument,
 } from "./change-argument.ts";
-import { CallsUnderWay } from "./calls-under-way.ts";
+import { InFlightCalls } from "./in-flight-calls.ts";
 import { ClientCalls, orRejected } from "./client-calls.ts";
 import type {
   ChangeMembersOptions,
@@ -89,24 +89,25 @@ const CLIENT_OPTIONS = ["endpoints", "clusterId", "timeoutMs", "clientName", "se
 const CHANGE_OPTIONS = [...LIMIT_OPTIONS, "expectedConfigurationIndex", "force", "dryRun"];
 
 /**
- * A client of one cluster. It connects to a node when it first needs it, finds the leader, keeps
- * one connection to each node that it used, and retries what is safe to retry until a request's
- * time is over. Every method rejects with a {@link RequestError} and with nothing else.
+ * A client for one cluster. It connects lazily, keeps one connection per node, finds the leader,
+ * and retries whatever is safe to retry until the request times out. Methods reject only with a
+ * {@link RequestError}.
  *
- * What is passed is checked and copied when it is passed. What cannot be meant is refused as
- * `invalid` before anything is sent: by a throw where no promise is returned, else by a rejection.
- * Options that are null have their default.
+ * Arguments are validated and copied during the call. An invalid argument fails with `invalid`
+ * before anything is sent: methods that return a promise reject, and the others throw. A null
+ * option means the default.
  *
- * A fulfilled write is committed and on the disks of a majority. A rejected one says whether it
- * was certainly not applied, or may have been or yet be. No read goes back behind what this client
- * has read or written before, whichever nodes answer (Diss. §6.4; rule: monotonic sessions).
+ * When a write resolves, it is committed and durable on a majority. When it rejects, the error's
+ * `outcome` says whether it was certainly not applied, or may have been or still may be. A read
+ * never returns a state older than one that this client has read or written, whichever node serves
+ * it (Diss. §6.4; rule: monotonic sessions).
  */
 export class QuorateClient {
   readonly #nodes: KnownNodes;
   readonly #calls: ClientCalls;
   readonly #parts: TurnParts;
 
-  /** `platform`: what it runs on, for a simulator; the machine's own. */
+  /** @param platform the network, clock and random source. Only a simulator needs to pass it. */
   constructor(options: QuorateClientOptions, platform: ClientPlatform = systemPlatform) {
     const passed = new PassedOptions(options, CLIENT_OPTIONS);
     const endpoints = endpointsArgument(passed.get("endpoints"));
@@ -127,9 +128,9 @@ export class QuorateClient {
       onHistoryChanged: (why) => this.#calls.historyChanged(why),
     });
     const search = new NodeSearch(this.#nodes, platform);
-    const underWay = new CallsUnderWay(platform.stack);
+    const inFlight = new InFlightCalls(platform.stack);
     const members = new MemberSync(this.#nodes, platform.stack);
-    const context = { platform, nodes: this.#nodes, search, members, underWay };
+    const context = { platform, nodes: this.#nodes, search, members, inFlight };
     const sessions = passed.flag("sessions", true);
     this.#calls = new ClientCalls(context, { timeoutMs, sessions });
     this.#parts = {
@@ -141,7 +142,7 @@ export class QuorateClient {
     };
   }
 
-  /** Every endpoint that was given or learned so far. */
+  /** All endpoints that were configured or discovered so far. */
   get endpoints(): readonly string[] {
     return this.#nodes.endpoints;
   }
@@ -151,13 +152,13 @@ export class QuorateClient {
     return orRejected(() => this.#parts.reads.get(key, options));
   }
 
-  /** Reads keys into memory. For more than fit there: {@link range}. */
+  /** Reads a set of keys into memory. For a set that may not fit, use {@link range}. */
   list(keys: Keys, options: ListOptions = {}): Promise<ListResult> {
     return orRejected(() => this.#parts.reads.list(keys, options));
   }
 
   /**
-   * Reads however many keys one after the other, all as they were at one revision:
+   * Streams any number of keys, all read at the same revision:
    * `for await (const record of client.range({ prefix: "users/" }))`.
    *
    * @throws RequestError `invalid`.
@@ -171,7 +172,7 @@ export class QuorateClient {
     return orRejected(() => this.#parts.writes.put(key, value, options));
   }
 
-  /** Sets a key where there is none. Tells what it holds where there is one. */
+  /** Sets a key only if it does not exist. Otherwise the result contains the current record. */
   putIfAbsent(
     key: ByteSource,
     value: ByteSource,
@@ -181,8 +182,8 @@ export class QuorateClient {
   }
 
   /**
-   * Sets a key where nobody changed it since `since`, which is what a read of it found, or its
-   * modRevision. Tells what it holds now where somebody did.
+   * Compare-and-swap: sets a key only if it is unchanged since `since`, which is the record that a
+   * read found, or its modRevision. Otherwise the result contains the current record.
    */
   putIfUnchanged(
     key: ByteSource,
@@ -193,18 +194,18 @@ export class QuorateClient {
     return orRejected(() => this.#parts.writes.putIf(since, key, value, options));
   }
 
-  /** Removes a key; where it does not exist, nothing changes. */
+  /** Deletes a key. Does nothing if the key does not exist. */
   delete(key: ByteSource, options: DeleteOptions = {}): Promise<DeleteResult> {
     return orRejected(() => this.#parts.writes.delete(key, options));
   }
 
-  /** Removes all of these keys as one change. */
+  /** Deletes a set of keys atomically. */
   deleteRange(keys: Keys, options: DeleteRangeOptions = {}): Promise<DeleteRangeResult> {
     return orRejected(() => this.#parts.writes.deleteRange(keys, options));
   }
 
   /**
-   * Does several things as one change, where conditions hold:
+   * Atomically runs `success` if all comparisons hold, and `failure` otherwise:
    *
    *     await client.txn({
    *       compare: [compare("stock", "value", "=", "1")],
@@ -220,49 +221,53 @@ export class QuorateClient {
   }
 
   /**
-   * Hands a command to the application that the cluster's members run beside the store, and resolves with
-   * its answer. Fulfilled, the command is committed and applied at the leader. Where the outcome is
-   * `unknown` it may still be applied: only the application can tell.
+   * Submits a command to the application state machine that the members run beside the store, and
+   * resolves with its result once the command is committed and applied on the leader. After an
+   * error with the outcome `unknown`, the command may have been applied or still may be; only the
+   * application can tell.
    */
   apply(command: ByteSource, options: RequestOptions = {}): Promise<Uint8Array> {
     return orRejected(() => this.#parts.writes.apply(command, options));
   }
 
-  /** Forgets what keys held before `revision`, which becomes the oldest that can be read. */
+  /** Discards the history before `revision`, which becomes the oldest readable revision. */
   compact(revision: number, options: RequestOptions = {}): Promise<CompactResult> {
     return orRejected(() => this.#parts.writes.compact(revision, options));
   }
 
   /**
-   * Begins a lease of `ttlMs`, and keeps it alive in the background. Keys that are put with it are deleted
-   * when it ends. The cluster makes it 2 s at least.
+   * Grants a lease with a TTL of `ttlMs` and keeps it alive in the background. Keys attached to the
+   * lease are deleted when it ends. The cluster raises a TTL below 2 s to 2 s.
    */
   grantLease(ttlMs: number, options: GrantLeaseOptions = {}): Promise<Lease> {
     return orRejected(() => this.#parts.leases.grant(ttlMs, options));
   }
 
-  /** Ends a lease and deletes its keys, as one change. Fulfilled, too, where it is over already. */
+  /**
+   * Revokes a lease and deletes its keys atomically. Also resolves if the lease has already ended.
+   */
   revokeLease(lease: LeaseReference, options: RequestOptions = {}): Promise<void> {
     return orRejected(() => this.#parts.leases.revoke(lease, options));
   }
 
-  /** Gives a lease its whole time again, once. The time, in ms; null: the lease is over. */
+  /** Renews a lease once. Resolves with its TTL in ms, or null if the lease has ended. */
   keepLeaseAlive(lease: LeaseReference, options: RequestOptions = {}): Promise<number | null> {
     return orRejected(() => this.#parts.leases.keepAlive(lease, options));
   }
 
-  /** The time that a lease has left, and its keys. */
+  /** Returns a lease's remaining time and, if requested, its keys. */
   timeToLive(lease: LeaseReference, options: TimeToLiveOptions = {}): Promise<TimeToLive> {
     return orRejected(() => this.#parts.leases.timeToLive(lease, options));
   }
 
-  /** All leases of the cluster: the one that ends first comes first. */
+  /** Lists all leases in the cluster, soonest to expire first. */
   leases(options: RequestOptions = {}): Promise<readonly LeaseId[]> {
     return orRejected(() => this.#parts.leases.list(options));
   }
 
   /**
-   * Tells every change of some keys: `for await (const { events } of client.watch({ prefix: "users/" }))`.
+   * Streams every change to a set of keys:
+   * `for await (const { events } of client.watch({ prefix: "users/" }))`.
    *
    * @throws RequestError `invalid`, or `closed`.
    */
@@ -271,25 +276,26 @@ export class QuorateClient {
   }
 
   /**
-   * Waits until this client is the only one that holds the lock `name`. Each contender has the key
-   * `name/LEASE-ID`, as with etcd's clients; other keys below the name do not matter.
+   * Waits until this client holds the exclusive lock `name`. Each contender creates the key
+   * `name/LEASE-ID`, as etcd's clients do; other keys under the name are ignored.
    */
   lock(name: ByteSource, options: LockOptions = {}): Promise<Lock> {
     return lock(this.#parts, name, options);
   }
 
-  /** Waits until this client leads the election `name`. Others see `value`. */
+  /** Waits until this client wins the election `name`. Observers see `value`. */
   campaign(name: ByteSource, value: ByteSource, options: LockOptions = {}): Promise<Leadership> {
     return campaign(this.#parts, name, value, options);
   }
 
-  /** Who leads the election `name`: its key, and what it proclaimed; null: nobody. */
+  /** Returns the key and value of the leader of the election `name`, or null if it has none. */
   leader(name: ByteSource, options: RequestOptions = {}): Promise<StoredRecord | null> {
     return leaderOf(this.#parts, name, options);
   }
 
   /**
-   * Who leads the election `name`, and then each new value and each new leader; silent while nobody does.
+   * Streams the current leader of the election `name`, then each new value and each new leader.
+   * Yields nothing while there is no leader.
    *
    * @throws RequestError `invalid`.
    */
@@ -300,7 +306,9 @@ export class QuorateClient {
     return new ElectionObserver(this.#parts, name, options);
   }
 
-  /** What the node at `endpoint` (`host:port`) reports about itself. Asked once. */
+  /**
+   * Returns the status of the node at `endpoint` (`host:port`). Does not fail over to another node.
+   */
   status(endpoint: string, options: StatusOptions = {}): Promise<NodeStatus> {
     return orRejected(() => {
       const pinnedTo = endpointArgument("endpoint", endpoint);
@@ -309,7 +317,7 @@ export class QuorateClient {
       const fields = member === null ? {} : { member: nodeIdArgument("member", member) };
       const request = callRequest("Status", {
         verb: "status",
-        say: () => fields,
+        fields: () => fields,
         read: ({ status }) => {
           if (member === null) this.#nodes.learn(pinnedTo, status);
           return status;
@@ -319,7 +327,7 @@ export class QuorateClient {
     });
   }
 
-  /** Hands leadership to `target`, or to whichever voter is best caught up (null). */
+  /** Transfers Raft leadership to `target` or, by default, to the most up-to-date voter. */
   moveLeader(
     target: NodeId | null = null,
     options: RequestOptions = {},
@@ -327,8 +335,8 @@ export class QuorateClient {
     return orRejected(() => {
       const successor = target === null ? null : nodeIdArgument("target", target);
       const request = callRequest("MoveLeader", {
-        verb: "move of the leader",
-        say: () => ({ target: successor }),
+        verb: "leadership transfer",
+        fields: () => ({ target: successor }),
         read: ({ leaderId, term }) => ({ leaderId, term }),
       });
       return this.#call(new PassedOptions(options, REQUEST_OPTIONS), request);
@@ -336,8 +344,9 @@ export class QuorateClient {
   }
 
   /**
-   * Changes who belongs to the cluster (Raft §6): resolves when the first configuration of the
-   * change is committed. What catches up or leaves goes on by itself: see the members of a status.
+   * Changes the cluster's membership (Raft §6). Resolves once the first configuration of the change
+   * is committed. Catch-up and removal continue in the background; follow them with
+   * {@link members}.
    */
   changeMembers(
     change: MembersChange,
@@ -349,8 +358,8 @@ export class QuorateClient {
       const expectedConfigurationIndex = passed.count("expectedConfigurationIndex", 0);
       const flags = { force: passed.flag("force", false), dryRun: passed.flag("dryRun", false) };
       const request = callRequest("ChangeMembers", {
-        verb: "change of members",
-        say: () => ({ change: checked, expectedConfigurationIndex, ...flags }),
+        verb: "membership change",
+        fields: () => ({ change: checked, expectedConfigurationIndex, ...flags }),
         read: ({ configurationIndex, steps }) => ({ configurationIndex, steps }),
       });
       return this.#call(passed, request);
@@ -358,9 +367,9 @@ export class QuorateClient {
   }
 
   /**
-   * Puts `rules` in the place of the faults of the lines of the node at `endpoint` (`host:port`),
-   * for `ttlMs`; none of them: its lines are well again. Refused as `faultsNotAllowed` by a node
-   * that was not started with `--allow-faults`. Resolves with the time that they last, in ms.
+   * Replaces the link faults of the node at `endpoint` (`host:port`) with `rules` for `ttlMs`. An
+   * empty list clears them. Resolves with their duration in ms. Fails with `faultsNotAllowed`
+   * unless the node runs with `--allow-faults`.
    */
   setFaults(
     endpoint: string,
@@ -373,8 +382,8 @@ export class QuorateClient {
       const faults = faultsArgument(rules);
       const lastingMs = faults.length === 0 ? 0 : faultsTtlArgument(ttlMs);
       const request = callRequest("SetFaults", {
-        verb: "setting of faults",
-        say: () => ({ rules: faults, ttlMs: lastingMs }),
+        verb: "fault injection",
+        fields: () => ({ rules: faults, ttlMs: lastingMs }),
         read: (reply) => reply.ttlMs,
       });
       const passed = new PassedOptions(options, REQUEST_OPTIONS);
@@ -383,7 +392,8 @@ export class QuorateClient {
   }
 
   /**
-   * The log, trace, timings and faults of the node at `endpoint` (`host:port`). `options` hold for each call.
+   * Gives access to the log, trace, timings and faults of the node at `endpoint` (`host:port`).
+   * `options` apply to each call of the inspector.
    *
    * @throws RequestError `invalid`.
    */
@@ -393,7 +403,10 @@ export class QuorateClient {
     return new NodeInspector((request) => this.#call(passed, { ...request, pinnedTo }));
   }
 
-  /** The members as `endpoint` (`host:port`) knows them. Asked once. */
+  /**
+   * Returns the membership as the node at `endpoint` (`host:port`) knows it. Does not fail over to
+   * another node.
+   */
   async members(
     endpoint: string,
     options: RequestOptions = {},
@@ -406,9 +419,9 @@ export class QuorateClient {
   }
 
   /**
-   * Follows the state and the events of the node at `endpoint` (`host:port`).
+   * Streams the status and events of the node at `endpoint` (`host:port`).
    *
-   * @throws RequestError `invalid`, or `closed` once the client is.
+   * @throws RequestError `invalid`, or `closed`.
    */
   subscribe(
     endpoint: string,
@@ -422,10 +435,10 @@ export class QuorateClient {
   }
 
   /**
-   * Ends every subscription without a word, every watch and range with a RequestError `closed`, and so
-   * every request: a write that a node may have is `unknown`, everything else `notApplied`. Leases are not
-   * kept alive any more, and end by their time. Then closes the connections; returns without waiting for
-   * the other sides.
+   * Closes the client. Pending requests, watches and ranges fail with a RequestError `closed`; its
+   * outcome is `unknown` for a write that a node may have received, and `notApplied` otherwise.
+   * Subscriptions end without calling a handler. Leases are no longer renewed, and expire after
+   * their TTL. Does not wait for the nodes to close their side of the connections.
    */
   close(): Promise<void> {
     this.#calls.close();
@@ -433,7 +446,7 @@ export class QuorateClient {
     return Promise.resolve();
   }
 
-  /** For `await using`: {@link close}. */
+  /** Calls {@link close}, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

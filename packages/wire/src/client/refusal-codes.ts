@@ -1,6 +1,6 @@
 import type { RequestErrorCode } from "../protocol/client-messages.ts";
 
-/** Refusals that every node would repeat, at any time. */
+/** Errors that are never retried, because every node would return them again. */
 export const FINAL_CODES: ReadonlySet<RequestErrorCode> = new Set([
   "tooLarge",
   "invalid",
@@ -20,9 +20,10 @@ export const FINAL_CODES: ReadonlySet<RequestErrorCode> = new Set([
 ]);
 
 /**
- * Refusals that pass by themselves or at another node. They are reported only when time is over.
+ * Errors that clear with time or at another node. They are retried, and reported if the request
+ * times out.
  */
-export const PASSING_CODES: ReadonlySet<RequestErrorCode> = new Set([
+export const TRANSIENT_CODES: ReadonlySet<RequestErrorCode> = new Set([
   "overloaded",
   "behind",
   "tooStale",

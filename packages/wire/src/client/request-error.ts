@@ -3,16 +3,16 @@ import { QuorateError } from "../protocol/errors.ts";
 import type { NodeId } from "../protocol/ids.ts";
 import type { ConnectionError } from "../net/index.ts";
 
-/** A node answered a request with a refusal. */
+/** A node rejected a request with an error reply. */
 export class AnswerError extends QuorateError {
   override readonly name = "AnswerError";
   override readonly code: RequestErrorCode;
-  /** What the node itself knows about an effect of the request. */
+  /** What this node knows about whether the request took effect. */
   readonly outcome: Outcome;
   readonly leaderId: NodeId | null;
-  /** `host:port`. */
+  /** The leader's `host:port`, if the node knows it. */
   readonly leaderAddress: string | null;
-  /** Of `compacted`: the oldest revision that can be read, where it is known. */
+  /** For `compacted`: the oldest readable revision, if known. */
   readonly compactRevision?: number | null;
 
   constructor(reply: ErrorReply) {
@@ -25,24 +25,25 @@ export class AnswerError extends QuorateError {
   }
 }
 
-/** What became of a request at one endpoint: the newest failure there. */
+/** The latest failure of a request at one endpoint. */
 export interface Attempt {
   /** `host:port`. */
   readonly endpoint: string;
-  /** The node there; null while none was ever reached. */
+  /** The id of the node at the endpoint; null if it is not known. */
   readonly nodeId: NodeId | null;
   readonly error: ConnectionError | AnswerError;
 }
 
 /**
- * What a client adds to the codes that nodes answer with:
- * - `unreachable`: no endpoint could be connected to.
- * - `timeout`: a node has the request, and did not answer in time.
- * - `connectionLost`: the connection broke after a write was sent; never reported for a read.
- * - `canceled`: the caller's signal. `closed`: the client was closed.
- * - `tooManyOutstanding`: the client has as many requests under way as it takes.
- * - `historyChanged`: the cluster was rebuilt or restored from a backup. Revisions, leases and locks from
- *   before mean nothing now. The client belongs to the new history from now on.
+ * The error codes of nodes, plus those that the client itself reports:
+ * - `unreachable`: the client could not connect to any endpoint.
+ * - `timeout`: the client was connected, but got no reply in time.
+ * - `connectionLost`: the connection broke after a write was sent. Never reported for a read.
+ * - `canceled`: the caller's signal was aborted.
+ * - `closed`: the client was closed.
+ * - `tooManyOutstanding`: the client has reached its limit on requests or bytes in flight.
+ * - `historyChanged`: the cluster was rebuilt or restored from a backup. Earlier revisions, leases
+ *   and locks are invalid. The client uses the new history from now on.
  */
 export type ClientErrorCode =
   | RequestErrorCode
@@ -54,18 +55,21 @@ export type ClientErrorCode =
   | "tooManyOutstanding"
   | "historyChanged";
 
-/** A request that failed for good, after every retry that was safe. */
+/** A request failed, after all retries that were safe. */
 export class RequestError extends QuorateError {
   override readonly name = "RequestError";
   override readonly code: ClientErrorCode;
   /**
-   * `notApplied`: it had no effect and never will. `unknown`: a node may have it, and it may
-   * take effect even later; never reported for a read.
+   * `notApplied`: the request had no effect and never will. `unknown`: a node may have received it,
+   * so it may have taken effect or may do so later. A read is never `unknown`.
    */
   readonly outcome: Outcome;
-  /** One for each endpoint that was tried, in the order of the first failures. */
+  /**
+   * The latest failure at each endpoint that was tried, in the order in which the endpoints first
+   * failed.
+   */
   readonly attempts: readonly Attempt[];
-  /** Of `compacted`: the oldest revision that can be read, and watched from, where it is known. */
+  /** For `compacted`: the oldest revision that can be read or watched from, if known. */
   readonly compactRevision: number | null;
 
   constructor(
@@ -87,7 +91,7 @@ export function historyChangedError(why: string, outcome: Outcome = "notApplied"
   return new RequestError("historyChanged", outcome, { message });
 }
 
-/** One line for people: `n1 (127.0.0.1:7001): connection refused`. */
+/** Formats an attempt as one line: `n1 (127.0.0.1:7001): connection refused`. */
 export function describeAttempt({ endpoint, nodeId, error }: Attempt): string {
   const where = nodeId === null ? endpoint : `${nodeId} (${endpoint})`;
   const prefix = `${endpoint}: `;

@@ -2,8 +2,8 @@ const BACKOFF_MIN_MS = 10;
 const BACKOFF_MAX_MS = 200;
 
 /**
- * How long to wait before a retry, in ms: the first comes at once, the next ones after a random time that
- * doubles. `retry` counts from 1, `random` from 0 to below 1.
+ * The delay before a retry, in ms: none for the first, then exponential backoff with jitter.
+ * `retry` counts from 1, and `random` is in [0, 1).
  */
 export function retryPauseMs(retry: number, random: number): number {
   if (retry <= 1) return 0;

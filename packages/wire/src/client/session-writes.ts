@@ -3,50 +3,50 @@ import type { NetworkStack } from "../net/index.ts";
 import type { CallOwner } from "./call.ts";
 import type { RequestLimits } from "./options-argument.ts";
 import { RequestError } from "./request-error.ts";
-import type { Place, Sessions } from "./sessions.ts";
+import type { Slot, Sessions } from "./sessions.ts";
 
-/** Sends a write that has this place in its session, and tells `owner` what came of it. */
+/** Sends a write with its session id and serial number, and reports the outcome to `owner`. */
 export type SendWrite<Result> = (
   operation: () => SessionOperation,
   limits: RequestLimits,
   owner: CallOwner<Result>,
 ) => void;
 
-interface AskedWrite<Result> {
+interface WriteSpec<Result> {
   readonly limits: RequestLimits;
   readonly send: SendWrite<Result>;
   readonly owner: CallOwner<Result>;
 }
 
 /**
- * One write with its number in a session, so that it takes effect once however often it is sent
- * (Diss. §6.3). Where that session is over, it goes on in another; but if a node may have had it, it is
- * `unknown`: nobody remembers it any more.
+ * A write with a serial number in a session, so that it takes effect once however often it is sent
+ * (Diss. §6.3). If the session expires, the write moves to another one, unless a node may have
+ * received it: then it fails as `unknown`, because the cluster can no longer deduplicate it.
  */
 export class SessionWrite<Result> implements CallOwner<Result> {
   readonly #sessions: Sessions;
   readonly #stack: NetworkStack;
-  readonly #asked: AskedWrite<Result>;
+  readonly #spec: WriteSpec<Result>;
   readonly #deadlineMs: number;
-  /** Null: it has none yet. */
-  #place: Place | null = null;
+  /** Null until a slot is assigned. */
+  #slot: Slot | null = null;
 
-  constructor(sessions: Sessions, stack: NetworkStack, asked: AskedWrite<Result>) {
+  constructor(sessions: Sessions, stack: NetworkStack, spec: WriteSpec<Result>) {
     this.#sessions = sessions;
     this.#stack = stack;
-    this.#asked = asked;
-    this.#deadlineMs = stack.nowMs() + asked.limits.timeoutMs;
+    this.#spec = spec;
+    this.#deadlineMs = stack.nowMs() + spec.limits.timeoutMs;
   }
 
-  /** Sends it at once where a session has room. */
+  /** Sends the write at once if a session has a free slot. */
   begin(limits: RequestLimits): void {
-    const place = this.#sessions.takeNow();
-    if (place === null) {
+    const slot = this.#sessions.takeNow();
+    if (slot === null) {
       this.#beginLater().catch((error: unknown) => this.failed(error));
       return;
     }
     try {
-      this.#send(place, limits);
+      this.#send(slot, limits);
     } catch (error) {
       this.failed(error);
     }
@@ -54,36 +54,37 @@ export class SessionWrite<Result> implements CallOwner<Result> {
 
   done(result: Result): void {
     this.#end();
-    this.#asked.owner.done(result);
+    this.#spec.owner.done(result);
   }
 
   failed(error: unknown): void {
-    const isOver = error instanceof RequestError && error.code === "sessionExpired";
-    // Before its number is given back, or the next write would get a number of a session that is over.
-    if (isOver && this.#place !== null) this.#sessions.forget(this.#place.session);
+    const isExpired = error instanceof RequestError && error.code === "sessionExpired";
+    // Drop the session before releasing the slot, or the next write would get a slot in the expired
+    // session.
+    if (isExpired && this.#slot !== null) this.#sessions.forget(this.#slot.session);
     this.#end();
-    const mayRepeat = isOver && error.outcome !== "unknown";
+    const mayRepeat = isExpired && error.outcome !== "unknown";
     if (mayRepeat && this.#stack.nowMs() < this.#deadlineMs) this.begin(this.#limitsLeft());
-    else this.#asked.owner.failed(error);
+    else this.#spec.owner.failed(error);
   }
 
   async #beginLater(): Promise<void> {
-    const place = await this.#sessions.take(() => this.#limitsLeft());
-    this.#send(place, this.#limitsLeft());
+    const slot = await this.#sessions.take(() => this.#limitsLeft());
+    this.#send(slot, this.#limitsLeft());
   }
 
-  #send(place: Place, limits: RequestLimits): void {
-    this.#place = place;
-    this.#asked.send(() => place.session.operation(place.serial), limits, this);
+  #send(slot: Slot, limits: RequestLimits): void {
+    this.#slot = slot;
+    this.#spec.send(() => slot.session.operation(slot.serial), limits, this);
   }
 
   #end(): void {
-    if (this.#place !== null) this.#sessions.release(this.#place);
-    this.#place = null;
+    if (this.#slot !== null) this.#sessions.release(this.#slot);
+    this.#slot = null;
   }
 
   #limitsLeft(): RequestLimits {
     const timeoutMs = Math.max(1, Math.ceil(this.#deadlineMs - this.#stack.nowMs()));
-    return { timeoutMs, signal: this.#asked.limits.signal };
+    return { timeoutMs, signal: this.#spec.limits.signal };
   }
 }

@@ -3,56 +3,62 @@ import type { NetworkStack, StackTimer } from "../net/index.ts";
 import { afterLong, atDeadline } from "./long-timer.ts";
 import type { RequestLimits } from "./options-argument.ts";
 import { RequestError } from "./request-error.ts";
-import { type BegunCall, SharedCall } from "./shared-call.ts";
+import { type StartedCall, SharedCall } from "./shared-call.ts";
 
 /** A session that a node opened. */
 export interface OpenedSession {
   readonly sessionId: number;
-  /** The session ends if the cluster hears nothing of it for this long, by the cluster's clock. */
+  /** The session expires after this long without activity, on the cluster's clock. */
   readonly ttlMs: number;
 }
 
 export interface SessionsOptions {
-  /** It has no time limit of its own. It ends when nobody waits for it any more. */
-  readonly open: () => BegunCall<OpenedSession>;
-  /** Keeps the session alive if there was no write. */
+  /** Opens a session. The call has no timeout, and ends when its last waiter gives up. */
+  readonly open: () => StartedCall<OpenedSession>;
+  /** Sends a keep-alive for the session. */
   readonly keep: (sessionId: number) => Promise<unknown>;
-  /** Tells the cluster that the session is not needed any more. */
+  /** Closes the session in the cluster. */
   readonly end: (sessionId: number) => void;
   readonly stack: NetworkStack;
 }
 
-/** What makes a write take effect once (Diss. §6.3). */
-export interface Place {
+/** A write's session and serial number, by which the cluster deduplicates it (Diss. §6.3). */
+export interface Slot {
   readonly session: Session;
   readonly serial: number;
 }
 
 interface Waiter {
   readonly limits: () => RequestLimits;
-  readonly resolve: (place: Place) => void;
+  readonly resolve: (slot: Slot) => void;
   readonly reject: (error: RequestError) => void;
 }
 
-/** Nodes remember this many answers of a session until the client confirms them. */
+/** Nodes cache up to this many results per session until the client acknowledges them. */
 const WINDOW = 64;
 
-/** A node stops reading a connection at 512 unanswered requests. Their 384 writes leave room for reads. */
+/**
+ * A node stops reading a connection at 512 pending requests. Six sessions allow 384 writes, leaving
+ * the rest for reads.
+ */
 const SESSIONS_MAX = 6;
 
-/** No write depends on a further session: where its opening fails, the next write that waits tries again. */
-const FURTHER_OPENING_MAX_MS = 5000;
+/**
+ * Timeout for opening an extra session. No write depends on it: on failure, the next waiting write
+ * tries again.
+ */
+const EXTRA_OPEN_TIMEOUT_MS = 5000;
 
-/** Of a session's time to live: a sign of life comes this often. */
-const KEEP_PART = 1 / 3;
+/** The keep-alive interval, as a fraction of the session's TTL. */
+const KEEP_ALIVE_FRACTION = 1 / 3;
 
 /**
- * The sessions of one client. The first write opens one. Further ones are opened while writes wait for a
- * place, and ended when they have gone unused. Writes get their places in the order in which they asked.
+ * The sessions of one client. The first write opens one. Extra sessions are opened while writes
+ * wait for a slot, and closed when idle. Writes get slots in FIFO order.
  */
 export class Sessions {
   readonly #options: SessionsOptions;
-  /** The oldest first. While writes wait, none has room. */
+  /** Oldest first. While writes wait, all of them are full. */
   #open: Session[] = [];
   #opening: SharedCall<void> | null = null;
   readonly #waiters: Set<Waiter> = new Set();
@@ -62,66 +68,73 @@ export class Sessions {
     this.#options = options;
   }
 
-  /** Null: no session is open, or none has room. */
-  takeNow(): Place | null {
-    for (const session of this.#open) if (session.hasRoom) return session.take();
+  /** Null if no open session has a free slot. */
+  takeNow(): Slot | null {
+    for (const session of this.#open) if (session.hasFreeSlot) return session.take();
     return null;
   }
 
   /**
-   * A place, once there is one. `limits` tells what is left of the write's limits.
+   * Waits for a slot. `limits` returns the write's remaining timeout and its signal.
    *
-   * @throws RequestError why no session opened, `sessionExpired` if all ended meanwhile, or that of a limit.
+   * @throws RequestError if no session could be opened, all expired meanwhile (`sessionExpired`),
+   *   or the write timed out or was canceled.
    */
-  async take(limits: () => RequestLimits): Promise<Place> {
+  async take(limits: () => RequestLimits): Promise<Slot> {
     if (this.#open.length === 0) await this.#sharedOpening().wait(limits());
-    if (this.#open.length === 0) throw neverSent("sessionExpired", "the session is over");
+    if (this.#open.length === 0) throw neverSent("sessionExpired", "the session expired");
     return await (this.takeNow() ?? this.#wait(limits));
   }
 
-  /** The write's outcome is known, or given up: its answer need not be kept. */
-  release({ session, serial }: Place): void {
+  /**
+   * Frees the slot of a finished or abandoned write. The cluster need not cache its result any
+   * longer.
+   */
+  release({ session, serial }: Slot): void {
     session.end(serial);
     if (this.#waiters.size > 0) this.#serveWaiters();
   }
 
-  /** `session` is over. */
+  /** Drops a session that has ended. */
   forget(session: Session): void {
     session.stopKeeping();
     if (!this.#open.includes(session)) return;
     this.#open = this.#open.filter((other) => other !== session);
-    if (this.#open.length === 0) this.#failWaiters("sessionExpired", "the session is over");
+    if (this.#open.length === 0) this.#failWaiters("sessionExpired", "the session expired");
   }
 
-  /** Gives up what waits, and ends the sessions. */
+  /** Fails the waiting writes and closes the sessions. */
   close(): void {
     this.#isClosed = true;
     this.#failWaiters("closed", "the client was closed");
     for (const session of this.#open) this.#end(session);
   }
 
-  /** Drops the sessions without telling the cluster, which no longer has the history that opened them. */
+  /**
+   * Drops the sessions without notifying the cluster, which no longer has the history that opened
+   * them.
+   */
   abandon({ message }: RequestError): void {
     this.#isClosed = true;
     this.#failWaiters("historyChanged", message);
     for (const session of this.#open) this.forget(session);
   }
 
-  #wait(limits: () => RequestLimits): Promise<Place> {
+  #wait(limits: () => RequestLimits): Promise<Slot> {
     const { timeoutMs, signal } = limits();
-    const { promise, resolve, reject } = Promise.withResolvers<Place>();
+    const { promise, resolve, reject } = Promise.withResolvers<Slot>();
     const waiter: Waiter = { limits, resolve, reject };
-    const give = (code: "timeout" | "canceled", message: string): void => {
+    const fail = (code: "timeout" | "canceled", message: string): void => {
       if (this.#waiters.delete(waiter)) reject(neverSent(code, message));
     };
     const timer = atDeadline(this.#options.stack, timeoutMs, () =>
-      give("timeout", `the writes before it were not answered in ${timeoutMs} ms`),
+      fail("timeout", `the write was not sent: it waited ${timeoutMs} ms behind earlier writes`),
     );
-    const onAbort = (): void => give("canceled", "the caller gave it up");
+    const onAbort = (): void => fail("canceled", "the request was canceled by its abort signal");
     signal?.addEventListener("abort", onAbort);
     this.#waiters.add(waiter);
     if (signal?.aborted === true) onAbort();
-    this.#openFurther();
+    this.#openExtra();
     return promise.finally(() => {
       timer.cancel();
       signal?.removeEventListener("abort", onAbort);
@@ -130,10 +143,10 @@ export class Sessions {
 
   #serveWaiters(): void {
     for (const waiter of this.#waiters) {
-      const place = this.takeNow();
-      if (place === null) return;
+      const slot = this.takeNow();
+      if (slot === null) return;
       this.#waiters.delete(waiter);
-      waiter.resolve(place);
+      waiter.resolve(slot);
     }
   }
 
@@ -142,16 +155,16 @@ export class Sessions {
     this.#waiters.clear();
   }
 
-  #openFurther(): void {
+  #openExtra(): void {
     if (this.#open.length >= SESSIONS_MAX || this.#opening?.isOver === false) return;
     const [first] = this.#waiters;
     if (first === undefined) return;
-    // Within the limits of the write that wants it: it must not keep a process from ending.
+    // Bounded by the waiting write's limits, so that it cannot keep the process alive.
     const { timeoutMs, signal } = first.limits();
     this.#sharedOpening()
-      .wait({ timeoutMs: Math.min(timeoutMs, FURTHER_OPENING_MAX_MS), signal })
+      .wait({ timeoutMs: Math.min(timeoutMs, EXTRA_OPEN_TIMEOUT_MS), signal })
       .then(
-        () => this.#openFurther(),
+        () => this.#openExtra(),
         () => undefined,
       );
   }
@@ -167,10 +180,10 @@ export class Sessions {
   }
 
   #add({ sessionId, ttlMs }: OpenedSession): void {
-    // Its answer was read just before the close. To keep it alive would throw, out of a timer.
+    // The reply arrived just before the client closed. A keep-alive would throw from a timer.
     if (this.#isClosed) return;
     const session = new Session(sessionId);
-    session.keepEvery(this.#options.stack, ttlMs * KEEP_PART, (wasUsed) => {
+    session.keepEvery(this.#options.stack, ttlMs * KEEP_ALIVE_FRACTION, (wasUsed) => {
       if (wasUsed || session === this.#open[0]) this.#keep(session);
       else this.#end(session);
     });
@@ -194,10 +207,13 @@ function neverSent(code: RequestError["code"], message: string): RequestError {
   return new RequestError(code, "notApplied", { message });
 }
 
-/** The numbers of one session's writes. */
+/** The sliding window of one session's serial numbers. */
 export class Session {
   readonly sessionId: number;
-  /** Whether a write of the window has no answer yet, at its serial modulo {@link WINDOW}. */
+  /**
+   * Whether each write in the window is in flight, indexed by its serial number modulo
+   * {@link WINDOW}.
+   */
   readonly #isOutstanding = new Uint8Array(WINDOW);
   #timer: StackTimer | null = null;
   #lastSerial = 0;
@@ -207,11 +223,11 @@ export class Session {
     this.sessionId = sessionId;
   }
 
-  get hasRoom(): boolean {
+  get hasFreeSlot(): boolean {
     return this.#lastSerial + 1 < this.#ackedBelow + WINDOW;
   }
 
-  /** `keep` is told whether a write was under way at any time since its last call. */
+  /** Calls `keep` periodically, with whether any write was in flight since the previous call. */
   keepEvery(stack: NetworkStack, keepMs: number, keep: (wasUsed: boolean) => void): void {
     const firstUnanswered = this.#ackedBelow;
     this.#timer = afterLong(stack, keepMs, () => {
@@ -225,8 +241,8 @@ export class Session {
     this.#timer?.cancel();
   }
 
-  /** Only where it has room. */
-  take(): Place {
+  /** Requires {@link hasFreeSlot}. */
+  take(): Slot {
     this.#lastSerial += 1;
     this.#isOutstanding[this.#lastSerial % WINDOW] = 1;
     return { session: this, serial: this.#lastSerial };

@@ -1,32 +1,32 @@
 import type { NetworkStack } from "../net/index.ts";
-import type { Interruptible } from "./calls-under-way.ts";
+import type { Interruptible } from "./in-flight-calls.ts";
 import { atDeadline } from "./long-timer.ts";
 import type { RequestLimits } from "./options-argument.ts";
 import { RequestError } from "./request-error.ts";
 
-/** A call that has no time of its own. */
-export interface BegunCall<Result> {
+/** A running call, with a handle to interrupt it. */
+export interface StartedCall<Result> {
   readonly call: Interruptible;
   readonly promise: Promise<Result>;
 }
 
 /**
- * One call that many callers wait for, each within its own limits. If one gives up, the others go
- * on waiting. The call ends with the last of them.
+ * One call that many callers wait for, each with its own timeout and signal. The call is canceled
+ * when the last caller gives up.
  */
 export class SharedCall<Result> {
   readonly #stack: NetworkStack;
-  readonly #begun: BegunCall<Result>;
+  readonly #started: StartedCall<Result>;
   #waiting = 0;
   #isOver = false;
 
-  constructor(stack: NetworkStack, begun: BegunCall<Result>) {
+  constructor(stack: NetworkStack, started: StartedCall<Result>) {
     this.#stack = stack;
-    this.#begun = begun;
-    const over = begun.promise.finally(() => {
+    this.#started = started;
+    const over = started.promise.finally(() => {
       this.#isOver = true;
     });
-    // Notifies each caller that waits.
+    // Each waiting caller gets the error from `wait`.
     over.catch(() => undefined);
   }
 
@@ -35,9 +35,9 @@ export class SharedCall<Result> {
     return this.#isOver;
   }
 
-  /** @throws RequestError of the call, or with what is known of it when the limits are reached. */
+  /** @throws RequestError if the call fails, or this caller times out or is canceled. */
   async wait({ timeoutMs, signal }: RequestLimits): Promise<Result> {
-    const { call, promise } = this.#begun;
+    const { call, promise } = this.#started;
     const { promise: gaveUp, reject } = Promise.withResolvers<never>();
     const onAbort = (): void => reject(canceledError());
     const timer = atDeadline(this.#stack, timeoutMs, () => reject(call.overdue(timeoutMs)));
@@ -52,13 +52,15 @@ export class SharedCall<Result> {
       this.#waiting -= 1;
       if (this.#waiting === 0) {
         this.#isOver = true;
-        call.interrupt("canceled", "nobody waits for it any more");
+        call.interrupt("canceled", "all callers stopped waiting");
       }
     }
   }
 }
 
-/** Of a request that was never sent. */
+/** For a request that was never sent. */
 function canceledError(): RequestError {
-  return new RequestError("canceled", "notApplied", { message: "the caller gave it up" });
+  return new RequestError("canceled", "notApplied", {
+    message: "the request was canceled by its abort signal",
+  });
 }

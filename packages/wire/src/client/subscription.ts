@@ -12,44 +12,47 @@ import type { LinkRequest, NodeLink } from "./node-link.ts";
 import { PassedOptions, wholeNumber } from "./options-argument.ts";
 import { AnswerError } from "./request-error.ts";
 
-/** What a node tells on a stream, as it happens. Never called from within `subscribe`. */
+/** Callbacks for a node's stream. None is called synchronously from `subscribe`. */
 export interface SubscriptionHandlers {
-  /** The node's whole state: first, and again after a gap. */
+  /** The node's full status. Sent first, and again after a gap. */
   onState(status: NodeStatus): void;
-  /** What changed since the last state or delta. */
+  /** The fields that changed since the last state or delta. */
   onDelta(changed: Partial<NodeStatus>): void;
-  /** Each event once, in the order of its sequence. */
+  /** Delivers each event once, in sequence order. */
   onEvents(events: readonly NodeEvent[]): void;
-  /** The node is alive: every 500 ms in which nothing else came. Its monotonic clock, in ms. */
+  /**
+   * A heartbeat after every 500 ms without other messages. Carries the node's monotonic clock, in
+   * ms.
+   */
   onTick(monotonicMs: number): void;
-  /** That many events were dropped before they reached the stream. */
+  /** `lost` events were dropped before they reached the stream. */
   onGap(lost: number): void;
   /**
-   * Called once, as the last one, even if there was never a connection; not after `cancel`. To go
-   * on, subscribe again with the `resume` of this subscription.
+   * The final callback. Called once, even if no connection was ever made, but not after `cancel`.
+   * To continue, subscribe again with this subscription's `resume`.
    */
   onDisconnect(error: ConnectionError | AnswerError): void;
 }
 
-/** The last event seen: where another subscription to the same node goes on. */
+/** The last event seen. A new subscription to the same node can resume after it. */
 export type ResumePoint = NonNullable<SubscribeRequest["resume"]>;
 
 export interface SubscribeOptions {
-  /** Default null: begin with the newest `eventBacklogMax` events, or with what happens next. */
+  /** Default: null, which starts with the latest `eventBacklogMax` events. */
   readonly resume?: ResumePoint | null;
-  /** Events of before to begin with where `resume` does not apply. Default 0. */
+  /** How many past events to start with if `resume` does not apply. Default: 0. */
   readonly eventBacklogMax?: number;
-  /** States and deltas a second at most, 1 to 50. Default 10. */
+  /** Maximum number of states and deltas per second, from 1 to 50. Default: 10. */
   readonly stateRateMaxHz?: number;
 }
 
-/** {@link SubscribeOptions} in full. */
+/** {@link SubscribeOptions} with defaults applied. */
 type StreamSettings = { readonly [K in keyof SubscribeOptions]-?: SubscribeOptions[K] };
 
 const RATE_DEFAULT_HZ = 10;
 const RATE_MAX_HZ = 50;
 
-/** The compiler makes sure that none is missing. */
+/** A record, so that the compiler checks that no handler is missing. */
 const HANDLERS: Readonly<Record<keyof SubscriptionHandlers, true>> = {
   onState: true,
   onDelta: true,
@@ -59,7 +62,7 @@ const HANDLERS: Readonly<Record<keyof SubscriptionHandlers, true>> = {
   onDisconnect: true,
 };
 
-/** @throws RequestError `invalid` unless there is a function for everything that may be told. */
+/** @throws RequestError `invalid` unless every handler is a function. */
 export function handlersArgument(handlers: unknown): SubscriptionHandlers {
   if (typeof handlers !== "object" || handlers === null) {
     throw invalidArgument(
@@ -90,7 +93,7 @@ function resumeArgument(resume: unknown): ResumePoint | null {
   if (resume === null) return null;
   const { bootId, sequence } = resume as Readonly<Record<keyof ResumePoint, unknown>>;
   if (typeof bootId !== "string" || !isIdentifier(bootId)) {
-    throw invalidArgument("resume", resume, "the resume of an earlier subscription");
+    throw invalidArgument("resume", resume, "the resume property of an earlier subscription");
   }
   return { bootId, sequence: wholeNumber("resume.sequence", sequence, 0, Number.MAX_SAFE_INTEGER) };
 }
@@ -100,7 +103,7 @@ export interface Subscription {
   readonly endpoint: string;
   /** Null before the first event. */
   readonly resume: ResumePoint | null;
-  /** Ends the stream; no handler is called any more. Harmless when repeated. */
+  /** Ends the stream. No handler is called afterwards. Idempotent. */
   cancel(): void;
 }
 
@@ -140,7 +143,7 @@ export class LinkSubscription implements Subscription, ClientPart {
     if (this.#end()) this.#request.abandon();
   }
 
-  /** With the client, without a word. */
+  /** The client was closed. No handler is called. */
   end(): void {
     this.cancel();
   }
@@ -180,7 +183,7 @@ export class LinkSubscription implements Subscription, ClientPart {
   }
 
   #violated(reply: ClientReply): void {
-    const message = `it sent a ${reply.type} on a stream`;
+    const message = `unexpected ${reply.type} on a subscription`;
     this.#request.abandon();
     this.#disconnect(new ConnectionError("protocol", this.endpoint, { message }));
   }

@@ -1,14 +1,14 @@
-/** A value, and the memory that it takes, roughly. */
+/** A value and its approximate size in memory. */
 interface Queued<Value> {
   readonly value: Value;
   readonly bytes: number;
 }
 
-/** The heads that were taken are dropped when there are so many, and more than of what is left. */
+/** The array is compacted once at least this many items, and more than half of it, were taken. */
 const TAKEN_MIN = 32;
 
-/** What was added first is taken first: in constant time, however many there are. */
-class Line<Item> {
+/** A FIFO queue with amortized constant-time operations. */
+class Fifo<Item> {
   #items: (Item | undefined)[] = [];
   #taken = 0;
 
@@ -33,20 +33,20 @@ class Line<Item> {
   }
 }
 
-/** What waits for a program that reads a stream with `for await`, and the program that waits for it. */
+/** Buffers a stream's values for a `for await` loop, and queues the loop's pending reads. */
 export class ValueQueue<Value> {
-  #values = new Line<Queued<Value>>();
-  readonly #readers = new Line<PromiseWithResolvers<IteratorResult<Value, undefined>>>();
+  #values = new Fifo<Queued<Value>>();
+  readonly #readers = new Fifo<PromiseWithResolvers<IteratorResult<Value, undefined>>>();
   #bytes = 0;
   #error: Error | null = null;
   #isOver = false;
 
-  /** Of all values that nobody has taken. */
+  /** Total size of the buffered values. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Whether the program waits for the next value. */
+  /** Whether a reader is waiting for the next value. */
   get isAwaited(): boolean {
     return this.#readers.length > 0;
   }
@@ -78,7 +78,10 @@ export class ValueQueue<Value> {
     return reader.promise;
   }
 
-  /** No value follows. The next reader behind those that wait gets the error, all others an end. */
+  /**
+   * Ends the stream. After the buffered values, one read gets `error`, if any, and all later reads
+   * get `done`.
+   */
   end(error: Error | null): void {
     if (this.#isOver) return;
     this.#isOver = true;
@@ -88,9 +91,9 @@ export class ValueQueue<Value> {
     }
   }
 
-  /** Values that nobody has taken are gone. */
+  /** Discards the buffered values. */
   clear(): void {
-    this.#values = new Line();
+    this.#values = new Fifo();
     this.#bytes = 0;
   }
 

@@ -110,6 +110,14 @@ test("bytes: what has none, or has them no more, is refused by its name", async 
   assert.deepEqual(nodes.node(0).requests, []);
 });
 
+test("apply: the error for an oversized command calls it a command", async (t) => {
+  const { client } = await groupOf(t);
+  await assert.rejects(client.apply(new Uint8Array(1024 * 1024 + 1)), {
+    code: "tooLarge",
+    message: "a command has at most 1048576 bytes, this one has 1048577",
+  });
+});
+
 test("options: what cannot be meant is refused, and the connection serves the others", async (t) => {
   const { client, nodes } = await groupOf(t);
   await client.put("k", "v");

@@ -66,12 +66,12 @@ export class HeldLeases {
   async #check({ id, signal }: ClientLease): Promise<void> {
     const request = callRequest("LeaseTimeToLive", {
       verb: "lease check",
-      say: () => ({ leaseId: id, keys: false }),
+      fields: () => ({ leaseId: id, keys: false }),
       read: ({ ttlMs }) => ({ isOver: ttlMs === null }),
     });
     this.#inFlight.add(id);
     try {
-      const { isOver } = await this.#calls.callAnyway(
+      const { isOver } = await this.#calls.callUnthrottled(
         { timeoutMs: this.#calls.timeoutMs, signal },
         request,
       );

@@ -39,7 +39,7 @@ export class LeaseCalls {
     const granted = await this.#calls.write(0, this.#calls.limitsOf(passed), (session) =>
       callRequest("LeaseGrant", {
         verb: "lease grant",
-        say: () => {
+        fields: () => {
           sinceMs = Math.min(sinceMs, stack.nowMs());
           return { leaseId, ttlMs: wantedMs, session: session() };
         },
@@ -68,7 +68,7 @@ export class LeaseCalls {
       await this.#calls.write(0, limits, (session) =>
         callRequest("LeaseRevoke", {
           verb: "lease revocation",
-          say: () => ({ leaseId, session: session() }),
+          fields: () => ({ leaseId, session: session() }),
           read: (reply) => {
             this.#calls.saw(reply.revision);
             return true;
@@ -89,7 +89,7 @@ export class LeaseCalls {
       limits,
       callRequest("LeaseKeepAlive", {
         verb: "keep-alive",
-        say: () => ({ leaseId }),
+        fields: () => ({ leaseId }),
         read: (reply) => ({ ttlMs: reply.ttlMs }),
       }),
     );
@@ -109,7 +109,7 @@ export class LeaseCalls {
         limits,
         callRequest("LeaseTimeToLive", {
           verb: "lease lookup",
-          say: () => ({ leaseId, keys: wantsKeys, ...page }),
+          fields: () => ({ leaseId, keys: wantsKeys, ...page }),
           read: (found) => ({ ...found, keys: found.keys.map((key) => new Uint8Array(key)) }),
         }),
       );
@@ -127,7 +127,7 @@ export class LeaseCalls {
       limits,
       callRequest("Leases", {
         verb: "lease listing",
-        say: () => ({ acceptsJoined: true as const }),
+        fields: () => ({ acceptsJoined: true as const }),
         read: ({ leases }) => leases,
       }),
     );

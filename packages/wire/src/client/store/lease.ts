@@ -175,7 +175,7 @@ export class ClientLease implements Lease, ClientPart {
     let sent = { sinceMs: this.#nowMs(), clockGapMs: this.#clockGapMs };
     const request = callRequest("LeaseKeepAlive", {
       verb: "keep-alive",
-      say: () => {
+      fields: () => {
         sent = { sinceMs: this.#nowMs(), clockGapMs: clockGapOf(platform) };
         return { leaseId: this.id };
       },
@@ -184,9 +184,9 @@ export class ClientLease implements Lease, ClientPart {
     const leftMs = Math.max(1, this.#endsAtMs - sent.sinceMs);
     this.#isKeeping = true;
     try {
-      const { ttlMs } = await this.#calls.callAnyway(
+      const { ttlMs } = await this.#calls.callUnthrottled(
         { timeoutMs: leftMs, signal: this.#controller.signal },
-        { ...request, attemptOfMs: Math.min(this.#calls.timeoutMs, leftMs) },
+        { ...request, attemptBaseMs: Math.min(this.#calls.timeoutMs, leftMs) },
       );
       if (ttlMs === 0) this.end(leaseLost(`lease ${this.id} was revoked or has expired`));
       else if (!this.#controller.signal.aborted) this.#renew({ ...sent, ttlMs });

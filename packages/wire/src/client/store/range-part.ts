@@ -22,7 +22,7 @@ export function readPart(
       : ({ consistency: "stale", maxStalenessMs: null } as const);
   const request = callRequest("Range", {
     verb: "range",
-    say: () => ({ ...selection, ...freshness, minRevision: first ?? calls.revision }),
+    fields: () => ({ ...selection, ...freshness, minRevision: first ?? calls.revision }),
     read: (reply) => {
       calls.saw(reply.revision);
       return reply;

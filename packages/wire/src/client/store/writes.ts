@@ -85,7 +85,7 @@ export class Writes {
     return this.#calls.write(keyBytes.byteLength, limits, (session) =>
       callRequest("Delete", {
         verb: "delete",
-        say: () => ({ key: keyBytes, ifRevision, session: session() }),
+        fields: () => ({ key: keyBytes, ifRevision, session: session() }),
         read: (reply) => {
           this.#calls.saw(reply.revision);
           return { ...positionOf(reply), deleted: reply.deleted };
@@ -135,7 +135,7 @@ export class Writes {
     return this.#calls.write(0, limits, (session) =>
       callRequest("Compact", {
         verb: "compaction",
-        say: () => ({ compactRevision, session: session() }),
+        fields: () => ({ compactRevision, session: session() }),
         read: (reply) => {
           this.#calls.saw(reply.revision);
           return { revision: reply.revision };
@@ -146,14 +146,14 @@ export class Writes {
 
   /** Uses no session: an application's results are not cached for retries. */
   apply(command: ByteSource, options: RequestOptions): Promise<Uint8Array> {
-    const bytes = valueArgument(command);
+    const bytes = valueArgument(command, "command");
     const limits = this.#calls.limitsOf(new PassedOptions(options, REQUEST_OPTIONS));
     return this.#calls.call(
       bytes.byteLength,
       limits,
       callRequest("Apply", {
         verb: "command",
-        say: () => ({ command: bytes }),
+        fields: () => ({ command: bytes }),
         read: ({ answer }) => answer.slice(),
       }),
     );
@@ -213,7 +213,7 @@ export class Writes {
     return await this.#calls.write(transactionBytes(transaction), limits, (session) =>
       callRequest("Txn", {
         verb,
-        say: () => ({ transaction, session: session() }),
+        fields: () => ({ transaction, session: session() }),
         read: (reply) => {
           this.#calls.saw(reply.revision);
           const outcome = outcomeOf(own, reply.answer);

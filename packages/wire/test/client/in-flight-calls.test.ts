@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import type { NetworkStack } from "@quorate/wire/net";
-import type { TimedCall } from "../../src/client/calls-under-way.ts";
-import { CallsUnderWay } from "../../src/client/calls-under-way.ts";
+import type { TimedCall } from "../../src/client/in-flight-calls.ts";
+import { InFlightCalls } from "../../src/client/in-flight-calls.ts";
 
 /** Wakes at these times, one after the other. */
 function callAt(...timesMs: readonly number[]): TimedCall & { readonly wokenMs: number[] } {
@@ -20,7 +20,7 @@ function callAt(...timesMs: readonly number[]): TimedCall & { readonly wokenMs: 
   };
 }
 
-test("CallsUnderWay: one timer wakes each call when it is due, and never waits for no time", () => {
+test("InFlightCalls: one timer wakes each call when it is due, and never waits for no time", () => {
   let nowMs = 0;
   const waits: { readonly atMs: number; readonly fn: () => void; isCanceled: boolean }[] = [];
   const after: NetworkStack["after"] = (delayMs, fn) => {
@@ -29,7 +29,7 @@ test("CallsUnderWay: one timer wakes each call when it is due, and never waits f
     waits.push(wait);
     return { cancel: () => void (wait.isCanceled = true), unref: () => undefined };
   };
-  const calls = new CallsUnderWay({ after, nowMs: () => nowMs } as NetworkStack);
+  const calls = new InFlightCalls({ after, nowMs: () => nowMs } as NetworkStack);
   const [late, early] = [callAt(50, 50 + 1e-9), callAt(20, 60)];
   for (const call of [late, early]) {
     calls.add(call);

@@ -3,31 +3,32 @@ import { SequenceMap } from "../protocol/sequence-map.ts";
 import { afterLong } from "./long-timer.ts";
 import type { RequestError } from "./request-error.ts";
 
-/** A call, whatever its result. */
+/** A call of any result type. */
 export interface Interruptible {
-  /** Ends it before its time, with what is known of its outcome. */
+  /** Fails the call early, with what is known of its outcome. */
   interrupt(code: "canceled" | "closed", why: string): void;
-  /** The error for a caller who has waited for `timeoutMs`. The call itself goes on. */
+  /** The error for a caller that has waited for `timeoutMs`. The call itself continues. */
   overdue(timeoutMs: number): RequestError;
 }
 
-/** A call that has to look after itself at times. */
+/** A call with deadlines, driven by the shared timer. */
 export interface TimedCall extends Interruptible {
-  /** When it wants to be woken next, by the stack's clock; Infinity: never. */
+  /** When to wake the call next, on the stack's clock. Infinity: never. */
   readonly dueMs: number;
-  /** Its time has come. */
+  /** Called once `dueMs` has passed. */
   wake(nowMs: number): void;
-  /** Fails it, unless it is about one node. */
+  /** Fails the call, unless it is pinned to one node. */
   historyChanged(why: string): void;
 }
 
 const PAUSE_MIN_MS = 1;
 
 /**
- * All calls of one client, with one timer for their times: two for each call would cost more than sending
- * it. The timer alone does not keep a process from ending: what a call waits for does.
+ * The in-flight calls of one client. They share one timer, because two timers per call would cost
+ * more than sending the request. The timer does not keep the process alive; whatever a call waits
+ * for does.
  */
-export class CallsUnderWay {
+export class InFlightCalls {
   readonly #stack: NetworkStack;
   readonly #calls = new SequenceMap<TimedCall>();
   #lastNumber = 0;
@@ -38,7 +39,7 @@ export class CallsUnderWay {
     this.#stack = stack;
   }
 
-  /** Returns the number by which it is deleted. */
+  /** Returns the key for {@link delete}. */
   add(call: TimedCall): number {
     this.#lastNumber += 1;
     this.#calls.set(this.#lastNumber, call);
@@ -49,12 +50,12 @@ export class CallsUnderWay {
     this.#calls.delete(number);
   }
 
-  /** A call that was added wants to be woken then: perhaps sooner than all others. */
+  /** Makes sure that the timer fires by `dueMs`. */
   expect(dueMs: number, nowMs: number): void {
     if (dueMs >= this.#timerMs) return;
     this.#timer?.cancel();
     this.#timerMs = dueMs;
-    // Not sooner: a clock that has not moved since would find the same call due, again and again.
+    // The minimum delay prevents a busy loop while the clock has not advanced.
     const delayMs = Math.max(PAUSE_MIN_MS, dueMs - nowMs);
     this.#timer = afterLong(this.#stack, delayMs, () => this.#wake());
     this.#timer.unref();
