@@ -1,0 +1,51 @@
+import type { NodeId, Role } from "@quorate/wire";
+
+/** An election or a write, from the nodes' traces, in causal order. */
+export interface Episode {
+  readonly kind: "election" | "write";
+  readonly title: string;
+  /** When it happened, on the dashboard's clock. */
+  readonly atMs: number;
+  /** Every node that was a member or took part, with or without a trace. Sorted. */
+  readonly nodes: readonly NodeId[];
+  /** Never empty. */
+  readonly steps: readonly Step[];
+  readonly gaps: readonly Gap[];
+}
+
+/** A trace that is missing or incomplete, as a sentence. */
+export interface Gap {
+  readonly nodeId: NodeId;
+  readonly text: string;
+}
+
+export interface Step {
+  /** One plain sentence. */
+  readonly sentence: string;
+  /** The node whose trace shows it. */
+  readonly nodeId: NodeId;
+  /** Since the first step, as far as the traces tell. It never decreases. */
+  readonly offsetMs: number | null;
+  readonly message: StepMessage | null;
+  /** After the step. A node without a trace is absent. */
+  readonly states: ReadonlyMap<NodeId, NodeSnapshot>;
+}
+
+export interface StepMessage {
+  /** Null: the client. */
+  readonly from: NodeId | null;
+  readonly to: NodeId | null;
+  readonly label: string;
+  readonly verdict: "request" | "granted" | "refused" | "lost";
+}
+
+export interface NodeSnapshot {
+  readonly role: Role;
+  readonly term: number;
+  readonly votedFor: NodeId | null;
+  /** The votes of a candidate, or the pre-votes of a pre-candidate. */
+  readonly votes: { readonly from: readonly NodeId[]; readonly needed: number } | null;
+  readonly lastIndex: number;
+  readonly commitIndex: number;
+  readonly isVoter: boolean;
+}
