@@ -89,8 +89,8 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
   {
     rule: 64,
     name: "only-the-agreed-address",
-    file: "packages/node/src/transport/peer-places.ts",
-    find: "[this.#newest, this.#reached, agreed, this.#advertised, told]",
-    replace: "[agreed ?? told]",
+    file: "packages/node/src/transport/address-candidates.ts",
+    find: "[this.#newest, this.#reached, configured, this.#advertised, startup]",
+    replace: "[configured ?? startup]",
   },
 ];

@@ -7,7 +7,7 @@ import { Gates } from "./gates.ts";
 import { FaultyDisk } from "./faulty-disk.ts";
 
 /** The ways in which an injected fault can terminate the node's process. */
-export interface Endings {
+export interface ExitHandlers {
   /** Exits immediately, without notifying peers or clients. */
   crash(): void;
   /** Exits as after a failed write. */
@@ -18,7 +18,7 @@ export interface AimedFaultsOptions {
   readonly nodeId: NodeId;
   readonly clock: Clock;
   readonly storage: Storage;
-  readonly endings: Endings;
+  readonly exits: ExitHandlers;
   readonly setLinks: (links: readonly WeakLink[]) => void;
   readonly emit: (draft: EventDraft) => void;
 }
@@ -38,12 +38,12 @@ export class AimedFaults {
   #isStopped = false;
 
   constructor(options: AimedFaultsOptions) {
-    const { storage, clock, endings } = options;
+    const { storage, clock, exits } = options;
     this.#options = options;
-    this.disk = new FaultyDisk(storage, clock, (error) => endings.failDisk(error));
+    this.disk = new FaultyDisk(storage, clock, (error) => exits.failDisk(error));
     this.gates = new Gates((gate) => {
       this.#emit(gate, "bad", `${describeFault(gate)}: now`);
-      endings.crash();
+      exits.crash();
     });
   }
 

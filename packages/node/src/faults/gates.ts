@@ -20,7 +20,7 @@ export class Gates {
     this.#crash = crash;
   }
 
-  get areNone(): boolean {
+  get isEmpty(): boolean {
     return this.#gates.length === 0;
   }
 
@@ -63,13 +63,13 @@ export class Gates {
         transport.start({
           ...handlers,
           onMessage: (from, message) => {
-            if (this.areNone) handlers.onMessage(from, message);
+            if (this.isEmpty) handlers.onMessage(from, message);
             else this.meet("from", from, message, (passed) => handlers.onMessage(from, passed));
           },
         });
       },
       send: (to, message) => {
-        if (this.areNone) transport.send(to, message);
+        if (this.isEmpty) transport.send(to, message);
         else this.meet("to", to, message, (passed) => transport.send(to, passed));
       },
       sendBulk: (to, message) =>

@@ -23,7 +23,7 @@ export interface HousekeeperOptions {
   /**
    * Whether the disk accepts writes. If not, nothing is proposed, to avoid adding to its backlog.
    */
-  readonly takesWrites: () => boolean;
+  readonly acceptsWrites: () => boolean;
   readonly random: Random;
   /** The highest store level that every member is known to support. */
   readonly supportedLevel: () => StoreLevel;
@@ -115,8 +115,8 @@ export class Housekeeper implements DriverObserver<KvResult> {
 
   /** Does not wait for other proposals: clients detect a restore only if the epoch precedes new writes. */
   #beginEpoch(term: Term): void {
-    const { proposer, random, takesWrites } = this.#options;
-    if (!takesWrites()) return;
+    const { proposer, random, acceptsWrites } = this.#options;
+    if (!acceptsWrites()) return;
     this.#epochTerm = term;
     proposer.propose({ kind: "beginEpoch", id: randomId(random) }, null, ({ kind }) => {
       if (kind !== "applied" && this.#epochTerm === term) this.#epochTerm = 0;
@@ -205,8 +205,8 @@ export class Housekeeper implements DriverObserver<KvResult> {
   }
 
   #propose(command: HousekeepingCommand): void {
-    const { proposer, takesWrites } = this.#options;
-    if (this.#isProposing || !takesWrites()) return;
+    const { proposer, acceptsWrites } = this.#options;
+    if (this.#isProposing || !acceptsWrites()) return;
     this.#isProposing = true;
     proposer.propose(command, null, () => {
       this.#isProposing = false;

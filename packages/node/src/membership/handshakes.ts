@@ -4,7 +4,7 @@ import type { Connection } from "@quorate/wire/net";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { LiveView, RaftView } from "../raft/index.ts";
-import { Acquaintances } from "../transport/acquaintances.ts";
+import { BootstrapPeers } from "../transport/bootstrap-peers.ts";
 import type { PeerStart } from "../transport/peer-admission.ts";
 import { Admission } from "../transport/peer-admission.ts";
 import type { EventDraft } from "../reports/event-text.ts";
@@ -28,13 +28,13 @@ export interface HandshakesOptions {
   readonly rememberPeer: (id: NodeId, start: PeerStart, done: () => void) => void;
   readonly emit: (event: EventDraft) => void;
   /** The hello of a peer's current inbound connection, or null. */
-  readonly callOf: (id: NodeId) => Hello | null;
+  readonly inboundHelloOf: (id: NodeId) => Hello | null;
   /** Repeats the handshake with every peer. */
-  readonly greetAgain: () => void;
+  readonly repeatHandshakes: () => void;
   /**
-   * Closes the connections in both directions with every peer for which `judge` returns a refusal.
+   * Closes the connections in both directions with every peer for which `validate` returns a refusal.
    */
-  readonly recheck: (judge: (hello: Hello) => HelloRefused | null) => void;
+  readonly recheck: (validate: (hello: Hello) => HelloRefused | null) => void;
 }
 
 /**
@@ -44,7 +44,7 @@ export interface HandshakesOptions {
 export class Handshakes {
   readonly #options: HandshakesOptions;
   readonly #admission: Admission;
-  readonly #acquaintances: Acquaintances;
+  readonly #bootstrapPeers: BootstrapPeers;
   readonly #events: RefusalEvents;
   /**
    * A peer reported the removal. The leader that removed this node may have failed before notifying
@@ -55,18 +55,18 @@ export class Handshakes {
   #mayJoin = true;
 
   constructor(options: HandshakesOptions) {
-    const { identity, view, clock, peerStart, rememberPeer, emit, greetAgain } = options;
+    const { identity, view, clock, peerStart, rememberPeer, emit, repeatHandshakes } = options;
     const { clusterId, nodeId, incarnation } = identity;
     this.#options = options;
     this.#events = new RefusalEvents(emit);
-    this.#acquaintances = new Acquaintances({ id: nodeId, incarnation }, () => {
-      clock.soon(greetAgain);
+    this.#bootstrapPeers = new BootstrapPeers({ id: nodeId, incarnation }, () => {
+      clock.soon(repeatHandshakes);
     });
     this.#admission = new Admission({
       clusterId,
       nodeId,
       members: () => ({ ...knownMembersOf(view()), level: options.store.level }),
-      acquaintances: () => this.#newcomers(),
+      bootstrapPeers: () => this.#peersIfBootstrapping(),
       peerStart,
       rememberPeer: (id, start) => new Promise((resolve) => rememberPeer(id, start, resolve)),
     });
@@ -75,25 +75,25 @@ export class Handshakes {
   /** The hello for the peer `to`, or for an inbound connection (null). */
   hello(to: NodeId | null, bulk: boolean): Hello {
     const { identity, bootNumber, view } = this.#options;
-    const acquaintances = this.#newcomers()?.all ?? this.#expected(to);
+    const acquaintances = this.#peersIfBootstrapping()?.all ?? this.#expected(to);
     const { joined } = this.#admission;
     return helloOf({ identity, bootNumber, view: view(), joined, acquaintances }, to, bulk);
   }
 
   /** The reply to the `hello` of an inbound connection. */
-  async answer(hello: Hello): Promise<Hello | HelloRefused> {
+  async replyTo(hello: Hello): Promise<Hello | HelloRefused> {
     const refusal = await this.#admission.check(hello);
     if (refusal === null) {
       const own = this.hello(null, false);
       return wantsHistory(hello) ? { ...own, epochs: this.#options.store.epochs } : own;
     }
-    if (hello.role === "peer") this.#events.refusesCallOf(hello.from, refusal);
+    if (hello.role === "peer") this.#events.refusesInbound(hello.from, refusal);
     if (refusal.code === "otherHistory") {
       // Also close connections that were made to it before its history was known. The real member
       // of that name has another incarnation, and stays connected.
-      const isIt = ({ from, incarnation }: Hello): boolean =>
+      const isSameServer = ({ from, incarnation }: Hello): boolean =>
         from === hello.from && incarnation === hello.incarnation;
-      this.#options.recheck((known) => (isIt(known) ? refusal : null));
+      this.#options.recheck((known) => (isSameServer(known) ? refusal : null));
     }
     return refusal;
   }
@@ -114,14 +114,14 @@ export class Handshakes {
   /**
    * Validates the `hello` that an outbound connection got in reply. Returns the refusal, or null.
    */
-  judge(hello: Hello): HelloRefused | null {
-    return this.#admission.checkAnswer(hello);
+  validateOutbound(hello: Hello): HelloRefused | null {
+    return this.#admission.checkOutbound(hello);
   }
 
   /** `byPeer` is true if `peer` refused this node, and false if this node refused `peer`. */
   refused(peer: NodeId, refusal: HelloRefused, byPeer: boolean): void {
     if (!byPeer) {
-      this.#events.refusesAnswerOf(peer, refusal);
+      this.#events.refusesOutbound(peer, refusal);
       return;
     }
     this.#events.refusedBy(peer, refusal);
@@ -137,9 +137,9 @@ export class Handshakes {
   received(from: NodeId, { type }: RaftMessage): void {
     if (!this.#mayJoin || (type !== "AppendEntries" && type !== "InstallSnapshot")) return;
     this.#mayJoin = this.#admission.joined === null && this.#options.view().lastLogIndex === 0;
-    const call = this.#mayJoin ? this.#options.callOf(from) : null;
-    if (call?.origin === undefined) return;
-    this.#admission.join(call);
+    const hello = this.#mayJoin ? this.#options.inboundHelloOf(from) : null;
+    if (hello?.origin === undefined) return;
+    this.#admission.join(hello);
     this.recheckPeers();
   }
 
@@ -165,9 +165,9 @@ export class Handshakes {
   }
 
   /** Null once the cluster is established, and its history determines who belongs to it. */
-  #newcomers(): Acquaintances | null {
+  #peersIfBootstrapping(): BootstrapPeers | null {
     const { bootNumber, view } = this.#options;
-    return bootNumber === 1 && view().origin === null ? this.#acquaintances : null;
+    return bootNumber === 1 && view().origin === null ? this.#bootstrapPeers : null;
   }
 }
 

@@ -68,9 +68,9 @@ export function peersOf(
     .filter((id) => id !== nodeId)
     .toSorted()
     .flatMap((id) => {
-      const told = startupAddressOf(id);
-      const address = addressIn(configuration, id) ?? told;
-      return address === null ? [] : [{ id, address, told }];
+      const startupAddress = startupAddressOf(id);
+      const address = addressIn(configuration, id) ?? startupAddress;
+      return address === null ? [] : [{ id, address, told: startupAddress }];
     });
 }
 

@@ -10,7 +10,9 @@ export interface OriginKeeperOptions {
   readonly incarnation: Incarnation;
   readonly random: Random;
   /** A member's hello on the current outbound connection to it, or null. */
-  readonly answerOf: (id: NodeId) => Pick<Hello, "incarnation" | "capabilities" | "origin"> | null;
+  readonly outboundHelloOf: (
+    id: NodeId,
+  ) => Pick<Hello, "incarnation" | "capabilities" | "origin"> | null;
   /** Proposes an origin. Does nothing if that is not possible now. */
   readonly mint: (origin: Origin) => void;
   /** Called when this node learns the origin of its history. */
@@ -38,16 +40,16 @@ export class OriginKeeper implements DriverObserver {
 
   /** Null unless every member is known to support origins. */
   #originFor({ configuration }: RaftView): Origin | null {
-    const { nodeId, incarnation, answerOf } = this.#options;
+    const { nodeId, incarnation, outboundHelloOf } = this.#options;
     const founders: Founder[] = [];
     let known: string | null = null;
     for (const id of allMembers(configuration)) {
-      const answer = id === nodeId ? null : answerOf(id);
-      const directory = id === nodeId ? incarnation : (answer?.incarnation ?? null);
-      const canRead = id === nodeId || answer?.capabilities.includes(ORIGIN_CAPABILITY) === true;
+      const hello = id === nodeId ? null : outboundHelloOf(id);
+      const directory = id === nodeId ? incarnation : (hello?.incarnation ?? null);
+      const canRead = id === nodeId || hello?.capabilities.includes(ORIGIN_CAPABILITY) === true;
       if (directory === null || !canRead) return null;
       founders.push({ id, incarnation: directory });
-      known ??= answer?.origin ?? null;
+      known ??= hello?.origin ?? null;
     }
     // A member that remembers an origin was down while all others were downgraded to early 0.1.
     return { id: known ?? drawId(this.#options.random), founders };

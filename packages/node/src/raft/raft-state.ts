@@ -129,7 +129,7 @@ export class RaftState {
     this.log = new RaftLog(beforeFirst, entries);
     const base = { index: snapshot.configurationIndex, configuration: snapshot.configuration };
     this.configurations = new ConfigurationLog(codec, base, entries);
-    assert(this.log.lastTerm <= this.currentTerm, "the log is of a later term than currentTerm");
+    assert(this.log.lastTerm <= this.currentTerm, "lastLogTerm exceeds currentTerm");
     assert(
       beforeFirst.index <= snapshot.lastIncludedIndex &&
         snapshot.lastIncludedIndex <= this.log.lastIndex,

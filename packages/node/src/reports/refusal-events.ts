@@ -30,12 +30,12 @@ export class RefusalEvents {
   }
 
   /** This node connected to `peer`, and rejected the server that replied. */
-  refusesAnswerOf(peer: NodeId, refusal: HelloRefused): void {
+  refusesOutbound(peer: NodeId, refusal: HelloRefused): void {
     this.#report(peer, `refused the handshake reply of ${peer}`, refusal);
   }
 
   /** `peer` connected and was rejected. It keeps retrying, so each reason is reported once. */
-  refusesCallOf(peer: NodeId, refusal: HelloRefused): void {
+  refusesInbound(peer: NodeId, refusal: HelloRefused): void {
     if (!PERMANENT.includes(refusal.code) || this.#reported.get(peer) === refusal.message) return;
     this.#reported.delete(peer);
     this.#reported.set(peer, refusal.message);

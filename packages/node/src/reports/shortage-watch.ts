@@ -15,7 +15,7 @@ export class ShortageWatch {
   }
 
   /** Cheap enough to call after every step. */
-  look(): void {
+  check(): void {
     const shortage = this.#shortage();
     const what = shortage?.what ?? null;
     if (what === this.#reported) return;

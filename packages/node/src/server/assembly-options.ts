@@ -3,7 +3,7 @@ import type { NetworkStack } from "@quorate/wire/net";
 import type { Policy } from "../service/request-context.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import type { CreateCore } from "../driver/raft-driver.ts";
-import type { Endings } from "../faults/aimed-faults.ts";
+import type { ExitHandlers } from "../faults/aimed-faults.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
@@ -85,7 +85,7 @@ export interface NodeAssemblyOptions {
   /** Lets clients inject faults. */
   readonly allowFaults: boolean;
   /** Absent if the node has no process of its own. It then accepts no aimed faults. */
-  readonly endings?: Endings;
+  readonly exits?: ExitHandlers;
   /**
    * Without a boundary, an exception terminates the process. With one, `clock` must be the
    * boundary's.

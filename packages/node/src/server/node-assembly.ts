@@ -216,7 +216,7 @@ export class NodeAssembly {
       // `begin` sets the peers from the core's configuration before the transport starts.
       peers: [],
       helloTo: (peer, bulk) => this.#handshakes.hello(peer, bulk),
-      judge: (answer) => this.#handshakes.judge(answer),
+      judge: (hello) => this.#handshakes.validateOutbound(hello),
       limits: links,
       clock,
       random,
@@ -239,13 +239,13 @@ export class NodeAssembly {
   }
 
   #createAimedFaults(): AimedFaults | null {
-    const { identity, clock, directory, allowFaults, endings } = this.#options;
-    if (!allowFaults || endings === undefined) return null;
+    const { identity, clock, directory, allowFaults, exits } = this.#options;
+    if (!allowFaults || exits === undefined) return null;
     return new AimedFaults({
       nodeId: identity.nodeId,
       clock,
       storage: directory,
-      endings,
+      exits,
       setLinks: (links) => this.#faults.setAimed(links),
       emit: (draft) => this.telemetry.emit(draft),
     });
@@ -320,7 +320,7 @@ export class NodeAssembly {
   async #replyToHello(hello: Hello): Promise<Hello | HelloRefused> {
     // An injected partition also drops the reply to a hello.
     if (hello.role === "peer" && this.transport.isCutOff(hello.from)) await never();
-    return await this.#handshakes.answer(hello);
+    return await this.#handshakes.replyTo(hello);
   }
 
   #onConnection(connection: Connection): ConnectionHandlers {
@@ -392,7 +392,7 @@ export class NodeAssembly {
       onReceived: (from, message) => this.#handshakes.received(from, message),
       onStep: (view) => {
         this.#roster.membership.observe(view);
-        this.#shortages.look();
+        this.#shortages.check();
         this.#serving.observe(view);
       },
     });
@@ -410,9 +410,9 @@ export class NodeAssembly {
       peerStart: (id) => directory.peerIdentity(id),
       rememberPeer: (id, start, done) => directory.rememberPeer(id, start, done),
       emit: (event) => this.telemetry.emit(event),
-      callOf: (id) => this.transport.callOf(id),
-      greetAgain: () => this.transport.greetAgain(),
-      recheck: (judge) => this.transport.recheck(judge),
+      inboundHelloOf: (id) => this.transport.callOf(id),
+      repeatHandshakes: () => this.transport.greetAgain(),
+      recheck: (validate) => this.transport.recheck(validate),
     });
   }
 
@@ -422,7 +422,7 @@ export class NodeAssembly {
       nodeId,
       incarnation,
       random: this.#options.random,
-      answerOf: (id) => this.transport.answerOf(id),
+      outboundHelloOf: (id) => this.transport.answerOf(id),
       mint: (origin) => this.driver.mintOrigin(origin),
       onKnown: () => {
         this.#handshakes.recheckPeers();

@@ -165,7 +165,7 @@ export class QuorateServer {
       storeLimits: config.storeLimits ?? STORE_LIMITS,
       allowFaults: config.allowFaults,
       policy: dependencies.policy,
-      endings: {
+      exits: {
         crash: () => process.kill(process.pid, "SIGKILL"),
         failDisk: dependencies.onFailure ?? abort,
       },

@@ -78,7 +78,7 @@ export class ServingAssembly {
       clock,
       clusterClock: this.router.clusterClock,
       limits: replica.storeLimits,
-      takesWrites: () => replica.storageState() === "ok",
+      acceptsWrites: () => replica.storageState() === "ok",
       random: options.random,
       supportedLevel: () => this.#supportedLevel(),
     });

@@ -173,7 +173,7 @@ export class RequestRouter {
   /** Calls `reply` once, now or later. */
   handle(request: UnaryRequest, reply: Reply, context: RequestContext): void {
     const { gates } = this.#options;
-    if (gates === undefined || gates.areNone) this.#route(request, reply, context);
+    if (gates === undefined || gates.isEmpty) this.#route(request, reply, context);
     else this.#routeThrough(gates, request, reply, context);
   }
 

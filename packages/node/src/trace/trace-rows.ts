@@ -91,9 +91,9 @@ export function writeMessage(cells: Cells, message: RaftMessage): void {
       END,
     );
   } else {
-    const told =
+    const recorded =
       message.type === "InstallSnapshot" ? { ...message, data: message.data.length } : message;
-    cells.push(message.type, JSON.stringify(told), END);
+    cells.push(message.type, JSON.stringify(recorded), END);
   }
 }
 
@@ -128,6 +128,8 @@ export function messageOf([type, ...cells]: Row): RaftMessage {
       round,
     } as RaftMessage;
   }
-  const told = JSON.parse(String(cells[0])) as RaftMessage;
-  return told.type === "InstallSnapshot" ? { ...told, data: blankBytes(Number(told.data)) } : told;
+  const recorded = JSON.parse(String(cells[0])) as RaftMessage;
+  return recorded.type === "InstallSnapshot"
+    ? { ...recorded, data: blankBytes(Number(recorded.data)) }
+    : recorded;
 }

@@ -1,6 +1,6 @@
 import type { ClusterId, Hello, HelloRefused, LogIndex, NodeId, OriginId } from "@quorate/wire";
 import { PROTOCOL_VERSION } from "@quorate/wire";
-import type { Acquaintances } from "./acquaintances.ts";
+import type { BootstrapPeers } from "./bootstrap-peers.ts";
 import type { OwnHistory } from "./same-history.ts";
 import { refuseHistory } from "./same-history.ts";
 
@@ -27,7 +27,7 @@ export interface AdmissionRules {
    */
   peerStart(id: NodeId): PeerStart | null;
   /** The nodes known during bootstrap; null afterwards. */
-  acquaintances(): Acquaintances | null;
+  bootstrapPeers(): BootstrapPeers | null;
   /** Resolves once the record is durable. The peer must not get a reply before that. */
   rememberPeer(id: NodeId, start: PeerStart): Promise<void>;
 }
@@ -52,7 +52,7 @@ export class Admission {
     const refusal = this.#checkTarget(hello);
     if (refusal !== null || hello.role !== "peer") return refusal;
     const answer = this.#checkMember(hello) ?? this.#checkStart(hello);
-    if (answer === null || answer instanceof Promise) this.#rules.acquaintances()?.learn(hello);
+    if (answer === null || answer instanceof Promise) this.#rules.bootstrapPeers()?.learn(hello);
     return answer;
   }
 
@@ -75,9 +75,9 @@ export class Admission {
    * Validates the Hello that a dialed node replied with. That node checks this one in the same way,
    * but an older version would accept it without the check.
    */
-  checkAnswer(hello: Hello): HelloRefused | null {
+  checkOutbound(hello: Hello): HelloRefused | null {
     const refusal = this.#checkHistory(hello);
-    if (refusal === null) this.#rules.acquaintances()?.learn(hello);
+    if (refusal === null) this.#rules.bootstrapPeers()?.learn(hello);
     return refusal;
   }
 
@@ -108,7 +108,7 @@ export class Admission {
   }
 
   /**
-   * As {@link checkAnswer}, for an open connection. A peer that connected without entries may have
+   * As {@link checkOutbound}, for an open connection. A peer that connected without entries may have
    * some now.
    */
   checkAgain(hello: Hello): HelloRefused | null {
@@ -120,7 +120,7 @@ export class Admission {
     const before = this.#rules.peerStart(hello.from);
     const wasAdmitted = before !== null && before.incarnation === hello.incarnation;
     const own = { clusterId, nodeId, joined: this.joined, ...this.#rules.members() };
-    return this.#rules.acquaintances()?.refuse(hello) ?? refuseHistory(own, hello, wasAdmitted);
+    return this.#rules.bootstrapPeers()?.refuse(hello) ?? refuseHistory(own, hello, wasAdmitted);
   }
 
   #checkMember(hello: Hello): HelloRefused | null {

@@ -7,7 +7,7 @@ import { DialRounds } from "./dial-rounds.ts";
 import type { PeerLinkLimits } from "./link-limits.ts";
 import type { PeerStart } from "./peer-admission.ts";
 import { PeerOutbox } from "./peer-outbox.ts";
-import type { PeerPlaces } from "./peer-places.ts";
+import type { AddressCandidates } from "./address-candidates.ts";
 import { isSameServer } from "./same-server.ts";
 
 /** Notifications from a {@link PeerLink} to its transport. */
@@ -40,13 +40,13 @@ export interface PeerLinkOptions {
   readonly lost: () => LostDirections;
   readonly peer: NodeId;
   /** Shared by all links to the peer. */
-  readonly places: PeerPlaces;
+  readonly candidates: AddressCandidates;
   /** Builds the Hello for each new connection. */
   readonly hello: () => Hello;
   /** The start with which the peer was last admitted; null if it has never connected. */
   readonly start: () => PeerStart | null;
   /** Validates the Hello that the dialed node replied with. */
-  readonly judge: (answer: Hello) => HelloRefused | null;
+  readonly validate: (hello: Hello) => HelloRefused | null;
   readonly limits: PeerLinkLimits;
   readonly clock: Clock;
   readonly random: Random;
@@ -110,7 +110,7 @@ export class PeerLink {
   }
 
   /** The peer's Hello on the current connection, or null. */
-  get answer(): Hello | null {
+  get remoteHello(): Hello | null {
     return this.#connection?.remoteHello ?? null;
   }
 
@@ -148,7 +148,7 @@ export class PeerLink {
    * Reconnects to send an updated Hello, without notifying the transport. Raft retransmits any
    * messages that are lost in between.
    */
-  greetAgain(): void {
+  repeatHandshake(): void {
     const connection = this.#connection;
     if (connection === null && this.#attempt === null) return;
     this.#connection = null;
@@ -196,9 +196,9 @@ export class PeerLink {
   }
 
   /** Validates the peer's Hello again, and closes the connection if it is now rejected. */
-  recheck(judge: (answer: Hello) => HelloRefused | null): void {
+  recheck(validate: (hello: Hello) => HelloRefused | null): void {
     const connection = this.#connection;
-    if (connection === null || judge(connection.remoteHello) === null) return;
+    if (connection === null || validate(connection.remoteHello) === null) return;
     connection.destroy(
       new ConnectionError("closed", connection.remoteAddress, {
         message: `${this.#options.peer} turned out to belong to a different cluster history`,
@@ -223,8 +223,8 @@ export class PeerLink {
 
   #dial(): void {
     if (!this.#isOpen) return;
-    const { hello, limits, dialer, places } = this.#options;
-    const address = this.#connection === null ? places.next : places.wanted;
+    const { hello, limits, dialer, candidates } = this.#options;
+    const address = this.#connection === null ? candidates.next : candidates.wanted;
     if (address === null || address === this.address) return;
     if (this.#isCut()) {
       this.#redialAfter(limits.connectTimeoutMs);
@@ -262,8 +262,8 @@ export class PeerLink {
   }
 
   #connected(connection: Connection): void {
-    const { places, lost, events, limits, judge } = this.#options;
-    const refusal = judge(connection.remoteHello);
+    const { candidates, lost, events, limits, validate } = this.#options;
+    const refusal = validate(connection.remoteHello);
     if (refusal !== null) {
       connection.close();
       this.#ownRefusal = refusal;
@@ -281,7 +281,7 @@ export class PeerLink {
     // The peer ignores messages still in flight on the old connection. Raft retransmits them.
     before?.close();
     connection.lose(lost());
-    places.markReached(connection.remoteAddress);
+    candidates.markReached(connection.remoteAddress);
     this.#rounds.restart();
     this.#lossOpen = false;
     this.#refusal = null;
@@ -289,7 +289,7 @@ export class PeerLink {
     if (!this.#isRepeatingHandshake) events.onConnected(connection);
     this.#isRepeatingHandshake = false;
     for (const message of this.#held.splice(0)) this.send(message);
-    if (places.wanted !== this.address) this.#redialAfter(limits.refusedPauseMs);
+    if (candidates.wanted !== this.address) this.#redialAfter(limits.refusedPauseMs);
   }
 
   #lost(): void {
@@ -301,7 +301,7 @@ export class PeerLink {
   }
 
   #failed(error: ConnectionError, address: string): void {
-    const { limits, places, events } = this.#options;
+    const { limits, candidates, events } = this.#options;
     this.#attempt = null;
     if (this.#isRepeatingHandshake) {
       this.#isRepeatingHandshake = false;
@@ -312,7 +312,7 @@ export class PeerLink {
       this.#redialAfter(limits.refusedPauseMs);
       return;
     }
-    if (error.kind === "refused" && this.#lossOpen && places.isPrimary(address)) {
+    if (error.kind === "refused" && this.#lossOpen && candidates.isPrimary(address)) {
       this.#lossOpen = false;
       events.onDown(true);
     }
@@ -324,7 +324,7 @@ export class PeerLink {
     }
     this.#report(error);
     this.#rounds.failed(error.refusal);
-    if (!places.markFailed(address)) {
+    if (!candidates.markFailed(address)) {
       this.#dial();
       return;
     }

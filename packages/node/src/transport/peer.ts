@@ -2,10 +2,13 @@ import type { Hello, NodeId, RaftMessage } from "@quorate/wire";
 import type { PeerStart } from "./peer-admission.ts";
 import { PeerLink } from "./peer-link.ts";
 import type { PeerLinkEvents, PeerLinkOptions } from "./peer-link.ts";
-import type { PeerAddresses } from "./peer-places.ts";
-import { PeerPlaces } from "./peer-places.ts";
+import type { PeerAddresses } from "./address-candidates.ts";
+import { AddressCandidates } from "./address-candidates.ts";
 
-export interface PeerOptions extends Omit<PeerLinkOptions, "peer" | "hello" | "places" | "start"> {
+export interface PeerOptions extends Omit<
+  PeerLinkOptions,
+  "peer" | "hello" | "candidates" | "start"
+> {
   readonly id: NodeId;
   readonly addresses: PeerAddresses;
   readonly helloTo: (peer: NodeId, bulk: boolean) => Hello;
@@ -33,7 +36,7 @@ export class Peer {
   /** The message link, and the snapshot link once it exists. */
   readonly links: PeerLink[];
   readonly #options: PeerOptions;
-  readonly #places: PeerPlaces;
+  readonly #candidates: AddressCandidates;
   /** The start with which the peer was last admitted; null if it has never connected. */
   #start: PeerStart | null = null;
   #bulk: PeerLink | null = null;
@@ -41,19 +44,19 @@ export class Peer {
 
   constructor(options: PeerOptions) {
     this.#options = options;
-    this.#places = new PeerPlaces(options.addresses);
+    this.#candidates = new AddressCandidates(options.addresses);
     this.link = this.#createLink(false);
     this.links = [this.link];
   }
 
   /** The address at which the peer should be reachable; null if none is known. */
   get wanted(): string | null {
-    return this.#places.wanted;
+    return this.#candidates.wanted;
   }
 
   /** Updates the peer's addresses, and redials if the configured one has changed. */
   learn(addresses: PeerAddresses): void {
-    if (!this.#places.learn(addresses)) return;
+    if (!this.#candidates.learn(addresses)) return;
     for (const link of this.links) link.dialNow();
   }
 
@@ -61,7 +64,7 @@ export class Peer {
   onAdmitted(hello: Hello): void {
     const { advertiseAddress, incarnation, bootNumber, bootId } = hello;
     this.#start = { incarnation: incarnation ?? "", bootNumber: bootNumber ?? 0, bootId };
-    const isNew = advertiseAddress !== null && this.#places.markAdvertised(advertiseAddress);
+    const isNew = advertiseAddress !== null && this.#candidates.markAdvertised(advertiseAddress);
     for (const link of this.links) link.onAdmitted(isNew);
   }
 
@@ -86,7 +89,7 @@ export class Peer {
     const bulkMaxBytes = Math.min(BULK_QUEUE_MAX_BYTES, limits.queueMaxBytes);
     return new PeerLink({
       ...this.#options,
-      places: this.#places,
+      candidates: this.#candidates,
       peer: id,
       start: () => this.#start,
       hello: () => helloTo(id, bulk),

@@ -16,11 +16,11 @@ import { assert } from "../raft/index.ts";
 import { createDialer } from "./connect.ts";
 import { mayStall } from "./congestion.ts";
 import { Inbound } from "./inbound.ts";
-import { LineFaults } from "./line-faults.ts";
+import { LinkFaultInjector } from "./link-fault-injector.ts";
 import type { PeerLinkLimits } from "./link-limits.ts";
 import type { LostDirections, PeerLink } from "./peer-link.ts";
 import { Peer } from "./peer.ts";
-import type { PeerAddresses } from "./peer-places.ts";
+import type { PeerAddresses } from "./address-candidates.ts";
 
 /** Another member and its configured `host:port`. */
 export interface PeerAddress {
@@ -39,7 +39,7 @@ export interface TcpTransportOptions {
   readonly clock: Clock;
   readonly random: Random;
   /** Validates the Hello that a dialed node replied with. By default, all are accepted. */
-  readonly judge?: (answer: Hello) => HelloRefused | null;
+  readonly judge?: (hello: Hello) => HelloRefused | null;
   /**
    * A peer rejected this node: wrong cluster, wrong data directory, or not a member. If `byPeer` is
    * false, this node rejected the peer.
@@ -92,7 +92,7 @@ export class TcpTransport implements Transport {
   readonly #options: TcpTransportOptions;
   readonly #peers = new Map<NodeId, Peer>();
   readonly #inbound = new Inbound();
-  readonly #faults: LineFaults;
+  readonly #faults: LinkFaultInjector;
   readonly #lastContactMs = new Map<NodeId, number>();
   /** The members from the last {@link setPeers}. */
   #members: ReadonlySet<NodeId>;
@@ -102,7 +102,7 @@ export class TcpTransport implements Transport {
 
   constructor(options: TcpTransportOptions) {
     this.#options = options;
-    this.#faults = new LineFaults(options.clock, options.random);
+    this.#faults = new LinkFaultInjector(options.clock, options.random);
     this.#members = new Set(options.peers.map(({ id }) => id));
     for (const peer of options.peers) this.#addPeer(peer.id, addressesOf(peer));
   }
@@ -163,13 +163,13 @@ export class TcpTransport implements Transport {
   }
 
   send(to: NodeId, message: RaftMessage): void {
-    if (this.#faults.areNone) this.#peers.get(to)?.link.send(message);
+    if (this.#faults.isEmpty) this.#peers.get(to)?.link.send(message);
     else this.#faults.apply(to, "to", () => this.#peers.get(to)?.link.send(message));
   }
 
   /** Uses a separate bounded queue, and drops the message if that is full. */
   sendBulk(to: NodeId, message: RaftMessage): void {
-    if (this.#faults.areNone) this.#peers.get(to)?.sendBulk(message);
+    if (this.#faults.isEmpty) this.#peers.get(to)?.sendBulk(message);
     else this.#faults.apply(to, "to", () => this.#peers.get(to)?.sendBulk(message));
   }
 
@@ -231,22 +231,22 @@ export class TcpTransport implements Transport {
    * Validates all connections again after this node has learned more about its history, and closes
    * those that are now rejected.
    */
-  recheck(judge: (hello: Hello) => HelloRefused | null): void {
-    for (const link of this.#links()) link.recheck(judge);
+  recheck(validate: (hello: Hello) => HelloRefused | null): void {
+    for (const link of this.#links()) link.recheck(validate);
     for (const { remoteHello } of this.#inbound.connections) {
-      const refusal = judge(remoteHello);
+      const refusal = validate(remoteHello);
       if (refusal !== null) this.#inbound.end(remoteHello.from, refusal.message);
     }
   }
 
   /** Reconnects to every peer, to send an updated Hello. */
   greetAgain(): void {
-    for (const link of this.#links()) link.greetAgain();
+    for (const link of this.#links()) link.repeatHandshake();
   }
 
   /** The Hello of `id` on the outbound connection; null if there is none. */
   answerOf(id: NodeId): Hello | null {
-    return this.#peers.get(id)?.link.answer ?? null;
+    return this.#peers.get(id)?.link.remoteHello ?? null;
   }
 
   /** The Hello of `id` on an inbound connection; null if there is none. */
@@ -288,13 +288,13 @@ export class TcpTransport implements Transport {
 
   #addPeer(id: NodeId, addresses: PeerAddresses): Peer {
     const { helloTo, limits, clock, random, onRefused, onElsewhere } = this.#options;
-    const { judge = (): null => null } = this.#options;
+    const { judge: validate = (): null => null } = this.#options;
     const peer = new Peer({
       lost: () => this.#lostWith(id),
       id,
       addresses,
       helloTo,
-      judge,
+      validate,
       limits,
       clock,
       random,
@@ -346,7 +346,7 @@ export class TcpTransport implements Transport {
       );
       return;
     }
-    if (this.#faults.areNone) this.#deliver(id, message, handlers);
+    if (this.#faults.isEmpty) this.#deliver(id, message, handlers);
     else this.#faults.apply(id, "from", () => this.#deliver(id, message, handlers));
   }
 
@@ -367,8 +367,8 @@ export class TcpTransport implements Transport {
   }
 }
 
-const NO_ADDRESSES: PeerAddresses = { agreed: null, told: null };
+const NO_ADDRESSES: PeerAddresses = { configured: null, startup: null };
 
 function addressesOf({ address, told = null }: PeerAddress): PeerAddresses {
-  return { agreed: address, told };
+  return { configured: address, startup: told };
 }

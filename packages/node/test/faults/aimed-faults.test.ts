@@ -5,7 +5,7 @@ import { AimedFaults } from "../../src/faults/aimed-faults.ts";
 import type { Clock } from "../../src/ports/clock.ts";
 import type { Storage } from "../../src/ports/storage.ts";
 import { SeededRandom } from "../../src/sim/index.ts";
-import { LineFaults } from "../../src/transport/line-faults.ts";
+import { LinkFaultInjector } from "../../src/transport/link-fault-injector.ts";
 import { appendEntries, appendReply, entry } from "../harness/hand-driven/server-under-test.ts";
 
 const GATE: Gate = {
@@ -55,7 +55,7 @@ function bench() {
     nodeId: "n1",
     clock,
     storage: { persist: () => happened.push(`write at ${nowMs}`) } as unknown as Storage,
-    endings: { crash: () => happened.push("crash"), failDisk: () => happened.push("failure") },
+    exits: { crash: () => happened.push("crash"), failDisk: () => happened.push("failure") },
     setLinks: () => undefined,
     emit: ({ text }) => told.push(text),
   });
@@ -149,7 +149,7 @@ test("aimed faults: what could never act is refused", () => {
 
 test("a weak line: delays vary within the jitter, and a busy line keeps its order and its pace", () => {
   const { clock, pass } = bench();
-  const line = new LineFaults(clock, new SeededRandom("jitter"));
+  const line = new LinkFaultInjector(clock, new SeededRandom("jitter"));
   line.set([LINK]);
   const delays: number[] = [];
   for (let sent = 0; sent < 1000; sent += 1) {

@@ -42,35 +42,35 @@ function handshakesOf(
     peerStart: () => null,
     rememberPeer: (_id, _start, done) => done(),
     emit: () => undefined,
-    callOf: () => null,
-    greetAgain: () => undefined,
+    inboundHelloOf: () => null,
+    repeatHandshakes: () => undefined,
     recheck: () => undefined,
     ...options,
   });
 }
 
 test("handshakes: a server of another history is sent nothing, and costs its namesake no connection", async () => {
-  const judges: ((hello: Hello) => HelloRefused | null)[] = [];
+  const validators: ((hello: Hello) => HelloRefused | null)[] = [];
   const founders = ["n1", "n2"].map((id) => ({ id, incarnation: `${id}-data` }));
   const origin = { id: "o", founders };
   const configuration = { ...configurationOf({ voters: ["n1", "n2"] }), origin };
   const at = { configurationIndex: 2, commitIndex: 2, lastLogIndex: 2 };
   const handshakes = handshakesOf({
     view: () => viewOf({ configuration, origin, ...at }),
-    recheck: (judge) => judges.push(judge),
+    recheck: (validate) => validators.push(validate),
   });
   const namesake = helloOfN2("apart", "another");
-  const answer = await handshakes.answer(namesake);
+  const answer = await handshakes.replyTo(namesake);
   assert.equal(answer.type === "HelloRefused" && answer.code, "otherHistory");
-  const [judge, ...more] = judges;
-  assert.ok(judge !== undefined && more.length === 0);
-  assert.equal(judge(namesake)?.code, "otherHistory");
-  assert.equal(judge(helloOfN2("n2-data", "o")), null);
+  const [validate, ...more] = validators;
+  assert.ok(validate !== undefined && more.length === 0);
+  assert.equal(validate(namesake)?.code, "otherHistory");
+  assert.equal(validate(helloOfN2("n2-data", "o")), null);
 });
 
 test("handshakes: the first entries make an empty log one of their sender's history", () => {
   const memory = new Map<string, PeerStart>();
-  const judges: ((hello: Hello) => HelloRefused | null)[] = [];
+  const validators: ((hello: Hello) => HelloRefused | null)[] = [];
   let lastLogIndex = 0;
   let origin = "ours";
   const handshakes = handshakesOf({
@@ -80,8 +80,8 @@ test("handshakes: the first entries make an empty log one of their sender's hist
       memory.set(id, start);
       done();
     },
-    callOf: () => helloOfN2("n2-data", origin),
-    recheck: (judge) => judges.push(judge),
+    inboundHelloOf: () => helloOfN2("n2-data", origin),
+    recheck: (validate) => validators.push(validate),
   });
   const term = { term: 1, leaderId: "n2" };
   const vote = { type: "RequestVote", candidateId: "n2", lastLogIndex: 1, lastLogTerm: 1 } as const;
@@ -92,8 +92,8 @@ test("handshakes: the first entries make an empty log one of their sender's hist
   const append = { type: "AppendEntries", ...term, ...place, entries: [] } as const;
   handshakes.received("n2", append);
   assert.equal(handshakes.hello("n2", false).origin, "ours");
-  const [judge] = judges;
-  assert.equal(judge?.(helloOfN2("n2-data", "theirs"))?.code, "otherHistory", "met before that");
+  const [validate] = validators;
+  assert.equal(validate?.(helloOfN2("n2-data", "theirs"))?.code, "otherHistory", "met before that");
   lastLogIndex = 1;
   origin = "theirs";
   handshakes.received("n2", append);
@@ -106,7 +106,7 @@ test("handshakes: a node whose log was cut by damage may not know who leads toda
     const configuration = configurationOf({ voters: ["n1"] });
     const at = { commitIndex: 5, lastLogIndex: 5, voteFloor };
     const handshakes = handshakesOf({ view: () => viewOf({ configuration, ...at }) });
-    return (await handshakes.answer(stranger)).type;
+    return (await handshakes.replyTo(stranger)).type;
   };
   assert.equal(await answerWith({ index: 9, term: 2 }), "Hello");
   assert.equal(await answerWith(null), "HelloRefused", "it is the only member that ever was");

@@ -18,7 +18,7 @@ function mintedWith(answers: Readonly<Record<NodeId, Answer>>, view = LEADER): O
     nodeId: "n1",
     incarnation: "own",
     random: { below: () => 0xab },
-    answerOf: (id) => answers[id] ?? null,
+    outboundHelloOf: (id) => answers[id] ?? null,
     mint: (origin) => minted.push(origin),
     onKnown: () => undefined,
   });

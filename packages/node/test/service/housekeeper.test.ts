@@ -59,7 +59,7 @@ class Leader {
       clock: this.clock,
       clusterClock: this.#clusterClock,
       limits: LIMITS,
-      takesWrites: () => this.hasRoom,
+      acceptsWrites: () => this.hasRoom,
       random: { below: () => 7 },
       supportedLevel: () => 2,
     });

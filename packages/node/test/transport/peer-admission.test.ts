@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Hello, HelloRefusalCode, NodeId } from "@quorate/wire";
 import { configurationOf, ORIGIN_CAPABILITY } from "@quorate/wire";
-import { Acquaintances } from "../../src/transport/acquaintances.ts";
+import { BootstrapPeers } from "../../src/transport/bootstrap-peers.ts";
 import type { KnownMembers, PeerStart } from "../../src/transport/peer-admission.ts";
 import { Admission } from "../../src/transport/peer-admission.ts";
 import { clientHello } from "../server/raw-client.ts";
@@ -20,7 +20,7 @@ const MEMBERS: KnownMembers = {
 class Memory {
   readonly starts = new Map<NodeId, PeerStart>();
   members: KnownMembers = MEMBERS;
-  acquaintances: Acquaintances | null = null;
+  bootstrapPeers: BootstrapPeers | null = null;
   /** Ends the writes that wait; null: they end at once. */
   waiting: (() => void)[] | null = null;
   readonly admission: Admission;
@@ -30,7 +30,7 @@ class Memory {
       clusterId: "test",
       nodeId: "n1",
       members: () => this.members,
-      acquaintances: () => this.acquaintances,
+      bootstrapPeers: () => this.bootstrapPeers,
       peerStart: (id) => this.starts.get(id) ?? null,
       rememberPeer: async (id, start) => {
         const { waiting } = this;
@@ -171,7 +171,7 @@ test("admission: an empty node that joined a history refuses others across resta
 test("admission: a new cluster refuses a peer that disagrees on who has a name", async () => {
   const memory = new Memory();
   let news = 0;
-  memory.acquaintances = new Acquaintances({ id: "n1", incarnation: "i1" }, () => {
+  memory.bootstrapPeers = new BootstrapPeers({ id: "n1", incarnation: "i1" }, () => {
     news += 1;
   });
   const knows = (...pairs: [NodeId, string][]): Partial<Hello> => ({
@@ -181,7 +181,7 @@ test("admission: a new cluster refuses a peer that disagrees on who has a name",
   assert.equal(await memory.codeOf(knows(["n2", "i2"], ["n3", "i3"])), null);
   assert.equal(news, 1, "others have to hear of n2 and n3");
   assert.deepEqual(
-    memory.acquaintances.all.map(({ incarnation }) => incarnation),
+    memory.bootstrapPeers.all.map(({ incarnation }) => incarnation),
     ["i1", "i2", "i3"],
   );
   const third = { from: "n3", incarnation: "i3" };

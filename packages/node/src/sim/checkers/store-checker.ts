@@ -126,12 +126,12 @@ export class StoreChecker {
   ): void {
     const { kvs, count, more } = this.model.select(selection, revision);
     const expected = answer.more === undefined ? { kvs, count } : { kvs, count, more };
-    const told = plain(answer);
+    const actual = plain(answer);
     requireInvariant(
-      isDeepStrictEqual(told, expected),
+      isDeepStrictEqual(actual, expected),
       "Fresh Reads",
       () =>
-        `${client} read ${JSON.stringify(told)} at revision ${revision}; the model has ` +
+        `${client} read ${JSON.stringify(actual)} at revision ${revision}; the model has ` +
         JSON.stringify(expected),
     );
   }

@@ -78,7 +78,7 @@ function originKeeper(
     nodeId,
     incarnation: incarnationOf(nodeId),
     random,
-    answerOf: (id) => ({
+    outboundHelloOf: (id) => ({
       incarnation: incarnationOf(id),
       capabilities: [ORIGIN_CAPABILITY],
     }),
@@ -140,7 +140,7 @@ export function messageFabric(ingredients: NodeIngredients, network: SimNetwork)
           clock,
           clusterClock,
           limits: storeLimits,
-          takesWrites: () => !directory.isFull(),
+          acceptsWrites: () => !directory.isFull(),
           random: ingredients.random,
           supportedLevel: () => 3,
         });

@@ -130,13 +130,13 @@ const BREACHES: readonly Breach[] = [
   {
     claim: "a state that no server can be in (§5.3)",
     invariant: null,
-    says: /^committed beyond the log/u,
+    says: /^commitIndex exceeds lastLogIndex/u,
     breach: (cluster) => cluster.shows("n1", { commitIndex: 1 }),
   },
   {
     claim: "a term that falls (§5.1)",
     invariant: null,
-    says: /^currentTerm fell/u,
+    says: /^currentTerm decreased/u,
     breach: (cluster) => cluster.shows("n1", { currentTerm: 0 }),
   },
   {

@@ -15,7 +15,7 @@ interface Queue {
 }
 
 /** Injected faults: drops and delays outgoing and incoming messages, per peer and direction. */
-export class LineFaults {
+export class LinkFaultInjector {
   readonly #clock: Clock;
   readonly #random: Random;
   #rules: readonly LinkFault[] = [];
@@ -33,7 +33,7 @@ export class LineFaults {
   }
 
   /** Whether every message passes immediately, as it does without fault injection. */
-  get areNone(): boolean {
+  get isEmpty(): boolean {
     return this.#rules.length === 0 && this.#queues.size === 0;
   }
 
@@ -51,7 +51,7 @@ export class LineFaults {
   /** Delivers the messages delayed by the old rules, or drops them if their link is now cut. */
   release(): void {
     const nowMs = this.#clock.nowMs();
-    for (const [line, queue] of this.#queues) this.#passUntil(line, queue, nowMs);
+    for (const [link, queue] of this.#queues) this.#passUntil(link, queue, nowMs);
   }
 
   /** Discards all delayed messages. */
@@ -67,26 +67,26 @@ export class LineFaults {
 
   /** Calls `pass` now, later or never. Messages on one link keep their order. */
   apply(peer: NodeId, direction: Direction, pass: () => void): void {
-    const line = keyOf(peer, direction);
-    const { dropRate = 0, delayMs = 0, jitterMs = 0 } = this.#byLink.get(line) ?? {};
+    const link = keyOf(peer, direction);
+    const { dropRate = 0, delayMs = 0, jitterMs = 0 } = this.#byLink.get(link) ?? {};
     if (dropRate > 0 && this.#random.below(GRAIN) < dropRate * GRAIN) return;
-    const queue = this.#queues.get(line);
+    const queue = this.#queues.get(link);
     const offMs = jitterMs === 0 ? 0 : jitterMs * ((2 * this.#random.below(GRAIN)) / GRAIN - 1);
     if (queue === undefined && delayMs === 0) pass();
-    else this.#enqueue(line, queue, { dueMs: this.#clock.nowMs() + delayMs + offMs, pass });
+    else this.#enqueue(link, queue, { dueMs: this.#clock.nowMs() + delayMs + offMs, pass });
   }
 
-  #enqueue(line: string, known: Queue | undefined, message: Queue["waiting"][number]): void {
+  #enqueue(link: string, known: Queue | undefined, message: Queue["waiting"][number]): void {
     const queue = known ?? { waiting: [], timer: null, isPassing: false };
-    this.#queues.set(line, queue);
+    this.#queues.set(link, queue);
     queue.waiting.push(message);
-    if (queue.timer === null && !queue.isPassing) this.#schedule(line, queue);
+    if (queue.timer === null && !queue.isPassing) this.#schedule(link, queue);
   }
 
-  #schedule(line: string, queue: Queue): void {
+  #schedule(link: string, queue: Queue): void {
     const first = queue.waiting[0];
     if (first === undefined) {
-      this.#queues.delete(line);
+      this.#queues.delete(link);
       return;
     }
     const { dueMs } = first;
@@ -94,12 +94,12 @@ export class LineFaults {
       queue.timer = null;
       // Deliver all that are due. With one timer per message, a busy link would fall further and
       // further behind.
-      this.#passUntil(line, queue, Math.max(dueMs, this.#clock.nowMs()));
+      this.#passUntil(link, queue, Math.max(dueMs, this.#clock.nowMs()));
     });
   }
 
   /** The rule is checked for each message, because delivering one may change the rules. */
-  #passUntil(line: string, queue: Queue, untilMs: number): void {
+  #passUntil(link: string, queue: Queue, untilMs: number): void {
     if (queue.isPassing) return;
     queue.timer?.cancel();
     queue.timer = null;
@@ -107,10 +107,10 @@ export class LineFaults {
     for (let first = queue.waiting[0]; first !== undefined; first = queue.waiting[0]) {
       if (first.dueMs > untilMs) break;
       queue.waiting.shift();
-      if (this.#byLink.get(line)?.dropRate !== 1) first.pass();
+      if (this.#byLink.get(link)?.dropRate !== 1) first.pass();
     }
     queue.isPassing = false;
-    if (this.#queues.get(line) === queue) this.#schedule(line, queue);
+    if (this.#queues.get(link) === queue) this.#schedule(link, queue);
   }
 }
 

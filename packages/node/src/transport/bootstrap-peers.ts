@@ -12,7 +12,7 @@ const ACQUAINTANCES_MAX = 24;
  * origin, members exchange the incarnations they know, and two nodes that know different
  * incarnations for one id reject each other.
  */
-export class Acquaintances {
+export class BootstrapPeers {
   readonly #self: NodeId;
   readonly #known: Map<NodeId, Incarnation>;
   readonly #onNew: () => void;

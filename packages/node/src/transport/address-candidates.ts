@@ -1,9 +1,9 @@
 /** The addresses (`host:port`) that this node has been given for a peer. */
 export interface PeerAddresses {
   /** From the cluster's configuration. */
-  readonly agreed: string | null;
+  readonly configured: string | null;
   /** From this node's startup options. */
-  readonly told: string | null;
+  readonly startup: string | null;
 }
 
 /**
@@ -13,7 +13,7 @@ export interface PeerAddresses {
  * internal network. So all are tried, starting with the most recently learned or verified. A wrong
  * address then costs time, but does not make the peer unreachable.
  */
-export class PeerPlaces {
+export class AddressCandidates {
   #known: PeerAddresses;
   #advertised: string | null = null;
   /** Where the peer last completed a handshake. */
@@ -27,12 +27,12 @@ export class PeerPlaces {
 
   constructor(known: PeerAddresses) {
     this.#known = known;
-    this.#newest = known.agreed;
+    this.#newest = known.configured;
   }
 
   /** The address at which the peer should be reachable; null if none is known. */
   get wanted(): string | null {
-    return this.#known.agreed ?? this.#advertised ?? this.#known.told;
+    return this.#known.configured ?? this.#advertised ?? this.#known.startup;
   }
 
   /** The address to dial next; null if none is known. */
@@ -48,9 +48,9 @@ export class PeerPlaces {
 
   /** Returns whether the address in the configuration has changed. */
   learn(known: PeerAddresses): boolean {
-    const isNew = known.agreed !== this.#known.agreed;
+    const isNew = known.configured !== this.#known.configured;
     this.#known = known;
-    if (isNew) this.#tryFirst(known.agreed);
+    if (isNew) this.#tryFirst(known.configured);
     return isNew;
   }
 
@@ -85,8 +85,8 @@ export class PeerPlaces {
   }
 
   #all(): string[] {
-    const { agreed, told } = this.#known;
-    const all = [this.#newest, this.#reached, agreed, this.#advertised, told];
+    const { configured, startup } = this.#known;
+    const all = [this.#newest, this.#reached, configured, this.#advertised, startup];
     return [...new Set(all.filter((address) => address !== null))];
   }
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LinkFault } from "@quorate/wire";
 import { systemRandom } from "../../src/server/system-random.ts";
-import { LineFaults } from "../../src/transport/line-faults.ts";
+import { LinkFaultInjector } from "../../src/transport/link-fault-injector.ts";
 import { SimClock } from "../server/sim-clock.ts";
 
 function slow(delayMs: number, peer = "n2"): LinkFault {
@@ -14,7 +14,7 @@ const CUT: LinkFault = { ...slow(0), dropRate: 1 };
 /** A node's lines, and what has passed on them. */
 function rig() {
   const clock = new SimClock();
-  const faults = new LineFaults(clock, systemRandom);
+  const faults = new LinkFaultInjector(clock, systemRandom);
   const passed: string[] = [];
   const send = (name: string, peer = "n2"): void => {
     faults.apply(peer, "to", () => passed.push(name));
@@ -26,7 +26,7 @@ function rig() {
   return { clock, faults, passed, send, change };
 }
 
-test("LineFaults: a slow line keeps each message for its delay, and the order", () => {
+test("LinkFaultInjector: a slow line keeps each message for its delay, and the order", () => {
   const { clock, passed, send, change } = rig();
   change(slow(50));
   send("a");
@@ -41,23 +41,23 @@ test("LineFaults: a slow line keeps each message for its delay, and the order", 
   assert.deepEqual(passed, ["other", "a", "b"]);
 });
 
-test("LineFaults: what waits passes in order when the rules change, before what is sent then", () => {
+test("LinkFaultInjector: what waits passes in order when the rules change, before what is sent then", () => {
   const { clock, faults, passed, send, change } = rig();
   change(slow(50));
   send("a");
   send("b");
-  assert.equal(faults.areNone, false);
+  assert.equal(faults.isEmpty, false);
   faults.set([]);
-  assert.equal(faults.areNone, false, "something waits");
+  assert.equal(faults.isEmpty, false, "something waits");
   send("c");
   faults.release();
   assert.deepEqual(passed, ["a", "b", "c"]);
-  assert.equal(faults.areNone, true);
+  assert.equal(faults.isEmpty, true);
   clock.pass(100);
   assert.deepEqual(passed, ["a", "b", "c"]);
 });
 
-test("LineFaults: what waits on a line that is cut then never passes", () => {
+test("LinkFaultInjector: what waits on a line that is cut then never passes", () => {
   const { clock, passed, send, change } = rig();
   change(slow(50), slow(50, "n3"));
   send("lost");
@@ -68,7 +68,7 @@ test("LineFaults: what waits on a line that is cut then never passes", () => {
   assert.deepEqual(passed, ["kept"]);
 });
 
-test("LineFaults: what is sent by what passes queues behind it", () => {
+test("LinkFaultInjector: what is sent by what passes queues behind it", () => {
   const { clock, faults, passed, send, change } = rig();
   change(slow(50));
   faults.apply("n2", "to", () => {
@@ -82,7 +82,7 @@ test("LineFaults: what is sent by what passes queues behind it", () => {
   assert.deepEqual(passed, ["a", "b", "c"]);
 });
 
-test("LineFaults: forgets what waits when it is stopped", () => {
+test("LinkFaultInjector: forgets what waits when it is stopped", () => {
   const { clock, faults, passed, send, change } = rig();
   change(slow(50));
   send("a");

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Founder, WireMessage } from "@quorate/wire";
 import { decodeBody, encodeFrame, FrameDecoder, HELLO_BODY_MAX_BYTES } from "@quorate/wire";
-import { Acquaintances } from "../../src/transport/acquaintances.ts";
+import { BootstrapPeers } from "../../src/transport/bootstrap-peers.ts";
 import { clientHello } from "../server/raw-client.ts";
 
 const LONGEST = "x".repeat(61);
@@ -14,9 +14,9 @@ function strangers(from: number, count: number): Founder[] {
   });
 }
 
-test("acquaintances: however many there are, a hello has room for those that a node names", () => {
+test("BootstrapPeers: however many there are, a hello has room for those that a node names", () => {
   const self = { id: `self${LONGEST}`.slice(0, 64), incarnation: "i".repeat(64) };
-  const acquaintances = new Acquaintances(self, () => undefined);
+  const acquaintances = new BootstrapPeers(self, () => undefined);
   for (let from = 100; from < 400; from += 10) {
     acquaintances.learn(clientHello({ acquaintances: strangers(from, 10) }));
   }
@@ -44,8 +44,8 @@ test("acquaintances: however many there are, a hello has room for those that a n
   assert.ok(acquaintances.all.some(({ id }) => id === self.id));
 });
 
-test("acquaintances: a member that was wiped while its cluster begins is told how it is replaced", () => {
-  const acquaintances = new Acquaintances({ id: "n1", incarnation: "i1" }, () => undefined);
+test("BootstrapPeers: a member that was wiped while its cluster begins is told how it is replaced", () => {
+  const acquaintances = new BootstrapPeers({ id: "n1", incarnation: "i1" }, () => undefined);
   const called = (from: string, ...known: Founder[]): string | undefined =>
     acquaintances.refuse(clientHello({ from, acquaintances: known }))?.remedy;
   acquaintances.learn(clientHello({ acquaintances: [{ id: "n2", incarnation: "i2" }] }));

@@ -1,0 +1,37 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { AddressCandidates } from "../../src/transport/address-candidates.ts";
+
+/** Every place that is tried before a pause, in its order. */
+function roundOf(candidates: AddressCandidates): (string | null)[] {
+  const round: (string | null)[] = [];
+  for (;;) {
+    const { next } = candidates;
+    round.push(next);
+    if (next === null || candidates.markFailed(next)) return round;
+  }
+}
+
+test("AddressCandidates: tries what was heard or proven last, then all else that anybody named", () => {
+  const candidates = new AddressCandidates({ configured: "a:1", startup: "t:1" });
+  assert.deepEqual(roundOf(candidates), ["a:1", "t:1"]);
+  assert.equal(candidates.markAdvertised("s:1"), true);
+  assert.deepEqual(roundOf(candidates), ["s:1", "a:1", "t:1"]);
+  candidates.markReached("t:1");
+  assert.deepEqual(roundOf(candidates), ["t:1", "a:1", "s:1"]);
+  assert.equal(candidates.learn({ configured: "b:1", startup: "t:1" }), true);
+  assert.deepEqual(roundOf(candidates), ["b:1", "t:1", "s:1"]);
+  assert.equal(candidates.learn({ configured: "b:1", startup: "t:1" }), false);
+  assert.equal(candidates.markAdvertised("t:1"), false, "it was known already");
+});
+
+test("AddressCandidates: the place that the members agree on is wanted, wherever the peer was met", () => {
+  const candidates = new AddressCandidates({ configured: null, startup: null });
+  assert.deepEqual([candidates.wanted, candidates.next], [null, null]);
+  candidates.markAdvertised("s:1");
+  assert.equal(candidates.wanted, "s:1");
+  candidates.learn({ configured: "a:1", startup: null });
+  candidates.markReached("s:1");
+  assert.equal(candidates.wanted, "a:1");
+  assert.deepEqual([candidates.isPrimary("s:1"), candidates.isPrimary("a:1")], [true, false]);
+});
