@@ -41,7 +41,7 @@ export class QuorateSystem implements System {
   }
 }
 
-/** The first release has no bundle. */
+/** Release 787ceaa has no bundle. */
 function libraryOf(clone: string): string {
   const bundle = join(clone, "dist/client.js");
   return existsSync(bundle) ? bundle : join(clone, "packages/wire/dist/client/index.js");

@@ -71,7 +71,7 @@ export const PROOFS: readonly Proof[] = [
   },
   {
     name: "fuzz",
-    what: "everything that takes bytes from outside is fed with changed ones",
+    what: "every decoder of external input survives mutated bytes",
     whole: { minutes: 5, command: ["fuzz.ts", "--minutes", "5"] },
     part: (seed) => ({ minutes: 0.5, command: ["fuzz.ts", "--minutes", "0.5", "--seed", seed] }),
   },
@@ -94,13 +94,13 @@ export const PROOFS: readonly Proof[] = [
   },
   {
     name: "bugs",
-    what: "the simulator and the fuzzer find what is planted in the product",
+    what: "the simulator and the fuzzer find bugs that are planted in the product",
     whole: { minutes: 5, command: ["test.ts", "--long", "/proof/"] },
     part: (seed) => ({ minutes: 0.5, command: ["test.ts", "--long", pick(BUGS, seed)] }),
   },
   {
     name: "mutants",
-    what: "each rule of docs/internals/raft-rules.md is broken once, and something notices",
+    what: "each rule of docs/internals/raft-rules.md is broken once, and a test fails",
     whole: { minutes: 4, command: ["mutants.ts"] },
     part: (seed) => ({
       minutes: 0.5,
@@ -109,7 +109,7 @@ export const PROOFS: readonly Proof[] = [
   },
   {
     name: "speed",
-    what: "puts and reads are not clearly slower than those of the commit before",
+    what: "puts and reads are not clearly slower than those of the previous commit",
     whole: {
       minutes: 2,
       command: ["bench.ts", "put-256", "get-256", "--against", "HEAD~1", "--no-loss"],

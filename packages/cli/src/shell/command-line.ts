@@ -209,6 +209,8 @@ function helpFormat(): Partial<Help> {
   const help = new Help();
   return {
     showGlobalOptions: true,
+    commandDescription: (command) =>
+      command.description() === "" ? command.summary() : command.description(),
     // Otherwise commander lists `--help` again, under a second global heading.
     visibleOptions: (command) =>
       help

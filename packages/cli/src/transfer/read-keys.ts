@@ -43,7 +43,9 @@ export async function* readKeys(input: Input): AsyncGenerator<NumberedKey> {
 }
 
 function invalidLine(line: number, fault: InvalidLineError): CommandError {
-  return new CommandError("usage", `line ${line}: ${fault.message}`, {
+  // A message either continues the sentence ("is not valid JSON"), or starts with a field's name.
+  const separator = fault.message.startsWith('"') ? ": " : " ";
+  return new CommandError("usage", `line ${line}${separator}${fault.message}`, {
     try: fault.remedies,
     cause: fault,
   });

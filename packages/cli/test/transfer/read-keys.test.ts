@@ -66,11 +66,11 @@ test("a cut-off export is seen wherever it ends", async () => {
       /^the file is truncated: it ends at line \d$/u,
     );
   }
-  assert.match(await faultOf(whole.slice(HEAD.length)), /^line 3: .*has no header/u);
+  assert.match(await faultOf(whole.slice(HEAD.length)), /^line 3 .*has no header/u);
   assert.match(await faultOf("\r\n"), /^there is nothing to import/u);
-  assert.match(await faultOf(`${HEAD}{"count":NaN}`), /^line 2: is not valid JSON/u);
-  assert.match(await faultOf(HEAD + endLine(1)), /^line 2: declares 1 keys, but the export has 0/u);
-  assert.match(await faultOf(HEAD + whole), /^line 2: starts a new export, but the previous one/u);
+  assert.match(await faultOf(`${HEAD}{"count":NaN}`), /^line 2 is not valid JSON/u);
+  assert.match(await faultOf(HEAD + endLine(1)), /^line 2 declares 1 keys, but the export has 0/u);
+  assert.match(await faultOf(HEAD + whole), /^line 2 starts a new export, but the previous one/u);
 });
 
 test("a wrong line is named, with what is wrong", async () => {
@@ -91,13 +91,13 @@ test("a wrong line is named, with what is wrong", async () => {
   };
   for (const [line, fault] of Object.entries(faults)) {
     const message = await faultOf(`${good}${line}\n${good}`);
-    assert.match(message, /^line 2: /u);
+    assert.match(message, /^line 2:? /u);
     assert.match(message, fault);
     assert.equal(await faultOf(good + line), message, "the last line is no other");
   }
   const latin1 = Buffer.from('{"key":"a","value":"\xe9"}', "latin1");
-  assert.match(await faultOf(Buffer.concat([Buffer.from(good), latin1])), /^line 2: is not UTF-8/u);
-  assert.match(await faultOf(Buffer.from(good, "utf16le")), /^line 1: is UTF-16 text without/u);
+  assert.match(await faultOf(Buffer.concat([Buffer.from(good), latin1])), /^line 2 is not UTF-8/u);
+  assert.match(await faultOf(Buffer.from(good, "utf16le")), /^line 1 is UTF-16 text without/u);
 });
 
 test("a file without line ends does not fill the memory", async () => {
@@ -111,7 +111,7 @@ test("a file without line ends does not fill the memory", async () => {
       }
     })(),
   );
-  await assert.rejects(readKeys(endless).next(), /^CommandError: line 1: has more than \d+ char/u);
+  await assert.rejects(readKeys(endless).next(), /^CommandError: line 1 has more than \d+ char/u);
   assert.ok(read < 20);
 });
 

@@ -35,7 +35,7 @@ export const HISTORY_CAPABILITY = "history";
 /** Capability of a node that forwards requests: it supports EnableForwarding, and `member` in Status. */
 export const FORWARDING_CAPABILITY = "forwarding";
 
-/** Who opens a connection: a server of the same cluster, or a client or dashboard. */
+/** The side that opens a connection: a node of the same cluster, or a client. */
 export type ConnectionRole = "peer" | "client";
 
 /** The first frame in each direction. */
