@@ -1,28 +1,12 @@
-import { graphemesOf, widthOf } from "./format.ts";
+import { graphemesOf } from "./format.ts";
+import { columnsOf, PAPER, type Piece, piecesOf } from "./picture/pieces.ts";
+import { CELL, PENS, shapeOf } from "./picture/shapes.ts";
 
-const CELL = { width: 8.4, height: 18, baseline: 13.5 } as const;
 const MARGIN = 10;
-const INK = "#d8dee9";
-const PAPER = "#14181f";
+const BASELINE = 12;
 
-/** Keyed by the SGR codes in `paint.ts`: tones, then terms. */
-const COLOURS: Readonly<Record<string, string>> = {
-  2: "#8591a3",
-  31: "#ff6b6b",
-  32: "#6fd08c",
-  33: "#f0c674",
-  38: "#3fb8d8",
-  140: "#af87d7",
-  60: "#4a5470",
-  166: "#d55e00",
-  74: "#56b4e9",
-  214: "#e69f00",
-  175: "#cc79a7",
-  227: "#f0e442",
-  36: "#009e73",
-};
-
-const CODE = new RegExp(String.raw`${String.fromCharCode(27)}\[([\d;]*)m`, "u");
+/** The size at which the usual monospace fonts are as wide as a cell. */
+const FONT_SIZE = 13.3;
 
 /** Escapes text for XML or HTML, including attributes. Characters that XML forbids become "?". */
 export function escapeMarkup(text: string): string {
@@ -34,43 +18,61 @@ export function escapeMarkup(text: string): string {
 
 /** Renders lines painted in 256 colours as a self-contained SVG. */
 export function svgOf(lines: readonly string[], columns: number, title: string): string {
-  const width = Math.ceil(columns * CELL.width) + 2 * MARGIN;
-  const height = lines.length * CELL.height + 2 * MARGIN;
+  return svgAround([markupOf(piecesOf(lines))], { columns, rows: lines.length }, title);
+}
+
+/** An SVG document of a screen of `size`, with these elements on its background. */
+export function svgAround(
+  elements: readonly string[],
+  size: { readonly columns: number; readonly rows: number },
+  title: string,
+): string {
+  const width = size.columns * CELL.width + 2 * MARGIN;
+  const height = size.rows * CELL.height + 2 * MARGIN;
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" role="img" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" font-family="'DejaVu Sans Mono',Menlo,Consolas,monospace" font-size="14">`,
+    `<svg xmlns="http://www.w3.org/2000/svg" role="img" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" font-family="'DejaVu Sans Mono',Menlo,Consolas,monospace" font-size="${FONT_SIZE}">`,
     `<title>${escapeMarkup(title)}</title>`,
     `<rect width="100%" height="100%" rx="6" fill="${PAPER}"/>`,
-    ...lines.map((line, row) => lineMarkup(line, MARGIN + row * CELL.height)),
+    ...elements,
     "</svg>\n",
   ].join("\n");
 }
 
-function lineMarkup(line: string, top: number): string {
-  const parts = ["0", ...line.split(CODE)];
-  let markup = "";
-  let column = 0;
-  for (let at = 0; at < parts.length; at += 2) {
-    const [code = "", text = ""] = parts.slice(at);
-    markup += runMarkup(code.split(";"), text, column, top);
-    column += widthOf(text);
+/** The elements that draw these pieces: one path for each pen and colour, and then the text. */
+export function markupOf(pieces: readonly Piece[]): string {
+  const paths = new Map<string, string>();
+  const texts = new Map<string, string>();
+  for (const piece of pieces) {
+    const [x, y] = [MARGIN + piece.column * CELL.width, MARGIN + piece.row * CELL.height];
+    const shape = shapeOf(piece.text);
+    if (shape === null) {
+      const style = `fill="${piece.colour}"${piece.isBold ? ' font-weight="bold"' : ""}`;
+      texts.set(style, (texts.get(style) ?? "") + textMarkup(piece.text, x, y + BASELINE));
+    } else {
+      const paint = shape.pen === "area" || shape.pen === "shade" ? "fill" : "stroke";
+      const style = `${paint}="${piece.colour}" ${PENS[shape.pen]}`.trimEnd();
+      paths.set(style, (paths.get(style) ?? "") + pathFrom(x, y, shape.data));
+    }
   }
-  return markup;
+  // Backgrounds are areas, and must come before whatever is drawn on them.
+  const isArea = ([style]: readonly [string, string]): number => Number(style.startsWith("fill"));
+  return [
+    ...[...paths]
+      .toSorted((left, right) => isArea(right) - isArea(left))
+      .map(([style, data]) => `<path ${style} d="${data}"/>`),
+    ...[...texts].map(([style, elements]) => `<g ${style}>${elements}</g>`),
+  ].join("");
+}
+
+/** Places relative path data at a position. Its first move is merged into that, to save bytes. */
+function pathFrom(x: number, y: number, data: string): string {
+  const [move = "", right = "0", down = "0"] = /^m(-?\d+) (-?\d+)/u.exec(data) ?? [];
+  return `M${x + Number(right)} ${y + Number(down)}${data.slice(move.length)}`;
 }
 
 /** Each group of words gets an explicit position and length, because fonts differ in width. */
-function runMarkup(codes: readonly string[], text: string, start: number, top: number): string {
-  const colour = COLOURS[codes.at(-1) ?? ""] ?? INK;
-  const isSolid = codes.includes("48");
-  const xOf = (column: number): string => (MARGIN + column * CELL.width).toFixed(1);
-  const lengthOf = (piece: string): string => (widthOf(piece) * CELL.width).toFixed(1);
-  const style = `y="${top + CELL.baseline}" fill="${isSolid ? PAPER : colour}"${codes[0] === "1" ? ' font-weight="bold"' : ""}`;
-  const pieces = [...text.matchAll(/\S+(?: \S+)*/gu)].map(({ index, 0: piece }) => {
-    const fitted =
-      graphemesOf(piece).length > 1
-        ? ` textLength="${lengthOf(piece)}" lengthAdjust="spacingAndGlyphs"`
-        : "";
-    return `<text x="${xOf(start + widthOf(text.slice(0, index)))}" ${style}${fitted}>${escapeMarkup(piece)}</text>`;
-  });
-  const ground = `<rect x="${xOf(start)}" y="${top}" width="${lengthOf(text)}" height="${CELL.height}" fill="${colour}"/>`;
-  return (isSolid ? ground : "") + pieces.join("");
+function textMarkup(text: string, x: number, y: number): string {
+  const isOneGlyph = text.length === 1 || (text.length === 2 && graphemesOf(text).length === 1);
+  const fitted = isOneGlyph ? "" : ` textLength="${columnsOf(text) * CELL.width}"`;
+  return `<text x="${x}" y="${y}"${fitted}>${escapeMarkup(text)}</text>`;
 }

@@ -52,9 +52,34 @@ const ASCII_OF: Readonly<Record<string, string>> = {
   "⁷": "h",
   "⁸": "i",
   "⁹": "j",
+  "☆": "*",
+  "◔": "p",
+  "□": ".",
+  "╔": "#",
+  "╗": "#",
+  "╚": "#",
+  "╝": "#",
+  "═": "=",
+  "║": "H",
+  "╎": ":",
+  "╏": "X",
+  "┌": "+",
+  "┐": "+",
+  "└": "+",
+  "┘": "+",
+  "◄": "<",
+  "▲": "^",
+  "▼": "v",
 };
 
 /** Converts a painted line to ASCII of the same width. Glyphs without a replacement become "?". */
 export function toAscii(line: string): string {
-  return line.replaceAll(/\P{ASCII}/gu, (glyph) => ASCII_OF[glyph] ?? "?");
+  return line.replaceAll(
+    /\P{ASCII}/gu,
+    (glyph) => ASCII_OF[glyph] ?? (isBraille(glyph) ? "." : "?"),
+  );
+}
+
+function isBraille(glyph: string): boolean {
+  return glyph >= "\u2800" && glyph <= "\u28FF";
 }

@@ -1,0 +1,116 @@
+import { graphemesOf, printable, widthOf } from "../format.ts";
+import type { Paint, Tone } from "../widgets/paint.ts";
+
+/** A position in cells or, where stated, in braille dots. */
+export interface Point {
+  readonly x: number;
+  readonly y: number;
+}
+
+/** A rectangle of cells. */
+export interface Rect extends Point {
+  readonly width: number;
+  readonly height: number;
+}
+
+/** A tone, or the colour of a term. */
+export type Ink = Tone | { readonly term: number; readonly fill: "solid" | "open" };
+
+/** A braille character has two columns of four dots. */
+export const DOTS = { x: 2, y: 4 } as const;
+
+const BRAILLE_BLANK = 0x28_00;
+const BRAILLE_BITS = [0x01, 0x08, 0x02, 0x10, 0x04, 0x20, 0x40, 0x80] as const;
+
+/** Characters that are known to take one cell. Measuring the others is slow. */
+const NARROW = /^[ -~·…→★✓✗‖\u2500-\u25CF]*$/u;
+
+/** The cells of `text`, sanitized. The second cell of a wide character is empty. */
+export function cellsOf(text: string): readonly string[] {
+  if (NARROW.test(text)) return text.split("");
+  return graphemesOf(printable(text)).flatMap((glyph) => {
+    const width = widthOf(glyph);
+    // A combining mark would merge with the cell before it.
+    if (width === 0 || graphemesOf(`a${glyph}a`).length !== 3) return ["?"];
+    return [glyph, ...Array.from({ length: width - 1 }, () => "")];
+  });
+}
+
+/** A grid of text, with a layer of braille dots behind it. Drawing outside of it has no effect. */
+export class Canvas {
+  readonly width: number;
+  readonly height: number;
+  readonly #glyphs: (string | undefined)[];
+  readonly #inks: Ink[];
+  readonly #dots: Uint8Array;
+
+  constructor(width: number, height: number) {
+    this.width = width;
+    this.height = height;
+    this.#glyphs = Array.from<string | undefined>({ length: width * height });
+    this.#inks = Array.from<Ink>({ length: width * height }).fill("plain");
+    this.#dots = new Uint8Array(width * height);
+  }
+
+  /** Writes `text` and returns the column after it. */
+  write({ x, y }: Point, text: string, ink: Ink): number {
+    const cells = cellsOf(text);
+    if (!this.#contains({ x, y }, cells.length)) return x;
+    for (const [offset, glyph] of cells.entries()) {
+      this.#glyphs[y * this.width + x + offset] = glyph;
+      this.#inks[y * this.width + x + offset] = ink;
+    }
+    return x + cells.length;
+  }
+
+  /** Sets a dot. A cell has one colour, so it loses its dots of any other. */
+  plot(dot: Point, ink: Ink): void {
+    const cell = cellAt(dot);
+    if (!this.isFree(cell, 1)) return;
+    const at = cell.y * this.width + cell.x;
+    const kept = this.#inks[at] === ink ? (this.#dots[at] ?? 0) : 0;
+    this.#dots[at] = kept | (BRAILLE_BITS[(dot.y % DOTS.y) * DOTS.x + (dot.x % DOTS.x)] ?? 0);
+    this.#inks[at] = ink;
+  }
+
+  /** Whether `length` cells from `start` are on the canvas and hold no text. */
+  isFree(start: Point, length: number): boolean {
+    if (!this.#contains(start, length)) return false;
+    const first = start.y * this.width + start.x;
+    for (let at = first; at < first + length; at++) {
+      if (this.#glyphs[at] !== undefined) return false;
+    }
+    return true;
+  }
+
+  lines(paint: Paint): string[] {
+    return Array.from({ length: this.height }, (_, y) => this.#line(y, paint));
+  }
+
+  #contains({ x, y }: Point, length: number): boolean {
+    return x >= 0 && y >= 0 && x + length <= this.width && y < this.height;
+  }
+
+  #line(y: number, paint: Paint): string {
+    let line = "";
+    let run = "";
+    let ink: Ink = "plain";
+    const painted = (): string =>
+      typeof ink === "string" ? paint.tone(ink, run) : paint.term(ink.term, run, ink.fill);
+    for (let at = y * this.width; at < (y + 1) * this.width; at++) {
+      const next = this.#inks[at] ?? "plain";
+      if (next !== ink) {
+        line += painted();
+        [run, ink] = ["", next];
+      }
+      const dots = this.#dots[at] ?? 0;
+      run += this.#glyphs[at] ?? (dots === 0 ? " " : String.fromCodePoint(BRAILLE_BLANK + dots));
+    }
+    return line + painted();
+  }
+}
+
+/** The cell that contains a dot. */
+export function cellAt(dot: Point): Point {
+  return { x: Math.floor(dot.x / DOTS.x), y: Math.floor(dot.y / DOTS.y) };
+}

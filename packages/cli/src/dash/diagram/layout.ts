@@ -1,0 +1,205 @@
+import type { NodeId } from "@quorate/wire";
+import type { Point, Rect } from "./canvas.ts";
+import type { Scene, SceneSide } from "./scene.ts";
+
+/** A size of node box, and the space that it needs beside or below it for the links. */
+interface BoxSize {
+  readonly width: number;
+  readonly height: number;
+  readonly gap: Point;
+}
+
+/** Largest first. */
+const BOXES: readonly BoxSize[] = [
+  { width: 27, height: 6, gap: { x: 14, y: 4 } },
+  { width: 21, height: 5, gap: { x: 8, y: 3 } },
+  { width: 18, height: 4, gap: { x: 5, y: 2 } },
+  { width: 15, height: 3, gap: { x: 3, y: 2 } },
+  { width: 13, height: 3, gap: { x: 2, y: 1 } },
+  { width: 11, height: 2, gap: { x: 2, y: 1 } },
+  { width: 11, height: 1, gap: { x: 2, y: 1 } },
+  { width: 9, height: 1, gap: { x: 1, y: 0 } },
+];
+
+/** A ring is at most this many columns wide per row. Cells are about twice as high as wide. */
+const RING_ASPECT_MAX = 4.2;
+const CLIENT_WIDTH = 10;
+const CURVE_SAMPLES = 240;
+
+/** The columns of one side of a partition. `side` is null for nodes that are on no side. */
+export interface Region extends Rect {
+  readonly side: SceneSide | null;
+}
+
+/** Where everything is. No two rectangles of `boxes` and `client` overlap. */
+export interface Layout {
+  readonly boxes: ReadonlyMap<NodeId, Rect>;
+  readonly client: Rect | null;
+  /** Empty if all nodes share one ring. In a partition, the first row is left for headings. */
+  readonly regions: readonly Region[];
+}
+
+interface Group {
+  readonly ids: readonly NodeId[];
+  readonly side: SceneSide | null;
+}
+
+/** Places the largest boxes that fit; null if even the smallest do not. */
+export function layOut(scene: Scene, width: number, height: number): Layout | null {
+  const top = scene.sides.length > 0 ? 1 : 0;
+  const area = { x: 0, y: top, width, height: height - top };
+  const whole = [{ ids: scene.nodes.map(({ id }) => id), side: null }];
+  // Separate sides say more than large boxes do.
+  for (const groups of scene.sides.length > 0 ? [groupsOf(scene), whole] : [whole]) {
+    for (const box of BOXES) {
+      const layout = place(groups, area, box, scene.hasClient);
+      if (layout !== null) return layout;
+    }
+  }
+  return null;
+}
+
+function groupsOf({ nodes, sides }: Scene): Group[] {
+  const sideOf = (id: NodeId) => sides.find((side) => side.nodes.includes(id)) ?? null;
+  return [...sides, null]
+    .map((side) => ({ side, ids: nodes.map(({ id }) => id).filter((id) => sideOf(id) === side) }))
+    .filter(({ ids }) => ids.length > 0);
+}
+
+function place(
+  groups: readonly Group[],
+  area: Rect,
+  box: BoxSize,
+  hasClient: boolean,
+): Layout | null {
+  const regions = regionsOf(groups, area, box);
+  const boxes = new Map<NodeId, Rect>();
+  for (const [at, { ids }] of groups.entries()) {
+    const ring = ringIn(regions[at] ?? area, ids.length, box);
+    if (ring === null) return null;
+    for (const [index, rect] of ring.entries()) boxes.set(ids[index] ?? "", rect);
+  }
+  const client = hasClient ? clientIn(area, [...boxes.values()], box) : null;
+  if (hasClient && client === null) return null;
+  return { boxes, client, regions: groups.length > 1 ? regions : [] };
+}
+
+/** Divides the width: each side gets room for one box, and a share of the rest by its size. */
+function regionsOf(groups: readonly Group[], area: Rect, box: BoxSize): Region[] {
+  const wall = box.height > 2 ? 3 : 1;
+  const spare = area.width + wall - groups.length * (box.width + wall);
+  const total = groups.reduce((sum, group) => sum + weightOf(group), 0);
+  let x = area.x;
+  return groups.map((group) => {
+    const width = box.width + Math.floor((spare * weightOf(group)) / total);
+    const region = { ...area, x, width, side: group.side };
+    x += width + wall;
+    return region;
+  });
+}
+
+/** One or two nodes need no ring, and so hardly more width than a box. */
+function weightOf({ ids }: Group): number {
+  return ids.length <= 2 ? ids.length / 2 : ids.length;
+}
+
+function ringIn(area: Rect, count: number, box: BoxSize): Rect[] | null {
+  if (area.width < box.width || area.height < box.height) return null;
+  // A few nodes look lost at the edges of a large area.
+  const height = Math.min(area.height, Math.max(2, count) * (box.height + box.gap.y));
+  const round = Math.min(area.width, Math.max(3 * box.width, Math.round(height * RING_ASPECT_MAX)));
+  for (const width of [round, area.width]) {
+    const room = { x: width - box.width, y: height - box.height };
+    const left = area.x + Math.floor((area.width - width) / 2);
+    const top = area.y + Math.floor((area.height - height) / 2);
+    for (const shape of shapesOf(count, room, box)) {
+      const rects = stretch(shape, room).map(({ x, y }) => ({
+        x: left + x,
+        y: top + y,
+        width: box.width,
+        height: box.height,
+      }));
+      if (rects.every((rect, at) => isClear(rect, rects.slice(0, at), box.gap))) return rects;
+    }
+  }
+  return null;
+}
+
+/** Arrangements of `count` points, best first. */
+function* shapesOf(count: number, room: Point, box: BoxSize): Generator<Point[]> {
+  const polygon = (turn: number): Point[] =>
+    Array.from({ length: count }, (_, at) => onCurve(turn + at / count, 1));
+  if (count === 2) yield polygon(-0.25);
+  yield polygon(0);
+  yield spacedEvenly(count, room, box, 0);
+  yield spacedEvenly(count, room, box, 0.5);
+  if (count === 3) yield polygon(-1 / 12);
+}
+
+/** A point of the unit circle, clockwise from the top. A `roundness` below 1 makes it squarer. */
+function onCurve(turn: number, roundness: number): Point {
+  const bend = (value: number): number =>
+    Math.abs(value) < 1e-9 ? 0 : Math.sign(value) * Math.abs(value) ** roundness;
+  return { x: bend(Math.sin(2 * Math.PI * turn)), y: bend(-Math.cos(2 * Math.PI * turn)) };
+}
+
+/** Points on a rounded square, equally far apart when distance is measured in boxes. */
+function spacedEvenly(count: number, room: Point, box: BoxSize, offset: number): Point[] {
+  const curve = Array.from({ length: CURVE_SAMPLES + 1 }, (_, at) =>
+    onCurve(at / CURVE_SAMPLES, 0.7),
+  );
+  let length = 0;
+  const distances = curve.map((point, at) => {
+    const before = curve[at - 1] ?? point;
+    length += Math.max(
+      (Math.abs(point.x - before.x) * room.x) / (box.width + box.gap.x),
+      (Math.abs(point.y - before.y) * room.y) / (box.height + box.gap.y),
+    );
+    return length;
+  });
+  return Array.from({ length: count }, (_, at) => {
+    const wanted = ((at + offset) * length) / count - 1e-9;
+    return curve[distances.findIndex((distance) => distance >= wanted)] ?? { x: 0, y: 0 };
+  });
+}
+
+/** Scales the points to whole cells from 0 to `room`. */
+function stretch(points: readonly Point[], room: Point): Point[] {
+  const scale = (axis: "x" | "y", value: number): number => {
+    const values = points.map((point) => point[axis]);
+    const [least, most] = [Math.min(...values), Math.max(...values)];
+    const share = most - least < 1e-6 ? 0.5 : (value - least) / (most - least);
+    // Mirrored points must round alike, although their coordinates differ in the last digits.
+    return Math.round(Number(share.toFixed(6)) * room[axis]);
+  };
+  return points.map(({ x, y }) => ({ x: scale("x", x), y: scale("y", y) }));
+}
+
+/** The client takes a corner that the ring leaves free, or else its middle. */
+function clientIn(area: Rect, taken: readonly Rect[], box: BoxSize): Rect | null {
+  const size = { width: CLIENT_WIDTH, height: box.height >= 3 ? 3 : 1 };
+  const room = { x: area.width - size.width, y: area.height - size.height };
+  if (room.x < 0 || room.y < 0) return null;
+  const left = Math.max(0, Math.min(room.x, ...taken.map(({ x }) => x - size.width)));
+  const top = Math.max(area.y, Math.min(area.y + room.y, ...taken.map(({ y }) => y - size.height)));
+  const spots = [
+    { x: left, y: top },
+    { x: 0, y: area.y },
+    { x: room.x, y: area.y },
+    { x: 0, y: area.y + room.y },
+    // In the middle it would be in the way of the links.
+    ...(box.height < 3 ? [{ x: Math.floor(room.x / 2), y: area.y + Math.floor(room.y / 2) }] : []),
+  ].map(({ x, y }) => ({ x, y, width: size.width, height: size.height }));
+  const gap = { x: box.gap.x, y: Math.min(1, box.gap.y) };
+  return spots.find((spot) => isClear(spot, taken, gap)) ?? null;
+}
+
+function isClear(rect: Rect, others: readonly Rect[], gap: Point): boolean {
+  return others.every(
+    (other) =>
+      rect.x >= other.x + other.width + gap.x ||
+      other.x >= rect.x + rect.width + gap.x ||
+      rect.y >= other.y + other.height + gap.y ||
+      other.y >= rect.y + rect.height + gap.y,
+  );
+}

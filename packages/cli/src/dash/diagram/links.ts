@@ -1,0 +1,169 @@
+import { count, milliseconds } from "../format.ts";
+import type { Tone } from "../widgets/paint.ts";
+import type { Canvas } from "./canvas.ts";
+import type { Layout } from "./layout.ts";
+import {
+  arrowOf,
+  cellAlong,
+  drawPath,
+  labelPath,
+  mark,
+  type Path,
+  pathBetween,
+  type Stroke,
+} from "./path.ts";
+import type { Scene, SceneLink, SceneNode } from "./scene.ts";
+
+/** Both directions between two nodes. `there` leads from `a` to `b`. */
+interface Pair {
+  readonly a: SceneNode;
+  readonly b: SceneNode;
+  readonly there: SceneLink | undefined;
+  readonly back: SceneLink | undefined;
+}
+
+/** How the line between two nodes looks. */
+interface LineStyle {
+  /** A higher rank is drawn on top, and gets the first choice of a place for its label. */
+  readonly rank: number;
+  readonly stroke: Stroke;
+  readonly tone: Tone;
+  /** The node that an arrowhead points to. */
+  readonly towards?: SceneNode;
+  /** Longest first. */
+  readonly labels: readonly string[];
+}
+
+/** A line that is ready to be labelled. */
+export interface Line extends LineStyle {
+  readonly path: Path;
+}
+
+const IDLE: LineStyle = { rank: 0, stroke: "dotted", tone: "frame", labels: [] };
+
+/** With more nodes than this, the idle links would hide the others. */
+const IDLE_LINKS_NODES_MAX = 7;
+
+/** From this rate on, a link carries more than heartbeats and is drawn thick. */
+const BUSY_PER_SECOND = 60;
+
+/** Draws a line for each pair of nodes that has something to show, and returns the lines. */
+export function drawLinks(canvas: Canvas, scene: Scene, layout: Layout): Line[] {
+  const lines = pairsOf(scene).flatMap((pair) => {
+    const style = styleOf(pair, scene, layout);
+    const ends = style?.towards === pair.a ? [pair.b, pair.a] : [pair.a, pair.b];
+    const [from, to] = ends.map(({ id }) => layout.boxes.get(id));
+    if (style === null || from === undefined || to === undefined) return [];
+    return [{ ...style, path: pathBetween(from, to) }];
+  });
+  lines.sort((left, right) => left.rank - right.rank);
+  for (const { path, stroke, tone } of lines) drawPath(canvas, path, stroke, tone);
+  return lines;
+}
+
+/** Adds arrowheads and labels where there is room. */
+export function labelLinks(canvas: Canvas, lines: readonly Line[]): void {
+  for (const { path, labels, tone, towards } of lines.toReversed()) {
+    labelPath(canvas, path, labels, tone);
+    if (towards !== undefined) mark(canvas, cellAlong(path, 1), arrowOf(path), tone);
+  }
+}
+
+function pairsOf({ nodes, links }: Scene): Pair[] {
+  const linkOf = (from: SceneNode, to: SceneNode) =>
+    links.find((link) => link.from === from.id && link.to === to.id);
+  return nodes.flatMap((a, at) =>
+    nodes.slice(at + 1).map((b) => ({ a, b, there: linkOf(a, b), back: linkOf(b, a) })),
+  );
+}
+
+function styleOf(pair: Pair, scene: Scene, { regions, boxes }: Layout): LineStyle | null {
+  const { a, b, there, back } = pair;
+  if (a.role === "down" || b.role === "down") return null;
+  if (there?.state === "cut" && back?.state === "cut") {
+    const regionOf = ({ id }: SceneNode) =>
+      regions.find(({ side }) => side?.nodes.includes(id) === true);
+    // The wall between two sides stands for all of their cut links.
+    if (regionOf(a) !== regionOf(b)) return null;
+    return { rank: 4, stroke: "dotted", tone: "bad", labels: ["✗ cut", "✗"] };
+  }
+  const boxHeight = boxes.get(a.id)?.height ?? 0;
+  return (
+    faultStyle(pair) ?? voteStyle(pair) ?? trafficStyle(pair, boxHeight) ?? idleStyle(pair, scene)
+  );
+}
+
+function idleStyle({ there, back }: Pair, { nodes }: Scene): LineStyle | null {
+  return (there ?? back) !== undefined && nodes.length <= IDLE_LINKS_NODES_MAX ? IDLE : null;
+}
+
+function faultStyle({ a, b, there, back }: Pair): LineStyle | null {
+  const links = [there, back].filter((link) => link !== undefined);
+  const cut = links.find(({ state }) => state === "cut");
+  if (cut !== undefined) {
+    const way = `${cut.from}→${cut.to}`;
+    const labels = [`✗ ${way} cut`, `✗${way}`, "✗"];
+    // The arrowhead shows the direction that still works.
+    return { rank: 5, stroke: "dashed", tone: "bad", towards: cut === there ? a : b, labels };
+  }
+  if (links.some(({ state }) => state === "down")) {
+    const areKnown = [a, b].every(({ role }) => role !== "unknown" && role !== "paused");
+    return areKnown ? { rank: 4, stroke: "dotted", tone: "bad", labels: ["no link", "✗"] } : IDLE;
+  }
+  const weak = links.filter((link) => troubleOf(link, "") !== "");
+  const [first] = weak;
+  if (first === undefined) return null;
+  const isEven = weak.length === 2 && new Set(weak.map((link) => troubleOf(link, ""))).size === 1;
+  const describe = (loss: string): string =>
+    isEven
+      ? troubleOf(first, loss)
+      : weak.map((link) => `→${link.to} ${troubleOf(link, loss)}`).join(" ");
+  return {
+    rank: 3,
+    stroke: weak.some(({ lossRate }) => lossRate > 0) ? "dashed" : "solid",
+    tone: "warning",
+    ...(there?.isReplicating === true ? { towards: b } : {}),
+    ...(back?.isReplicating === true ? { towards: a } : {}),
+    labels: [describe(" loss"), describe(""), troubleOf(first, ""), "!"],
+  };
+}
+
+/** For example `+50ms 10% loss`; empty for a healthy link. */
+function troubleOf({ delayMs, lossRate }: SceneLink, loss: string): string {
+  return [
+    ...(delayMs !== null && delayMs > 0 ? [`+${Math.round(delayMs)}ms`] : []),
+    ...(lossRate > 0 ? [`${Number((100 * lossRate).toPrecision(2))}%${loss}`] : []),
+  ].join(" ");
+}
+
+function voteStyle({ a, b }: Pair): LineStyle | null {
+  const candidate = [a, b].find(
+    (node) => node.votes?.from.includes((node === a ? b : a).id) === true,
+  );
+  if (candidate === undefined) return null;
+  const labels = [candidate.role === "preCandidate" ? "✓ pre-vote" : "✓ vote", "✓"];
+  return { rank: 2, stroke: "solid", tone: "good", towards: candidate, labels };
+}
+
+function trafficStyle({ a, b, there, back }: Pair, boxHeight: number): LineStyle | null {
+  const link =
+    [there, back].find((one) => one?.isReplicating === true) ??
+    (rateOf(there) >= rateOf(back) ? there : back);
+  if (link === undefined || (link.isReplicating !== true && rateOf(link) === 0)) return null;
+  const [sender, towards] = link === there ? [a, b] : [b, a];
+  const stroke = rateOf(link) >= BUSY_PER_SECOND ? "thick" : "solid";
+  if (link.isReplicating !== true) return { rank: 1, stroke, tone: "dim", labels: [] };
+  const tone = sender.role === "leader" ? "good" : "warning";
+  return { rank: 1, stroke, tone, towards, labels: figuresOf(link, boxHeight) };
+}
+
+function rateOf(link: SceneLink | undefined): number {
+  return link?.perSecond ?? 0;
+}
+
+/** The smaller the boxes, the less room there is between them for figures. */
+function figuresOf({ perSecond, roundTripMs = null }: SceneLink, boxHeight: number): string[] {
+  const rate = perSecond === null || boxHeight < 3 ? [] : [`${count(Math.round(perSecond), 4)}/s`];
+  const delay = roundTripMs === null || boxHeight < 4 ? [] : [`${milliseconds(roundTripMs)}ms`];
+  return delay.length === 0 ? rate : [[...rate, ...delay].join(" "), ...rate];
+}

@@ -1,0 +1,155 @@
+import type { LinkFault, MemberStatus, NodeId, NodeStatus } from "@quorate/wire";
+import { type LinkCut, sidesOf } from "../../cluster/link-cuts.ts";
+import { safeLosses, votingGroups } from "../../cluster/safe-losses.ts";
+import { span } from "../format.ts";
+import type { ClusterView, NodeCondition, NodeRow } from "../select.ts";
+import type { Scene, SceneLink, SceneNode, SceneSide } from "./scene.ts";
+
+/** The scene that the nodes' latest statuses describe. Statuses show no single messages. */
+export function liveScene(view: ClusterView, selectedId: NodeId | null): Scene {
+  const { rows } = view;
+  return {
+    nodes: rows.map((row) => nodeOf(row, view, row.id === selectedId)),
+    links: rows.flatMap((from) =>
+      rows.flatMap((to) => (from === to ? [] : linkOf(from, to, view.report.cuts))),
+    ),
+    sides: sidesIn(view),
+    messages: [],
+    hasClient: false,
+  };
+}
+
+/** A node's status, unless it is from before contact was lost. */
+function currentOf({ isStale, status }: NodeRow): NodeStatus | null {
+  return isStale ? null : status;
+}
+
+const NOTES: Partial<Readonly<Record<NodeCondition, string>>> = {
+  staging: "catching up",
+  retired: "removed",
+  starting: "starting",
+  silent: "no reply",
+  lost: "unreachable",
+  refused: "refused",
+  connecting: "connecting",
+};
+
+function nodeOf(row: NodeRow, view: ClusterView, isFocus: boolean): SceneNode {
+  const status = currentOf(row);
+  const role = roleOf(row, view);
+  const known = {
+    id: row.id,
+    role,
+    member: memberOf(view.report.members.find(({ id }) => id === row.id)),
+    term: row.status?.currentTerm ?? null,
+    lastIndex: row.status?.lastLogIndex ?? null,
+    commitIndex: row.status?.commitIndex ?? null,
+    note: NOTES[row.condition] ?? noteOf(row, role),
+    isFocus,
+  };
+  if (status === null) return { ...known, votedFor: null, votes: null, electionTimer: null };
+  // Only voters campaign, so nothing happens when the timer of another node expires.
+  const canCampaign = status.members.some(({ id, voter }) => voter && id === row.id);
+  return {
+    ...known,
+    votedFor: status.votedFor,
+    votes: votesOf(status, view),
+    electionTimer: canCampaign ? status.electionTimerLeft : null,
+  };
+}
+
+function roleOf(row: NodeRow, { rows }: ClusterView): SceneNode["role"] {
+  const status = currentOf(row);
+  if (status === null) {
+    return row.condition === "down" || row.condition === "paused" ? row.condition : "unknown";
+  }
+  const isSuperseded = rows
+    .map(currentOf)
+    .some((other) => other?.role === "leader" && other.currentTerm > status.currentTerm);
+  return status.role === "leader" && isSuperseded ? "deposedLeader" : status.role;
+}
+
+function noteOf(row: NodeRow, role: SceneNode["role"]): string | null {
+  if (role === "deposedLeader") return "cannot commit";
+  const status = currentOf(row);
+  if (status === null) return row.forMs === null ? null : `for ${span(row.forMs)}`;
+  return status.storageState === "ok" ? null : `disk ${status.storageState}`;
+}
+
+function memberOf(member: MemberStatus | undefined): SceneNode["member"] {
+  if (member === undefined) return "voter";
+  if (member.incoming === true) return "joining";
+  if (member.role === "voter") return "voter";
+  return member.voter ? "leaving" : "learner";
+}
+
+/** A candidate reports how many votes it has, and each voter reports who got its vote. */
+function votesOf(candidate: NodeStatus, { rows }: ClusterView): SceneNode["votes"] {
+  const { votesGranted, nodeId, currentTerm, role, members } = candidate;
+  if (votesGranted === null) return null;
+  // A pre-vote leaves no mark on the node that grants it.
+  const isVoter = (row: NodeRow): boolean =>
+    row.id === nodeId ||
+    (role === "candidate" &&
+      row.status?.votedFor === nodeId &&
+      row.status.currentTerm === currentTerm);
+  const needed = Math.floor((votingGroups(members)[0]?.length ?? 0) / 2) + 1;
+  return { from: rows.filter(isVoter).map(({ id }) => id), needed, granted: votesGranted };
+}
+
+function linkOf(from: NodeRow, to: NodeRow, cuts: readonly LinkCut[]): SceneLink[] {
+  const [sender, receiver] = [currentOf(from), currentOf(to)];
+  const peer = sender?.peers.find(({ id }) => id === to.id);
+  const isCut = cuts.some((cut) => cut.from === from.id && cut.to === to.id);
+  if (peer === undefined && !isCut) return [];
+  const faults = [...faultsAt(sender, "to", to.id), ...faultsAt(receiver, "from", from.id)];
+  return [
+    {
+      from: from.id,
+      to: to.id,
+      state: isCut ? "cut" : peer?.connected === true ? "up" : "down",
+      delayMs: faults.length === 0 ? null : faults.reduce((sum, one) => sum + one.delayMs, 0),
+      lossRate: 1 - faults.reduce((passed, { dropRate }) => passed * (1 - dropRate), 1),
+      perSecond: null,
+      roundTripMs: peer?.roundTripMs ?? null,
+      isReplicating: leads(sender, receiver),
+    },
+  ];
+}
+
+function faultsAt(
+  node: NodeStatus | null,
+  direction: LinkFault["direction"],
+  peer: NodeId,
+): LinkFault[] {
+  return node?.faults.filter((fault) => fault.peer === peer && fault.direction === direction) ?? [];
+}
+
+/** Whether both nodes agree that the first leads the second. */
+function leads(leader: NodeStatus | null, follower: NodeStatus | null): boolean {
+  if (leader?.role !== "leader" || follower === null) return false;
+  return follower.leaderId === leader.nodeId && follower.currentTerm === leader.currentTerm;
+}
+
+function sidesIn({ rows, report: { cuts, members } }: ClusterView): SceneSide[] {
+  if (cuts.length === 0) return [];
+  const ids = rows.map(({ id }) => id);
+  const live = rows.filter((row) => currentOf(row) !== null).map(({ id }) => id);
+  // Two unavailable nodes report no cut between them, so they must not connect their sides.
+  const sides = sidesOf(live, cuts);
+  for (const id of ids.filter((one) => !live.includes(one))) {
+    const side = sides.find((nodes) => sidesOf([nodes[0] ?? id, id], cuts).length === 1);
+    if (side === undefined) sides.push([id]);
+    else side.push(id);
+  }
+  if (sides.length < 2) return [];
+  const hasQuorum = (nodes: readonly NodeId[]): boolean =>
+    safeLosses(
+      votingGroups(members),
+      nodes.filter((id) => live.includes(id)),
+      cuts,
+    ) >= 0;
+  return sides
+    .toSorted((left, right) => ids.indexOf(left[0] ?? "") - ids.indexOf(right[0] ?? ""))
+    .map((nodes) => ({ nodes, hasQuorum: hasQuorum(nodes) }));
+}

@@ -1,0 +1,209 @@
+import { count, printable, truncate } from "../format.ts";
+import type { Tone } from "../widgets/paint.ts";
+import { type Canvas, cellsOf, type Ink, type Point, type Rect } from "./canvas.ts";
+import type { SceneNode } from "./scene.ts";
+
+/** A piece of text in one colour. */
+type Span = readonly [text: string, ink: Ink];
+
+interface Look {
+  readonly glyph: string;
+  /** Longest first. */
+  readonly words: readonly string[];
+  readonly tone: Tone;
+  /** The four corners, then the horizontal and the vertical edge. */
+  readonly frame: string;
+}
+
+const ROUND = "╭╮╰╯─│";
+const DOUBLE = "╔╗╚╝═║";
+const DASHED = "╭╮╰╯╌╎";
+
+const LOOKS: Readonly<Record<SceneNode["role"], Look>> = {
+  leader: { glyph: "★", words: ["LEADER"], tone: "leader", frame: DOUBLE },
+  deposedLeader: {
+    glyph: "☆",
+    words: ["deposed LEADER", "deposed"],
+    tone: "bad",
+    frame: DOUBLE,
+  },
+  follower: { glyph: "●", words: ["follower"], tone: "plain", frame: ROUND },
+  preCandidate: {
+    glyph: "◔",
+    words: ["pre-candidate", "pre-vote", "pre"],
+    tone: "warning",
+    frame: ROUND,
+  },
+  candidate: { glyph: "◐", words: ["candidate", "cand"], tone: "warning", frame: ROUND },
+  down: { glyph: "✗", words: ["down"], tone: "bad", frame: DASHED },
+  paused: { glyph: "‖", words: ["paused"], tone: "warning", frame: DASHED },
+  unknown: { glyph: "?", words: ["unknown"], tone: "dim", frame: DASHED },
+};
+
+const MEMBER_GLYPHS = { voter: "●", learner: "◇", joining: "+", leaving: "-" } as const;
+
+/** Below this share of its timeout, a timer is drawn as a warning. */
+const TIMER_LOW = 0.35;
+const TIMER_LEVELS = "▁▂▃▄▅▆▇";
+
+/** Draws a node with as much detail as `rect` has room for. */
+export function drawNode(canvas: Canvas, node: SceneNode, rect: Rect): void {
+  if (rect.height < 3) return drawChip(canvas, node, rect);
+  const { frame, tone } = LOOKS[node.role];
+  const edge = tone === "plain" ? (node.isFocus ? "accent" : "dim") : tone;
+  drawFrame(canvas, rect, frame, edge);
+  drawTitle(canvas, node, rect);
+  const margin = rect.width >= 18 ? 2 : 1;
+  const width = rect.width - 2 * margin;
+  const body = bodyOf(node, width, rect.height - 2);
+  for (const [row, spans] of body.entries()) {
+    writeSpans(canvas, { x: rect.x + margin, y: rect.y + 1 + row }, spans, width);
+  }
+  const said = body.flat().map(([text]) => text);
+  const tag = [node.member === "voter" ? null : node.member, node.note].find(
+    (text) =>
+      text !== null && text.length <= rect.width - 4 && !said.some((shown) => shown.includes(text)),
+  );
+  const label: Span[] = typeof tag === "string" ? [[` ${tag} `, "warning"]] : [];
+  const room = rect.width - 2 - widthOfSpans(label);
+  const timer = rect.height < 6 && room > 2 ? timerOf(node, room, edge) : [];
+  const start = { x: rect.x + 1, y: rect.y + rect.height - 1 };
+  writeSpans(canvas, start, [...timer, ...label], rect.width - 2);
+}
+
+/** Draws the client of a write. */
+export function drawClient(canvas: Canvas, rect: Rect): void {
+  if (rect.height === 1) {
+    canvas.write(rect, "[ client ]", "bold");
+    return;
+  }
+  drawFrame(canvas, rect, "┌┐└┘─│", "dim");
+  canvas.write({ x: rect.x + 2, y: rect.y + 1 }, "client", "bold");
+}
+
+function drawFrame(canvas: Canvas, { x, y, width, height }: Rect, frame: string, ink: Ink): void {
+  const across = frame.charAt(4).repeat(width - 2);
+  canvas.write({ x, y }, frame.charAt(0) + across + frame.charAt(1), ink);
+  for (let row = 1; row < height - 1; row++) {
+    canvas.write({ x, y: y + row }, frame.charAt(5) + " ".repeat(width - 2) + frame.charAt(5), ink);
+  }
+  canvas.write({ x, y: y + height - 1 }, frame.charAt(2) + across + frame.charAt(3), ink);
+}
+
+function drawTitle(canvas: Canvas, node: SceneNode, { x, y, width }: Rect): void {
+  const name = cellsOf(node.id).length;
+  const number = node.term === null ? null : count(node.term, 4);
+  const terms = number === null ? [] : [` term ${number} `, ` T${number} `];
+  const term = terms.find((text) => text.length + name + 7 <= width) ?? terms[1]?.trim() ?? "";
+  const title = `${node.isFocus ? "▸" : " "}${shorten(node.id, width - term.length - 4)} `;
+  canvas.write({ x: x + 1, y }, title, node.isFocus ? "accent" : "bold");
+  canvas.write({ x: x + width - 1 - term.length, y }, term, termInk(node));
+}
+
+/** The term of an unavailable node is only the last that it reported. */
+function termInk({ role, term }: SceneNode): Ink {
+  const { frame } = LOOKS[role];
+  if (term === null || frame === DASHED) return "dim";
+  return { term, fill: frame === DOUBLE ? "solid" : "open" };
+}
+
+function bodyOf(node: SceneNode, width: number, rows: number): (readonly Span[])[] {
+  const role = roleOf(node, width, rows === 1 || node.note !== null);
+  const body = [role, detailOf(node, width), logOf(node, width)];
+  const timer = timerOf(node, width - 6, "dim");
+  return [...body, timer.length === 0 ? [] : [["timer ", "dim"] as const, ...timer]].slice(0, rows);
+}
+
+function roleOf(node: SceneNode, width: number, hasTally: boolean): Span[] {
+  const { glyph, words, tone } = LOOKS[node.role];
+  if (node.role === "follower" && node.member !== "voter") {
+    return [[`${MEMBER_GLYPHS[node.member]} ${node.member}`, tone]];
+  }
+  const tally = hasTally && node.votes !== null ? ` ${tallyOf(node.votes)}` : "";
+  const texts = words.map((word) => `${glyph} ${word}${tally}`);
+  return [[texts.find((text) => text.length <= width) ?? texts.at(-1) ?? "", tone]];
+}
+
+function tallyOf({ from, needed, granted = from.length }: NonNullable<SceneNode["votes"]>): string {
+  return `${granted}/${needed}`;
+}
+
+function detailOf({ note, votes, votedFor, id }: SceneNode, width: number): Span[] {
+  if (note !== null) return [[note, "warning"]];
+  if (votes === null) {
+    if (votedFor === null) return [];
+    const long = `voted for ${votedFor === id ? "self" : votedFor}`;
+    return [[long.length <= width ? long : `voted ${votedFor}`, "dim"]];
+  }
+  const granted = votes.granted ?? votes.from.length;
+  const ballots: Span[] = [
+    ["■".repeat(granted), "good"],
+    ["□".repeat(Math.max(0, votes.needed - granted)), "dim"],
+    [` ${tallyOf(votes)}`, "bold"],
+  ];
+  const names = ` ${votes.from.join(" ")}`;
+  const fits = granted === votes.from.length && widthOfSpans(ballots) + names.length <= width;
+  return [...ballots, [fits ? names : " votes", "dim"]];
+}
+
+function logOf({ lastIndex, commitIndex }: SceneNode, width: number): Span[] {
+  if (lastIndex === null || commitIndex === null) return [];
+  const [last, commit] = [count(lastIndex, 6), count(commitIndex, 6)];
+  const long = `log ${last} commit ${commit}`;
+  return [[long.length <= width ? long : `log ${last} ✓${commit}`, "dim"]];
+}
+
+function timerOf({ electionTimer }: SceneNode, width: number, spent: Ink): Span[] {
+  if (electionTimer === null) return [];
+  const left = Math.ceil(Math.min(1, Math.max(0, electionTimer)) * width);
+  return [
+    ["━".repeat(left), electionTimer < TIMER_LOW ? "warning" : "good"],
+    ["─".repeat(width - left), spent],
+  ];
+}
+
+/** A node without a frame: its role's glyph, name, term and timer, and the role below if it fits. */
+function drawChip(canvas: Canvas, node: SceneNode, { x, y, width, height }: Rect): void {
+  const { glyph, tone } = LOOKS[node.role];
+  const term = node.term === null ? "" : `T${count(node.term, 3)}`;
+  const mark = node.role === "follower" ? MEMBER_GLYPHS[node.member] : glyph;
+  const name = shorten(node.id, width - term.length - 3);
+  const level = Math.round(Math.min(1, Math.max(0, node.electionTimer ?? 0)) * 6);
+  const isLow = (node.electionTimer ?? 1) < TIMER_LOW;
+  const title: Span[] = [
+    [`${node.isFocus ? "▸" : " "}${mark}`, tone],
+    [`${name} `, tone === "plain" ? "bold" : tone],
+    [term, termInk(node)],
+  ];
+  const extra: Span =
+    node.votes !== null && height === 1
+      ? [` ${tallyOf(node.votes)}`, "warning"]
+      : [
+          node.electionTimer === null ? "" : ` ${TIMER_LEVELS.charAt(level)}`,
+          isLow ? "warning" : "good",
+        ];
+  const fits = widthOfSpans([...title, extra]) <= width;
+  const rows = [fits ? [...title, extra] : title, roleOf(node, width, true)];
+  for (const [row, spans] of rows.slice(0, height).entries()) {
+    canvas.write({ x, y: y + row }, " ".repeat(width), "plain");
+    const indent = Math.max(0, Math.floor((width - widthOfSpans(spans)) / 2));
+    writeSpans(canvas, { x: x + indent, y: y + row }, spans, width);
+  }
+}
+
+function widthOfSpans(spans: readonly Span[]): number {
+  return spans.reduce((sum, [text]) => sum + cellsOf(text).length, 0);
+}
+
+/** Sanitizes `text`, and truncates it to at most `width` cells. */
+export function shorten(text: string, width: number): string {
+  const cells = cellsOf(text);
+  return cells.length <= width ? text : truncate(printable(cells.join("")), width);
+}
+
+function writeSpans(canvas: Canvas, start: Point, spans: readonly Span[], width: number): void {
+  let { x } = start;
+  for (const [text, ink] of spans) {
+    x = canvas.write({ x, y: start.y }, shorten(text, start.x + width - x), ink);
+  }
+}

@@ -1,0 +1,116 @@
+/*
+ * Box-drawing, block and braille characters as SVG paths. As text they would leave gaps or drift,
+ * depending on the reader's fonts.
+ */
+
+/** The size of a character cell. Braille dots are on a square grid, and all positions are whole. */
+export const CELL = { width: 8, height: 16 } as const;
+
+/** The attributes of each kind of path, apart from its colour. */
+export const PENS = {
+  light: 'fill="none"',
+  heavy: 'fill="none" stroke-width="3"',
+  dashed: 'fill="none" stroke-dasharray="4 4"',
+  heavyDashed: 'fill="none" stroke-width="3" stroke-dasharray="5 3"',
+  dots: 'fill="none" stroke-width="2.6" stroke-linecap="round" stroke-dasharray="0 4"',
+  area: "",
+  shade: 'opacity=".3"',
+} as const;
+
+export type Pen = keyof typeof PENS;
+
+/** Path data, relative to the top left corner of a cell. */
+export interface Shape {
+  readonly pen: Pen;
+  readonly data: string;
+}
+
+/** Characters whose repetitions join into one shape. `W` is its width. */
+const BANDS: Readonly<Record<string, readonly [Pen, string]>> = {
+  "─": ["light", "m0 8hW"],
+  "━": ["heavy", "m0 8hW"],
+  "═": ["light", "m0 6hWm-W 4hW"],
+  "╌": ["dashed", "m0 8hW"],
+  "┄": ["dashed", "m0 8hW"],
+  "┈": ["dashed", "m0 8hW"],
+  "▀": ["area", "hWv8h-Wz"],
+  "░": ["shade", "hWv16h-Wz"],
+  ...Object.fromEntries(
+    "▁▂▃▄▅▆▇█".split("").map((glyph, at) => [glyph, ["area", `m0 16hWv-${2 * at + 2}h-Wz`]]),
+  ),
+};
+
+const SINGLES: Readonly<Record<string, readonly [Pen, string]>> = {
+  "│": ["light", "m4 0v16"],
+  "┃": ["heavy", "m4 0v16"],
+  "║": ["light", "m2 0v16m4 0v-16"],
+  "╎": ["dashed", "m4 2v14"],
+  "┆": ["dashed", "m4 2v14"],
+  "┊": ["dashed", "m4 2v14"],
+  "╏": ["heavyDashed", "m4 0v16"],
+  "╭": ["light", "m4 16v-4q0-4 4-4"],
+  "╮": ["light", "m4 16v-4q0-4-4-4"],
+  "╰": ["light", "m4 0v4q0 4 4 4"],
+  "╯": ["light", "m4 0v4q0 4-4 4"],
+  "┌": ["light", "m4 16v-8h4"],
+  "┐": ["light", "m4 16v-8h-4"],
+  "└": ["light", "m4 0v8h4"],
+  "┘": ["light", "m4 0v8h-4"],
+  "├": ["light", "m4 0v16m0-8h4"],
+  "┤": ["light", "m4 0v16m0-8h-4"],
+  "┬": ["light", "m0 8h8m-4 0v8"],
+  "┴": ["light", "m0 8h8m-4 0v-8"],
+  "┼": ["light", "m0 8h8m-4-8v16"],
+  "╔": ["light", "m2 16v-10h6m0 4h-2v6"],
+  "╗": ["light", "m6 16v-10h-6m0 4h2v6"],
+  "╚": ["light", "m2 0v10h6m0-4h-2v-6"],
+  "╝": ["light", "m6 0v10h-6m0-4h2v-6"],
+  "►": ["area", "m0 3l9 5-9 5z"],
+  "◄": ["area", "m8 3l-9 5 9 5z"],
+  "▲": ["area", "m-1 12l5-9 5 9z"],
+  "▼": ["area", "m-1 4l5 9 5-9z"],
+  ...Object.fromEntries(
+    "▏▎▍▌▋▊▉".split("").map((glyph, at) => [glyph, ["area", `h${at + 1}v16h-${at + 1}z`]]),
+  ),
+};
+
+/** The source of a regular expression for one piece of text that {@link shapeOf} can draw. */
+export const SHAPED: string = [
+  String.raw`[\u2800-\u28FF]+`,
+  ...Object.keys(BANDS).map((glyph) => `${glyph}+`),
+  `[${Object.keys(SINGLES).join("")}]`,
+].join("|");
+
+/** The shape of a piece that matches {@link SHAPED}; null for other text. */
+export function shapeOf(piece: string): Shape | null {
+  if (/^[\u2800-\u28FF]+$/u.test(piece)) return { pen: "dots", data: dotsOf(piece) };
+  const [pen, data] = BANDS[piece.charAt(0)] ?? SINGLES[piece] ?? [];
+  if (pen === undefined || data === undefined) return null;
+  return { pen, data: data.replaceAll("W", String(piece.length * CELL.width)) };
+}
+
+/** The bits of a braille character's left and right dot, for each of its rows. */
+const DOT_ROWS = [
+  [0x01, 0x08],
+  [0x02, 0x10],
+  [0x04, 0x20],
+  [0x40, 0x80],
+] as const;
+const DOT_PITCH = 4;
+
+/** Each row of adjacent dots is one line, which the pen's dashes turn into dots. */
+function dotsOf(piece: string): string {
+  const codes = Array.from(piece, (glyph) => glyph.charCodeAt(0));
+  let data = "";
+  let pen = { x: 0, y: 0 };
+  for (const [row, bits] of DOT_ROWS.entries()) {
+    const dots = codes.flatMap((code) => bits.map((bit) => ((code & bit) === 0 ? " " : "o")));
+    for (const { index, 0: run } of dots.join("").matchAll(/o+/gu)) {
+      const [x, y] = [(index + 0.5) * DOT_PITCH, (row + 0.5) * DOT_PITCH];
+      const length = (run.length - 1) * DOT_PITCH + 1;
+      data += `m${x - pen.x} ${y - pen.y}h${length}`;
+      pen = { x: x + length, y };
+    }
+  }
+  return data;
+}
