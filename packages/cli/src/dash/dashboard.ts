@@ -1,66 +1,42 @@
-import type { Replay } from "../recording/load-replay.ts";
 import {
   changesRefused,
   isFaultAction,
-  parseAssignment,
   planFault,
-  runFault,
   type Permissions,
   type Plan,
 } from "./actions.ts";
 import { planCommand } from "./cluster-actions.ts";
+import type { DashboardOptions } from "./dashboard-options.ts";
+import { toggleLoad } from "./load-key.ts";
 import { History, type Moment } from "./history.ts";
 import {
   bindingOf,
   characterKeyName,
   type FaultAction,
+  isPlaybackAction,
   type KeyAction,
+  type PlaybackAction,
   type PressedKey,
   specialKeyName,
+  type ViewAction,
 } from "./keymap.ts";
-import type { LocalActions } from "./local-actions.ts";
 import { type Lookups, NO_LOOKUPS } from "./lookups.ts";
 import type { MouseTarget } from "./mouse.ts";
-import type { Narration } from "./narration.ts";
 import { navigate } from "./navigation.ts";
 import type { ScreenModel } from "./screens/overview.ts";
 import { selectView } from "./select.ts";
 import type { ClusterState } from "./cluster-state.ts";
 import { type DashInput, emptyCluster, reduce } from "./store.ts";
-import { type Task, type Fault, INITIAL_UI, type StatusMessage, type UiState } from "./ui-state.ts";
+import { controlPlayback } from "./slow-motion/keys.ts";
+import { Player } from "./slow-motion/player.ts";
+import { TaskRunner } from "./task-runner.ts";
+import { type Task, INITIAL_UI, type UiState } from "./ui-state.ts";
 
 /** Maximum length of key=value at the prompt. For more, `quorate put` reads from a file. */
 const DRAFT_MAX_LENGTH = 4_096;
 
 /** Moments kept for rewinding: about a quarter of an hour under load. */
 const MOMENTS_MAX = 1000;
-
-export type ExitReason = "quit" | "tour";
-
-export interface DashboardOptions {
-  readonly clusterName: string;
-  /** Rewrites the `quorate` commands in a text so that they can be pasted into the user's shell. */
-  readonly hint: (text: string) => string;
-  readonly readOnly: boolean;
-  readonly hasKeys: boolean;
-  /** Null if no node runs on this machine. */
-  readonly localActions: LocalActions | null;
-  /** Writes a key and describes the result. Never rejects. */
-  readonly write: (key: string, value: string) => Promise<StatusMessage>;
-  readonly nowMs: () => number;
-  /** Called when the user quits or starts the tour. */
-  readonly onQuit: (leaving: ExitReason) => void;
-  /**
-   * Runs `quorate` with these arguments and describes the result. Never rejects. If absent, keys
-   * run no commands.
-   */
-  readonly runCommand?: (words: readonly string[]) => Promise<StatusMessage>;
-  /** A recording to show instead of a live cluster. */
-  readonly replay?: Replay;
-  readonly narration?: Narration;
-  /** Initial text of the status line. */
-  readonly greeting?: string;
-}
 
 /**
  * The dashboard's state, independent of any screen: the cluster state and the UI state. Streams
@@ -72,8 +48,8 @@ export class Dashboard {
   #cluster: ClusterState;
   #ui: UiState;
   #lookups: Lookups = NO_LOOKUPS;
-  /** Running commands, by what they change. */
-  readonly #commands = new Map<"faults" | "members", Promise<void>>();
+  readonly tasks: TaskRunner;
+  readonly player: Player;
   readonly #history: History;
 
   constructor(options: DashboardOptions) {
@@ -84,6 +60,9 @@ export class Dashboard {
     this.#history = replay?.history ?? new History(MOMENTS_MAX);
     const message = text === undefined ? null : ({ severity: "info", text } as const);
     this.#ui = { ...INITIAL_UI, frozen: replay?.first ?? null, message };
+    const screen = { ui: () => this.#ui, setUi: this.#setUi.bind(this) };
+    this.tasks = new TaskRunner(options, screen, (input) => this.dispatch(input));
+    this.player = new Player(options.episodes, screen);
   }
 
   get ui(): UiState {
@@ -92,7 +71,7 @@ export class Dashboard {
 
   /** Resolves when all running commands have finished. Null if none is running. */
   get commandsEnded(): Promise<unknown> | null {
-    return this.#commands.size === 0 ? null : Promise.all(this.#commands.values());
+    return this.tasks.commandsEnded;
   }
 
   get cluster(): ClusterState {
@@ -179,21 +158,6 @@ export class Dashboard {
     if (mode === "write" || mode === "filter") this.press(text.split(/[\r\n]/u)[0] ?? "", {});
   }
 
-  /** Polls the state of the local node processes. Never rejects. */
-  async refreshLocal(): Promise<void> {
-    const { localActions } = this.#options;
-    if (localActions === null) return;
-    try {
-      this.dispatch({ kind: "local", nodes: await localActions.list() });
-    } catch (error) {
-      const why = error instanceof Error ? error.message : String(error);
-      this.#showStatus({
-        severity: "bad",
-        text: `cannot read the state of the local cluster: ${why}`,
-      });
-    }
-  }
-
   #shown(): Moment {
     return this.#ui.frozen ?? { atMs: this.#options.nowMs(), cluster: this.#cluster };
   }
@@ -215,13 +179,16 @@ export class Dashboard {
       return;
     }
     const { action, changes } = found;
-    const why = changes ? changesRefused(this.#permissions()) : null;
+    // A running load can be stopped even while the screen is frozen.
+    const isStop = action === "demoLoad" && this.#ui.isLoadRunning;
+    const why = changes && !isStop ? changesRefused(this.#permissions()) : null;
     if (why !== null) this.#carryOut({ kind: "refuse", why });
     else if (isFaultAction(action)) this.#startFault(action);
+    else if (isPlaybackAction(action)) this.#control(action, name);
     else this.#act(action, name);
   }
 
-  #act(action: Exclude<KeyAction, FaultAction>, key: string): void {
+  #act(action: Exclude<KeyAction, FaultAction | PlaybackAction>, key: string): void {
     const model = this.model();
     switch (action) {
       case "write":
@@ -232,7 +199,16 @@ export class Dashboard {
       case "confirm":
         return this.#execute(model.ui.asked?.task ?? null);
       case "submit":
-        return this.#submit();
+        this.#setUi({ mode: "browse", draft: "" });
+        return void this.tasks.write(model.ui.draft);
+      case "replayElection":
+      case "replayWrite":
+        return this.player.replay(
+          action === "replayWrite" ? "write" : "election",
+          model.view.nowMs,
+        );
+      case "demoLoad":
+        return this.#setUi(toggleLoad(model));
       case "continueStory":
         this.#options.narration?.goOn();
         return this.#setUi({ anchor: null });
@@ -244,10 +220,19 @@ export class Dashboard {
       case "tour":
         return this.#carryOut(planCommand(action, model));
       default:
-        return this.#setUi(
-          navigate(action, { key, model, history: this.#history, shown: this.#shown() }),
-        );
+        return this.#navigate(action, key, model);
     }
+  }
+
+  #navigate(action: ViewAction, key: string, model: ScreenModel): void {
+    this.#setUi(navigate(action, { key, model, history: this.#history, shown: this.#shown() }));
+    this.player.follow(action, model.ui, this.#shown().atMs);
+  }
+
+  #control(action: PlaybackAction, key: string): void {
+    const { playback } = this.#ui;
+    this.player.cancel();
+    if (playback !== null) this.#setUi(controlPlayback(action, key, playback));
   }
 
   /**
@@ -262,7 +247,7 @@ export class Dashboard {
   }
 
   #carryOut(plan: Plan): void {
-    if (plan.kind === "refuse") this.#showStatus({ severity: "warning", text: plan.why });
+    if (plan.kind === "refuse") this.#setUi({ message: { severity: "warning", text: plan.why } });
     else if (plan.kind === "ask") this.#setUi({ mode: "confirm", asked: plan, message: null });
     else this.#execute(plan.task);
   }
@@ -270,73 +255,14 @@ export class Dashboard {
   #execute(task: Task | null): void {
     this.#setUi({ mode: "browse", asked: null });
     if (task?.kind === "tour") this.#options.onQuit("tour");
-    else if (task?.kind === "command") this.#enqueueCommand(task.words);
-    else if (task !== null) void this.#run(task);
-  }
-
-  /**
-   * Partitions and heals are queued in order. A second membership change is refused instead,
-   * because the effect that the user confirmed was computed for the current members.
-   */
-  #enqueueCommand(words: readonly string[]): void {
-    const what = words[0] === "heal" || words[0] === "partition" ? "faults" : "members";
-    const before = this.#commands.get(what);
-    if (before !== undefined && what === "members") {
-      this.#carryOut({ kind: "refuse", why: "not started: the previous change is still running" });
-      return;
-    }
-    const running = Promise.resolve(before).then(async () => {
-      await this.#command(words);
-      if (this.#commands.get(what) === running) this.#commands.delete(what);
-    });
-    this.#commands.set(what, running);
-  }
-
-  async #command(words: readonly string[]): Promise<void> {
-    const { runCommand } = this.#options;
-    if (runCommand === undefined) return;
-    const command = `quorate ${words.filter((word) => word !== "--").join(" ")}`;
-    this.#addToFeed("you", `ran ${command}`);
-    this.#showStatus({ severity: "info", text: `${command} …` });
-    this.#showStatus(await runCommand(words));
-  }
-
-  async #run(fault: Fault): Promise<void> {
-    const { localActions } = this.#options;
-    if (localActions === null) return;
-    this.#showStatus({ severity: "info", text: `${PRESENT[fault.kind]} ${fault.nodeId} …` });
-    const message = await runFault(fault, localActions);
-    if (message.severity === "good") this.#addToFeed("you", `${PAST[fault.kind]} ${fault.nodeId}`);
-    this.#showStatus(message);
-    await this.refreshLocal();
-  }
-
-  #submit(): void {
-    const { draft } = this.#ui;
-    const assignment = parseAssignment(draft);
-    this.#setUi({ mode: "browse", draft: "" });
-    if (assignment === null) {
-      this.#showStatus({ severity: "warning", text: "nothing written: type key=value" });
-      return;
-    }
-    this.#showStatus({ severity: "info", text: `writing ${assignment.key} …` });
-    void this.#options
-      .write(assignment.key, assignment.value)
-      .then((message) => this.#showStatus(message));
+    else if (task?.kind === "command") this.tasks.enqueueCommand(task.words);
+    else if (task !== null) void this.tasks.runFault(task);
   }
 
   #type(character: string): void {
     if (this.#ui.draft.length < DRAFT_MAX_LENGTH) {
       this.#setUi({ draft: this.#ui.draft + character });
     }
-  }
-
-  #addToFeed(subject: string, text: string): void {
-    this.dispatch({ kind: "note", note: { subject, severity: "info", text } });
-  }
-
-  #showStatus(message: StatusMessage): void {
-    this.#setUi({ message });
   }
 
   #setUi(changes: Partial<UiState>): void {
@@ -350,19 +276,3 @@ export class Dashboard {
     }
   }
 }
-
-const PRESENT: Readonly<Record<Fault["kind"], string>> = {
-  kill: "killing",
-  start: "starting",
-  restart: "restarting",
-  pause: "pausing",
-  resume: "resuming",
-};
-
-const PAST: Readonly<Record<Fault["kind"], string>> = {
-  kill: "killed",
-  start: "started",
-  restart: "restarted",
-  pause: "paused",
-  resume: "resumed",
-};

@@ -1,6 +1,7 @@
 import type { DashOptions } from "./options.ts";
 import { DashSession } from "./session.ts";
-import { runInk, runOnce, runPlain, printReplay } from "./run.ts";
+import { runOnce } from "./once.ts";
+import { runInk, runPlain, printReplay } from "./run.ts";
 
 export type { LocalActionResult, LocalActions, LocalNode } from "./local-actions.ts";
 export { Narration } from "./narration.ts";

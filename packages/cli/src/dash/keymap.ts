@@ -1,5 +1,5 @@
 /** The input mode, which selects the key bindings. */
-export type Mode = "browse" | "confirm" | "write" | "filter" | "partition" | "help";
+export type Mode = "browse" | "confirm" | "write" | "filter" | "partition" | "help" | "slow";
 
 /** Keys that act on one node's process. */
 export type FaultAction = "kill" | "killLeader" | "startOrRestart" | "pauseOrResume";
@@ -33,7 +33,27 @@ export type ViewAction =
   | "mark"
   | "compare";
 
+/** Keys that control slow motion. */
+const PLAYBACK_ACTIONS = [
+  "pausePlayback",
+  "stepPlayback",
+  "playbackSpeed",
+  "restartPlayback",
+  "showSequence",
+  "leavePlayback",
+] as const;
+
+export type PlaybackAction = (typeof PLAYBACK_ACTIONS)[number];
+
+export function isPlaybackAction(action: KeyAction): action is PlaybackAction {
+  return PLAYBACK_ACTIONS.some((one) => one === action);
+}
+
 export type KeyAction =
+  | PlaybackAction
+  | "replayElection"
+  | "replayWrite"
+  | "demoLoad"
   | FaultAction
   | ClusterAction
   | ViewAction
@@ -82,6 +102,8 @@ export const KEYMAP: Readonly<Record<Mode, readonly Binding[]>> = {
     changes("w", "write", "write", "write a key: type key=value, Enter"),
     changes("P", "partition", "partition", "partition the network: choose each node's side"),
     changes("H", "heal", "heal", "heal all network and disk faults (asks first)"),
+    views("e", "replayElection", "replay", "replay the last election in slow motion"),
+    changes("l", "demoLoad", "load", "start or stop a gentle demo load on a local cluster"),
     views("space", "freeze", "freeze", "freeze or unfreeze the screen; play or pause a recording"),
     views("left shift+left home", "step", "", "step back one moment, ten, or to the oldest"),
     views("right shift+right", "step", "rewind", "step forward one moment, or ten"),
@@ -89,12 +111,13 @@ export const KEYMAP: Readonly<Record<Mode, readonly Binding[]>> = {
     changes("t", "moveLeader", "lead", "make the selected node the leader (asks first)"),
     changes("a", "addNode", "add", "start and add one more node (asks first)"),
     changes("d", "removeNode", "remove", "remove the selected node permanently (asks first)"),
+    views("W", "replayWrite", "replay write", "replay the last write in slow motion"),
     views("[", "election", "", "jump to the previous leader change"),
     views("]", "election", "election", "jump to the next leader change"),
     views("m", "mark", "mark", "mark this moment"),
     views("c", "compare", "compare", "compare this moment with the marked one"),
     views("L end", "live", null, "return to the present"),
-    views("1 2 3 4 5", "page", null, "show a page: nodes, log, events, speed, keys"),
+    views("1 2 3 4 5 6", "page", null, "show a page: nodes, log, events, speed, keys, sequence"),
     views("tab", "nextNode", null, "select the next node, on any page"),
     views("/", "filter", null, "filter events (!word hides), or keys by prefix"),
     views("escape", "back", null, "return to the nodes page"),
@@ -121,6 +144,19 @@ export const KEYMAP: Readonly<Record<Mode, readonly Binding[]>> = {
     views("right", "side", "side"),
     changes("enter", "applyPartition", "cut"),
     views("escape ctrl+c q", "cancel", "cancel"),
+  ],
+  slow: [
+    views("space", "pausePlayback", "pause"),
+    views("left up k shift+left pageup home", "stepPlayback", ""),
+    views("right down j shift+right pagedown end", "stepPlayback", "step"),
+    views("-", "playbackSpeed", "slower"),
+    views("+ =", "playbackSpeed", "faster"),
+    views("0", "restartPlayback", "restart"),
+    views("6", "showSequence", "sequence"),
+    views("e", "replayElection", "election"),
+    views("W", "replayWrite", "write"),
+    views("escape q 1 2 3 4 5", "leavePlayback", "back"),
+    views("ctrl+c", "quit", null),
   ],
   help: [
     views("up k pageup", "move", ""),

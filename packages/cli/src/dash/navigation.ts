@@ -6,6 +6,7 @@ import type { History, Moment } from "./history.ts";
 import type { ViewAction } from "./keymap.ts";
 import { HELP_ROWS } from "./screens/help.ts";
 import type { ScreenModel } from "./screens/overview.ts";
+import { stepBy } from "./slow-motion/playback.ts";
 import { TABS, type UiState } from "./ui-state.ts";
 
 type Change = Partial<UiState>;
@@ -44,7 +45,7 @@ export function navigate(action: ViewAction, press: Press): Change {
     case "page":
       return { page: TABS[Number(key) - 1] ?? "nodes", anchor: null };
     case "inspect":
-      return { page: "node", anchor: null };
+      return inspect(ui);
     case "back":
       return { page: "nodes", anchor: null, filter: "", message: null };
     case "help":
@@ -81,6 +82,13 @@ export function navigate(action: ViewAction, press: Press): Change {
         ? warn("nothing to compare with; press m to mark a moment first")
         : { page: "compare", anchor: null, message: null };
   }
+}
+
+/** On the sequence page, plays the episode from the marked step. */
+function inspect({ page, playback }: UiState): Change {
+  if (page !== "sequence" || playback === null) return { page: "node", anchor: null };
+  const playing = { ...playback, elapsed: 0, motion: "playing" } as const;
+  return { mode: "slow", page: "nodes", playback: playing, isPlaying: false, message: null };
 }
 
 function warn(text: string): Change {
@@ -134,6 +142,8 @@ function move(model: ScreenModel, steps: number): Change {
         : moveInStory(ui, model.narration.passages.length, steps);
     case "keys":
       return amongLines(lookups.keys.length);
+    case "sequence":
+      return ui.playback === null ? {} : { playback: stepBy(ui.playback, steps) };
     case "events":
       return moveInEvents(model, steps);
     case "log":

@@ -1,4 +1,5 @@
-import type { DashboardOptions } from "./dashboard.ts";
+import type { Episode } from "../playback/episode.ts";
+import type { DashboardOptions } from "./dashboard-options.ts";
 import type { LocalActions } from "./local-actions.ts";
 
 /** How the dashboard is displayed and what it may do. */
@@ -18,6 +19,8 @@ export interface DashOptions extends Pick<
   readonly once: boolean;
   /** With `once`: receives the frame as an SVG, and nothing is printed. */
   readonly savePicture?: (svg: string) => void;
+  /** With `once`: print the steps of the last election or write instead of a frame. */
+  readonly explain?: Episode["kind"];
   /** Enable clicks and the scroll wheel. Default: false. */
   readonly mouse?: boolean;
   /** Print lines of text instead of drawing a screen. */

@@ -1,59 +1,13 @@
 import type { Replay } from "../recording/load-replay.ts";
-import type { Dashboard } from "./dashboard.ts";
 import type { DashOptions } from "./options.ts";
+import { styleOf, write } from "./output.ts";
 import { PlainLog } from "./plain.ts";
-import { type DrawingStyle, frameLines } from "./screens/frame.ts";
 import type { DashSession } from "./session.ts";
+import { recentElection } from "./slow-motion/notices.ts";
 import { nowMs } from "./streams-of.ts";
-import { svgOf } from "./svg.ts";
-import { colourDepthOf } from "./widgets/paint.ts";
-
-/** How long `--once` waits for nodes that do not respond. */
-const ONCE_WAIT_MS = 1_500;
-
-const ONCE_ROWS = 24;
-const PICTURE = { columns: 120, rows: 36 } as const;
-
-const EXIT_UNREACHABLE = 4;
 
 /** Signals that end the dashboard. The exit code is 128 plus the number. */
 const SIGNALS = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGTERM: 15 } as const;
-
-/** Draws one frame, once every node has replied or is known to be unavailable. */
-export async function runOnce(session: DashSession, options: DashOptions): Promise<number> {
-  const { dashboard } = session;
-  const settled = Promise.withResolvers<void>();
-  const timer = setTimeout(() => settled.resolve(), ONCE_WAIT_MS);
-  const stop = dashboard.onChange(() => {
-    if (dashboard.model().view.isSettled && hasPastEvents(dashboard)) settled.resolve();
-  });
-  await session.open();
-  if (options.replay === undefined) await settled.promise;
-  stop();
-  clearTimeout(timer);
-  const model = dashboard.model();
-  const { stdout, savePicture, clusterName, ascii } = options;
-  if (savePicture === undefined) {
-    const columns = stdout.columns ?? positiveInteger(options.env["COLUMNS"]) ?? 80;
-    const rows = Math.max(ONCE_ROWS, model.view.rows.length + 12);
-    await write(
-      stdout,
-      `${trimmed(frameLines(model, { columns, rows }, styleOf(options, stdout.isTTY))).join("\n")}\n`,
-    );
-  } else {
-    const rows = Math.max(PICTURE.rows, 3 * model.view.rows.length + 16);
-    const lines = trimmed(frameLines(model, { ...PICTURE, rows }, { colours: "256", ascii }));
-    savePicture(svgOf(lines, PICTURE.columns, `quorate dash: ${clusterName}`));
-  }
-  const anyLive = [...dashboard.cluster.links.values()].some(({ verdict }) => verdict === "live");
-  return anyLive || options.replay !== undefined ? 0 : EXIT_UNREACHABLE;
-}
-
-function trimmed(lines: readonly string[]): string[] {
-  return lines
-    .slice(0, lines.findLastIndex((line) => line.trim() !== "") + 1)
-    .map((line) => line.trimEnd());
-}
 
 function plainLog({ stdout, ascii, hint }: DashOptions): PlainLog {
   return new PlainLog({ hint, ascii, write: (line) => stdout.write(`${line}\n`) });
@@ -67,14 +21,6 @@ export function printReplay({ history, warning }: Replay, options: DashOptions):
   return 0;
 }
 
-/** Whether every live node has sent its past events. Each has at least one: its start. */
-function hasPastEvents({ cluster }: Dashboard): boolean {
-  const live = [...cluster.links.values()].filter(
-    ({ verdict, via }) => verdict === "live" && via === undefined,
-  );
-  return live.every(({ lastSequence }) => lastSequence > 0);
-}
-
 /** Prints lines of text until a signal arrives or the output is closed. */
 export async function runPlain(session: DashSession, options: DashOptions): Promise<number> {
   const { stdout } = options;
@@ -82,9 +28,17 @@ export async function runPlain(session: DashSession, options: DashOptions): Prom
   const onError = () => closed.resolve(0);
   stdout.once("error", onError);
   const log = plainLog(options);
-  const stop = session.dashboard.onChange(() =>
-    log.update({ cluster: session.dashboard.cluster, atMs: nowMs() }),
-  );
+  let isOffered = false;
+  const stop = session.dashboard.onChange(() => {
+    const { cluster } = session.dashboard;
+    log.update({ cluster, atMs: nowMs() });
+    if (isOffered || recentElection(cluster.timeline, nowMs()) === null) return;
+    isOffered = true;
+    options.stderr.write(
+      options.hint("note: for each step of an election, run: quorate dash --explain election") +
+        "\n",
+    );
+  });
   using signals = listenToSignals();
   await session.open();
   const code = await Promise.race([signals.code, closed.promise]);
@@ -194,28 +148,4 @@ function listenToSignals(): SignalListener {
       process.off("unhandledRejection", onFault);
     },
   };
-}
-
-function styleOf(options: DashOptions, isTerminal: boolean): DrawingStyle {
-  const colourless = options.noColor || !isTerminal;
-  return {
-    colours: colourless ? "none" : colourDepthOf(options.env),
-    ascii: options.ascii || !isUnicodeLocale(options.env),
-  };
-}
-
-/** False if the locale names an encoding other than UTF-8. Without a locale, UTF-8 is assumed. */
-function isUnicodeLocale(env: DashOptions["env"]): boolean {
-  const set = [env["LC_ALL"], env["LC_CTYPE"], env["LANG"]];
-  const locale = set.find((value) => value !== undefined && value !== "") ?? "";
-  return locale === "" || /utf-?8/iu.test(locale) || !locale.includes(".");
-}
-
-function positiveInteger(text: string | undefined): number | null {
-  const number = Number(text);
-  return Number.isSafeInteger(number) && number > 0 ? number : null;
-}
-
-function write(stream: NodeJS.WritableStream, text: string): Promise<void> {
-  return new Promise((resolve) => stream.write(text, () => resolve()));
 }

@@ -1,5 +1,7 @@
 import type { QuorateClient } from "@quorate/wire/client";
-import { Dashboard, type ExitReason } from "./dashboard.ts";
+import { Dashboard } from "./dashboard.ts";
+import type { ExitReason } from "./dashboard-options.ts";
+import { DemoLoad } from "./demo-load.ts";
 import type { DashOptions } from "./options.ts";
 import { lookUp } from "./lookups.ts";
 import type { NodeStreams } from "./stream.ts";
@@ -23,6 +25,7 @@ export class DashSession {
   readonly #quit: PromiseWithResolvers<ExitReason> = Promise.withResolvers<ExitReason>();
   #client: QuorateClient | null = null;
   #streams: NodeStreams | null = null;
+  #load: DemoLoad | null = null;
   /** The last lookup: whether it is in flight, what it asked for, and when it may be repeated. */
   #lookup = { isInFlight: false, query: "", refreshAtMs: 0 };
 
@@ -49,20 +52,25 @@ export class DashSession {
    */
   async open(): Promise<void> {
     const { dashboard } = this;
+    const frameMs = 1000 / this.#options.fps;
+    this.#timers.push(setInterval(() => dashboard.player.animate(frameMs), frameMs));
     if (this.#options.replay !== undefined) {
       this.#timers.push(setInterval(() => dashboard.play(CLOCK_INTERVAL_MS), CLOCK_INTERVAL_MS));
       return;
     }
-    await dashboard.refreshLocal();
+    await dashboard.tasks.refreshLocal();
     this.#streams = openStreams(
       this.#connected(),
       (input) => dashboard.dispatch(input),
       this.#hasPast,
     );
     dashboard.onChange(() => void this.#lookUp());
+    const load = new DemoLoad(this.#connected());
+    this.#load = load;
+    dashboard.onChange(() => load.setRunning(dashboard.ui.isLoadRunning));
     this.#timers.push(
       setInterval(() => dashboard.dispatch({ kind: "clock" }), CLOCK_INTERVAL_MS),
-      setInterval(() => void dashboard.refreshLocal(), LOCAL_INTERVAL_MS),
+      setInterval(() => void dashboard.tasks.refreshLocal(), LOCAL_INTERVAL_MS),
     );
   }
 
@@ -72,6 +80,7 @@ export class DashSession {
       clearInterval(timer);
     }
     this.#streams?.stop();
+    await this.#load?.close();
     await this.#client?.close();
     const { commandsEnded } = this.dashboard;
     if (commandsEnded !== null) {

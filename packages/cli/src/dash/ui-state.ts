@@ -1,6 +1,7 @@
 import type { EventSeverity, NodeId } from "@quorate/wire";
 import type { Moment } from "./history.ts";
 import type { Mode } from "./keymap.ts";
+import type { Playback } from "./slow-motion/playback.ts";
 
 /** A signal or a start requested by a key. */
 export interface Fault {
@@ -20,8 +21,8 @@ export interface StatusMessage {
   readonly text: string;
 }
 
-/** The pages of the keys 1 to 5. */
-export const TABS = ["nodes", "log", "events", "speed", "keys"] as const;
+/** The pages of the keys 1 to 6. */
+export const TABS = ["nodes", "log", "events", "speed", "keys", "sequence"] as const;
 
 export type Page = (typeof TABS)[number] | "node" | "compare";
 
@@ -52,6 +53,19 @@ export interface UiState {
   /** What was typed, in modes `write` and `filter`. */
   readonly draft: string;
   readonly message: StatusMessage | null;
+  /** The episode of mode `slow` and of the sequence page. */
+  readonly playback: Playback | null;
+  /** Why the sequence page has no episode. Null while it is being loaded. */
+  readonly noEpisode: string | null;
+  /** The moment at which an election was last replayed. It is not offered again. */
+  readonly replayedAtMs: number | null;
+  readonly isLoadRunning: boolean;
+}
+
+/** The UI state, for the parts of the dashboard that change it asynchronously. */
+export interface Screen {
+  ui(): UiState;
+  setUi(changes: Partial<UiState>): void;
 }
 
 export const INITIAL_UI: UiState = {
@@ -68,4 +82,8 @@ export const INITIAL_UI: UiState = {
   asked: null,
   draft: "",
   message: null,
+  playback: null,
+  noEpisode: null,
+  replayedAtMs: null,
+  isLoadRunning: false,
 };

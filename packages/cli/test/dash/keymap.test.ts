@@ -44,7 +44,7 @@ describe("keymap", () => {
   });
 
   it("explains every key of the overview on the help page", () => {
-    const text = helpLines({ columns: 100, rows: 40 }, createPaint("none")).join("\n");
+    const text = helpLines({ columns: 100, rows: 60 }, createPaint("none")).join("\n");
     for (const { help } of KEYMAP.browse) {
       assert.ok(text.includes(help), help);
     }

@@ -1,5 +1,6 @@
 import { writeFileSync } from "node:fs";
 import type { NodeId } from "@quorate/wire";
+import { Option } from "commander";
 
 import type { CommandLine } from "../../shell/command-line.ts";
 import { durationArgument, wholeNumberArgument } from "../../shell/command-line.ts";
@@ -27,6 +28,7 @@ Examples:
   quorate dash --once         print one frame, for a bug report
   quorate dash --read-only    disable the shortcuts that change the cluster
   quorate dash --once --svg now.svg
+  quorate dash --explain election
   quorate dash --replay run.jsonl --at 40s
 
 The nodes keep running when you quit the dashboard.
@@ -40,6 +42,7 @@ interface DashFlags {
   readonly fps: number;
   readonly mouse: boolean;
   readonly svg?: string;
+  readonly explain?: "election" | "write";
   readonly replay?: string;
   readonly at?: number;
 }
@@ -156,6 +159,7 @@ async function optionsOf(
   { svg, replay: file, at, ...flags }: DashFlags,
 ): Promise<DashOptions> {
   let base: DashOptions = { ...dashDefaults(context), ...flags };
+  if (flags.explain !== undefined) base = { ...base, once: true };
   if (svg !== undefined) {
     checkOutputs([svg], /\.svg$/iu.test(svg), file);
     const savePicture = (picture: string): void => {
@@ -200,6 +204,11 @@ export function addDashCommand({ program, act }: CommandLine): void {
     )
     .option("--once", "print one frame and exit", false)
     .option("--svg <file>", "save one frame as an SVG image")
+    .addOption(
+      new Option("--explain <what>", "print each step of the last election or write, and exit")
+        .choices(["election", "write"])
+        .conflicts("svg"),
+    )
     .option("--replay <file>", "replay a recording instead of the live cluster")
     .option("--at <duration>", "start the replay at this offset", durationArgument)
     .option("--no-mouse", "do not capture the mouse, so that you can select text")

@@ -1,6 +1,7 @@
 import { effectOfPartition } from "../cluster-actions.ts";
 import { printable, timeOfDay, truncate } from "../format.ts";
 import type { NodeLink } from "../node-link.ts";
+import { stepSentences } from "../slow-motion/notices.ts";
 import { toAscii } from "../widgets/ascii.ts";
 import { eventLines } from "../widgets/event-lines.ts";
 import { type ColourDepth, createPaint, type Paint } from "../widgets/paint.ts";
@@ -21,6 +22,8 @@ import {
 } from "./overview.ts";
 import { partitionEditor } from "./partition-editor.ts";
 import { sentences, wrapWords } from "./sentences.ts";
+import { sequencePage } from "./sequence-page.ts";
+import { slowMotionPage } from "./slow-motion-page.ts";
 import { speedPage } from "./speed-page.ts";
 
 /** How lines are drawn on this terminal. */
@@ -39,6 +42,7 @@ const PAGES = {
   events: eventsPage,
   speed: speedPage,
   keys: keysPage,
+  sequence: sequencePage,
   node: nodePage,
   compare: comparePage,
 } as const;
@@ -65,7 +69,8 @@ function screenLines(model: ScreenModel, size: ScreenSize, paint: Paint): readon
   if (mode === "help") {
     return withChrome(model, size, paint, (available) => helpLines(available, paint, anchor ?? 0));
   }
-  const draw = mode === "partition" ? partitionEditor : PAGES[page];
+  const draw =
+    mode === "partition" ? partitionEditor : mode === "slow" ? slowMotionPage : PAGES[page];
   if (draw !== null) {
     return withChrome(model, size, paint, (available) => draw(model, available, paint));
   }
@@ -137,7 +142,7 @@ function smallScreen(model: ScreenModel, size: ScreenSize, paint: Paint): readon
   const texts = [
     ...(ui.mode === "partition"
       ? [`partition: ${effectOfPartition(model)}. Esc cancels.`]
-      : sentences(model)),
+      : (stepSentences(ui) ?? sentences(model))),
     ...(clock === "" ? [] : [clock]),
     hint,
   ];

@@ -4,6 +4,7 @@ import { fit, printable, truncate } from "../format.ts";
 import type { Lookups } from "../lookups.ts";
 import type { Narration } from "../narration.ts";
 import type { ClusterView, NodeRow } from "../select.ts";
+import { withNotices } from "../slow-motion/notices.ts";
 import { TABS, type UiState } from "../ui-state.ts";
 import { eventLines } from "../widgets/event-lines.ts";
 import { footerLines, statusLine } from "../widgets/footer.ts";
@@ -138,7 +139,7 @@ export function bottomLines(model: ScreenModel, size: ScreenSize, paint: Paint):
   const rows = size.rows >= 24 ? 2 : 1;
   const keys = footerLines(model, { columns: size.columns, rows }, paint);
   return [
-    statusLine(model.ui, size.columns, paint),
+    withNotices(statusLine(model.ui, size.columns, paint), model, size.columns, paint),
     rule(model.ui.mode === "browse" ? tabs.join("  ") : "", "", size.columns, paint),
     ...keys,
     ...blanks(rows - keys.length),

@@ -18,6 +18,7 @@ const ASCII_OF: Readonly<Record<string, string>> = {
   "╰": "+",
   "╯": "+",
   "┤": "+",
+  "├": "+",
   "·": ".",
   "…": "~",
   "–": "-",

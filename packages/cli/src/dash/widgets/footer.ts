@@ -1,6 +1,7 @@
 import { faultRefused, changesRefused, isFaultAction, type Permissions } from "../actions.ts";
 import { fit, graphemesOf, printable, truncate, widthOf } from "../format.ts";
 import { type Binding, KEYMAP, keyLabel } from "../keymap.ts";
+import { loadRefused } from "../load-key.ts";
 import type { ClusterView, NodeRow } from "../select.ts";
 import type { UiState } from "../ui-state.ts";
 import { severityGlyph, severityTone } from "./event-lines.ts";
@@ -65,12 +66,18 @@ function footerItems(facts: FooterFacts): FooterItem[] {
         label = binding.footer === null ? "" : label;
         return [];
       }
-      const word = wordOf(binding, facts);
+      const word = toggleWordOf(binding, facts.ui) ?? wordOf(binding, facts);
       const text = `${label} ${word}`;
       label = "";
       const isOff = isDisabled(binding, facts);
       return [{ text: isOff ? `(${text})` : text, isOff }];
     });
+}
+
+function toggleWordOf({ action }: Binding, ui: UiState): string | null {
+  if (action === "demoLoad" && ui.isLoadRunning) return "stop load";
+  if (action === "pausePlayback" && ui.playback?.motion !== "playing") return "play";
+  return action === "inspect" && ui.page === "sequence" ? "play" : null;
 }
 
 /** `r` and `p` do the opposite for a node that is stopped or paused. */
@@ -93,6 +100,7 @@ function wordOf({ action, footer }: Binding, { selected, ui, permissions }: Foot
 
 function isDisabled(binding: Binding, facts: FooterFacts): boolean {
   const { action, changes } = binding;
+  if (action === "demoLoad") return loadRefused(facts) !== null;
   if (!isFaultAction(action)) return changes && changesRefused(facts.permissions) !== null;
   const target =
     action === "killLeader"

@@ -1,0 +1,98 @@
+import { type Lease, type QuorateClient, RequestError } from "@quorate/wire/client";
+
+/** Keys are `PREFIX/LEASE-ID/NUMBER`. The id is random, so no existing key is overwritten. */
+export const LOAD_PREFIX = "quorate-demo-load/";
+
+/** Writes per second, and as many reads. Low enough for the log to be drawn entry by entry. */
+export const LOAD_RATE = 15;
+
+const KEYS = 16;
+
+/** Bounds the requests that wait while there is no leader. */
+const IN_FLIGHT_MAX = 4;
+
+/** How long the keys outlive a dashboard that was killed. */
+const LEASE_TTL_MS = 10_000;
+
+/** Longer than a failover. It also bounds how long quitting waits for the lease's revocation. */
+const LIMITS = { timeoutMs: 1_000 } as const;
+
+/** One period of load, from its start to its stop. */
+class Run {
+  readonly #client: QuorateClient;
+  readonly #stopped = new AbortController();
+  readonly #timer = setInterval(() => void this.#send(), 1000 / LOAD_RATE);
+  #lease: Lease | null = null;
+  #granting: Promise<void> | null = null;
+  #inFlight = 0;
+  #sent = 0;
+
+  constructor(client: QuorateClient) {
+    this.#client = client;
+  }
+
+  /** Never rejects. A lease that cannot be revoked expires. */
+  async stop(): Promise<void> {
+    clearInterval(this.#timer);
+    this.#stopped.abort();
+    await this.#granting;
+    await this.#lease?.revoke(LIMITS).catch(ignoreFailure);
+  }
+
+  async #send(): Promise<void> {
+    const lease = this.#lease;
+    if (lease === null || lease.signal.aborted) {
+      this.#granting ??= this.#grant();
+      return;
+    }
+    if (this.#inFlight >= IN_FLIGHT_MAX) return;
+    this.#inFlight += 1;
+    this.#sent += 1;
+    const key = `${LOAD_PREFIX}${lease.id}/${String(this.#sent % KEYS).padStart(2, "0")}`;
+    const options = { ...LIMITS, signal: this.#stopped.signal };
+    await this.#client
+      .put(key, String(this.#sent), { ...options, lease })
+      .then(() => this.#client.get(key, options))
+      .catch(ignoreFailure);
+    this.#inFlight -= 1;
+  }
+
+  /** Also replaces a lease that was lost while the cluster had no quorum. */
+  async #grant(): Promise<void> {
+    this.#lease =
+      (await this.#client.grantLease(LEASE_TTL_MS, LIMITS).catch(ignoreFailure)) ?? null;
+    this.#granting = null;
+  }
+}
+
+/** Requests fail while the user breaks the cluster, which the graphs show. */
+function ignoreFailure(error: unknown): undefined {
+  if (!(error instanceof RequestError)) throw error;
+}
+
+/** A few small writes and reads per second, so that an idle cluster has something to show. */
+export class DemoLoad {
+  readonly #client: QuorateClient;
+  #run: Run | null = null;
+  #stopping: Promise<unknown> = Promise.resolve();
+  #isClosed = false;
+
+  constructor(client: QuorateClient) {
+    this.#client = client;
+  }
+
+  setRunning(isWanted: boolean): void {
+    if (isWanted && !this.#isClosed) this.#run ??= new Run(this.#client);
+    else if (this.#run !== null) {
+      this.#stopping = Promise.all([this.#stopping, this.#run.stop()]).then(() => undefined);
+      this.#run = null;
+    }
+  }
+
+  /** Stops for good, and waits until the keys are deleted or the cluster has failed to reply. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.setRunning(false);
+    await this.#stopping;
+  }
+}

@@ -1,0 +1,96 @@
+import type { Episode } from "../playback/episode.ts";
+import type { Dashboard } from "./dashboard.ts";
+import { printable } from "./format.ts";
+import type { DashOptions } from "./options.ts";
+import { styleOf, write } from "./output.ts";
+import { frameLines } from "./screens/frame.ts";
+import type { DashSession } from "./session.ts";
+import { episodeSentences } from "./slow-motion/sequence.ts";
+import { svgOf } from "./svg.ts";
+import { toAscii } from "./widgets/ascii.ts";
+
+/** How long `--once` waits for nodes that do not respond. */
+const ONCE_WAIT_MS = 1_500;
+
+const ONCE_ROWS = 24;
+const PICTURE = { columns: 120, rows: 36 } as const;
+
+const EXIT_UNREACHABLE = 4;
+
+/** Draws one frame, once every node has replied or is known to be unavailable. */
+export async function runOnce(session: DashSession, options: DashOptions): Promise<number> {
+  const { dashboard } = session;
+  const { stdout, savePicture, clusterName, ascii, explain } = options;
+  const isLive = options.replay === undefined;
+  await session.open();
+  if (isLive) {
+    await until(
+      dashboard,
+      ONCE_WAIT_MS,
+      () => dashboard.model().view.isSettled && hasPastEvents(dashboard),
+    );
+  }
+  const isReachable =
+    !isLive || [...dashboard.cluster.links.values()].some(({ verdict }) => verdict === "live");
+  if (explain !== undefined && isReachable) return await printSteps(dashboard, explain, options);
+  const model = dashboard.model();
+  if (savePicture === undefined) {
+    const columns = stdout.columns ?? positiveInteger(options.env["COLUMNS"]) ?? 80;
+    const rows = Math.max(ONCE_ROWS, model.view.rows.length + 12);
+    await write(
+      stdout,
+      `${trimmed(frameLines(model, { columns, rows }, styleOf(options, stdout.isTTY))).join("\n")}\n`,
+    );
+  } else {
+    const rows = Math.max(PICTURE.rows, 3 * model.view.rows.length + 16);
+    const lines = trimmed(frameLines(model, { ...PICTURE, rows }, { colours: "256", ascii }));
+    savePicture(svgOf(lines, PICTURE.columns, `quorate dash: ${clusterName}`));
+  }
+  return isReachable ? 0 : EXIT_UNREACHABLE;
+}
+
+/** Waits for a change after which `isDone` holds, but at most `waitMs`. */
+async function until(dashboard: Dashboard, waitMs: number, isDone: () => boolean): Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const timer = setTimeout(resolve, waitMs);
+  const stop = dashboard.onChange(() => {
+    if (isDone()) resolve();
+  });
+  await promise;
+  stop();
+  clearTimeout(timer);
+}
+
+async function printSteps(
+  dashboard: Dashboard,
+  kind: Episode["kind"],
+  { stdout, stderr, ascii }: DashOptions,
+): Promise<number> {
+  const found = await dashboard.player.find(kind, dashboard.model().view.nowMs);
+  if (typeof found === "string") {
+    await write(stderr, `error: ${printable(found)}\n`);
+    return 1;
+  }
+  const text = `${episodeSentences(found).join("\n")}\n`;
+  await write(stdout, ascii ? toAscii(text) : text);
+  return 0;
+}
+
+function trimmed(lines: readonly string[]): string[] {
+  return lines
+    .slice(0, lines.findLastIndex((line) => line.trim() !== "") + 1)
+    .map((line) => line.trimEnd());
+}
+
+/** Whether every live node has sent its past events. Each has at least one: its start. */
+function hasPastEvents({ cluster }: Dashboard): boolean {
+  const live = [...cluster.links.values()].filter(
+    ({ verdict, via }) => verdict === "live" && via === undefined,
+  );
+  return live.every(({ lastSequence }) => lastSequence > 0);
+}
+
+function positiveInteger(text: string | undefined): number | null {
+  const number = Number(text);
+  return Number.isSafeInteger(number) && number > 0 ? number : null;
+}

@@ -1,0 +1,23 @@
+import type { DashOptions } from "./options.ts";
+import type { DrawingStyle } from "./screens/frame.ts";
+import { colourDepthOf } from "./widgets/paint.ts";
+
+export function styleOf(options: DashOptions, isTerminal: boolean): DrawingStyle {
+  const colourless = options.noColor || !isTerminal;
+  return {
+    colours: colourless ? "none" : colourDepthOf(options.env),
+    ascii: options.ascii || !isUnicodeLocale(options.env),
+  };
+}
+
+/** False if the locale names an encoding other than UTF-8. Without a locale, UTF-8 is assumed. */
+function isUnicodeLocale(env: DashOptions["env"]): boolean {
+  const set = [env["LC_ALL"], env["LC_CTYPE"], env["LANG"]];
+  const locale = set.find((value) => value !== undefined && value !== "") ?? "";
+  return locale === "" || /utf-?8/iu.test(locale) || !locale.includes(".");
+}
+
+/** Resolves once `text` is flushed, so that the process can exit. */
+export function write(stream: NodeJS.WritableStream, text: string): Promise<void> {
+  return new Promise((resolve) => stream.write(text, () => resolve()));
+}

@@ -1,0 +1,47 @@
+import { printable, timeOfDay } from "../format.ts";
+import { sequenceLines } from "../slow-motion/sequence-lines.ts";
+import { sentencePanel } from "../slow-motion/step-panels.ts";
+import type { Paint } from "../widgets/paint.ts";
+import { panel } from "../widgets/panel.ts";
+import type { ScreenModel, ScreenSize } from "./overview.ts";
+import { wrapWords } from "./sentences.ts";
+
+/** The sequence diagram of an election or a write, above the sentence of the marked step. */
+export function sequencePage(
+  { ui }: ScreenModel,
+  size: ScreenSize,
+  paint: Paint,
+): readonly string[] {
+  const { playback, noEpisode } = ui;
+  if (playback === null) {
+    return panel({ title: "Sequence" }, size, paint, (inner) =>
+      wrapWords(
+        [
+          "",
+          printable(noEpisode ?? "Reading the nodes' traces …"),
+          "",
+          "e replays the last election, and W the last write.",
+        ],
+        { ...inner, columns: inner.columns - 2 },
+      ).map((line) => ` ${line}`),
+    );
+  }
+  const { episode, step } = playback;
+  const sentence = sentencePanel(
+    playback,
+    { ...size, rows: Math.max(4, Math.floor(size.rows / 3)) },
+    paint,
+  );
+  const rows = size.rows - sentence.length;
+  const { lines, isComplete } = sequenceLines(
+    episode,
+    step,
+    { columns: size.columns - 2, rows: rows - 2 },
+    paint,
+  );
+  const heading = {
+    title: printable(episode.title),
+    caption: `${timeOfDay(episode.atMs, "s")}${isComplete ? "" : " · ↑↓ more"}`,
+  };
+  return [...panel(heading, { ...size, rows }, paint, () => lines), ...sentence];
+}

@@ -1,0 +1,58 @@
+import { diagramLines } from "../diagram/draw.ts";
+import { printable } from "../format.ts";
+import { episodeScene } from "../slow-motion/episode-scene.ts";
+import { hasEnded, messageProgress, type Playback } from "../slow-motion/playback.ts";
+import { sentencePanel, stepList } from "../slow-motion/step-panels.ts";
+import type { Paint } from "../widgets/paint.ts";
+import { panel } from "../widgets/panel.ts";
+import type { ScreenModel, ScreenSize } from "./overview.ts";
+
+/** The list of steps is shown beside the diagram if it gets at least `min` columns. */
+const LIST_COLUMNS = { min: 40, max: 84, share: 0.38 } as const;
+
+export function slowMotionPage(
+  { ui: { playback } }: ScreenModel,
+  size: ScreenSize,
+  paint: Paint,
+): readonly string[] {
+  return playback === null ? [] : slowMotionLines(playback, size, paint);
+}
+
+/**
+ * One frame of slow motion, exactly `size.rows` lines: the diagram, the steps and the current
+ * sentence. It depends only on its arguments, so an animation can be rendered from it.
+ */
+export function slowMotionLines(
+  playback: Playback,
+  size: ScreenSize,
+  paint: Paint,
+): readonly string[] {
+  const { episode, step } = playback;
+  const sentence = sentencePanel(
+    playback,
+    { ...size, rows: Math.max(4, Math.floor(size.rows / 3)) },
+    paint,
+  );
+  const rows = size.rows - sentence.length;
+  const heading = { title: printable(episode.title), caption: motionText(playback) };
+  const list = (inner: ScreenSize) => stepList(playback, inner, paint);
+  const scene = episodeScene(episode, step, messageProgress(playback));
+  const beside = Math.min(LIST_COLUMNS.max, Math.floor(size.columns * LIST_COLUMNS.share));
+  for (const listColumns of beside >= LIST_COLUMNS.min ? [beside, 0] : [0]) {
+    const columns = size.columns - listColumns;
+    const diagram = diagramLines(scene, { columns: columns - 2, rows: rows - 2 }, paint);
+    if (diagram === null) continue;
+    const right =
+      listColumns === 0
+        ? []
+        : panel({ title: "Steps" }, { columns: listColumns, rows }, paint, list);
+    const left = panel(heading, { columns, rows }, paint, () => diagram);
+    return [...left.map((line, row) => line + (right[row] ?? "")), ...sentence];
+  }
+  return [...panel(heading, { ...size, rows }, paint, list), ...sentence];
+}
+
+function motionText(playback: Playback): string {
+  if (hasEnded(playback)) return "■ ended";
+  return `${playback.motion === "playing" ? "► slow motion" : "‖ paused"} ×${playback.speed}`;
+}

@@ -1,0 +1,61 @@
+import { stripVTControlCharacters } from "node:util";
+import { printable, widthOf } from "../format.ts";
+import type { ClusterView } from "../select.ts";
+import type { Reign, Timeline } from "../timeline.ts";
+import type { UiState } from "../ui-state.ts";
+import type { Paint } from "../widgets/paint.ts";
+
+/** How long after an election its replay is offered. */
+const OFFER_MS = 30_000;
+
+/** The leader that was elected in the last few seconds while the dashboard watched, or null. */
+export function recentElection({ reigns }: Timeline, nowMs: number): Reign | null {
+  const last = reigns.at(-1);
+  if (last === undefined || last.id === null || nowMs - last.atMs > OFFER_MS) return null;
+  // A leader that was only out of sight for a while keeps its term.
+  const earlier = reigns.slice(0, -1);
+  return earlier.length > 0 && earlier.every(({ term }) => term < last.term) ? last : null;
+}
+
+/** Appends the offer to replay an election, and the demo load's indicator, to the status line. */
+export function withNotices(
+  status: string,
+  { view, ui }: { readonly view: ClusterView; readonly ui: UiState },
+  columns: number,
+  paint: Paint,
+): string {
+  if (ui.mode !== "browse" && ui.mode !== "slow") return status;
+  const election = ui.mode === "browse" ? recentElection(view.timeline, view.nowMs) : null;
+  const offers =
+    election === null || (ui.replayedAtMs ?? -Infinity) >= election.atMs
+      ? []
+      : [
+          `${printable(election.id ?? "")} won term ${election.term}: e replays the election in slow motion`,
+          "e replays the election",
+          "e replays it",
+        ];
+  const load = ui.isLoadRunning ? ["● demo load"] : [];
+  const available = columns - widthOf(stripVTControlCharacters(status)) - 1;
+  const notice = [...offers.map((offer) => [offer, ...load]), load]
+    .map((parts) => parts.join("   "))
+    .find((text) => text !== "" && widthOf(text) + 2 <= available);
+  if (notice === undefined) return status;
+  return status + " ".repeat(available - widthOf(notice)) + paint.tone("accent", notice);
+}
+
+/** The current step as text, for a terminal that is too small for panels. Null if none is shown. */
+export function stepSentences({
+  mode,
+  page,
+  playback,
+  noEpisode,
+}: UiState): readonly string[] | null {
+  if (mode !== "slow" && page !== "sequence") return null;
+  if (playback === null) return noEpisode === null ? null : [printable(noEpisode)];
+  const { episode, step } = playback;
+  return [
+    `${step + 1}/${episode.steps.length}: ${episode.steps[step]?.sentence ?? ""}`,
+    ...episode.gaps.map(({ text }) => text),
+    "Esc goes back.",
+  ].map(printable);
+}

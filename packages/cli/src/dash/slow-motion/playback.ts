@@ -1,0 +1,67 @@
+/* The position in an episode that slow motion shows, and how it moves. Pure. */
+import type { Episode } from "../../playback/episode.ts";
+
+/** Duration of one step at normal speed: enough to follow the message and read a short sentence. */
+const STEP_MS = 2000;
+
+const SPEEDS = [0.25, 0.5, 1, 2, 4, 8] as const;
+
+export interface Playback {
+  readonly episode: Episode;
+  /** Index of the current step. */
+  readonly step: number;
+  /** The part of the step's time that has passed, from 0 to 1. */
+  readonly elapsed: number;
+  /** `stepping` plays the current step to its end and then pauses. */
+  readonly motion: "playing" | "stepping" | "paused";
+  /** A factor; 1 is normal. */
+  readonly speed: number;
+}
+
+export function startPlayback(episode: Episode, speed = 1): Playback {
+  return { episode, step: 0, elapsed: 0, motion: "playing", speed };
+}
+
+export function hasEnded({ episode, step, elapsed }: Playback): boolean {
+  return step >= episode.steps.length - 1 && elapsed >= 1;
+}
+
+/** The playback after `passedMs`. It never skips a step, however long a frame takes. */
+export function advance(playback: Playback, passedMs: number): Playback {
+  const { episode, step, motion, speed } = playback;
+  if (motion === "paused") return playback;
+  const elapsed = playback.elapsed + (passedMs * speed) / STEP_MS;
+  if (elapsed < 1) return { ...playback, elapsed };
+  return motion === "playing" && step < episode.steps.length - 1
+    ? { ...playback, step: step + 1, elapsed: 0 }
+    : { ...playback, elapsed: 1, motion: "paused" };
+}
+
+/** Moves by `steps`, which may be infinite, and plays only the step that it reaches. */
+export function stepBy(playback: Playback, steps: number): Playback {
+  const last = playback.episode.steps.length - 1;
+  const step = Math.max(0, Math.min(playback.step + steps, last));
+  return { ...playback, step, elapsed: 0, motion: "stepping" };
+}
+
+/** Pauses or resumes. After the last step, it starts again. */
+export function togglePause(playback: Playback): Playback {
+  if (hasEnded(playback)) return startPlayback(playback.episode, playback.speed);
+  return { ...playback, motion: playback.motion === "playing" ? "paused" : "playing" };
+}
+
+export function changeSpeed(playback: Playback, direction: 1 | -1): Playback {
+  const speed =
+    direction > 0
+      ? SPEEDS.find((one) => one > playback.speed)
+      : SPEEDS.findLast((one) => one < playback.speed);
+  return { ...playback, speed: speed ?? playback.speed };
+}
+
+/** The part of a step's time in which its message travels. The rest is for reading. */
+const TRAVEL_PART = 0.6;
+
+/** How far the current step's message has travelled, from 0 to 1. */
+export function messageProgress({ elapsed }: Playback): number {
+  return Math.min(1, elapsed / TRAVEL_PART);
+}

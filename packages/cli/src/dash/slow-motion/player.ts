@@ -1,0 +1,122 @@
+import type { Episode } from "../../playback/episode.ts";
+import type { EpisodeSource } from "../../playback/episode-source.ts";
+import type { ViewAction } from "../keymap.ts";
+import type { Screen, UiState } from "../ui-state.ts";
+import { advance, startPlayback } from "./playback.ts";
+
+const READING = { severity: "info", text: "reading the nodes' traces …" } as const;
+
+/** Loads episodes for slow motion and the sequence page, and moves the one that is playing. */
+export class Player {
+  readonly #source: EpisodeSource | undefined;
+  readonly #screen: Screen;
+  #loading: Promise<void> | null = null;
+  /** The latest request that waits for the one in flight. Reading traces costs the nodes time. */
+  #next: (() => Promise<void>) | null = null;
+  #requests = 0;
+
+  constructor(source: EpisodeSource | undefined, screen: Screen) {
+    this.#source = source;
+    this.#screen = screen;
+  }
+
+  /** Resolves when no episode is being loaded. */
+  get loaded(): Promise<void> {
+    return this.#loading ?? Promise.resolve();
+  }
+
+  /** The last episode at or before `atMs`, or a sentence that says why there is none. */
+  async find(kind: Episode["kind"], atMs: number): Promise<Episode | string> {
+    try {
+      return (await this.#source?.find(kind, atMs)) ?? "No traces are available.";
+    } catch (error) {
+      return `Cannot read the traces: ${error instanceof Error ? error.message : String(error)}`;
+    }
+  }
+
+  /** Plays the last episode of this kind at or before `atMs`. */
+  replay(kind: Episode["kind"], atMs: number): void {
+    const screen = this.#screen;
+    this.#load(kind, atMs, (found) => {
+      const { mode, page, playback, replayedAtMs } = screen.ui();
+      // Keys that were meant for a prompt or the help must not act on the replay.
+      if (mode !== "browse" && mode !== "slow") {
+        screen.setUi({ message: null });
+      } else if (typeof found === "string") {
+        screen.setUi({ message: { severity: "warning", text: found }, noEpisode: found });
+      } else {
+        screen.setUi({
+          mode: "slow",
+          page: page === "sequence" ? "nodes" : page,
+          playback: startPlayback(found, playback?.speed),
+          replayedAtMs: kind === "election" ? atMs : replayedAtMs,
+          isPlaying: false,
+          message: null,
+        });
+      }
+    });
+    screen.setUi({ message: READING });
+  }
+
+  /**
+   * Called after a key has changed the view from `before`. The sequence page shows the last episode
+   * at or before the displayed moment, `atMs`.
+   */
+  follow(action: ViewAction, before: UiState, atMs: number): void {
+    const screen = this.#screen;
+    const { page, frozen, playback } = screen.ui();
+    const isOpened = page === "sequence" && action === "page";
+    if (page === before.page && !isOpened && action !== "back") {
+      if (page === "sequence" && frozen !== before.frozen) {
+        this.#showSequence(playback?.episode.kind ?? "election", atMs);
+      }
+      return;
+    }
+    this.cancel();
+    if (screen.ui().mode === "slow") return;
+    screen.setUi({ playback: null, noEpisode: null });
+    if (isOpened) this.#showSequence("election", atMs);
+  }
+
+  /** Discards the result of the request in flight. */
+  cancel(): void {
+    this.#requests += 1;
+    this.#next = null;
+    if (this.#screen.ui().message === READING) this.#screen.setUi({ message: null });
+  }
+
+  animate(passedMs: number): void {
+    const { mode, playback } = this.#screen.ui();
+    if (mode !== "slow" || playback === null || playback.motion === "paused") return;
+    this.#screen.setUi({ playback: advance(playback, passedMs) });
+  }
+
+  #showSequence(kind: Episode["kind"], atMs: number): void {
+    const screen = this.#screen;
+    this.#load(kind, atMs, (found) => {
+      const shown = screen.ui().playback?.episode;
+      if (typeof found === "string") screen.setUi({ playback: null, noEpisode: found });
+      else if (found.title !== shown?.title || found.steps.length !== shown.steps.length) {
+        screen.setUi({ playback: { ...startPlayback(found), motion: "paused" } });
+      }
+    });
+  }
+
+  #load(kind: Episode["kind"], atMs: number, show: (found: Episode | string) => void): void {
+    this.cancel();
+    const request = this.#requests;
+    this.#next = async () => {
+      const found = await this.find(kind, atMs);
+      if (request === this.#requests) show(found);
+    };
+    this.#loading ??= this.#drain();
+  }
+
+  async #drain(): Promise<void> {
+    for (let next = this.#next; next !== null; next = this.#next) {
+      this.#next = null;
+      await next();
+    }
+    this.#loading = null;
+  }
+}

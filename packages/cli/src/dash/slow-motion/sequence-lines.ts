@@ -1,0 +1,180 @@
+import type { Episode } from "../../playback/episode.ts";
+import { fit, graphemesOf, printable, truncate, widthOf } from "../format.ts";
+import type { Paint, Tone } from "../widgets/paint.ts";
+import {
+  arrowText,
+  type Lane,
+  offsetText,
+  roleText,
+  sequenceOf,
+  type SequenceStep,
+} from "./sequence.ts";
+
+/** Columns for the marker, the step's number and its time. */
+const GUTTER = 14;
+
+/** Wide enough for an arrow with a typical label between two neighbouring lanes. */
+const LANE_COLUMNS = { wanted: 19, max: 28 } as const;
+
+/** Sentences are shown beside the lanes only if this many columns remain. */
+const SENTENCE_MIN_COLUMNS = 48;
+
+const VERDICT_TONES = {
+  request: "plain",
+  granted: "good",
+  refused: "bad",
+  lost: "warning",
+} as const;
+const ROLE_TONES = {
+  leader: "leader",
+  candidate: "warning",
+  preCandidate: "warning",
+  follower: "dim",
+} as const;
+
+/** One line of the diagram. Later text overwrites earlier text. */
+class Row {
+  readonly #cells: { glyph: string; tone: Tone }[];
+
+  constructor(columns: number) {
+    this.#cells = Array.from({ length: columns }, () => ({ glyph: " ", tone: "plain" }));
+  }
+
+  put(column: number, text: string, tone: Tone): void {
+    for (const [at, glyph] of graphemesOf(text).entries()) {
+      if (this.#cells[column + at] === undefined) continue;
+      this.#cells[column + at] = { glyph: widthOf(glyph) === 1 ? glyph : "?", tone };
+    }
+  }
+
+  /** Centres `text` on `column`, or moves it as far as needed to keep it within the row. */
+  centre(column: number, text: string, tone: Tone): void {
+    const width = widthOf(text);
+    const start = Math.min(column - Math.floor(width / 2), this.#cells.length - width);
+    this.put(Math.max(0, start), text, tone);
+  }
+
+  painted(paint: Paint): string {
+    const runs: { text: string; tone: Tone }[] = [];
+    for (const { glyph, tone } of this.#cells) {
+      const last = runs.at(-1);
+      if (last?.tone === tone) last.text += glyph;
+      else runs.push({ text: glyph, tone });
+    }
+    return runs.map(({ text, tone }) => paint.tone(tone, text)).join("");
+  }
+}
+
+interface Layout {
+  readonly lanes: readonly Lane[];
+  /** Columns per lane, and of all lanes. */
+  readonly pitch: number;
+  readonly columns: number;
+}
+
+function columnOf({ pitch }: Layout, lane: number): number {
+  return lane * pitch + Math.floor(pitch / 2);
+}
+
+/** A row with only the lifelines. That of a node without a trace is dotted. */
+function lifelines(layout: Layout): Row {
+  const row = new Row(layout.columns);
+  for (const [at, { isTraced }] of layout.lanes.entries()) {
+    row.put(columnOf(layout, at), isTraced ? "│" : ":", "frame");
+  }
+  return row;
+}
+
+function headRows(layout: Layout): readonly Row[] {
+  const [names, states] = [new Row(layout.columns), new Row(layout.columns)];
+  for (const [at, { name, first, isTraced }] of layout.lanes.entries()) {
+    const [column, width] = [columnOf(layout, at), layout.pitch - 1];
+    names.centre(column, truncate(name, width), "bold");
+    if (first !== null) {
+      states.centre(column, truncate(roleText(first), width), ROLE_TONES[first.role]);
+    } else if (!isTraced) states.centre(column, truncate("no trace", width), "warning");
+  }
+  return [names, states];
+}
+
+function arrowRow(layout: Layout, arrow: NonNullable<SequenceStep["arrow"]>): Row {
+  const row = lifelines(layout);
+  const [from, to] = [columnOf(layout, arrow.from), columnOf(layout, arrow.to)];
+  const [left, right] = [Math.min(from, to), Math.max(from, to)];
+  const tone = VERDICT_TONES[arrow.verdict];
+  const isLost = arrow.verdict === "lost";
+  const direction = Math.sign(to - from);
+  row.put(left + 1, (isLost ? "╌" : "─").repeat(Math.max(0, right - left - 1)), tone);
+  row.put(from, direction > 0 ? "├" : "┤", tone);
+  row.put(to - direction, isLost ? "×" : direction > 0 ? "►" : "◄", tone);
+  const label = ` ${arrowText(arrow)} `;
+  const [inside, after] = [right - left - 3, layout.columns - right - 1];
+  const room = widthOf(label) <= inside ? inside : Math.max(inside, after, left);
+  const text = truncate(label, room);
+  // A label that is longer than its arrow goes beside it.
+  if (room === inside) {
+    const slack = Math.min(1, inside - widthOf(text));
+    row.put(direction > 0 ? from + 2 + slack : from - 1 - slack - widthOf(text), text, tone);
+  } else {
+    row.put(
+      room === after || widthOf(label) <= after ? right + 1 : left - widthOf(text),
+      text,
+      tone,
+    );
+  }
+  return row;
+}
+
+/** A step's message or a dot on its node, and the role changes in the order of cause and effect. */
+function stepRows(layout: Layout, { arrow, changes, lane }: SequenceStep): readonly Row[] {
+  const badges = (shown: SequenceStep["changes"]): Row[] => {
+    const row = lifelines(layout);
+    for (const { lane: at, state } of shown) {
+      const text = `[${roleText(state)}]`;
+      const fitted = shown.length > 1 ? truncate(text, layout.pitch) : text;
+      row.centre(columnOf(layout, at), fitted, ROLE_TONES[state.role]);
+    }
+    return shown.length === 0 ? [] : [row];
+  };
+  if (arrow !== null) {
+    return [
+      ...badges(changes.filter((change) => change.lane === arrow.from)),
+      arrowRow(layout, arrow),
+      ...badges(changes.filter((change) => change.lane !== arrow.from)),
+    ];
+  }
+  if (changes.length > 0) return badges(changes);
+  const row = lifelines(layout);
+  if (lane >= 0) row.put(columnOf(layout, lane), "●", "plain");
+  return [row];
+}
+
+/** The sequence diagram, scrolled so that step number `current` is visible and marked. */
+export function sequenceLines(
+  episode: Episode,
+  current: number,
+  size: { readonly columns: number; readonly rows: number },
+  paint: Paint,
+): { readonly lines: readonly string[]; readonly isComplete: boolean } {
+  const { lanes, steps } = sequenceOf(episode);
+  const available = size.columns - GUTTER;
+  const hasSentences = available - lanes.length * LANE_COLUMNS.wanted >= SENTENCE_MIN_COLUMNS;
+  const even = Math.floor(available / Math.max(1, lanes.length));
+  const pitch = hasSentences ? LANE_COLUMNS.wanted : Math.min(LANE_COLUMNS.max, even);
+  const layout = { lanes, pitch, columns: hasSentences ? pitch * lanes.length : available };
+  const rows = steps.flatMap((step, at) =>
+    stepRows(layout, step).map((row, part) => ({ row, at, step: part === 0 ? step.step : null })),
+  );
+  const head = headRows(layout).map((row) => " ".repeat(GUTTER) + row.painted(paint));
+  const count = Math.max(1, size.rows - head.length);
+  const middle = rows.findIndex(({ at }) => at === current) - Math.floor((count - 1) / 2);
+  const first = Math.max(0, Math.min(middle, rows.length - count));
+  const body = rows.slice(first, first + count).map(({ row, at, step }) => {
+    if (step === null) return " ".repeat(GUTTER) + row.painted(paint);
+    const tone = at === current ? "bold" : "dim";
+    const gutter = `${at === current ? "▸" : " "}${fit(String(at + 1), 3, "right")} ${fit(offsetText(step), 8, "right")} `;
+    const sentence = truncate(` ${printable(step.sentence)}`, available - layout.columns);
+    return paint.tone(tone, gutter) + row.painted(paint) + paint.tone(tone, sentence);
+  });
+  return { lines: [...head, ...body], isComplete: rows.length <= count };
+}

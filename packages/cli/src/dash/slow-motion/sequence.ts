@@ -1,0 +1,85 @@
+/* What a sequence diagram shows, for the terminal and for the report. Pure. */
+import type { NodeId } from "@quorate/wire";
+import type { Episode, NodeSnapshot, Step } from "../../playback/episode.ts";
+import { printable } from "../format.ts";
+import { hasClient } from "./episode-scene.ts";
+
+export interface Lane {
+  /** Null: the client. */
+  readonly id: NodeId | null;
+  readonly name: string;
+  /** The node's state at the first step. Null for the client, and for a node without a trace. */
+  readonly first: NodeSnapshot | null;
+  readonly isTraced: boolean;
+}
+
+export interface SequenceStep {
+  readonly step: Step;
+  /** The lane of the node whose trace shows the step. */
+  readonly lane: number;
+  /** The lanes of the step's message. */
+  readonly arrow: (Omit<Message, "from" | "to"> & { from: number; to: number }) | null;
+  /** The nodes whose role or term the step changes. */
+  readonly changes: readonly { readonly lane: number; readonly state: NodeSnapshot }[];
+}
+
+type Message = NonNullable<Step["message"]>;
+
+export function sequenceOf(episode: Episode): {
+  readonly lanes: readonly Lane[];
+  readonly steps: readonly SequenceStep[];
+} {
+  const ids = [...(hasClient(episode) ? [null] : []), ...episode.nodes];
+  const lanes = ids.map((id) => ({
+    id,
+    name: printable(id ?? "client"),
+    first: (id === null ? null : episode.steps[0]?.states.get(id)) ?? null,
+    isTraced: id === null || episode.steps.some(({ states }) => states.has(id)),
+  }));
+  const steps = episode.steps.map((step, at) => {
+    const { message } = step;
+    const [from, to] = [ids.indexOf(message?.from ?? null), ids.indexOf(message?.to ?? null)];
+    const before = (episode.steps[at - 1] ?? step).states;
+    return {
+      step,
+      lane: ids.indexOf(step.nodeId),
+      arrow:
+        message === null || from < 0 || to < 0 || from === to ? null : { ...message, from, to },
+      changes: [...step.states]
+        .filter(([id, { role, term }]) => {
+          const old = before.get(id);
+          return ids.includes(id) && (old?.role !== role || old.term !== term);
+        })
+        .map(([id, state]) => ({ lane: ids.indexOf(id), state })),
+    };
+  });
+  return { lanes, steps };
+}
+
+/** A role and a term: "candidate T8". */
+export function roleText({ role, term, isVoter }: NodeSnapshot): string {
+  const word = role === "follower" && !isVoter ? "learner" : role;
+  return `${word === "preCandidate" ? "pre-candidate" : word} T${term}`;
+}
+
+/** The time since the episode's first step: "+12.4 ms". Empty if the traces do not tell. */
+export function offsetText({ offsetMs }: Step): string {
+  if (offsetMs === null) return "";
+  return offsetMs < 10_000 ? `+${Math.round(offsetMs)} ms` : `+${Math.round(offsetMs / 1000)} s`;
+}
+
+/** A message's label with its verdict, which is thus readable without colour or line style. */
+export function arrowText({ label, verdict }: Pick<Message, "label" | "verdict">): string {
+  const text = printable(label);
+  if (verdict === "lost") return `${text} (lost)`;
+  return verdict === "request" ? text : `${verdict === "granted" ? "✓" : "✗"} ${text}`;
+}
+
+/** The episode as numbered sentences, for pipes and screen readers. */
+export function episodeSentences({ title, gaps, steps }: Episode): readonly string[] {
+  return [
+    title,
+    ...gaps.map(({ text }) => text),
+    ...steps.map(({ sentence }, at) => `${at + 1}. ${sentence}`),
+  ].map(printable);
+}

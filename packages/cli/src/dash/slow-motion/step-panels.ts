@@ -1,0 +1,74 @@
+import { fit, printable, truncate } from "../format.ts";
+import { wrapWords } from "../screens/sentences.ts";
+import type { Paint } from "../widgets/paint.ts";
+import { panel } from "../widgets/panel.ts";
+import type { Playback } from "./playback.ts";
+import { offsetText } from "./sequence.ts";
+
+interface Size {
+  readonly columns: number;
+  readonly rows: number;
+}
+
+function wrapped(texts: readonly string[], columns: number, rows = Infinity): readonly string[] {
+  const lines = wrapWords(texts.map(printable), { columns, rows: Infinity });
+  if (lines.length <= rows) return lines;
+  return [...lines.slice(0, rows - 1), truncate(lines.slice(rows - 1).join(" "), columns)];
+}
+
+/**
+ * The current step's sentence and the missing traces, in at most `size.rows` lines. Its height fits
+ * the episode's longest sentence, so that nothing moves between steps.
+ */
+export function sentencePanel(
+  { episode, step }: Pick<Playback, "episode" | "step">,
+  size: Size,
+  paint: Paint,
+): readonly string[] {
+  const columns = size.columns - 4;
+  const longest = Math.max(
+    1,
+    ...episode.steps.map(({ sentence }) => wrapped([sentence], columns).length),
+  );
+  const sentenceRows = Math.max(
+    1,
+    Math.min(longest, size.rows - 2 - Math.min(1, episode.gaps.length)),
+  );
+  const gaps = wrapped(
+    episode.gaps.map(({ text }) => `! ${text}`),
+    columns,
+    Math.max(1, size.rows - 2 - sentenceRows),
+  );
+  const current = episode.steps[step];
+  const sentence = wrapped([current?.sentence ?? ""], columns, sentenceRows);
+  const heading = {
+    title: `Step ${step + 1} of ${episode.steps.length}`,
+    caption: current === undefined ? "" : offsetText(current),
+  };
+  return panel(heading, { ...size, rows: 2 + sentenceRows + gaps.length }, paint, () => [
+    ...Array.from(
+      { length: sentenceRows },
+      (_, row) => ` ${paint.tone("bold", sentence[row] ?? "")}`,
+    ),
+    ...gaps.map((line) => ` ${paint.tone("warning", line)}`),
+  ]);
+}
+
+/** Columns for the marker and the number of a step. */
+const NUMBER_COLUMNS = 6;
+
+/** The steps around the current one. Those that have not happened yet are dim. */
+export function stepList({ episode, step }: Playback, size: Size, paint: Paint): readonly string[] {
+  const lines = episode.steps.flatMap(({ sentence }, at) =>
+    wrapped([sentence], size.columns - NUMBER_COLUMNS - 1).map((text, row) => {
+      const number =
+        row === 0 ? `${at === step ? "▸" : " "}${fit(String(at + 1), 3, "right")}` : "";
+      return { at, text: fit(number, NUMBER_COLUMNS) + text };
+    }),
+  );
+  const middle = lines.findIndex(({ at }) => at === step) - Math.floor((size.rows - 1) / 2);
+  const first = Math.max(0, Math.min(middle, lines.length - size.rows));
+  return lines
+    .slice(first, first + size.rows)
+    .map(({ at, text }) => paint.tone(at === step ? "bold" : at < step ? "plain" : "dim", text));
+}
