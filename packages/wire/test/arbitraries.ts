@@ -252,6 +252,7 @@ const NODE_STATUS: Shape<NodeStatus> = {
       catchUpRounds: orNull(integer),
       refusal: orNull(prose),
       lagging: fc.boolean(),
+      receivedPerSecond: orNull(integer),
     }),
     { maxLength: 4 },
   ),

@@ -68,6 +68,7 @@ const LATER_PEER = {
   catchUpRounds: null,
   refusal: null,
   lagging: false,
+  receivedPerSecond: null,
 } as const;
 
 /** Names of a status that a sender may leave out. */

@@ -206,7 +206,7 @@ function lagOf(
 function conditionOf(
   node: NodeReport,
   link: NodeLink | null,
-  { members }: ClusterReport,
+  { members, leader }: ClusterReport,
 ): NodeCondition {
   switch (node.health) {
     case "starting":
@@ -226,7 +226,10 @@ function conditionOf(
         ? "connecting"
         : "lost";
     case "minority":
-      return "cutOff";
+      // The report ranks the partition above the role, but a second leader matters more here.
+      return node.role === "leader" && (leader?.term ?? 0) > (node.term ?? 0)
+        ? "staleLeader"
+        : "cutOff";
     case "ok":
     case "lagging":
     case "no leader":

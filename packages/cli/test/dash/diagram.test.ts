@@ -2,10 +2,14 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { stripVTControlCharacters } from "node:util";
+import fc from "fast-check";
 import { diagramLines } from "../../src/dash/diagram/draw.ts";
+import { layOut } from "../../src/dash/diagram/layout.ts";
+import type { Scene } from "../../src/dash/diagram/scene.ts";
+import { widthOf } from "../../src/dash/format.ts";
 import { toAscii } from "../../src/dash/widgets/ascii.ts";
 import { createPaint } from "../../src/dash/widgets/paint.ts";
-import { SCENES } from "./scenes.ts";
+import { anyScene, sceneOf, SCENES } from "./scenes.ts";
 
 const SIZES = [
   { columns: 40, rows: 14 },
@@ -32,4 +36,57 @@ describe("diagram: golden pictures", () => {
       t.assert.fileSnapshot(text, path, { serializers: [String] });
     });
   }
+});
+
+function assertDrawn(scene: Scene, size: { columns: number; rows: number }): void {
+  const lines = diagramLines(scene, size, createPaint("none"));
+  const layout = layOut(scene, size.columns, size.rows);
+  if (lines === null || layout === null) {
+    assert.ok(size.columns < 40 || size.rows < 14, "the scene does not fit");
+    return;
+  }
+  assert.deepEqual(
+    // Measuring lines and dots one by one would take most of the time.
+    lines.map((line) => widthOf(line.replaceAll(/[\u2500-\u259F\u2800-\u28FF]/gu, "x"))),
+    Array.from({ length: size.rows }, () => size.columns),
+  );
+  assert.doesNotMatch(lines.join(""), /\p{Cc}/u);
+  assert.equal(layout.client !== null, scene.hasClient);
+  const taken = new Set<string>();
+  for (const box of [
+    ...layout.boxes.values(),
+    ...(layout.client === null ? [] : [layout.client]),
+  ]) {
+    assert.ok(box.x >= 0 && box.x + box.width <= size.columns, "a box is outside");
+    assert.ok(box.y >= 0 && box.y + box.height <= size.rows, "a box is outside");
+    for (let at = 0; at < box.width * box.height; at++) {
+      const cell = `${box.x + (at % box.width)} ${box.y + Math.floor(at / box.width)}`;
+      assert.ok(!taken.has(cell), "two boxes overlap");
+      taken.add(cell);
+    }
+  }
+  for (const { id } of scene.nodes) {
+    const title: string = lines[layout.boxes.get(id)?.y ?? -1] ?? "";
+    assert.ok(title.includes(id.slice(-2)), `${id} is not visible in:\n${lines.join("\n")}`);
+  }
+}
+
+describe("diagram: any scene", () => {
+  it("has exactly the given size, shows every node in a box of its own, and fits into 40x14", () => {
+    const size = fc.oneof(
+      fc.record({ columns: fc.nat(200), rows: fc.nat(55) }),
+      fc.record({
+        columns: fc.integer({ min: 40, max: 60 }),
+        rows: fc.integer({ min: 14, max: 18 }),
+      }),
+    );
+    fc.assert(fc.property(anyScene, size, assertDrawn), { seed: 7, numRuns: 200 });
+  });
+
+  it("tells apart names that differ only at their ends, if they must be shortened", () => {
+    const { nodes, ...rest } = sceneOf(3);
+    const named = nodes.map((node) => ({ ...node, id: `quorate-production-${node.id}` }));
+    const lines = diagramLines({ ...rest, nodes: named }, SIZES[0], createPaint("none"));
+    assert.match(lines?.join("\n") ?? "", /n1[^]*n3.*n2/u);
+  });
 });

@@ -1,3 +1,4 @@
+import fc from "fast-check";
 import type { Scene, SceneLink, SceneNode } from "../../src/dash/diagram/scene.ts";
 
 /** `size` nodes, of which n1 leads term 7. `changes` are keyed by node, or by link as `n1>n2`. */
@@ -97,3 +98,74 @@ export const SCENES: Readonly<Record<string, Scene>> = {
     messages: [{ from: "n1", to: null, label: "committed", verdict: "granted", progress: 0.8 }],
   },
 };
+
+const anyText = fc.oneof(
+  fc.constantFrom("no trace", "\u001B[2J\n", "日本語のノード", "e\u0301\u200D🙂", "\u0301x"),
+  fc.string({ maxLength: 60 }),
+);
+const anyNumber = fc.option(fc.oneof(fc.nat(99), fc.maxSafeNat()));
+const anyShare = fc.double({ min: 0, max: 1, noNaN: true });
+
+function anyNode(id: string, ids: readonly string[]): fc.Arbitrary<SceneNode> {
+  return fc.record({
+    id: fc.constant(id),
+    role: fc.constantFrom(
+      "leader",
+      "deposedLeader",
+      "follower",
+      "preCandidate",
+      "candidate",
+      "down",
+      "paused",
+      "unknown",
+    ),
+    member: fc.constantFrom("voter", "learner", "joining", "leaving"),
+    term: anyNumber,
+    votedFor: fc.constantFrom(null, ...ids),
+    votes: fc.option(fc.record({ from: fc.subarray([...ids]), needed: fc.nat(5) }), { freq: 2 }),
+    electionTimer: fc.option(anyShare),
+    lastIndex: anyNumber,
+    commitIndex: anyNumber,
+    note: fc.option(anyText, { freq: 2 }),
+    isFocus: fc.boolean(),
+  });
+}
+
+function anySceneOf(ids: readonly string[]): fc.Arbitrary<Scene> {
+  const end = fc.constantFrom(...ids, "stranger");
+  const link = fc.record({
+    from: end,
+    to: end,
+    state: fc.constantFrom("up", "cut", "down"),
+    delayMs: fc.option(fc.nat(60_000)),
+    lossRate: fc.oneof(fc.constant(0), anyShare),
+    perSecond: anyNumber,
+    isReplicating: fc.boolean(),
+  });
+  const message = fc.record({
+    from: fc.option(end),
+    to: fc.option(end),
+    label: anyText,
+    verdict: fc.constantFrom("request", "granted", "refused", "lost"),
+    progress: anyShare,
+  });
+  const sideNumbers = fc.array(fc.nat(8), { minLength: ids.length, maxLength: ids.length });
+  const sides = fc.tuple(fc.nat(9), sideNumbers).map(([count, numbers]) =>
+    Array.from({ length: count < 2 ? 0 : count }, (_, side) => ({
+      nodes: ids.filter((_id, at) => (numbers[at] ?? 0) % count === side),
+      hasQuorum: side === 0,
+    })).filter(({ nodes }) => nodes.length > 0),
+  );
+  return fc.record({
+    nodes: fc.tuple(...ids.map((id) => anyNode(id, ids))),
+    links: fc.array(link, { maxLength: 72, size: "max" }),
+    sides: fc.oneof(fc.constant([]), sides),
+    messages: fc.array(message, { maxLength: 3 }),
+    hasClient: fc.boolean(),
+  });
+}
+
+/** One to nine nodes in any state, whether or not it makes sense. Each name ends with `n1`, … */
+export const anyScene: fc.Arbitrary<Scene> = fc
+  .array(fc.oneof(fc.constant(""), anyText), { minLength: 1, maxLength: 9, size: "max" })
+  .chain((prefixes) => anySceneOf(prefixes.map((prefix, at) => `${prefix}n${at + 1}`)));

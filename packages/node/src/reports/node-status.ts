@@ -79,6 +79,7 @@ export interface StatusSources {
   readonly addressOf: (id: NodeId) => string | null;
   readonly contactOf: (id: NodeId) => PeerContact;
   readonly isLagging: (id: NodeId) => boolean;
+  readonly receivedPerSecond: (id: NodeId) => number;
 }
 
 /** Builds the status that a node reports about itself. */
@@ -159,6 +160,7 @@ function peerStatuses(sources: StatusSources): PeerStatus[] {
       ...replicationStatus(byId.get(id), snapshots.sending.get(id)),
       ...contactStatus(contactOf(id)),
       lagging: sources.isLagging(id),
+      receivedPerSecond: sources.receivedPerSecond(id),
     }));
 }
 

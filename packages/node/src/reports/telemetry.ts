@@ -9,6 +9,7 @@ import { EventSource } from "./event-source.ts";
 import type { EventDraft } from "./event-text.ts";
 import { LatencyWindow } from "./latency-window.ts";
 import type { Log } from "./log.ts";
+import { MessageRates } from "./message-rates.ts";
 import {
   snapshotDamaged,
   snapshotInstalled,
@@ -55,6 +56,8 @@ export class Telemetry implements DriverObserver<KvResult> {
   readonly events: EventRing = new EventRing();
   /** Derives events from the driver's steps. It is a separate observer of the driver. */
   readonly source: EventSource;
+  /** Also a separate observer. */
+  readonly rates: MessageRates;
   #readsServed = 0;
   #requestsFailed = 0;
   #writesApplied = 0;
@@ -65,6 +68,7 @@ export class Telemetry implements DriverObserver<KvResult> {
 
   constructor(options: TelemetryOptions) {
     this.#options = options;
+    this.rates = new MessageRates(options.clock);
     this.source = new EventSource({
       ...options,
       emit: (draft) => this.emit(draft),

@@ -165,6 +165,7 @@ export class NodeAssembly {
       addressOf: (id) => this.#roster.addressOf(id),
       contactOf: (id) => this.transport.contact(id),
       isLagging: (id) => this.#roster.lag.isLagging(id),
+      receivedPerSecond: (id) => this.telemetry.rates.perSecond(id),
       gauges: this.#gauges(),
       storageState: this.#storageState(),
       storageShortage: this.#shortage()?.what ?? null,
@@ -270,6 +271,7 @@ export class NodeAssembly {
       snapshotSendBytesPerSecond: this.#options.snapshotSendBytesPerSecond,
       observer: new Observers<KvResult>([
         this.telemetry.source,
+        this.telemetry.rates,
         this.telemetry,
         this.#lab,
         this.#roster,

@@ -393,8 +393,14 @@ test("members: the leader reports a follower whose replies are lost as lagging, 
   const lost = configs
     .filter(({ nodeId }) => nodeId !== id)
     .map(({ nodeId: peer }) => ({ peer, direction: "to", dropRate: 1, delayMs: 0 }) as const);
+  const isHeard = (): boolean =>
+    servers.some((server) =>
+      server.status().peers.some((peer) => peer.id === id && (peer.receivedPerSecond ?? 0) > 0),
+    );
+  await until("its replies to be counted", isHeard);
   await client.setFaults(address, lost, 600_000);
   await until("the lag to be reported", isReported);
+  await until("its lost replies not to be counted", () => !isHeard());
   await client.setFaults(address, [], 0);
   await until("the follower to count again", () => !isReported());
 });

@@ -44,6 +44,8 @@ export interface PeerStatus {
   readonly refusal: string | null;
   /** This node is the leader, and the peer is not keeping up with its log. Absent means false. */
   readonly lagging?: boolean;
+  /** Raft messages received from the peer in the last complete second. Null or absent if unknown. */
+  readonly receivedPerSecond?: number | null;
 }
 
 /**

@@ -23,7 +23,7 @@ const BRAILLE_BLANK = 0x28_00;
 const BRAILLE_BITS = [0x01, 0x08, 0x02, 0x10, 0x04, 0x20, 0x40, 0x80] as const;
 
 /** Characters that are known to take one cell. Measuring the others is slow. */
-const NARROW = /^[ -~·…→★✓✗‖\u2500-\u25CF]*$/u;
+const NARROW = /^[ -~·…→★☆✓✗‖\u2500-\u25D4]*$/u;
 
 /** The cells of `text`, sanitized. The second cell of a wide character is empty. */
 export function cellsOf(text: string): readonly string[] {
@@ -47,8 +47,8 @@ export class Canvas {
   constructor(width: number, height: number) {
     this.width = width;
     this.height = height;
-    this.#glyphs = Array.from<string | undefined>({ length: width * height });
-    this.#inks = Array.from<Ink>({ length: width * height }).fill("plain");
+    this.#glyphs = Array<string | undefined>(width * height).fill(undefined);
+    this.#inks = Array<Ink>(width * height).fill("plain");
     this.#dots = new Uint8Array(width * height);
   }
 

@@ -65,7 +65,10 @@ function roleOf(row: NodeRow, { rows }: ClusterView): SceneNode["role"] {
   }
   const isSuperseded = rows
     .map(currentOf)
-    .some((other) => other?.role === "leader" && other.currentTerm > status.currentTerm);
+    .some(
+      (other) =>
+        other !== null && other.leaderId !== null && other.currentTerm > status.currentTerm,
+    );
   return status.role === "leader" && isSuperseded ? "deposedLeader" : status.role;
 }
 
@@ -110,7 +113,7 @@ function linkOf(from: NodeRow, to: NodeRow, cuts: readonly LinkCut[]): SceneLink
       state: isCut ? "cut" : peer?.connected === true ? "up" : "down",
       delayMs: faults.length === 0 ? null : faults.reduce((sum, one) => sum + one.delayMs, 0),
       lossRate: 1 - faults.reduce((passed, { dropRate }) => passed * (1 - dropRate), 1),
-      perSecond: null,
+      perSecond: receiver?.peers.find(({ id }) => id === from.id)?.receivedPerSecond ?? null,
       roundTripMs: peer?.roundTripMs ?? null,
       isReplicating: leads(sender, receiver),
     },

@@ -95,7 +95,7 @@ function drawTitle(canvas: Canvas, node: SceneNode, { x, y, width }: Rect): void
   const number = node.term === null ? null : count(node.term, 4);
   const terms = number === null ? [] : [` term ${number} `, ` T${number} `];
   const term = terms.find((text) => text.length + name + 7 <= width) ?? terms[1]?.trim() ?? "";
-  const title = `${node.isFocus ? "▸" : " "}${shorten(node.id, width - term.length - 4)} `;
+  const title = `${node.isFocus ? "▸" : " "}${nameOf(node, width - term.length - 4)} `;
   canvas.write({ x: x + 1, y }, title, node.isFocus ? "accent" : "bold");
   canvas.write({ x: x + width - 1 - term.length, y }, term, termInk(node));
 }
@@ -167,7 +167,7 @@ function drawChip(canvas: Canvas, node: SceneNode, { x, y, width, height }: Rect
   const { glyph, tone } = LOOKS[node.role];
   const term = node.term === null ? "" : `T${count(node.term, 3)}`;
   const mark = node.role === "follower" ? MEMBER_GLYPHS[node.member] : glyph;
-  const name = shorten(node.id, width - term.length - 3);
+  const name = nameOf(node, width - term.length - 3);
   const level = Math.round(Math.min(1, Math.max(0, node.electionTimer ?? 0)) * 6);
   const isLow = (node.electionTimer ?? 1) < TIMER_LOW;
   const title: Span[] = [
@@ -199,6 +199,15 @@ function widthOfSpans(spans: readonly Span[]): number {
 export function shorten(text: string, width: number): string {
   const cells = cellsOf(text);
   return cells.length <= width ? text : truncate(printable(cells.join("")), width);
+}
+
+/** Long names usually differ at their ends, as in `quorate-0`, so they lose their middles. */
+function nameOf({ id }: SceneNode, width: number): string {
+  const cells = cellsOf(id);
+  if (cells.length <= width) return id;
+  const tail = cells.slice(-Math.max(2, Math.floor(width / 2)));
+  const head = width - tail.length;
+  return (head > 0 ? shorten(id, head) : "") + tail.join("");
 }
 
 function writeSpans(canvas: Canvas, start: Point, spans: readonly Span[], width: number): void {

@@ -14,7 +14,7 @@ export interface Scene {
 /** A node. Values that it did not report are null. */
 export interface SceneNode {
   readonly id: NodeId;
-  /** `deposedLeader`: it acts as leader, but another node leads a higher term. */
+  /** `deposedLeader`: it acts as leader, but a higher term has a leader. */
   readonly role:
     | "leader"
     | "deposedLeader"

@@ -68,6 +68,7 @@ const PEER: Shape<PeerStatus> = {
     null,
   ),
   lagging: orAbsent(asBoolean, false),
+  receivedPerSecond: orAbsent(asIntegerOrNull, null),
 };
 
 const TERM_RUN: Shape<TermRun> = { term: asInteger, count: asInteger };

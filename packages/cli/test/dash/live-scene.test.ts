@@ -1,0 +1,138 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { LinkFault, MemberStatus } from "@quorate/wire";
+import { cutsBetween, rulesAt } from "../../src/cluster/link-cuts.ts";
+import { liveScene } from "../../src/dash/diagram/live-scene.ts";
+import type { Scene } from "../../src/dash/diagram/scene.ts";
+import { selectView } from "../../src/dash/select.ts";
+import { addressOf, statusOf, SyntheticCluster } from "./synthetic.ts";
+
+const FIVE = ["n1", "n2", "n3", "n4", "n5"];
+const CUTS = cutsBetween([FIVE.slice(0, 2), FIVE.slice(2)]);
+
+function healthy(): SyntheticCluster {
+  const cluster = new SyntheticCluster(FIVE);
+  cluster.report();
+  return cluster;
+}
+
+function sceneIn({ state, atMs }: SyntheticCluster): Scene {
+  return liveScene(selectView(state, atMs), null);
+}
+
+function partition(cluster: SyntheticCluster): void {
+  for (const id of FIVE) cluster.report([id], { faults: rulesAt(id, CUTS) });
+}
+
+describe("the live scene", () => {
+  it("shows only the traffic that the receiver counted, and no messages", () => {
+    const cluster = healthy();
+    const peers = statusOf("n1", FIVE).peers.map((peer) => ({
+      ...peer,
+      receivedPerSecond: peer.id === "n2" ? 20 : 0,
+    }));
+    cluster.report(["n1"], { peers });
+    const { links, messages, sides } = sceneIn(cluster);
+    assert.deepEqual(
+      links
+        .filter((link) => link.isReplicating === true)
+        .map((link) => [link.from, link.to, link.perSecond]),
+      [
+        ["n2", "n1", 20],
+        ["n2", "n3", null],
+        ["n2", "n4", null],
+        ["n2", "n5", null],
+      ],
+    );
+    assert.deepEqual([messages, sides], [[], []]);
+  });
+
+  it("shows a leader in a minority as deposed once the majority has elected another", () => {
+    const cluster = healthy();
+    partition(cluster);
+    assert.equal(sceneIn(cluster).nodes[1]?.role, "leader");
+    const elected = { role: "leader", currentTerm: 8, leaderId: "n4" } as const;
+    cluster.report(["n4"], { ...elected, faults: rulesAt("n4", CUTS) });
+    const { nodes, sides } = sceneIn(cluster);
+    assert.deepEqual(
+      nodes.map(({ role }) => role),
+      ["follower", "deposedLeader", "follower", "leader", "follower"],
+    );
+    assert.deepEqual(sides, [
+      { nodes: ["n1", "n2"], hasQuorum: false },
+      { nodes: ["n3", "n4", "n5"], hasQuorum: true },
+    ]);
+    assert.equal(selectView(cluster.state, cluster.atMs).rows[1]?.condition, "staleLeader");
+  });
+
+  it("keeps dead nodes on their sides, and does not count them towards a quorum", () => {
+    const cluster = healthy();
+    partition(cluster);
+    for (const id of ["n1", "n5"]) cluster.refuse(id);
+    const { nodes, sides } = sceneIn(cluster);
+    assert.deepEqual(
+      sides.map((side) => [side.nodes.toSorted().join(" "), side.hasQuorum]),
+      [
+        ["n1 n2", false],
+        ["n3 n4 n5", false],
+      ],
+    );
+    assert.deepEqual([nodes[0]?.role, nodes[0]?.electionTimer], ["down", null]);
+  });
+
+  it("adds up the faults at both ends of a link, for each direction", () => {
+    const cluster = healthy();
+    const weak: Omit<LinkFault, "peer" | "direction"> = { dropRate: 0.5, delayMs: 20 };
+    cluster.report(["n1"], { faults: [{ ...weak, peer: "n2", direction: "to" }] });
+    cluster.report(["n2"], { faults: [{ ...weak, peer: "n1", direction: "from" }] });
+    cluster.report(["n3"], { faults: rulesAt("n3", [{ from: "n3", to: "n4" }]) });
+    const faulty = sceneIn(cluster).links.filter(({ lossRate }) => lossRate > 0);
+    assert.deepEqual(
+      faulty.map(({ from, to, state, delayMs, lossRate }) => [from, to, state, delayMs, lossRate]),
+      [
+        ["n1", "n2", "up", 40, 0.75],
+        ["n3", "n4", "cut", 0, 1],
+      ],
+    );
+  });
+
+  it("names a candidate's voters of its term, but only counts pre-votes", () => {
+    const cluster = healthy();
+    const campaign = { currentTerm: 8, votedFor: "n3", leaderId: null } as const;
+    cluster.report(["n3"], { ...campaign, role: "candidate", votesGranted: 2 });
+    cluster.report(["n4"], campaign);
+    cluster.report(["n5"], { votedFor: "n3" });
+    cluster.report(["n1"], { role: "preCandidate", votesGranted: 2 });
+    const { nodes } = sceneIn(cluster);
+    assert.deepEqual(nodes[2]?.votes, { from: ["n3", "n4"], needed: 3, granted: 2 });
+    assert.deepEqual(nodes[0]?.votes, { from: ["n1"], needed: 3, granted: 2 });
+  });
+
+  it("needs both majorities of a joint configuration for a quorum (§6)", () => {
+    const cluster = healthy();
+    const roles: readonly Partial<MemberStatus>[] = [
+      { role: "leaving" },
+      {},
+      { incoming: true },
+      { incoming: true },
+      { role: "learner", voter: false },
+    ];
+    const members = FIVE.map((id, at): MemberStatus => ({
+      id,
+      address: addressOf(id),
+      voter: true,
+      role: "voter",
+      ...roles[at],
+    }));
+    for (const id of FIVE) cluster.report([id], { members, faults: rulesAt(id, CUTS) });
+    const { nodes, sides } = sceneIn(cluster);
+    assert.deepEqual(
+      nodes.map(({ member }) => member),
+      ["leaving", "voter", "joining", "joining", "learner"],
+    );
+    assert.deepEqual(
+      sides.map(({ hasQuorum }) => hasQuorum),
+      [false, false],
+    );
+  });
+});
