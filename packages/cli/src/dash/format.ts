@@ -14,11 +14,15 @@ export function widthOf(text: string): number {
   return NARROW.test(text) ? text.length : stringWidth(text);
 }
 
+/** Columns that painted text takes. */
+export function paintedWidthOf(text: string): number {
+  return widthOf(text.replaceAll(COLOUR_CODE, ""));
+}
+
 /** Pads or truncates painted text to exactly `columns`. Truncated text loses its colours. */
 export function fitPainted(text: string, columns: number): string {
-  const plain = text.replaceAll(COLOUR_CODE, "");
-  const missing = columns - widthOf(plain);
-  return missing < 0 ? fit(plain, columns) : text + " ".repeat(missing);
+  const missing = columns - paintedWidthOf(text);
+  return missing < 0 ? fit(text.replaceAll(COLOUR_CODE, ""), columns) : text + " ".repeat(missing);
 }
 
 /** Replaces control and invisible characters. The text may come from the network. */

@@ -41,7 +41,7 @@ function clicked(lines: readonly string[], column: number, row: number): MouseTa
   // spaces separate them.
   const footerRow = lines.findLastIndex((text) => /^[─-]/u.test(text));
   if (row < footerRow || footerRow < 0) {
-    const nodeId = /^[ ▸>] (\S+)/u.exec(line)?.[1];
+    const nodeId = nodeOfRow(line, column) ?? nodeOfDiagram(lines, column, row);
     return nodeId === undefined ? [] : [{ nodeId }];
   }
   const items = [...line.matchAll(/(\[\]|[^\s([─-]+)(?: [a-z]\w*)+/gu)];
@@ -50,4 +50,28 @@ function clicked(lines: readonly string[], column: number, row: number): MouseTa
   // A two-character label such as "↑↓" is two keys.
   const label = item[1].length === 2 ? item[1].charAt(column === item.index + 1 ? 1 : 0) : item[1];
   return [{ key: KEYS_BY_LABEL[label] ?? label }];
+}
+
+/** A table's row starts at its panel's left edge, with the selection marker and the node's name. */
+function nodeOfRow(line: string, column: number): string | undefined {
+  const start = line.slice(0, column + 1).search(/(?<=^|[│|])[│|](?!.*[│|]{2})/u);
+  return /^[│|][ ▸>] (\w\S*)/u.exec(line.slice(Math.max(0, start)))?.[1];
+}
+
+const NODE_BOX = /[╭╔+#][ ▸>](\S+) [^╮╗+#]*[╮╗+#]/gu;
+const NODE_BOX_MAX_ROWS = 6;
+const NODE_CHIP = /[ ▸>][^\s▸>](\S+) T\d+/gu;
+
+/** The diagram draws a node as a box with its name in the top edge, or as a one-line chip. */
+function nodeOfDiagram(lines: readonly string[], column: number, row: number): string | undefined {
+  const line = lines[row] ?? "";
+  const around = (text: string, pattern: RegExp) =>
+    [...text.matchAll(pattern)].find(
+      ({ index, 0: found }) => index <= column && column < index + found.length,
+    );
+  for (let top = row; top > row - NODE_BOX_MAX_ROWS; top -= 1) {
+    const box = around(lines[top] ?? "", NODE_BOX);
+    if (box !== undefined && /[╭╔│║╎╰╚+#|H:]/u.test(line.charAt(box.index))) return box[1];
+  }
+  return around(line, NODE_CHIP)?.[1];
 }

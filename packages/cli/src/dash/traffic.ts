@@ -1,12 +1,14 @@
-import type { LogIndex, NodeId } from "@quorate/wire";
+import type { LogIndex, NodeId, NodeStatus } from "@quorate/wire";
 import { roundTripBetween } from "../cluster/round-trip.ts";
 import type { NodeLink } from "./node-link.ts";
 
-/** One bucket of the sparklines. */
+/** One bucket of the graphs. */
 const SAMPLE_INTERVAL_MS = 500;
 
-/** Buckets kept: 30 s. */
-const SAMPLES_MAX = 60;
+/** How far back the graphs reach. */
+export const TRAFFIC_SPAN_MS = 30_000;
+
+const SAMPLES_MAX = TRAFFIC_SPAN_MS / SAMPLE_INTERVAL_MS;
 
 /** Counters of one process, from which rates are computed. */
 interface ProcessCounters {
@@ -19,8 +21,13 @@ export interface TrafficSample {
   readonly atMs: number;
   readonly writesPerSecond: number | null;
   readonly readsPerSecond: number | null;
+  /** The leader's latencies. It keeps reporting old ones while idle; here they are null then. */
+  readonly commitP50Ms: number | null;
   readonly commitP99Ms: number | null;
+  readonly persistP50Ms: number | null;
   readonly persistP99Ms: number | null;
+  /** Entries in the leader's log after its commit index. */
+  readonly uncommitted: number | null;
   /** From the leader to each follower. */
   readonly roundTripsMs: ReadonlyMap<NodeId, number | null>;
   /** Last index of the longest log; 0 if unknown. */
@@ -76,13 +83,24 @@ function takeSample(
     atMs,
     writesPerSecond: writes,
     readsPerSecond: reads,
-    commitP99Ms: leader?.commitP99Ms ?? null,
-    persistP99Ms: leader?.persistP99Ms ?? null,
+    ...latenciesOf((writes ?? 0) > 0 ? leader : null),
+    uncommitted: leader === null ? null : leader.lastLogIndex - leader.commitIndex,
     roundTripsMs: new Map(
       statuses.map((peer) => [peer.nodeId, roundTripBetween(leader, peer.nodeId, peer)]),
     ),
     lastIndex: Math.max(0, ...statuses.map(({ lastLogIndex }) => lastLogIndex)),
     counters,
+  };
+}
+
+function latenciesOf(
+  leader: NodeStatus | null,
+): Pick<TrafficSample, `${"commit" | "persist"}P${50 | 99}Ms`> {
+  return {
+    commitP50Ms: leader?.commitP50Ms ?? null,
+    commitP99Ms: leader?.commitP99Ms ?? null,
+    persistP50Ms: leader?.persistP50Ms ?? null,
+    persistP99Ms: leader?.persistP99Ms ?? null,
   };
 }
 

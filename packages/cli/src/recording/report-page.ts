@@ -1,8 +1,8 @@
 import { CLUSTER_SUBJECT } from "../dash/event-feed.ts";
 import type { Moment } from "../dash/history.ts";
-import { logSection } from "../dash/screens/overview.ts";
 import { selectView } from "../dash/select.ts";
 import { escapeMarkup, svgOf } from "../dash/svg.ts";
+import { logPanel } from "../dash/widgets/log-panel.ts";
 import { nodeTable } from "../dash/widgets/node-table.ts";
 import { createPaint } from "../dash/widgets/paint.ts";
 import { formatDuration } from "../shell/durations.ts";
@@ -137,10 +137,10 @@ function momentSection({ cluster, atMs }: Moment, startMs: number): string {
     ...nodeTable(
       view,
       { rows: view.rows, selectedId: null },
-      { columns: LOG_COLUMNS, detail: "compact" },
+      { columns: LOG_COLUMNS, hasLog: false },
       paint,
     ),
-    ...logSection(view, view.rows, LOG_COLUMNS, paint),
+    ...logPanel(view, { rows: view.rows, selectedId: null }, LOG_COLUMNS, paint),
   ];
   return `<h2>${title}</h2><p>${escapeMarkup(view.report.reasons.join("; "))}</p>${svgOf(lines, LOG_COLUMNS, title)}`;
 }

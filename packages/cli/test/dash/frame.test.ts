@@ -306,7 +306,7 @@ describe("frame: every style says the same", () => {
       const model = STATES[name]?.();
       assert.ok(model !== undefined);
       for (const line of frameLines(model, { columns: 80, rows: 24 }, style)) {
-        const match = /^[ >] n\d +(?<glyph>\S) (?<word>LEADER|\w+)/u.exec(line);
+        const match = /\|[ >] n\d +(?<glyph>\S) (?<word>LEADER|\w+)/u.exec(line);
         if (match?.groups !== undefined) {
           glyphs.add(`${match.groups["glyph"]} ${match.groups["word"]}`);
         }
@@ -318,8 +318,8 @@ describe("frame: every style says the same", () => {
       "= silent",
       "? lost",
       "c cand",
-      "c pre",
       "o follower",
+      "p pre",
       "x down",
     ]);
   });
@@ -347,7 +347,7 @@ describe("frame: any size", () => {
     const size = { columns: 80, rows: 16 };
     const lines = frameLines({ ...model, selected }, size, PLAIN);
     assert.ok(lines.some((line) => line.includes("★ LEADER")));
-    assert.ok(lines.some((line) => line.startsWith("▸ n9")));
+    assert.ok(lines.some((line) => line.startsWith("│▸ n9")));
     assert.ok(!lines.some((line) => line.includes(" n1 ")));
   });
 

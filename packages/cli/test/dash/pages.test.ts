@@ -29,9 +29,9 @@ test("events: a scrolled page stays, and filters keep or hide", () => {
   press("3", "up");
   cluster.events("n4", [eventOf(1, "of before", { wallMs: cluster.atMs - 1000 })], true);
   cluster.events("n3", [eventOf(1, "third")]);
-  assert.match(screen(), /2 newer.*\n.*of before\n.*first\n\n/u);
+  assert.match(screen(), /2 newer.*\n.*of before +│\n.*first +│\n│ +│/u);
   dashboard.press("/N1 !first\r", {});
-  assert.match(screen(), /1 of 4.*\n.*second\n\n/u);
+  assert.match(screen(), /1 of 4.*\n.*second +│\n│ +│/u);
 });
 
 test("no key runs a command before it has said the effect, nor read-only, nor in the past", async () => {
@@ -84,11 +84,11 @@ test("a story stands below the nodes, scrolls, and waits for n; a simulated scen
   for (const text of ["first", "second"]) narration.hear({ kind: "text", text });
   const paused = narration.pause();
   press("up");
-  assert.match(screen(), /LEADER[^]*n continues ─\n first\n\n/u);
+  assert.match(screen(), /LEADER[^]*n continues ─╮\n│ first +│\n│ +│/u);
   press("n");
   await paused;
   narration.hear({ kind: "simulated", text: "logs" });
-  assert.match(screen(), /^.*\n─ Story.*\n first\n second\n +logs/u);
+  assert.match(screen(), /^.*\n\n╭─ Story.*\n│ first +│\n│ second +│\n│ +logs/u);
 });
 
 test("mouse: clicks meet nodes, tabs and keys, and the wheel scrolls", () => {
@@ -97,7 +97,7 @@ test("mouse: clicks meet nodes, tabs and keys, and the wheel scrolls", () => {
     const row = screen.findIndex((line) => line.includes(text));
     return mouseTargets(`\u001B[<0;${(screen[row]?.indexOf(text) ?? 0) + 1};${row + 1}M`, screen);
   };
-  assert.deepEqual([":7003", "speed", "heal", "open", "→ rewind", "HEALTHY"].flatMap(clickOn), [
+  assert.deepEqual(["n3   ●", "speed", "heal", "open", "→ rewind", "HEALTHY"].flatMap(clickOn), [
     { nodeId: "n3" },
     { key: "4" },
     { key: "H" },

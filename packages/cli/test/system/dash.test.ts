@@ -60,7 +60,7 @@ test("dash: on one cluster of three", async (context) => {
       terminal.resize(120, 40);
       await terminal.shows(/Replicated log/u);
       terminal.resize(60, 16);
-      await terminal.shows(/^ ✓ HEALTHY[^\n]*\n─ Nodes ─+$/mu);
+      await terminal.shows(/^ ✓ HEALTHY[^\n]*\n╭─ Nodes ─+╮$/mu);
       terminal.resize(40, 8);
       await terminal.shows(/^leader n\d, term \d+, 3\/3 up/u);
       terminal.resize(...STANDARD);

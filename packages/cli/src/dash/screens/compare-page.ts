@@ -3,7 +3,7 @@ import { type NodeRow, selectView } from "../select.ts";
 import { eventLines } from "../widgets/event-lines.ts";
 import { grid } from "../widgets/grid.ts";
 import type { Paint } from "../widgets/paint.ts";
-import { rule } from "../widgets/rule.ts";
+import { FRAME_ROWS, panel } from "../widgets/panel.ts";
 import type { ScreenModel, ScreenSize } from "./overview.ts";
 
 const FACTS: Readonly<Record<string, (row: NodeRow) => string | number | null | undefined>> = {
@@ -32,15 +32,20 @@ export function comparePage(
     return [id, ...cells];
   });
   const between = second.feed.filter(({ atMs }) => atMs > first.nowMs);
-  const top = [
-    rule(
-      `${timeOfDay(first.nowMs, "ms")} → ${timeOfDay(second.nowMs, "ms")}`,
-      "←→ step, Esc back",
-      columns,
-      paint,
+  const heading = {
+    title: `${timeOfDay(first.nowMs, "ms")} → ${timeOfDay(second.nowMs, "ms")}`,
+    caption: "←→ step, Esc back",
+  };
+  const tableRows = Math.min(rows, lines.length + 1 + FRAME_ROWS);
+  return [
+    ...panel(heading, { columns, rows: tableRows }, paint, (inner) =>
+      grid([["NODE", ...Object.keys(FACTS)], ...lines], inner.columns, paint),
     ),
-    ...grid([["NODE", ...Object.keys(FACTS)], ...lines], columns, paint),
-    rule(`Events in between: ${between.length}`, "", columns, paint),
+    ...panel(
+      { title: `Events in between: ${between.length}` },
+      { columns, rows: rows - tableRows },
+      paint,
+      (inner) => eventLines(between, inner, paint),
+    ),
   ];
-  return [...top, ...eventLines(between, { columns, rows: rows - top.length }, paint)];
 }

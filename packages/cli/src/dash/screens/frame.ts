@@ -1,25 +1,20 @@
 import { effectOfPartition } from "../cluster-actions.ts";
-import { printable, timeOfDay, truncate } from "../format.ts";
+import { printable, timeOfDay } from "../format.ts";
 import type { NodeLink } from "../node-link.ts";
 import { stepSentences } from "../slow-motion/notices.ts";
 import { toAscii } from "../widgets/ascii.ts";
-import { eventLines } from "../widgets/event-lines.ts";
+import { note } from "../widgets/grid.ts";
+import { blanks } from "../widgets/layout.ts";
 import { type ColourDepth, createPaint, type Paint } from "../widgets/paint.ts";
-import { rule } from "../widgets/rule.ts";
+import { FRAME_ROWS, panel } from "../widgets/panel.ts";
+import { bottomLines, withChrome } from "./chrome.ts";
 import { comparePage } from "./compare-page.ts";
 import { helpLines } from "./help.ts";
 import { eventsPage, keysPage } from "./list-pages.ts";
 import { logPage } from "./log-page.ts";
 import { nodePage } from "./node-page.ts";
-import {
-  blanks,
-  bottomLines,
-  eventSection,
-  header,
-  overviewLines,
-  type ScreenModel,
-  type ScreenSize,
-} from "./overview.ts";
+import { feedPanel, nodesPage } from "./nodes-page.ts";
+import type { ScreenModel, ScreenSize } from "./overview.ts";
 import { partitionEditor } from "./partition-editor.ts";
 import { sentences, wrapWords } from "./sentences.ts";
 import { sequencePage } from "./sequence-page.ts";
@@ -37,7 +32,7 @@ export interface DrawingStyle {
 const TABLE_MIN: ScreenSize = { columns: 60, rows: 15 };
 
 const PAGES = {
-  nodes: null,
+  nodes: firstPage,
   log: logPage,
   events: eventsPage,
   speed: speedPage,
@@ -71,57 +66,32 @@ function screenLines(model: ScreenModel, size: ScreenSize, paint: Paint): readon
   }
   const draw =
     mode === "partition" ? partitionEditor : mode === "slow" ? slowMotionPage : PAGES[page];
-  if (draw !== null) {
-    return withChrome(model, size, paint, (available) => draw(model, available, paint));
-  }
-  if (model.narration?.isSimulated === true) {
-    return withChrome(model, size, paint, (available) =>
-      eventSection(model, { ...available, rows: available.rows - 1 }, paint),
-    );
-  }
-  if (model.narration !== null) return overviewLines(model, size, paint);
-  const nothingKnown = model.view.health === "unreachable" && model.view.rows.length === 0;
-  return nothingKnown || (model.view.health === "unreachable" && !hasStatus(model))
-    ? withChrome(model, size, paint, (available) => unreachableCard(model, available, paint))
-    : overviewLines(model, size, paint);
+  return withChrome(model, size, paint, (available) => draw(model, available, paint));
 }
 
-function hasStatus(model: ScreenModel): boolean {
-  return model.view.rows.some((row) => row.status !== null || row.local !== null);
-}
-
-function withChrome(
-  model: ScreenModel,
-  size: ScreenSize,
-  paint: Paint,
-  content: (available: ScreenSize, paint: Paint) => readonly string[],
-): readonly string[] {
-  const bottom = bottomLines(model, size, paint);
-  const rows = size.rows - 1 - bottom.length;
-  const lines = content({ columns: size.columns, rows }, paint).slice(0, rows);
-  return [header(model, size, paint), ...lines, ...blanks(rows - lines.length), ...bottom];
+function firstPage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
+  const { view, narration } = model;
+  if (narration?.isSimulated === true) return feedPanel(model, size, paint);
+  const hasStatus = view.rows.some((row) => row.status !== null || row.local !== null);
+  return narration === null && view.health === "unreachable" && !hasStatus
+    ? unreachablePage(model, size, paint)
+    : nodesPage(model, size, paint);
 }
 
 /** Lists the addresses that were tried, and the result for each. */
-function unreachableCard(
-  model: ScreenModel,
-  available: ScreenSize,
-  paint: Paint,
-): readonly string[] {
+function unreachablePage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
   const { view } = model;
-  const attempts = view.attempts.map((link) => ` ✗ ${attemptText(link, view.nowMs)}`);
-  const events = Math.max(0, available.rows - attempts.length - 6);
+  const texts = [
+    ...view.attempts.map((link) => `✗ ${attemptText(link, view.nowMs)}`),
+    "",
+    model.hint("Is the cluster up? quorate up starts one; quorate ps -a lists them."),
+  ];
+  const rows = Math.min(size.rows, texts.length + FRAME_ROWS);
   return [
-    rule("No node is reachable", "", available.columns, paint),
-    ...attempts.map((line) => truncate(line, available.columns)),
-    "",
-    truncate(
-      model.hint(" Is the cluster up? quorate up starts one; quorate ps -a lists them."),
-      available.columns,
+    ...panel({ title: "No node is reachable" }, { ...size, rows }, paint, ({ columns }) =>
+      texts.map((text) => note(text, columns)),
     ),
-    "",
-    rule("Events", "", available.columns, paint),
-    ...eventLines(view.feed, { columns: available.columns, rows: events }, paint),
+    ...feedPanel(model, { ...size, rows: size.rows - rows }, paint),
   ];
 }
 

@@ -1,25 +1,29 @@
 import type { DescribedEntry } from "@quorate/wire";
 import { grid, note } from "../widgets/grid.ts";
+import { logPanel } from "../widgets/log-panel.ts";
 import { termIn } from "../widgets/log-strip.ts";
 import type { Paint } from "../widgets/paint.ts";
-import { rule } from "../widgets/rule.ts";
-import { logSection, type ScreenModel, type ScreenSize, visibleRows } from "./overview.ts";
+import { panel } from "../widgets/panel.ts";
+import { type ScreenModel, type ScreenSize, visibleRows } from "./overview.ts";
 
-/** Rows reserved for entries. Nodes are omitted if necessary. */
-const ENTRIES_MIN_ROWS = 5;
+/** Rows for the entries and for the frame, ruler and legend of the logs. Nodes get the rest. */
+const RESERVED_ROWS = 9;
 
 /** All logs aligned by index, and the contents of the selected node's entries. */
 export function logPage(model: ScreenModel, { columns, rows }: ScreenSize, paint: Paint): string[] {
   const { view, ui } = model;
   const scale =
     ui.anchor === null ? view.scale : { ...view.scale, lastIndex: ui.anchor, recentEntries: 0 };
-  const logs = logSection(
+  const logs = logPanel(
     { ...view, scale },
-    visibleRows(model, Math.max(1, (rows - ENTRIES_MIN_ROWS) >> 1)),
+    {
+      rows: visibleRows(model, Math.max(1, rows - RESERVED_ROWS)),
+      selectedId: model.selected?.id ?? null,
+    },
     columns,
     paint,
   );
-  return [...logs, ...entryLines(model, { columns, rows: rows - logs.length }, paint)];
+  return [...logs, ...entriesPanel(model, { columns, rows: rows - logs.length }, paint)];
 }
 
 /** Why the selected node's keys or entries cannot be shown, or null if they can. */
@@ -32,21 +36,22 @@ export function whyNoContents({ lookups, selected, permissions, ui }: ScreenMode
 }
 
 /** The entries of the selected node, the newest at the bottom. */
-export function entryLines(
+export function entriesPanel(
   model: ScreenModel,
-  { columns, rows }: ScreenSize,
+  size: ScreenSize,
   paint: Paint,
-): string[] {
-  const { selected, lookups, view, ui } = model;
-  const title = rule(
-    `Entries of ${selected?.id ?? "-"}`,
-    "↑↓ scroll, Tab next node",
-    columns,
-    paint,
+): readonly string[] {
+  const title = `Entries of ${model.selected?.id ?? "-"}`;
+  return panel({ title, caption: "↑↓ scroll, Tab next node" }, size, paint, (inner) =>
+    entryLines(model, inner, paint),
   );
+}
+
+function entryLines(model: ScreenModel, { columns, rows }: ScreenSize, paint: Paint): string[] {
+  const { selected, lookups, view, ui } = model;
   const why = whyNoContents(model);
   const status = selected?.status ?? null;
-  if (why !== null || status === null) return [title, note(why ?? "no status received", columns)];
+  if (why !== null || status === null) return [note(why ?? "no status received", columns)];
   const holdersOf = ({ index, term }: DescribedEntry): string =>
     view.rows
       .filter((row) => row.status !== null && termIn(row.status, index, view.scale) === term)
@@ -57,7 +62,7 @@ export function entryLines(
     ({ index, term }) => ui.frozen === null || termIn(status, index, view.scale) === term,
   );
   const lines = entries
-    .slice(-Math.max(1, rows - 2))
+    .slice(-Math.max(1, rows - 1))
     .map((entry) => [
       entry.index,
       entry.term,
@@ -65,8 +70,5 @@ export function entryLines(
       holdersOf(entry),
       entry.text,
     ]);
-  return [
-    title,
-    ...grid([["INDEX", "TERM", "COMMITTED", "NODES", "CONTENTS"], ...lines], columns, paint),
-  ];
+  return grid([["INDEX", "TERM", "COMMITTED", "NODES", "CONTENTS"], ...lines], columns, paint);
 }

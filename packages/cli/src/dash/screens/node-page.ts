@@ -4,34 +4,50 @@ import type { ClusterView } from "../select.ts";
 import { grid, note } from "../widgets/grid.ts";
 import { conditionWords } from "../widgets/node-table.ts";
 import type { Paint } from "../widgets/paint.ts";
-import { rule } from "../widgets/rule.ts";
-import { entryLines } from "./log-page.ts";
+import { FRAME_ROWS, panel } from "../widgets/panel.ts";
+import { entriesPanel } from "./log-page.ts";
 import type { ScreenModel, ScreenSize } from "./overview.ts";
 
-const ENTRIES_MIN_ROWS = 4;
+const ENTRIES_MIN_ROWS = FRAME_ROWS + 2;
+const LABEL_COLUMNS = 10;
 
 /** One node: its roles, disk, process and peers, and its entries. */
 export function nodePage(
   model: ScreenModel,
   { columns, rows }: ScreenSize,
   paint: Paint,
-): string[] {
+): readonly string[] {
   const { selected, view } = model;
   if (selected === null) return [];
   const { id, status, isStale } = selected;
-  const title = rule(
-    `${id}  ${conditionWords(selected, true)}${isStale ? ", last known state" : ""}`,
-    "Esc back",
-    columns,
-    paint,
-  );
-  if (status === null) return [title, note(selected.note ?? "no status received", columns)];
-  const about = facts(status, view).map((text) => note(text, columns));
-  const peers = grid(peerRows(status), columns, paint);
+  const heading = {
+    title: `${id}  ${conditionWords(selected, true)}${isStale ? ", last known state" : ""}`,
+    caption: "Esc back",
+  };
+  if (status === null) {
+    return panel(heading, { columns, rows }, paint, (inner) => [
+      note(selected.note ?? "no status received", inner.columns),
+    ]);
+  }
+  const about = [
+    ...facts(status, view),
+    ...(selected.note === null ? [] : [`contact ${selected.note}`]),
+  ]
+    .map((text) => note(` ${text}`, columns - 2))
+    .map((line) => paint.tone("dim", line.slice(0, LABEL_COLUMNS)) + line.slice(LABEL_COLUMNS));
+  const peers = grid(peerRows(status), columns - 2, paint);
+  const spare = rows - FRAME_ROWS - about.length - peers.length - ENTRIES_MIN_ROWS;
   // If the page does not fit, scrolling the entries hides the facts.
-  const isTight = 1 + about.length + peers.length + ENTRIES_MIN_ROWS > rows;
-  const top = [title, ...(isTight && model.ui.anchor !== null ? [] : about), ...peers];
-  return [...top, ...entryLines(model, { columns, rows: rows - top.length }, paint)];
+  const lines = [
+    ...(spare < 0 && model.ui.anchor !== null ? [] : about),
+    ...(spare > 2 ? [""] : []),
+    ...peers,
+  ];
+  const topRows = Math.min(rows, lines.length + FRAME_ROWS);
+  return [
+    ...panel(heading, { columns, rows: topRows }, paint, () => lines),
+    ...entriesPanel(model, { columns, rows: rows - topRows }, paint),
+  ];
 }
 
 function facts(status: NodeStatus, { timeline, nowMs }: ClusterView): string[] {

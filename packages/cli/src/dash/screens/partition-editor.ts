@@ -3,36 +3,37 @@ import { fit } from "../format.ts";
 import { note } from "../widgets/grid.ts";
 import { conditionWords } from "../widgets/node-table.ts";
 import type { Paint } from "../widgets/paint.ts";
-import { rule } from "../widgets/rule.ts";
+import { FRAME_ROWS, panel } from "../widgets/panel.ts";
+import { diagramPanel } from "./nodes-page.ts";
 import { type ScreenModel, type ScreenSize, visibleRows } from "./overview.ts";
 
 const NAME_COLUMNS = 24;
-const SIDE_COLUMNS = 10;
+const SIDE_COLUMNS = 8;
 
 /** Shows each node in the column of its side, and the effect of that partition. */
 export function partitionEditor(
   model: ScreenModel,
   { columns, rows }: ScreenSize,
   paint: Paint,
-): string[] {
+): readonly string[] {
   const line = (name: string, cells: readonly string[]): string =>
     fit(name, NAME_COLUMNS) + cells.map((cell) => fit(cell, SIDE_COLUMNS)).join("");
-  const nodes = visibleRows(model, rows - 3).map((row) =>
+  const nodes = visibleRows(model, rows - FRAME_ROWS - 2).map((row) =>
     line(
       `${row.id === model.selected?.id ? "▸" : " "} ${row.id}  ${conditionWords(row, false)}`,
       SIDES.map((_, side) => (side === (model.ui.sides.get(row.id) ?? 0) ? row.id : "·")),
     ),
   );
-  return [
-    rule("Partition", "for 10 minutes, or until H heals it", columns, paint),
-    paint.tone(
-      "dim",
-      line(
-        "",
-        SIDES.map((side) => `SIDE ${side}`),
-      ),
-    ),
+  const heading = { title: "Partition", caption: "for 10 minutes, or until H heals it" };
+  const titles = SIDES.map((side) => `SIDE ${side}`);
+  const lines = [
+    paint.tone("dim", line("", titles)),
     ...nodes,
-    paint.tone("warning", note(effectOfPartition(model), columns)),
+    paint.tone("warning", note(effectOfPartition(model), columns - 2)),
+  ];
+  const tableRows = lines.length + FRAME_ROWS;
+  return [
+    ...panel(heading, { columns, rows: tableRows }, paint, () => lines),
+    ...(diagramPanel(model, { columns, rows: rows - tableRows }, paint) ?? []),
   ];
 }

@@ -1,8 +1,18 @@
 import { bytes, milliseconds } from "../format.ts";
+import type { ClusterView, NodeRow } from "../select.ts";
+import { type Graph, graphGrid } from "../widgets/graph.ts";
 import { grid } from "../widgets/grid.ts";
 import type { Paint } from "../widgets/paint.ts";
-import { rule } from "../widgets/rule.ts";
-import { trafficLines } from "../widgets/traffic-lines.ts";
+import { FRAME_ROWS, panel } from "../widgets/panel.ts";
+import {
+  commitGraph,
+  readsGraph,
+  requestsGraph,
+  roundTripGraph,
+  syncGraph,
+  uncommittedGraph,
+  writesGraph,
+} from "../widgets/traffic-graphs.ts";
 import { type ScreenModel, type ScreenSize, visibleRows } from "./overview.ts";
 
 const HEADINGS = [
@@ -17,40 +27,65 @@ const HEADINGS = [
   "DISK",
 ];
 
-/** Throughput, and each node's latencies and load. */
+/** Shown on a screen of at least this width. */
+const MORE = { columns: 116, headings: ["LAG", "READS", "FAILED", "KEYS"] } as const;
+
+const GRAPH_MIN_ROWS = FRAME_ROWS + 2;
+
+/** Graphs of throughput and latency, and each node's latencies and load. */
 export function speedPage(
   model: ScreenModel,
   { columns, rows }: ScreenSize,
   paint: Paint,
 ): string[] {
   const { view } = model;
-  const top = [
-    rule("Traffic", "last 30 s", columns, paint),
-    ...trafficLines(view, columns, paint),
-    rule("Nodes", "p50/p99 in ms; round trips from the leader", columns, paint),
+  const shown = visibleRows(model, rows - GRAPH_MIN_ROWS - FRAME_ROWS - 1);
+  const tableRows = shown.length + 1 + FRAME_ROWS;
+  const headings = [...HEADINGS, ...(columns >= MORE.columns ? MORE.headings : [])];
+  const lines = shown.map((row) => cellsOf(row, view).slice(0, headings.length));
+  const heading = { title: "Nodes", caption: "p50/p99 in ms; round trips from the leader" };
+  return [
+    ...graphGrid(graphsFor(view, rows - tableRows), { columns, rows: rows - tableRows }, paint),
+    ...panel(heading, { columns, rows: tableRows }, paint, (inner) =>
+      grid([headings, ...lines], inner.columns, paint),
+    ),
   ];
-  const lines = visibleRows(model, rows - top.length - 1).map(
-    ({ id, status, isStale, condition }) => {
-      if (status === null || isStale) return [id, condition];
-      const trips = view.traffic.samples
-        .flatMap(({ roundTripsMs }) => roundTripsMs.get(id) ?? [])
-        .toSorted((a, b) => a - b);
-      const tripAt = (part: number): number | null =>
-        trips[Math.ceil(part * trips.length) - 1] ?? null;
-      return [
-        id,
-        pair(status.commitP50Ms, status.commitP99Ms),
-        pair(status.persistP50Ms, status.persistP99Ms),
-        pair(tripAt(0.5), tripAt(0.99)),
-        status.watches ?? 0,
-        status.leases ?? 0,
-        status.clientConnections,
-        bytes(status.residentBytes),
-        bytes(status.storageBytes),
-      ];
-    },
-  );
-  return [...top, ...grid([HEADINGS, ...lines], columns, paint)];
+}
+
+/** Throughput is on the left, and latency on the right. */
+function graphsFor({ traffic }: ClusterView, rows: number): Graph[][] {
+  if (rows < 2 * GRAPH_MIN_ROWS + 2) return [[requestsGraph(traffic), commitGraph(traffic)]];
+  return [
+    [writesGraph(traffic), commitGraph(traffic)],
+    [readsGraph(traffic), syncGraph(traffic)],
+    ...(rows < 5 * GRAPH_MIN_ROWS ? [] : [[uncommittedGraph(traffic), roundTripGraph(traffic)]]),
+  ];
+}
+
+function cellsOf(
+  { id, status, isStale, condition, lag }: NodeRow,
+  { traffic }: ClusterView,
+): (string | number | null)[] {
+  if (status === null || isStale) return [id, condition];
+  const trips = traffic.samples
+    .flatMap(({ roundTripsMs }) => roundTripsMs.get(id) ?? [])
+    .toSorted((a, b) => a - b);
+  const tripAt = (part: number): number | null => trips[Math.ceil(part * trips.length) - 1] ?? null;
+  return [
+    id,
+    pair(status.commitP50Ms, status.commitP99Ms),
+    pair(status.persistP50Ms, status.persistP99Ms),
+    pair(tripAt(0.5), tripAt(0.99)),
+    status.watches ?? 0,
+    status.leases ?? 0,
+    status.clientConnections,
+    bytes(status.residentBytes),
+    bytes(status.storageBytes),
+    lag,
+    status.readsServed,
+    status.requestsFailed,
+    status.keyCount,
+  ];
 }
 
 function pair(p50: number | null, p99: number | null): string {

@@ -19,6 +19,7 @@ const ASCII_OF: Readonly<Record<string, string>> = {
   "╯": "+",
   "┤": "+",
   "├": "+",
+  "╷": "|",
   "·": ".",
   "…": "~",
   "–": "-",
@@ -75,12 +76,18 @@ const ASCII_OF: Readonly<Record<string, string>> = {
 
 /** Converts a painted line to ASCII of the same width. Glyphs without a replacement become "?". */
 export function toAscii(line: string): string {
-  return line.replaceAll(
-    /\P{ASCII}/gu,
-    (glyph) => ASCII_OF[glyph] ?? (isBraille(glyph) ? "." : "?"),
-  );
+  return line.replaceAll(/\P{ASCII}/gu, (glyph) => ASCII_OF[glyph] ?? brailleToAscii(glyph) ?? "?");
 }
 
-function isBraille(glyph: string): boolean {
-  return glyph >= "\u2800" && glyph <= "\u28FF";
+/** The bits of a braille character's four rows of dots, from the top. */
+const BRAILLE_ROWS = [0x09, 0x12, 0x24, 0xc0] as const;
+
+/** Approximates the dots: a filled cell, a steep stroke, or a line at the height of the dots. */
+function brailleToAscii(glyph: string): string | null {
+  const dots = glyph.charCodeAt(0) - 0x2800;
+  if (dots < 0 || dots > 0xff) return null;
+  if (dots === 0xff) return "#";
+  const rows = BRAILLE_ROWS.map((bits) => (dots & bits) !== 0);
+  if (rows.filter(Boolean).length >= 3) return ":";
+  return "'-._"[rows.indexOf(true)] ?? " ";
 }

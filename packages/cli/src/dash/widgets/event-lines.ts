@@ -21,7 +21,7 @@ function eventLine(line: FeedLine, columns: number, paint: Paint): string {
   const subject = fit(printable(line.subject ?? CLUSTER_SUBJECT), subjectColumns(line));
   const available = columns - 1 - time.length - 3 - subject.length - 1;
   const text = truncate(printable(line.text) + times, Math.max(0, available));
-  return ` ${paint.tone("dim", time)} ${paint.tone(severityTone(line.severity), glyph)} ${subject} ${text}`;
+  return ` ${paint.tone("dim", time)} ${paint.tone(severityTone(line.severity), glyph)} ${paint.tone("bold", subject)} ${text}`;
 }
 
 function subjectColumns(line: FeedLine): number {

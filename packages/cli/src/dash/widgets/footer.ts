@@ -30,9 +30,13 @@ export function footerLines(
   }
   return lines
     .slice(0, size.rows)
-    .map((line) =>
-      line.map(({ text, isOff }) => ` ${paint.tone(isOff ? "dim" : "plain", text)}`).join(" "),
-    );
+    .map((line) => line.map((item) => ` ${paintItem(item, paint)}`).join(" "));
+}
+
+function paintItem({ text, isOff }: FooterItem, paint: Paint): string {
+  if (isOff) return paint.tone("dim", text);
+  const space = text.indexOf(" ");
+  return paint.tone("accent", text.slice(0, space)) + text.slice(space);
 }
 
 interface FooterItem {

@@ -25,14 +25,17 @@ export function headerLine(
   const names = name.map((text): Part => ({ text, tone: "bold" }));
   const state: readonly Part[] = [
     { text: health, tone },
-    ...countParts(view, columns).map((text): Part => ({ text, tone: "plain" })),
+    ...countParts(view, columns).map((text): Part => ({
+      text,
+      tone: text.startsWith("leader ") ? "leader" : "plain",
+    })),
   ];
   const clock = clockWord(view, facts);
   const short = facts.frozenAtMs === null ? "● LIVE" : `${stillWord(facts)} ${facts.position}`;
   const shortest = facts.frozenAtMs === null ? "" : short;
   // Use the first variant that fits. Each drops less important parts.
   const variants: readonly (readonly [readonly Part[], string])[] = [
-    [[{ text: "quorate", tone: "bold" }, ...names, ...state], clock],
+    [[{ text: "quorate", tone: "accent" }, ...names, ...state], clock],
     [[...names, ...state], clock],
     [[...names, ...state], short],
     [state, clock],
@@ -60,7 +63,7 @@ function joinParts(
   const gap = columns - leftWidth - widthOf(clock) - 1;
   if (gap < 1) return null;
   const left = parts.map((part) => paint.tone(part.tone, part.text)).join("  ");
-  return ` ${left}${" ".repeat(gap)}${clock} `;
+  return ` ${left}${" ".repeat(gap)}${paint.tone(clock.startsWith("■") ? "warning" : "dim", clock)} `;
 }
 
 function healthWord(view: ClusterView): readonly [Tone, string] {

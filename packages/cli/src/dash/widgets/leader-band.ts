@@ -2,7 +2,8 @@ import { fit, span } from "../format.ts";
 import type { ClusterView } from "../select.ts";
 import type { Paint } from "./paint.ts";
 
-const TITLE = " leaders ";
+const TITLE = "leaders ";
+const NOW = " now";
 const SPAN_COLUMNS = 5;
 const SHOWN_MS = { least: 30_000, most: 600_000 } as const;
 
@@ -13,7 +14,7 @@ export function leaderBand(
   paint: Paint,
 ): string {
   const { reigns } = timeline;
-  const available = columns - TITLE.length - SPAN_COLUMNS - 1;
+  const available = columns - TITLE.length - SPAN_COLUMNS - NOW.length;
   const shownMs = Math.min(
     SHOWN_MS.most,
     Math.max(SHOWN_MS.least, nowMs - (reigns[0]?.atMs ?? nowMs)),
@@ -25,12 +26,19 @@ export function leaderBand(
       available - used,
       Math.max(1, Math.round((available * (nowMs - atMs)) / shownMs) - used),
     );
-    const label = [`${id} T${term} `, `${id}`].find(({ length }) => length <= width) ?? "";
+    const label =
+      [`${id} term ${term} `, `${id} T${term} `, `${id}`].find(({ length }) => length <= width) ??
+      "";
     band =
       (id === null
         ? paint.tone("bad", "✗".repeat(width))
-        : paint.term(term, label.padEnd(width, "━"), "solid")) + band;
+        : paint.term(term, label.padEnd(width, "━"), "open")) + band;
     used += width;
   }
-  return `${TITLE}${paint.tone("dim", fit(`-${span(shownMs)}`, SPAN_COLUMNS))}${" ".repeat(available - used)}${band}`;
+  return (
+    paint.tone("dim", TITLE + fit(`-${span(shownMs)}`, SPAN_COLUMNS)) +
+    paint.tone("frame", "─".repeat(available - used)) +
+    band +
+    paint.tone("dim", NOW)
+  );
 }

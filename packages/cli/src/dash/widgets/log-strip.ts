@@ -35,7 +35,7 @@ export function logWindow({ lastIndex: to, recentEntries }: LogScale, columns: n
 
 /**
  * Draws a node's log, one column per entry:
- * - the last digit of the term, on the term's colour, if the node knows the entry is committed;
+ * - the last digit of the term, in the term's colour, if the node knows the entry is committed;
  * - that digit as a superscript otherwise;
  * - `·` if the entry is missing, `░` if it is compacted or its term was not reported;
  * - `!` if the leader's entry has a different term, so this one will be truncated (Raft §5.3).
@@ -94,19 +94,24 @@ function cellOf(
   if (term === null) {
     return { text: index > status.lastLogIndex ? "·" : "░", term: null, fill: "open" };
   }
-  const digit = term % 10;
-  if (index <= status.commitIndex) return { text: String(digit), term, fill: "solid" };
+  if (index <= status.commitIndex) return { text: String(term % 10), term, fill: "solid" };
   if (leaderTerm !== null && leaderTerm !== term) {
     return { text: "!", term: null, fill: "conflict" };
   }
-  return { text: SUPERSCRIPTS[digit] ?? "?", term, fill: "open" };
+  return { text: superscriptOf(term), term, fill: "open" };
+}
+
+/** The symbol of an uncommitted entry. */
+export function superscriptOf(term: Term): string {
+  return SUPERSCRIPTS[term % 10] ?? "?";
 }
 
 function paintCell(cell: Cell, paint: Paint): string {
   if (cell.fill === "conflict") return paint.tone("bad", cell.text);
-  return cell.term === null
-    ? paint.tone("dim", cell.text)
-    : paint.term(cell.term, cell.text, cell.fill);
+  if (cell.term === null) return paint.tone(cell.text.endsWith("░") ? "frame" : "dim", cell.text);
+  return cell.fill === "solid"
+    ? paint.term(cell.term, cell.text, "open")
+    : paint.tone("bold", cell.text);
 }
 
 /** The term of a node's entry at `index`; null if it has no such entry or the term is unknown. */
@@ -118,35 +123,4 @@ export function termIn(status: NodeStatus, index: number, { termStarts }: LogSca
   return index > status.commitIndex
     ? null
     : (termStarts.findLast((known) => known.index <= index)?.term ?? null);
-}
-
-/** The marks below a strip: `c` commitIndex, `m` and `n` the leader's matchIndex and nextIndex. */
-export function logMarks(
-  status: NodeStatus,
-  progress: { readonly matchIndex: number; readonly nextIndex: number } | null,
-  window: LogWindow,
-): string {
-  const cells = Array.from({ length: window.columns }, () => " ");
-  const mark = (index: number, letter: string) => {
-    const at = Math.floor((index - window.from) / window.step);
-    if (at >= 0 && at < cells.length) cells[at] = cells[at] === " " ? letter : "*";
-  };
-  mark(status.commitIndex, "c");
-  if (progress !== null) {
-    mark(progress.matchIndex, "m");
-    mark(progress.nextIndex, "n");
-  }
-  return cells.join("");
-}
-
-/** One line that explains the symbols and marks: the longest variant that fits, if any does. */
-export function logLegend({ step }: LogWindow, columns: number, paint: Paint): string[] {
-  const entries = `${step === 1 ? "⁷" : "╌"} uncommitted  ! conflict`;
-  const marks = "c commitIndex  m matchIndex  n nextIndex  * overlap";
-  const variants = [
-    ` ${entries}  · missing  ░ compacted or unknown  ${marks}`,
-    ` ${entries}  ${marks}`,
-  ];
-  const legend = variants.find(({ length }) => length <= columns);
-  return legend === undefined ? [] : [paint.tone("dim", legend)];
 }

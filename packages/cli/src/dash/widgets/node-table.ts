@@ -1,12 +1,9 @@
 import type { NodeStatus } from "@quorate/wire";
 import { bytes, count, fit, milliseconds, printable, span, widthOf } from "../format.ts";
 import type { ClusterView, NodeCondition, NodeRow } from "../select.ts";
-import { logStrip, logWindow } from "./log-strip.ts";
+import { logStrip, logWindow, superscriptOf } from "./log-strip.ts";
 import type { Paint, Tone } from "./paint.ts";
-import { gauge } from "./sparkline.ts";
-
-/** Selects the columns to show, by terminal size. */
-export type TableDetail = "compact" | "standard" | "wide";
+import { gauge } from "./gauge.ts";
 
 interface Column {
   readonly title: string;
@@ -14,7 +11,26 @@ interface Column {
   readonly align: "left" | "right";
   /** Plain text; it is fitted to the column and painted by the row. */
   readonly text: (row: NodeRow) => string;
+  readonly tone?: (row: NodeRow) => Tone;
 }
+
+/** When the table is too wide, columns are dropped in this order. */
+const DISPENSABLE = [
+  "CONN",
+  "APPLIED",
+  "RSS",
+  "UP",
+  "LAST",
+  "ADDRESS",
+  "RTT",
+  "TIMER",
+  "LAG",
+  "VOTE",
+  "COMMIT",
+];
+
+/** The least width of the logs in a table. */
+const LOG_MIN_COLUMNS = 9;
 
 /**
  * The rows to show, and the selected node. Rows are sorted; if not all fit, the leader is first.
@@ -24,43 +40,43 @@ export interface TableRows {
   readonly selectedId: string | null;
 }
 
-/** The node table: a heading line and one line per node. */
+/** The node table: a heading line and one line per node, with as many columns as fit. */
 export function nodeTable(
   view: ClusterView,
   { rows, selectedId }: TableRows,
-  layout: { readonly columns: number; readonly detail: TableDetail },
+  layout: { readonly columns: number; readonly hasLog: boolean },
   paint: Paint,
 ): readonly string[] {
-  const table = columnsThatFit(tableColumns(view.rows, layout.detail), layout.columns);
-  const used = usedColumns(table);
-  const logColumns = layout.detail === "standard" ? Math.max(0, layout.columns - used) : 0;
+  const { hasLog } = layout;
+  const reserved = hasLog ? Math.max(LOG_MIN_COLUMNS, Math.floor(layout.columns / 5)) : 0;
+  const table = columnsThatFit(tableColumns(view.rows), layout.columns - reserved);
+  const logColumns = hasLog ? Math.max(0, layout.columns - usedColumns(table) - 1) : 0;
   const titles = table.map(({ title, columns, align }) => fit(title, columns, align));
-  const legend =
-    logColumns === 0
-      ? ""
-      : fit(
-          `LOG (${logWindow(view.scale, logColumns).step === 1 ? "⁷" : "╌"} uncommitted)`,
-          logColumns,
-        );
+  const logTitle = hasLog ? logHeading(view, logColumns) : "";
   return [
-    paint.tone("dim", fit(`  ${titles.join(" ")} ${legend}`, layout.columns)),
+    paint.tone("dim", fit(`  ${titles.join(" ")} ${logTitle}`, layout.columns)),
     ...rows.map((row) => {
-      const marker = row.id === selectedId ? "▸ " : "  ";
-      const cells = table.map(({ title, text, columns, align }) =>
-        paint.tone(
-          title === "ROLE" ? conditionTone(row) : rowTone(row),
-          fit(text(row), columns, align),
-        ),
+      const marker = row.id === selectedId ? paint.tone("accent", "▸ ") : "  ";
+      const cells = table.map(({ text, tone = rowTone, columns, align }) =>
+        paint.tone(tone(row), fit(text(row), columns, align)),
       );
-      return `${marker}${cells.join(" ")} ${logCell(view, row, logColumns, paint)}`.trimEnd();
+      return `${marker}${cells.join(" ")} ${logCell(view, row, logColumns, paint)}`;
     }),
   ];
 }
 
-/** Long names push the rightmost columns out. */
-function columnsThatFit(table: readonly Column[], columns: number): readonly Column[] {
-  const least = table.findLastIndex((_, at) => usedColumns(table.slice(0, at + 1)) <= columns);
-  return table.slice(0, least + 1);
+function logHeading({ scale, report }: ClusterView, columns: number): string {
+  const symbol = logWindow(scale, columns).step === 1 ? superscriptOf(report.term ?? 1) : "╌";
+  const long = `LOG ${symbol} uncommitted`;
+  return long.length <= columns ? long : "LOG";
+}
+
+function columnsThatFit(all: readonly Column[], columns: number): readonly Column[] {
+  return DISPENSABLE.reduce(
+    (table, title) =>
+      usedColumns(table) <= columns ? table : table.filter((kept) => kept.title !== title),
+    all,
+  );
 }
 
 function usedColumns(table: readonly Column[]): number {
@@ -76,66 +92,27 @@ function logCell(view: ClusterView, row: NodeRow, columns: number, paint: Paint)
   return logStrip(strip, row.isStale, paint);
 }
 
-function tableColumns(rows: readonly NodeRow[], detail: TableDetail): readonly Column[] {
-  const long = detail === "wide";
-  const node = column(
-    "NODE",
-    clampedWidth(
-      rows.map((row) => row.id),
-      4,
-      12,
+function tableColumns(rows: readonly NodeRow[]): readonly Column[] {
+  const sized = (title: string, least: number, most: number, text: Column["text"]): Column =>
+    column(title, clampedWidth(rows.map(text), least, most), text);
+  return [
+    sized("NODE", 4, 12, (row) => row.id),
+    sized("ADDRESS", 14, 21, (row) => printable(row.address)),
+    { ...sized("ROLE", 12, 19, (row) => conditionWords(row, false)), tone: conditionTone },
+    numeric("TERM", 5, (status) => status.currentTerm, false),
+    column("VOTE", 5, (row) => known(row, row.status?.votedFor ?? "-")),
+    numeric("COMMIT", 7, (status) => status.commitIndex),
+    numeric("APPLIED", 7, (status) => status.lastApplied),
+    numeric("LAST", 7, (status) => status.lastLogIndex),
+    figure("LAG", 4, (row) => (row.lag === null ? "-" : count(row.lag, 4))),
+    figure("RTT", 6, (row) =>
+      row.roundTripMs === null ? "-" : `${milliseconds(row.roundTripMs)}ms`,
     ),
-    (row) => row.id,
-  );
-  const roles = rows.map((row) => conditionWords(row, long));
-  const role = column("ROLE", clampedWidth(roles, 12, 19), (row) => conditionWords(row, long));
-  const term = numeric("TERM", 5, (status) => status.currentTerm, false);
-  const vote = column("VOTE", 5, (row) => known(row, row.status?.votedFor ?? "-"));
-  const commit = numeric("COMMIT", 7, (status) => status.commitIndex);
-  const lag = figure("LAG", 4, (row) => (row.lag === null ? "-" : count(row.lag, 4)));
-  const trip = figure("RTT", 6, (row) =>
-    row.roundTripMs === null ? "-" : `${milliseconds(row.roundTripMs)}ms`,
-  );
-  switch (detail) {
-    case "compact":
-      return [node, role, term, vote, commit, lag];
-    case "standard":
-      return [
-        node,
-        role,
-        term,
-        vote,
-        commit,
-        lag,
-        trip,
-        column("ELECT", 6, (row) => timer(row, 6)),
-      ];
-    case "wide":
-      return [
-        node,
-        column(
-          "ADDRESS",
-          clampedWidth(
-            rows.map((row) => printable(row.address)),
-            14,
-            21,
-          ),
-          (row) => printable(row.address),
-        ),
-        role,
-        term,
-        vote,
-        commit,
-        numeric("APPLIED", 7, (status) => status.lastApplied),
-        numeric("LAST", 7, (status) => status.lastLogIndex),
-        lag,
-        trip,
-        column("ELECTION TIMER", 18, (row) => timer(row, 12)),
-        figure("UP", 4, (row) => alive(row, (status) => span(status.uptimeMs))),
-        figure("CONN", 4, (row) => alive(row, (status) => count(status.clientConnections, 4))),
-        figure("RSS", 5, (row) => alive(row, (status) => bytes(status.residentBytes))),
-      ];
-  }
+    { ...column("TIMER", TIMER_COLUMNS, (row) => alive(row, timer)), tone: timerTone },
+    figure("UP", 4, (row) => alive(row, (status) => span(status.uptimeMs))),
+    figure("CONN", 4, (row) => alive(row, (status) => count(status.clientConnections, 4))),
+    figure("RSS", 5, (row) => alive(row, (status) => bytes(status.residentBytes))),
+  ];
 }
 
 function column(title: string, columns: number, text: (row: NodeRow) => string): Column {
@@ -172,27 +149,28 @@ function clampedWidth(texts: readonly string[], least: number, most: number): nu
   return Math.min(most, Math.max(least, ...texts.map(widthOf)));
 }
 
-function timer(row: NodeRow, columns: number): string {
-  const { status } = row;
-  if (status === null || row.isStale) {
-    return columns > 6 && row.note !== null ? printable(row.note) : "-";
-  }
-  if (status.electionTimerLeft === null) {
-    const every = `${status.heartbeatIntervalMs}ms`;
-    return columns > 6 ? `♥ every ${every}` : `♥ ${every}`;
-  }
-  return gauge(status.electionTimerLeft, columns);
+const TIMER_COLUMNS = 6;
+
+/** What is left of the election timeout, or the leader's heartbeat interval. */
+function timer({ electionTimerLeft, heartbeatIntervalMs }: NodeStatus): string {
+  if (electionTimerLeft !== null) return gauge(electionTimerLeft, TIMER_COLUMNS);
+  const every = `${heartbeatIntervalMs}ms`;
+  return every.length + 2 <= TIMER_COLUMNS ? `♥ ${every}` : `♥${every}`;
+}
+
+function timerTone({ status, isStale }: NodeRow): Tone {
+  return !isStale && (status?.electionTimerLeft ?? 1) < 0.3 ? "warning" : "dim";
 }
 
 const GLYPHS: Readonly<Record<NodeCondition, string>> = {
   leader: "★",
-  staleLeader: "★",
+  staleLeader: "☆",
   follower: "●",
   learner: "◇",
   staging: "◇",
   leaving: "◌",
   retired: "◌",
-  preCandidate: "◐",
+  preCandidate: "◔",
   candidate: "◐",
   cutOff: "≠",
   starting: "…",

@@ -22,10 +22,7 @@ export type Tone =
 /** Adds terminal colours to text. Painted text must not be painted again. */
 export interface Paint {
   tone(tone: Tone, text: string): string;
-  /**
-   * `solid` uses the term's colour as the background, for committed entries; `open`, as the
-   * foreground.
-   */
+  /** `solid` uses the term's colour as the background; `open`, as the foreground. */
   term(term: Term, text: string, fill: "solid" | "open"): string;
 }
 

@@ -1,4 +1,4 @@
-import { fitPainted, truncate, widthOf } from "../format.ts";
+import { fitPainted, paintedWidthOf, truncate, widthOf } from "../format.ts";
 import type { Paint } from "./paint.ts";
 
 interface Size {
@@ -6,12 +6,17 @@ interface Size {
   readonly rows: number;
 }
 
-/** The plain, sanitized texts on a panel's frame. */
+/** The sanitized texts on a panel's frame. */
 export interface PanelHeading {
   readonly title: string;
   /** At the top right. It is omitted if it does not fit beside the title. */
   readonly caption?: string;
+  /** Painted text in the bottom border, from the left. It is omitted if it does not fit. */
+  readonly footer?: string;
 }
+
+/** Rows that a panel's frame takes. */
+export const FRAME_ROWS = 2;
 
 /**
  * Draws a rounded frame of exactly `size`. `content` returns painted lines for the space inside the
@@ -35,8 +40,14 @@ export function panel(
       { length: inner.rows },
       (_, row) => side + fitPainted(lines[row] ?? "", inner.columns) + side,
     ),
-    paint.tone("frame", `╰${"─".repeat(inner.columns)}╯`),
+    bottomBorder(heading, inner.columns, paint),
   ];
+}
+
+function bottomBorder({ footer = "" }: PanelHeading, columns: number, paint: Paint): string {
+  const rest = columns - 1 - paintedWidthOf(footer);
+  if (footer === "" || rest < 0) return paint.tone("frame", `╰${"─".repeat(columns)}╯`);
+  return paint.tone("frame", "╰─") + footer + paint.tone("frame", `${"─".repeat(rest)}╯`);
 }
 
 function topBorder({ title, caption = "" }: PanelHeading, columns: number, paint: Paint): string {

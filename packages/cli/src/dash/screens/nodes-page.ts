@@ -1,0 +1,181 @@
+import { passageLines } from "../../lab/passage-lines.ts";
+import { diagramLines } from "../diagram/draw.ts";
+import { liveScene } from "../diagram/live-scene.ts";
+import { eventLines } from "../widgets/event-lines.ts";
+import { graphGrid } from "../widgets/graph.ts";
+import { note } from "../widgets/grid.ts";
+import { beside } from "../widgets/layout.ts";
+import { leaderBand } from "../widgets/leader-band.ts";
+import { logPanel } from "../widgets/log-panel.ts";
+import { nodeTable, type TableRows } from "../widgets/node-table.ts";
+import type { Paint, Tone } from "../widgets/paint.ts";
+import { FRAME_ROWS, panel } from "../widgets/panel.ts";
+import {
+  commitGraph,
+  readsGraph,
+  requestsGraph,
+  syncGraph,
+  writesGraph,
+} from "../widgets/traffic-graphs.ts";
+import { type ScreenModel, type ScreenSize, visibleRows } from "./overview.ts";
+
+/** The frame and the headings of a table. */
+const TABLE_ROWS = FRAME_ROWS + 1;
+
+/** The smallest useful panels. */
+const EVENTS_MIN_ROWS = FRAME_ROWS + 2;
+const GRAPH_MIN_ROWS = FRAME_ROWS + 2;
+const STORY_MIN_ROWS = FRAME_ROWS + 6;
+
+/** From this size, the diagram has the table and the graphs beside it, and the logs below. */
+const ROOMY: ScreenSize = { columns: 110, rows: 26 };
+
+/** From this width, a small diagram has the table beside it. */
+const SNUG = { columns: 80, tableColumns: 48, diagramRows: 12 } as const;
+
+const STORY_TONES: Readonly<Record<string, Tone>> = { title: "bold", check: "good", quote: "dim" };
+
+/** The first page: the diagram, nodes, logs, traffic and events, as far as they fit. */
+export function nodesPage(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
+  const isRoomy = size.columns >= ROOMY.columns && size.rows >= ROOMY.rows;
+  const top =
+    (isRoomy ? roomyTop(model, size, paint) : null) ??
+    snugTop(model, size, paint) ??
+    stackedTop(model, size, paint);
+  return [...top, ...feedPanel(model, { ...size, rows: size.rows - top.length }, paint)];
+}
+
+/** Everything above the events, on a large screen. Null if there is no room for the diagram. */
+function roomyTop(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] | null {
+  const all = tableRows(model, Infinity);
+  const left = Math.min(size.columns - 62, Math.round(size.columns * 0.48));
+  const right = size.columns - left;
+  const table = tablePanel(model, all, { columns: right, hasLog: false }, paint);
+  const isStory = model.narration !== null;
+  // A story needs the height, and its logs are short enough to go beside the diagram.
+  const logs = logPanel(model.view, all, isStory ? right : size.columns, paint);
+  const rows = isStory
+    ? Math.max(table.length + logs.length, Math.round(size.rows * 0.5))
+    : Math.min(Math.round(size.rows * 0.56), size.rows - logs.length - EVENTS_MIN_ROWS - 1);
+  if (rows < table.length || (isStory && size.rows - rows < STORY_MIN_ROWS)) return null;
+  const diagram = diagramPanel(model, { columns: left, rows }, paint);
+  if (diagram === null) return null;
+  const above = isStory ? [...table, ...logs] : table;
+  const rest = { columns: right, rows: rows - above.length };
+  const column =
+    rest.rows >= GRAPH_MIN_ROWS
+      ? [...above, ...trafficPanels(model, rest, paint)]
+      : [
+          ...tablePanel(model, all, { columns: right, hasLog: false, spare: rest.rows }, paint),
+          ...(isStory ? logs : []),
+        ];
+  return [...beside(diagram, column), ...(isStory ? [] : logs)];
+}
+
+/**
+ * A small diagram beside the table and the traffic. Null if it does not fit, or if a story or a
+ * frame that is printed as text needs the whole table.
+ */
+function snugTop(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] | null {
+  if (size.columns < SNUG.columns || model.narration !== null || !model.hasKeys) return null;
+  const left = Math.min(size.columns - SNUG.tableColumns, Math.round(size.columns * 0.42));
+  const columns = size.columns - left;
+  const table = tablePanel(model, tableRows(model, Infinity), { columns, hasLog: true }, paint);
+  const rows = Math.max(
+    table.length + GRAPH_MIN_ROWS,
+    Math.round(size.rows * 0.6),
+    SNUG.diagramRows,
+  );
+  if (size.rows - rows < EVENTS_MIN_ROWS + 2) return null;
+  const diagram = diagramPanel(model, { columns: left, rows }, paint);
+  if (diagram === null) return null;
+  const traffic = trafficPanels(model, { columns, rows: rows - table.length }, paint);
+  return beside(diagram, [...table, ...traffic]);
+}
+
+/** Everything above the events, in one column: the table with the logs in it, and the traffic. */
+function stackedTop(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
+  const { columns } = size;
+  const shown = tableRows(model, Math.max(1, size.rows - TABLE_ROWS - EVENTS_MIN_ROWS + 1));
+  const table = tablePanel(model, shown, { columns, hasLog: true }, paint);
+  const free = size.rows - table.length;
+  const rows = Math.min(8, Math.floor(free * 0.42));
+  if (model.narration !== null || rows < GRAPH_MIN_ROWS) return table;
+  return [...table, ...trafficPanels(model, { columns, rows }, paint)];
+}
+
+function tableRows(model: ScreenModel, fits: number): TableRows {
+  return { rows: visibleRows(model, fits), selectedId: selectedIdOf(model) };
+}
+
+function selectedIdOf({ hasKeys, selected }: ScreenModel): string | null {
+  return hasKeys ? (selected?.id ?? null) : null;
+}
+
+function tablePanel(
+  { view }: ScreenModel,
+  shown: TableRows,
+  layout: { readonly columns: number; readonly hasLog: boolean; readonly spare?: number },
+  paint: Paint,
+): readonly string[] {
+  const { length } = shown.rows;
+  const caption = length < view.rows.length ? `${length} of ${view.rows.length}` : "";
+  const size = { columns: layout.columns, rows: length + TABLE_ROWS + (layout.spare ?? 0) };
+  return panel({ title: "Nodes", caption }, size, paint, ({ columns }) =>
+    nodeTable(view, shown, { columns, hasLog: layout.hasLog }, paint),
+  );
+}
+
+/** The cluster diagram, or null if it does not fit. */
+export function diagramPanel(
+  model: ScreenModel,
+  size: ScreenSize,
+  paint: Paint,
+): readonly string[] | null {
+  const scene = liveScene(model.view, selectedIdOf(model));
+  const lines = diagramLines(scene, { columns: size.columns - 2, rows: size.rows - 2 }, paint);
+  if (lines === null) return null;
+  const caption = model.hasKeys && model.ui.mode === "browse" ? "e replays the last election" : "";
+  return panel({ title: "Cluster", caption }, size, paint, () => lines);
+}
+
+/** One, two or four graphs. */
+function trafficPanels({ view }: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
+  const isWide = size.columns >= 78;
+  const isTall = size.rows >= (isWide ? 3 : 2) * GRAPH_MIN_ROWS + 2;
+  const lines = isTall ? [[requestsGraph], [commitGraph]] : [[requestsGraph]];
+  const wideLines = isTall
+    ? [
+        [writesGraph, readsGraph],
+        [commitGraph, syncGraph],
+      ]
+    : [[requestsGraph, commitGraph]];
+  return graphGrid(
+    (isWide ? wideLines : lines).map((line) => line.map((graph) => graph(view.traffic))),
+    size,
+    paint,
+  );
+}
+
+/** The latest events below the leadership timeline. A lab story replaces them. */
+export function feedPanel(
+  { view, narration, ui }: ScreenModel,
+  size: ScreenSize,
+  paint: Paint,
+): readonly string[] {
+  if (narration === null) {
+    const footer = ` ${leaderBand(view, size.columns - 6, paint)} `;
+    return panel({ title: "Events", footer }, size, paint, (inner) =>
+      eventLines(view.feed, inner, paint),
+    );
+  }
+  const rows = size.rows - FRAME_ROWS;
+  const lines = narration.passages.slice(0, ui.anchor ?? Infinity).flatMap((passage) => {
+    const tone = STORY_TONES[passage.kind] ?? "plain";
+    return passageLines(passage, size.columns - 4).map((text) => ({ text, tone }) as const);
+  });
+  const title = lines.length > rows || ui.anchor !== null ? "Story (↑↓ scroll)" : "Story";
+  return panel({ title, caption: narration.prompt }, size, paint, ({ columns }) =>
+    lines.slice(-rows).map(({ text, tone }) => paint.tone(tone, note(text, columns))),
+  );
+}

@@ -1,0 +1,152 @@
+import { count, truncate, widthOf } from "../format.ts";
+import { beside, shares } from "./layout.ts";
+import type { Paint, Tone } from "./paint.ts";
+import { panel, type PanelHeading } from "./panel.ts";
+
+/** One quantity over time. */
+export interface Series {
+  /** One for each of the graph's `timesMs`. Null leaves a gap; it is not a zero. */
+  readonly values: readonly (number | null)[];
+  readonly shape: "area" | "line";
+  readonly tone: Tone;
+}
+
+/** A graph with the present at the right. */
+export interface Graph extends PanelHeading {
+  /** When the samples were taken. Each describes the interval since the previous one. */
+  readonly timesMs: readonly number[];
+  readonly spanMs: number;
+  /** Where they share a cell, the earlier one's tone is used. */
+  readonly series: readonly Series[];
+  /** The scale reaches at least this value, so that small values stay small. */
+  readonly least: number;
+  /** Shown if nothing is above zero. */
+  readonly idleText: string;
+}
+
+interface Size {
+  readonly columns: number;
+  readonly rows: number;
+}
+
+const LABEL_COLUMNS = 4;
+
+/** A braille character has 2x4 dots. These are their bits, by column and from the bottom. */
+const DOT_BITS = [
+  [0x40, 0x04, 0x02, 0x01],
+  [0x80, 0x20, 0x10, 0x08],
+] as const;
+const BRAILLE_BLANK = 0x2800;
+
+/** Fills `size` with lines of graphs. */
+export function graphGrid(
+  lines: readonly (readonly Graph[])[],
+  size: Size,
+  paint: Paint,
+): readonly string[] {
+  const heights = shares(size.rows, lines.length);
+  return lines.flatMap((graphs, line) => {
+    const widths = shares(size.columns, graphs.length);
+    const rows = heights[line] ?? 0;
+    return beside(
+      ...graphs.map((graph, at) => graphPanel(graph, { columns: widths[at] ?? 0, rows }, paint)),
+    );
+  });
+}
+
+/** Draws a graph in a panel, with its scale at the left and its time axis in the bottom border. */
+function graphPanel(graph: Graph, size: Size, paint: Paint): readonly string[] {
+  const footer = timeAxis(graph.spanMs, size.columns - LABEL_COLUMNS - 2, paint);
+  return panel({ ...graph, footer }, size, paint, ({ columns, rows }) => {
+    const plot = { columns: Math.max(0, columns - LABEL_COLUMNS - 2), rows };
+    const highest = Math.max(0, ...graph.series.flatMap(({ values }) => values.map(Number)));
+    const top = roundUp(Math.max(graph.least, highest));
+    const lines = plotLines(graph, top, plot, paint);
+    if (highest === 0 && rows > 1) {
+      lines[(rows - 1) >> 1] = paint.tone("dim", centred(graph.idleText, plot.columns));
+    }
+    return lines.map((line, row) => axisCell(top, row, rows, paint) + line);
+  });
+}
+
+/** The next round number whose half is round too. */
+function roundUp(value: number): number {
+  const unit = 10 ** Math.floor(Math.log10(value));
+  return unit * ([1, 2, 4, 6, 8].find((step) => step * unit >= value) ?? 10);
+}
+
+/** The middle is labelled only if a row lies exactly there. */
+function axisCell(top: number, row: number, rows: number, paint: Paint): string {
+  const isLabelled = row === 0 || row === rows - 1 || (rows >= 5 && 2 * row === rows - 1);
+  if (!isLabelled) return " ".repeat(LABEL_COLUMNS) + paint.tone("frame", "│");
+  const value = row === 0 ? top : top * (1 - row / (rows - 1));
+  const label = count(value, 3).replace(".0", "").padStart(LABEL_COLUMNS);
+  return paint.tone("dim", label) + paint.tone("frame", "┤");
+}
+
+function timeAxis(spanMs: number, columns: number, paint: Paint): string {
+  const seconds = spanMs / 1000;
+  const labels = [` -${seconds}s `, ...(columns >= 30 ? [` -${seconds / 2}s `] : []), " now "];
+  const gaps = shares(Math.max(0, columns - labels.join("").length), labels.length - 1);
+  const before = [LABEL_COLUMNS - 1, ...gaps];
+  return labels
+    .map((label, at) => paint.tone("frame", "─".repeat(before[at] ?? 0)) + paint.tone("dim", label))
+    .join("");
+}
+
+function centred(text: string, columns: number): string {
+  const kept = truncate(text, columns);
+  return " ".repeat((columns - widthOf(kept)) >> 1) + kept;
+}
+
+function plotLines(graph: Graph, top: number, { columns, rows }: Size, paint: Paint): string[] {
+  const bits = new Uint8Array(columns * rows);
+  const tones: (Tone | undefined)[] = [];
+  for (const { values, shape, tone } of graph.series) {
+    const heights = resample(graph, values, 2 * columns).map((value) =>
+      value === null
+        ? null
+        : Math.ceil((value / top) * (4 * rows - 1) - (shape === "line" ? 0.5 : 0)),
+    );
+    for (const [x, height] of heights.entries()) {
+      if (height === null) continue;
+      // A line is joined to its previous value by a vertical stroke.
+      const other = shape === "area" ? 0 : (heights[x - 1] ?? height);
+      for (let y = Math.min(height, other); y <= Math.max(height, other); y += 1) {
+        const cell = (rows - 1 - (y >> 2)) * columns + (x >> 1);
+        bits[cell] = (bits[cell] ?? 0) | (DOT_BITS[x % 2]?.[y % 4] ?? 0);
+        tones[cell] ??= tone;
+      }
+    }
+  }
+  return Array.from({ length: rows }, (_, row) => {
+    let line = "";
+    let run = "";
+    let runTone: Tone = "plain";
+    for (let cell = row * columns; cell < (row + 1) * columns; cell += 1) {
+      const tone: Tone = tones[cell] ?? runTone;
+      if (tone !== runTone) [line, run, runTone] = [line + paint.tone(runTone, run), "", tone];
+      run += bits[cell] === 0 ? " " : String.fromCharCode(BRAILLE_BLANK + (bits[cell] ?? 0));
+    }
+    return line + paint.tone(runTone, run);
+  });
+}
+
+/** One value per column of dots. Where samples share a column, the highest wins, so peaks stay. */
+function resample(
+  { timesMs, spanMs }: Graph,
+  values: Series["values"],
+  dots: number,
+): (number | null)[] {
+  const result = Array.from({ length: dots }, (): number | null => null);
+  const endMs = timesMs.at(-1) ?? 0;
+  const dotOf = (atMs: number): number => Math.round(dots * (1 - (endMs - atMs) / spanMs));
+  for (const [at, value] of values.entries()) {
+    if (value === null) continue;
+    const atMs = timesMs[at] ?? endMs;
+    const end = dotOf(atMs);
+    const start = Math.min(end - 1, dotOf(timesMs[at - 1] ?? atMs));
+    for (let x = Math.max(0, start); x < end; x += 1) result[x] = Math.max(result[x] ?? 0, value);
+  }
+  return result;
+}

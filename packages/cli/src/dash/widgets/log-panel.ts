@@ -1,0 +1,109 @@
+import { count, fit, printable, widthOf } from "../format.ts";
+import type { ClusterView, NodeRow } from "../select.ts";
+import { logStrip, type LogWindow, logWindow, superscriptOf } from "./log-strip.ts";
+import type { Paint } from "./paint.ts";
+import { panel } from "./panel.ts";
+
+/** The logs to draw, and the selected node. */
+export interface LogRows {
+  readonly rows: readonly NodeRow[];
+  readonly selectedId: string | null;
+}
+
+const FIGURE_COLUMNS = 8;
+
+/** The node's commitIndex, and the leader's matchIndex and nextIndex for it. */
+const FIGURES: Readonly<Record<string, (row: NodeRow) => number | undefined>> = {
+  COMMIT: ({ status }) => status?.commitIndex,
+  MATCH: ({ progress }) => progress?.matchIndex,
+  NEXT: ({ progress }) => progress?.nextIndex,
+};
+
+/** A narrower panel gives all its width to the logs. */
+const FIGURES_MIN_COLUMNS = 78;
+
+/** All logs aligned by index, below a ruler and above their legend. As tall as it needs to be. */
+export function logPanel(
+  view: ClusterView,
+  { rows, selectedId }: LogRows,
+  columns: number,
+  paint: Paint,
+): readonly string[] {
+  const nameColumns = Math.max(2, ...rows.map((row) => Math.min(12, widthOf(row.id))));
+  const figures = columns >= FIGURES_MIN_COLUMNS ? Object.entries(FIGURES) : [];
+  const stripColumns = columns - nameColumns - 6 - figures.length * FIGURE_COLUMNS;
+  const window = logWindow(view.scale, stripColumns);
+  const headings = figures.map(([title]) => title.padStart(FIGURE_COLUMNS)).join("");
+  const strips = rows.map((row) => {
+    const { status, isStale } = row;
+    const marker = row.id === selectedId ? paint.tone("accent", "▸ ") : "  ";
+    const name = `${marker}${paint.tone(isStale ? "dim" : "plain", fit(row.id, nameColumns))} `;
+    if (status === null || (row.condition === "lost" && row.note !== null)) {
+      const why = printable(row.note ?? "no status received");
+      return name + paint.tone("dim", fit(why, columns - nameColumns - 6));
+    }
+    const cells = figures.map(([, of]) => figureText(of(row))).join("");
+    const strip = logStrip({ status, scale: view.scale, window }, isStale, paint);
+    return name + strip + paint.tone(isStale ? "dim" : "plain", cells);
+  });
+  const legend = logLegend(view, window, columns - 6, paint);
+  const lines = [
+    paint.tone("dim", " ".repeat(nameColumns + 3) + ruler(window) + headings),
+    ...strips,
+    ...legend.slice(0, -1).map((line) => `  ${line}`),
+  ];
+  const heading = {
+    title: "Replicated log",
+    caption:
+      window.step === 1
+        ? "a digit is an entry and shows its term"
+        : `${window.step} entries per column`,
+    footer: ` ${legend.at(-1) ?? ""} `,
+  };
+  return panel(heading, { columns, rows: lines.length + 2 }, paint, () => lines);
+}
+
+function figureText(index: number | undefined): string {
+  return (index === undefined ? "-" : count(index, FIGURE_COLUMNS - 1)).padStart(FIGURE_COLUMNS);
+}
+
+/** Round indexes. The tick before each number is in the column of that entry. */
+function ruler({ from, to, step, columns }: LogWindow): string {
+  const least = step * (String(to).length + 6);
+  const unit = 10 ** Math.floor(Math.log10(least));
+  const interval = unit * ([1, 2, 5].find((factor) => factor * unit >= least) ?? 10);
+  let text = from === 1 ? "╷1" : "";
+  for (let index = Math.ceil(from / interval) * interval; index <= to; index += interval) {
+    const longer = `${text.padEnd(Math.ceil((index - from) / step))}╷${index}`;
+    if (index > 1 && longer.length <= columns) text = longer;
+  }
+  return text.padEnd(columns);
+}
+
+/** Explains every symbol of a strip, with the current term as the example, wrapped to `columns`. */
+function logLegend(
+  view: ClusterView,
+  { step }: LogWindow,
+  columns: number,
+  paint: Paint,
+): string[] {
+  const term = view.report.term ?? 1;
+  const items = [
+    [paint.term(term, step === 1 ? String(term % 10) : "━", "open"), "committed"],
+    [paint.tone("bold", step === 1 ? superscriptOf(term) : "╌"), "not yet committed"],
+    [paint.tone("bad", "!"), "conflicts with the leader's"],
+    [paint.tone("dim", "·"), "missing"],
+    [paint.tone("frame", "░"), "compacted or not reported"],
+  ] as const;
+  const lines: string[][] = [];
+  let free = 0;
+  for (const [symbol, meaning] of items) {
+    if (meaning.length + 2 > free) {
+      lines.push([]);
+      free = columns;
+    }
+    lines.at(-1)?.push(`${symbol} ${paint.tone("dim", meaning)}`);
+    free -= meaning.length + 4;
+  }
+  return lines.map((line) => line.join("  "));
+}

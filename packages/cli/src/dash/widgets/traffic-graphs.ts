@@ -1,0 +1,125 @@
+import { count, milliseconds } from "../format.ts";
+import type { ClusterView } from "../select.ts";
+import { TRAFFIC_SPAN_MS, type TrafficSample } from "../traffic.ts";
+import type { Graph, Series } from "./graph.ts";
+
+type Traffic = ClusterView["traffic"];
+type ValueOf = (sample: TrafficSample) => number | null;
+
+/** Writes applied per second. */
+export function writesGraph(traffic: Traffic): Graph {
+  return {
+    ...areaGraph(traffic, (sample) => sample.writesPerSecond),
+    title: "Writes/s",
+    caption: `now ${rateText(traffic.writesPerSecond)}`,
+    idleText: "no writes",
+  };
+}
+
+/** Reads served per second, by all nodes together. */
+export function readsGraph(traffic: Traffic): Graph {
+  return {
+    ...areaGraph(traffic, (sample) => sample.readsPerSecond),
+    title: "Reads/s",
+    caption: `now ${rateText(traffic.readsPerSecond)}`,
+    idleText: "no reads",
+  };
+}
+
+/** Writes and reads in one graph, for screens without room for two. */
+export function requestsGraph(traffic: Traffic): Graph {
+  const { writesPerSecond, readsPerSecond } = traffic;
+  return {
+    ...areaGraph(traffic, (sample) =>
+      sample.writesPerSecond === null && sample.readsPerSecond === null
+        ? null
+        : (sample.writesPerSecond ?? 0) + (sample.readsPerSecond ?? 0),
+    ),
+    title: "Requests/s",
+    caption: `writes ${rateText(writesPerSecond)}  reads ${rateText(readsPerSecond)}`,
+    idleText: "no requests",
+  };
+}
+
+/** The leader's time from proposal to apply. */
+export function commitGraph(traffic: Traffic): Graph {
+  const { leader } = traffic;
+  return {
+    ...lineGraph(
+      traffic,
+      (sample) => sample.commitP99Ms,
+      (sample) => sample.commitP50Ms,
+    ),
+    title: "Commit, ms",
+    caption: percentilesText(leader?.commitP50Ms ?? null, leader?.commitP99Ms ?? null),
+    idleText: "no commits",
+  };
+}
+
+/** The time that the leader's disk takes to store entries. */
+export function syncGraph(traffic: Traffic): Graph {
+  const { leader } = traffic;
+  return {
+    ...lineGraph(
+      traffic,
+      (sample) => sample.persistP99Ms,
+      (sample) => sample.persistP50Ms,
+    ),
+    title: "Disk sync, ms",
+    caption: percentilesText(leader?.persistP50Ms ?? null, leader?.persistP99Ms ?? null),
+    idleText: "no syncs",
+  };
+}
+
+/** The round trips from the leader to its slowest and its fastest follower. */
+export function roundTripGraph(traffic: Traffic): Graph {
+  const extreme =
+    (pick: (...values: number[]) => number): ValueOf =>
+    ({ roundTripsMs }) => {
+      const trips = [...roundTripsMs.values()].filter((ms) => ms !== null);
+      return trips.length === 0 ? null : pick(...trips);
+    };
+  const last = traffic.samples.at(-1);
+  const now = (of: ValueOf): string => milliseconds(last === undefined ? null : of(last));
+  return {
+    ...lineGraph(traffic, extreme(Math.max), extreme(Math.min)),
+    title: "Round trip, ms",
+    caption: `fastest ${now(extreme(Math.min))}  slowest ${now(extreme(Math.max))}`,
+    idleText: "no round trips",
+  };
+}
+
+/** How many entries the leader has appended but not committed. */
+export function uncommittedGraph(traffic: Traffic): Graph {
+  return {
+    ...areaGraph(traffic, (sample) => sample.uncommitted),
+    title: "Uncommitted entries",
+    caption: `now ${rateText(traffic.samples.at(-1)?.uncommitted ?? null)}`,
+    idleText: "none",
+  };
+}
+
+type Plot = Pick<Graph, "timesMs" | "spanMs" | "series" | "least">;
+
+function areaGraph({ samples }: Traffic, of: ValueOf): Plot {
+  return plot(samples, 10, [{ values: samples.map(of), shape: "area", tone: "accent" }]);
+}
+
+function lineGraph({ samples }: Traffic, upper: ValueOf, lower: ValueOf): Plot {
+  return plot(samples, 4, [
+    { values: samples.map(upper), shape: "line", tone: "latency" },
+    { values: samples.map(lower), shape: "line", tone: "accent" },
+  ]);
+}
+
+function plot(samples: Traffic["samples"], least: number, series: readonly Series[]): Plot {
+  return { timesMs: samples.map(({ atMs }) => atMs), spanMs: TRAFFIC_SPAN_MS, series, least };
+}
+
+function rateText(rate: number | null): string {
+  return rate === null ? "-" : count(Math.round(rate), 5);
+}
+
+function percentilesText(p50: number | null, p99: number | null): string {
+  return `p50 ${milliseconds(p50)}  p99 ${milliseconds(p99)}`;
+}
