@@ -135,7 +135,7 @@ test("check-history: a file is read as it was saved, or refused for its encoding
   writeFileSync(path, history, "latin1");
   const { code, stderr } = await checkHistory(context, [path]);
   assert.equal(code, 1);
-  assert.match(stderr, /line 1: is not UTF-8 text/u);
+  assert.match(stderr, /line 1 is not UTF-8 text/u);
 });
 
 test("check-history: names in a history cannot move the cursor", async (context) => {

@@ -24,7 +24,11 @@ async function commandOf(programs: ReleasedPrograms): Promise<Program> {
   const { addAllCommands } = (await import(join(modules, "commands/index.js"))) as {
     addAllCommands: unknown;
   };
-  return (args, surroundings) => runCommandLine(args, surroundings, addAllCommands);
+  return (args, surroundings) => {
+    // The releases' name for the command prefix.
+    const released = { ...surroundings, wayIn: surroundings.commandPrefix };
+    return runCommandLine(args, released, addAllCommands);
+  };
 }
 
 interface Answer {

@@ -16,7 +16,7 @@ function frameOf(...parts: readonly (Uint8Array | readonly number[])[]): Uint8Ar
 
 /** A Status request with the id 7 and one more field, which a node decodes and then ignores. */
 const statusWith = (...field: readonly (Uint8Array | readonly number[])[]): Uint8Array =>
-  frameOf([0x94, 0x23, 7, 0], ...field);
+  frameOf([0x95, 0x23, 7, 0, 0xc0], ...field);
 
 const uint32 = (value: number): number[] => [24, 16, 8, 0].map((shift) => (value >>> shift) & 0xff);
 
@@ -25,7 +25,7 @@ const BODY_LIMITS = [
   {
     name: "bytes",
     value: 8 * MIB,
-    frame: (size: number) => statusWith([0xc6, ...uint32(size - 9)], new Uint8Array(size - 9)),
+    frame: (size: number) => statusWith([0xc6, ...uint32(size - 10)], new Uint8Array(size - 10)),
     // The node refuses it by its length prefix, before it has read the id.
     refusal: {
       requestId: 0,
@@ -36,7 +36,7 @@ const BODY_LIMITS = [
   {
     name: "values",
     value: 65_536,
-    frame: (count: number) => statusWith([0xdd, ...uint32(count - 5)], new Uint8Array(count - 5)),
+    frame: (count: number) => statusWith([0xdd, ...uint32(count - 6)], new Uint8Array(count - 6)),
     refusal: { requestId: 7, code: "tooLarge", message: /more than 65536 values/u },
   },
   {

@@ -89,7 +89,7 @@ class ChunkDecoder {
   }
 
   tooLong(lineMax: number): EncodingError {
-    const message = `line ${this.#line}: has more than ${lineMax} characters: is this a text file?`;
+    const message = `line ${this.#line} has more than ${lineMax} characters: is this a text file?`;
     return new EncodingError(message);
   }
 
@@ -108,7 +108,7 @@ class ChunkDecoder {
       if (!(cause instanceof TypeError)) throw cause;
       const [good = ""] = new TextDecoder(this.#decoder.encoding).decode(bytes).split("\ufffd", 1);
       const line = this.#line + countLineEnds(good);
-      throw new EncodingError(`line ${line}: is not UTF-8 text: save the file as UTF-8`, { cause });
+      throw new EncodingError(`line ${line} is not UTF-8 text: save the file as UTF-8`, { cause });
     }
   }
 }
