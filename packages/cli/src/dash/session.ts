@@ -1,4 +1,5 @@
 import type { QuorateClient } from "@quorate/wire/client";
+import { LiveEpisodes } from "../playback/live-episodes.ts";
 import { Dashboard } from "./dashboard.ts";
 import type { ExitReason } from "./dashboard-options.ts";
 import { DemoLoad } from "./demo-load.ts";
@@ -21,6 +22,7 @@ export class DashSession {
   readonly dashboard: Dashboard;
   readonly #options: DashOptions;
   readonly #hasPast: boolean;
+  readonly #episodes: LiveEpisodes;
   readonly #timers: NodeJS.Timeout[] = [];
   readonly #quit: PromiseWithResolvers<ExitReason> = Promise.withResolvers<ExitReason>();
   #client: QuorateClient | null = null;
@@ -33,8 +35,15 @@ export class DashSession {
   constructor(options: DashOptions, hasPast: boolean) {
     this.#options = options;
     this.#hasPast = hasPast;
+    this.#episodes = new LiveEpisodes({
+      read: (address, after) => this.#connected().inspect(address).trace(after),
+      cluster: () => this.dashboard.cluster,
+      nowMs,
+      isLab: options.narration !== undefined,
+    });
     this.dashboard = new Dashboard({
       ...options,
+      episodes: options.replay?.episodes ?? this.#episodes,
       hasKeys: !options.once && options.stdin.isTTY,
       write: (key, value) => writeKey(this.#connected(), key, value),
       nowMs,
@@ -65,6 +74,8 @@ export class DashSession {
       this.#hasPast,
     );
     dashboard.onChange(() => void this.#lookUp());
+    // Without keys, nobody can ask for an election later.
+    if (this.#hasPast && !this.#options.once) dashboard.onChange(() => this.#episodes.observe());
     const load = new DemoLoad(this.#connected());
     this.#load = load;
     dashboard.onChange(() => load.setRunning(dashboard.ui.isLoadRunning));

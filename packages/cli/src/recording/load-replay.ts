@@ -1,12 +1,16 @@
 import { History, type Moment } from "../dash/history.ts";
+import type { EpisodeSource } from "../playback/episode-source.ts";
+import { RecordedEpisodes } from "../playback/recorded-episodes.ts";
 import { formatDuration } from "../shell/durations.ts";
-import type { Recorded } from "./recording-file.ts";
+import type { Input } from "../shell/input-file.ts";
+import { readRecording, type Recorded } from "./recording-file.ts";
 import { refuseBeyond } from "./run-summary.ts";
 
 /** A recording, ready to be stepped through. */
 export interface Replay {
   readonly clusterName: string;
   readonly history: History;
+  readonly episodes: EpisodeSource;
   /** The moment at which the replay opens. */
   readonly first: Moment;
   /** Says which part was loaded, or null if all of it was. */
@@ -17,14 +21,12 @@ export interface Replay {
 const MOMENTS_MAX = 5000;
 
 /** Loads the moments around `wantedMs` after the start, or the last ones if it is Infinity. */
-export async function loadReplay(
-  recording: AsyncIterable<Recorded>,
-  wantedMs: number,
-): Promise<Replay> {
+export async function loadReplay(chunks: Input, name: string, wantedMs: number): Promise<Replay> {
   const history = new History(MOMENTS_MAX);
+  const episodes = new RecordedEpisodes();
   let last: Recorded | undefined;
   let first: Moment | undefined;
-  for await (last of recording) {
+  for await (last of readRecording(chunks, name, episodes)) {
     if (first !== undefined && history.isFull && history.indexAt(first.atMs) <= MOMENTS_MAX / 2) {
       break;
     }
@@ -41,5 +43,5 @@ export async function loadReplay(
   const warning = history.isFull
     ? `only ${from} to ${to} is loaded; --at opens another part`
     : null;
-  return { clusterName, history, first: first ?? last, warning };
+  return { clusterName, history, episodes, first: first ?? last, warning };
 }

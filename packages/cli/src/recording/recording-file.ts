@@ -4,6 +4,7 @@ import { decodeLines, visibleText } from "@quorate/wire/text";
 
 import type { Moment } from "../dash/history.ts";
 import { type DashInput, emptyCluster, type LinkReport, reduce } from "../dash/store.ts";
+import type { RecordedEpisodes } from "../playback/recorded-episodes.ts";
 import { CommandError } from "../shell/errors.ts";
 import type { Input } from "../shell/input-file.ts";
 
@@ -31,9 +32,14 @@ interface Line {
  * Yields the dashboard's state after each line. The last line may be truncated, if the recorder was
  * killed.
  *
+ * @param episodes - collects the elections and writes in the traces
  * @throws CommandError if the file is not a recording, or is damaged.
  */
-export async function* readRecording(chunks: Input, name: string): AsyncGenerator<Recorded> {
+export async function* readRecording(
+  chunks: Input,
+  name: string,
+  episodes?: RecordedEpisodes,
+): AsyncGenerator<Recorded> {
   let last: Recorded | null = null;
   let damage: CommandError | null = null;
   let number = 0;
@@ -43,7 +49,10 @@ export async function* readRecording(chunks: Input, name: string): AsyncGenerato
     if (damage !== null) throw damage;
     if (last === null) {
       last = readHeader(text, name);
-    } else if (!text.startsWith('{"kind":"trace"')) {
+    } else if (text.startsWith('{"kind":"trace"')) {
+      // The recorder may have been killed in the middle of the last line.
+      if (text.endsWith("}")) episodes?.takeTrace(text);
+    } else {
       try {
         last = after(last, JSON.parse(text) as Line);
       } catch (error) {
@@ -53,6 +62,7 @@ export async function* readRecording(chunks: Input, name: string): AsyncGenerato
         ];
         damage = new CommandError("failed", `line ${number} of ${name} is damaged`, { why });
       }
+      episodes?.takeMoment(last);
       yield last;
     }
   }

@@ -1,8 +1,8 @@
 import { constants, deflateSync, inflateSync } from "node:zlib";
 import type { LogEntry, LogIndex, TermRun } from "@quorate/wire";
+import { contentOf, entryOf } from "@quorate/wire/trace";
 import type { CoreImage, RaftCore } from "../raft/index.ts";
 import { assert } from "../raft/index.ts";
-import { contentOf, entryOf } from "./trace-rows.ts";
 
 /** A checkpoint as it is stored in a recording. */
 export interface SavedCheckpoint {

@@ -1,8 +1,17 @@
 import type { NodeId, TracePage } from "@quorate/wire";
+import {
+  type Cells,
+  END,
+  FROM_ELECTION,
+  FROM_LATEST,
+  isEffect,
+  type Row,
+  rowsOf,
+  TRACE_VERSION,
+} from "@quorate/wire/trace";
 import type { RaftCore } from "../raft/index.ts";
 import { assert } from "../raft/index.ts";
 import { Checkpoint, type SavedCheckpoint } from "./checkpoint.ts";
-import { type Cells, END, isEffect, type Row, rowsOf } from "./trace-rows.ts";
 import { TracedCore, type TraceSink } from "./traced-core.ts";
 
 /** A page of a trace, as a line of a recording. */
@@ -14,9 +23,6 @@ export interface TraceLine {
   readonly checkpoint?: SavedCheckpoint;
   readonly rows: readonly Row[];
 }
-
-/** Increment when the meaning of the rows or of the core's image changes. */
-export const TRACE_VERSION = 1;
 
 interface Segment {
   /** Number of cells in all earlier segments. */
@@ -44,16 +50,23 @@ const PAGE_CELLS = 16 * 1024;
  */
 const SENT_ENTRIES_MAX = 1_000_000;
 const TICKS_BETWEEN_TIMES = 10;
+/** The part of a segment, before and after a new term, that is taken to hold its election. */
+const ELECTION_SHARE = 1 / 8;
 
 /**
- * An in-memory ring of a core's most recent inputs and outputs. A new segment evicts the oldest.
+ * An in-memory ring of a core's most recent inputs and outputs. A new segment evicts the oldest,
+ * except that the one or two segments with the last election stay until the next election.
  */
 export class NodeTrace implements TraceSink {
   cells: Cells = [];
   readonly #options: NodeTraceOptions;
   readonly #segmentCells: number;
   readonly #segments: Segment[] = [];
+  /** Evicted segments that hold the last election. */
+  #pinned: Segment[] = [];
+  #electionPosition = 0;
   #ticks = 0;
+  #lastWallMs: number | null = null;
 
   constructor(options: NodeTraceOptions) {
     this.#options = options;
@@ -73,17 +86,25 @@ export class NodeTrace implements TraceSink {
   }
 
   beforeTick(): void {
-    if (this.#ticks % TICKS_BETWEEN_TIMES === 0) {
-      this.cells.push("time", this.#options.wallMs(), END);
-    }
+    if (this.#ticks % TICKS_BETWEEN_TIMES === 0) this.#writeTime(this.#options.wallMs());
     this.#ticks += 1;
+  }
+
+  beforeInput(): void {
+    const wallMs = this.#options.wallMs();
+    if (wallMs !== this.#lastWallMs) this.#writeTime(wallMs);
+  }
+
+  electionSeen(): void {
+    this.#electionPosition = this.#end;
+    this.#pinned = [];
   }
 
   /** Why {@link page} is too large to send to a client, or null if it can be sent. */
   whyNotSent(bootId: string | null, position: number): string | null {
     const { sentEntriesMax = SENT_ENTRIES_MAX } = this.#options;
     const isKnown = bootId === this.#options.bootId && this.#segmentAt(position) !== undefined;
-    const entries = this.#segments[0]?.checkpoint.entryCount ?? 0;
+    const entries = this.#firstSegment(bootId)?.checkpoint.entryCount ?? 0;
     return isKnown || entries <= sentEntriesMax
       ? null
       : `its trace begins with a log of ${entries} entries, but at most ${sentEntriesMax} can be sent; try again after its next snapshot`;
@@ -91,11 +112,11 @@ export class NodeTrace implements TraceSink {
 
   /**
    * The page after `position` of the process `bootId`, or the oldest page if that position is
-   * unknown.
+   * unknown. `bootId` may also be that of {@link FROM_ELECTION} or {@link FROM_LATEST}.
    */
   page(bootId: string | null, position: number): TracePage {
     const known = bootId === this.#options.bootId ? this.#segmentAt(position) : undefined;
-    const segment = known ?? this.#segments[0];
+    const segment = known ?? this.#firstSegment(bootId);
     assert(segment !== undefined, "the trace was read before its core was created");
     const { start, checkpoint, cells } = segment;
     const from = known === undefined ? 0 : position - start;
@@ -128,11 +149,35 @@ export class NodeTrace implements TraceSink {
     return Buffer.concat(lines);
   }
 
+  get #end(): number {
+    return (this.#segments.at(-1)?.start ?? 0) + this.cells.length;
+  }
+
+  #writeTime(wallMs: number): void {
+    this.#lastWallMs = wallMs;
+    this.cells.push("time", wallMs, END);
+  }
+
+  #firstSegment(bootId: string | null): Segment | undefined {
+    if (bootId === FROM_ELECTION.bootId) {
+      return this.#pinned[0] ?? this.#segments.find((one) => this.#holdsElection(one));
+    }
+    const from = bootId === FROM_LATEST.bootId ? this.#end - PAGE_CELLS : 0;
+    return this.#segments.findLast(({ start }) => start <= from) ?? this.#segments[0];
+  }
+
+  #holdsElection({ start, cells }: Segment): boolean {
+    const margin = ELECTION_SHARE * this.#segmentCells;
+    const position = this.#electionPosition;
+    return start <= position + margin && position - margin <= start + cells.length;
+  }
+
+  /** The end of a closed segment counts as the start of the next, which may have been evicted. */
   #segmentAt(position: number): Segment | undefined {
-    return this.#segments.findLast(
+    return [...this.#pinned, ...this.#segments].findLast(
       ({ start, cells }) =>
         start <= position &&
-        position <= start + cells.length &&
+        position < start + cells.length + (cells === this.cells ? 1 : 0) &&
         beginsInput(cells, position - start),
     );
   }
@@ -143,7 +188,8 @@ export class NodeTrace implements TraceSink {
     const checkpoint = new Checkpoint(core, last?.checkpoint ?? null);
     this.cells = [];
     this.#segments.push({ start, checkpoint, cells: this.cells });
-    if (this.#segments.length > SEGMENTS_MAX) this.#segments.shift();
+    const evicted = this.#segments.length > SEGMENTS_MAX ? this.#segments.shift() : undefined;
+    if (evicted !== undefined && this.#holdsElection(evicted)) this.#pinned.push(evicted);
   }
 }
 

@@ -1,4 +1,5 @@
 import type { LogIndex, NodeId, Origin, RaftMessage, RequestId, Role, Term } from "@quorate/wire";
+import { type Cells, END, writeEntries, writeMessage } from "@quorate/wire/trace";
 import type {
   ChangeOptions,
   ChangeResult,
@@ -11,7 +12,6 @@ import type {
   TransferResult,
 } from "../raft/index.ts";
 import { RaftCore } from "../raft/index.ts";
-import { type Cells, END, writeEntries, writeMessage } from "./trace-rows.ts";
 
 /** Where a core's rows go. */
 export interface TraceSink {
@@ -19,6 +19,10 @@ export interface TraceSink {
   /** The core has no pending output, so a replay could start here. */
   atRest(core: RaftCore): void;
   beforeTick(): void;
+  /** Precedes the inputs whose time a reader wants to know to the millisecond. */
+  beforeInput?(): void;
+  /** The core has entered a term, or has become the leader. */
+  electionSeen?(): void;
 }
 
 /** A core that records every input, random number and output, in order. */
@@ -47,12 +51,14 @@ export class TracedCore extends RaftCore {
   }
 
   override receive(from: NodeId, message: RaftMessage): void {
+    this.#sink.beforeInput?.();
     this.#sink.cells.push("receive", from);
     writeMessage(this.#sink.cells, message);
     super.receive(from, message);
   }
 
   override propose(data: Uint8Array): ProposeResult {
+    this.#sink.beforeInput?.();
     this.#sink.cells.push("propose", data.length, END);
     const result = super.propose(data);
     this.#sink.cells.push("result", result.kind === "accepted" ? result.index : result.kind, END);
@@ -65,11 +71,13 @@ export class TracedCore extends RaftCore {
   }
 
   override persisted(sequence: number): void {
+    this.#sink.beforeInput?.();
     this.#sink.cells.push("persisted", sequence, END);
     super.persisted(sequence);
   }
 
   override peerDown(peer: NodeId): void {
+    this.#sink.beforeInput?.();
     this.#sink.cells.push("peerDown", peer, END);
     super.peerDown(peer);
   }
@@ -143,6 +151,7 @@ export class TracedCore extends RaftCore {
   recordState(): void {
     const { role, currentTerm } = this;
     if (role === this.#recordedRole && currentTerm === this.#recordedTerm) return;
+    if (role === "leader" || currentTerm !== this.#recordedTerm) this.#sink.electionSeen?.();
     this.#recordedRole = role;
     this.#recordedTerm = currentTerm;
     this.#sink.cells.push("state", role, currentTerm, END);

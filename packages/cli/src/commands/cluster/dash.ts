@@ -15,7 +15,6 @@ import { lockCluster } from "../../local-cluster/cluster-lock.ts";
 import type { LocalCluster, LocalNodeReport } from "../../local-cluster/local-cluster.ts";
 import { startProgressOf } from "../../local-cluster/start-progress.ts";
 import { loadReplay } from "../../recording/load-replay.ts";
-import { readRecording } from "../../recording/recording-file.ts";
 import { resolveTarget } from "../../cluster/target.ts";
 import { runForKey, takeTour } from "./dash-commands.ts";
 import { dashDefaults } from "./dash-defaults.ts";
@@ -176,7 +175,8 @@ async function optionsOf(
   }
   context.printer.progress("reading the recording");
   const replay = await loadReplay(
-    readRecording(await openInput(context, file), file),
+    await openInput(context, file),
+    file,
     at ?? (base.once ? Infinity : 0),
   );
   return { ...base, replay, clusterName: replay.clusterName };

@@ -1,8 +1,8 @@
 import type { InstallSnapshot, Origin } from "@quorate/wire";
 import { decodeConfiguration, encodeConfiguration } from "@quorate/wire";
+import { blankBytes, type Cells, messageOf, type Row, rowsOf } from "@quorate/wire/trace";
 import type { RaftConfig, RaftCore } from "../../raft/index.ts";
 import { entriesOf, type SavedCheckpoint } from "../../trace/checkpoint.ts";
-import { blankBytes, type Cells, messageOf, type Row, rowsOf } from "../../trace/trace-rows.ts";
 import { TracedCore } from "../../trace/traced-core.ts";
 
 /** The current Raft core, restored from a checkpoint to replay the inputs that followed it. */

@@ -1,4 +1,5 @@
 import type { NodeId, RaftMessage, Term } from "@quorate/wire";
+import { messageOf, type Row } from "@quorate/wire/trace";
 import { checkState, checkTransition, hasQuorum, isAsUpToDate } from "../../raft/index.ts";
 import { checkPersistedStep } from "../../sim/checkers/steps/commit-rules.ts";
 import {
@@ -7,7 +8,6 @@ import {
 } from "../../sim/checkers/steps/replication-rules.ts";
 import { requireRule, type Step, type TermAt } from "../../sim/checkers/steps/step.ts";
 import { checkPreVoteStep } from "../../sim/checkers/steps/vote-rules.ts";
-import { messageOf, type Row } from "../../trace/trace-rows.ts";
 import type { CoreReplay } from "./core-replay.ts";
 
 /** The simulator's invariants that can be checked without knowing what preceded the trace. */

@@ -1,6 +1,6 @@
 import type { NodeId } from "@quorate/wire";
-import { TRACE_VERSION, type TraceLine } from "../../trace/node-trace.ts";
-import { isEffect, type Row } from "../../trace/trace-rows.ts";
+import { isEffect, type Row, TRACE_VERSION } from "@quorate/wire/trace";
+import type { TraceLine } from "../../trace/node-trace.ts";
 import { CoreReplay } from "./core-replay.ts";
 import { ReplayRules } from "./replay-rules.ts";
 

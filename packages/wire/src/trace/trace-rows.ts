@@ -3,7 +3,11 @@
  * written as plain values, so that tracing allocates nothing and retains no message. Rare ones are
  * one cell of JSON.
  */
-import type { LogEntry, RaftMessage } from "@quorate/wire";
+import type { LogEntry } from "../protocol/log-entry.ts";
+import type { RaftMessage } from "../protocol/raft-messages.ts";
+
+/** Increment when the meaning of the rows or of the core's image changes. */
+export const TRACE_VERSION = 1;
 
 export type Cell = string | number | boolean | null;
 export type Row = readonly Cell[];

@@ -1,0 +1,141 @@
+import type { NodeId } from "@quorate/wire";
+import type { Exchanged, TraceEvent } from "./trace-event.ts";
+import { isExchange, isTurn, keyOf } from "./trace-event.ts";
+
+/** Each node's events, in that node's order. */
+export type Lanes = ReadonlyMap<NodeId, readonly TraceEvent[]>;
+
+export interface Ordered {
+  readonly event: TraceEvent;
+  /** On a common clock. It never decreases. */
+  readonly atMs: number;
+  /** The other end of the same message, if a trace shows it. */
+  partner: Ordered | null;
+}
+
+/** The sends and receipts of one message and of its identical retries. */
+interface Channel {
+  readonly sends: TraceEvent<Exchanged>[];
+  readonly receipts: TraceEvent<Exchanged>[];
+  /** Sent and not yet received. */
+  readonly inFlight: Ordered[];
+  sendsLeft: number;
+  receiptsLeft: number;
+}
+
+/**
+ * Merges the lanes so that every receipt follows its send. Clocks only choose between events that
+ * do not depend on each other.
+ */
+export function causalOrder(lanes: Lanes): { order: Ordered[]; shifts: Map<NodeId, number> } {
+  const channels = channelsOf(lanes);
+  const shifts = clockShifts(lanes, new Set(channels.values()));
+  const timeOf = (event: TraceEvent): number => event.atMs + (shifts.get(event.nodeId) ?? 0);
+  const left = new Map([...lanes].map(([id, events]) => [id, events.toReversed()]));
+  const isReady = (event: TraceEvent): boolean => {
+    const channel = channels.get(event);
+    if (channel === undefined || !isExchange(event) || event.fact.kind === "send") return true;
+    if (channel.inFlight.length > 0) return true;
+    return channel.sendsLeft === 0 && !awaitsSender(event, left.get(event.fact.peer)?.at(-1));
+  };
+  const order: Ordered[] = [];
+  for (;;) {
+    const heads = [...left.values()].flatMap((events) => events.at(-1) ?? []);
+    heads.sort((one, other) =>
+      timeOf(one) === timeOf(other)
+        ? rankOf(one, order) - rankOf(other, order)
+        : timeOf(one) - timeOf(other),
+    );
+    // If all wait, one is a duplicate, or was sent before its sender's trace begins.
+    const event =
+      heads.find(isReady) ?? heads.find((one) => wasSent(channels.get(one))) ?? heads[0];
+    if (event === undefined) return { order, shifts };
+    left.get(event.nodeId)?.pop();
+    const atMs = Math.max(timeOf(event), order.at(-1)?.atMs ?? -Infinity);
+    const ordered: Ordered = { event, atMs, partner: null };
+    order.push(ordered);
+    const channel = channels.get(event);
+    if (channel !== undefined) pass(channel, ordered);
+  }
+}
+
+/** Within one millisecond, a node finishes what an input made it do before another node acts. */
+function rankOf({ nodeId, fact }: TraceEvent, order: readonly Ordered[]): number {
+  return nodeId === order.at(-1)?.event.nodeId && fact.kind !== "receive" ? 0 : 1;
+}
+
+function wasSent(channel: Channel | undefined): boolean {
+  return channel !== undefined && channel.sendsLeft < channel.sends.length;
+}
+
+/** Even if its send was not retained, a message follows its sender's entry into its term. */
+function awaitsSender({ fact }: TraceEvent<Exchanged>, next: TraceEvent | undefined): boolean {
+  if (next === undefined) return false;
+  const { type, term } = fact.message;
+  if (next.before.term < (type === "PreVote" ? term - 1 : term)) return true;
+  const isCandidate = next.before.term === term && next.before.role === "candidate";
+  return type === "AppendEntries" && (isCandidate || (isTurn(next, "won") && next.term === term));
+}
+
+function pass(channel: Channel, ordered: Ordered): void {
+  if (ordered.event.fact.kind === "send") {
+    channel.sendsLeft -= 1;
+    channel.inFlight.push(ordered);
+    return;
+  }
+  // Of more retries than ever arrived, the oldest are taken to be the lost ones.
+  const { inFlight } = channel;
+  inFlight.splice(0, Math.max(0, inFlight.length - channel.receiptsLeft));
+  channel.receiptsLeft -= 1;
+  const send = inFlight.shift();
+  if (send === undefined) return;
+  send.partner = ordered;
+  ordered.partner = send;
+}
+
+function channelsOf(lanes: Lanes): Map<TraceEvent, Channel> {
+  const byKey = new Map<string, Channel>();
+  const channels = new Map<TraceEvent, Channel>();
+  for (const event of [...lanes.values()].flat().filter(isExchange)) {
+    const key = keyOf(event);
+    const channel = byKey.get(key) ?? {
+      sends: [],
+      receipts: [],
+      inFlight: [],
+      sendsLeft: 0,
+      receiptsLeft: 0,
+    };
+    if (event.fact.kind === "send") channel.sendsLeft = channel.sends.push(event);
+    else channel.receiptsLeft = channel.receipts.push(event);
+    byKey.set(key, channel);
+    channels.set(event, channel);
+  }
+  return channels;
+}
+
+/** The least correction of each node's clock with which no message arrives before it is sent. */
+function clockShifts(lanes: Lanes, channels: ReadonlySet<Channel>): Map<NodeId, number> {
+  const trips = [...channels].flatMap(({ sends: [send, retry], receipts: [receipt] }) =>
+    send === undefined || receipt === undefined || retry !== undefined ? [] : [{ send, receipt }],
+  );
+  const shifts = new Map<NodeId, number>();
+  const waiting = [...lanes].sort(([, a], [, b]) => b.length - a.length).map(([id]) => id);
+  const boundsOf = (id: NodeId): { least: number; most: number } => {
+    let [least, most] = [-Infinity, Infinity];
+    for (const { send, receipt } of trips) {
+      const tripMs = receipt.atMs - send.atMs;
+      const known = shifts.get(send.nodeId === id ? receipt.nodeId : send.nodeId);
+      if (known !== undefined && receipt.nodeId === id) least = Math.max(least, known - tripMs);
+      if (known !== undefined && send.nodeId === id) most = Math.min(most, known + tripMs);
+    }
+    return { least, most };
+  };
+  while (waiting.length > 0) {
+    const linked = waiting.findIndex((id) => Object.values(boundsOf(id)).some(Number.isFinite));
+    for (const id of waiting.splice(Math.max(0, linked), 1)) {
+      const { least, most } = boundsOf(id);
+      shifts.set(id, Math.max(least, Math.min(0, most)));
+    }
+  }
+  return shifts;
+}

@@ -1,0 +1,94 @@
+import type { NodeId } from "@quorate/wire";
+import { TRACE_VERSION } from "@quorate/wire/trace";
+import { RetainedEvents } from "./retained-events.ts";
+import type { NodeRecord, Span, TraceEvent, Traces } from "./trace-event.ts";
+import { nodeIdOf, type TraceLine } from "./trace-page.ts";
+import { TraceReader } from "./trace-reader.ts";
+
+const SPANS_MAX = 64;
+/** Several times the largest cluster, for members that come and go. */
+const NODES_MAX = 64;
+
+/** Reads the pages of all nodes' traces, and retains a bounded part of them. */
+export class ClusterTraces implements Traces {
+  readonly problems: Map<NodeId, string> = new Map();
+  readonly #nodes = new Map<NodeId, FollowedNode>();
+
+  get records(): readonly NodeRecord[] {
+    return [...this.#nodes.values()].sort((one, other) => (one.nodeId < other.nodeId ? -1 : 1));
+  }
+
+  /** Reads one `trace` line. Returns false, and ignores it, if it is not from the node `expected`. */
+  take(text: string, expected?: NodeId): boolean {
+    let line: TraceLine;
+    try {
+      line = JSON.parse(text) as TraceLine;
+      nodeIdOf(line.nodeId);
+    } catch {
+      // The next page of some node no longer continues its last one.
+      for (const node of this.#nodes.values()) this.#giveUp(node, "it is damaged");
+      return true;
+    }
+    if (line.nodeId !== (expected ?? line.nodeId)) return false;
+    const node = this.#nodeOf(line.nodeId);
+    if (line.version !== TRACE_VERSION) {
+      this.#giveUp(node, "it has a format that this Quorate cannot read");
+      return true;
+    }
+    try {
+      if (node.read(line)) this.problems.delete(line.nodeId);
+    } catch {
+      this.#giveUp(node, "it is damaged");
+    }
+    return true;
+  }
+
+  #giveUp(node: FollowedNode, problem: string): void {
+    node.interrupt();
+    this.problems.set(node.nodeId, problem);
+  }
+
+  #nodeOf(nodeId: NodeId): FollowedNode {
+    const node = this.#nodes.get(nodeId) ?? new FollowedNode(nodeId);
+    this.#nodes.delete(nodeId);
+    this.#nodes.set(nodeId, node);
+    for (const oldest of [...this.#nodes.keys()].slice(0, -NODES_MAX)) {
+      this.#nodes.delete(oldest);
+      this.problems.delete(oldest);
+    }
+    return node;
+  }
+}
+
+class FollowedNode implements NodeRecord {
+  readonly nodeId: NodeId;
+  spans: readonly Span[] = [];
+  readonly #events = new RetainedEvents();
+  #reader: TraceReader | null = null;
+
+  constructor(nodeId: NodeId) {
+    this.nodeId = nodeId;
+  }
+
+  get elections(): readonly TraceEvent[] {
+    return this.#events.elections;
+  }
+
+  get writes(): readonly TraceEvent[] {
+    return this.#events.writes;
+  }
+
+  /** Returns false if the rows continue a page that could not be read. */
+  read({ checkpoint, rows }: TraceLine): boolean {
+    if (checkpoint !== undefined) {
+      this.#reader = new TraceReader(this.nodeId, checkpoint, this.#events);
+      this.spans = [...this.spans.slice(-SPANS_MAX), this.#reader.span];
+    }
+    this.#reader?.read(rows);
+    return this.#reader !== null;
+  }
+
+  interrupt(): void {
+    this.#reader = null;
+  }
+}

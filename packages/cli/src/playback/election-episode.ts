@@ -1,0 +1,139 @@
+import type { NodeId } from "@quorate/wire";
+import { causalOrder, type Ordered } from "./causal-order.ts";
+import type { Episode, Step } from "./episode.ts";
+import { nodesOf, stepsOf } from "./episode-steps.ts";
+import { electionClause, messageStep, type Passage } from "./message-wording.ts";
+import { isExchange, isTurn, type TraceEvent, type Traces } from "./trace-event.ts";
+import { Coverage } from "./trace-gaps.ts";
+
+/** A node that learns of the result later than this did not take part in the election. */
+const AFTERMATH_MS = 1000;
+/** Without a quorum, rounds repeat indefinitely. The first and the last steps tell the story. */
+const FIRST_STEPS = 40;
+const LAST_STEPS = 120;
+
+/** Every round between the leader of one term and the next leader. */
+export interface Election {
+  /** The last earlier term that is known to have had a leader, or 0. */
+  readonly afterTerm: number;
+  /** The term that was won. Infinity while nobody has won. */
+  readonly term: number;
+  readonly winner: NodeId | null;
+}
+
+/** The elections that the traces may show, oldest first. The last one has no winner. */
+export function electionsIn({ records }: Traces): Election[] {
+  const leaders = new Map<number, NodeId>();
+  for (const event of records.flatMap(({ elections }) => elections)) {
+    if (event.after.role === "leader") leaders.set(event.after.term, event.nodeId);
+    if (isExchange(event) && event.fact.kind === "receive") {
+      const { message, peer } = event.fact;
+      if (message.type === "AppendEntries") leaders.set(message.term, peer);
+    }
+  }
+  const terms = [...[...leaders.keys()].sort((a, b) => a - b), Infinity];
+  return terms.map((term, at) => ({
+    afterTerm: terms[at - 1] ?? 0,
+    term,
+    winner: leaders.get(term) ?? null,
+  }));
+}
+
+/** Null if no trace shows a campaign. `atMs` is on the nodes' clocks. */
+export function electionEpisode(traces: Traces, election: Election): Episode | null {
+  const belongs = ({ term }: TraceEvent): boolean =>
+    term > election.afterTerm && term <= election.term;
+  const lanes = new Map(traces.records.map((one) => [one.nodeId, one.elections.filter(belongs)]));
+  const { order: all, shifts } = causalOrder(lanes);
+  const order = withoutAftermath(all, election);
+  if (!order.some(({ event }) => isCampaign(event))) return null;
+  const coverage = new Coverage(traces, "election", order, shifts);
+  const steps = stepsOf(order, (ordered) =>
+    ordered.event.fact.kind === "turn"
+      ? [{ sentence: ordered.event.fact.sentence, message: null }]
+      : messageStep(ordered, coverage, (passage) =>
+          isRepetition(passage, ordered, order, coverage) ? null : electionClause(passage),
+        ),
+  );
+  const nodes = nodesOf(order);
+  return {
+    kind: "election",
+    title: titleOf(election, order),
+    atMs: order.find(({ event }) => isTurn(event, "won"))?.atMs ?? order[0]?.atMs ?? 0,
+    nodes,
+    steps: shortened(steps),
+    gaps: coverage.gapsOf(nodes),
+  };
+}
+
+function isCampaign({ fact }: TraceEvent): boolean {
+  if (fact.kind === "turn") return fact.turn !== "other";
+  return "message" in fact && fact.message.type.includes("Vote");
+}
+
+/**
+ * The two ends may retain different messages of a new leader's stream. An end without its partner
+ * is worth a step only if nothing else passed that way, and is never evidence of a loss by itself.
+ */
+function isRepetition(
+  { message, receipt, from, to }: Passage,
+  ordered: Ordered,
+  order: readonly Ordered[],
+  coverage: Coverage,
+): boolean {
+  if (receipt !== null || !message.type.startsWith("AppendEntries")) return false;
+  const isAlike = ({ event }: Ordered, nodeId: NodeId, kind: string, peer: NodeId): boolean =>
+    event.nodeId === nodeId &&
+    isExchange(event) &&
+    event.fact.kind === kind &&
+    event.fact.peer === peer &&
+    event.fact.message.type === message.type;
+  if (order.find((one) => isAlike(one, from, "send", to)) !== ordered) return true;
+  const isCovered = coverage.covers(to, ordered.atMs, ordered.atMs);
+  return isCovered && order.some((one) => isAlike(one, to, "receive", from));
+}
+
+function withoutAftermath(order: readonly Ordered[], { term, winner }: Election): Ordered[] {
+  const isOfTerm = ({ event }: Ordered): boolean =>
+    isExchange(event) &&
+    event.fact.message.type === "AppendEntries" &&
+    event.fact.message.term === term;
+  const end = order.find(({ event }) => isTurn(event, "committed")) ?? order.find(isOfTerm);
+  if (winner === null || end === undefined) return [...order];
+  // After the commit, only the followers' first exchanges with the new leader are still news.
+  const last = order.findLast(
+    (one) => one === end || (one.atMs <= end.atMs + AFTERMATH_MS && isNews(one, term)),
+  );
+  const kept = order.slice(0, order.indexOf(last ?? end) + 1);
+  for (const { partner } of order.slice(kept.length)) if (partner !== null) partner.partner = null;
+  return kept;
+}
+
+function isNews({ event }: Ordered, term: number): boolean {
+  return event.after.term === term || event.before.role === "leader";
+}
+
+function titleOf({ term, winner }: Election, order: readonly Ordered[]): string {
+  if (winner === null) return "An election without a winner so far";
+  const events = order.map(({ event }) => event);
+  const requests = events.filter(isExchange).map(({ fact }) => fact.message);
+  const isHandOver = requests.some(
+    (one) => one.type === "RequestVote" && one.term === term && one.leadershipTransfer,
+  );
+  const failed = events.filter((event) => isTurn(event, "candidate") && event.term < term);
+  const isSplit = new Set(failed.map((event) => event.term)).size < failed.length;
+  const how = isSplit ? " after a split vote" : "";
+  return `${winner} wins term ${term}${isHandOver ? " by a hand-over" : how}`;
+}
+
+function shortened(steps: readonly Step[]): readonly Step[] {
+  const omitted = steps.slice(FIRST_STEPS, -LAST_STEPS);
+  const last = omitted.at(-1);
+  if (last === undefined || omitted.length < 10) return steps;
+  const sentence = `The next ${omitted.length} steps of this long election are left out.`;
+  return [
+    ...steps.slice(0, FIRST_STEPS),
+    { ...last, sentence, message: null },
+    ...steps.slice(-LAST_STEPS),
+  ];
+}

@@ -1,0 +1,91 @@
+import type { Reign } from "../dash/timeline.ts";
+import { type Election, electionEpisode, electionsIn } from "./election-episode.ts";
+import type { Episode } from "./episode.ts";
+import type { Traces } from "./trace-event.ts";
+import { writeEpisode } from "./write-episode.ts";
+import { latestWrite } from "./write-events.ts";
+
+/** An episode takes up to 100 KB, and usually a tenth of that. */
+const ELECTIONS_MAX = 100;
+const WRITES_MAX = 400;
+
+interface Shelved {
+  readonly election: Election;
+  readonly episode: Episode;
+}
+
+/** The episodes that were built so far. They outlive the events that they were built from. */
+export class EpisodeShelf {
+  #elections: Shelved[] = [];
+  #writes: Episode[] = [];
+  /** Elections up to this term are final, and are not built again. */
+  #settledTerm = 0;
+
+  /** Oldest first. */
+  get elections(): readonly Episode[] {
+    return this.#elections.map(({ episode }) => episode);
+  }
+
+  /** @param reigns - the leaders as the dashboard saw them, which date the episodes */
+  addElections(traces: Traces, reigns: readonly Reign[], nowMs: number): void {
+    const elections = electionsIn(traces).filter(({ term }) => term > this.#settledTerm);
+    this.#elections = this.#elections.filter(({ election }) => election.winner !== null);
+    for (const found of elections) {
+      const election = { ...found, afterTerm: Math.max(found.afterTerm, this.#settledTerm) };
+      // One node that campaigns while the others follow a leader is no election.
+      if (election.winner === null && (reigns.at(-1)?.id ?? null) !== null) continue;
+      const episode = electionEpisode(traces, election);
+      if (episode === null) continue;
+      const atMs = dateOf(election, reigns, Math.min(episode.atMs, nowMs));
+      this.#shelve({ election, episode: { ...episode, atMs } });
+    }
+    this.#settledTerm = elections.at(-5)?.term ?? this.#settledTerm;
+  }
+
+  addWrite(traces: Traces, nowMs: number): void {
+    const write = latestWrite(traces.records, Infinity);
+    if (write === null) return;
+    const episode = writeEpisode(traces, write);
+    if (episode.steps.length === 0) return;
+    const last = this.#writes.at(-1);
+    const name = episode.title.split(",")[0];
+    const earlier = last?.title.split(",")[0] === name ? this.#writes.pop() : undefined;
+    this.#writes.push({ ...episode, atMs: earlier?.atMs ?? Math.min(episode.atMs, nowMs) });
+    if (this.#writes.length > WRITES_MAX) {
+      // Thinning keeps a write for every part of a long recording.
+      this.#writes = this.#writes.filter((_, at) => at % 2 === 0);
+    }
+  }
+
+  latest(kind: Episode["kind"], atMs: number): Episode | null {
+    const episodes = kind === "election" ? this.elections : this.#writes;
+    return episodes.findLast((episode) => episode.atMs <= atMs) ?? null;
+  }
+
+  /** The election that `term` came from, or a later one at or before `atMs`. */
+  electionAt(atMs: number, term: number): Episode | null {
+    const found = this.#elections.findLast(
+      ({ election, episode }) => episode.atMs <= atMs || election.term === term,
+    );
+    return found !== undefined && found.election.term >= term ? found.episode : null;
+  }
+
+  #shelve(shelved: Shelved): void {
+    const { term } = shelved.election;
+    const earlier = this.#elections.find(({ election }) => election.term === term);
+    // Nodes may have been killed since, or have overwritten a part of it.
+    if ((earlier?.episode.steps.length ?? 0) > shelved.episode.steps.length + 2) return;
+    if ((earlier?.episode.gaps.length ?? Infinity) < shelved.episode.gaps.length) return;
+    this.#elections = [...this.#elections.filter((one) => one !== earlier), shelved]
+      .sort((one, other) => one.election.term - other.election.term)
+      .slice(-ELECTIONS_MAX);
+  }
+}
+
+/** When the dashboard saw the previous leader go. Only older elections rely on the nodes' clocks. */
+function dateOf({ term }: Election, reigns: readonly Reign[], tracedMs: number): number {
+  const previous = reigns.findLastIndex((reign) => reign.id !== null && reign.term < term);
+  const next = reigns[previous + 1];
+  if (next === undefined) return tracedMs;
+  return previous < 0 ? Math.min(tracedMs, next.atMs) : next.atMs;
+}

@@ -1,0 +1,42 @@
+import type { NodeId } from "@quorate/wire";
+import type { Ordered } from "./causal-order.ts";
+import type { NodeSnapshot, Step } from "./episode.ts";
+import { votersOf } from "./shadow-log.ts";
+import { isExchange } from "./trace-event.ts";
+
+/** What a step says. */
+export type Wording = Pick<Step, "sentence" | "message">;
+
+/** One step for each event that `word` has a sentence for. The others only advance the states. */
+export function stepsOf(
+  order: readonly Ordered[],
+  word: (ordered: Ordered) => readonly Wording[],
+): Step[] {
+  const states = new Map<NodeId, NodeSnapshot>();
+  for (const { event } of order.toReversed()) states.set(event.nodeId, event.before);
+  const steps: Step[] = [];
+  let startMs: number | undefined;
+  for (const ordered of order) {
+    const { nodeId, after } = ordered.event;
+    states.set(nodeId, after);
+    for (const wording of word(ordered)) {
+      startMs ??= ordered.atMs;
+      const offsetMs = Math.round(ordered.atMs - startMs);
+      steps.push({ ...wording, nodeId, offsetMs, states: new Map(states) });
+    }
+  }
+  return steps;
+}
+
+/** The members that the nodes knew of, and whoever else took part. */
+export function nodesOf(order: readonly Ordered[]): NodeId[] {
+  const nodes = new Set<NodeId>();
+  for (const configuration of new Set(order.map(({ event }) => event.configuration))) {
+    for (const id of [...votersOf(configuration), ...configuration.learners]) nodes.add(id);
+  }
+  for (const { event } of order) {
+    nodes.add(event.nodeId);
+    if (isExchange(event)) nodes.add(event.fact.peer);
+  }
+  return [...nodes].sort();
+}

@@ -1,0 +1,92 @@
+import type { NodeId, TracePage } from "@quorate/wire";
+import { RequestError } from "@quorate/wire/client";
+import { visibleText } from "@quorate/wire/text";
+import type { LinkVerdict, NodeLink } from "../dash/node-link.ts";
+import { ClusterTraces } from "./cluster-traces.ts";
+import type { NodeRecord } from "./trace-event.ts";
+
+type Cursor = Pick<TracePage, "bootId" | "position">;
+
+export type ReadTrace = (address: string, after: Cursor | null) => Promise<TracePage>;
+
+/** Which part of each node's trace to read. */
+export interface Extent {
+  readonly start: Cursor | null;
+  /** A busy node writes its trace about as fast as it can be read. */
+  readonly pagesMax: number;
+  /** Whether the part of interest has been read. One more page is then read for its aftermath. */
+  readonly isReached?: (record: NodeRecord) => boolean;
+}
+
+const UNAVAILABLE: Readonly<Record<Exclude<LinkVerdict, "live">, string>> = {
+  connecting: "the dashboard has no connection to the node",
+  silent: "the node does not respond",
+  refused: "the node is down, and its trace was only in memory",
+  unreachable: "the node cannot be reached",
+  turnedAway: "the node rejects the dashboard's connection",
+};
+
+const INDIRECT = "the node cannot be reached directly from here";
+
+/** Reads the traces of all nodes at once, one page per node at a time. */
+export async function fetchTraces(
+  read: ReadTrace,
+  links: Iterable<NodeLink>,
+  extent: Extent,
+): Promise<ClusterTraces> {
+  const traces = new ClusterTraces();
+  const best = new Map<NodeId, NodeLink>();
+  for (const link of links) {
+    const other = link.nodeId === null ? undefined : best.get(link.nodeId);
+    if (link.nodeId === null || (other !== undefined && obstacleOf(other) === null)) continue;
+    best.set(link.nodeId, link);
+  }
+  await Promise.all(
+    Array.from(best, async ([id, link]) => {
+      const problem =
+        obstacleOf(link) ??
+        (await fetchTrace(traces, id, (after) => read(link.address, after), extent));
+      if (problem !== null) traces.problems.set(id, problem);
+    }),
+  );
+  return traces;
+}
+
+function obstacleOf({ verdict, via }: NodeLink): string | null {
+  if (verdict !== "live") return UNAVAILABLE[verdict];
+  return via === undefined ? null : INDIRECT;
+}
+
+/** Returns why the trace could not be read to its end, or null. */
+async function fetchTrace(
+  traces: ClusterTraces,
+  id: NodeId,
+  read: (after: Cursor | null) => Promise<TracePage>,
+  { start, pagesMax, isReached }: Extent,
+): Promise<string | null> {
+  let after = start;
+  let wasReached = false;
+  for (let pages = 0; pages < pagesMax; pages += 1) {
+    let page: TracePage;
+    try {
+      page = await read(after);
+    } catch (error) {
+      if (!(error instanceof RequestError)) throw error;
+      return failureOf(error);
+    }
+    if (wasReached && page.isFresh) break;
+    // A load balancer may answer from any node.
+    if (!traces.take(Buffer.from(page.line).toString(), id)) return INDIRECT;
+    if (!page.hasMore || wasReached) break;
+    const record = traces.records.find(({ nodeId }) => nodeId === id);
+    wasReached = record !== undefined && isReached?.(record) === true;
+    after = page;
+  }
+  return null;
+}
+
+function failureOf({ code, message, attempts }: RequestError): string {
+  if (code === "timeout") return UNAVAILABLE.silent;
+  if (code === "unreachable") return UNAVAILABLE.unreachable;
+  return visibleText(attempts.at(-1)?.error.message ?? message).replace(/\.$/u, "");
+}

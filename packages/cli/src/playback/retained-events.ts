@@ -1,0 +1,116 @@
+import type { NodeId } from "@quorate/wire";
+import type { ShadowState } from "./shadow-state.ts";
+import type { Exchanged, Message, TraceEvent } from "./trace-event.ts";
+
+/** About thirty ordinary elections, or a minute without a quorum. */
+const ELECTION_EVENTS_MAX = 1000;
+/** Enough for the traces of busy nodes to overlap, although they are read at different times. */
+const WRITE_EVENTS_MAX = 4000;
+/** How many of a new leader's probes for a matching entry are retained, per follower. */
+const PROBES_MAX = 3;
+
+/** The events of one node that an episode may need. The oldest are evicted. */
+export class RetainedEvents {
+  elections: TraceEvent[] = [];
+  writes: TraceEvent[] = [];
+  /** Which of the first messages of `#term` were already retained. */
+  readonly #seen = new Map<string, Set<number>>();
+  /** The highest commit or match index exchanged with each peer in `#term`. */
+  readonly #reached = new Map<NodeId, number>();
+  #term = 0;
+
+  addToElection(event: TraceEvent): void {
+    this.elections.push(event);
+    if (this.elections.length > 2 * ELECTION_EVENTS_MAX) {
+      this.elections = this.elections.slice(-ELECTION_EVENTS_MAX);
+    }
+  }
+
+  addToWrites(event: TraceEvent): void {
+    const { writes } = this;
+    // Of proposals that arrive together, only the last is offered for playback.
+    if (event.fact.kind === "propose" && writes.at(-1)?.fact.kind === "propose") writes.pop();
+    writes.push(event);
+    if (writes.length > 2 * WRITE_EVENTS_MAX) this.writes = writes.slice(-WRITE_EVENTS_MAX);
+  }
+
+  /** The leader of `term` outlived these attempts to replace it, so they belong to no election. */
+  dropCampaigns(term: number, beforeMs: number): void {
+    const isStale = (event: TraceEvent): boolean => event.term > term && event.atMs < beforeMs;
+    const recent = this.elections.slice(-64);
+    if (recent.some(isStale)) this.elections = this.elections.filter((event) => !isStale(event));
+  }
+
+  /** The term of the election that a message belongs to; null if it is routine. */
+  electionOf({ kind, peer, message }: Exchanged, state: ShadowState): number | null {
+    this.#enter(state.term);
+    switch (message.type) {
+      case "PreVote":
+      case "RequestVote":
+      case "RequestVoteReply":
+        return message.term;
+      case "PreVoteReply":
+        return message.preVoteTerm;
+      case "TimeoutNow":
+        return message.term + 1;
+      case "AppendEntries":
+      case "AppendEntriesReply":
+        return message.term === state.term && this.#isOpening(`${kind} ${peer}`, message, state)
+          ? message.term
+          : null;
+      default:
+        return null;
+    }
+  }
+
+  /** Whether a message carries entries, or news of a higher match or commit index. */
+  advancesWrites({ peer, message }: Exchanged, state: ShadowState): boolean {
+    if (message.term !== state.term) return false;
+    let index: number;
+    if (message.type === "AppendEntries") {
+      if (!state.log.has(message.lastIndex, message.lastTerm)) return false;
+      index = Math.min(message.leaderCommit, message.lastIndex);
+    } else if (message.type === "AppendEntriesReply" && message.success) {
+      index = message.matchIndex;
+    } else {
+      return false;
+    }
+    const key = `${message.type} ${peer}`;
+    const isNews = index > (this.#reached.get(key) ?? 0);
+    if (isNews) this.#reached.set(key, index);
+    return isNews || (message.type === "AppendEntries" && message.lastIndex > message.prevLogIndex);
+  }
+
+  /** After a gap, nothing is known about the messages in between. */
+  restart(): void {
+    this.#term = -1;
+  }
+
+  /** The sender and the receiver both apply this rule, so that they retain the same messages. */
+  #isOpening(link: string, message: Message, { noopIndex }: ShadowState): boolean {
+    if (message.type === "AppendEntries") {
+      const isFirst = this.#isNew(`first ${link}`, 0, 1);
+      // A trace that starts in the middle of a term has missed the first one.
+      if (message.prevLogTerm === message.term) return false;
+      const hasNoop = message.lastTerm === message.term;
+      return (hasNoop && this.#isNew(`noop ${link}`, message.prevLogIndex, PROBES_MAX)) || isFirst;
+    }
+    if (message.type !== "AppendEntriesReply") return false;
+    if (!message.success) return this.#isNew(`no ${link}`, message.prevLogIndex, PROBES_MAX);
+    return noopIndex !== null && message.matchIndex >= noopIndex && this.#isNew(link, 0, 1);
+  }
+
+  #isNew(kind: string, variant: number, max: number): boolean {
+    const variants = this.#seen.get(kind) ?? new Set();
+    if (variants.size >= max || variants.has(variant)) return false;
+    this.#seen.set(kind, variants.add(variant));
+    return true;
+  }
+
+  #enter(term: number): void {
+    if (term === this.#term) return;
+    this.#term = term;
+    this.#seen.clear();
+    this.#reached.clear();
+  }
+}

@@ -1,0 +1,113 @@
+import type { AppendEntries, Configuration, NodeId, RaftMessage } from "@quorate/wire";
+import type { NodeSnapshot } from "./episode.ts";
+
+/** An AppendEntries without its entries. */
+export interface Append extends Omit<AppendEntries, "entries"> {
+  readonly lastIndex: number;
+  readonly lastTerm: number;
+  /** The index of its last entry that is a command; null if it carries none. */
+  readonly lastCommand: number | null;
+}
+
+export type Message = Exclude<RaftMessage, AppendEntries> | Append;
+
+export interface Exchanged {
+  readonly kind: "send" | "receive";
+  readonly peer: NodeId;
+  readonly message: Message;
+  /** Why this node refused or ignored a request for a vote, if its trace leaves no doubt. */
+  readonly reason: string | null;
+  /** This node had seen the peer's process exit, and had not heard from it since. */
+  readonly isPeerDown: boolean;
+}
+
+/** A change of role, or another turn in an election. */
+export interface Turn {
+  readonly kind: "turn";
+  readonly turn: "lostLeader" | "preVote" | "candidate" | "won" | "committed" | "other";
+  readonly sentence: string;
+}
+
+export type Fact =
+  | Exchanged
+  | Turn
+  | { readonly kind: "propose"; readonly index: number; readonly bytes: number }
+  | { readonly kind: "persisted"; readonly index: number }
+  /** `holders`: on a leader, the voters that are known to have stored up to each index. */
+  | {
+      readonly kind: "apply";
+      readonly firstIndex: number;
+      readonly index: number;
+      readonly holders: readonly (readonly [NodeId, number])[];
+    };
+
+/** Something that one node's trace shows. */
+export interface TraceEvent<Shown extends Fact = Fact> {
+  readonly nodeId: NodeId;
+  /** On that node's wall clock. */
+  readonly atMs: number;
+  /** The term that it belongs to. For a pre-vote, that is the proposed term. */
+  readonly term: number;
+  readonly fact: Shown;
+  readonly before: NodeSnapshot;
+  readonly after: NodeSnapshot;
+  readonly configuration: Configuration;
+}
+
+/** An unbroken part of a trace. */
+export interface Span {
+  readonly fromTerm: number;
+  fromMs: number | null;
+  toTerm: number;
+  toMs: number;
+}
+
+/** What is retained of one node's trace. Events are in the order in which they happened. */
+export interface NodeRecord {
+  readonly nodeId: NodeId;
+  readonly elections: readonly TraceEvent[];
+  readonly writes: readonly TraceEvent[];
+  readonly spans: readonly Span[];
+}
+
+/** The traces of a cluster. */
+export interface Traces {
+  readonly records: readonly NodeRecord[];
+  /** Why a node's trace could not be read, as a clause. */
+  readonly problems: ReadonlyMap<NodeId, string>;
+}
+
+export function withoutEntries(message: RaftMessage): Message {
+  if (message.type !== "AppendEntries") return message;
+  const { type, term, leaderId, prevLogIndex, prevLogTerm, leaderCommit, round, entries } = message;
+  return {
+    type,
+    term,
+    leaderId,
+    prevLogIndex,
+    prevLogTerm,
+    leaderCommit,
+    round,
+    lastIndex: prevLogIndex + entries.length,
+    lastTerm: entries.at(-1)?.term ?? prevLogTerm,
+    lastCommand: entries.findLast(({ kind }) => kind === "command")?.index ?? null,
+  };
+}
+
+export function isExchange(event: TraceEvent): event is TraceEvent<Exchanged> {
+  return event.fact.kind === "send" || event.fact.kind === "receive";
+}
+
+export function isTurn({ fact }: TraceEvent, turn: Turn["turn"]): boolean {
+  return fact.kind === "turn" && fact.turn === turn;
+}
+
+export function endsOf({ nodeId, fact }: TraceEvent<Exchanged>): { from: NodeId; to: NodeId } {
+  return fact.kind === "send" ? { from: nodeId, to: fact.peer } : { from: fact.peer, to: nodeId };
+}
+
+/** Equal for the send and the receipt of a message. Retries have the same key too. */
+export function keyOf(event: TraceEvent<Exchanged>): string {
+  const { from, to } = endsOf(event);
+  return `${from} ${to} ${JSON.stringify(event.fact.message)}`;
+}

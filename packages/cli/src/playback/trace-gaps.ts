@@ -1,0 +1,69 @@
+import type { NodeId } from "@quorate/wire";
+import type { Ordered } from "./causal-order.ts";
+import type { Episode, Gap } from "./episode.ts";
+import type { Span, Traces } from "./trace-event.ts";
+
+/** A trace may be this much older or younger than an episode's ends, and still count as whole. */
+const SLACK_MS = 15;
+
+/** Tells whose traces cover an episode. */
+export class Coverage {
+  readonly #traces: Traces;
+  readonly #kind: Episode["kind"];
+  readonly #order: readonly Ordered[];
+  readonly #shifts: ReadonlyMap<NodeId, number>;
+
+  constructor(
+    traces: Traces,
+    kind: Episode["kind"],
+    order: readonly Ordered[],
+    shifts: ReadonlyMap<NodeId, number>,
+  ) {
+    this.#traces = traces;
+    this.#kind = kind;
+    this.#order = order;
+    this.#shifts = shifts;
+  }
+
+  /** Whether the trace of `id` is unbroken between two times on the common clock. */
+  covers(id: NodeId, fromMs: number, toMs: number): boolean {
+    const shift = this.#shifts.get(id) ?? 0;
+    return this.#spansOf(id).some(
+      (span) => (span.fromMs ?? 0) + shift <= fromMs && span.toMs + shift >= toMs,
+    );
+  }
+
+  gapsOf(nodes: readonly NodeId[]): Gap[] {
+    return nodes.flatMap((nodeId) => {
+      const predicate = this.#shortfallOf(nodeId);
+      return predicate === null ? [] : [{ nodeId, text: `${nodeId}'s trace ${predicate}.` }];
+    });
+  }
+
+  #shortfallOf(id: NodeId): string | null {
+    const [fromMs = 0, toMs = 0] = [this.#order[0]?.atMs, this.#order.at(-1)?.atMs];
+    const tookPart = this.#order.some(({ event }) => event.nodeId === id);
+    if (this.covers(id, fromMs + SLACK_MS, toMs - SLACK_MS)) {
+      if (tookPart) return null;
+      if (this.covers(id, fromMs, toMs + SLACK_MS)) return `shows nothing of this ${this.#kind}`;
+    }
+    return this.#lackOf(id, tookPart, toMs);
+  }
+
+  #lackOf(id: NodeId, tookPart: boolean, toMs: number): string {
+    const episode = `this ${this.#kind}`;
+    const problem = this.#traces.problems.get(id);
+    const because = problem === undefined ? "" : `: ${problem}`;
+    const spans = this.#spansOf(id);
+    if (tookPart) return `covers only a part of ${episode}${because}`;
+    if (problem !== undefined || spans.length === 0) return `is missing${because}`;
+    const lastMs = (spans.at(-1)?.toMs ?? 0) + (this.#shifts.get(id) ?? 0);
+    return lastMs < toMs + SLACK_MS
+      ? `is missing: it ends before ${episode}`
+      : `is missing for ${episode}: the node was not running, or has overwritten that part`;
+  }
+
+  #spansOf(id: NodeId): readonly Span[] {
+    return this.#traces.records.find(({ nodeId }) => nodeId === id)?.spans ?? [];
+  }
+}

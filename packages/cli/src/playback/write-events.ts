@@ -1,0 +1,116 @@
+import type { NodeId } from "@quorate/wire";
+import type { Lanes } from "./causal-order.ts";
+import type { Exchanged, Message, NodeRecord, TraceEvent } from "./trace-event.ts";
+import { isExchange, keyOf } from "./trace-event.ts";
+
+/** Traces are read at slightly different times, so the very last write may be in only one. */
+const CHOICE_MS = 500;
+
+/** A command in the log. */
+export interface Write {
+  readonly index: number;
+  readonly term: number;
+  readonly leaderId: NodeId;
+  /** On the clock of the node that shows it. */
+  readonly atMs: number;
+}
+
+/** Of the last writes, the latest one that the most traces follow to its end. */
+export function latestWrite(records: readonly NodeRecord[], untilMs: number): Write | null {
+  const lists = records.map(({ writes }) =>
+    writes.flatMap(writeOf).filter(({ atMs }) => atMs <= untilMs),
+  );
+  const term = Math.max(0, ...lists.map((writes) => writes.at(-1)?.term ?? 0));
+  const [own, ...others] = [
+    ...lists.filter((writes, at) => writes.at(-1)?.leaderId === records[at]?.nodeId),
+    ...lists.toSorted((a, b) => (b.at(-1)?.index ?? 0) - (a.at(-1)?.index ?? 0)),
+  ].filter((writes) => writes.at(-1)?.term === term);
+  const last = own?.at(-1);
+  if (own === undefined || last === undefined) return null;
+  const ranges = records.map(({ writes }) => appliedRange(writes, term));
+  const scoreOf = ({ index }: Write): number =>
+    ranges.filter(([first, end]) => first < index && index <= end).length;
+  // A leader's trace may end before its last writes.
+  const newest = others
+    .flatMap((writes) => writes.at(-1) ?? [])
+    .filter((one) => one.index > last.index);
+  return [...own, ...newest.filter((one) => one.atMs > last.atMs + CHOICE_MS)]
+    .filter(
+      (write, _, all) => write.term === term && write.atMs >= (all.at(-1)?.atMs ?? 0) - CHOICE_MS,
+    )
+    .reduce((best, write) => (scoreOf(write) >= scoreOf(best) ? write : best));
+}
+
+function writeOf({ nodeId, term, atMs, fact }: TraceEvent): Write[] {
+  if (fact.kind === "propose") return [{ index: fact.index, term, leaderId: nodeId, atMs }];
+  if (fact.kind !== "receive" || fact.message.type !== "AppendEntries") return [];
+  const { lastCommand: index, prevLogTerm } = fact.message;
+  // A new leader also sends the commands of earlier terms.
+  return index === null || prevLogTerm < term ? [] : [{ index, term, leaderId: fact.peer, atMs }];
+}
+
+/** The entries that a node's retained events show from their arrival to their application. */
+function appliedRange(writes: readonly TraceEvent[], term: number): [after: number, last: number] {
+  const first = writes.find((event) => event.term === term);
+  const last = writes.findLast((event) => event.term === term && event.fact.kind === "apply");
+  return [first?.before.lastIndex ?? 0, last?.fact.kind === "apply" ? last.fact.index : 0];
+}
+
+export function carries(message: Message, index: number): boolean {
+  return (
+    message.type === "AppendEntries" && message.prevLogIndex < index && index <= message.lastIndex
+  );
+}
+
+/** The events of each node that concern one write. */
+export function lanesOf(records: readonly NodeRecord[], { index, term, leaderId }: Write): Lanes {
+  const all = new Map(
+    records.map(({ nodeId, writes }) => [nodeId, writes.filter((event) => event.term === term)]),
+  );
+  const chosen = new Set<TraceEvent | undefined>();
+  /** The first such message that arrived, or else the first that was sent. */
+  const choose = (from: NodeId, to: NodeId, fits: (message: Message) => boolean): void => {
+    const ends = (id: NodeId, kind: Exchanged["kind"], peer: NodeId): TraceEvent<Exchanged>[] =>
+      (all.get(id) ?? [])
+        .filter(isExchange)
+        .filter(({ fact }) => fact.kind === kind && fact.peer === peer && fits(fact.message));
+    const [receipt] = ends(to, "receive", from);
+    const key = receipt === undefined ? undefined : keyOf(receipt);
+    chosen.add(receipt);
+    chosen.add(ends(from, "send", to).find((send) => key === undefined || keyOf(send) === key));
+  };
+  const peers = (all.get(leaderId) ?? []).filter(isExchange).map(({ fact }) => fact.peer);
+  for (const id of new Set([...all.keys(), ...peers])) {
+    const events = all.get(id) ?? [];
+    const arrival = events.findIndex(({ fact }) =>
+      fact.kind === "propose"
+        ? fact.index === index
+        : fact.kind === "receive" && carries(fact.message, index),
+    );
+    // Only a node that is seen to get the entry is followed further.
+    const later = arrival < 0 ? [] : events.slice(arrival);
+    chosen.add(later.find(({ fact }) => fact.kind === "persisted" && fact.index >= index));
+    chosen.add(
+      events.find(
+        ({ fact }) => fact.kind === "apply" && fact.firstIndex <= index && index <= fact.index,
+      ),
+    );
+    if (id === leaderId) {
+      chosen.add(later[0]);
+      continue;
+    }
+    choose(leaderId, id, (message) => carries(message, index));
+    choose(
+      id,
+      leaderId,
+      (reply) => reply.type === "AppendEntriesReply" && reply.matchIndex >= index,
+    );
+    if (arrival < 0) continue;
+    choose(
+      leaderId,
+      id,
+      (one) => one.type === "AppendEntries" && Math.min(one.leaderCommit, one.lastIndex) >= index,
+    );
+  }
+  return new Map([...all].map(([id, events]) => [id, events.filter((one) => chosen.has(one))]));
+}
