@@ -41,8 +41,8 @@ export function driven(options: Partial<DashboardOptions> = {}) {
 }
 
 /** n2 led, died, and n4 has taken over. */
-export function afterFailover() {
-  const all = driven();
+export function afterFailover(options: Partial<DashboardOptions> = {}) {
+  const all = driven(options);
   const { cluster } = all;
   cluster.pass(12_000);
   cluster.refuse("n2");

@@ -53,6 +53,6 @@ export function slowMotionLines(
 }
 
 function motionText(playback: Playback): string {
-  if (hasEnded(playback)) return "■ ended";
-  return `${playback.motion === "playing" ? "► slow motion" : "‖ paused"} ×${playback.speed}`;
+  if (hasEnded(playback)) return "■ replay ended";
+  return `${playback.motion === "playing" ? "► slow motion" : "‖ replay paused"} ×${playback.speed}`;
 }

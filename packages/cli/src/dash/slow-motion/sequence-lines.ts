@@ -162,11 +162,20 @@ export function sequenceLines(
   const even = Math.floor(available / Math.max(1, lanes.length));
   const pitch = hasSentences ? LANE_COLUMNS.wanted : Math.min(LANE_COLUMNS.max, even);
   const layout = { lanes, pitch, columns: hasSentences ? pitch * lanes.length : available };
-  const rows = steps.flatMap((step, at) =>
-    stepRows(layout, step).map((row, part) => ({ row, at, step: part === 0 ? step.step : null })),
-  );
   const head = headRows(layout).map((row) => " ".repeat(GUTTER) + row.painted(paint));
   const count = Math.max(1, size.rows - head.length);
+  const drawn = steps.map((step) => stepRows(layout, step));
+  const isSpaced = drawn.flat().length + steps.length <= count;
+  const empty = { row: lifelines(layout), at: -1, step: null };
+  const rows = drawn.flatMap((parts, at) => [
+    ...(isSpaced ? [empty] : []),
+    ...parts.map((row, part) => ({
+      row,
+      at,
+      step: part === 0 ? (episode.steps[at] ?? null) : null,
+    })),
+  ]);
+  while (rows.length < count) rows.push(empty);
   const middle = rows.findIndex(({ at }) => at === current) - Math.floor((count - 1) / 2);
   const first = Math.max(0, Math.min(middle, rows.length - count));
   const body = rows.slice(first, first + count).map(({ row, at, step }) => {

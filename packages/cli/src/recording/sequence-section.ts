@@ -1,0 +1,186 @@
+import { printable, truncate } from "../dash/format.ts";
+import {
+  arrowText,
+  type Lane,
+  offsetText,
+  roleText,
+  sequenceOf,
+  type SequenceStep,
+} from "../dash/slow-motion/sequence.ts";
+import { wrapWords } from "../dash/screens/sentences.ts";
+import { escapeMarkup } from "../dash/svg.ts";
+import type { Episode, NodeSnapshot } from "../playback/episode.ts";
+import { formatDuration } from "../shell/durations.ts";
+
+/** Bounds on the page's size. Nine nodes need about 60 steps for an election without a split vote. */
+const ELECTIONS_MAX = 8;
+const STEPS_MAX = 150;
+
+/** In pixels. `character` is the average width of one, which SVG cannot measure in advance. */
+const SIZE = {
+  width: 972,
+  gutter: 76,
+  head: 58,
+  line: 15,
+  badge: 24,
+  arrow: 30,
+  character: 6.1,
+} as const;
+const LANES_WIDTH = { min: 400, max: 600, each: 104 } as const;
+
+/** From the Okabe-Ito palette, darkened where it is used for text. */
+const VERDICT_COLOURS = {
+  request: "#33404f",
+  granted: "#007a59",
+  refused: "#c24e00",
+  lost: "#7a828c",
+} as const;
+const ROLE_COLOURS = {
+  leader: "#7fd6b8",
+  candidate: "#f5c869",
+  preCandidate: "#fbe6b8",
+  follower: "#d6e9f5",
+} as const;
+
+/**
+ * The report's sequence diagrams: the last elections and the last write among `episodes`, which are
+ * oldest first. Only the last of each kind is unfolded.
+ */
+export function sequenceSection(episodes: readonly Episode[], startMs: number): string {
+  const elections = episodes.filter(({ kind }) => kind === "election");
+  const write = episodes.findLast(({ kind }) => kind === "write");
+  const shown = [...elections.slice(-ELECTIONS_MAX), ...(write === undefined ? [] : [write])];
+  const notes = [
+    elections.length === 0 ? "The traces contain no election." : "",
+    elections.length >= ELECTIONS_MAX ? `Only the last ${ELECTIONS_MAX} elections are drawn.` : "",
+    write === undefined ? "The traces contain no write." : "",
+    shown.length === 0
+      ? ""
+      : "Time runs downwards. ✓ marks a granted request, ✗ a refused one, and a dashed arrow a lost message.",
+  ];
+  const figures = shown.map((episode) => {
+    const offsetMs = episode.atMs - startMs;
+    const when = offsetMs < 0 ? "before the recording" : `after ${formatDuration(offsetMs)}`;
+    const isOpen = episode === write || episode === elections.at(-1);
+    const omitted = episode.steps.length - STEPS_MAX;
+    const texts = [
+      ...episode.gaps.map(({ text }) => text),
+      ...(omitted > 0 ? [`The first ${omitted} steps are not drawn.`] : []),
+    ];
+    return `<details${isOpen ? " open" : ""}><summary><b>${escaped(episode.title)}</b>, ${when}</summary>${texts.map((text) => `<p>${escaped(text)}</p>`).join("")}${sequenceSvg(episode)}</details>`;
+  });
+  return `<h2>Message by message</h2>\n<p>${notes.filter((note) => note !== "").join(" ")}</p>\n${figures.join("\n")}`;
+}
+
+function escaped(text: string): string {
+  return escapeMarkup(printable(text));
+}
+
+interface Layout {
+  /** The distance between two lanes. */
+  readonly pitch: number;
+  /** Where the sentences start. */
+  readonly textX: number;
+}
+
+function laneX({ pitch }: Layout, lane: number): number {
+  return Math.round(SIZE.gutter + pitch * (lane + 0.5));
+}
+
+function sequenceSvg(episode: Episode): string {
+  const { lanes, steps } = sequenceOf(episode);
+  const width = Math.max(
+    LANES_WIDTH.min,
+    Math.min(LANES_WIDTH.max, lanes.length * LANES_WIDTH.each),
+  );
+  const layout = { pitch: width / lanes.length, textX: SIZE.gutter + width + 16 };
+  const first = Math.max(0, steps.length - STEPS_MAX);
+  const [stripes, marks]: [string[], string[]] = [[], []];
+  let top: number = SIZE.head;
+  for (const [at, step] of [...steps.entries()].slice(first)) {
+    const { markup, height } = stepMarkup(layout, step, at + 1, top);
+    if (at % 2 === 0) stripes.push(`M0 ${top}h${SIZE.width}v${height}H0z`);
+    marks.push(markup);
+    top += height;
+  }
+  const heads = lanes.map((lane, at) =>
+    laneMarkup(layout, first === 0 ? lane : { ...lane, first: null }, at, top),
+  );
+  return `<svg viewBox="0 0 ${SIZE.width} ${top}" font-size="12" fill="#1d232b"><title>${escaped(episode.title)}</title><path d="${stripes.join("")}" fill="#f5f7fa"/>${heads.join("")}\n${marks.join("\n")}</svg>`;
+}
+
+function laneMarkup(
+  layout: Layout,
+  { name, first, isTraced }: Lane,
+  at: number,
+  bottom: number,
+): string {
+  const x = laneX(layout, at);
+  const shortName = truncate(name, Math.floor(layout.pitch / 8.5));
+  const lifeline = `<path d="M${x} 48V${bottom}" stroke="#b8c0ca"${isTraced ? "" : ' stroke-dasharray="2 4"'}/>`;
+  const title = `<text x="${x}" y="20" text-anchor="middle" font-size="14" font-weight="bold">${escaped(shortName)}</text>`;
+  const missing = isTraced
+    ? ""
+    : `<text x="${x}" y="42" text-anchor="middle" fill="${VERDICT_COLOURS.lost}">no trace</text>`;
+  return lifeline + title + (first === null ? missing : badge(x, 26, first, layout.pitch - 2));
+}
+
+function badge(x: number, top: number, state: NodeSnapshot, widthMax = Infinity): string {
+  const text = roleText(state);
+  const wanted = Math.round(text.length * SIZE.character) + 12;
+  const width = Math.min(wanted, Math.floor(widthMax));
+  const squeezed =
+    width < wanted ? ` textLength="${width - 6}" lengthAdjust="spacingAndGlyphs"` : "";
+  return `<rect x="${x - width / 2}" y="${top + 3}" width="${width}" height="18" rx="9" fill="${ROLE_COLOURS[state.role]}"/><text x="${x}" y="${top + 16}" text-anchor="middle" font-size="11"${squeezed}>${escaped(text)}</text>`;
+}
+
+/** The sender's new role is drawn above its message, and the other nodes' below it. */
+function stepMarkup(
+  layout: Layout,
+  { step, arrow, changes, lane }: SequenceStep,
+  number: number,
+  top: number,
+): { readonly markup: string; readonly height: number } {
+  const parts: string[] = [];
+  let y = top;
+  const addBadges = (shown: typeof changes): void => {
+    const widthMax = shown.length > 1 ? layout.pitch - 2 : Infinity;
+    parts.push(
+      ...shown.map((change) => badge(laneX(layout, change.lane), y, change.state, widthMax)),
+    );
+    if (shown.length > 0) y += SIZE.badge;
+  };
+  addBadges(changes.filter((change) => change.lane === arrow?.from));
+  if (arrow !== null) {
+    parts.push(arrowMarkup(layout, arrow, y + SIZE.arrow - 9));
+    y += SIZE.arrow;
+  }
+  addBadges(changes.filter((change) => change.lane !== arrow?.from));
+  if (y === top && lane >= 0) {
+    parts.push(`<circle cx="${laneX(layout, lane)}" cy="${top + 12}" r="4"/>`);
+  }
+  const columns = Math.floor((SIZE.width - layout.textX) / SIZE.character);
+  const lines = wrapWords([printable(step.sentence)], { columns, rows: Infinity });
+  const spans = lines.map(
+    (line, row) =>
+      `<tspan x="${layout.textX}" y="${top + 16 + row * SIZE.line}">${escapeMarkup(line)} </tspan>`,
+  );
+  const gutter = `<text x="22" y="${top + 16}" text-anchor="end" font-weight="bold">${number}</text><text x="${SIZE.gutter}" y="${top + 16}" text-anchor="end" font-size="10" fill="#66717f">${offsetText(step)}</text>`;
+  return {
+    markup: `${gutter}${parts.join("")}<text>${spans.join("")}</text>`,
+    height: Math.max(y - top, lines.length * SIZE.line + 9),
+  };
+}
+
+function arrowMarkup(layout: Layout, arrow: NonNullable<SequenceStep["arrow"]>, y: number): string {
+  const [from, to] = [laneX(layout, arrow.from), laneX(layout, arrow.to)];
+  const direction = Math.sign(to - from);
+  const colour = VERDICT_COLOURS[arrow.verdict];
+  const short = to - 16 * direction;
+  const line =
+    arrow.verdict === "lost"
+      ? `<path d="M${from} ${y}H${short}" stroke="${colour}" stroke-width="1.4" stroke-dasharray="4 3"/><path d="M${short - 4} ${y - 4}l8 8m0-8l-8 8" stroke="${colour}" stroke-width="1.8"/>`
+      : `<path d="M${from} ${y}H${to}m${-7 * direction} -4l${7 * direction} 4l${-7 * direction} 4" fill="none" stroke="${colour}" stroke-width="1.4"/>`;
+  // The white outline keeps the label legible where it crosses a lifeline.
+  return `${line}<text x="${(from + to) / 2}" y="${y - 6}" text-anchor="middle" font-size="11" fill="${colour}" stroke="#fff" stroke-width="3" paint-order="stroke">${escapeMarkup(arrowText(arrow))}</text>`;
+}

@@ -1,0 +1,146 @@
+process.env["TZ"] = "UTC";
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { DashboardOptions } from "../../src/dash/dashboard-options.ts";
+import { widthOf } from "../../src/dash/format.ts";
+import { frameLines } from "../../src/dash/screens/frame.ts";
+import { episodeScene } from "../../src/dash/slow-motion/episode-scene.ts";
+import type { Episode } from "../../src/playback/episode.ts";
+import { sequenceSection } from "../../src/recording/sequence-section.ts";
+import { afterFailover, driven } from "./driven.ts";
+import { ELECTION, withHostileText, WRITE } from "./sample-episodes.ts";
+import { NOON } from "./synthetic.ts";
+
+/** A dashboard after a failover, whose traces hold `episodes`. */
+function withEpisodes(
+  episodes: readonly Episode[] = [ELECTION, WRITE],
+  options: Partial<DashboardOptions> = {},
+) {
+  const find = (kind: Episode["kind"], atMs: number) =>
+    Promise.resolve(
+      episodes.findLast((one) => one.kind === kind && one.atMs <= atMs) ?? `No ${kind} yet.`,
+    );
+  const all = afterFailover({ episodes: { find }, ...options });
+  const { dashboard } = all;
+  const after = async (...keys: string[]): Promise<string> => {
+    for (const key of keys) {
+      all.press(key);
+      await dashboard.player.loaded;
+    }
+    return all.screen();
+  };
+  /** The current step's number after `ms`, in frames of a tenth of a second. */
+  const stepAfter = (ms: number): number => {
+    for (let passed = 0; passed < ms; passed += 100) dashboard.player.animate(100);
+    return (dashboard.ui.playback?.step ?? NaN) + 1;
+  };
+  const at = (columns: number, rows: number, ascii = false) =>
+    frameLines(dashboard.model(), { columns, rows }, { colours: "none", ascii });
+  return { ...all, after, stepAfter, at };
+}
+
+test("an election is offered until it has been replayed, and the first leader seen is not one", async () => {
+  assert.doesNotMatch(driven().screen(), /e replays/u);
+  const { after } = withEpisodes();
+  assert.match(await after(), /n4 won term 8: e replays the election/u);
+  assert.doesNotMatch(await after("e", "escape"), /e replays|Step 1/u);
+});
+
+test("slow motion plays, pauses, steps, changes speed, ends and restarts", async () => {
+  const { after, stepAfter } = withEpisodes();
+  assert.match(await after("e"), /Step 1 of 7[^]*loses its connection[^]*trace is missing/u);
+  assert.equal(stepAfter(2500), 2);
+  assert.match(await after("space"), /paused/u);
+  assert.equal(stepAfter(9000), 2);
+  await after("right", "right", "left");
+  assert.equal(stepAfter(9000), 3);
+  assert.match(await after("+", "+", "space"), /slow motion ×4/u);
+  assert.equal(stepAfter(1400), 6);
+  assert.equal(stepAfter(9000), 7);
+  assert.match(await after(), /ended/u);
+  assert.match(await after("0", "-"), /×2[^]*Step 1 of 7/u);
+  assert.match(await after("W"), /client[^]*Step 1 of 4/u);
+});
+
+test("the replay is of the displayed moment, also when read-only, and says if there is none", async () => {
+  const { after } = withEpisodes(undefined, { readOnly: true });
+  assert.match(await after("home", "e"), /No election yet/u);
+  assert.match(await after("6"), /Sequence[^]*No election yet/u);
+  assert.match(await after("]", "]"), /FROZEN[^]*n4 wins term 8/u);
+  assert.match(await after("e"), /FROZEN[^]*slow motion/u);
+});
+
+test("traces that arrive late interrupt neither a prompt nor another page", async () => {
+  const { press, dashboard } = withEpisodes();
+  press("e", "w");
+  await dashboard.player.loaded;
+  assert.equal(dashboard.ui.mode, "write");
+  press("escape", "e", "3");
+  await dashboard.player.loaded;
+  assert.deepEqual(
+    [dashboard.ui.mode, dashboard.ui.page, dashboard.ui.message],
+    ["browse", "events", null],
+  );
+});
+
+test("a message changes its receiver only on arrival, and a node without a trace has no state", () => {
+  const nodeAt = (progress: number, id: string) =>
+    episodeScene(ELECTION, 6, progress).nodes.find((node) => node.id === id);
+  assert.deepEqual([nodeAt(0.5, "n4")?.role, nodeAt(1, "n4")?.role], ["candidate", "leader"]);
+  const { role, term, lastIndex, note } = nodeAt(1, "n2") ?? {};
+  assert.deepEqual([role, term, lastIndex, note], ["unknown", null, null, "no trace"]);
+});
+
+test("the sequence page tells requests, refusals and losses apart, and follows the marked step", async () => {
+  const { after, at } = withEpisodes();
+  await after("6", "down", "down");
+  const text = at(80, 24, true).join("\n");
+  assert.match(text, /<-+ PreVote T8 -+\+/u);
+  assert.match(text, /> +3 .* :x-* PreVote T8 \(lost\) /u);
+  assert.match(text, /\+-+ x has a leader -+>/u);
+  assert.match(text, /no trace[^]*\[pre-candidate T7\]/u);
+  assert.doesNotMatch(text, /\?(?! help)/u);
+  await after("pagedown");
+  assert.match(at(60, 15).join("\n"), /▸ +7 /u);
+  assert.match(await after("enter"), /slow motion[^]*Step 7 of 7/u);
+  assert.match(await after("W", "6"), /client +n1 +n2 +n3/u);
+});
+
+test("both pages fit every size, state the sentence and the gap, and print no control character", async () => {
+  const { after, at } = withEpisodes();
+  const hostile = withEpisodes([withHostileText(ELECTION)]);
+  for (const keys of [["e", "right", "right", "right"], ["6"]]) {
+    await Promise.all([after(...keys), hostile.after(...keys)]);
+    for (const [columns, rows] of [
+      [40, 8],
+      [60, 15],
+      [80, 24],
+      [120, 40],
+      [200, 60],
+    ] as const) {
+      const lines = at(columns, rows);
+      assert.equal(lines.length, rows);
+      assert.ok(lines.every((line) => widthOf(line) <= columns));
+      assert.match(lines.join("\n"), /n1 refuses[^]*trace is missing/u);
+      assert.ok(!hostile.at(columns, rows).join("").includes("\u001B"));
+    }
+  }
+});
+
+test("the demo load is refused on a cluster that was not started here", () => {
+  const { ui } = driven().press("l");
+  assert.equal(ui.isLoadRunning, false);
+  assert.match(ui.message?.text ?? "", /only on a cluster started on this machine/u);
+});
+
+test("the report draws a bounded number of elections and one write, with all text escaped", () => {
+  const html = sequenceSection([...Array.from({ length: 30 }, () => ELECTION), WRITE, WRITE], NOON);
+  assert.equal(html.match(/<svg/gu)?.length, 9);
+  assert.match(
+    html,
+    /Only the last 8 elections[^]*trace is missing[^]*✗ has a leader[^]*>client</u,
+  );
+  assert.doesNotMatch(sequenceSection([withHostileText(ELECTION)], NOON), /<script/u);
+  assert.match(sequenceSection([], NOON), /no election.*no write/u);
+});

@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { until } from "../../../node/test/harness/eventually.ts";
+import { connect } from "../../src/connect.ts";
+import { LocalQuorate, PROGRAM } from "./local-quorate.ts";
+import { HAS_TMUX, Tmux } from "./tmux.ts";
+
+const skip = HAS_TMUX ? false : "tmux is not installed: no terminal to draw on";
+
+test(
+  "dash: the demo load survives a failover, and its keys go when it stops or the dashboard quits",
+  { skip },
+  async (context) => {
+    const quorate = await LocalQuorate.prepare(context);
+    await quorate.up();
+    await using client = connect({
+      endpoints: [0, 1, 2].map((at) => `127.0.0.1:${quorate.basePort + at}`),
+    });
+    await client.put("quorate-demo-load/01", "mine");
+    const stored = () => client.list({ prefix: "" });
+    const terminal = Tmux.start(context, [process.execPath, PROGRAM, "dash"], {
+      columns: 120,
+      rows: 40,
+      environment: { XDG_STATE_HOME: quorate.stateHome },
+    });
+    await terminal.shows(/✓ HEALTHY/u);
+    terminal.press("l");
+    await terminal.shows(/● demo load/u);
+    await until("the first keys", async () => (await stored()).count > 1);
+
+    terminal.press("X", "y");
+    await terminal.shows(/e replays/u);
+    const { revision } = await stored();
+    await until(
+      "writes through the new leader",
+      async () => (await stored()).revision > revision + 17,
+    );
+    assert.equal((await stored()).count, 17);
+
+    terminal.press("Space", "l");
+    await terminal.shows(/FROZEN[^]*demo load stopped/u);
+    await until("the keys to be deleted", async () => (await stored()).count === 1);
+
+    terminal.press("Space", "l");
+    await until("new keys", async () => (await stored()).count > 1);
+    terminal.press("q");
+    await terminal.shows(/^exit code 0$/mu);
+    assert.equal((await stored()).count, 1);
+    assert.equal(await quorate.succeed("get", "quorate-demo-load/01"), "mine\n");
+  },
+);
