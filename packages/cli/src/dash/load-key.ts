@@ -28,7 +28,7 @@ export function toggleLoad(facts: LoadFacts): Partial<UiState> {
   if (why !== null) return { message: { severity: "warning", text: why } };
   const isLoadRunning = !facts.ui.isLoadRunning;
   const text = isLoadRunning
-    ? `${LOAD_RATE} writes and ${LOAD_RATE} reads per second under ${LOAD_PREFIX}`
+    ? `up to ${LOAD_RATE} writes and reads per second under ${LOAD_PREFIX}`
     : "demo load stopped; its keys end with their lease";
   return { isLoadRunning, message: { severity: "info", text } };
 }

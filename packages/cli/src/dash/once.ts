@@ -4,9 +4,11 @@ import { printable } from "./format.ts";
 import type { DashOptions } from "./options.ts";
 import { styleOf, write } from "./output.ts";
 import { frameLines } from "./screens/frame.ts";
+import type { ScreenModel } from "./screens/overview.ts";
 import type { DashSession } from "./session.ts";
 import { episodeSentences } from "./slow-motion/sequence.ts";
 import { svgOf } from "./svg.ts";
+import { TRAFFIC_SPAN_MS, type TrafficSample } from "./traffic.ts";
 import { toAscii } from "./widgets/ascii.ts";
 
 /** How long `--once` waits for nodes that do not respond. */
@@ -14,6 +16,9 @@ const ONCE_WAIT_MS = 1_500;
 
 const ONCE_ROWS = 24;
 const PICTURE = { columns: 120, rows: 36 } as const;
+
+/** Nodes report no past traffic, so a picture's graphs need this long to be filled. */
+const SAMPLING_MS = 6_000;
 
 const EXIT_UNREACHABLE = 4;
 
@@ -33,6 +38,7 @@ export async function runOnce(session: DashSession, options: DashOptions): Promi
   const isReachable =
     !isLive || [...dashboard.cluster.links.values()].some(({ verdict }) => verdict === "live");
   if (explain !== undefined && isReachable) return await printSteps(dashboard, explain, options);
+  if (savePicture !== undefined && isLive && isReachable) await sample(dashboard, options);
   const model = dashboard.model();
   if (savePicture === undefined) {
     const columns = stdout.columns ?? positiveInteger(options.env["COLUMNS"]) ?? 80;
@@ -43,10 +49,35 @@ export async function runOnce(session: DashSession, options: DashOptions): Promi
     );
   } else {
     const rows = Math.max(PICTURE.rows, 3 * model.view.rows.length + 16);
-    const lines = trimmed(frameLines(model, { ...PICTURE, rows }, { colours: "256", ascii }));
+    const lines = trimmed(
+      frameLines(withFilledGraphs(model), { ...PICTURE, rows }, { colours: "256", ascii }),
+    );
     savePicture(svgOf(lines, PICTURE.columns, `quorate dash: ${clusterName}`));
   }
   return isReachable ? 0 : EXIT_UNREACHABLE;
+}
+
+async function sample(dashboard: Dashboard, { onProgress }: DashOptions): Promise<void> {
+  onProgress?.(`sampling the traffic for ${SAMPLING_MS / 1000} s`);
+  await until(
+    dashboard,
+    2 * SAMPLING_MS,
+    () => sampledMs(dashboard.cluster.samples) >= SAMPLING_MS,
+  );
+}
+
+/** The period for which rates are known. A rate needs two samples with a node's counters. */
+function sampledMs(samples: readonly TrafficSample[]): number {
+  const first = samples.find(({ counters }) => counters.size > 0);
+  return first === undefined ? 0 : (samples.at(-1) ?? first).atMs - first.atMs;
+}
+
+/** Shortens the graphs' time axis to the sampled period, in even seconds so that its half is round. */
+function withFilledGraphs(model: ScreenModel): ScreenModel {
+  const { view } = model;
+  const spanMs = 2000 * Math.floor(sampledMs(view.traffic.samples) / 2000);
+  if (spanMs === 0 || spanMs >= TRAFFIC_SPAN_MS - 2000) return model;
+  return { ...model, view: { ...view, traffic: { ...view.traffic, spanMs } } };
 }
 
 /** Waits for a change after which `isDone` holds, but at most `waitMs`. */

@@ -19,6 +19,8 @@ export interface DashOptions extends Pick<
   readonly once: boolean;
   /** With `once`: receives the frame as an SVG, and nothing is printed. */
   readonly savePicture?: (svg: string) => void;
+  /** With `once`: receives a note on what takes time. */
+  readonly onProgress?: (text: string) => void;
   /** With `once`: print the steps of the last election or write instead of a frame. */
   readonly explain?: Episode["kind"];
   /** Enable clicks and the scroll wheel. Default: false. */

@@ -84,6 +84,8 @@ export interface ClusterView {
     readonly readsPerSecond: number | null;
     readonly leader: NodeStatus | null;
     readonly samples: readonly TrafficSample[];
+    /** How far back the graphs reach, if less than usual. */
+    readonly spanMs?: number;
   };
   readonly timeline: Timeline;
   readonly feed: readonly FeedLine[];

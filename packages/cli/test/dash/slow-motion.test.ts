@@ -41,10 +41,10 @@ function withEpisodes(
 }
 
 test("an election is offered until it has been replayed, and the first leader seen is not one", async () => {
-  assert.doesNotMatch(driven().screen(), /e replays/u);
+  assert.doesNotMatch(driven().screen(), /won term/u);
   const { after } = withEpisodes();
   assert.match(await after(), /n4 won term 8: e replays the election/u);
-  assert.doesNotMatch(await after("e", "escape"), /e replays|Step 1/u);
+  assert.doesNotMatch(await after("e", "escape"), /won term|Step 1/u);
 });
 
 test("slow motion plays, pauses, steps, changes speed, ends and restarts", async () => {

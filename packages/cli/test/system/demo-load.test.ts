@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 
 import { until } from "../../../node/test/harness/eventually.ts";
@@ -9,7 +11,7 @@ import { HAS_TMUX, Tmux } from "./tmux.ts";
 const skip = HAS_TMUX ? false : "tmux is not installed: no terminal to draw on";
 
 test(
-  "dash: the demo load survives a failover, and its keys go when it stops or the dashboard quits",
+  "dash: the demo load survives a failover and fills a picture's graphs; its keys go when it stops or the dashboard quits",
   { skip },
   async (context) => {
     const quorate = await LocalQuorate.prepare(context);
@@ -28,15 +30,22 @@ test(
     terminal.press("l");
     await terminal.shows(/● demo load/u);
     await until("the first keys", async () => (await stored()).count > 1);
+    const picture = join(quorate.stateHome, "now.svg");
+    const drawn = quorate.succeed("dash", "--once", "--svg", picture);
 
     terminal.press("X", "y");
-    await terminal.shows(/e replays/u);
+    await terminal.shows(/e replays the election/u);
     const { revision } = await stored();
     await until(
       "writes through the new leader",
       async () => (await stored()).revision > revision + 17,
     );
     assert.equal((await stored()).count, 17);
+
+    await drawn;
+    // The time axis covers only the sampled seconds, of which a busy machine adds a few.
+    assert.match(readFileSync(picture, "utf8"), /-(?:6|8|10|12)s/u);
+    assert.doesNotMatch(readFileSync(picture, "utf8"), /no requests/u);
 
     terminal.press("Space", "l");
     await terminal.shows(/FROZEN[^]*demo load stopped/u);

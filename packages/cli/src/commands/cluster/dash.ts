@@ -165,7 +165,12 @@ async function optionsOf(
       onFile(svg, "written", () => writeFileSync(pathOf(svg), picture));
       context.printer.line(`✓ Wrote ${svg}.`);
     };
-    base = { ...base, once: true, savePicture };
+    base = {
+      ...base,
+      once: true,
+      savePicture,
+      onProgress: (text) => context.printer.progress(text),
+    };
   }
   if (file === undefined) {
     if (at === undefined) return liveOptions(context, base);

@@ -101,19 +101,25 @@ export function uncommittedGraph(traffic: Traffic): Graph {
 
 type Plot = Pick<Graph, "timesMs" | "spanMs" | "series" | "least">;
 
-function areaGraph({ samples }: Traffic, of: ValueOf): Plot {
-  return plot(samples, 10, [{ values: samples.map(of), shape: "area", tone: "accent" }]);
+function areaGraph(traffic: Traffic, of: ValueOf): Plot {
+  const { samples } = traffic;
+  return plot(traffic, 10, [{ values: samples.map(of), shape: "area", tone: "accent" }]);
 }
 
-function lineGraph({ samples }: Traffic, upper: ValueOf, lower: ValueOf): Plot {
-  return plot(samples, 4, [
+function lineGraph(traffic: Traffic, upper: ValueOf, lower: ValueOf): Plot {
+  const { samples } = traffic;
+  return plot(traffic, 4, [
     { values: samples.map(upper), shape: "line", tone: "latency" },
     { values: samples.map(lower), shape: "line", tone: "accent" },
   ]);
 }
 
-function plot(samples: Traffic["samples"], least: number, series: readonly Series[]): Plot {
-  return { timesMs: samples.map(({ atMs }) => atMs), spanMs: TRAFFIC_SPAN_MS, series, least };
+function plot(
+  { samples, spanMs = TRAFFIC_SPAN_MS }: Traffic,
+  least: number,
+  series: readonly Series[],
+): Plot {
+  return { timesMs: samples.map(({ atMs }) => atMs), spanMs, series, least };
 }
 
 function rateText(rate: number | null): string {
