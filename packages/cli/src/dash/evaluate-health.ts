@@ -1,4 +1,5 @@
 import { reportCluster } from "../cluster/cluster-report.ts";
+import { OBSERVED } from "../cluster/event-causes.ts";
 import type { ClusterReport } from "../cluster/report-types.ts";
 import { appendNote, type FeedNote } from "./event-feed.ts";
 import type { NodeLink } from "./node-link.ts";
@@ -80,7 +81,13 @@ function noteCuts(state: ClusterState, before: ClusterState, atMs: number): Clus
   const isCut = state.report.cuts.length > 0;
   if (isCut === before.report.cuts.length > 0) return state;
   const text = isCut ? "was partitioned by an injected fault" : "is no longer partitioned";
-  return withNote(state, atMs, { subject: null, severity: isCut ? "warning" : "good", text });
+  const line: FeedNote = { subject: null, severity: isCut ? "warning" : "good", text };
+  // The status that shows the end of a partition arrives after the events that it causes.
+  const establishes = before.report.nodes
+    .filter(({ health }) => health === "minority")
+    .map(({ id }) => OBSERVED.rejoined(id));
+  const origin = { node: null, clusterId: state.report.clusterId, establishes };
+  return { ...state, feed: appendNote(state.feed, line, atMs, origin) };
 }
 
 function noteQuorum(state: ClusterState, atMs: number): ClusterState {

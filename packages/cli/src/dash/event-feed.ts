@@ -1,4 +1,6 @@
-import type { EventSeverity, NodeEvent, NodeId } from "@quorate/wire";
+import type { EventSeverity, NodeEvent, NodeEventKind, NodeId } from "@quorate/wire";
+import { inCausalOrder, type Origin } from "../cluster/causal-order.ts";
+import { linksOf } from "../cluster/event-causes.ts";
 
 /**
  * Maximum number of lines. Old commit lines are evicted first, so that a night of writes does not
@@ -23,84 +25,133 @@ export interface FeedNote {
   readonly text: string;
 }
 
-/** One line of the feed. */
+/** One line of the feed. Lines are in causal order: no line precedes its cause. */
 export interface FeedLine extends FeedNote {
-  /** Increases with each new line, and does not change when past events are inserted before it. */
+  /** Increases with each new line, and does not change when the line moves. */
   readonly number: number;
   /**
-   * When the dashboard received the event. For events from before it connected, the node's
-   * timestamp.
+   * When the dashboard received the event or, if that was earlier, one of its effects. For events
+   * from before it connected, the node's timestamp.
    */
   readonly atMs: number;
+  /** When the dashboard received the event. */
+  readonly receivedMs: number;
   /** How often it happened within {@link FOLD_MS}. */
   readonly times: number;
   /** The index range of a commit line; null for other lines. */
   readonly committed: { readonly from: number; readonly to: number } | null;
+  /** Null for the dashboard's own notes. */
+  readonly kind: NodeEventKind | null;
+  readonly origin: Origin | null;
+}
+
+type NewLine = Omit<FeedLine, "number">;
+
+/** The node that reports an event. */
+export interface Reporter {
+  readonly node: NodeId;
+  readonly clusterId: string | null;
 }
 
 /** Whether later events can still change the line. */
-export function canStillFold(line: FeedLine, atMs: number): boolean {
+function canStillFold(line: FeedLine, atMs: number): boolean {
   return atMs - line.atMs < FOLD_MS;
 }
 
-/** Appends a node's event, or merges it into a recent line that it repeats. */
-export function appendNodeEvent(
+/** Adds a node's events in front of their effects, and merges repeats into recent lines. */
+export function appendNodeEvents(
   feed: readonly FeedLine[],
-  node: NodeId,
-  event: NodeEvent,
+  reporter: Reporter,
+  events: readonly NodeEvent[],
   atMs: number,
 ): readonly FeedLine[] {
-  if (event.kind === "committed") {
+  const extended = events.reduce((lines, event) => {
+    const line = lineOf(reporter, event, atMs);
+    if (event.kind !== "committed") return appendLine(lines, line);
     const range = committedRange(event);
-    return range === null ? feed : appendCommitted(feed, range, atMs);
-  }
-  return appendNote(feed, { subject: node, severity: event.severity, text: event.text }, atMs);
+    return range === null ? lines : appendCommitted(lines, range, line);
+  }, feed);
+  // Commits, which are most events, have no effects in the feed.
+  return events.every(({ kind }) => kind === "committed") ? extended : inCausalOrder(extended);
 }
 
 /**
- * Inserts a node's events from before the dashboard connected, ordered by the nodes' clocks.
- * Commits are omitted, because the table shows them.
+ * Inserts a node's events from before the dashboard connected. The nodes' clocks order only the
+ * events that causality does not. Commits are omitted, because the table shows them.
  */
 export function insertPastEvents(
   feed: readonly FeedLine[],
-  node: NodeId,
+  reporter: Reporter,
   events: readonly NodeEvent[],
   nowMs: number,
 ): readonly FeedLine[] {
   const isShown = ({ kind, wallMs }: NodeEvent): boolean =>
     kind !== "committed" && nowMs - wallMs < PAST_MAX_MS;
+  // Even if the node's clock is behind or was set back, its events stay in their own order.
+  let atMs = feed.findLast(({ origin }) => origin?.node === reporter.node)?.atMs ?? -Infinity;
   const past = events.filter(isShown).reduce((lines: readonly FeedLine[], event) => {
-    const { severity, text, wallMs } = event;
-    return appendNote(lines, { subject: node, severity, text }, Math.min(wallMs, nowMs));
+    atMs = Math.max(atMs, Math.min(event.wallMs, nowMs));
+    return appendLine(lines, { ...lineOf(reporter, event, nowMs), atMs });
   }, []);
-  const first = nextNumber(feed);
-  return [...past.map((line, at) => ({ ...line, number: first + at })), ...feed]
-    .toSorted((a, b) => a.atMs - b.atMs)
-    .slice(-FEED_MAX);
+  const first = newestNumber(feed) + 1;
+  const all = [...feed, ...past.map((line, at) => ({ ...line, number: first + at }))];
+  return inCausalOrder(all.toSorted((a, b) => a.atMs - b.atMs)).slice(-FEED_MAX);
 }
 
-/** Appends a note. A repeat within a second only increments the earlier line's "×n". */
+/**
+ * Adds a note of the dashboard: at the end or, given its `origin`, in front of its effects. A
+ * repeat within a second only increments the earlier line's "×n".
+ */
 export function appendNote(
   feed: readonly FeedLine[],
-  note: FeedNote,
+  { subject, severity, text }: FeedNote,
   atMs: number,
+  origin: Origin | null = null,
 ): readonly FeedLine[] {
-  const { subject, severity, text } = note;
-  const at = findFold(feed, atMs, (line) => line.subject === subject && line.text === text);
-  const found = feed[at];
-  if (found !== undefined) return feed.with(at, { ...found, times: found.times + 1 });
-  return push(feed, { atMs, subject, severity, text, times: 1, committed: null });
+  const fresh = { atMs, receivedMs: atMs, times: 1, committed: null, kind: null };
+  const extended = appendLine(feed, { ...fresh, subject, severity, text, origin });
+  return origin === null ? extended : inCausalOrder(extended);
 }
 
-/** Every node reports every commit, so they are merged into at most one line per second. */
+function lineOf(reporter: Reporter, event: NodeEvent, atMs: number): NewLine {
+  const { kind, severity, text } = event;
+  const origin = { ...reporter, ...linksOf(reporter.node, event) };
+  const fresh = { atMs, receivedMs: atMs, times: 1, committed: null };
+  return { ...fresh, subject: reporter.node, severity, text, kind, origin };
+}
+
+/** A repeat is not merged across a different event of its subject: "lost, regained, lost". */
+function appendLine(feed: readonly FeedLine[], line: NewLine): readonly FeedLine[] {
+  const at = findRecent(
+    feed,
+    line.atMs,
+    ({ subject, text, kind, severity, committed }) =>
+      subject === line.subject &&
+      committed === null &&
+      (text === line.text || kind !== line.kind || severity !== line.severity),
+  );
+  const found = feed[at];
+  return found?.text === line.text
+    ? feed.with(at, { ...found, times: found.times + 1 })
+    : push(feed, line);
+}
+
+/**
+ * Every node reports every commit, so they are merged into one line per second. A new leader's
+ * commits start a new line, so that they follow its election.
+ */
 function appendCommitted(
   feed: readonly FeedLine[],
   range: { readonly from: number; readonly to: number },
-  atMs: number,
+  line: NewLine,
 ): readonly FeedLine[] {
-  const known = feed.findLast((line) => line.committed !== null)?.committed ?? null;
+  const known = feed.findLast(({ committed }) => committed !== null)?.committed ?? null;
   if (known !== null && range.to <= known.to) return feed;
-  const at = findFold(feed, atMs, (line) => line.committed !== null);
+  const at = findRecent(
+    feed,
+    line.atMs,
+    ({ kind }) => kind === "committed" || kind === "electionWon" || kind === "leaderChanged",
+  );
   const found = feed[at];
   const open = found?.committed ?? null;
   if (found !== undefined && open !== null) {
@@ -110,8 +161,7 @@ function appendCommitted(
   }
   const from = known === null ? range.from : Math.max(range.from, known.to + 1);
   const committed = { from, to: range.to };
-  const text = committedText(committed);
-  return push(feed, { atMs, subject: null, severity: "info", text, times: 1, committed });
+  return push(feed, { ...line, subject: null, text: committedText(committed), committed });
 }
 
 function committedText({ from, to }: { readonly from: number; readonly to: number }): string {
@@ -126,7 +176,7 @@ function committedRange(event: NodeEvent): { readonly from: number; readonly to:
 }
 
 /** Index of the newest line that `matches` and is recent enough to merge into; -1 if none. */
-function findFold(
+function findRecent(
   feed: readonly FeedLine[],
   atMs: number,
   matches: (line: FeedLine) => boolean,
@@ -139,8 +189,9 @@ function findFold(
   return -1;
 }
 
-function nextNumber(feed: readonly FeedLine[]): number {
-  return feed.reduce((most, { number }) => Math.max(most, number), 0) + 1;
+/** The number of the line that was added last, wherever it stands; 0 for an empty feed. */
+export function newestNumber(feed: readonly FeedLine[]): number {
+  return feed.reduce((most, { number }) => Math.max(most, number), 0);
 }
 
 /**
@@ -153,8 +204,8 @@ export function indexInFeed(feed: readonly FeedLine[], wanted: number | null): n
     : feed.findLastIndex(({ number }) => number <= (wanted ?? Infinity));
 }
 
-function push(feed: readonly FeedLine[], line: Omit<FeedLine, "number">): readonly FeedLine[] {
-  const number = nextNumber(feed);
+function push(feed: readonly FeedLine[], line: NewLine): readonly FeedLine[] {
+  const number = newestNumber(feed) + 1;
   const oldCommit = feed.findIndex(({ committed }, at) => committed !== null && at < FEED_MAX - 10);
   const kept = feed.length < FEED_MAX ? feed : feed.toSpliced(Math.max(0, oldCommit), 1);
   return [...kept, { ...line, number }];

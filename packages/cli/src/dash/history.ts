@@ -1,4 +1,5 @@
 import type { ClusterState } from "./cluster-state.ts";
+import { newestNumber } from "./event-feed.ts";
 
 /** The dashboard's cluster state at one time. Moments share the objects that did not change. */
 export interface Moment {
@@ -79,7 +80,7 @@ function hasChanged(
   { cluster, atMs }: Moment,
 ): boolean {
   const { stints, reigns } = cluster.timeline;
-  if (cluster.feed.at(-1)?.number !== before.feed.at(-1)?.number) return true;
+  if (newestNumber(cluster.feed) !== newestNumber(before.feed)) return true;
   if (stints !== before.timeline.stints || reigns !== before.timeline.reigns) return true;
   return atMs - beforeMs >= GROWTH_INTERVAL_MS && logEnds(cluster) !== logEnds(before);
 }

@@ -1,4 +1,5 @@
-import { canStillFold, CLUSTER_SUBJECT, type FeedLine } from "./event-feed.ts";
+import { hasAllCauses } from "../cluster/causal-order.ts";
+import { CLUSTER_SUBJECT, type FeedLine } from "./event-feed.ts";
 import { printable, timeOfDay } from "./format.ts";
 import { sentences } from "./screens/sentences.ts";
 import type { Moment } from "./history.ts";
@@ -12,28 +13,50 @@ export interface PlainLogOptions {
   readonly write: (line: string) => void;
 }
 
+/** A printed line cannot move, so each waits this long for its causes and repeats. */
+const HOLD_MS = 1_000;
+/** How long a line waits for a cause that is known to be missing. A killed node never reports it. */
+const HOLD_MAX_MS = 5_000;
+
 /**
  * The dashboard as lines of text, for pipes, files and screen readers. It prints each event once,
- * when no repeat can be merged into it any more, and a summary whenever the cluster's state
- * changes.
+ * in causal order, and a summary whenever the cluster's state changes.
  */
 export class PlainLog {
   readonly #options: PlainLogOptions;
-  #written = 0;
+  /** The numbers of the printed lines that are still in the feed. */
+  #written: ReadonlySet<number> = new Set();
   #summary = "";
+  /** Summaries that wait for the events that led to them. */
+  readonly #heldSummaries: { readonly atMs: number; readonly text: string }[] = [];
 
   constructor(options: PlainLogOptions) {
     this.#options = options;
   }
 
-  /** Writes the new lines that can no longer change; with `isFinal`, all new lines. */
+  /** Writes the new lines that can no longer change or move; with `isFinal`, all new lines. */
   update({ cluster, atMs: nowMs }: Moment, isFinal = false): void {
-    for (const line of cluster.feed.filter(({ number }) => number > this.#written)) {
-      if (!isFinal && canStillFold(line, nowMs)) break;
-      this.#written = Math.max(this.#written, line.number);
+    const { feed } = cluster;
+    this.#summarize(selectView(cluster, nowMs));
+    const unwritten = feed.filter(({ number }) => !this.#written.has(number));
+    const isHeld = (line: FeedLine): boolean =>
+      !isFinal && nowMs - line.receivedMs < (hasAllCauses(line, feed) ? HOLD_MS : HOLD_MAX_MS);
+    const firstHeld = unwritten.findIndex(isHeld);
+    const held = firstHeld < 0 ? [] : unwritten.splice(firstHeld);
+    for (const line of unwritten) {
+      this.#writeSummariesBefore(line.atMs);
       this.#write(feedText(line));
     }
-    this.#summarize(selectView(cluster, nowMs));
+    this.#writeSummariesBefore(held[0]?.atMs ?? Infinity);
+    if (unwritten.length === 0) return;
+    this.#written = new Set(
+      feed.filter((line) => !held.includes(line)).map(({ number }) => number),
+    );
+  }
+
+  #writeSummariesBefore(atMs: number): void {
+    const count = this.#heldSummaries.findLastIndex((summary) => summary.atMs < atMs) + 1;
+    for (const { text } of this.#heldSummaries.splice(0, count)) this.#write(text);
   }
 
   #summarize(view: ClusterView): void {
@@ -43,9 +66,8 @@ export class PlainLog {
     const summary = [view.health, term, up, size, conditions, ...reasons].join(" ");
     if (summary !== this.#summary && view.isSettled) {
       this.#summary = summary;
-      this.#write(
-        `${timeOfDay(view.nowMs, "ms")} = ${CLUSTER_SUBJECT} ${sentences(model).join(" ")}`,
-      );
+      const text = `${timeOfDay(view.nowMs, "ms")} = ${CLUSTER_SUBJECT} ${sentences(model).join(" ")}`;
+      this.#heldSummaries.push({ atMs: view.nowMs, text });
     }
   }
 

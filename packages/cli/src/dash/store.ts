@@ -1,6 +1,7 @@
 import type { NodeEvent, NodeId, NodeStatus } from "@quorate/wire";
-import { appendNodeEvent, appendNote, type FeedNote, insertPastEvents } from "./event-feed.ts";
+import { appendNodeEvents, appendNote, type FeedNote, insertPastEvents, type Reporter } from "./event-feed.ts";
 import { reportCluster } from "../cluster/cluster-report.ts";
+import { OBSERVED } from "../cluster/event-causes.ts";
 import { lossText, lostEvents, returnText } from "./link-wording.ts";
 import type { LocalNode } from "./local-actions.ts";
 import type { LinkProblem, LinkVerdict, NodeLink } from "./node-link.ts";
@@ -206,9 +207,15 @@ function endLink(
     lostAtMs: link.status === null ? null : lostAtMs,
   };
   const updated = withLink(state, next);
-  return changed && link.nodeId !== null && isUnavailable(verdict)
-    ? note(updated, atMs, lossNote(updated, next, atMs))
-    : updated;
+  if (!changed || link.nodeId === null || !isUnavailable(verdict)) return updated;
+  // Peers notice a dead process before the dashboard has tried to reconnect.
+  const origin =
+    verdict === "refused" ? { ...reporterOf(link), establishes: [OBSERVED.down(link.nodeId)] } : null;
+  return { ...updated, feed: appendNote(updated.feed, lossNote(updated, next, atMs), atMs, origin) };
+}
+
+function reporterOf({ nodeId, address, status }: NodeLink): Reporter {
+  return { node: nodeId ?? address, clusterId: status?.clusterId ?? null };
 }
 
 function isUnavailable(verdict: LinkVerdict): boolean {
@@ -226,11 +233,8 @@ function applyEvents(
   { events, arePast }: { readonly events: readonly NodeEvent[]; readonly arePast: boolean },
   atMs: number,
 ): ClusterState {
-  const subject = link.nodeId ?? link.address;
   const unseen = events.filter(({ sequence }) => sequence > link.lastSequence);
-  const feed = arePast
-    ? insertPastEvents(state.feed, subject, unseen, atMs)
-    : unseen.reduce((lines, event) => appendNodeEvent(lines, subject, event, atMs), state.feed);
+  const feed = (arePast ? insertPastEvents : appendNodeEvents)(state.feed, reporterOf(link), unseen, atMs);
   const lastSequence = unseen.at(-1)?.sequence ?? link.lastSequence;
   return noteContact({ ...state, feed }, link, { lastSequence }, atMs);
 }

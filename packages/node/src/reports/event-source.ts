@@ -35,6 +35,7 @@ export class EventSource implements DriverObserver {
   readonly #options: EventSourceOptions;
   readonly #voteRequests = new Map<NodeId, RequestVote | PreVote>();
   readonly #voters = new Set<NodeId>();
+  readonly #refusers = new Set<NodeId>();
   #leaderHeardMs: number | null = null;
   #goneLeader: NodeId | null = null;
   #campaignBeganMs = 0;
@@ -76,8 +77,15 @@ export class EventSource implements DriverObserver {
       case "PreVote":
         this.#voteRequests.set(from, message);
         break;
+      case "PreVoteReply":
+        if (!message.voteGranted) this.#refusers.add(from);
+        break;
       case "RequestVoteReply":
-        if (message.voteGranted) this.#voters.add(from);
+        if (!message.voteGranted) this.#refusers.add(from);
+        // A vote from an earlier term does not count.
+        if (message.voteGranted && message.term === this.#options.view().currentTerm) {
+          this.#voters.add(from);
+        }
         break;
       default:
     }
@@ -161,11 +169,15 @@ export class EventSource implements DriverObserver {
         break;
       case "follower":
         if (before.role !== "leader") {
-          const details = { from: before.role, to: after.role, term: after.currentTerm };
+          const { role: to, currentTerm: term, leaderId } = after;
+          const refusedBy = [...this.#refusers].toSorted().join(" ");
+          const previousTerm = before.currentTerm;
+          const details = { from: before.role, to, term, previousTerm, leaderId, refusedBy };
           this.#emit("roleChanged", "info", "ended its campaign and became a follower", details);
         }
         break;
     }
+    this.#refusers.clear();
   }
 
   #preCampaign(before: RaftView, after: RaftView, nowMs: number): void {
@@ -220,6 +232,7 @@ export class EventSource implements DriverObserver {
     const text = `stepped down: ${why} (led term ${before.currentTerm} for ${formatDuration(ledMs)})`;
     this.#emit("steppedDown", sawTerm ? "info" : "warning", text, {
       term: after.currentTerm,
+      leaderId: after.leaderId,
       ledTerm: before.currentTerm,
       ledMs: Math.round(ledMs),
     });

@@ -61,6 +61,7 @@ function membersChanged(before: RaftView, after: RaftView): EventDraft {
     text: `${what} the configuration in entry ${index}: ${memberText(configuration)}${moves.join("")}`,
     details: {
       index,
+      leaderId: after.leaderId,
       previousIndex: before.configurationIndex,
       voters: configuration.voters.join(" "),
       votersOutgoing: configuration.votersOutgoing.join(" "),

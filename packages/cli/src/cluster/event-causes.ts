@@ -1,0 +1,144 @@
+/*
+ * What caused an event, read from Raft's own logical clocks: terms and log indexes. An event
+ * establishes facts, such as "n3 is a candidate in term 8", which events on other nodes refer to.
+ */
+import type { NodeEvent, NodeId } from "@quorate/wire";
+
+/** How an event is connected to events on other nodes. Facts are opaque keys. */
+export interface CausalLinks {
+  readonly establishes?: readonly string[];
+  /** Facts without which the event cannot happen. The first event that establishes one is a cause. */
+  readonly requires?: readonly string[];
+  /** Facts that several nodes may establish, when the event does not say which one it heard from. */
+  readonly mayFollow?: readonly string[];
+  /** Facts that recur within a term. The occurrence closest in time is taken for the cause. */
+  readonly followsRecent?: readonly string[];
+}
+
+/** The facts that the dashboard can observe itself. */
+export const OBSERVED = {
+  down: (id: NodeId): string => `down ${id}`,
+  rejoined: (id: NodeId): string => `rejoined ${id}`,
+} as const;
+
+/** The links of an event of `node`. A missing detail, as from an older release, matches nothing. */
+export function linksOf(node: NodeId, event: NodeEvent): CausalLinks {
+  return electionLinks(node, event) ?? replicationLinks(node, event) ?? processLinks(node, event);
+}
+
+function electionLinks(node: NodeId, event: NodeEvent): CausalLinks | null {
+  const { kind, details } = event;
+  const { term, candidateId, voters, to } = details;
+  switch (kind) {
+    case "roleChanged":
+      return to === "preCandidate"
+        ? { establishes: [`preVote ${node} ${term}`] }
+        : campaignEndLinks(node, event);
+    case "electionStarted":
+      return {
+        establishes: [`candidate ${node} ${term}`, `term ${term}`],
+        mayFollow: [`transfer ${node} ${term}`],
+      };
+    case "voteGranted":
+      return {
+        establishes: [`vote ${node} ${candidateId} ${term}`],
+        requires: [`candidate ${candidateId} ${term}`],
+      };
+    case "voteRefused":
+      return refusalLinks(node, event);
+    case "electionWon":
+      return {
+        establishes: [`leader ${term}`],
+        requires: namesIn(voters)
+          .filter((voter) => voter !== node)
+          .map((voter) => `vote ${voter} ${node} ${term}`),
+      };
+    case "steppedDown":
+      return term === details["ledTerm"] ? {} : followerLinks(node, event);
+    case "leaderChanged":
+    case "termChanged":
+      return followerLinks(node, event);
+    case "transferStarted":
+      return { establishes: [`transfer ${details["target"]} ${event.term + 1}`] };
+    default:
+      return null;
+  }
+}
+
+/** A node becomes a follower when it hears from a leader, or learns of a higher term. */
+function followerLinks(node: NodeId, { kind, details }: NodeEvent): CausalLinks {
+  const { term, leaderId } = details;
+  const followsRecent = [OBSERVED.rejoined(node)];
+  if (typeof leaderId === "string") return { requires: [`leader ${term}`], followsRecent };
+  // Older releases do not say whether it was the leader that ended a campaign or a leadership.
+  const leader = leaderId === undefined && kind !== "termChanged" ? [`leader ${term}`] : [];
+  return { mayFollow: [`term ${term}`, `outdated ${node} ${term}`, ...leader], followsRecent };
+}
+
+/** A campaign also ends when a majority refuses it. */
+function campaignEndLinks(node: NodeId, event: NodeEvent): CausalLinks {
+  const { from, previousTerm: term, refusedBy } = event.details;
+  const request =
+    from === "preCandidate" ? `preVote ${node} ${Number(term) + 1}` : `candidate ${node} ${term}`;
+  const refusals = namesIn(refusedBy).map((voter) => `refusal ${voter} ${request}`);
+  const { requires = [], mayFollow = [], followsRecent = [] } = followerLinks(node, event);
+  return {
+    requires: [...requires, ...refusals],
+    mayFollow,
+    followsRecent: [...followsRecent, ...refusals],
+  };
+}
+
+function namesIn(list: NodeEvent["details"][string] | undefined): string[] {
+  return typeof list === "string" && list !== "" ? list.split(" ") : [];
+}
+
+function refusalLinks(node: NodeId, { term: ownTerm, details }: NodeEvent): CausalLinks {
+  const { candidateId, term, preVote } = details;
+  const request = `${preVote === true ? "preVote" : "candidate"} ${candidateId} ${term}`;
+  // A pre-vote names the term after the candidate's own.
+  const isOutdated = Number(term) - (preVote === true ? 1 : 0) < ownTerm;
+  return {
+    establishes: [
+      `refusal ${node} ${request}`,
+      ...(isOutdated ? [`outdated ${candidateId} ${ownTerm}`] : []),
+    ],
+    requires: [request],
+    // A node may request pre-votes for the same term more than once.
+    followsRecent: [request, OBSERVED.rejoined(String(candidateId))],
+  };
+}
+
+function replicationLinks(node: NodeId, { kind, term, details }: NodeEvent): CausalLinks | null {
+  const { index, leaderId, to } = details;
+  switch (kind) {
+    case "membersChanged": {
+      const facts = [`configuration ${term} ${index}`];
+      return leaderId === node ? { establishes: facts } : { mayFollow: facts };
+    }
+    case "snapshotSending":
+      return { establishes: [`snapshot ${to} ${index}`] };
+    case "snapshotInstalled":
+    case "snapshotDamaged":
+      return { requires: [`snapshot ${node} ${index}`] };
+    default:
+      return null;
+  }
+}
+
+function processLinks(node: NodeId, { kind, details }: NodeEvent): CausalLinks {
+  const peer = String(details["peer"]);
+  switch (kind) {
+    case "started":
+      return { establishes: [`started ${node}`] };
+    case "stopping":
+      return { establishes: [OBSERVED.down(node)] };
+    case "peerConnected":
+      return { followsRecent: [`started ${peer}`, ...[node, peer].map(OBSERVED.rejoined)] };
+    case "peerDisconnected":
+    case "peerRefused":
+      return { followsRecent: [OBSERVED.down(peer)] };
+    default:
+      return {};
+  }
+}
