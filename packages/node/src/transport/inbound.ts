@@ -8,7 +8,7 @@ export const BULK_CAPABILITY = "bulk";
 /** The connections that peers dialed: per peer, one for messages and one for snapshots. */
 export class Inbound {
   readonly #connections = new Map<string, Connection>();
-  readonly #seen = new WeakSet<Connection>();
+  readonly #missedRounds = new WeakMap<Connection, number>();
 
   /** Replaces an older connection of the same peer and kind. */
   add(connection: Connection): void {
@@ -40,11 +40,23 @@ export class Inbound {
     return this.of(id).length > 0;
   }
 
-  /** Whether `id` has opened a connection since the last call of this method. */
-  hasNewConnection(id: NodeId): boolean {
-    const fresh = this.of(id).filter((connection) => !this.#seen.has(connection));
-    for (const connection of fresh) this.#seen.add(connection);
-    return fresh.length > 0;
+  /**
+   * Counts a round of dials in which `id` was not reached. Returns true, once per connection, if a
+   * connection from `id` was open during the whole round, which points to a wrong address. The
+   * first failure proves nothing: its dial may have begun before a partition healed.
+   */
+  noteMissed(id: NodeId): boolean {
+    const counts = this.of(id).map((connection) => {
+      const count = (this.#missedRounds.get(connection) ?? 0) + 1;
+      this.#missedRounds.set(connection, count);
+      return count;
+    });
+    return counts.includes(2);
+  }
+
+  /** `id` is reached at its address, so its current connections never point to a wrong one. */
+  noteReached(id: NodeId): void {
+    for (const connection of this.of(id)) this.#missedRounds.set(connection, Infinity);
   }
 
   /** Closes the connections from `id`. */

@@ -18,7 +18,7 @@ export interface PeerLinkEvents {
    * Called once per lost connection, and again with `refused` if the peer's port is then closed.
    */
   onDown(refused: boolean): void;
-  /** Called after each round in which every address of the peer failed. */
+  /** Called after each round in which no address led to the peer. */
   onMissed(): void;
   /** A dial failed without a rejection. Each distinct error is reported once per outage. */
   onUnreachable(error: ConnectionError): void;
@@ -331,7 +331,10 @@ export class PeerLink {
     const { pauseMs, refusal } = this.#rounds.end();
     this.#noteRefusal(refusal);
     this.#held = [];
-    events.onMissed();
+    // A peer that rejects the handshake was reached, so its address is right.
+    if (refusal === null || refusal.code === "wrongNode" || refusal.code === "wrongCluster") {
+      events.onMissed();
+    }
     this.#redialAfter(pauseMs);
   }
 

@@ -210,6 +210,7 @@ export class TcpTransport implements Transport {
     const { remoteHello } = connection;
     const id = remoteHello.from;
     this.#inbound.add(connection);
+    if (this.answerOf(id)?.bootId === remoteHello.bootId) this.#inbound.noteReached(id);
     this.#loseOn(connection);
     if (!this.#closed) {
       (this.#peers.get(id) ?? this.#startPeer(id, NO_ADDRESSES)).onAdmitted(remoteHello);
@@ -300,6 +301,7 @@ export class TcpTransport implements Transport {
       random,
       events: {
         onConnected: ({ remoteAddress }) => {
+          this.#inbound.noteReached(id);
           this.#handlers?.onPeerConnected(id);
           const { wanted } = peer;
           if (wanted !== null && wanted !== remoteAddress) onElsewhere?.(id, remoteAddress, wanted);
@@ -307,9 +309,7 @@ export class TcpTransport implements Transport {
         onDown: (refused) => this.#handlers?.onPeerDown(id, refused),
         onMissed: () => {
           const { wanted } = peer;
-          if (wanted !== null && this.#inbound.hasNewConnection(id)) {
-            onElsewhere?.(id, null, wanted);
-          }
+          if (wanted !== null && this.#inbound.noteMissed(id)) onElsewhere?.(id, null, wanted);
         },
         onUnreachable: (error) => this.#options.onUnreachable?.(id, error),
         onRefused: (refusal, byPeer) => onRefused(id, refusal, byPeer),

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { createServer } from "node:net";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 import type { Hello, LinkFault, NodeId, PreVote, RaftMessage } from "@quorate/wire";
@@ -33,6 +34,7 @@ class End implements TransportHandlers {
   readonly told: string[] = [];
   readonly received: RaftMessage[] = [];
   readonly transport: TcpTransport;
+  readonly dialed = Promise.withResolvers<void>();
   listener: Listener | null = null;
   bootId = "boot-1";
 
@@ -75,6 +77,7 @@ class End implements TransportHandlers {
       helloTimeoutMs: 2000,
       stack,
       accept: async (hello) => {
+        this.dialed.resolve();
         if (this.transport.isCutOff(hello.from)) await new Promise(() => undefined);
         return refuse
           ? { type: "HelloRefused", code: "notMember", message: "no member", remedy: "join" }
@@ -505,4 +508,42 @@ test("TcpTransport: a slow line delivers later and in order, a lossy one a part"
   await n2.until("n1 PreVote 1000");
   const passed = n2.received.length - 4;
   assert.ok(passed > 120 && passed < 280, `${passed} of 400`);
+});
+
+test("TcpTransport: a dial from before a partition healed does not blame the peer's address", async (t) => {
+  const [port1, port2] = await freePorts(2);
+  assert.ok(port1 !== undefined && port2 !== undefined);
+  const n1 = new End("n1", [{ id: "n2", address: `127.0.0.1:${port2}` }]);
+  const n2 = new End("n2", []);
+  for (const end of [n1, n2]) t.after(() => end.close());
+  await Promise.all([n1.listen("n1", port1), n2.listen("n2", port2)]);
+  // n1 is healed first, so n2 ignores its dial. Then n2 is healed, and connects to n1.
+  n2.transport.setFaults([fault("n1", "from")]);
+  n1.transport.start(n1);
+  await n2.dialed.promise;
+  n2.transport.setFaults([]);
+  const caller = await n1.calledBy("n2", { bootId: "boot-1", port: port2 });
+  await n1.until("n2 connected");
+  assert.deepEqual(n1.told, ["n2 connected"]);
+  caller.close();
+});
+
+test("TcpTransport: an address that has worked is not blamed when the peer stops listening", async (t) => {
+  const { n1, n2, port } = await connectedPair(t);
+  const caller = await n1.calledBy("n2", { bootId: "boot-1", port });
+  await n2.close();
+  await n1.until("n2 gone");
+  // Each closed connection is one more failed round.
+  let dials = 0;
+  const closing = createServer((socket) => {
+    dials += 1;
+    socket.destroy();
+  }).listen(port, "127.0.0.1");
+  t.after(() => closing.close());
+  await eventually("three more dials", () => (dials >= 3 ? true : undefined));
+  assert.deepEqual(
+    n1.told.filter((text) => text.includes("no place")),
+    [],
+  );
+  caller.close();
 });
