@@ -12,6 +12,8 @@ export interface ClusterState {
   readonly links: ReadonlyMap<string, NodeLink>;
   readonly local: readonly LocalNode[];
   readonly localAtMs: number;
+  /** When the clock last advanced. */
+  readonly clockMs: number;
   readonly feed: readonly FeedLine[];
   readonly samples: readonly TrafficSample[];
   readonly timeline: Timeline;

@@ -96,15 +96,25 @@ function noteQuorum(state: ClusterState, atMs: number): ClusterState {
   const hasQuorum = together >= quorum;
   // While a node is still connecting, the count of reachable voters is not final.
   if (!hasAnyStatus(state) || undecided > 0 || hasQuorum === quorumNoted) return state;
+  // A first connection can fail for reasons of the dashboard's own, such as a busy machine.
+  if (quorumNoted === null && !hasQuorum && isLed(report)) return state;
   const next = { ...state, quorumNoted: hasQuorum };
   if (quorumNoted === null && hasQuorum) return next;
   const where = together < report.up ? "voters on one side" : "voters up";
   const counts = `${together} of ${size} ${where}, ${quorum} needed`;
+  const loss = quorumNoted === null ? "has no quorum" : "lost its quorum";
   return withNote(next, atMs, {
     subject: null,
     severity: hasQuorum ? "good" : "bad",
-    text: hasQuorum ? `regained its quorum: ${counts}` : `lost its quorum: ${counts}`,
+    text: hasQuorum ? `regained its quorum: ${counts}` : `${loss}: ${counts}`,
   });
+}
+
+/** Whether any node leads or follows. A leader without a quorum soon steps down (Diss. §6.2). */
+function isLed({ nodes }: ClusterReport): boolean {
+  return nodes.some(
+    ({ role, leaderId }) => role === "leader" || (role === "follower" && leaderId !== null),
+  );
 }
 
 function withNote(state: ClusterState, atMs: number, line: FeedNote): ClusterState {

@@ -3,6 +3,7 @@ import { LiveEpisodes } from "../playback/live-episodes.ts";
 import { Dashboard } from "./dashboard.ts";
 import type { ExitReason } from "./dashboard-options.ts";
 import { DemoLoad } from "./demo-load.ts";
+import { withoutElectionGates } from "../lab/election-gates.ts";
 import type { DashOptions } from "./options.ts";
 import { lookUp } from "./lookups.ts";
 import type { NodeStreams } from "./stream.ts";
@@ -70,7 +71,10 @@ export class DashSession {
     await dashboard.tasks.refreshLocal();
     this.#streams = openStreams(
       this.#connected(),
-      (input) => dashboard.dispatch(input),
+      (input) =>
+        dashboard.dispatch(
+          this.#options.narration === undefined ? input : withoutElectionGates(input),
+        ),
       this.#hasPast,
     );
     dashboard.onChange(() => void this.#lookUp());

@@ -1,5 +1,11 @@
 import type { NodeEvent, NodeId, NodeStatus } from "@quorate/wire";
-import { appendNodeEvents, appendNote, type FeedNote, insertPastEvents, type Reporter } from "./event-feed.ts";
+import {
+  appendNodeEvents,
+  appendNote,
+  type FeedNote,
+  insertPastEvents,
+  type Reporter,
+} from "./event-feed.ts";
 import { reportCluster } from "../cluster/cluster-report.ts";
 import { OBSERVED } from "../cluster/event-causes.ts";
 import { lossText, lostEvents, returnText } from "./link-wording.ts";
@@ -12,6 +18,9 @@ import { addSample } from "./traffic.ts";
 
 /** A live link without any message for this long is silent: three missed ticks of 500 ms. */
 const SILENT_AFTER_MS = 1_500;
+
+/** The clock advances every 250 ms, unless the dashboard itself is starved or suspended. */
+const STALLED_AFTER_MS = 750;
 
 /** What one link reported. */
 export type LinkReport =
@@ -38,6 +47,7 @@ export function emptyCluster(atMs: number): ClusterState {
     links: new Map(),
     local: [],
     localAtMs: atMs,
+    clockMs: atMs,
     feed: [],
     samples: [],
     timeline: EMPTY_TIMELINE,
@@ -210,8 +220,13 @@ function endLink(
   if (!changed || link.nodeId === null || !isUnavailable(verdict)) return updated;
   // Peers notice a dead process before the dashboard has tried to reconnect.
   const origin =
-    verdict === "refused" ? { ...reporterOf(link), establishes: [OBSERVED.down(link.nodeId)] } : null;
-  return { ...updated, feed: appendNote(updated.feed, lossNote(updated, next, atMs), atMs, origin) };
+    verdict === "refused"
+      ? { ...reporterOf(link), establishes: [OBSERVED.down(link.nodeId)] }
+      : null;
+  return {
+    ...updated,
+    feed: appendNote(updated.feed, lossNote(updated, next, atMs), atMs, origin),
+  };
 }
 
 function reporterOf({ nodeId, address, status }: NodeLink): Reporter {
@@ -234,14 +249,21 @@ function applyEvents(
   atMs: number,
 ): ClusterState {
   const unseen = events.filter(({ sequence }) => sequence > link.lastSequence);
-  const feed = (arePast ? insertPastEvents : appendNodeEvents)(state.feed, reporterOf(link), unseen, atMs);
+  const feed = (arePast ? insertPastEvents : appendNodeEvents)(
+    state.feed,
+    reporterOf(link),
+    unseen,
+    atMs,
+  );
   const lastSequence = unseen.at(-1)?.sequence ?? link.lastSequence;
   return noteContact({ ...state, feed }, link, { lastSequence }, atMs);
 }
 
 function advanceClock(state: ClusterState, atMs: number): ClusterState {
-  let next = state;
-  for (const link of state.links.values()) {
+  let next = { ...state, clockMs: atMs };
+  // After a stall of this process, timers fire before the messages that wait in its sockets are read.
+  const wasStalled = atMs - state.clockMs >= STALLED_AFTER_MS;
+  for (const link of wasStalled ? [] : state.links.values()) {
     const heardMs = link.lastHeardMs ?? link.sinceMs;
     if (link.verdict === "live" && atMs - heardMs >= SILENT_AFTER_MS) {
       const silent: NodeLink = { ...link, verdict: "silent", sinceMs: atMs, lostAtMs: heardMs };

@@ -6,6 +6,7 @@ import type { FeedLine } from "../../src/dash/event-feed.ts";
 import { hasAnyStatus } from "../../src/dash/evaluate-health.ts";
 import type { ClusterState } from "../../src/dash/cluster-state.ts";
 import { emptyCluster, type LinkReport, reduce } from "../../src/dash/store.ts";
+import { withoutElectionGates } from "../../src/lab/election-gates.ts";
 import { addressOf, eventOf, NOON, statusOf, SyntheticCluster } from "./synthetic.ts";
 
 const THREE = ["n1", "n2", "n3"];
@@ -261,6 +262,50 @@ describe("store: the cluster", () => {
     assert.ok(feedOf(cluster).includes("cluster lost its quorum: 1 of 3 voters up, 2 needed"));
     cluster.report(["n2"]);
     assert.ok(feedOf(cluster).includes("cluster regained its quorum: 2 of 3 voters up, 2 needed"));
+  });
+
+  it("does not announce a lost quorum because its own first connections timed out", () => {
+    const cluster = new SyntheticCluster(THREE);
+    cluster.report(["n1"]);
+    for (const id of ["n2", "n3"]) cluster.end(id, "silent", "connected, but not responding");
+    cluster.report();
+    assert.deepEqual(
+      feedOf(cluster).filter((text) => text.includes("quorum")),
+      [],
+    );
+  });
+
+  it("says that a cluster has no quorum if it had none when the dashboard opened", () => {
+    const cluster = new SyntheticCluster(THREE);
+    cluster.report(["n1"], { role: "preCandidate", leaderId: null });
+    for (const id of ["n2", "n3"]) cluster.refuse(id);
+    assert.equal(feedOf(cluster).at(-1), "cluster has no quorum: 1 of 3 voters up, 2 needed");
+  });
+
+  it("does not take its own stall for the silence of the nodes", () => {
+    const cluster = new SyntheticCluster(THREE);
+    cluster.report();
+    cluster.atMs += 2_000;
+    cluster.input({ kind: "clock" });
+    assert.deepEqual(feedOf(cluster), []);
+    cluster.pass(250, ["n3"]);
+    assert.deepEqual(
+      THREE.map((id) => verdictOf(cluster, id)),
+      ["live", "live", "silent"],
+    );
+  });
+
+  it("in a story, the gates that script elections are no fault, but other gates are", () => {
+    const cluster = new SyntheticCluster(THREE);
+    const healthWith = (message: "PreVote" | "AppendEntries"): string => {
+      const any = { peer: null, index: null, commit: null, term: null };
+      const gate = { kind: "gate", action: "drop", direction: "to", message, ...any } as const;
+      const report = { kind: "delta", changed: { aimedFaults: [gate] } } as const;
+      cluster.input(withoutElectionGates({ kind: "link", address: addressOf("n1"), report }));
+      return cluster.state.report.health;
+    };
+    cluster.report();
+    assert.deepEqual([healthWith("PreVote"), healthWith("AppendEntries")], ["healthy", "degraded"]);
   });
 
   it("says once that there is no leader, after a second without one", () => {
