@@ -4,6 +4,7 @@ import type { NodeStatus } from "@quorate/wire";
 
 import { reportCluster } from "../src/cluster/cluster-report.ts";
 import { whyNoLeader, whyNotCommitted, whyReadOnly, whySlow } from "../src/why/answers.ts";
+import { diagnose } from "../src/why/diagnosis.ts";
 import { checkTiming, type NodeTiming } from "../src/why/timing.ts";
 import { eventOf, NOON, statusOf, SyntheticCluster } from "./dash/synthetic.ts";
 
@@ -115,6 +116,12 @@ test("doctor: each broken rule of timing gets its advice, and no other does", ()
       .flatMap(({ name, advice }) => (advice === null ? [] : `${name}: ${advice}`))
       .join("\n");
   assert.equal(advised({}), "");
+  const clocks = (...offsetsMs: number[]): string | undefined =>
+    checkTiming(offsetsMs.map((aheadMs) => ({ ...well, clock: { aheadMs, errorMs: 9 } }))).at(-1)
+      ?.text;
+  assert.match(clocks(-8, 0, 2) ?? "", /read 10 ms apart, which is within the measurement error/u);
+  assert.match(clocks(-80, 20) ?? "", /are 100 ms apart \(±9.0 ms/u);
+  assert.doesNotMatch(clocks(8) ?? "", /apart/u);
   assert.equal(advised({ clock: { aheadMs: 3000, errorMs: 2500 } }), "");
   assert.match(
     advised({ roundTripMs: 80 }),
@@ -128,4 +135,42 @@ test("doctor: each broken rule of timing gets its advice, and no other does", ()
   assert.equal(advised(twelve(() => 7)), "");
   assert.match(advised({ clock: { aheadMs: -3000, errorMs: 1 } }), /^clocks: .*$/u);
   assert.match(advised({ status: { ...well.status, electionTimeoutMs: 600 } }), /^settings: .*$/u);
+});
+
+test("why slow blames a disk's slowest syncs only if writes suffer, and quotes that figure", () => {
+  const disk = { persistP50Ms: 9.8, persistP99Ms: 70 };
+  const causesWith = (leader: Partial<NodeStatus>): string[] =>
+    whySlow(evidenceOf({ n1: disk, n2: { ...disk, ...leader }, n3: disk }), NOON).causes.map(
+      ({ text }) => text,
+    );
+  assert.deepEqual(causesWith({}), []);
+  assert.deepEqual(causesWith({ commitP99Ms: 80, writesApplied: 3 }), []);
+  assert.match(causesWith({ commitP99Ms: 80 })[0] ?? "", /took 70 ms or more for the slowest 1 %/u);
+});
+
+test("why lists a candidacy before its votes, though the voter's clock is behind", () => {
+  const evidence = evidenceOf({ n2: { role: "follower" } });
+  const details = { candidateId: "n3", term: 8 };
+  evidence.events.set("n1", [eventOf(1, "voted", { details, wallMs: NOON - 9_000 })]);
+  evidence.events.set("n3", [eventOf(1, "campaigned", { kind: "electionStarted", details })]);
+  assert.deepEqual(whyNoLeader(evidence).facts, ["n3 campaigned", "n1 voted"]);
+});
+
+test("why alone names the most serious problem", () => {
+  const answer = (changes: Record<string, Partial<NodeStatus>>): string => {
+    const { isSo, verdict, causes } = diagnose(evidenceOf(changes), NOON);
+    return `${isSo} ${verdict} ${causes.map(({ code }) => code).join()}`;
+  };
+  const slow = { persistP50Ms: 40 };
+  assert.match(answer({}), /^false Nothing is wrong: n2 leads term 7, and 3 of 3 voters are up/u);
+  assert.match(answer({ n1: slow }), /^true The cluster works, but slowly.* slowDisk$/u);
+  assert.match(
+    answer({ n1: { leaderId: null } }),
+    /^true .* degraded: .*n1 has no leader.* degraded$/u,
+  );
+  assert.match(
+    answer({ n1: slow, n2: { storeBytes: 9, storeMaxBytes: 9 } }),
+    /^true Puts are rejected/u,
+  );
+  assert.match(answer({ n1: slow, n2: { role: "follower" } }), /^true There is no leader/u);
 });

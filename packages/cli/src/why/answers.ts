@@ -1,10 +1,13 @@
 import type { LogIndex, NodeEventKind, NodeStatus } from "@quorate/wire";
 
 import { formatDuration } from "../shell/durations.ts";
+import { inCausalOrder } from "../cluster/causal-order.ts";
+import { linksOf } from "../cluster/event-causes.ts";
 import { reportedTermAt } from "../cluster/log-tail.ts";
 import { leaderStatus } from "../cluster/member-progress.ts";
 import { safeLosses, votingGroups } from "../cluster/safe-losses.ts";
-import { type Cause, type Evidence, obstacles, slowParts, statusesIn } from "./causes.ts";
+import { type Cause, type Evidence, obstacles, statusesIn } from "./causes.ts";
+import { slowParts } from "./slow-parts.ts";
 import { countElections, electionsIn, announcesLeader } from "./elections.ts";
 
 export interface Answer {
@@ -29,21 +32,30 @@ const RECENT_MS = 60_000;
 /** This many elections within {@link RECENT_MS} indicate instability rather than a failover. */
 const UNSTABLE_ELECTIONS = 3;
 
-/** Each node's election events since it last knew of a leader. */
+/** Each node's election events since it last knew of a leader, in causal order. */
 function lastDecisions({ report, events }: Evidence): string[] {
-  return statusesIn(report).flatMap(({ nodeId, votesGranted }) => {
-    const all = events.get(nodeId) ?? [];
+  const statuses = statusesIn(report);
+  const decisions = statuses.flatMap(({ nodeId: node, clusterId }) => {
+    const all = events.get(node) ?? [];
     const led = all.findLastIndex(announcesLeader);
     const decided = all.slice(led + 1).filter(({ kind }) => ELECTION_EVENTS.includes(kind));
-    const texts = [...new Set(decided.map(({ text }) => text).toReversed())]
-      .slice(0, FACTS_PER_NODE)
-      .toReversed();
-    const votes =
-      votesGranted === null
-        ? []
-        : [`has ${votesGranted} of the ${report.quorum} votes that it needs`];
-    return [...texts, ...votes].map((text) => `${nodeId} ${text}`);
+    let atMs = -Infinity;
+    return decided
+      .filter((event) => decided.findLast(({ text }) => text === event.text) === event)
+      .slice(-FACTS_PER_NODE)
+      .map((event) => {
+        atMs = Math.max(atMs, event.wallMs);
+        const origin = { node, clusterId, ...linksOf(node, event) };
+        return { atMs, origin, text: `${node} ${event.text}` };
+      });
   });
+  const votes = statuses.flatMap(({ nodeId, votesGranted }) =>
+    votesGranted === null
+      ? []
+      : `${nodeId} has ${votesGranted} of the ${report.quorum} votes that it needs`,
+  );
+  const ordered = inCausalOrder(decisions.toSorted((a, b) => a.atMs - b.atMs));
+  return [...ordered.map(({ text }) => text), ...votes];
 }
 
 const ELECTING: Cause = {
@@ -227,7 +239,7 @@ export function whySlow(evidence: Evidence, nowMs: number): Answer {
   const { commitP50Ms, commitP99Ms, nodeId } = leader;
   const took =
     commitP50Ms === null
-      ? `${nodeId} has not committed a write yet.`
+      ? `${nodeId} has not committed a client's write yet.`
       : `At ${nodeId} a write takes ${formatDuration(commitP50Ms)} (p99 ${formatDuration(commitP99Ms ?? 0)}).`;
   return {
     isSo: causes.length > 0,
@@ -238,6 +250,7 @@ export function whySlow(evidence: Evidence, nowMs: number): Answer {
     causes,
     facts: recent
       .filter(({ kind }) => kind === "persistSlow")
+      .toSorted((a, b) => a.wallMs - b.wallMs)
       .slice(-FACTS_PER_NODE)
       .map(({ id, text }) => `${id} ${text}`),
   };

@@ -4,7 +4,6 @@ import { describeFault } from "@quorate/wire";
 
 import type { ClusterReport } from "../cluster/report-types.ts";
 import { describeMissing, repairCommands } from "../cluster/cluster-wording.ts";
-import { formatDuration } from "../shell/durations.ts";
 import { describeCuts } from "../cluster/link-cuts.ts";
 import { statusOf } from "../cluster/node-health.ts";
 import { safeLosses, votingGroups } from "../cluster/safe-losses.ts";
@@ -140,36 +139,6 @@ function otherAimedFaults(report: ClusterReport): Cause[] {
         remedy: "quorate heal",
       }));
   });
-}
-
-/** A sync or round trip longer than this is reported as slow. */
-const SLOW_MS = 10;
-/** The same threshold for the p99 of syncs. */
-const SLOW_TAIL_MS = 50;
-
-/** Slow disks and links, slowest first. */
-export function slowParts(report: ClusterReport): Cause[] {
-  const found = statusesIn(report).flatMap(
-    ({ nodeId, role, peers, persistP50Ms, persistP99Ms, dataDirectory, aimedFaults = [] }) => {
-      const [usualMs, worstMs] = [persistP50Ms ?? 0, persistP99Ms ?? 0];
-      const disk = {
-        tookMs: worstMs > SLOW_TAIL_MS ? worstMs : usualMs,
-        code: "slowDisk",
-        text: `the disk of ${nodeId} took ${formatDuration(usualMs)} per recent sync (p99 ${formatDuration(worstMs)})`,
-        remedy: aimedFaults.some(({ kind }) => kind === "disk")
-          ? "quorate heal"
-          : `quorate doctor measures it now; if it is still slow, move ${dataDirectory} to a faster or dedicated disk`,
-      };
-      const lines = (role === "leader" ? peers : []).map(({ id, roundTripMs, connected }) => ({
-        tookMs: connected ? (roundTripMs ?? 0) : 0,
-        code: "slowLine",
-        text: `a round trip from ${nodeId} to ${id} takes ${formatDuration(roundTripMs ?? 0)}`,
-        remedy: "quorate doctor distinguishes a slow network from a busy CPU",
-      }));
-      return [disk, ...lines];
-    },
-  );
-  return found.filter(({ tookMs }) => tookMs > SLOW_MS).toSorted((a, b) => b.tookMs - a.tookMs);
 }
 
 /**

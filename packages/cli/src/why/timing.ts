@@ -115,21 +115,26 @@ function checkSettings(nodes: readonly NodeTiming[]): TimingCheck {
   };
 }
 
+/** States the spread of the clocks as measured, but advises only on what the error cannot explain. */
 function checkClocks(nodes: readonly NodeTiming[]): TimingCheck {
+  const name = "clocks";
   const clocks = nodes.flatMap(({ clock }) => clock ?? []);
-  const latestMs = Math.max(...clocks.map(({ aheadMs, errorMs }) => aheadMs - errorMs));
-  const apartMs = Math.max(
-    0,
-    latestMs - Math.min(...clocks.map(({ aheadMs, errorMs }) => aheadMs + errorMs)),
-  );
+  if (clocks.length < 2) {
+    return { name, text: "fewer than two nodes reported a clock to compare", advice: null };
+  }
+  const offsetsMs = (sign: number): number[] =>
+    clocks.map(({ aheadMs, errorMs }) => aheadMs + sign * errorMs);
+  const apart = formatDuration(Math.max(...offsetsMs(0)) - Math.min(...offsetsMs(0)));
+  const certainMs = Math.max(...offsetsMs(-1)) - Math.min(...offsetsMs(1));
+  const error = formatDuration(Math.max(...clocks.map(({ errorMs }) => errorMs)));
   return {
-    name: "clocks",
+    name,
     text:
-      clocks.length === 0
-        ? "no node reported its clock"
-        : `the clocks are ${formatDuration(apartMs)} apart`,
+      certainMs > 0
+        ? `the clocks are ${apart} apart (±${error} per clock)`
+        : `the clocks read ${apart} apart, which is within the measurement error (±${error} per clock)`,
     advice:
-      apartMs <= CLOCKS_APART_MAX_MS
+      certainMs <= CLOCKS_APART_MAX_MS
         ? null
         : "synchronise them (NTP): safety does not depend on it, but the order of events in logs does",
   };

@@ -26,6 +26,8 @@ Exit code 8: a check found a problem, and printed advice.
 
 const MEASURE_MS = 2000;
 const PROBE_INTERVAL_MS = 50;
+const CLOCK_READINGS = 5;
+const CLOCK_RESOLUTION_MS = 1;
 const HEADINGS = ["NODE", "SYNC p50", "SYNC max", "ROUND TRIP", "LOOP DELAY", "CLOCK"];
 
 /**
@@ -50,11 +52,20 @@ async function causeSyncs(client: QuorateClient): Promise<void> {
   }
 }
 
+/** The reading with the shortest round trip, because it has the smallest error. */
 async function readClock(node: NodeInspector): Promise<NodeTiming["clock"]> {
-  const sentMs = Date.now();
-  const reply = await orNull(node.measure(0));
-  const errorMs = (Date.now() - sentMs) / 2;
-  return reply === null ? null : { aheadMs: reply.wallMs - sentMs - errorMs, errorMs };
+  let best: NodeTiming["clock"] = null;
+  for (let reading = 0; reading < CLOCK_READINGS; reading += 1) {
+    const sentMs = Date.now();
+    const reply = await orNull(node.measure(0));
+    if (reply === null) break;
+    const halfTripMs = (Date.now() - sentMs) / 2;
+    const errorMs = halfTripMs + CLOCK_RESOLUTION_MS;
+    if (best === null || errorMs < best.errorMs) {
+      best = { aheadMs: reply.wallMs - sentMs - halfTripMs, errorMs };
+    }
+  }
+  return best;
 }
 
 async function measure(

@@ -14,10 +14,12 @@ import {
   whySlow,
 } from "../../why/answers.ts";
 import type { Evidence } from "../../why/causes.ts";
+import { diagnose } from "../../why/diagnosis.ts";
 import { clientOf } from "../local/observed-cluster.ts";
 
 const EXAMPLES = `
 Examples:
+  quorate why                      finds the most serious problem, if there is one
   quorate why no-leader
   quorate why not-committed 1046
   quorate why slow
@@ -59,10 +61,12 @@ export function addWhyCommand({ program, act }: CommandLine): void {
     act(async (context) => print(context, question(await collectEvidence(context))));
   const why = program
     .command("why")
-    .summary("diagnose: no-leader, not-committed, slow, read-only")
-    .description("Diagnoses a problem from the nodes' status and their recent events.")
+    .summary("diagnose the cluster, or one problem")
+    .description(
+      "Diagnoses the cluster, or one problem, from the nodes' status and their recent events.",
+    )
     .addHelpText("after", EXAMPLES)
-    .action(() => act(() => why.outputHelp()));
+    .action(() => ask((evidence) => diagnose(evidence, Date.now())));
   why
     .command("no-leader")
     .summary("explain why no node wins an election")

@@ -1,0 +1,28 @@
+import { describeHealth } from "../cluster/cluster-wording.ts";
+import { type Answer, whyNoLeader, whyReadOnly, whySlow } from "./answers.ts";
+import type { Cause, Evidence } from "./causes.ts";
+
+/** Asks each question in turn, from the most to the least serious, and answers the first that applies. */
+export function diagnose(evidence: Evidence, nowMs: number): Answer {
+  const blocked = [whyNoLeader(evidence), whyReadOnly(evidence)].find(({ isSo }) => isSo);
+  if (blocked !== undefined) return blocked;
+  const { health, reasons, leader, term, up, size } = evidence.report;
+  const slow = whySlow(evidence, nowMs);
+  if (health === "healthy") {
+    const state = `${leader?.id} leads term ${term}, and ${up} of ${size} voters are up`;
+    const opening = slow.isSo ? "The cluster works, but slowly" : "Nothing is wrong";
+    return { ...slow, verdict: `${opening}: ${state}. ${slow.verdict}` };
+  }
+  // Some problems, such as a lagging follower, do not answer any of the questions.
+  const unexplained = reasons.map((text): Cause => ({
+    code: "degraded",
+    text,
+    remedy: "quorate status",
+  }));
+  return {
+    isSo: true,
+    verdict: `The cluster is ${describeHealth(evidence.report).text}`,
+    causes: slow.causes.length > 0 ? slow.causes : unexplained,
+    facts: slow.facts,
+  };
+}
