@@ -87,19 +87,23 @@ async function launch(context: CommandContext, startup: Startup): Promise<Launch
   if (down.length === 0) return [];
   const verb = isNew ? "Starting" : "Starting the stopped nodes of";
   context.printer.line(`${verb} cluster "${cluster.name}" in ${cluster.file.directory}`);
-  const launched = await showingStarts(context, cluster, () =>
-    launchNodes(
-      cluster,
-      down.map(({ id }) => id),
-      {
-        totalMs: waitMs === false ? null : waitMs,
-        leavesSlow: waitMs === false,
-        signal,
-        reason: "quorate up",
-        areNew: isNew,
-        onSpawned: () => releaseEarly(startup),
-      },
-    ),
+  const launched = await showingStarts(
+    context,
+    cluster,
+    () =>
+      launchNodes(
+        cluster,
+        down.map(({ id }) => id),
+        {
+          totalMs: waitMs === false ? null : waitMs,
+          leavesSlow: waitMs === false,
+          signal,
+          reason: "quorate up",
+          areNew: isNew,
+          onSpawned: () => releaseEarly(startup),
+        },
+      ),
+    isNew,
   );
   const check = context.printer.paint("good", "✓");
   context.printer.line(launched.map(({ id, run }) => `${check} ${id} pid ${run.pid}`).join("  "));
@@ -126,8 +130,11 @@ async function waitForLeader(context: CommandContext, startup: Startup): Promise
   const leftMs = typeof waitMs === "number" ? began + waitMs - performance.now() : null;
   const limits = { stallMs: leftMs === null ? STALL_TIMEOUT_MS : Infinity, totalMs: leftMs };
   try {
-    const { found } = await showingStarts(context, cluster, () =>
-      watch.untilOrStalled(check, limits, signal),
+    const { found } = await showingStarts(
+      context,
+      cluster,
+      () => watch.untilOrStalled(check, limits, signal),
+      isNew,
     );
     if (found !== null) return found;
     throw notSettled(cluster, watch.report(), performance.now() - began);

@@ -10,13 +10,17 @@ const NOTE_INTERVAL_MS = 30_000;
 /**
  * Shows the progress of starting nodes while `work` waits for them: one updating line on a
  * terminal, otherwise an occasional plain line. Quick starts show nothing. `work` must not print.
+ *
+ * @param isNew - whether Ctrl-C deletes the cluster, as it does while `up` creates one
  */
 export async function showingStarts<Result>(
   context: CommandContext,
   cluster: LocalCluster,
   work: () => Promise<Result>,
+  isNew = false,
 ): Promise<Result> {
   const text = (): string => describeStarts(cluster.nodes());
+  const onInterrupt = isNew ? "cancels and deletes the new cluster" : "stops waiting";
   const line = new ProgressLine(context.stderr, context.options.quiet);
   const note = (): void => {
     const progress = text();
@@ -27,7 +31,7 @@ export async function showingStarts<Result>(
   if (context.stderr.isTTY === true) clearTimeout(timer);
   line.show(() => {
     const progress = text();
-    return progress === "" ? "" : `  ${progress}   Ctrl-C stops waiting`;
+    return progress === "" ? "" : `  ${progress}   Ctrl-C ${onInterrupt}`;
   });
   try {
     return await work();
