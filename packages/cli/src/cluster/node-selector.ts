@@ -7,7 +7,7 @@ import type { LocalNodeState } from "../local-cluster/local-cluster.ts";
 export interface SelectableNode {
   readonly id: NodeId;
   readonly state: LocalNodeState;
-  /** Null if the node does not reply. */
+  /** Its role or, if it is down or paused, its last one. Null if unknown. */
   readonly role: Role | null;
 }
 
@@ -29,7 +29,7 @@ export function needsRoles(selectors: readonly string[]): boolean {
 
 /**
  * The selected nodes, without duplicates, in the order of the selectors. `leader`, `follower` and
- * `random` each pick one node that no earlier selector picked.
+ * `random` each pick one node that is not named, and that no earlier selector picked.
  *
  * @throws CommandError `notFound` if a selector matches no node.
  */
@@ -46,14 +46,13 @@ export function selectNodes(selection: Selection): NodeId[] {
 function chooseOne(selector: string, selection: Selection, chosen: readonly NodeId[]): NodeId[] {
   if (selection.nodes.some((node) => node.id === selector)) return [selector];
   const able = selection.nodes.filter((node) => selection.states.includes(node.state));
-  const free = able.filter((node) => !chosen.includes(node.id));
+  const free = able.filter(({ id }) => !chosen.includes(id) && !selection.selectors.includes(id));
   switch (selector) {
     case "all":
       return able.map((node) => node.id);
     case "leader":
-      return firstOf(free, "leader");
     case "follower":
-      return firstOf(free, "follower");
+      return firstOf(free, selector, selection.states);
     case "random":
       return [orNotFound(free[selection.pick(free.length)], `no node is ${selection.states[0]}`)];
     default:
@@ -61,9 +60,16 @@ function chooseOne(selector: string, selection: Selection, chosen: readonly Node
   }
 }
 
-function firstOf(nodes: readonly SelectableNode[], role: Role): NodeId[] {
+function firstOf(
+  nodes: readonly SelectableNode[],
+  role: Role,
+  states: Selection["states"],
+): NodeId[] {
   const found = nodes.find((node) => node.role === role);
-  return [orNotFound(found, `no eligible node is currently a ${role}`)];
+  const what = states.includes("running")
+    ? `no eligible node is currently a ${role}`
+    : `no node that is ${states[0]} was a ${role}`;
+  return [orNotFound(found, what)];
 }
 
 function orNotFound(node: SelectableNode | undefined, what: string): NodeId {

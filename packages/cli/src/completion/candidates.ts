@@ -29,7 +29,7 @@ interface ParseState {
   readonly clusterName: string | null;
 }
 
-const SELECTORS = ["leader", "follower", "random", "all"];
+const SELECTORS = ["leader", "follower", "random"];
 const FAULTS = ["kill", "pause", "partition", "none"];
 const SIGNALS = ["KILL", "TERM", "INT", "STOP", "CONT"];
 
@@ -41,7 +41,7 @@ export function complete(
 ): Completion {
   const current = words.at(-1) ?? "";
   const state = parseWords(program, words.slice(0, -1));
-  if (state.pending !== null) return startingWith(current, valuesOf(state.pending, known));
+  if (state.pending !== null) return startingWith(current, valuesOf(state.pending, known, state));
   if (state.onlyArguments || !current.startsWith("-")) {
     return startingWith(current, argumentsAt(program, state, known));
   }
@@ -49,7 +49,7 @@ export function complete(
   if (equals === -1) return startingWith(current, flagsOf(program, state.command));
   const flag = current.slice(0, equals);
   const option = findOption(program, state.command, flag);
-  const values = option === null ? [] : valuesOf(option, known);
+  const values = option === null ? [] : valuesOf(option, known, state);
   if (values === "files") return values;
   const whole = values.map((value) => ({ ...value, word: `${flag}=${value.word}` }));
   return startingWith(current, whole);
@@ -124,14 +124,11 @@ function argumentValues(
 ): Completion {
   switch (argument.name()) {
     case "nodes":
+      return nodeCandidates(nodeIds(), [...SELECTORS, "all"]);
     case "node":
-      return [
-        ...plain(nodeIds()),
-        ...SELECTORS.map((word) => ({ word, description: "node selector" })),
-      ];
-    case "id":
+    case "peer":
     case "groups":
-      return plain(nodeIds());
+      return nodeCandidates(nodeIds(), SELECTORS);
     case "topic":
       return [...namesOf(program), { word: "exit-codes", description: "list the exit codes" }];
     case "file":
@@ -141,8 +138,14 @@ function argumentValues(
   }
 }
 
-function valuesOf(option: Option, known: KnownNames): Completion {
+function nodeCandidates(ids: readonly string[], selectors: readonly string[]): Candidate[] {
+  return [...plain(ids), ...selectors.map((word) => ({ word, description: "node selector" }))];
+}
+
+function valuesOf(option: Option, known: KnownNames, { clusterName }: ParseState): Completion {
   switch (option.long) {
+    case "--peer":
+      return nodeCandidates(known.nodeIds(clusterName), SELECTORS);
     case "--name":
       return plain(known.clusterNames());
     case "--write-out":

@@ -59,3 +59,20 @@ test("files are left to the shell; keys, and what follows --, are nobody's to gu
   assert.deepEqual(wordsAt("get", "a"), []);
   assert.deepEqual(wordsAt("put", "--", "--na"), []);
 });
+
+test("every command that takes nodes offers leader and follower", () => {
+  const before = [
+    ..."kill stop restart start pause resume logs remove-node move-leader".split(" "),
+    "partition",
+    "disk",
+    "link",
+    "link n1",
+    "gate",
+    "gate n1 drop --peer",
+    ...["promote", "remove", "replace", "update"].map((verb) => `member ${verb}`),
+  ];
+  for (const words of before) {
+    assert.deepEqual(wordsAt(...words.split(" "), "").slice(3, 5), ["leader", "follower"], words);
+  }
+  assert.deepEqual(wordsAt("member", "add", ""), [], "a new member has a new name");
+});

@@ -4,6 +4,7 @@ import { formatAddress, parseAddress } from "@quorate/wire/net";
 import type { Command } from "commander";
 
 import { reportCluster } from "../../cluster/cluster-report.ts";
+import type { NodeReport } from "../../cluster/report-types.ts";
 import type { CommandLine } from "../../shell/command-line.ts";
 import { wholeNumberArgument } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
@@ -16,6 +17,7 @@ import { requireLocalCluster, resolveTarget } from "../../cluster/target.ts";
 import { noNodeAnswers } from "../../cluster/unreachable.ts";
 import { ADD_AND_WAIT, growByOne } from "../local/add-node.ts";
 import { lock } from "../local/lifecycle.ts";
+import { resolveMember } from "../local/observed-cluster.ts";
 import type { ChangeFlags } from "./member-request.ts";
 import { printChange, requestChange, waitForNewMembers } from "./member-request.ts";
 import { KEEP_DATA, shrinkByOne } from "../local/remove-node.ts";
@@ -30,6 +32,7 @@ Examples:
   quorate member replace n3                      local cluster: start a new node to replace n3
   quorate member update n2 10.0.0.9:7001         change n2's address, once it is reachable there
 
+A <node> is a member's name, leader, follower or random.
 A change needs a majority of both the old and the new voters (joint consensus). It is refused if
 the cluster would lose its quorum, or if the member is not yet reachable at its new address.
 --force skips those two checks. Two members can never share an address.
@@ -77,10 +80,14 @@ async function list(context: CommandContext): Promise<void> {
 
 async function change(
   context: CommandContext,
-  wanted: MembersChange,
+  given: MembersChange,
   flags: ChangeFlags,
 ): Promise<void> {
   const target = resolveTarget(context);
+  const isEligible = ({ memberRole }: NodeReport): boolean =>
+    given.kind !== "promote" || memberRole === "learner";
+  const id = given.kind === "add" ? given.id : await resolveMember(context, given.id, isEligible);
+  const wanted = { ...given, id };
   const result = await requestChange(context, target, wanted, flags);
   const mayBeJoint = wanted.kind === "remove" || wanted.kind === "replace";
   if (mayBeJoint && !flags.dryRun) await waitForNewMembers(context, target, result);
@@ -90,15 +97,16 @@ async function change(
 /** Removes a node from a local cluster, and starts a replacement with a new id. */
 async function replaceLocal(
   context: CommandContext,
-  id: string,
+  name: string,
   flags: ChangeFlags,
 ): Promise<void> {
   if (flags.dryRun || flags.ifConfig !== undefined) {
     throw new CommandError("usage", "without a new name and address, replace takes only --force", {
-      try: [`quorate member replace ${id}`, "quorate member list"],
+      try: [`quorate member replace ${name}`, "quorate member list"],
     });
   }
   const cluster = requireLocalCluster(context);
+  const id = await resolveMember(context, name);
   const held = await lock(context, cluster.name, null);
   try {
     cluster.reload();
@@ -169,20 +177,20 @@ export function addMemberCommand({ program, act }: CommandLine): void {
         change(context, { kind: "add", ...fields, asLearner: learner === true }, flags),
       );
     });
-  changing("promote <id>", "make a learner a voter").action((id: string, flags: ChangeFlags) =>
+  changing("promote <node>", "make a learner a voter").action((id: string, flags: ChangeFlags) =>
     act((context) => change(context, { kind: "promote", id: checkedId(id) }, flags)),
   );
-  changing("remove <id>", "remove a member, even the leader").action(
+  changing("remove <node>", "remove a member, even the leader").action(
     (id: string, flags: ChangeFlags) =>
       act((context) => change(context, { kind: "remove", id: checkedId(id) }, flags)),
   );
   changing(
-    "replace <id> [new-id-and-host:port...]",
+    "replace <node> [new-id-and-host:port...]",
     "replace a member with a new one in a single change",
   ).action((id: string, replacement: string[], flags: ChangeFlags) =>
     act((context) => replace(context, id, replacement, flags)),
   );
-  changing("update <id> <host:port>", "change a member's address").action(
+  changing("update <node> <host:port>", "change a member's address").action(
     (id: string, address: string, flags: ChangeFlags) => {
       const fields = { id: checkedId(id), address: checkedAddress(address) };
       return act((context) => change(context, { kind: "updateAddress", ...fields }, flags));

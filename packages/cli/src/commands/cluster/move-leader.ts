@@ -3,6 +3,7 @@ import type { CommandContext } from "../../shell/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { jsonCount } from "../../output/json.ts";
 import { requestKeys } from "../keys/keys.ts";
+import { MEMBER_HELP, resolveMember } from "../local/observed-cluster.ts";
 
 const EXAMPLES = `
 Examples:
@@ -11,10 +12,9 @@ Examples:
 `;
 
 async function moveLeader(context: CommandContext, target: string | undefined): Promise<void> {
+  const id = target === undefined ? null : await resolveMember(context, target);
   const began = performance.now();
-  const moved = await requestKeys(context, { isWrite: true }, (client) =>
-    client.moveLeader(target ?? null),
-  );
+  const moved = await requestKeys(context, { isWrite: true }, (client) => client.moveLeader(id));
   const took = formatDuration(performance.now() - began);
   context.printer.line(`✓ ${moved.leaderId} leads term ${moved.term} after ${took}.`);
   context.printer.document("MoveLeaderResult", {
@@ -28,7 +28,7 @@ export function addMoveLeaderCommand({ program, act }: CommandLine): void {
     .command("move-leader")
     .summary("transfer leadership to another node")
     .description("Transfers leadership to a node, by default the most up-to-date follower.")
-    .argument("[node]", "the new leader")
+    .argument("[node]", `the new leader: ${MEMBER_HELP}`)
     .addHelpText("after", EXAMPLES)
     .action((node: string | undefined) => act((context) => moveLeader(context, node)));
 }

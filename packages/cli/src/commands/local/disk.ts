@@ -2,7 +2,8 @@ import { type CommandLine, durationArgument } from "../../shell/command-line.ts"
 import type { CommandContext } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { injectFaults, forOption } from "./fault-request.ts";
-import { observeTarget, reachable, resolveMember } from "./observed-cluster.ts";
+import { SELECTOR_HELP } from "./lifecycle.ts";
+import { observeTarget, reachable, resolveMembers } from "./observed-cluster.ts";
 
 const EXAMPLES = `
 Examples:
@@ -33,8 +34,9 @@ async function disk(
     });
   }
   const observed = await observeTarget(context);
-  const ids = names.flatMap((name) =>
-    name === "all" ? reachable(observed).map(({ id }) => id) : resolveMember(name, observed),
+  const ids = resolveMembers(
+    names.flatMap((name) => (name === "all" ? reachable(observed).map(({ id }) => id) : name)),
+    observed,
   );
   const fault = {
     kind: "disk",
@@ -53,7 +55,7 @@ export function addDiskCommand({ program, act }: CommandLine): void {
     .command("disk")
     .summary("simulate a slow, full or failing disk")
     .description("Simulates a slow, full or failing disk on the given nodes.")
-    .argument("<nodes...>", "node names, leader or all")
+    .argument("<nodes...>", SELECTOR_HELP)
     .option("--slow <duration>", "delay each write by this long", durationArgument)
     .option("--full", "block writes, as if the disk were full", false)
     .option("--fail", "fail the next write, which makes the node exit", false)

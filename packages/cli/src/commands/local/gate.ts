@@ -6,7 +6,7 @@ import { type CommandLine, wholeNumberArgument } from "../../shell/command-line.
 import type { CommandContext } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { injectFaults, forOption } from "./fault-request.ts";
-import { observeTarget, resolveMember } from "./observed-cluster.ts";
+import { MEMBER_HELP, observeTarget, resolveMembers } from "./observed-cluster.ts";
 
 const MESSAGES = [...GATED_PEER_MESSAGES, ...GATED_CLIENT_MESSAGES];
 
@@ -53,10 +53,11 @@ async function gate(
     });
   }
   const observed = await observeTarget(context);
-  const peer = flags.peer === undefined ? null : resolveMember(flags.peer, observed);
+  const names = flags.peer === undefined ? [name] : [name, flags.peer];
+  const [id = "", peer = null] = resolveMembers(names, observed);
   const direction = send === undefined ? "from" : "to";
   const fault: Gate = { kind: "gate", action, direction, message, peer, index, commit, term };
-  await injectFaults(observed, [{ id: resolveMember(name, observed), fault }], flags.for);
+  await injectFaults(observed, [{ id, fault }], flags.for);
 }
 
 export function addGateCommand({ program, act }: CommandLine): void {
@@ -65,7 +66,7 @@ export function addGateCommand({ program, act }: CommandLine): void {
     .command("gate")
     .summary("hold or drop messages, or crash a node on one")
     .description(`Intercepts a node's messages of one type: ${MESSAGES.join(", ")}.`)
-    .argument("<node>", "node name, or leader")
+    .argument("<node>", MEMBER_HELP)
     .addArgument(
       new Argument("<action>", "what to do with a matching message").choices([
         "hold",
@@ -83,7 +84,7 @@ export function addGateCommand({ program, act }: CommandLine): void {
       "intercept this message just before the node handles it",
       messageArgument,
     )
-    .option("--peer <node>", "only to or from this node")
+    .option("--peer <node>", "only to or from this node, leader or follower")
     .option(
       "--index <n>",
       "only if it carries or acknowledges this entry, or a later one",

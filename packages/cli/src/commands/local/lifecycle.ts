@@ -13,6 +13,7 @@ import { CommandError } from "../../shell/errors.ts";
 import type { ClusterLock } from "../../local-cluster/cluster-lock.ts";
 import { lockCluster } from "../../local-cluster/cluster-lock.ts";
 import type { LocalCluster, LocalNodeState } from "../../local-cluster/local-cluster.ts";
+import { lastRoles } from "../../local-cluster/last-role.ts";
 import { needsRoles, selectNodes } from "../../cluster/node-selector.ts";
 
 export const SELECTOR_HELP = "one or more of: a node name, leader, follower, random, all";
@@ -88,6 +89,24 @@ export async function resolveNodes(
     role: roleOf(report, node.id),
   }));
   return selectNodes({ selectors, nodes, states, pick: (count) => randomInt(Math.max(1, count)) });
+}
+
+/** Resolves selectors among nodes that cannot reply. `leader` and `follower` mean their last role. */
+export function selectByLastRole(
+  cluster: LocalCluster,
+  selectors: readonly string[],
+  wanted: "down" | "paused",
+): NodeId[] {
+  const all = cluster.nodes();
+  const roles = lastRoles(needsRoles(selectors) ? all.filter(({ state }) => state === wanted) : []);
+  const order = [...roles.keys()];
+  const nodes = all.map(({ id, state }) => ({ id, state, role: roles.get(id) ?? null }));
+  return selectNodes({
+    selectors,
+    nodes: nodes.toSorted((a, b) => order.indexOf(a.id) - order.indexOf(b.id)),
+    states: [wanted],
+    pick: (count) => randomInt(Math.max(1, count)),
+  });
 }
 
 /** If two nodes claim to be leader, `leader` selects the one with the higher term. */

@@ -5,13 +5,13 @@ import { type CommandLine, durationArgument } from "../../shell/command-line.ts"
 import type { CommandContext } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { type FaultInjection, injectFaults, forOption } from "./fault-request.ts";
-import { observeTarget, resolveMember } from "./observed-cluster.ts";
+import { MEMBER_HELP, observeTarget, resolveMembers } from "./observed-cluster.ts";
 
 const EXAMPLES = `
 Examples:
   quorate link n1 n2 --drop 10%
-  quorate link n1 n2 --delay 50ms±10             or 50ms+-10
-  quorate link leader n3 --drop 100% --one-way   only what the leader sends
+  quorate link n1 n2 --delay 50ms±10                   or 50ms+-10
+  quorate link leader follower --drop 100% --one-way   only what the leader sends
 
 Messages keep their order. Undo: quorate heal
 `;
@@ -57,7 +57,7 @@ async function link(
     });
   }
   const observed = await observeTarget(context);
-  const [first = "", second = ""] = names.map((name) => resolveMember(name, observed));
+  const [first = "", second = ""] = resolveMembers(names, observed);
   const sent = (id: string, peer: string): FaultInjection => ({
     id,
     fault: { kind: "link", direction: "to", peer, ...impairment },
@@ -74,8 +74,8 @@ export function addLinkCommand({ program, act }: CommandLine): void {
     .command("link")
     .summary("drop or delay messages between two nodes")
     .description("Makes the link between two nodes drop or delay messages.")
-    .argument("<node>", "node name, or leader")
-    .argument("<peer>", "the node at the other end")
+    .argument("<node>", MEMBER_HELP)
+    .argument("<peer>", `the other end: ${MEMBER_HELP}`)
     .option("--drop <percent>", "percentage of messages to drop", dropArgument)
     .option(
       "--delay <duration>",

@@ -1,8 +1,9 @@
+import { randomInt } from "node:crypto";
 import type { NodeId } from "@quorate/wire";
 import type { QuorateClient } from "@quorate/wire/client";
 
 import { connect } from "../../connect.ts";
-import type { ClusterReport } from "../../cluster/report-types.ts";
+import type { ClusterReport, NodeReport } from "../../cluster/report-types.ts";
 import { reportCluster } from "../../cluster/cluster-report.ts";
 import type { CommandContext, Target } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
@@ -14,6 +15,7 @@ import { resolveTarget } from "../../cluster/target.ts";
 import { noNodeAnswers } from "../../cluster/unreachable.ts";
 
 const REQUEST_TIMEOUT_MS = 1_000;
+const MEMBER_WORDS = ["leader", "follower", "random"];
 
 /** The target cluster, with its members and their current state. */
 export interface ObservedCluster {
@@ -31,14 +33,62 @@ export async function observeTarget(context: CommandContext): Promise<ObservedCl
   return { context, target, report, nodes: members.map(({ id, address }) => ({ id, address })) };
 }
 
-/** Resolves a node name, or `leader`, to a member's id. */
-export function resolveMember(name: string, { report, nodes }: ObservedCluster): NodeId {
-  if (name === "leader" && report.leader !== null) return report.leader.id;
-  if (nodes.some(({ id }) => id === name)) return name;
-  throw new CommandError("notFound", `there is no node "${name}"`, {
-    why: [`nodes: ${nodes.map(({ id }) => id).join(", ")}; or leader`],
-    try: ["quorate status"],
+/** The help text of an argument that {@link resolveMembers} resolves. */
+export const MEMBER_HELP = "a node name, leader, follower or random";
+
+/**
+ * Resolves each node name or selector to one member's id. `follower` and `random` pick a node that
+ * is not otherwise named, so that `link n1 follower` has two ends.
+ */
+export function resolveMembers(
+  names: readonly string[],
+  observed: Pick<ObservedCluster, "report" | "nodes">,
+): NodeId[] {
+  const { report, nodes } = observed;
+  const ids = nodes.map(({ id }) => id);
+  const fixed = names.map((name) =>
+    ids.includes(name) ? name : name === "leader" ? report.leader?.id : undefined,
+  );
+  const taken = new Set(fixed);
+  return names.map((name, at) => {
+    const free = report.nodes.filter(
+      ({ id, role }) => role !== null && ids.includes(id) && !taken.has(id),
+    );
+    const id = fixed[at] ?? pickMember(name, free, ids);
+    taken.add(id);
+    return id;
   });
+}
+
+function pickMember(name: string, free: readonly NodeReport[], ids: readonly NodeId[]): NodeId {
+  if (!MEMBER_WORDS.includes(name)) {
+    throw new CommandError("notFound", `there is no node "${name}"`, {
+      why: [`nodes: ${ids.join(", ")}; or ${MEMBER_WORDS.join(", ")}`],
+      try: ["quorate status"],
+    });
+  }
+  const followers = free.filter(({ role }) => role === "follower");
+  const picked = {
+    follower: followers.find(({ memberRole }) => memberRole === "voter") ?? followers[0],
+    random: free[randomInt(Math.max(1, free.length))],
+  }[name];
+  if (picked !== undefined) return picked.id;
+  const what = name === "random" ? "reachable" : `a ${name}`;
+  throw new CommandError("notFound", `no eligible node is currently ${what}`, {
+    try: ["quorate status", "quorate why"],
+  });
+}
+
+/** Resolves one node name or selector. A name is passed on unchecked, for the leader to validate. */
+export async function resolveMember(
+  context: CommandContext,
+  name: string,
+  isEligible: (node: NodeReport) => boolean = () => true,
+): Promise<NodeId> {
+  if (!MEMBER_WORDS.includes(name)) return name;
+  const { report, nodes } = await observeTarget(context);
+  const eligible = { ...report, nodes: report.nodes.filter(isEligible) };
+  return resolveMembers([name], { nodes, report: eligible })[0] ?? name;
 }
 
 /** A client with a short timeout, for requests that a single node handles immediately. */

@@ -20,7 +20,7 @@ import {
   failureOf,
   observeTarget,
   reachable,
-  resolveMember,
+  resolveMembers,
   sendCuts,
 } from "./observed-cluster.ts";
 
@@ -28,6 +28,7 @@ const PARTITION_EXAMPLES = `
 Examples:
   quorate partition n1               isolate n1 from all other nodes
   quorate partition leader           isolate the current leader
+  quorate partition leader,follower  the leader and one follower against the rest
   quorate partition n1,n2 n3         three sides, if there are more than three nodes
   quorate partition n1 --one-way     drop what n1 sends; at first it still receives
   quorate partition n1 --for 30s
@@ -46,13 +47,10 @@ interface PartitionOptions {
 
 /** The sides that the arguments name. All other nodes form one more side. */
 function sidesFrom(args: readonly string[], observed: ObservedCluster): NodeId[][] {
-  const sides = args.map((group) =>
-    group
-      .split(",")
-      .filter((name) => name !== "")
-      .map((name) => resolveMember(name, observed)),
-  );
-  const named = sides.flat();
+  const groups = args.map((group) => group.split(",").filter((name) => name !== ""));
+  const named = resolveMembers(groups.flat(), observed);
+  const unplaced = [...named];
+  const sides = groups.map(({ length }) => unplaced.splice(0, length));
   const twice = named.find((id, at) => named.indexOf(id) !== at);
   if (twice !== undefined) {
     throw new CommandError("usage", `${twice} cannot be on two sides`, {
@@ -145,7 +143,7 @@ async function partition(
 ): Promise<void> {
   if (groups.length === 0) {
     throw new CommandError("usage", "partition: no nodes were given", {
-      why: ["each argument is one side: node names or leader, separated by commas"],
+      why: ["each argument is one side: node names, leader or follower, separated by commas"],
       try: ["quorate partition leader", "quorate partition n1,n2 n3"],
     });
   }
@@ -182,7 +180,10 @@ export function addPartitionCommand({ program, act }: CommandLine): void {
     .command("partition")
     .summary("partition the network between nodes")
     .description("Simulates a network partition by cutting the links between groups of nodes.")
-    .argument("[groups...]", "one argument per side, each a comma-separated list of nodes")
+    .argument(
+      "[groups...]",
+      "one per side: node names, leader, follower or random, separated by commas",
+    )
     .option("--one-way", "drop only messages that the first side sends", false)
     .addOption(forOption("partition"))
     .addHelpText("after", PARTITION_EXAMPLES)

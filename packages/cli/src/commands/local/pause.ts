@@ -3,7 +3,7 @@ import type { CommandContext } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { LocalCluster, LocalNodeState } from "../../local-cluster/local-cluster.ts";
 import { requireLocalCluster } from "../../cluster/target.ts";
-import { requireSelectors, SELECTOR_HELP } from "./lifecycle.ts";
+import { requireSelectors, selectByLastRole, SELECTOR_HELP } from "./lifecycle.ts";
 import { selectLocal } from "./stop.ts";
 
 const PAUSE_EXAMPLES = `
@@ -73,7 +73,10 @@ async function changePause(
     throw new CommandError("failed", "processes cannot be paused on Windows");
   }
   const cluster = requireLocalCluster(context);
-  const ids = await selectLocal(context, cluster, selectors, [action.from]);
+  const ids =
+    action.from === "paused"
+      ? selectByLastRole(cluster, selectors, "paused")
+      : await selectLocal(context, cluster, selectors, [action.from]);
   if (ids.length === 0) context.printer.line(`No node is ${action.from}.`);
   const changed = ids.flatMap((id) => signalOne(context, cluster, id, action));
   context.printer.document(action.kind, { nodes: changed });
@@ -100,7 +103,10 @@ export function addResumeCommand({ program, act }: CommandLine): void {
     .alias("unpause")
     .summary("resume paused nodes (SIGCONT)")
     .description("Resumes the given nodes, or all paused nodes.")
-    .argument("[nodes...]", "one or more of: a paused node's name, random, all")
+    .argument(
+      "[nodes...]",
+      `${SELECTOR_HELP}; a role is the one that a node had when it was paused`,
+    )
     .addHelpText("after", RESUME_EXAMPLES)
     .action((nodes: string[]) =>
       act((context) => changePause(context, nodes.length === 0 ? ["all"] : nodes, RESUME)),

@@ -5,18 +5,16 @@ import { describeMargin } from "../../cluster/cluster-wording.ts";
 import { ClusterWatch } from "../../cluster/cluster-watch.ts";
 import type { CommandLine } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
-import { CommandError } from "../../shell/errors.ts";
 import type { ClusterLock } from "../../local-cluster/cluster-lock.ts";
 import type { LaunchedNode } from "../../local-cluster/launch.ts";
 import { launchNodes } from "../../local-cluster/launch.ts";
 import type { LocalCluster, LocalNodeReport } from "../../local-cluster/local-cluster.ts";
 import type { RunFile } from "../../local-cluster/run-file.ts";
 import { describeStarts } from "../../local-cluster/start-progress.ts";
-import { selectNodes } from "../../cluster/node-selector.ts";
 import { processFields } from "../../output/nodes-table.ts";
 import { reportFields } from "../../output/status-table.ts";
 import { requireLocalCluster } from "../../cluster/target.ts";
-import { lock, reportCatchUp, targetOf } from "./lifecycle.ts";
+import { lock, reportCatchUp, targetOf, selectByLastRole, SELECTOR_HELP } from "./lifecycle.ts";
 import { showingStarts } from "./while-starting.ts";
 
 const EXAMPLES = `
@@ -31,23 +29,6 @@ For a paused node, use quorate resume.
 
 interface StartOptions {
   readonly wait: boolean;
-}
-
-function nodesToStart(cluster: LocalCluster, selectors: readonly string[]): NodeId[] {
-  const nodes = cluster.nodes().map(({ id, state }) => ({ id, state, role: null }));
-  const wanted = selectors.length === 0 ? ["all"] : selectors;
-  const role = wanted.find((selector) => selector === "leader" || selector === "follower");
-  if (role !== undefined) {
-    throw new CommandError("usage", `start ${role}: a node that is down has no role`, {
-      try: ["quorate start", "quorate ps"],
-    });
-  }
-  return selectNodes({
-    selectors: wanted,
-    nodes,
-    states: ["down"],
-    pick: (count) => Math.floor(Math.random() * count),
-  });
 }
 
 function describeNotDown(node: LocalNodeReport): string {
@@ -147,7 +128,7 @@ async function start(
   const cluster = requireLocalCluster(context);
   const held = await lock(context, cluster.name, null);
   try {
-    const ids = nodesToStart(cluster, selectors);
+    const ids = selectByLastRole(cluster, selectors.length === 0 ? ["all"] : selectors, "down");
     const isNothingToDo = ids.every((id) => cluster.node(id).state !== "down");
     if (isNothingToDo) printNotDown(context, cluster, ids);
     await startNodes(context, cluster, ids, { ...options, held });
@@ -161,7 +142,7 @@ export function addStartCommand({ program, act }: CommandLine): void {
     .command("start")
     .summary("start nodes of a local cluster that are down")
     .description("Starts the given nodes, or all nodes that are down.")
-    .argument("[nodes...]", "one or more of: a node name, random, all")
+    .argument("[nodes...]", `${SELECTOR_HELP}; a role is the one that a node had when it went down`)
     .option("--no-wait", "do not wait until they have caught up")
     .addHelpText("after", EXAMPLES)
     .action((nodes: string[], options: StartOptions) =>

@@ -1,0 +1,54 @@
+import type { NodeId, Role } from "@quorate/wire";
+
+import { readLogTail } from "./node-log.ts";
+
+/** Commits are not logged by default, so this reaches far back. */
+const LINES_MAX = 1000;
+
+const ROLE_AFTER: ReadonlyMap<unknown, Role> = new Map([
+  ["started", "follower"],
+  ["leaderChanged", "follower"],
+  ["steppedDown", "follower"],
+  ["electionWon", "leader"],
+]);
+
+interface LoggedRole {
+  readonly role: Role;
+  readonly term: number;
+}
+
+/**
+ * The roles that nodes had when they were stopped, killed or paused, according to their logs. Of
+ * several former leaders, the one with the highest term comes first.
+ */
+export function lastRoles(
+  nodes: readonly { readonly id: NodeId; readonly logPath: string }[],
+): ReadonlyMap<NodeId, Role> {
+  const found = nodes.flatMap(({ id, logPath }) => {
+    const last = lastRoleIn(readLogTail(logPath, LINES_MAX));
+    return last === null ? [] : [{ id, ...last }];
+  });
+  return new Map(found.toSorted((a, b) => b.term - a.term).map(({ id, role }) => [id, role]));
+}
+
+function lastRoleIn(lines: readonly string[]): LoggedRole | null {
+  let last: LoggedRole | null = null;
+  let isStopping = false;
+  for (const { event, term, role } of lines.map(fieldsOf)) {
+    // A leader hands over while it stops, so later events do not count.
+    isStopping = event === "stopping" || (isStopping && event !== "started");
+    const stoppedAs = role === "leader" ? role : "follower";
+    const now = event === "stopping" ? stoppedAs : isStopping ? undefined : ROLE_AFTER.get(event);
+    if (now !== undefined) last = { role: now, term: Number(term) };
+  }
+  return last;
+}
+
+/** Empty for a line that is not JSON, such as a stack trace. */
+function fieldsOf(line: string): Record<string, unknown> {
+  try {
+    return { ...(JSON.parse(line) as object) };
+  } catch {
+    return {};
+  }
+}
