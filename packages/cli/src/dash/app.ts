@@ -1,15 +1,16 @@
-import { Box, Text, useInput, usePaste, useStdin, useWindowSize } from "ink";
+import { useInput, usePaste, useStdin, useStdout, useWindowSize } from "ink";
 import {
   createElement,
-  memo,
   type ReactElement,
   useEffect,
+  useLayoutEffect,
   useRef,
   useSyncExternalStore,
 } from "react";
 import type { Dashboard } from "./dashboard.ts";
 import type { FrameScheduler } from "./frame-scheduler.ts";
 import { mouseTargets } from "./mouse.ts";
+import { repaint, type Screen } from "./repaint.ts";
 import { type DrawingStyle, frameLines } from "./screens/frame.ts";
 
 export interface AppProps {
@@ -20,8 +21,11 @@ export interface AppProps {
   readonly onFrame: (frame: number) => void;
 }
 
-/** The whole screen. Each line is a memoized element, so unchanged lines are not rendered again. */
-export function App(props: AppProps): ReactElement {
+/**
+ * The whole screen. Ink provides the keyboard and the terminal's size, but the lines are written
+ * directly: Ink would parse the colours of every cell again, at several times the cost of a frame.
+ */
+export function App(props: AppProps): ReactElement | null {
   const { dashboard, scheduler, style, hasKeys, onFrame } = props;
   useSyncExternalStore(scheduler.subscribe, scheduler.frame);
   const size = useWindowSize();
@@ -31,18 +35,24 @@ export function App(props: AppProps): ReactElement {
   // A Windows console scrolls when its last cell is written.
   const rows = process.platform === "win32" ? size.rows - 1 : size.rows;
   const lines = frameLines(dashboard.model(), { columns: size.columns, rows }, style);
-  const keys = hasKeys ? createElement(Keys, { key: "keys", dashboard, lines }) : null;
-  return createElement(
-    Box,
-    { flexDirection: "column", width: size.columns, height: rows, overflow: "hidden" },
-    ...lines.map((text, at) => createElement(Line, { key: at, text })),
-    keys,
-  );
+  const { stdout } = useStdout();
+  const shown = useRef<Screen | null>(null);
+  useLayoutEffect(() => {
+    const screen = { columns: size.columns, rows, lines };
+    const output = repaint(shown.current, screen);
+    shown.current = screen;
+    if (output !== "") stdout.write(output);
+  });
+  // A terminal that was resized and resized back may have lost its contents.
+  useEffect(() => {
+    const forget = (): void => {
+      shown.current = null;
+    };
+    stdout.on("resize", forget);
+    return () => void stdout.off("resize", forget);
+  }, [stdout]);
+  return hasKeys ? createElement(Keys, { dashboard, lines }) : null;
 }
-
-const Line = memo(function Line({ text }: { readonly text: string }): ReactElement {
-  return createElement(Text, { wrap: "truncate" }, text === "" ? " " : text);
-});
 
 /** Listens to the keyboard; only mounted on a terminal, where raw mode works. */
 function Keys({

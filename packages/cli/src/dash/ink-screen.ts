@@ -38,8 +38,6 @@ export async function drawWithInk(options: InkScreenOptions): Promise<void> {
     // Otherwise Ink draws nothing when CI is set, even on a real terminal.
     interactive: true,
     alternateScreen: true,
-    incrementalRendering: true,
-    maxFps: options.framesPerSecond,
     patchConsole: false,
     exitOnCtrlC: false,
   });
