@@ -41,7 +41,7 @@ function clicked(lines: readonly string[], column: number, row: number): MouseTa
   // spaces separate them.
   const footerRow = lines.findLastIndex((text) => /^[─-]/u.test(text));
   if (row < footerRow || footerRow < 0) {
-    const nodeId = nodeOfRow(line, column) ?? nodeOfDiagram(lines, column, row);
+    const nodeId = nodeOfRow(lines, column, row) ?? nodeOfDiagram(lines, column, row);
     return nodeId === undefined ? [] : [{ nodeId }];
   }
   const items = [...line.matchAll(/(\[\]|[^\s([─-]+)(?: [a-z]\w*)+/gu)];
@@ -53,8 +53,12 @@ function clicked(lines: readonly string[], column: number, row: number): MouseTa
 }
 
 /** A table's row starts at its panel's left edge, with the selection marker and the node's name. */
-function nodeOfRow(line: string, column: number): string | undefined {
+function nodeOfRow(lines: readonly string[], column: number, row: number): string | undefined {
+  const line = lines[row] ?? "";
   const start = line.slice(0, column + 1).search(/(?<=^|[│|])[│|](?!.*[│|]{2})/u);
+  // In ASCII, a node at the left edge of the diagram looks like such a row.
+  const topEdge = lines.slice(0, row).findLast((text) => /[╭+]/u.test(text.charAt(start)));
+  if (topEdge?.startsWith("Cluster ", start + 3) === true) return undefined;
   return /^[│|][ ▸>] (\w\S*)/u.exec(line.slice(Math.max(0, start)))?.[1];
 }
 

@@ -236,7 +236,7 @@ function assertFits(lines: readonly string[], columns: number, rows: number): vo
   }
 }
 
-/** Further pages are approved at the smallest size and the usual one. */
+/** Further pages are approved at the smallest size and the two usual ones. */
 const PAGES = ["compare", "events", "speed", "editor", "node", "log", "keys"];
 const COLOURED: DrawingStyle = { colours: "256", ascii: false };
 
@@ -251,7 +251,7 @@ describe("frame: golden pictures, as a terminal emulator shows them", () => {
       const model = make();
       const pictures = [];
       for (const [columns, rows] of SIZES) {
-        if (PAGES.includes(name) && rows !== 15 && rows !== 24) continue;
+        if (PAGES.includes(name) && ![15, 24, 40].includes(rows)) continue;
         const lines = frameLines(model, { columns, rows }, style);
         assertFits(lines, columns, rows);
         const terminal = new MemoryTerminal(columns, rows);
@@ -268,13 +268,14 @@ describe("frame: golden pictures, as a terminal emulator shows them", () => {
 });
 
 describe("frame: every style says the same", () => {
-  for (const [name, model] of Object.entries(STATES)) {
+  for (const [name, make] of Object.entries(STATES)) {
     it(`${name}: colours add nothing that words do not say`, () => {
+      const model = make();
       for (const [columns, rows] of SIZES) {
         const size = { columns, rows };
-        const plain = frameLines(model(), size, PLAIN);
+        const plain = frameLines(model, size, PLAIN);
         for (const colours of ["16", "256"] as const) {
-          const coloured = frameLines(model(), size, { colours, ascii: false });
+          const coloured = frameLines(model, size, { colours, ascii: false });
           assertFits(coloured, columns, rows);
           assert.deepEqual(coloured.map(stripVTControlCharacters), plain);
           assert.notDeepEqual(coloured.length > 8 ? coloured : ["x"], plain);
@@ -283,9 +284,10 @@ describe("frame: every style says the same", () => {
     });
 
     it(`${name}: ASCII keeps every column`, () => {
+      const model = make();
       for (const [columns, rows] of SIZES) {
-        const plain = frameLines(model(), { columns, rows }, PLAIN);
-        const ascii = frameLines(model(), { columns, rows }, { colours: "none", ascii: true });
+        const plain = frameLines(model, { columns, rows }, PLAIN);
+        const ascii = frameLines(model, { columns, rows }, { colours: "none", ascii: true });
         assert.match(ascii.join("\n"), /^[\n -~]*$/u);
         assert.deepEqual(ascii.map(widthOf), plain.map(widthOf));
       }
@@ -314,7 +316,7 @@ describe("frame: every style says the same", () => {
     }
     assert.deepEqual([...glyphs].toSorted(), [
       "* LEADER",
-      "* leader",
+      "* deposed",
       "= silent",
       "? lost",
       "c cand",

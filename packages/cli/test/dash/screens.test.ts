@@ -9,6 +9,7 @@ import { Narration } from "../../src/dash/narration.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import type { ScreenModel } from "../../src/dash/screens/overview.ts";
 import { SITUATIONS } from "./situations.ts";
+import { eventOf } from "./synthetic.ts";
 
 const SIZES = [
   { columns: 80, rows: 24 },
@@ -53,6 +54,16 @@ describe("screens: a cluster under load", () => {
     for (const size of SIZES.slice(1)) {
       assert.match(draw(model, size).join("\n"), /─ Cluster[^]*!!!![^]*─ Story.*\n│ Two nodes/u);
     }
+  });
+
+  it("commits do not push other events off the first page", () => {
+    const { cluster, screen } = SITUATIONS.healthy();
+    for (let at = 0; at < 10; at += 1) {
+      cluster.pass(1000);
+      const details = { firstIndex: 1046 + at, lastIndex: 1046 + at };
+      cluster.events("n2", [eventOf(3 + at, "", { kind: "committed", details })]);
+    }
+    assert.match(screen(), /leads term 7.*\n.*committed \D*1055/u);
   });
 
   it("an idle cluster plots no latency, although the leader still reports its last one", () => {

@@ -1,4 +1,4 @@
-import { fit } from "../format.ts";
+import { fit, widthOf } from "../format.ts";
 import { KEYMAP, keyLabel } from "../keymap.ts";
 import { beside, shares } from "../widgets/layout.ts";
 import type { Paint, Tone } from "../widgets/paint.ts";
@@ -23,54 +23,55 @@ const SYMBOLS: readonly Section[] = [
   {
     title: "Nodes",
     items: [
-      ["★", "leader", "leader; ♥ is its heartbeat interval"],
-      ["☆", "bad", "deposed: it still believes that it leads"],
+      ["★ ♥", "leader", "leader; its heartbeat interval"],
+      ["☆", "bad", "deposed, but believes that it leads"],
       ["● ◇", "plain", "follower; learner"],
-      ["+ - ◌", "plain", "joining; leaving; leaving or removed"],
-      ["◔ ◐", "warning", "asks for pre-votes; for votes"],
-      ["✗ ?", "bad", "down (connection refused); unreachable"],
-      ["‖ ≠", "warning", "paused or silent; cut off from the majority"],
-      ["12?", "dim", "the last value before contact was lost"],
+      ["+ - ◌", "plain", "joining; leaving; being removed"],
+      ["◔ ◐", "warning", "asks for pre-votes; asks for votes"],
+      ["✗ ?", "bad", "down (refuses); unreachable"],
+      ["‖ ≠", "warning", "paused or silent; in a minority"],
+      ["12?", "dim", "last value before contact was lost"],
     ],
   },
   {
     title: "Diagram",
     items: [
       ["▸n1 T7", "accent", "the selected node; its term"],
-      ["━━━──", "good", "election timer: what is left of the timeout"],
+      ["━━━── ▆", "good", "what is left of the election timeout"],
       ["■■□", "good", "votes granted, and still needed"],
-      ["⠒⠒⠒►", "good", "replication, in messages/s; thick if busy"],
+      ["⠒⠒⠒►", "good", "replication; messages per second"],
       ["⠂⠂⠂⠂", "frame", "connected, but idle"],
       ["+50ms", "warning", "a delayed link; 10% is packet loss"],
-      ["✗ n1→n2", "bad", "a link that is cut in this direction"],
-      ["╏", "bad", "a partition; ✓ marks the side with a quorum"],
+      ["✗n1→n2", "bad", "a link that is cut in this direction"],
+      ["╏", "bad", "a partition; ✓ marks the quorum"],
     ],
   },
   {
     title: "Log",
     items: [
-      ["7 ━", "plain", "committed; the last digit of its term"],
-      ["⁷ ╌", "bold", "not yet committed (━ and ╌: under load)"],
-      ["!", "bad", "conflicts with the leader's; will be replaced"],
+      ["7 ━", "plain", "committed; last digit of its term"],
+      ["⁷ ╌", "bold", "not yet committed (━ ╌ under load)"],
+      ["!", "bad", "conflicts with the leader's entry"],
       ["· ░", "dim", "missing; compacted or not reported"],
-      ["MATCH", "dim", "the leader's matchIndex for this node"],
-      ["NEXT", "dim", "the next entry that the leader will send it"],
+      ["MATCH", "dim", "the leader knows it has this entry"],
+      ["NEXT", "dim", "the leader sends it this entry next"],
     ],
   },
   {
     title: "Graphs",
     items: [
-      ["⠉⠉⠒⠒", "latency", "p99 (upper) and p50 of the last 1,000 writes"],
-      ["━━✗━━", "bad", "leaders over time; ✗ is a time without one"],
+      ["⠉⠉⠒⠒", "latency", "p99 above p50, of the last 1,000"],
+      ["━━✗━━", "bad", "leaders over time; ✗ means none"],
     ],
   },
 ];
 
-const SIGN_COLUMNS = { keys: 14, symbols: 7 } as const;
+/** A longer sign pushes its meaning to the right. */
+const SIGN_COLUMNS = 8;
 
 /** From this width, the symbols are beside the keys. */
 const TWO_PANELS_MIN_COLUMNS = 118;
-const SYMBOLS_COLUMNS = 58;
+const SYMBOLS_COLUMNS = 49;
 
 /** The help page: every key and symbol. */
 export function helpLines(size: ScreenSize, paint: Paint, firstRow = 0): readonly string[] {
@@ -93,12 +94,12 @@ export function helpLines(size: ScreenSize, paint: Paint, firstRow = 0): readonl
 }
 
 function sectionLines(section: Section, columns: number, paint: Paint): string[] {
-  const signColumns = section === KEYS ? SIGN_COLUMNS.keys : SIGN_COLUMNS.symbols;
-  const lines = section.items.flatMap(([sign, tone, meaning]) =>
-    wrapWords([meaning], { columns: columns - signColumns - 2, rows: Infinity }).map(
-      (text, at) => ` ${paint.tone(tone, fit(at === 0 ? sign : "", signColumns))} ${text}`,
-    ),
-  );
+  const lines = section.items.flatMap(([sign, tone, meaning]) => {
+    const width = Math.max(SIGN_COLUMNS, widthOf(sign) + 1);
+    return wrapWords([meaning], { columns: columns - width - 2, rows: Infinity }).map(
+      (text, at) => ` ${paint.tone(tone, fit(at === 0 ? sign : "", width))} ${text}`,
+    );
+  });
   return ["", ...(section === KEYS ? [] : [paint.tone("bold", ` ${section.title}`)]), ...lines];
 }
 

@@ -6,7 +6,7 @@ import { graphGrid } from "../widgets/graph.ts";
 import { note } from "../widgets/grid.ts";
 import { beside } from "../widgets/layout.ts";
 import { leaderBand } from "../widgets/leader-band.ts";
-import { logPanel } from "../widgets/log-panel.ts";
+import { logPanel, shortLogLegend } from "../widgets/log-panel.ts";
 import { nodeTable, type TableRows } from "../widgets/node-table.ts";
 import type { Paint, Tone } from "../widgets/paint.ts";
 import { FRAME_ROWS, panel } from "../widgets/panel.ts";
@@ -121,7 +121,8 @@ function tablePanel(
   const { length } = shown.rows;
   const caption = length < view.rows.length ? `${length} of ${view.rows.length}` : "";
   const size = { columns: layout.columns, rows: length + TABLE_ROWS + (layout.spare ?? 0) };
-  return panel({ title: "Nodes", caption }, size, paint, ({ columns }) =>
+  const footer = layout.hasLog ? ` ${shortLogLegend(view, size.columns - 5, paint)} ` : "";
+  return panel({ title: "Nodes", caption, footer }, size, paint, ({ columns }) =>
     nodeTable(view, shown, { columns, hasLog: layout.hasLog }, paint),
   );
 }
@@ -165,8 +166,11 @@ export function feedPanel(
 ): readonly string[] {
   if (narration === null) {
     const footer = ` ${leaderBand(view, size.columns - 6, paint)} `;
+    // Even a gentle load would push an election off the panel within seconds.
+    const lastCommit = view.feed.findLast(({ committed }) => committed !== null);
+    const feed = view.feed.filter((line) => line.committed === null || line === lastCommit);
     return panel({ title: "Events", footer }, size, paint, (inner) =>
-      eventLines(view.feed, inner, paint),
+      eventLines(feed, inner, paint),
     );
   }
   const rows = size.rows - FRAME_ROWS;

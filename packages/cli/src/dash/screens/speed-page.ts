@@ -28,7 +28,10 @@ const HEADINGS = [
 ];
 
 /** Shown on a screen of at least this width. */
-const MORE = { columns: 116, headings: ["LAG", "READS", "FAILED", "KEYS"] } as const;
+const MORE = { columns: 114, headings: ["LAG", "READS", "FAILED", "KEYS"] } as const;
+
+/** Room for the text of all cells under load. The rest of the width goes into the gaps. */
+const TEXT_COLUMNS = 88;
 
 const GRAPH_MIN_ROWS = FRAME_ROWS + 2;
 
@@ -43,11 +46,12 @@ export function speedPage(
   const tableRows = shown.length + 1 + FRAME_ROWS;
   const headings = [...HEADINGS, ...(columns >= MORE.columns ? MORE.headings : [])];
   const lines = shown.map((row) => cellsOf(row, view).slice(0, headings.length));
+  const gap = Math.max(2, Math.floor((columns - TEXT_COLUMNS) / headings.length));
   const heading = { title: "Nodes", caption: "p50/p99 in ms; round trips from the leader" };
   return [
     ...graphGrid(graphsFor(view, rows - tableRows), { columns, rows: rows - tableRows }, paint),
     ...panel(heading, { columns, rows: tableRows }, paint, (inner) =>
-      grid([headings, ...lines], inner.columns, paint),
+      grid([headings, ...lines], inner.columns, paint, gap),
     ),
   ];
 }

@@ -6,6 +6,7 @@ export function grid(
   rows: readonly (readonly (string | number | null)[])[],
   columns: number,
   paint: Paint,
+  gap = 2,
 ): string[] {
   const texts = rows.map((cells) => cells.map((cell) => printable(String(cell ?? "-"))));
   const widths = (texts[0] ?? []).map((_, at) =>
@@ -15,7 +16,10 @@ export function grid(
     const fitted = cells.map((cell, at) =>
       at === cells.length - 1 ? cell : fit(cell, widths[at] ?? 0),
     );
-    return paint.tone(row === 0 ? "dim" : "plain", truncate(`  ${fitted.join("  ")}`, columns));
+    return paint.tone(
+      row === 0 ? "dim" : "plain",
+      truncate(`  ${fitted.join(" ".repeat(gap))}`, columns),
+    );
   });
 }
 

@@ -37,7 +37,7 @@ export function leaderBand(
   }
   return (
     paint.tone("dim", TITLE + fit(`-${span(shownMs)}`, SPAN_COLUMNS)) +
-    paint.tone("frame", "─".repeat(available - used)) +
+    paint.tone("frame", used < available ? `${"─".repeat(available - used - 1)} ` : "") +
     band +
     paint.tone("dim", NOW)
   );

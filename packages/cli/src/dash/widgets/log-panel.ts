@@ -1,4 +1,4 @@
-import { count, fit, printable, widthOf } from "../format.ts";
+import { count, fit, paintedWidthOf, printable, widthOf } from "../format.ts";
 import type { ClusterView, NodeRow } from "../select.ts";
 import { logStrip, type LogWindow, logWindow, superscriptOf } from "./log-strip.ts";
 import type { Paint } from "./paint.ts";
@@ -46,7 +46,7 @@ export function logPanel(
     const strip = logStrip({ status, scale: view.scale, window }, isStale, paint);
     return name + strip + paint.tone(isStale ? "dim" : "plain", cells);
   });
-  const legend = logLegend(view, window, columns - 6, paint);
+  const legend = logLegend(view, columns - 6, paint);
   const lines = [
     paint.tone("dim", " ".repeat(nameColumns + 3) + ruler(window) + headings),
     ...strips,
@@ -80,24 +80,33 @@ function ruler({ from, to, step, columns }: LogWindow): string {
   return text.padEnd(columns);
 }
 
-/** Explains every symbol of a strip, with the current term as the example, wrapped to `columns`. */
-function logLegend(
-  view: ClusterView,
-  { step }: LogWindow,
-  columns: number,
-  paint: Paint,
-): string[] {
-  const term = view.report.term ?? 1;
-  const items = [
-    [paint.term(term, step === 1 ? String(term % 10) : "━", "open"), "committed"],
-    [paint.tone("bold", step === 1 ? superscriptOf(term) : "╌"), "not yet committed"],
-    [paint.tone("bad", "!"), "conflicts with the leader's"],
-    [paint.tone("dim", "·"), "missing"],
-    [paint.tone("frame", "░"), "compacted or not reported"],
+/** The symbols of a strip, with the newest entry's term as the example, and what they mean. */
+function symbolsOf({ rows, scale }: ClusterView, paint: Paint) {
+  const term = Math.max(1, ...rows.map(({ status }) => status?.lastLogTerm ?? 0));
+  const isBand = logWindow(scale, 1).step > 1;
+  return [
+    [paint.term(term, isBand ? "━" : String(term % 10), "open"), "committed", null],
+    [paint.tone("bold", isBand ? "╌" : superscriptOf(term)), "not yet committed", "uncommitted"],
+    [paint.tone("bad", "!"), "conflicts with the leader's", "conflict"],
+    [paint.tone("dim", "·"), "missing", "missing"],
+    [paint.tone("frame", "░"), "compacted or not reported", "unknown"],
   ] as const;
+}
+
+/** One line for the logs in the node table, with as many symbols as fit in `columns`. */
+export function shortLogLegend(view: ClusterView, columns: number, paint: Paint): string {
+  const items = symbolsOf(view, paint).flatMap(([symbol, , word]) =>
+    word === null ? [] : `${symbol} ${paint.tone("dim", word)}`,
+  );
+  while (items.length > 0 && paintedWidthOf(items.join("  ")) > columns) items.pop();
+  return items.join("  ");
+}
+
+/** Explains every symbol, wrapped to `columns`. */
+function logLegend(view: ClusterView, columns: number, paint: Paint): string[] {
   const lines: string[][] = [];
   let free = 0;
-  for (const [symbol, meaning] of items) {
+  for (const [symbol, meaning] of symbolsOf(view, paint)) {
     if (meaning.length + 2 > free) {
       lines.push([]);
       free = columns;

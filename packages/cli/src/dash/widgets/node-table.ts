@@ -1,7 +1,7 @@
 import type { NodeStatus } from "@quorate/wire";
 import { bytes, count, fit, milliseconds, printable, span, widthOf } from "../format.ts";
 import type { ClusterView, NodeCondition, NodeRow } from "../select.ts";
-import { logStrip, logWindow, superscriptOf } from "./log-strip.ts";
+import { logStrip, logWindow } from "./log-strip.ts";
 import type { Paint, Tone } from "./paint.ts";
 import { gauge } from "./gauge.ts";
 
@@ -52,7 +52,7 @@ export function nodeTable(
   const table = columnsThatFit(tableColumns(view.rows), layout.columns - reserved);
   const logColumns = hasLog ? Math.max(0, layout.columns - usedColumns(table) - 1) : 0;
   const titles = table.map(({ title, columns, align }) => fit(title, columns, align));
-  const logTitle = hasLog ? logHeading(view, logColumns) : "";
+  const logTitle = hasLog ? "LOG" : "";
   return [
     paint.tone("dim", fit(`  ${titles.join(" ")} ${logTitle}`, layout.columns)),
     ...rows.map((row) => {
@@ -63,12 +63,6 @@ export function nodeTable(
       return `${marker}${cells.join(" ")} ${logCell(view, row, logColumns, paint)}`;
     }),
   ];
-}
-
-function logHeading({ scale, report }: ClusterView, columns: number): string {
-  const symbol = logWindow(scale, columns).step === 1 ? superscriptOf(report.term ?? 1) : "╌";
-  const long = `LOG ${symbol} uncommitted`;
-  return long.length <= columns ? long : "LOG";
 }
 
 function columnsThatFit(all: readonly Column[], columns: number): readonly Column[] {
@@ -184,7 +178,7 @@ const GLYPHS: Readonly<Record<NodeCondition, string>> = {
 
 const WORDS: Readonly<Record<NodeCondition, string>> = {
   leader: "LEADER",
-  staleLeader: "leader (old term)",
+  staleLeader: "deposed",
   follower: "follower",
   learner: "learner",
   staging: "staging",
@@ -225,6 +219,7 @@ function conditionTone(row: NodeRow): Tone {
     case "learner":
     case "staging":
       return "plain";
+    case "staleLeader":
     case "down":
     case "refused":
     case "lost":

@@ -12,7 +12,7 @@ export function writesGraph(traffic: Traffic): Graph {
     ...areaGraph(traffic, (sample) => sample.writesPerSecond),
     title: "Writes/s",
     caption: `now ${rateText(traffic.writesPerSecond)}`,
-    idleText: "no writes",
+    idleText: idleText(traffic, "no writes"),
   };
 }
 
@@ -22,7 +22,7 @@ export function readsGraph(traffic: Traffic): Graph {
     ...areaGraph(traffic, (sample) => sample.readsPerSecond),
     title: "Reads/s",
     caption: `now ${rateText(traffic.readsPerSecond)}`,
-    idleText: "no reads",
+    idleText: idleText(traffic, "no reads"),
   };
 }
 
@@ -37,7 +37,7 @@ export function requestsGraph(traffic: Traffic): Graph {
     ),
     title: "Requests/s",
     caption: `writes ${rateText(writesPerSecond)}  reads ${rateText(readsPerSecond)}`,
-    idleText: "no requests",
+    idleText: idleText(traffic, "no requests"),
   };
 }
 
@@ -52,7 +52,7 @@ export function commitGraph(traffic: Traffic): Graph {
     ),
     title: "Commit, ms",
     caption: percentilesText(leader?.commitP50Ms ?? null, leader?.commitP99Ms ?? null),
-    idleText: "no commits",
+    idleText: idleText(traffic, "no commits"),
   };
 }
 
@@ -67,7 +67,7 @@ export function syncGraph(traffic: Traffic): Graph {
     ),
     title: "Disk sync, ms",
     caption: percentilesText(leader?.persistP50Ms ?? null, leader?.persistP99Ms ?? null),
-    idleText: "no syncs",
+    idleText: idleText(traffic, "no syncs"),
   };
 }
 
@@ -85,7 +85,7 @@ export function roundTripGraph(traffic: Traffic): Graph {
     ...lineGraph(traffic, extreme(Math.max), extreme(Math.min)),
     title: "Round trip, ms",
     caption: `fastest ${now(extreme(Math.min))}  slowest ${now(extreme(Math.max))}`,
-    idleText: "no round trips",
+    idleText: idleText(traffic, "no round trips"),
   };
 }
 
@@ -95,7 +95,7 @@ export function uncommittedGraph(traffic: Traffic): Graph {
     ...areaGraph(traffic, (sample) => sample.uncommitted),
     title: "Uncommitted entries",
     caption: `now ${rateText(traffic.samples.at(-1)?.uncommitted ?? null)}`,
-    idleText: "none",
+    idleText: idleText(traffic, "none"),
   };
 }
 
@@ -120,6 +120,11 @@ function plot(
   series: readonly Series[],
 ): Plot {
   return { timesMs: samples.map(({ atMs }) => atMs), spanMs, series, least };
+}
+
+/** Before two samples have been compared, an empty graph does not mean that nothing happens. */
+function idleText({ samples }: Traffic, text: string): string {
+  return samples.some(({ readsPerSecond }) => readsPerSecond !== null) ? text : "no samples yet";
 }
 
 function rateText(rate: number | null): string {
