@@ -8,8 +8,10 @@ import { mouseTargets } from "../../src/dash/mouse.ts";
 import { Narration } from "../../src/dash/narration.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
 import type { ScreenModel } from "../../src/dash/screens/overview.ts";
+import { selectView } from "../../src/dash/select.ts";
+import { driven } from "./driven.ts";
 import { SITUATIONS } from "./situations.ts";
-import { eventOf } from "./synthetic.ts";
+import { eventOf, SyntheticCluster } from "./synthetic.ts";
 
 const SIZES = [
   { columns: 80, rows: 24 },
@@ -43,6 +45,19 @@ describe("screens: a cluster under load", () => {
           assert.match(line, /^[╭│╰].*[╮│╯]$/u);
           assert.equal(widthOf(line), size.columns, line);
         }
+      }
+    }
+  });
+
+  it("the first page shows the diagram and every row for one to nine nodes", () => {
+    for (let count = 1; count <= 9; count += 1) {
+      const cluster = new SyntheticCluster(Array.from({ length: count }, (_, at) => `n${at + 1}`));
+      cluster.report();
+      const model = { ...driven().press(), view: selectView(cluster.state, cluster.atMs) };
+      for (const size of SIZES.slice(count <= 5 ? 0 : 1)) {
+        const text = draw(model, size).join("\n");
+        assert.match(text, /─ Cluster[^]*─ Events/u);
+        assert.equal(text.match(/│[ ▸] n\d .*[●★] \w+ +7 /gu)?.length, count);
       }
     }
   });

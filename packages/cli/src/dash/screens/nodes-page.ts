@@ -1,6 +1,7 @@
 import { passageLines } from "../../lab/passage-lines.ts";
 import { diagramLines } from "../diagram/draw.ts";
 import { liveScene } from "../diagram/live-scene.ts";
+import { loadRefused } from "../load-key.ts";
 import { eventLines } from "../widgets/event-lines.ts";
 import { graphGrid } from "../widgets/graph.ts";
 import { note } from "../widgets/grid.ts";
@@ -141,21 +142,22 @@ export function diagramPanel(
 }
 
 /** One, two or four graphs. */
-function trafficPanels({ view }: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
+function trafficPanels(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] {
+  const { traffic } = model.view;
   const isWide = size.columns >= 78;
   const isTall = size.rows >= (isWide ? 3 : 2) * GRAPH_MIN_ROWS + 2;
-  const lines = isTall ? [[requestsGraph], [commitGraph]] : [[requestsGraph]];
-  const wideLines = isTall
+  const canLoad = model.hasKeys && !model.ui.isLoadRunning && loadRefused(model) === null;
+  const first = isWide && isTall ? writesGraph(traffic) : requestsGraph(traffic);
+  const rate = canLoad ? { ...first, idleText: `${first.idleText}; l starts a load` } : first;
+  const commit = commitGraph(traffic);
+  const narrow = isTall ? [[rate], [commit]] : [[rate]];
+  const wide = isTall
     ? [
-        [writesGraph, readsGraph],
-        [commitGraph, syncGraph],
+        [rate, commit],
+        [readsGraph(traffic), syncGraph(traffic)],
       ]
-    : [[requestsGraph, commitGraph]];
-  return graphGrid(
-    (isWide ? wideLines : lines).map((line) => line.map((graph) => graph(view.traffic))),
-    size,
-    paint,
-  );
+    : [[rate, commit]];
+  return graphGrid(isWide ? wide : narrow, size, paint);
 }
 
 /** The latest events below the leadership timeline. A lab story replaces them. */

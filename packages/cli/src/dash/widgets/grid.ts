@@ -9,8 +9,13 @@ export function grid(
   gap = 2,
 ): string[] {
   const texts = rows.map((cells) => cells.map((cell) => printable(String(cell ?? "-"))));
-  const widths = (texts[0] ?? []).map((_, at) =>
-    Math.min(Math.floor(columns / 3), Math.max(...texts.map((cells) => widthOf(cells[at] ?? "")))),
+  const needed = (texts[0] ?? []).map((_, at) =>
+    Math.max(...texts.map((cells) => widthOf(cells[at] ?? ""))),
+  );
+  const spare = columns - needed.reduce((sum, width) => sum + width + gap, 0);
+  // A column takes more than a third of the width only if the others do not need it.
+  const widths = needed.map((width) =>
+    Math.min(width, Math.max(Math.floor(columns / 3), width + spare)),
   );
   return texts.map((cells, row) => {
     const fitted = cells.map((cell, at) =>
