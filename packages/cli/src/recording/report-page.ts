@@ -5,8 +5,10 @@ import { escapeMarkup, svgOf } from "../dash/svg.ts";
 import { logPanel } from "../dash/widgets/log-panel.ts";
 import { nodeTable } from "../dash/widgets/node-table.ts";
 import { createPaint } from "../dash/widgets/paint.ts";
+import type { Episode } from "../playback/episode.ts";
 import { formatDuration } from "../shell/durations.ts";
 import type { RunSummary, Sample } from "./run-summary.ts";
+import { sequenceSection } from "./sequence-section.ts";
 
 const CHART = { left: 64, width: 880, right: 28, row: 26, height: 120 } as const;
 const LOG_COLUMNS = 112;
@@ -26,7 +28,7 @@ svg{max-width:100%;height:auto}.chart{font-size:12px}table{border-collapse:colla
 td{padding:2px 16px 2px 0;border-top:1px solid #e3e7ec;vertical-align:top}td:first-child{white-space:nowrap}summary{cursor:pointer;margin:20px 0 4px}`;
 
 /** Renders a self-contained page without scripts. All text from nodes and users is escaped. */
-export function reportPage(run: RunSummary): string {
+export function reportPage(run: RunSummary, episodes: readonly Episode[]): string {
   const { clusterName, startMs, atMs, cluster } = run.last;
   const title = escapeMarkup(`Quorate: ${clusterName}`);
   const events = cluster.feed
@@ -46,6 +48,7 @@ ${legend({ "p50 of the leader's last 1,000 writes, in ms": "#0072b2", p99: "#d55
 ${lineChart(run, { writesPerSecond: "#009e73" })}
 <h2>Elections: ${run.elections.length}</h2>
 ${eventTable(run.elections, startMs)}
+${sequenceSection(episodes, startMs)}
 ${run.moments.map((moment) => momentSection(moment, startMs)).join("")}
 <details><summary>The last ${events.length} events</summary>${eventTable(events, startMs)}</details>
 </body></html>

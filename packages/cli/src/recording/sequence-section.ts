@@ -24,7 +24,7 @@ const SIZE = {
   line: 15,
   badge: 24,
   arrow: 30,
-  character: 6.1,
+  character: 6.6,
 } as const;
 const LANES_WIDTH = { min: 400, max: 600, each: 104 } as const;
 
@@ -52,7 +52,7 @@ export function sequenceSection(episodes: readonly Episode[], startMs: number): 
   const shown = [...elections.slice(-ELECTIONS_MAX), ...(write === undefined ? [] : [write])];
   const notes = [
     elections.length === 0 ? "The traces contain no election." : "",
-    elections.length >= ELECTIONS_MAX ? `Only the last ${ELECTIONS_MAX} elections are drawn.` : "",
+    elections.length > ELECTIONS_MAX ? `Only the last ${ELECTIONS_MAX} elections are drawn.` : "",
     write === undefined ? "The traces contain no write." : "",
     shown.length === 0
       ? ""

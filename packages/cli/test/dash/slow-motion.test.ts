@@ -56,7 +56,7 @@ test("slow motion plays, pauses, steps, changes speed, ends and restarts", async
   await after("right", "right", "left");
   assert.equal(stepAfter(9000), 3);
   assert.match(await after("+", "+", "space"), /slow motion ×4/u);
-  assert.equal(stepAfter(1400), 6);
+  assert.equal(stepAfter(2000), 6);
   assert.equal(stepAfter(9000), 7);
   assert.match(await after(), /ended/u);
   assert.match(await after("0", "-"), /×2[^]*Step 1 of 7/u);
@@ -102,7 +102,7 @@ test("the sequence page tells requests, refusals and losses apart, and follows t
   assert.match(text, /no trace[^]*\[pre-candidate T7\]/u);
   assert.doesNotMatch(text, /\?(?! help)/u);
   await after("pagedown");
-  assert.match(at(60, 15).join("\n"), /▸ +7 /u);
+  assert.match(at(60, 15).join("\n"), /can… T8[^]*▸ +7 /u);
   assert.match(await after("enter"), /slow motion[^]*Step 7 of 7/u);
   assert.match(await after("W", "6"), /client +n1 +n2 +n3/u);
 });

@@ -7,6 +7,7 @@ import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { openInput, pathOf } from "../../shell/input-file.ts";
 import { onFile } from "../../local-cluster/file-failure.ts";
+import { RecordedEpisodes } from "../../playback/recorded-episodes.ts";
 import { readRecording } from "../../recording/recording-file.ts";
 import { reportPage } from "../../recording/report-page.ts";
 import { summarize } from "../../recording/run-summary.ts";
@@ -45,8 +46,12 @@ async function report(
   const path = flags.from ?? scratch;
   if (flags.from === undefined) await recordTo(context, path, flags.for);
   context.printer.progress("reading the recording");
-  const run = await summarize(readRecording(await openInput(context, path), path), flags.at ?? []);
-  onFile(file, "written", () => writeFileSync(pathOf(file), reportPage(run)));
+  const recorded = new RecordedEpisodes();
+  const recording = readRecording(await openInput(context, path), path, recorded);
+  const run = await summarize(recording, flags.at ?? []);
+  const write = await recorded.find("write", Infinity);
+  const episodes = [...recorded.elections, ...(typeof write === "string" ? [] : [write])];
+  onFile(file, "written", () => writeFileSync(pathOf(file), reportPage(run, episodes)));
   const durationMs = Math.round(run.last.atMs - run.last.startMs);
   context.printer.line(
     `✓ Wrote ${file}, covering ${formatDuration(durationMs)}. Elections: ${run.elections.length}.`,

@@ -1,8 +1,8 @@
 /* The position in an episode that slow motion shows, and how it moves. Pure. */
 import type { Episode } from "../../playback/episode.ts";
 
-/** Duration of one step at normal speed: enough to follow the message and read a short sentence. */
-const STEP_MS = 2000;
+/** Duration of a step at normal speed: enough to follow its message and to skim its sentence. */
+const STEP_MS = { least: 2000, perCharacter: 35 } as const;
 
 const SPEEDS = [0.25, 0.5, 1, 2, 4, 8] as const;
 
@@ -30,7 +30,8 @@ export function hasEnded({ episode, step, elapsed }: Playback): boolean {
 export function advance(playback: Playback, passedMs: number): Playback {
   const { episode, step, motion, speed } = playback;
   if (motion === "paused") return playback;
-  const elapsed = playback.elapsed + (passedMs * speed) / STEP_MS;
+  const readingMs = STEP_MS.perCharacter * (episode.steps[step]?.sentence.length ?? 0);
+  const elapsed = playback.elapsed + (passedMs * speed) / Math.max(STEP_MS.least, readingMs);
   if (elapsed < 1) return { ...playback, elapsed };
   return motion === "playing" && step < episode.steps.length - 1
     ? { ...playback, step: step + 1, elapsed: 0 }

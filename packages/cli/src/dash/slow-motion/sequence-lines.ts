@@ -1,4 +1,4 @@
-import type { Episode } from "../../playback/episode.ts";
+import type { Episode, NodeSnapshot, Step } from "../../playback/episode.ts";
 import { fit, graphemesOf, printable, truncate, widthOf } from "../format.ts";
 import type { Paint, Tone } from "../widgets/paint.ts";
 import {
@@ -12,6 +12,7 @@ import {
 
 /** Columns for the marker, the step's number and its time. */
 const GUTTER = 14;
+const HEAD_ROWS = 2;
 
 /** Wide enough for an arrow with a typical label between two neighbouring lanes. */
 const LANE_COLUMNS = { wanted: 19, max: 28 } as const;
@@ -54,6 +55,14 @@ class Row {
     this.put(Math.max(0, start), text, tone);
   }
 
+  /** Writes `text` to the right of a span of columns, or to its left if more of it fits there. */
+  beside(left: number, right: number, text: string, tone: Tone): void {
+    const [before, after] = [left - 2, this.#cells.length - right - 3];
+    const isAfter = after >= Math.min(before, widthOf(text));
+    const fitted = ` ${truncate(text, isAfter ? after : before)} `;
+    this.put(isAfter ? right + 1 : left - widthOf(fitted), fitted, tone);
+  }
+
   painted(paint: Paint): string {
     const runs: { text: string; tone: Tone }[] = [];
     for (const { glyph, tone } of this.#cells) {
@@ -70,6 +79,8 @@ interface Layout {
   /** Columns per lane, and of all lanes. */
   readonly pitch: number;
   readonly columns: number;
+  /** Whether each step's sentence is shown to the right of the lanes. */
+  readonly hasSentences: boolean;
 }
 
 function columnOf({ pitch }: Layout, lane: number): number {
@@ -85,16 +96,25 @@ function lifelines(layout: Layout): Row {
   return row;
 }
 
-function headRows(layout: Layout): readonly Row[] {
-  const [names, states] = [new Row(layout.columns), new Row(layout.columns)];
-  for (const [at, { name, first, isTraced }] of layout.lanes.entries()) {
+/** The lanes' names, and their nodes' roles in `states`. */
+function headRows(layout: Layout, states: Step["states"] | undefined): readonly Row[] {
+  const [names, roles] = [new Row(layout.columns), new Row(layout.columns)];
+  for (const [at, { id, name, isTraced }] of layout.lanes.entries()) {
     const [column, width] = [columnOf(layout, at), layout.pitch - 1];
+    const state = id === null ? undefined : states?.get(id);
     names.centre(column, truncate(name, width), "bold");
-    if (first !== null) {
-      states.centre(column, truncate(roleText(first), width), ROLE_TONES[first.role]);
-    } else if (!isTraced) states.centre(column, truncate("no trace", width), "warning");
+    if (!isTraced) roles.centre(column, truncate("no trace", width), "warning");
+    else if (state !== undefined) {
+      roles.centre(column, shortRole(state, width), ROLE_TONES[state.role]);
+    }
   }
-  return [names, states];
+  return [names, roles];
+}
+
+/** Shortens the role rather than the term. */
+function shortRole(state: NodeSnapshot, columns: number): string {
+  const [role = "", term = ""] = roleText(state).split(" ");
+  return truncate(`${truncate(role, Math.max(2, columns - term.length - 1))} ${term}`, columns);
 }
 
 function arrowRow(layout: Layout, arrow: NonNullable<SequenceStep["arrow"]>): Row {
@@ -107,32 +127,26 @@ function arrowRow(layout: Layout, arrow: NonNullable<SequenceStep["arrow"]>): Ro
   row.put(left + 1, (isLost ? "╌" : "─").repeat(Math.max(0, right - left - 1)), tone);
   row.put(from, direction > 0 ? "├" : "┤", tone);
   row.put(to - direction, isLost ? "×" : direction > 0 ? "►" : "◄", tone);
-  const label = ` ${arrowText(arrow)} `;
-  const [inside, after] = [right - left - 3, layout.columns - right - 1];
-  const room = widthOf(label) <= inside ? inside : Math.max(inside, after, left);
-  const text = truncate(label, room);
-  // A label that is longer than its arrow goes beside it.
-  if (room === inside) {
-    const slack = Math.min(1, inside - widthOf(text));
-    row.put(direction > 0 ? from + 2 + slack : from - 1 - slack - widthOf(text), text, tone);
-  } else {
-    row.put(
-      room === after || widthOf(label) <= after ? right + 1 : left - widthOf(text),
-      text,
-      tone,
-    );
+  const label = arrowText(arrow);
+  const inside = right - left - 3;
+  // A label that is longer than its arrow goes beside it, unless there is even less room there.
+  if (widthOf(label) > inside && Math.max(left, layout.columns - right) - 2 > inside) {
+    row.beside(left, right, label, tone);
+    return row;
   }
+  const text = widthOf(label) + 2 <= inside ? ` ${label} ` : truncate(label, inside);
+  const gap = 1 + Math.min(1, inside - widthOf(text));
+  row.put(direction > 0 ? from + 1 + gap : from - gap - widthOf(text), text, tone);
   return row;
 }
 
 /** A step's message or a dot on its node, and the role changes in the order of cause and effect. */
-function stepRows(layout: Layout, { arrow, changes, lane }: SequenceStep): readonly Row[] {
+function stepRows(layout: Layout, { arrow, changes, lane, step }: SequenceStep): readonly Row[] {
   const badges = (shown: SequenceStep["changes"]): Row[] => {
     const row = lifelines(layout);
     for (const { lane: at, state } of shown) {
-      const text = `[${roleText(state)}]`;
-      const fitted = shown.length > 1 ? truncate(text, layout.pitch) : text;
-      row.centre(columnOf(layout, at), fitted, ROLE_TONES[state.role]);
+      const text = shortRole(state, shown.length > 1 ? layout.pitch - 2 : Infinity);
+      row.centre(columnOf(layout, at), `[${text}]`, ROLE_TONES[state.role]);
     }
     return shown.length === 0 ? [] : [row];
   };
@@ -145,7 +159,9 @@ function stepRows(layout: Layout, { arrow, changes, lane }: SequenceStep): reado
   }
   if (changes.length > 0) return badges(changes);
   const row = lifelines(layout);
-  if (lane >= 0) row.put(columnOf(layout, lane), "●", "plain");
+  const column = columnOf(layout, lane);
+  row.put(column, "●", "plain");
+  if (!layout.hasSentences) row.beside(column, column, printable(step.sentence), "dim");
   return [row];
 }
 
@@ -161,9 +177,13 @@ export function sequenceLines(
   const hasSentences = available - lanes.length * LANE_COLUMNS.wanted >= SENTENCE_MIN_COLUMNS;
   const even = Math.floor(available / Math.max(1, lanes.length));
   const pitch = hasSentences ? LANE_COLUMNS.wanted : Math.min(LANE_COLUMNS.max, even);
-  const layout = { lanes, pitch, columns: hasSentences ? pitch * lanes.length : available };
-  const head = headRows(layout).map((row) => " ".repeat(GUTTER) + row.painted(paint));
-  const count = Math.max(1, size.rows - head.length);
+  const layout = {
+    lanes,
+    pitch,
+    hasSentences,
+    columns: hasSentences ? pitch * lanes.length : available,
+  };
+  const count = Math.max(1, size.rows - HEAD_ROWS);
   const drawn = steps.map((step) => stepRows(layout, step));
   const isSpaced = drawn.flat().length + steps.length <= count;
   const empty = { row: lifelines(layout), at: -1, step: null };
@@ -178,6 +198,9 @@ export function sequenceLines(
   while (rows.length < count) rows.push(empty);
   const middle = rows.findIndex(({ at }) => at === current) - Math.floor((count - 1) / 2);
   const first = Math.max(0, Math.min(middle, rows.length - count));
+  // The head shows the roles as they are just above the first visible row.
+  const { states } = episode.steps[Math.max(0, rows[first - 1]?.at ?? 0)] ?? {};
+  const head = headRows(layout, states).map((row) => " ".repeat(GUTTER) + row.painted(paint));
   const body = rows.slice(first, first + count).map(({ row, at, step }) => {
     if (step === null) return " ".repeat(GUTTER) + row.painted(paint);
     const tone = at === current ? "bold" : "dim";

@@ -81,7 +81,7 @@ function footerItems(facts: FooterFacts): FooterItem[] {
 function toggleWordOf({ action }: Binding, ui: UiState): string | null {
   if (action === "demoLoad" && ui.isLoadRunning) return "stop load";
   if (action === "pausePlayback" && ui.playback?.motion !== "playing") return "play";
-  return action === "inspect" && ui.page === "sequence" ? "play" : null;
+  return action === "inspect" && ui.page === "sequence" ? "animate" : null;
 }
 
 /** `r` and `p` do the opposite for a node that is stopped or paused. */
