@@ -3,6 +3,8 @@ import type { Dashboard } from "./dashboard.ts";
 import { printable } from "./format.ts";
 import type { DashOptions } from "./options.ts";
 import { styleOf, write } from "./output.ts";
+import { animatedSvgOf } from "./picture/animation.ts";
+import { storyboard } from "./picture/storyboard.ts";
 import { frameLines } from "./screens/frame.ts";
 import type { ScreenModel } from "./screens/overview.ts";
 import type { DashSession } from "./session.ts";
@@ -39,6 +41,7 @@ export async function runOnce(session: DashSession, options: DashOptions): Promi
     !isLive || [...dashboard.cluster.links.values()].some(({ verdict }) => verdict === "live");
   if (explain !== undefined && isReachable) return await printSteps(dashboard, explain, options);
   if (savePicture !== undefined && isLive && isReachable) await sample(dashboard, options);
+  if (options.animate === true) return await saveAnimation(dashboard, options);
   const model = dashboard.model();
   if (savePicture === undefined) {
     const columns = stdout.columns ?? positiveInteger(options.env["COLUMNS"]) ?? 80;
@@ -104,6 +107,28 @@ async function printSteps(
   }
   const text = `${episodeSentences(found).join("\n")}\n`;
   await write(stdout, ascii ? toAscii(text) : text);
+  return 0;
+}
+
+async function saveAnimation(dashboard: Dashboard, options: DashOptions): Promise<number> {
+  const { replay, savePicture, stderr, ascii, clusterName } = options;
+  if (replay === undefined || savePicture === undefined) throw new Error("nothing to animate");
+  const model = dashboard.model();
+  const election = await dashboard.player.find("election", model.view.nowMs);
+  if (typeof election === "string") {
+    await write(stderr, `error: ${printable(election)}\n`);
+    return 1;
+  }
+  const { history } = replay;
+  const { frames, still } = storyboard({ history, election, model, size: PICTURE, ascii });
+  savePicture(
+    animatedSvgOf(
+      frames,
+      still,
+      PICTURE.columns,
+      `quorate dash: ${clusterName}: ${election.title}`,
+    ),
+  );
   return 0;
 }
 

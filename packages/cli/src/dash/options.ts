@@ -21,6 +21,8 @@ export interface DashOptions extends Pick<
   readonly savePicture?: (svg: string) => void;
   /** With `once`: receives a note on what takes time. */
   readonly onProgress?: (text: string) => void;
+  /** With `savePicture` and `replay`: the picture is an animation of the last election. */
+  readonly animate?: boolean;
   /** With `once`: print the steps of the last election or write instead of a frame. */
   readonly explain?: Episode["kind"];
   /** Enable clicks and the scroll wheel. Default: false. */

@@ -15,14 +15,18 @@ export function stepsOf(
   const states = new Map<NodeId, NodeSnapshot>();
   for (const { event } of order.toReversed()) states.set(event.nodeId, event.before);
   const steps: Step[] = [];
+  const down = new Set<NodeId>();
   let startMs: number | undefined;
   for (const ordered of order) {
-    const { nodeId, after } = ordered.event;
+    const { nodeId, after, fact } = ordered.event;
     states.set(nodeId, after);
+    down.delete(nodeId);
+    if (fact.kind === "receive") down.delete(fact.peer);
+    if (fact.kind === "turn" && fact.lost !== undefined) down.add(fact.lost);
     for (const wording of word(ordered)) {
       startMs ??= ordered.atMs;
       const offsetMs = Math.round(ordered.atMs - startMs);
-      steps.push({ ...wording, nodeId, offsetMs, states: new Map(states) });
+      steps.push({ ...wording, nodeId, offsetMs, states: new Map(states), down: [...down] });
     }
   }
   return steps;

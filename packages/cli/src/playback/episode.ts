@@ -29,6 +29,8 @@ export interface Step {
   readonly message: StepMessage | null;
   /** After the step. A node without a trace is absent. */
   readonly states: ReadonlyMap<NodeId, NodeSnapshot>;
+  /** Leaders whose exit a node has noticed by this step, and that have done nothing since. */
+  readonly down?: readonly NodeId[];
 }
 
 export interface StepMessage {

@@ -5,7 +5,7 @@ import type { ShadowState } from "./shadow-state.ts";
 import type { Turn } from "./trace-event.ts";
 
 /** Receives a turn of the election for `term`, after the state has changed. */
-export type OnTurn = (turn: Turn["turn"], term: number, sentence: string) => void;
+export type OnTurn = (turn: Turn["turn"], term: number, sentence: string, lost?: NodeId) => void;
 
 /** A node's own campaign, from its pre-vote to its result, with a sentence for each turn. */
 export class ShadowCampaign {

@@ -61,7 +61,7 @@ export class ShadowCore {
     if (state.leaderId !== peer) return;
     const lost = `${state.id} loses its connection to the leader ${peer}, which refuses a new one`;
     if (!drew) {
-      this.#onTurn("lostLeader", state.term + 1, `${lost}.`);
+      this.#onTurn("lostLeader", state.term + 1, `${lost}.`, peer);
       return;
     }
     state.follow(null);
@@ -70,7 +70,7 @@ export class ShadowCore {
     const order = votersOf(state.log.configuration).filter((id) => id !== peer);
     const waits = order.indexOf(state.id) > 0;
     const sentence = waits ? `${lost}, and shortens its election timer.` : `${lost}.`;
-    this.#onTurn("lostLeader", state.term + 1, sentence);
+    this.#onTurn("lostLeader", state.term + 1, sentence, peer);
     if (waits) return;
     const cause = `${state.id} is the first of the remaining voters and need not wait for its timer`;
     this.#campaign.startPreVote(cause);

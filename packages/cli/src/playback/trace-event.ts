@@ -26,6 +26,8 @@ export interface Turn {
   readonly kind: "turn";
   readonly turn: "lostLeader" | "preVote" | "candidate" | "won" | "committed" | "other";
   readonly sentence: string;
+  /** With `lostLeader`: the leader, whose process has exited. */
+  readonly lost?: NodeId | undefined;
 }
 
 export type Fact =

@@ -238,8 +238,8 @@ export class TraceReader {
     this.#turn("committed", term, sentence);
   }
 
-  #turn(turn: Turn["turn"], term: number, sentence: string): void {
-    this.#events.addToElection(this.#event({ kind: "turn", turn, sentence }, term));
+  #turn(turn: Turn["turn"], term: number, sentence: string, lost?: NodeId): void {
+    this.#events.addToElection(this.#event({ kind: "turn", turn, sentence, lost }, term));
   }
 
   #event(fact: Fact, term: number): TraceEvent {

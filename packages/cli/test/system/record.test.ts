@@ -89,6 +89,17 @@ test("record: a run with faults", async (t) => {
     await terminal.shows(/^exit code 0/mu);
   });
 
+  await t.test("--animate draws its failover without scripts or paths", async () => {
+    await quorate.fail(2, "dash", "--replay", file, "--animate");
+    await quorate.succeed("dash", "--replay", file, "--svg", at("failover.svg"), "--animate");
+    const picture = readFileSync(at("failover.svg"), "utf8");
+    const steps = Number(/Step 1 of (\d+)/u.exec(picture)?.[1]);
+    for (const text of ["@keyframes", "RequestVote", `Step ${steps} of`]) {
+      assert.ok(picture.includes(text), text);
+    }
+    assert.ok(!picture.includes("<script") && !picture.includes(quorate.stateHome));
+  });
+
   await t.test("its test passes, and fails with a core that does otherwise", async () => {
     assert.match(
       (await quorate.runApart(["record", "--from", file, "--as-test", at("run.test.mjs")])).stdout,

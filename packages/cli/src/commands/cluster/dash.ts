@@ -29,6 +29,7 @@ Examples:
   quorate dash --once --svg now.svg
   quorate dash --explain election
   quorate dash --replay run.jsonl --at 40s
+  quorate dash --replay run.jsonl --svg failover.svg --animate
 
 The nodes keep running when you quit the dashboard.
 `;
@@ -41,6 +42,7 @@ interface DashFlags {
   readonly fps: number;
   readonly mouse: boolean;
   readonly svg?: string;
+  readonly animate: boolean;
   readonly explain?: "election" | "write";
   readonly replay?: string;
   readonly at?: number;
@@ -159,6 +161,11 @@ async function optionsOf(
 ): Promise<DashOptions> {
   let base: DashOptions = { ...dashDefaults(context), ...flags };
   if (flags.explain !== undefined) base = { ...base, once: true };
+  if (flags.animate && (svg === undefined || file === undefined)) {
+    throw new CommandError("usage", "--animate requires --replay and --svg", {
+      try: ["quorate dash --replay run.jsonl --svg failover.svg --animate"],
+    });
+  }
   if (svg !== undefined) {
     checkOutputs([svg], /\.svg$/iu.test(svg), file);
     const savePicture = (picture: string): void => {
@@ -209,6 +216,7 @@ export function addDashCommand({ program, act }: CommandLine): void {
     )
     .option("--once", "print one frame and exit", false)
     .option("--svg <file>", "save one frame as an SVG image")
+    .option("--animate", "with --replay and --svg: animate the last election", false)
     .addOption(
       new Option("--explain <what>", "print each step of the last election or write, and exit")
         .choices(["election", "write"])

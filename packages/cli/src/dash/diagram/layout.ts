@@ -23,6 +23,8 @@ const BOXES: readonly BoxSize[] = [
 
 /** A ring is at most this many columns wide per row. Cells are about twice as high as wide. */
 const RING_ASPECT_MAX = 4.2;
+/** From this height on, an empty row separates the headings of a partition from its nodes. */
+const ROOMY_ROWS = 22;
 const CLIENT_WIDTH = 10;
 const CURVE_SAMPLES = 240;
 
@@ -46,7 +48,8 @@ interface Group {
 
 /** Places the largest boxes that fit; null if even the smallest do not. */
 export function layOut(scene: Scene, width: number, height: number): Layout | null {
-  const top = scene.sides.length > 0 ? 1 : 0;
+  const headingRows = height >= ROOMY_ROWS ? 2 : 1;
+  const top = scene.sides.length > 0 ? headingRows : 0;
   const area = { x: 0, y: top, width, height: height - top };
   const whole = [{ ids: scene.nodes.map(({ id }) => id), side: null }];
   // Separate sides say more than large boxes do.

@@ -6,7 +6,9 @@ import {
   arrowOf,
   cellAlong,
   drawPath,
-  labelPath,
+  label,
+  spotsBeside,
+  spotsOn,
   mark,
   type Path,
   pathBetween,
@@ -39,7 +41,9 @@ export interface Line extends LineStyle {
   readonly path: Path;
 }
 
-const IDLE: LineStyle = { rank: 0, stroke: "dotted", tone: "frame", labels: [] };
+const RANKS = { idle: 0, traffic: 1, vote: 2, weak: 3, cut: 4, oneWayCut: 5 } as const;
+
+const IDLE: LineStyle = { rank: RANKS.idle, stroke: "dotted", tone: "frame", labels: [] };
 
 /** With more nodes than this, the idle links would hide the others. */
 const IDLE_LINKS_NODES_MAX = 7;
@@ -54,7 +58,11 @@ export function drawLinks(canvas: Canvas, scene: Scene, layout: Layout): Line[] 
     const ends = style?.towards === pair.a ? [pair.b, pair.a] : [pair.a, pair.b];
     const [from, to] = ends.map(({ id }) => layout.boxes.get(id));
     if (style === null || from === undefined || to === undefined) return [];
-    return [{ ...style, path: pathBetween(from, to) }];
+    // A message on this line says it better.
+    const isInUse = scene.messages.some((one) =>
+      ends.every(({ id }) => id === one.from || id === one.to),
+    );
+    return isInUse ? [] : [{ ...style, path: pathBetween(from, to) }];
   });
   lines.sort((left, right) => left.rank - right.rank);
   for (const { path, stroke, tone } of lines) drawPath(canvas, path, stroke, tone);
@@ -63,8 +71,9 @@ export function drawLinks(canvas: Canvas, scene: Scene, layout: Layout): Line[] 
 
 /** Adds arrowheads and labels where there is room. */
 export function labelLinks(canvas: Canvas, lines: readonly Line[]): void {
-  for (const { path, labels, tone, towards } of lines.toReversed()) {
-    labelPath(canvas, path, labels, tone);
+  for (const { path, labels, tone, towards, rank } of lines.toReversed()) {
+    const spots = [...spotsOn(path), ...(rank >= RANKS.weak ? spotsBeside(path) : [])];
+    label(canvas, spots, labels, tone);
     if (towards !== undefined) mark(canvas, cellAlong(path, 1), arrowOf(path), tone);
   }
 }
@@ -85,7 +94,7 @@ function styleOf(pair: Pair, scene: Scene, { regions, boxes }: Layout): LineStyl
       regions.find(({ side }) => side?.nodes.includes(id) === true);
     // The wall between two sides stands for all of their cut links.
     if (regionOf(a) !== regionOf(b)) return null;
-    return { rank: 4, stroke: "dotted", tone: "bad", labels: ["✗ cut", "✗"] };
+    return { rank: RANKS.cut, stroke: "dotted", tone: "bad", labels: ["✗ cut", "✗"] };
   }
   const boxHeight = boxes.get(a.id)?.height ?? 0;
   return (
@@ -93,7 +102,8 @@ function styleOf(pair: Pair, scene: Scene, { regions, boxes }: Layout): LineStyl
   );
 }
 
-function idleStyle({ there, back }: Pair, { nodes }: Scene): LineStyle | null {
+function idleStyle({ a, b, there, back }: Pair, { nodes }: Scene): LineStyle | null {
+  if (a.role === "unknown" || b.role === "unknown") return null;
   return (there ?? back) !== undefined && nodes.length <= IDLE_LINKS_NODES_MAX ? IDLE : null;
 }
 
@@ -104,11 +114,19 @@ function faultStyle({ a, b, there, back }: Pair): LineStyle | null {
     const way = `${cut.from}→${cut.to}`;
     const labels = [`✗ ${way} cut`, `✗${way}`, "✗"];
     // The arrowhead shows the direction that still works.
-    return { rank: 5, stroke: "dashed", tone: "bad", towards: cut === there ? a : b, labels };
+    return {
+      rank: RANKS.oneWayCut,
+      stroke: "dashed",
+      tone: "bad",
+      towards: cut === there ? a : b,
+      labels,
+    };
   }
   if (links.some(({ state }) => state === "down")) {
     const areKnown = [a, b].every(({ role }) => role !== "unknown" && role !== "paused");
-    return areKnown ? { rank: 4, stroke: "dotted", tone: "bad", labels: ["no link", "✗"] } : IDLE;
+    return areKnown
+      ? { rank: RANKS.cut, stroke: "dotted", tone: "bad", labels: ["no link", "✗"] }
+      : IDLE;
   }
   const weak = links.filter((link) => troubleOf(link, "") !== "");
   const [first] = weak;
@@ -119,7 +137,7 @@ function faultStyle({ a, b, there, back }: Pair): LineStyle | null {
       ? troubleOf(first, loss)
       : weak.map((link) => `→${link.to} ${troubleOf(link, loss)}`).join(" ");
   return {
-    rank: 3,
+    rank: RANKS.weak,
     stroke: weak.some(({ lossRate }) => lossRate > 0) ? "dashed" : "solid",
     tone: "warning",
     ...(there?.isReplicating === true ? { towards: b } : {}),
@@ -142,7 +160,7 @@ function voteStyle({ a, b }: Pair): LineStyle | null {
   );
   if (candidate === undefined) return null;
   const labels = [candidate.role === "preCandidate" ? "✓ pre-vote" : "✓ vote", "✓"];
-  return { rank: 2, stroke: "solid", tone: "good", towards: candidate, labels };
+  return { rank: RANKS.vote, stroke: "solid", tone: "good", towards: candidate, labels };
 }
 
 function trafficStyle({ a, b, there, back }: Pair, boxHeight: number): LineStyle | null {
@@ -152,9 +170,9 @@ function trafficStyle({ a, b, there, back }: Pair, boxHeight: number): LineStyle
   if (link === undefined || (link.isReplicating !== true && rateOf(link) === 0)) return null;
   const [sender, towards] = link === there ? [a, b] : [b, a];
   const stroke = rateOf(link) >= BUSY_PER_SECOND ? "thick" : "solid";
-  if (link.isReplicating !== true) return { rank: 1, stroke, tone: "dim", labels: [] };
+  if (link.isReplicating !== true) return { rank: RANKS.traffic, stroke, tone: "dim", labels: [] };
   const tone = sender.role === "leader" ? "good" : "warning";
-  return { rank: 1, stroke, tone, towards, labels: figuresOf(link, boxHeight) };
+  return { rank: RANKS.traffic, stroke, tone, towards, labels: figuresOf(link, boxHeight) };
 }
 
 function rateOf(link: SceneLink | undefined): number {

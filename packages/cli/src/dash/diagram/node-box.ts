@@ -23,7 +23,7 @@ const LOOKS: Readonly<Record<SceneNode["role"], Look>> = {
   leader: { glyph: "★", words: ["LEADER"], tone: "leader", frame: DOUBLE },
   deposedLeader: {
     glyph: "☆",
-    words: ["deposed LEADER", "deposed"],
+    words: ["deposed LEADER", "old LEADER", "deposed"],
     tone: "bad",
     frame: DOUBLE,
   },

@@ -71,18 +71,35 @@ export function mark(canvas: Canvas, cell: Point | null, glyph: string, ink: Ink
 /** Where a label is tried, as shares of the path. */
 const LABEL_SPOTS = [0.5, 0.6, 0.4, 0.7, 0.3, 0.8, 0.2] as const;
 
-/** Writes the first of `texts` that fits across the path without touching other text. */
-export function labelPath(canvas: Canvas, path: Path, texts: readonly string[], ink: Ink): void {
+/** The cells on which a label of the path can be centred, best first. */
+export function spotsOn(path: Path): Point[] {
+  return LABEL_SPOTS.flatMap((share) => cellAlong(path, share) ?? []);
+}
+
+/** Cells just above and below the middle of a path, for a label that is longer than the path. */
+export function spotsBeside(path: Path): Point[] {
+  const middle = cellAlong(path, 0.5);
+  if (middle === null) return [];
+  return [0, 2, -2, 4, -4, 6, -6].flatMap((right) =>
+    [0, -1, 1].map((down) => ({ x: middle.x + right, y: middle.y + down })),
+  );
+}
+
+/** Writes the first of `texts` that fits on one of `spots` without touching other text. */
+export function label(
+  canvas: Canvas,
+  spots: readonly Point[],
+  texts: readonly string[],
+  ink: Ink,
+): void {
   for (const text of texts) {
-    const { length } = cellsOf(text);
-    const margin = length > 1 ? 1 : 0;
-    for (const share of LABEL_SPOTS) {
-      const cell = cellAlong(path, share);
-      if (cell === null) return;
-      const x = cell.x - Math.floor(length / 2) - margin;
-      if (!canvas.isFree({ x, y: cell.y }, length + 2 * margin)) continue;
-      canvas.write({ x, y: cell.y }, " ".repeat(margin) + text + " ".repeat(margin), ink);
-      return;
-    }
+    const padded = text.length > 1 ? ` ${text} ` : text;
+    const { length } = cellsOf(padded);
+    const start = spots
+      .map(({ x, y }) => ({ x: x - Math.floor(length / 2), y }))
+      .find((spot) => canvas.isFree(spot, length));
+    if (start === undefined) continue;
+    canvas.write(start, padded, ink);
+    return;
   }
 }

@@ -11,7 +11,7 @@ export function drawSides(canvas: Canvas, scene: Scene, { regions }: Layout): vo
     if (before !== undefined) drawWall(canvas, Math.floor((before.x + before.width + x) / 2));
     if (side === null) continue;
     const texts = side.hasQuorum
-      ? ["✓ quorum: this side can commit", "✓ quorum"]
+      ? ["✓ this side has a quorum", "✓ quorum"]
       : ["✗ no quorum: cannot commit", "✗ no quorum", "✗ no quor."];
     const text = texts.find(({ length }) => length <= width) ?? "✗";
     const start = { x: x + Math.floor((width - text.length) / 2), y: 0 };

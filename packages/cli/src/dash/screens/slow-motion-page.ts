@@ -20,13 +20,9 @@ export function slowMotionPage(
 
 /**
  * One frame of slow motion, exactly `size.rows` lines: the diagram, the steps and the current
- * sentence. It depends only on its arguments, so an animation can be rendered from it.
+ * sentence.
  */
-export function slowMotionLines(
-  playback: Playback,
-  size: ScreenSize,
-  paint: Paint,
-): readonly string[] {
+function slowMotionLines(playback: Playback, size: ScreenSize, paint: Paint): readonly string[] {
   const { episode, step } = playback;
   const sentence = sentencePanel(
     playback,

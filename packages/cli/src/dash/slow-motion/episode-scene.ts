@@ -23,6 +23,7 @@ export function episodeScene(episode: Episode, step: number, progress: number): 
   return {
     nodes: episode.nodes.map((id) => ({
       ...sceneNode(id, states.get(id), leaderTerm),
+      ...(current?.down?.includes(id) === true ? { role: "down" as const } : {}),
       isFocus: id === current?.nodeId,
     })),
     links: episode.nodes.flatMap((from) =>

@@ -1,0 +1,98 @@
+import { markupOf, svgAround } from "../svg.ts";
+import { type Piece, piecesOf } from "./pieces.ts";
+
+/** One screen of an animation. */
+export interface Frame {
+  /** Painted in 256 colours. */
+  readonly lines: readonly string[];
+  readonly durationMs: number;
+}
+
+/** The pieces that are visible in exactly the same frames. */
+interface Layer {
+  readonly frames: ReadonlySet<number>;
+  readonly pieces: Piece[];
+  readonly isBackground: boolean;
+}
+
+/**
+ * An SVG that plays `frames` in a loop. It uses only CSS, because an `<img>` runs no scripts. Each
+ * piece of text is stored once, however many frames show it.
+ *
+ * @param still The index of the frame for readers who prefer reduced motion.
+ */
+export function animatedSvgOf(
+  frames: readonly Frame[],
+  still: number,
+  columns: number,
+  title: string,
+): string {
+  let totalMs = 0;
+  const startsMs = frames.map(({ durationMs }) => (totalMs += durationMs) - durationMs);
+  const starts = startsMs.map((ms) => `${Number(((100 * ms) / totalMs).toFixed(3))}%`);
+  const rules = [
+    `svg>g{animation:${totalMs}ms step-end infinite}`,
+    "@media(prefers-reduced-motion:reduce){svg>g{animation:none!important}}",
+  ];
+  const groups = layersOf(frames).map((layer, at) => {
+    if (layer.frames.size === frames.length) return markupOf(layer.pieces);
+    rules.push(`@keyframes k${at}{${keyframesOf(layer.frames, starts)}}`);
+    const hidden = layer.frames.has(still) ? "" : ' visibility="hidden"';
+    return `<g style="animation-name:k${at}"${hidden}>${markupOf(layer.pieces)}</g>`;
+  });
+  const rows = Math.max(...frames.map(({ lines }) => lines.length));
+  return svgAround(
+    [`<style>\n${rules.join("\n")}\n</style>`, ...shareText(groups)],
+    { columns, rows },
+    title,
+  );
+}
+
+/** Shorter text takes less room than a reference to it. */
+const SHARED_TEXT = /<text (x="\d+") (y="\d+")([^>]*>[^<]{12,})<\/text>/gu;
+
+/** Text that scrolls is the same in many rows, so it is defined once and referred to. */
+function shareText(groups: readonly string[]): string[] {
+  const uses = Map.groupBy(groups.join("").matchAll(SHARED_TEXT), ([, x, , rest]) => `${x}${rest}`);
+  const shared = [...uses].filter(([, { length }]) => length > 1);
+  const ids = new Map(shared.map(([text], at) => [text, `t${at}`]));
+  const refer = (element: string, x: string, y: string, rest: string): string => {
+    const id = ids.get(x + rest);
+    return id === undefined ? element : `<use href="#${id}" ${y}/>`;
+  };
+  return [
+    `<defs>${[...ids].map(([text, id]) => `<text id="${id}" ${text}</text>`).join("")}</defs>`,
+    ...groups.map((group) => group.replaceAll(SHARED_TEXT, refer)),
+  ];
+}
+
+/** Backgrounds first, because their text may be in another layer. */
+function layersOf(frames: readonly Frame[]): Layer[] {
+  const seen = new Map<string, { piece: Piece; shown: Set<number> }>();
+  for (const [at, { lines }] of frames.entries()) {
+    for (const piece of piecesOf(lines)) {
+      const key = JSON.stringify(piece);
+      const known = seen.get(key) ?? { piece, shown: new Set<number>() };
+      seen.set(key, known);
+      known.shown.add(at);
+    }
+  }
+  const layers = new Map<string, Layer>();
+  for (const { piece, shown } of seen.values()) {
+    const isBackground = piece.text.startsWith("█");
+    const key = [isBackground, ...shown].join();
+    const layer = layers.get(key) ?? { frames: shown, pieces: [], isBackground };
+    layers.set(key, layer);
+    layer.pieces.push(piece);
+  }
+  return [...layers.values()].toSorted((a, b) => Number(b.isBackground) - Number(a.isBackground));
+}
+
+/** A keyframe at the start, and wherever the layer appears or disappears. */
+function keyframesOf(shown: ReadonlySet<number>, starts: readonly string[]): string {
+  const changesTo = (isShown: boolean): string =>
+    starts
+      .filter((_, at) => shown.has(at) === isShown && (at === 0 || shown.has(at - 1) !== isShown))
+      .join();
+  return `${changesTo(true)}{visibility:visible}${changesTo(false)}{visibility:hidden}`;
+}

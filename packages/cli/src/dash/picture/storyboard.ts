@@ -1,0 +1,143 @@
+import type { Episode } from "../../playback/episode.ts";
+import type { History, Moment } from "../history.ts";
+import { frameLines } from "../screens/frame.ts";
+import type { ScreenModel, ScreenSize } from "../screens/overview.ts";
+import { selectView } from "../select.ts";
+import { startPlayback } from "../slow-motion/playback.ts";
+import type { UiState } from "../ui-state.ts";
+import { toAscii } from "../widgets/ascii.ts";
+import { createPaint } from "../widgets/paint.ts";
+import type { Frame } from "./animation.ts";
+
+/** The recording around an election, and how to draw it. */
+export interface Footage {
+  readonly history: History;
+  readonly election: Episode;
+  /** Supplies everything but the cluster's state and the page. */
+  readonly model: ScreenModel;
+  readonly size: ScreenSize;
+  readonly ascii: boolean;
+}
+
+/** What one frame shows. */
+interface Shot {
+  readonly moment: Moment;
+  readonly ui: Partial<UiState>;
+  readonly durationMs: number;
+}
+
+const BEFORE_MS = 4000;
+const AFTER_MS = 8000;
+const REAL_TIME_FRAME_MS = 500;
+
+/** The last frame stays this much longer, so that the start of the loop is noticed. */
+const END_MS = 1500;
+
+/** How long the first sight of the leader's loss is held. */
+const LOSS_MS = 2000;
+
+/** A sentence that repeats an earlier one for other nodes needs less time to read. */
+const STEP_MS = { novel: 1800, repeated: 750 } as const;
+
+/** The parts of a step's time at which its message is drawn in flight, and for how long each. */
+const FLIGHT = { elapsed: [0.15, 0.3, 0.45], frameMs: 130 } as const;
+
+/**
+ * The frames of a failover: the seconds before it, the loss of the leader, each step of the election,
+ * and the seconds after it. `still` is the frame that stands for all of them.
+ */
+export function storyboard(footage: Footage): { frames: Frame[]; still: number } {
+  const { history, election } = footage;
+  // The statuses from during the election would give its result away.
+  const startMs = election.atMs - (election.steps.at(-1)?.offsetMs ?? 0);
+  // The statuses may miss the loss, if the next leader is elected between two of them.
+  const loss = history.moments.find(
+    ({ atMs, cluster }) =>
+      atMs >= startMs &&
+      atMs <= election.atMs + REAL_TIME_FRAME_MS &&
+      cluster.report.leader === null,
+  );
+  const during = loss ?? history.moments[Math.max(0, history.indexAt(election.atMs))];
+  const afterMs = election.atMs + REAL_TIME_FRAME_MS;
+  const chapters = Object.entries({
+    "before, in real time": realTime(history, startMs - 1 - BEFORE_MS, startMs),
+    "no leader": loss === undefined ? [] : [{ moment: loss, ui: {}, durationMs: LOSS_MS }],
+    "the election, in slow motion": during === undefined ? [] : slowMotion(election, during),
+    "after, in real time": realTime(history, afterMs, afterMs + AFTER_MS),
+  }).filter(([, shots]) => shots.length > 0);
+  const titles = chapters.map(([title]) => title);
+  const shots = chapters.flatMap(([title, ofChapter]) =>
+    ofChapter.map((shot) => ({ ...shot, title })),
+  );
+  const frames = shots.map((shot, at) => {
+    const caption = captionOf(titles, shot.title);
+    return {
+      lines: [...linesOf(footage, shot), footage.ascii ? toAscii(caption) : caption],
+      durationMs: shot.durationMs + (at === shots.length - 1 ? END_MS : 0),
+    };
+  });
+  return { frames, still: decisiveShot(election, shots) };
+}
+
+/** Evenly spaced shots of the part of this period that was recorded. */
+function realTime(history: History, fromMs: number, toMs: number): Shot[] {
+  const endMs = Math.min(toMs, (history.moments.at(-1)?.atMs ?? 0) + REAL_TIME_FRAME_MS);
+  const shots: Shot[] = [];
+  for (let atMs = fromMs; atMs < endMs; atMs += REAL_TIME_FRAME_MS) {
+    const moment = history.moments[history.indexAt(atMs)];
+    if (moment !== undefined) shots.push({ moment, ui: {}, durationMs: REAL_TIME_FRAME_MS });
+  }
+  return shots;
+}
+
+function slowMotion(election: Episode, moment: Moment): Shot[] {
+  const patterns = election.steps.map(({ sentence }) =>
+    election.nodes.reduce((text, id) => text.replaceAll(id, ""), sentence).replaceAll(/\d/gu, ""),
+  );
+  return election.steps.flatMap(({ message }, step) => {
+    const shot = (elapsed: number, durationMs: number): Shot => ({
+      moment,
+      ui: { mode: "slow", playback: { ...startPlayback(election), step, elapsed } },
+      durationMs,
+    });
+    const isRepeated = patterns.indexOf(patterns[step] ?? "") < step;
+    const flight = message === null ? [] : FLIGHT.elapsed.map((part) => shot(part, FLIGHT.frameMs));
+    const restMs = STEP_MS[isRepeated ? "repeated" : "novel"] - flight.length * FLIGHT.frameMs;
+    return [...flight, shot(0.9, restMs)];
+  });
+}
+
+/** The end of the last step in which a candidate is collecting votes; else the first shot. */
+function decisiveShot({ steps }: Episode, shots: readonly Shot[]): number {
+  const step = steps.findLastIndex(
+    ({ message, states }) =>
+      message?.verdict === "granted" &&
+      [...states.values()].some(({ role }) => role === "candidate"),
+  );
+  return Math.max(
+    0,
+    shots.findLastIndex(({ ui }) => ui.playback?.step === step),
+  );
+}
+
+/** The screen, without its last row, which is the caption's. */
+function linesOf({ model, history, size, ascii }: Footage, { moment, ui }: Shot): string[] {
+  const shown: ScreenModel = {
+    ...model,
+    view: selectView(moment.cluster, moment.atMs),
+    ui: { ...model.ui, message: null, frozen: moment, ...ui },
+    position: `${history.indexAt(moment.atMs) + 1}/${history.moments.length}`,
+  };
+  const rows = size.rows - 1;
+  const lines = frameLines(shown, { ...size, rows }, { colours: "256", ascii });
+  return Array.from({ length: rows }, (_, row) => lines[row] ?? "");
+}
+
+function captionOf(titles: readonly string[], current: string): string {
+  const paint = createPaint("256");
+  return titles
+    .map((title) =>
+      title === current ? paint.tone("accent", ` ► ${title}`) : paint.tone("dim", `   ${title}`),
+    )
+    .join("   ");
+}

@@ -1,0 +1,93 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { animatedSvgOf, type Frame } from "../../src/dash/picture/animation.ts";
+import { svgOf } from "../../src/dash/svg.ts";
+import { createPaint } from "../../src/dash/widgets/paint.ts";
+
+const paint = createPaint("256");
+
+function textsIn(markup: string): string[] {
+  return Array.from(markup.matchAll(/<text[^>]*>([^<]*)/gu), ([, text = ""]) => text).toSorted();
+}
+
+/** The texts that a browser shows at `percent` of the loop, or without animations if it is null. */
+function shownAt(svg: string, percent: number | null): string[] {
+  const visible = svg.split("\n").filter((line) => {
+    const name = /^<g style="animation-name:(\w+)"/u.exec(line)?.[1];
+    if (name === undefined || percent === null) return !line.includes('visibility="hidden"');
+    const rule = new RegExp(String.raw`@keyframes ${name}\{(.*)\{visibility:visible\}(.*)\{`, "u");
+    const [shownFrom = -1, hiddenFrom = -1] = (rule.exec(svg)?.slice(1) ?? []).map((list) =>
+      Math.max(
+        ...list
+          .split(",")
+          .map((one) => Number.parseFloat(one))
+          .filter((start) => start <= percent),
+      ),
+    );
+    return shownFrom > hiddenFrom;
+  });
+  return textsIn(visible.join(""));
+}
+
+describe("a picture of a screen", () => {
+  it("draws lines, blocks and braille as paths, so that no font can misplace them", () => {
+    const svg = svgOf(["╭──╮ ▄█", "│n1│⠉⢀ x", "╚══╝"], 10, "title");
+    assert.deepEqual(textsIn(svg), ["n1", "x"]);
+    // The top edge is two cells long, and starts one cell from the margin.
+    assert.match(svg, /M18 18h16/u);
+    // Two adjacent dots in the first row of the fifth cell, and the last dot of the sixth.
+    assert.match(svg, /d="M44 28h5m7 12h1"/u);
+  });
+
+  it("places text after a wide character by its cells", () => {
+    const svg = svgOf([`日本${paint.tone("bad", "down")}`], 10, "title");
+    assert.match(svg, /<text x="42" y="22" textLength="32">down/u);
+  });
+});
+
+describe("an animated picture", () => {
+  const frames: readonly Frame[] = [
+    { lines: ["header", "one  again"], durationMs: 1000 },
+    { lines: ["header", paint.term(7, "two", "solid")], durationMs: 3000 },
+    { lines: ["header", "<3>  again"], durationMs: 1000 },
+  ];
+  const svg = animatedSvgOf(frames, 1, 20, "title");
+
+  it("shows each frame for its duration, and nothing of the others", () => {
+    assert.match(svg, /animation:5000ms step-end infinite/u);
+    assert.deepEqual(
+      [0, 19, 20, 79, 80, 99].map((percent) => shownAt(svg, percent).join(" ")),
+      [
+        "again header one",
+        "again header one",
+        "header two",
+        "header two",
+        "&#60;3&#62; again header",
+        "&#60;3&#62; again header",
+      ],
+    );
+  });
+
+  it("shows the still frame if the reader prefers reduced motion", () => {
+    assert.match(svg, /prefers-reduced-motion:reduce\)\{svg>g\{animation:none!important/u);
+    assert.deepEqual(shownAt(svg, null), ["header", "two"]);
+  });
+
+  it("refers to a line that has scrolled, instead of storing it again", () => {
+    const line = "n2 asks n3 for its vote";
+    const scrolled = [
+      ["", line],
+      [line, ""],
+    ].map((lines) => ({ lines, durationMs: 1000 }));
+    const markup = animatedSvgOf(scrolled, 0, 30, "title");
+    assert.deepEqual(textsIn(markup), [line]);
+    assert.match(
+      markup,
+      /<text id="t0" x="10" [^]*<use href="#t0" y="38"\/>[^]*<use href="#t0" y="22"\/>/u,
+    );
+  });
+
+  it("stores text once, however many frames show it", () => {
+    assert.deepEqual(textsIn(svg), ["&#60;3&#62;", "again", "header", "one", "two"]);
+  });
+});
