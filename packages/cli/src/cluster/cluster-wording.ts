@@ -39,7 +39,7 @@ export function describeHealth(report: ClusterReport): { sign: "✓" | "!" | "�
     case "degraded":
       return { sign: "!", text: `degraded: ${led}. ${margin}` };
     case "noLeader":
-      return { sign: "!", text: `no leader: an election is in progress. ${margin}` };
+      return { sign: "!", text: `${describeNoLeader(report)}. ${margin}` };
     case "noQuorum":
       return { sign: "✗", text: `nothing can be committed: ${margin}` };
     case "unreachable":
@@ -73,4 +73,17 @@ export function describeMissing(nodes: readonly NodeReport[]): string | null {
     return found.length === 0 ? [] : [describeNodesAs(found, words)];
   });
   return parts.length === 0 ? null : parts.join(", ");
+}
+
+/** Followers that still name a leader may reach it, although this command does not. */
+function describeNoLeader({ nodes }: ClusterReport): string {
+  const replying = nodes.filter(({ role }) => role !== null);
+  const followed = nodes.find(
+    ({ id, health }) =>
+      health === "unreachable" &&
+      replying.every(({ role, leaderId }) => role === "follower" && leaderId === id),
+  );
+  return followed === undefined
+    ? "no leader: an election is in progress"
+    : `the leader is unreachable from here: the other nodes still follow ${followed.id}`;
 }

@@ -5,11 +5,16 @@ import type {
   Subscription,
   SubscriptionHandlers,
 } from "@quorate/wire/client";
+import { ConnectionError } from "@quorate/wire/net";
+
+import { knowsLeader, mayBeBalancer } from "./balanced-endpoint.ts";
 
 /** How long a direct stream has to deliver its first status before other nodes are queried too. */
 const DIRECT_HEAD_START_MS = 200;
 const POLL_INTERVAL_MS = 200;
 const DIRECT_RETRY_MS = 1000;
+/** Longer than an election. */
+const LEADERLESS_MAX_MS = 1000;
 
 /** A member's status, fetched by the node at the endpoint `via`. */
 export interface ForwardedStatus {
@@ -63,9 +68,55 @@ export function followNode(
   handlers: MemberHandlers,
 ): Pick<Subscription, "cancel"> {
   const { client, address, member, endpoints, stream } = options;
-  return member === null || endpoints.length === 0 || endpoints.includes(address)
+  if (endpoints.includes(address)) return followEndpoint(options, handlers);
+  return member === null || endpoints.length === 0
     ? client.subscribe(address, handlers, stream)
     : new MemberFollower({ ...options, member }, handlers);
+}
+
+/** If a load balancer has picked a node without a leader, the stream ends so that it can pick another. */
+function followEndpoint(
+  { client, address, stream }: FollowOptions,
+  handlers: SubscriptionHandlers,
+): Pick<Subscription, "cancel"> {
+  let status: NodeStatus | null = null;
+  let timer: NodeJS.Timeout | undefined;
+  const update = (next: NodeStatus): void => {
+    status = next;
+    if (!knowsLeader(next) && mayBeBalancer(address, next)) {
+      const reconnect = (): void =>
+        void client.status(address, { reconnect: true }).catch(() => null);
+      timer ??= setTimeout(reconnect, LEADERLESS_MAX_MS);
+    } else {
+      clearTimeout(timer);
+      timer = undefined;
+    }
+  };
+  const subscription = client.subscribe(
+    address,
+    {
+      ...handlers,
+      onState: (state) => {
+        update(state);
+        handlers.onState(state);
+      },
+      onDelta: (changed) => {
+        if (status !== null) update({ ...status, ...changed });
+        handlers.onDelta(changed);
+      },
+      onDisconnect: (error) => {
+        clearTimeout(timer);
+        handlers.onDisconnect(error);
+      },
+    },
+    stream,
+  );
+  return {
+    cancel: () => {
+      clearTimeout(timer);
+      subscription.cancel();
+    },
+  };
 }
 
 type MemberOptions = FollowOptions & { readonly member: NodeId };
@@ -103,10 +154,25 @@ class MemberFollower {
         this.#state = "streaming";
         clearTimeout(this.#pollTimer);
         this.#handlers.onState(status);
+        void this.#verify(status);
       },
       onDisconnect: (error) => this.#directFailed(error),
     };
     return client.subscribe(address, handlers, stream);
+  }
+
+  /** Seen from here, the member's address may belong to an unrelated cluster with the same names. */
+  async #verify({ incarnation }: NodeStatus): Promise<void> {
+    const { client, endpoints, member } = this.#options;
+    const forwarded = await statusThrough(client, endpoints, member);
+    if (this.#state !== "streaming" || forwarded === null) return;
+    if (forwarded.status.incarnation === incarnation) return;
+    this.#direct.cancel();
+    this.#directError = new ConnectionError("protocol", this.#options.address, {
+      message: "another cluster's node replies there",
+    });
+    this.#state = "forwarded";
+    await this.#poll();
   }
 
   #directFailed(error: StreamError): void {

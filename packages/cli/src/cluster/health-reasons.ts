@@ -126,7 +126,11 @@ function notFollowing(nodes: readonly NodeReport[], { leader }: Facts): string[]
   );
   const lost = open.filter(isLost);
   const follows = late.length === 1 ? "follows" : "follow";
-  const whom = leader === null ? "a leader that is gone" : `a leader other than ${leader.id}`;
+  const isGone = late.every(({ leaderId }) =>
+    nodes.every(({ id, health }) => id !== leaderId || health === "down" || health === "lost data"),
+  );
+  const missingLeader = isGone ? "a leader that is gone" : "a leader that does not reply";
+  const whom = leader === null ? missingLeader : `a leader other than ${leader.id}`;
   return [
     ...(lost.length === 0
       ? []

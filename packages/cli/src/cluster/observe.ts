@@ -3,9 +3,10 @@ import type { QuorateClient } from "@quorate/wire/client";
 import { ConnectionError, parseAddress, resolveHost, systemStack } from "@quorate/wire/net";
 
 import { connect } from "../connect.ts";
+import { knowsLeader, mayBeBalancer, statusOfWanted } from "./balanced-endpoint.ts";
 import { statusThrough } from "./follow-member.ts";
 import { identifyNodes } from "./identify-nodes.ts";
-import type { NodeAnswer, NodeObservation } from "./node-health.ts";
+import { type NodeAnswer, type NodeObservation, statusOf } from "./node-health.ts";
 import type { Target } from "../shell/context.ts";
 import type { LocalNodeReport } from "../local-cluster/local-cluster.ts";
 import type { StartProgress } from "../local-cluster/start-progress.ts";
@@ -89,7 +90,8 @@ export async function observeCluster(
   try {
     const direct = await observeNodes(knownNodes(target), async (address) => {
       await resolveWithin(address, timeoutMs);
-      return client.status(address);
+      const isGiven = target.cluster === null && target.endpoints.includes(address);
+      return isGiven ? statusOfWanted(client, address, knowsLeader) : client.status(address);
     });
     return target.cluster === null ? await withForwarded(direct, client, target) : direct;
   } finally {
@@ -98,36 +100,31 @@ export async function observeCluster(
 }
 
 /**
- * Behind a load balancer only the given endpoints are reachable, so the other members are queried
- * through them.
+ * Queries the other members through the given endpoints, where that reveals more: behind a load
+ * balancer a member's own address may be unreachable, or belong to an unrelated cluster.
  */
 async function withForwarded(
   direct: readonly NodeObservation[],
   client: QuorateClient,
   { endpoints }: Target,
 ): Promise<NodeObservation[]> {
-  const { members, nodes } = identifyNodes(direct);
-  const working = direct.filter(
-    (node) => endpoints.includes(node.address) && node.answer.kind === "answered",
-  );
-  const missing = nodes.filter(
-    ({ id, address, answer }) =>
-      (answer.kind === "refused" || answer.kind === "unreachable") &&
-      members.some((member) => member.id === id) &&
-      !endpoints.includes(address),
-  );
+  const given = direct.filter(({ address }) => endpoints.includes(address));
+  const working = given.filter((node) => statusOf(node) !== null);
   const through = working.map(({ address }) => address);
-  const forwarded = await Promise.all(
-    missing.map(async (node): Promise<NodeObservation[]> => {
-      const found = await statusThrough(client, through, node.id);
-      return found === null ? [] : [{ ...node, answer: { kind: "answered", ...found } }];
-    }),
+  const isBalanced = working.some((node) =>
+    mayBeBalancer(node.address, statusOf(node) ?? { members: [] }),
   );
-  const found = forwarded.flat();
-  return [
-    ...direct.filter(({ address }) => !found.some((node) => node.address === address)),
-    ...found,
-  ];
+  const { members } = identifyNodes(given);
+  const verify = async (node: NodeObservation): Promise<NodeObservation> => {
+    const member = members.find(({ address }) => address === node.address);
+    const isMissing = node.answer.kind === "refused" || node.answer.kind === "unreachable";
+    const isDoubtful = isBalanced && node.answer.kind === "answered";
+    if (member === undefined || given.includes(node) || !(isMissing || isDoubtful)) return node;
+    const found = await statusThrough(client, through, member.id);
+    if (found === null || found.status.incarnation === statusOf(node)?.incarnation) return node;
+    return { ...node, id: member.id, answer: { kind: "answered", ...found } };
+  };
+  return await Promise.all(direct.map(verify));
 }
 
 /** Resolves the host first, so that a slow name server does not use up the short status timeout. */

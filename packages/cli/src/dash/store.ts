@@ -163,7 +163,9 @@ function noteContact(
   const sinceMs = before.verdict === "live" ? before.sinceMs : atMs;
   const next: NodeLink = { ...heard, verdict: "live", sinceMs, retryAtMs: null, lostAtMs: null };
   const updated = withLink(state, next);
-  const restarted = before.status !== null && before.status.bootId !== next.status?.bootId;
+  // A load balancer's address may lead to another node now.
+  const isSameNode = before.status?.nodeId === next.status?.nodeId;
+  const restarted = isSameNode && before.status?.bootId !== next.status?.bootId;
   if (before.lostAtMs === null || !(restarted || isUnavailable(before.verdict))) return updated;
   const text = returnText(updated.links, next, { lostAtMs: before.lostAtMs, restarted, atMs });
   return note(updated, atMs, { subject: next.nodeId, severity: "good", text });

@@ -49,7 +49,7 @@ function missingNodes(report: ClusterReport): Cause[] {
       remedy:
         commands.length > 0
           ? commands.join(" && ")
-          : "restart them with their data, or restore the network path to them",
+          : "restart each missing node with its data, or restore the network path to it",
     },
   ];
 }

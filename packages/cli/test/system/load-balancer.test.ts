@@ -5,6 +5,9 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 
+import { QuorateClient } from "@quorate/wire/client";
+
+import { eventually } from "../../../node/test/harness/eventually.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 import { ManualShell } from "./manual-shell.ts";
 
@@ -32,8 +35,9 @@ async function firewall(t: TestContext, port: number, targetPort: number): Promi
   await once(server.listen(port, "127.0.0.1"), "listening");
 }
 
-test("one reachable node is enough for writes, status and the dashboard", async (t) => {
-  const quorate = await LocalQuorate.prepare(t, 6);
+/** Three daemons whose advertised addresses work only for nodes. */
+async function startCluster(t: TestContext) {
+  const quorate = await LocalQuorate.prepare(t, 7);
   const shell = new ManualShell(t, quorate);
   const advertised = (at: number): number => quorate.basePort + at;
   const listening = (at: number): number => quorate.basePort + 3 + at;
@@ -41,9 +45,14 @@ test("one reachable node is enough for writes, status and the dashboard", async 
   await Promise.all(NAMES.map((_, at) => firewall(t, advertised(at), listening(at))));
   const daemons = NAMES.map((name, at) =>
     shell.start(
-      `quorated --bootstrap --name ${name} --cluster-id ${CLUSTER_ID} --initial-cluster ${members} --listen 127.0.0.1:${listening(at)} --data-dir ${join(shell.folder, name)}`,
+      `quorated --bootstrap --allow-faults --name ${name} --cluster-id ${CLUSTER_ID} --initial-cluster ${members} --listen 127.0.0.1:${listening(at)} --data-dir ${join(shell.folder, name)}`,
     ),
   );
+  return { quorate, daemons, listening };
+}
+
+test("one reachable node is enough for writes, status and the dashboard", async (t) => {
+  const { quorate, daemons, listening } = await startCluster(t);
   const endpoint = `127.0.0.1:${listening(0)}`;
   const run = (...args: string[]): Promise<string> =>
     quorate.succeed(...args, "--endpoints", endpoint, "--timeout", "30s");
@@ -75,4 +84,59 @@ test("one reachable node is enough for writes, status and the dashboard", async 
   const after = await status();
   assert.deepEqual([after.health, after.members[2]?.health], ["degraded", "unreachable"]);
   await Promise.all(daemons.slice(0, 2).map((daemon) => daemon.stop("SIGTERM")));
+});
+
+test("a load balancer's bad choice misleads neither a client nor a command", async (t) => {
+  const { quorate, listening } = await startCluster(t);
+  let turn = 0;
+  const balancer = createServer((near) => {
+    const far = connect(listening(turn++ % 3), "127.0.0.1");
+    near.pipe(far).pipe(near);
+    near.on("error", () => undefined).on("close", () => far.destroy());
+    far.on("error", () => undefined).on("close", () => near.destroy());
+  });
+  t.after(() => void balancer.close());
+  await once(balancer.listen(quorate.basePort + 6, "127.0.0.1"), "listening");
+  const balanced = `127.0.0.1:${quorate.basePort + 6}`;
+  const direct = NAMES.map((_, at) => `127.0.0.1:${listening(at)}`).join();
+  const run = (endpoints: string, ...args: string[]): Promise<string> =>
+    quorate.succeed(...args, "--endpoints", endpoints, "--timeout", "30s");
+  const leaderAt = async (endpoints: string): Promise<unknown> =>
+    (JSON.parse(await run(endpoints, "status", "-o", "json")) as { leader: unknown }).leader;
+  await run(balanced, "status", "--wait", "healthy");
+  if ((await leaderAt(direct)) === "n3") await run(direct, "move-leader", "n1");
+
+  await t.test("a fault goes to the node that was named, or to none", async () => {
+    turn = 2;
+    await run(balanced, "disk", "n3", "--slow", "1ms");
+    await using observer = new QuorateClient({ endpoints: [], timeoutMs: 30_000 });
+    const faults = await Promise.all(
+      direct.split(",").map(async (one) => (await observer.status(one)).aimedFaults?.length ?? 0),
+    );
+    assert.deepEqual(faults, [0, 0, 1]);
+  });
+
+  await t.test("reads and watches leave a follower whose disk is full", async () => {
+    turn = 2;
+    await using client = new QuorateClient({ endpoints: [balanced], timeoutMs: 30_000 });
+    await client.put("a", "1");
+    const watch = client.watch("a", { startRevision: 2 });
+    await run(direct, "disk", "n3", "--full");
+    await client.put("a", "2");
+    assert.equal((await client.get("a")).found?.text(), "2");
+    for await (const { events } of watch) if (events.length > 0) break;
+    await run(direct, "heal");
+  });
+
+  await t.test("status leaves a partitioned node", async () => {
+    await run(direct, "partition", "n3", "n1,n2");
+    await using observer = new QuorateClient({ endpoints: [], timeoutMs: 30_000 });
+    await eventually("n3 has no leader", async () =>
+      (await observer.status(`127.0.0.1:${listening(2)}`)).leaderId === null ? true : undefined,
+    );
+    turn = 2;
+    await run(balanced, "status", "--wait", "leader");
+    turn = 2;
+    assert.notEqual(await leaderAt(balanced), null);
+  });
 });

@@ -390,7 +390,12 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     const probe = this.#context.nodes
       .link(attempt.endpoint)
       .request((requestId) => ({ type: "Status", requestId }), {
-        onReply: isAlive,
+        onReply: (reply) => {
+          isAlive();
+          if (reply.type === "StatusReply") {
+            this.#context.search.leaveIfStuck(attempt.endpoint, reply.status);
+          }
+        },
         // The read has its own handler for a broken connection.
         onFailure: isAlive,
       });

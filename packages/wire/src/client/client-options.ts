@@ -112,4 +112,9 @@ export interface StatusOptions extends RequestOptions {
    * reach.
    */
   readonly member?: NodeId | null;
+  /**
+   * Replaces the connection to the endpoint first, so that a load balancer can pick another node. Other
+   * requests and subscriptions on it see a lost connection. Default: false.
+   */
+  readonly reconnect?: boolean | null;
 }

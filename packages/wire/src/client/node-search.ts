@@ -136,7 +136,7 @@ export class NodeSearch {
         onReply: (reply) => {
           if (reply.type === "StatusReply") {
             this.#learn(endpoint, reply.status);
-            this.#reconnectIfBalanced(endpoint, reply.status);
+            this.#leaveIfUseless(endpoint, reply.status);
           } else if (reply.type === "ErrorReply") {
             this.#failed(endpoint, new AnswerError(reply));
           }
@@ -191,12 +191,26 @@ export class NodeSearch {
     else this.#probeNew();
   }
 
-  /** A load balancer may have picked a node that is partitioned or removed, and pick a better one next time. */
-  #reconnectIfBalanced(endpoint: string, { members }: NodeStatus): void {
+  /**
+   * Reconnects if a follower's disk keeps it from applying entries. It would serve neither reads nor watches,
+   * and behind a load balancer the client has no other node to turn to.
+   */
+  leaveIfStuck(endpoint: string, status: NodeStatus): void {
+    if (status.role !== "leader" && status.storageState !== "ok") this.#reconnect(endpoint, status);
+  }
+
+  /** A load balancer may have picked a node that is partitioned or removed. */
+  #leaveIfUseless(endpoint: string, status: NodeStatus): void {
+    const isFutile = this.#waiters.size > 0 && this.#searchedMs() >= RECONNECT_AFTER_MS;
+    if (isFutile) this.#reconnect(endpoint, status);
+    else this.leaveIfStuck(endpoint, status);
+  }
+
+  /** Gives a load balancer the chance to pick another node. A member's own address has no other. */
+  #reconnect(endpoint: string, { members }: NodeStatus): void {
     const nowMs = this.#platform.stack.nowMs();
-    if (nowMs - Math.max(this.#startedAt, this.#reconnectedAt) < RECONNECT_AFTER_MS) return;
-    if (this.#waiters.size === 0 || members.some(({ address }) => address === endpoint)) return;
-    if (this.#reachesOther(endpoint)) return;
+    if (nowMs - this.#reconnectedAt < RECONNECT_AFTER_MS) return;
+    if (members.some(({ address }) => address === endpoint) || this.#reachesOther(endpoint)) return;
     this.#reconnectedAt = nowMs;
     this.#nodes.link(endpoint).reconnect();
   }

@@ -84,7 +84,7 @@ const KEEP_ALIVE = { intervalMs: 500, silenceMs: 2000 } as const;
 
 const CAPABILITIES = [FRAGMENTS_CAPABILITY, HISTORY_CAPABILITY, SHARED_ENTRIES_CAPABILITY];
 
-const STATUS_OPTIONS = [...REQUEST_OPTIONS, "member"];
+const STATUS_OPTIONS = [...REQUEST_OPTIONS, "member", "reconnect"];
 const CLIENT_OPTIONS = ["endpoints", "clusterId", "timeoutMs", "clientName", "sessions"];
 const CHANGE_OPTIONS = [...LIMIT_OPTIONS, "expectedConfigurationIndex", "force", "dryRun"];
 
@@ -315,6 +315,7 @@ export class QuorateClient {
       const passed = new PassedOptions(options, STATUS_OPTIONS);
       const member = passed.get("member");
       const fields = member === null ? {} : { member: nodeIdArgument("member", member) };
+      if (passed.flag("reconnect", false)) this.#nodes.link(pinnedTo).reconnect();
       const request = callRequest("Status", {
         verb: "status",
         fields: () => fields,

@@ -20,7 +20,7 @@ export function leaseTtlArgument(text: string): number {
 
 /** `--ttl` for commands that hold their own lease. */
 export function holderTtlOption(): Option {
-  return new Option("--ttl <seconds>", "lease TTL: how long it stays held after this process dies")
+  return new Option("--ttl <seconds>", "lease TTL: how long the claim outlives this process")
     .default(10_000, "10")
     .argParser(leaseTtlArgument);
 }

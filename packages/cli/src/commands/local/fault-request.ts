@@ -42,7 +42,7 @@ export async function injectFaults(
   injections: readonly FaultInjection[],
   ttlMs: number,
 ): Promise<void> {
-  await using client = clientOf(observed);
+  await using client = await clientOf(observed);
   const inject = ({ id, fault }: FaultInjection, forMs: number): Promise<void> =>
     client.inspect(observed.nodes.find((node) => node.id === id)?.address ?? "").aim(fault, forMs);
   for (const [at, injection] of injections.entries()) {

@@ -40,7 +40,7 @@ function reportsOf({ report }: ObservedCluster, nodes: readonly NodeAddress[]): 
 
 async function heal(context: CommandContext): Promise<void> {
   const observed = await observeTarget(context);
-  await using client = clientOf(observed);
+  await using client = await clientOf(observed);
   const outcomes = await askEach(toHeal(observed), async ({ address }) => {
     await client.setFaults(address, [], 0);
     // Sent only if needed, because a 0.1 node does not know this request.

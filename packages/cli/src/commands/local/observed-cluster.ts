@@ -4,6 +4,7 @@ import type { QuorateClient } from "@quorate/wire/client";
 
 import { connect } from "../../connect.ts";
 import type { ClusterReport, NodeReport } from "../../cluster/report-types.ts";
+import { connectToObserved } from "../../cluster/balanced-endpoint.ts";
 import { reportCluster } from "../../cluster/cluster-report.ts";
 import type { CommandContext, Target } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
@@ -92,14 +93,22 @@ export async function resolveMember(
 }
 
 /** A client with a short timeout, for requests that a single node handles immediately. */
-export function clientOf({
+export async function clientOf({
   context,
   target,
-}: Pick<ObservedCluster, "context" | "target">): QuorateClient {
-  return connect({
+  report,
+}: Omit<ObservedCluster, "nodes">): Promise<QuorateClient> {
+  const client = connect({
     endpoints: [...target.endpoints],
     timeoutMs: Math.min(REQUEST_TIMEOUT_MS, context.options.timeoutMs),
   });
+  try {
+    await connectToObserved(client, report.nodes);
+  } catch (error) {
+    await client.close();
+    throw error;
+  }
+  return client;
 }
 
 /** Sends the cuts to each of these nodes, using a temporary client. */
@@ -109,7 +118,7 @@ export async function sendCuts(
   cuts: readonly LinkCut[],
   ttlMs: number,
 ): Promise<CutOutcome[]> {
-  await using client = clientOf(observed);
+  await using client = await clientOf(observed);
   return await setCuts(client, nodes, cuts, ttlMs);
 }
 

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeStatus } from "@quorate/wire";
 import { type NodeInspector, type QuorateClient, RequestError } from "@quorate/wire/client";
 
+import { connectToObserved } from "../../cluster/balanced-endpoint.ts";
 import { connect } from "../../connect.ts";
 import type { CommandLine } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
@@ -120,6 +121,7 @@ async function doctor(context: CommandContext): Promise<number> {
     clientName: "quorate-doctor",
     sessions: false,
   });
+  await connectToObserved(client, report.nodes);
   printer.progress(`measuring for ${formatDuration(MEASURE_MS)}`);
   const measuring = report.nodes.flatMap((node) => {
     const status = statusOf(node);

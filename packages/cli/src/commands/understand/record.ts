@@ -119,7 +119,7 @@ export function addRecordCommand({ program, act }: CommandLine): void {
   program
     .command("record")
     .summary("record a cluster, for replay or as a test")
-    .description("Saves the states, events and traces of all nodes.")
+    .description("Saves the states, events and traces of the nodes that it reaches directly.")
     .option("--file <file>", "output file; same as -o FILE")
     .option("--for <duration>", "stop after this long (default: at Ctrl-C)", durationArgument)
     .option("--as-test [file]", "write a test that replays the traces in the core")

@@ -10,6 +10,7 @@ import { CommandError } from "../../shell/errors.ts";
 import { pathOf } from "../../shell/input-file.ts";
 import { onFile } from "../../local-cluster/file-failure.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
+import { viaOf } from "../../cluster/node-health.ts";
 import { Recorder } from "../../recording/recorder.ts";
 import { observeTarget } from "../local/observed-cluster.ts";
 
@@ -19,7 +20,7 @@ export async function recordTo(
   path: string,
   durationMs: number | null,
 ): Promise<Record<"tookMs" | "bytes" | "events" | "gaps", number>> {
-  const { target } = await observeTarget(context);
+  const { target, report } = await observeTarget(context);
   await using client = watchingClient(target.endpoints);
   using recorder = new Recorder(client, path);
   const beganMs = performance.now();
@@ -38,6 +39,9 @@ export async function recordTo(
     progress.end();
   }
   for (const [id, why] of recorder.refusals) context.printer.note(`No trace of ${id}: ${why}`);
+  for (const { id } of report.nodes.filter((node) => viaOf(node) !== null)) {
+    context.printer.note(`No trace of ${id}: it needs a direct connection`);
+  }
   const { bytes, events, gaps } = recorder;
   return { tookMs: Math.round(performance.now() - beganMs), bytes, events, gaps };
 }

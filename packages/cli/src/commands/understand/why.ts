@@ -32,7 +32,7 @@ async function collectEvidence(context: CommandContext): Promise<Evidence> {
   const target = resolveTarget(context);
   const report = reportCluster(await observeCluster(target, context.options.timeoutMs));
   if (report.health === "unreachable") throw noNodeAnswers(target, report);
-  await using client = clientOf({ context, target });
+  await using client = await clientOf({ context, target, report });
   const answering = report.nodes.filter((node) => statusOf(node) !== null);
   const events = answering.map(
     async ({ id, address }) => [id, await pastEvents(client, address)] as const,
