@@ -107,7 +107,7 @@ test("lines: are the same however the file is cut and encoded, and end where JSO
   assert.deepEqual(await linesOf(Buffer.alloc(0), 1), []);
   for (const bytes of [Buffer.from("a\nb\xfc\n", "latin1"), Buffer.from("a\nb🧀").subarray(0, 5)]) {
     for (const size of [1, 2, 100]) {
-      await assert.rejects(linesOf(bytes, size), { name: "EncodingError", message: /^line 2: /u });
+      await assert.rejects(linesOf(bytes, size), { name: "EncodingError", message: /^line 2 /u });
     }
   }
 });
