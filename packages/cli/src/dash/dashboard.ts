@@ -23,7 +23,7 @@ import {
 import { type Lookups, NO_LOOKUPS } from "./lookups.ts";
 import type { MouseTarget } from "./mouse.ts";
 import { navigate } from "./navigation.ts";
-import type { ScreenModel } from "./screens/overview.ts";
+import type { ScreenModel } from "./screens/model.ts";
 import { selectView } from "./select.ts";
 import type { ClusterState } from "./cluster-state.ts";
 import { type DashInput, emptyCluster, reduce } from "./store.ts";

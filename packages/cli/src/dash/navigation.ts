@@ -5,7 +5,7 @@ import { graphemesOf } from "./format.ts";
 import type { History, Moment } from "./history.ts";
 import type { ViewAction } from "./keymap.ts";
 import { HELP_ROWS } from "./screens/help.ts";
-import type { ScreenModel } from "./screens/overview.ts";
+import type { ScreenModel } from "./screens/model.ts";
 import { stepBy } from "./slow-motion/playback.ts";
 import { TABS, type UiState } from "./ui-state.ts";
 

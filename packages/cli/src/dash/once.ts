@@ -6,7 +6,7 @@ import { styleOf, write } from "./output.ts";
 import { animatedSvgOf } from "./picture/animation.ts";
 import { storyboard } from "./picture/storyboard.ts";
 import { frameLines } from "./screens/frame.ts";
-import type { ScreenModel } from "./screens/overview.ts";
+import type { ScreenModel } from "./screens/model.ts";
 import type { DashSession } from "./session.ts";
 import { episodeSentences } from "./slow-motion/sequence.ts";
 import { svgOf } from "./svg.ts";

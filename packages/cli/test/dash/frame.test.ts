@@ -8,7 +8,7 @@ import type { Permissions } from "../../src/dash/actions.ts";
 import { widthOf } from "../../src/dash/format.ts";
 import { NO_LOOKUPS } from "../../src/dash/lookups.ts";
 import { type DrawingStyle, frameLines } from "../../src/dash/screens/frame.ts";
-import type { ScreenModel } from "../../src/dash/screens/overview.ts";
+import type { ScreenModel } from "../../src/dash/screens/model.ts";
 import { selectView } from "../../src/dash/select.ts";
 import { INITIAL_UI, type UiState } from "../../src/dash/ui-state.ts";
 import { afterFailover, busySecond, driven } from "./driven.ts";

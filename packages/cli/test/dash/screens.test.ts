@@ -7,7 +7,7 @@ import { widthOf } from "../../src/dash/format.ts";
 import { mouseTargets } from "../../src/dash/mouse.ts";
 import { Narration } from "../../src/dash/narration.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
-import type { ScreenModel } from "../../src/dash/screens/overview.ts";
+import type { ScreenModel } from "../../src/dash/screens/model.ts";
 import { selectView } from "../../src/dash/select.ts";
 import { driven } from "./driven.ts";
 import { SITUATIONS } from "./situations.ts";

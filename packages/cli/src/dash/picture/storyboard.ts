@@ -1,7 +1,7 @@
 import type { Episode } from "../../playback/episode.ts";
 import type { History, Moment } from "../history.ts";
 import { frameLines } from "../screens/frame.ts";
-import type { ScreenModel, ScreenSize } from "../screens/overview.ts";
+import type { ScreenModel, ScreenSize } from "../screens/model.ts";
 import { selectView } from "../select.ts";
 import { startPlayback } from "../slow-motion/playback.ts";
 import type { UiState } from "../ui-state.ts";

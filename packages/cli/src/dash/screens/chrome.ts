@@ -6,7 +6,7 @@ import { footerLines, statusLine } from "../widgets/footer.ts";
 import { headerLine } from "../widgets/header.ts";
 import { blanks } from "../widgets/layout.ts";
 import type { Paint } from "../widgets/paint.ts";
-import type { ScreenModel, ScreenSize } from "./overview.ts";
+import type { ScreenModel, ScreenSize } from "./model.ts";
 
 /** From this height the second line is always there, so that a fault does not shift the page. */
 const SUMMARY_MIN_ROWS = 30;

@@ -4,7 +4,7 @@ import { eventLines } from "../widgets/event-lines.ts";
 import { grid } from "../widgets/grid.ts";
 import type { Paint } from "../widgets/paint.ts";
 import { FRAME_ROWS, panel } from "../widgets/panel.ts";
-import type { ScreenModel, ScreenSize } from "./overview.ts";
+import type { ScreenModel, ScreenSize } from "./model.ts";
 
 const FACTS: Readonly<Record<string, (row: NodeRow) => string | number | null | undefined>> = {
   ROLE: ({ condition }) => condition.replaceAll(/[A-Z]/gu, (first) => ` ${first.toLowerCase()}`),

@@ -14,7 +14,7 @@ import { eventsPage, keysPage } from "./list-pages.ts";
 import { logPage } from "./log-page.ts";
 import { nodePage } from "./node-page.ts";
 import { feedPanel, nodesPage } from "./nodes-page.ts";
-import type { ScreenModel, ScreenSize } from "./overview.ts";
+import type { ScreenModel, ScreenSize } from "./model.ts";
 import { partitionEditor } from "./partition-editor.ts";
 import { sentences, wrapWords } from "./sentences.ts";
 import { sequencePage } from "./sequence-page.ts";

@@ -3,7 +3,7 @@ import { KEYMAP, keyLabel } from "../keymap.ts";
 import { beside, shares } from "../widgets/layout.ts";
 import type { Paint, Tone } from "../widgets/paint.ts";
 import { panel } from "../widgets/panel.ts";
-import type { ScreenSize } from "./overview.ts";
+import type { ScreenSize } from "./model.ts";
 import { wrapWords } from "./sentences.ts";
 
 /** Keys or symbols, their tone, and what they mean. */

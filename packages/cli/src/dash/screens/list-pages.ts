@@ -7,7 +7,7 @@ import { leaderBand } from "../widgets/leader-band.ts";
 import type { Paint } from "../widgets/paint.ts";
 import { panel } from "../widgets/panel.ts";
 import { whyNoContents } from "./log-page.ts";
-import type { ScreenModel, ScreenSize } from "./overview.ts";
+import type { ScreenModel, ScreenSize } from "./model.ts";
 
 /** All events. Once scrolled, the page keeps its position as new events arrive. */
 export function eventsPage(

@@ -4,7 +4,7 @@ import { logPanel } from "../widgets/log-panel.ts";
 import { termIn } from "../widgets/log-strip.ts";
 import type { Paint } from "../widgets/paint.ts";
 import { panel } from "../widgets/panel.ts";
-import { type ScreenModel, type ScreenSize, visibleRows } from "./overview.ts";
+import { type ScreenModel, type ScreenSize, visibleRows } from "./model.ts";
 
 /** Rows for the entries and for the frame, ruler and legend of the logs. Nodes get the rest. */
 const RESERVED_ROWS = 9;

@@ -6,7 +6,7 @@ import { conditionWords } from "../widgets/node-table.ts";
 import type { Paint } from "../widgets/paint.ts";
 import { FRAME_ROWS, panel } from "../widgets/panel.ts";
 import { entriesPanel } from "./log-page.ts";
-import type { ScreenModel, ScreenSize } from "./overview.ts";
+import type { ScreenModel, ScreenSize } from "./model.ts";
 
 const ENTRIES_MIN_ROWS = FRAME_ROWS + 2;
 const LABEL_COLUMNS = 10;

@@ -18,7 +18,7 @@ import {
   syncGraph,
   writesGraph,
 } from "../widgets/traffic-graphs.ts";
-import { type ScreenModel, type ScreenSize, visibleRows } from "./overview.ts";
+import { type ScreenModel, type ScreenSize, visibleRows } from "./model.ts";
 
 /** The frame and the headings of a table. */
 const TABLE_ROWS = FRAME_ROWS + 1;

@@ -5,7 +5,7 @@ import { conditionWords } from "../widgets/node-table.ts";
 import type { Paint } from "../widgets/paint.ts";
 import { FRAME_ROWS, panel } from "../widgets/panel.ts";
 import { diagramPanel } from "./nodes-page.ts";
-import { type ScreenModel, type ScreenSize, visibleRows } from "./overview.ts";
+import { type ScreenModel, type ScreenSize, visibleRows } from "./model.ts";
 
 const NAME_COLUMNS = 24;
 const SIDE_COLUMNS = 8;

@@ -3,7 +3,7 @@ import { sequenceLines } from "../slow-motion/sequence-lines.ts";
 import { sentencePanel } from "../slow-motion/step-panels.ts";
 import type { Paint } from "../widgets/paint.ts";
 import { panel } from "../widgets/panel.ts";
-import type { ScreenModel, ScreenSize } from "./overview.ts";
+import type { ScreenModel, ScreenSize } from "./model.ts";
 import { wrapWords } from "./sentences.ts";
 
 /** The sequence diagram of an election or a write, above the sentence of the marked step. */

@@ -5,7 +5,7 @@ import { hasEnded, messageProgress, type Playback } from "../slow-motion/playbac
 import { sentencePanel, stepList } from "../slow-motion/step-panels.ts";
 import type { Paint } from "../widgets/paint.ts";
 import { panel } from "../widgets/panel.ts";
-import type { ScreenModel, ScreenSize } from "./overview.ts";
+import type { ScreenModel, ScreenSize } from "./model.ts";
 
 /** The list of steps is shown beside the diagram if it gets at least `min` columns. */
 const LIST_COLUMNS = { min: 40, max: 84, share: 0.38 } as const;

@@ -13,7 +13,7 @@ import {
   uncommittedGraph,
   writesGraph,
 } from "../widgets/traffic-graphs.ts";
-import { type ScreenModel, type ScreenSize, visibleRows } from "./overview.ts";
+import { type ScreenModel, type ScreenSize, visibleRows } from "./model.ts";
 
 const HEADINGS = [
   "NODE",
