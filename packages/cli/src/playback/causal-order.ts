@@ -1,5 +1,5 @@
 import type { NodeId } from "@quorate/wire";
-import type { Exchanged, TraceEvent } from "./trace-event.ts";
+import type { Exchanged, NodeRecord, TraceEvent } from "./trace-event.ts";
 import { isExchange, isTurn, keyOf } from "./trace-event.ts";
 
 /** Each node's events, in that node's order. */
@@ -27,9 +27,12 @@ interface Channel {
  * Merges the lanes so that every receipt follows its send. Clocks only choose between events that
  * do not depend on each other.
  */
-export function causalOrder(lanes: Lanes): { order: Ordered[]; shifts: Map<NodeId, number> } {
+export function causalOrder(
+  lanes: Lanes,
+  records: readonly NodeRecord[],
+): { order: Ordered[]; shifts: Map<NodeId, number> } {
   const channels = channelsOf(lanes);
-  const shifts = clockShifts(lanes, new Set(channels.values()));
+  const shifts = clockShifts(lanes, new Set(channels.values()), records);
   const timeOf = (event: TraceEvent): number => event.atMs + (shifts.get(event.nodeId) ?? 0);
   const left = new Map([...lanes].map(([id, events]) => [id, events.toReversed()]));
   const isReady = (event: TraceEvent): boolean => {
@@ -114,10 +117,18 @@ function channelsOf(lanes: Lanes): Map<TraceEvent, Channel> {
 }
 
 /** The least correction of each node's clock with which no message arrives before it is sent. */
-function clockShifts(lanes: Lanes, channels: ReadonlySet<Channel>): Map<NodeId, number> {
-  const trips = [...channels].flatMap(({ sends: [send, retry], receipts: [receipt] }) =>
-    send === undefined || receipt === undefined || retry !== undefined ? [] : [{ send, receipt }],
-  );
+function clockShifts(
+  lanes: Lanes,
+  channels: ReadonlySet<Channel>,
+  records: readonly NodeRecord[],
+): Map<NodeId, number> {
+  // Retries can be told apart only if none was lost.
+  const trips = [...channels].flatMap(({ sends, receipts }) => {
+    const [[send], [receipt]] = [sends, receipts];
+    const isPaired =
+      send !== undefined && receipt !== undefined && sends.length === receipts.length;
+    return isPaired ? [{ send, receipt }] : [];
+  });
   const shifts = new Map<NodeId, number>();
   const waiting = [...lanes].sort(([, a], [, b]) => b.length - a.length).map(([id]) => id);
   const boundsOf = (id: NodeId): { least: number; most: number } => {
@@ -134,7 +145,8 @@ function clockShifts(lanes: Lanes, channels: ReadonlySet<Channel>): Map<NodeId, 
     const linked = waiting.findIndex((id) => Object.values(boundsOf(id)).some(Number.isFinite));
     for (const id of waiting.splice(Math.max(0, linked), 1)) {
       const { least, most } = boundsOf(id);
-      shifts.set(id, Math.max(least, Math.min(0, most)));
+      const skewMs = records.find(({ nodeId }) => nodeId === id)?.skewMs ?? 0;
+      shifts.set(id, Math.max(least, Math.min(-skewMs, most)));
     }
   }
   return shifts;

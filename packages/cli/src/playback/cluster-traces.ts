@@ -5,6 +5,8 @@ import type { NodeRecord, Span, TraceEvent, Traces } from "./trace-event.ts";
 import { nodeIdOf, type TraceLine } from "./trace-page.ts";
 import { TraceReader } from "./trace-reader.ts";
 
+/** A recording tells the time at which a page was read only to a quarter of a second. */
+const SKEW_MIN_MS = 500;
 const SPANS_MAX = 64;
 /** Several times the largest cluster, for members that come and go. */
 const NODES_MAX = 64;
@@ -43,6 +45,13 @@ export class ClusterTraces implements Traces {
     return true;
   }
 
+  /** Notes that the pages so far were all read by `nowMs`, which reveals wrong clocks. */
+  readBy(nowMs: number, id?: NodeId): void {
+    for (const node of this.#nodes.values()) {
+      if (node.nodeId === (id ?? node.nodeId)) node.readBy(nowMs);
+    }
+  }
+
   #giveUp(node: FollowedNode, problem: string): void {
     node.interrupt();
     this.problems.set(node.nodeId, problem);
@@ -65,6 +74,7 @@ class FollowedNode implements NodeRecord {
   spans: readonly Span[] = [];
   readonly #events = new RetainedEvents();
   #reader: TraceReader | null = null;
+  #aheadMs: number | null = null;
 
   constructor(nodeId: NodeId) {
     this.nodeId = nodeId;
@@ -76,6 +86,16 @@ class FollowedNode implements NodeRecord {
 
   get writes(): readonly TraceEvent[] {
     return this.#events.writes;
+  }
+
+  get skewMs(): number {
+    const aheadMs = this.#aheadMs ?? 0;
+    return Math.abs(aheadMs) < SKEW_MIN_MS ? 0 : aheadMs;
+  }
+
+  readBy(nowMs: number): void {
+    const toMs = this.spans.at(-1)?.toMs;
+    if (toMs !== undefined) this.#aheadMs = Math.max(this.#aheadMs ?? -Infinity, toMs - nowMs);
   }
 
   /** Returns false if the rows continue a page that could not be read. */

@@ -8,6 +8,8 @@ import { Coverage } from "./trace-gaps.ts";
 
 /** A node that learns of the result later than this did not take part in the election. */
 const AFTERMATH_MS = 1000;
+/** A pause of this length, with no message in flight, separates two attempts. */
+const QUIET_MS = 50;
 /** Without a quorum, rounds repeat indefinitely. The first and the last steps tell the story. */
 const FIRST_STEPS = 40;
 const LAST_STEPS = 120;
@@ -44,8 +46,8 @@ export function electionEpisode(traces: Traces, election: Election): Episode | n
   const belongs = ({ term }: TraceEvent): boolean =>
     term > election.afterTerm && term <= election.term;
   const lanes = new Map(traces.records.map((one) => [one.nodeId, one.elections.filter(belongs)]));
-  const { order: all, shifts } = causalOrder(lanes);
-  const order = withoutAftermath(all, election);
+  const { order: all, shifts } = causalOrder(lanes, traces.records);
+  const order = withoutAftermath(withoutPrelude(all), election);
   if (!order.some(({ event }) => isCampaign(event))) return null;
   const coverage = new Coverage(traces, "election", order, shifts);
   const steps = stepsOf(order, (ordered) =>
@@ -91,6 +93,27 @@ function isRepetition(
   if (order.find((one) => isAlike(one, from, "send", to)) !== ordered) return true;
   const isCovered = coverage.covers(to, ordered.atMs, ordered.atMs);
   return isCovered && order.some((one) => isAlike(one, to, "receive", from));
+}
+
+/** Drops the attempts that the old leader outlived. It cuts only between attempts. */
+function withoutPrelude(order: readonly Ordered[]): readonly Ordered[] {
+  const outlived = order.findLastIndex(({ event }) => event.isOutlived === true);
+  if (outlived < 0) return order;
+  const cuts: number[] = [];
+  let inFlight = 0;
+  for (const [at, { event, partner, atMs }] of order.entries()) {
+    const isQuiet = inFlight === 0 && atMs - (order[at - 1]?.atMs ?? -Infinity) >= QUIET_MS;
+    if (isQuiet && isOpening(event)) cuts.push(at);
+    if (partner !== null) inFlight += event.fact.kind === "send" ? 1 : -1;
+  }
+  return order.slice(cuts.find((at) => at > outlived) ?? cuts.at(-1));
+}
+
+/** Whether a node does this of its own accord, and not in reply to another node. */
+function isOpening(event: TraceEvent): boolean {
+  const { fact, before } = event;
+  if (isExchange(event)) return fact.kind === "send" && event.fact.message.type === "TimeoutNow";
+  return isTurn(event, "lostLeader") || isTurn(event, "preVote") || before.role === "leader";
 }
 
 function withoutAftermath(order: readonly Ordered[], { term, winner }: Election): Ordered[] {

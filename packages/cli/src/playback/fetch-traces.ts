@@ -7,7 +7,10 @@ import type { NodeRecord } from "./trace-event.ts";
 
 type Cursor = Pick<TracePage, "bootId" | "position">;
 
-export type ReadTrace = (address: string, after: Cursor | null) => Promise<TracePage>;
+export interface TraceAccess {
+  readonly read: (address: string, after: Cursor | null) => Promise<TracePage>;
+  readonly nowMs: () => number;
+}
 
 /** Which part of each node's trace to read. */
 export interface Extent {
@@ -30,7 +33,7 @@ const INDIRECT = "the node cannot be reached directly from here";
 
 /** Reads the traces of all nodes at once, one page per node at a time. */
 export async function fetchTraces(
-  read: ReadTrace,
+  access: TraceAccess,
   links: Iterable<NodeLink>,
   extent: Extent,
 ): Promise<ClusterTraces> {
@@ -45,7 +48,7 @@ export async function fetchTraces(
     Array.from(best, async ([id, link]) => {
       const problem =
         obstacleOf(link) ??
-        (await fetchTrace(traces, id, (after) => read(link.address, after), extent));
+        (await fetchTrace(traces, access, { id, address: link.address }, extent));
       if (problem !== null) traces.problems.set(id, problem);
     }),
   );
@@ -60,8 +63,8 @@ function obstacleOf({ verdict, via }: NodeLink): string | null {
 /** Returns why the trace could not be read to its end, or null. */
 async function fetchTrace(
   traces: ClusterTraces,
-  id: NodeId,
-  read: (after: Cursor | null) => Promise<TracePage>,
+  { read, nowMs }: TraceAccess,
+  { id, address }: { readonly id: NodeId; readonly address: string },
   { start, pagesMax, isReached }: Extent,
 ): Promise<string | null> {
   let after = start;
@@ -69,7 +72,7 @@ async function fetchTrace(
   for (let pages = 0; pages < pagesMax; pages += 1) {
     let page: TracePage;
     try {
-      page = await read(after);
+      page = await read(address, after);
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
       return failureOf(error);
@@ -77,6 +80,7 @@ async function fetchTrace(
     if (wasReached && page.isFresh) break;
     // A load balancer may answer from any node.
     if (!traces.take(Buffer.from(page.line).toString(), id)) return INDIRECT;
+    if (!page.hasMore) traces.readBy(nowMs(), id);
     if (!page.hasMore || wasReached) break;
     const record = traces.records.find(({ nodeId }) => nodeId === id);
     wasReached = record !== undefined && isReached?.(record) === true;

@@ -4,7 +4,7 @@ import type { Reign } from "../dash/timeline.ts";
 import type { Episode } from "./episode.ts";
 import { EpisodeShelf } from "./episode-shelf.ts";
 import type { EpisodeSource } from "./episode-source.ts";
-import { type Extent, fetchTraces, type ReadTrace } from "./fetch-traces.ts";
+import { type Extent, fetchTraces, type TraceAccess } from "./fetch-traces.ts";
 import { isTurn, type NodeRecord, type Traces } from "./trace-event.ts";
 import { writeEpisode } from "./write-episode.ts";
 import { latestWrite } from "./write-events.ts";
@@ -17,10 +17,8 @@ const PAUSE_MIN_MS = 1000;
 const WHOLE: Extent = { start: null, pagesMax: 48 };
 const LATEST: Extent = { start: FROM_LATEST, pagesMax: 12 };
 
-export interface LiveEpisodesOptions {
-  readonly read: ReadTrace;
+export interface LiveEpisodesOptions extends TraceAccess {
   readonly cluster: () => ClusterState;
-  readonly nowMs: () => number;
   /** The lab narrates some scenes from the simulator, which the dashboard does not show. */
   readonly isLab: boolean;
 }
@@ -114,7 +112,7 @@ export class LiveEpisodes implements EpisodeSource {
   }
 
   #fetch(extent: Extent): Promise<Traces> {
-    return fetchTraces(this.#options.read, this.#options.cluster().links.values(), extent);
+    return fetchTraces(this.#options, this.#options.cluster().links.values(), extent);
   }
 
   #whyNone({ records, problems }: Traces, what: string): string {

@@ -37,6 +37,7 @@ export class RecordedEpisodes implements EpisodeSource {
       this.#electionsDueMs = Math.min(this.#electionsDueMs, now.atMs + SETTLING_MS);
     }
     this.#last = now;
+    this.#traces.readBy(now.atMs);
     if (now.atMs >= this.#electionsDueMs) {
       const { reigns } = now.cluster.timeline;
       const isSettled = (reigns.at(-1)?.atMs ?? 0) + SETTLING_MS <= now.atMs;

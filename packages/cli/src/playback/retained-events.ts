@@ -18,6 +18,7 @@ export class RetainedEvents {
   /** The highest commit or match index exchanged with each peer in `#term`. */
   readonly #reached = new Map<NodeId, number>();
   #term = 0;
+  #settledTerm = 0;
 
   addToElection(event: TraceEvent): void {
     this.elections.push(event);
@@ -34,11 +35,12 @@ export class RetainedEvents {
     if (writes.length > 2 * WRITE_EVENTS_MAX) this.writes = writes.slice(-WRITE_EVENTS_MAX);
   }
 
-  /** The leader of `term` outlived these attempts to replace it, so they belong to no election. */
-  dropCampaigns(term: number, beforeMs: number): void {
-    const isStale = (event: TraceEvent): boolean => event.term > term && event.atMs < beforeMs;
-    const recent = this.elections.slice(-64);
-    if (recent.some(isStale)) this.elections = this.elections.filter((event) => !isStale(event));
+  /** Marks the attempts to replace the leader of `term` that it has outlived. */
+  markOutlived(term: number, beforeMs: number): void {
+    const last = this.elections
+      .slice(-64)
+      .findLast((event) => event.term > term && event.atMs < beforeMs);
+    if (last !== undefined) last.isOutlived = true;
   }
 
   /** The term of the election that a message belongs to; null if it is routine. */
@@ -55,6 +57,7 @@ export class RetainedEvents {
         return message.term + 1;
       case "AppendEntries":
       case "AppendEntriesReply":
+        if (message.term === this.#settledTerm) return null;
         return message.term === state.term && this.#isOpening(`${kind} ${peer}`, message, state)
           ? message.term
           : null;
@@ -81,9 +84,10 @@ export class RetainedEvents {
     return isNews || (message.type === "AppendEntries" && message.lastIndex > message.prevLogIndex);
   }
 
-  /** After a gap, nothing is known about the messages in between. */
-  restart(): void {
+  /** A trace starts, at the beginning or after a gap. The election of `settledTerm` is over. */
+  restart(settledTerm: number): void {
     this.#term = -1;
+    this.#settledTerm = settledTerm;
   }
 
   /** The sender and the receiver both apply this rule, so that they retain the same messages. */

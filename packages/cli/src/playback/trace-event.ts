@@ -54,6 +54,8 @@ export interface TraceEvent<Shown extends Fact = Fact> {
   readonly before: NodeSnapshot;
   readonly after: NodeSnapshot;
   readonly configuration: Configuration;
+  /** The old leader was still heard from an election timeout later. */
+  isOutlived?: true;
 }
 
 /** An unbroken part of a trace. */
@@ -70,6 +72,8 @@ export interface NodeRecord {
   readonly elections: readonly TraceEvent[];
   readonly writes: readonly TraceEvent[];
   readonly spans: readonly Span[];
+  /** How far its clock is ahead of the reader's, if that is large enough to be certain; else 0. */
+  readonly skewMs: number;
 }
 
 /** The traces of a cluster. */

@@ -48,7 +48,7 @@ export class TraceReader {
     this.#events = events;
     this.#before = state.snapshot();
     this.#committedTerm = state.commitIndex >= (state.noopIndex ?? 0) ? state.term : 0;
-    events.restart();
+    events.restart(state.role === "leader" ? this.#committedTerm : 0);
   }
 
   /** @throws Error if a row is malformed. */
@@ -117,7 +117,7 @@ export class TraceReader {
     const clock = this.#clock;
     if (state.role === "leader" || (state.leaderId !== null && state.silentTicks === 0)) {
       const timeoutMs = state.electionTicks * clock.tickMs;
-      this.#events.dropCampaigns(state.term, (clock.nowMs ?? 0) - timeoutMs);
+      this.#events.markOutlived(state.term, (clock.nowMs ?? 0) - timeoutMs);
     }
     clock.tick();
     this.#core.tick(drew);

@@ -10,7 +10,7 @@ import { carries, lanesOf, type Write } from "./write-events.ts";
 
 /** The way of one command from its proposal to its application. `atMs` is on the nodes' clocks. */
 export function writeEpisode(traces: Traces, write: Write): Episode {
-  const { order, shifts } = causalOrder(lanesOf(traces.records, write));
+  const { order, shifts } = causalOrder(lanesOf(traces.records, write), traces.records);
   const coverage = new Coverage(traces, "write", order, shifts);
   const steps = stepsOf(order, (ordered) =>
     isExchange(ordered.event)

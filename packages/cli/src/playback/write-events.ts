@@ -11,14 +11,15 @@ export interface Write {
   readonly index: number;
   readonly term: number;
   readonly leaderId: NodeId;
-  /** On the clock of the node that shows it. */
   readonly atMs: number;
 }
 
 /** Of the last writes, the latest one that the most traces follow to its end. */
 export function latestWrite(records: readonly NodeRecord[], untilMs: number): Write | null {
-  const lists = records.map(({ writes }) =>
-    writes.flatMap(writeOf).filter(({ atMs }) => atMs <= untilMs),
+  const lists = records.map(({ writes, skewMs }) =>
+    writes
+      .flatMap((event) => writeOf(event, event.atMs - skewMs))
+      .filter(({ atMs }) => atMs <= untilMs),
   );
   const term = Math.max(0, ...lists.map((writes) => writes.at(-1)?.term ?? 0));
   const [own, ...others] = [
@@ -41,7 +42,7 @@ export function latestWrite(records: readonly NodeRecord[], untilMs: number): Wr
     .reduce((best, write) => (scoreOf(write) >= scoreOf(best) ? write : best));
 }
 
-function writeOf({ nodeId, term, atMs, fact }: TraceEvent): Write[] {
+function writeOf({ nodeId, term, fact }: TraceEvent, atMs: number): Write[] {
   if (fact.kind === "propose") return [{ index: fact.index, term, leaderId: nodeId, atMs }];
   if (fact.kind !== "receive" || fact.message.type !== "AppendEntries") return [];
   const { lastCommand: index, prevLogTerm } = fact.message;

@@ -1,0 +1,173 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { simulate } from "../../../node/src/sim/index.ts";
+import { NodeTrace } from "../../../node/src/trace/node-trace.ts";
+import { scaled } from "../../../node/test/system/scale.ts";
+import { ClusterTraces } from "../../src/playback/cluster-traces.ts";
+import { electionEpisode, electionsIn } from "../../src/playback/election-episode.ts";
+import type { Episode } from "../../src/playback/episode.ts";
+import type { Traces } from "../../src/playback/trace-event.ts";
+import { auditElection, transcript } from "./step-claims.ts";
+import { TracedCluster } from "./traced-cluster.ts";
+
+function episodesOf(traces: Traces): Episode[] {
+  return electionsIn(traces).flatMap((election) => electionEpisode(traces, election) ?? []);
+}
+
+function lastWon(traces: Traces): Episode {
+  return episodesOf(traces).findLast(({ title }) => title.includes("wins")) ?? assert.fail("none");
+}
+
+/** Kills, isolates or relieves the leader, with writes in flight so that the logs differ. */
+function depose(real: TracedCluster): void {
+  const leader = real.settle();
+  const { cluster, random } = real;
+  const other = real.running.find((id) => id !== leader) ?? leader;
+  if (random.chance(0.4)) cluster.block(leader, other);
+  real.write(leader);
+  real.run(random.below(30));
+  const how = random.below(3);
+  if (how === 0) real.kill(leader);
+  else if (how === 1) cluster.isolate(leader);
+  else real.input(leader, (core) => core.transferLeadership(null));
+  real.run(150 + random.below(300));
+  cluster.heal();
+  real.settle();
+}
+
+test("in simulated elections, every step follows its cause and says what really happened", () => {
+  const said: string[] = [];
+  for (let seed = 1; seed <= scaled(40, 400); seed += 1) {
+    const real = new TracedCluster({
+      seed,
+      size: 3 + (seed % 3),
+      skewMs: seed % 2 === 0 ? 5000 : 0,
+      delayMaxMs: [2, 10, 35, 20][seed % 4] ?? 2,
+      lossRate: seed % 5 === 0 ? 0.1 : 0,
+    });
+    depose(real);
+    if (real.running.length === real.cluster.ids.length) depose(real);
+    const ids = real.running.filter(() => seed % 7 !== 0 || real.random.chance(0.6));
+    for (const episode of episodesOf(real.read(ids))) {
+      assert.doesNotThrow(() => auditElection(real, episode), `seed ${seed}`);
+      for (const id of real.cluster.ids.filter((one) => !ids.includes(one))) {
+        assert.ok(episode.gaps.some(({ text }) => text === `${id}'s trace is missing.`));
+        assert.ok(episode.steps.every(({ nodeId, states }) => nodeId !== id && !states.has(id)));
+      }
+      const unexplained = episode.steps.find(({ message, sentence }) => {
+        const isTraced = episode.gaps.every(({ nodeId }) => nodeId !== message?.from);
+        return isTraced && sentence.includes(" refuses n") && !sentence.includes("because");
+      });
+      assert.equal(unexplained, undefined, `seed ${seed}\n${transcript(episode)}`);
+      said.push(transcript(episode));
+    }
+  }
+  for (const part of [
+    "loses its connection",
+    "hears nothing from",
+    "after a split vote",
+    "by a hand-over",
+    "has already voted for",
+    "its own log is longer",
+    "heard from the leader",
+    "is already in term",
+    "steps down",
+    "does not show it arriving",
+    "rejects",
+  ]) {
+    assert.ok(
+      said.some((text) => text.includes(part)),
+      part,
+    );
+  }
+});
+
+test("under all the simulator's faults, the reader derives every role and every refusal", async () => {
+  let refusals = 0;
+  for (let seed = 1; seed <= scaled(1, 40); seed += 1) {
+    const all: NodeTrace[] = [];
+    const createCore: NodeTrace["createCore"] = (...given) => {
+      const trace = new NodeTrace({ nodeId: given[0].nodeId, bootId: "b", wallMs: () => 0 });
+      all.push(trace);
+      return trace.createCore(...given);
+    };
+    await simulate(seed, { parts: { createCore } });
+    for (const trace of all) {
+      const traces = new ClusterTraces();
+      for (const line of Buffer.from(trace.whole()).toString().trimEnd().split("\n")) {
+        traces.take(line);
+      }
+      assert.deepEqual([...traces.problems], []);
+      for (const { fact } of traces.records.flatMap(({ elections }) => elections)) {
+        if (fact.kind === "turn") assert.doesNotMatch(fact.sentence, /is now a/u, `seed ${seed}`);
+        if (fact.kind !== "send" || !("voteGranted" in fact.message)) continue;
+        assert.equal(fact.reason === null, fact.message.voteGranted, `seed ${seed}`);
+        if (fact.reason !== null) refusals += 1;
+      }
+    }
+  }
+  assert.ok(refusals > 0);
+});
+
+test("a message that only its recipient's trace shows is a step, without an invented reason", () => {
+  const real = new TracedCluster({ seed: 1, size: 3 });
+  const leader = real.settle();
+  const [behind = "", ahead = ""] = real.running.filter((id) => id !== leader);
+  real.cluster.block(leader, behind);
+  real.write(leader);
+  real.run(20);
+  real.kill(leader);
+  real.settle();
+  const refusal = (episode: Episode): string | undefined =>
+    episode.steps.findLast(({ sentence }) => sentence.startsWith(`${ahead} refuses`))?.sentence;
+  assert.match(refusal(lastWon(real.read())) ?? "", /because its own log is longer/u);
+  const alone = lastWon(real.read([behind]));
+  assert.equal(refusal(alone), `${ahead} refuses ${behind} its pre-vote.`);
+  assert.equal(alone.title, `${ahead} wins term 2`);
+  assert.deepEqual(
+    alone.gaps.map(({ nodeId }) => nodeId),
+    [leader, ahead].sort(),
+  );
+});
+
+test("pre-votes that a leader outlived are no part of the next election", () => {
+  const real = new TracedCluster({ seed: 2, size: 3 });
+  const leader = real.settle();
+  const [cut = ""] = real.running.filter((id) => id !== leader);
+  real.cluster.block(leader, cut);
+  real.run(600);
+  assert.ok(
+    real.deliveries.some(
+      ({ message, view }) => message.type === "PreVote" && view.role === "leader",
+    ),
+  );
+  real.cluster.heal();
+  real.run(1000);
+  real.kill(leader);
+  real.settle();
+  const { steps } = lastWon(real.read());
+  assert.match(steps[0]?.sentence ?? "", /loses its connection/u);
+  assert.ok((steps.at(-1)?.offsetMs ?? Infinity) < 200);
+});
+
+test("a restarted node's trace is reported as missing, and a long election is shortened", () => {
+  const real = new TracedCluster({ seed: 3, size: 3 });
+  const leader = real.settle();
+  const [other = ""] = real.running.filter((id) => id !== leader);
+  real.kill(other);
+  real.kill(leader);
+  real.run(15_000);
+  const unfinished = episodesOf(real.read()).at(-1);
+  assert.equal(unfinished?.title, "An election without a winner so far");
+  assert.equal(unfinished.steps.length, 161);
+  real.restart(other);
+  real.settle();
+  real.run(1500);
+  real.restart(leader);
+  real.settle();
+  const episode = lastWon(real.read());
+  auditElection(real, episode);
+  const gaps = new Map(episode.gaps.map(({ nodeId, text }) => [nodeId, text]));
+  assert.match(gaps.get(leader) ?? "", /is missing for this election: the node was not running/u);
+  assert.match(gaps.get(other) ?? "", /covers only a part of this election/u);
+});

@@ -1,0 +1,160 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { NodeId, TracePage } from "@quorate/wire";
+import { RequestError } from "@quorate/wire/client";
+import { FROM_ELECTION } from "@quorate/wire/trace";
+import type { Episode } from "../../src/playback/episode.ts";
+import { LiveEpisodes } from "../../src/playback/live-episodes.ts";
+import { addressOf, statusOf, SyntheticCluster } from "../dash/synthetic.ts";
+import { TracedCluster } from "./traced-cluster.ts";
+
+/** A dashboard's state and its episodes, on simulated nodes. */
+class Watched {
+  readonly real: TracedCluster;
+  readonly dash: SyntheticCluster;
+  readonly episodes: LiveEpisodes;
+  reads = 0;
+  /** Replaces a node's reply. */
+  intercept: (id: NodeId) => TracePage | undefined = () => undefined;
+
+  constructor(real: TracedCluster) {
+    this.real = real;
+    this.dash = new SyntheticCluster(real.cluster.ids, real.nowMs);
+    this.episodes = new LiveEpisodes({
+      read: async (address, after) => {
+        await Promise.resolve();
+        this.reads += 1;
+        const id = `n${address.slice(-1)}`;
+        const trace = real.traces.get(id) ?? assert.fail(id);
+        return this.intercept(id) ?? trace.page(after?.bootId ?? null, after?.position ?? 0);
+      },
+      cluster: () => this.dash.state,
+      nowMs: () => real.nowMs,
+      isLab: false,
+    });
+    this.#report();
+  }
+
+  /** Time passes; with `isBusy`, under a load of writes. */
+  async run(ms: number, isBusy = false): Promise<void> {
+    for (let passed = 0; passed < ms; passed += 20) {
+      const { leader } = this.real;
+      if (isBusy && leader !== undefined) this.real.write(leader);
+      this.real.run(20);
+      this.#report();
+      this.episodes.observe();
+      await new Promise(setImmediate);
+    }
+  }
+
+  async find(kind: Episode["kind"], atMs = this.real.nowMs): Promise<Episode> {
+    const found = await this.episodes.find(kind, atMs);
+    return typeof found === "string" ? assert.fail(found) : found;
+  }
+
+  #report(): void {
+    const { cluster, nowMs } = this.real;
+    this.dash.atMs = nowMs;
+    for (const id of cluster.ids) {
+      if (!cluster.isUp(id)) {
+        this.dash.end(id, "refused", "connection refused");
+        continue;
+      }
+      const { role, currentTerm, leaderId } = cluster.view(id);
+      const status = statusOf(id, cluster.ids, { role, currentTerm, leaderId });
+      this.dash.input({ kind: "link", address: addressOf(id), report: { kind: "state", status } });
+    }
+  }
+}
+
+test("an election is captured when it happens, and nothing is read at other times", async () => {
+  const real = new TracedCluster({ seed: 1, size: 5, skewMs: 60_000 });
+  const first = real.settle();
+  const watched = new Watched(real);
+  await watched.run(400, true);
+  assert.equal(watched.reads, 0);
+  real.kill(first);
+  await watched.run(500);
+  const { reads } = watched;
+  const second = real.leader ?? assert.fail("no leader");
+  const betweenMs = real.nowMs;
+  await watched.run(1200, true);
+  assert.equal(watched.reads, reads);
+  real.kill(second);
+  await watched.run(500);
+  const earlier = await watched.find("election", betweenMs);
+  assert.match(earlier.title, new RegExp(`^${second} wins`, "u"));
+  assert.ok(earlier.steps.some(({ nodeId }) => nodeId === second));
+  assert.deepEqual(earlier.gaps, [
+    {
+      nodeId: first,
+      text: `${first}'s trace is missing: the node is down, and its trace was only in memory.`,
+    },
+  ]);
+  assert.match((await watched.find("election")).title, new RegExp(`^${real.leader} wins`, "u"));
+});
+
+test("busy nodes still have the election from before the dashboard opened, and their last write", async () => {
+  const real = new TracedCluster({ seed: 2, size: 3, segmentCells: 3000 });
+  real.kill(real.settle());
+  const leader = real.settle();
+  for (let writes = 0; writes < 400; writes += 1) {
+    real.write(leader);
+    real.run(5);
+  }
+  real.run(50);
+  assert.deepEqual(
+    real.read().records.flatMap(({ elections }) => elections),
+    [],
+  );
+  const trace = real.traces.get(leader) ?? assert.fail(leader);
+  const pages = [trace.page(FROM_ELECTION.bootId, 0)];
+  for (let page = pages[0]; page?.hasMore === true && pages.length < 20; page = pages.at(-1)) {
+    pages.push(trace.page(page.bootId, page.position));
+  }
+  assert.ok(pages.length <= 6, "at most two segments are kept beside the four of the ring");
+  assert.equal(pages.filter(({ isFresh }) => isFresh).length, 2, "the reader is told of the gap");
+  const watched = new Watched(real);
+  const election = await watched.find("election");
+  assert.match(election.steps[0]?.sentence ?? "", /loses its connection/u);
+  assert.equal(election.gaps.length, 1);
+  const { lastLogIndex, currentTerm } = real.cluster.view(leader);
+  assert.equal(
+    (await watched.find("write")).title,
+    `A write: entry ${lastLogIndex} of term ${currentTerm}`,
+  );
+});
+
+test("without a quorum, the unfinished election is shown", async () => {
+  const real = new TracedCluster({ seed: 3, size: 3 });
+  const leader = real.settle();
+  const watched = new Watched(real);
+  real.kill(real.running.find((id) => id !== leader) ?? "");
+  real.kill(leader);
+  await watched.run(300);
+  const { title, gaps } = await watched.find("election");
+  assert.equal(title, "An election without a winner so far");
+  assert.equal(gaps.length, 2);
+});
+
+test("a node that refuses, and an address that leads to another node, are gaps", async () => {
+  const real = new TracedCluster({ seed: 4, size: 3 });
+  const leader = real.settle();
+  const [refusing = "", balanced = ""] = real.running.filter((id) => id !== leader);
+  const watched = new Watched(real);
+  watched.intercept = (id) => {
+    if (id !== refusing) return real.traces.get(leader)?.page(null, 0);
+    throw new RequestError("invalid", "notApplied", { message: "this node keeps no trace" });
+  };
+  assert.deepEqual(
+    (await watched.find("election")).gaps.map(({ text }) => text),
+    [
+      `${refusing}'s trace is missing: this node keeps no trace.`,
+      `${balanced}'s trace is missing: the node cannot be reached directly from here.`,
+    ],
+  );
+  assert.equal(
+    await watched.episodes.find("write", real.nowMs),
+    "The nodes' traces do not show a write: they hold only the recent past.",
+  );
+});

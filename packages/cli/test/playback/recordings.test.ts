@@ -1,0 +1,77 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { scaled } from "../../../node/test/system/scale.ts";
+import type { Episode } from "../../src/playback/episode.ts";
+import { failoverRecording, replayOf } from "./recorded-failover.ts";
+import { transcript } from "./step-claims.ts";
+
+function episodeOf(found: Episode | string): Episode {
+  return typeof found === "string" ? assert.fail(found) : found;
+}
+
+function withTraces(change: (line: string) => string): string {
+  const lines = failoverRecording().split("\n");
+  return lines.map((line) => (line.startsWith('{"kind":"trace"') ? change(line) : line)).join("\n");
+}
+
+for (const [name, killed] of [
+  ["failover", "n3"],
+  ["failover-179b542", "n2"],
+] as const) {
+  test(`${name}: a recording gives the election and the write of each moment`, async () => {
+    const { episodes, history } = await replayOf(failoverRecording(name));
+    const changeMs =
+      history.moments.find(({ cluster }) => cluster.report.leader?.term === 2)?.atMs ?? 0;
+    const failover = episodeOf(await episodes.find("election", changeMs));
+    assert.equal(failover.title, "n1 wins term 2");
+    assert.deepEqual(failover.nodes, ["n1", "n2", "n3"]);
+    assert.deepEqual(failover.gaps, [
+      { nodeId: killed, text: `${killed}'s trace is missing: it ends before this election.` },
+    ]);
+    assert.match(transcript(failover), /loses its connection[^]*n1 wins term 2[^]*n1 commits/u);
+    const first = episodeOf(await episodes.find("election", failover.atMs - 1));
+    assert.equal(first.title, `${killed} wins term 1`);
+    assert.deepEqual(first.gaps, []);
+    const write = episodeOf(await episodes.find("write", Infinity));
+    assert.match(write.title, /^A write: entry \d+ of term 2$/u);
+    assert.match(episodeOf(await episodes.find("write", failover.atMs)).title, /of term 1/u);
+    assert.match(JSON.stringify(await episodes.find("election", 0)), /later in the recording/u);
+  });
+}
+
+test("a recording without traces, or with those of another version, still opens and says so", async () => {
+  const none = await replayOf(withTraces(() => ""));
+  assert.equal(await none.episodes.find("write", Infinity), "This recording contains no traces.");
+  const { episodes } = await replayOf(
+    withTraces((line) => line.replace('"version":1,"nodeId":"n2"', '"version":9,"nodeId":"n2"')),
+  );
+  const { gaps } = episodeOf(await episodes.find("election", Infinity));
+  assert.equal(
+    gaps[0]?.text,
+    "n2's trace is missing: it has a format that this Quorate cannot read.",
+  );
+});
+
+test("a damaged trace neither fails the replay nor puts its text on the screen", async () => {
+  const values = fc.constantFrom('"\\u001b[2J"', "null", "-1", "1e99", "{}", "[");
+  await fc.assert(
+    fc.asyncProperty(fc.nat(40), values, async (position, value) => {
+      let seen = 0;
+      const { episodes } = await replayOf(
+        withTraces((line) =>
+          line.replaceAll(/(?<=[,:])(?:\d+|"n\d")(?=[,\]}])/gu, (cell) =>
+            (seen += 1) % 997 === position * 23 ? value : cell,
+          ),
+        ),
+      );
+      for (const kind of ["election", "write"] as const) {
+        assert.doesNotMatch(
+          JSON.stringify(await episodes.find(kind, Infinity)),
+          /u001b|NaN|undefined/u,
+        );
+      }
+    }),
+    { numRuns: scaled(3, 200) },
+  );
+});

@@ -1,0 +1,167 @@
+import type { NodeId, RaftMessage } from "@quorate/wire";
+import { SeededRandom } from "@quorate/wire/random";
+import type { RaftCore, RaftView } from "../../../node/src/raft/index.ts";
+import { Cluster, type Posted } from "../../../node/src/sim/stepped/cluster.ts";
+import { NodeTrace } from "../../../node/src/trace/node-trace.ts";
+import { ClusterTraces } from "../../src/playback/cluster-traces.ts";
+
+const TICK_MS = 10;
+
+/** A message that really arrived, with its recipient's real state just before. */
+export interface Delivery extends Posted {
+  readonly view: RaftView;
+}
+
+export interface TracedClusterOptions {
+  readonly seed: number;
+  readonly size: number;
+  /** Each node's clock is wrong by up to this much. */
+  readonly skewMs?: number;
+  readonly delayMaxMs?: number;
+  readonly lossRate?: number;
+  readonly segmentCells?: number;
+}
+
+/** Real cores with traces, on a simulated clock, network and disk. It notes what really happens. */
+export class TracedCluster {
+  readonly cluster: Cluster;
+  readonly random: SeededRandom;
+  readonly deliveries: Delivery[] = [];
+  readonly sent: Posted[] = [];
+  /** Every state that each node has been in. */
+  readonly views: Map<NodeId, RaftView[]> = new Map();
+  /** The trace of each node's latest process. */
+  readonly traces: Map<NodeId, NodeTrace> = new Map();
+  nowMs = 1_000_000;
+  readonly #options: TracedClusterOptions;
+  #due: { readonly atMs: number; readonly run: () => void }[] = [];
+  readonly #linkFreeMs = new Map<string, number>();
+  readonly #writing = new Set<NodeId>();
+
+  constructor(options: TracedClusterOptions) {
+    const { seed, size, skewMs = 0, segmentCells = 128 * 1024 } = options;
+    this.#options = options;
+    this.random = new SeededRandom(`playback ${seed}`);
+    const ids = Array.from({ length: size }, (_, at) => `n${at + 1}`);
+    const skews = new Map(ids.map((id) => [id, this.random.below(2 * skewMs + 1) - skewMs]));
+    const create = (...given: ConstructorParameters<typeof RaftCore>): RaftCore => {
+      const { nodeId } = given[0];
+      const wallMs = (): number => this.nowMs + (skews.get(nodeId) ?? 0);
+      const bootId = `${nodeId}-${this.nowMs}`;
+      const trace = new NodeTrace({ nodeId, bootId, wallMs, segmentCells });
+      this.traces.set(nodeId, trace);
+      return trace.createCore(...given);
+    };
+    this.cluster = new Cluster({
+      logs: Object.fromEntries(ids.map((id) => [id, []])),
+      below: (exclusiveMax) => this.random.below(exclusiveMax),
+      isChecked: false,
+      coreClass: function (...given: Parameters<typeof create>) {
+        return create(...given);
+      } as unknown as typeof RaftCore,
+    });
+    for (const id of ids) this.views.set(id, [this.cluster.view(id)]);
+  }
+
+  get running(): NodeId[] {
+    return this.cluster.ids.filter((id) => this.cluster.isUp(id));
+  }
+
+  /** The running leader of the highest term. */
+  get leader(): NodeId | undefined {
+    const termOf = (id: NodeId): number => this.cluster.view(id).currentTerm;
+    return this.running
+      .filter((id) => this.cluster.view(id).role === "leader")
+      .sort((one, other) => termOf(other) - termOf(one))[0];
+  }
+
+  run(ms: number): void {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs; this.nowMs += 1) {
+      const due = this.#due.filter(({ atMs }) => atMs <= this.nowMs);
+      this.#due = this.#due.filter(({ atMs }) => atMs > this.nowMs);
+      for (const { run } of due) run();
+      for (const [at, id] of this.cluster.ids.entries()) {
+        if ((this.nowMs + 3 * at) % TICK_MS === 0) this.input(id, (core) => core.tick());
+      }
+    }
+  }
+
+  /** Runs until there is a leader, and a little longer. */
+  settle(): NodeId {
+    for (let rounds = 0; rounds < 200; rounds += 1) {
+      const { leader } = this;
+      this.run(120);
+      if (leader !== undefined && leader === this.leader) return leader;
+    }
+    throw new Error("no leader was elected");
+  }
+
+  /** The process exits, and the others notice it a few milliseconds later. */
+  kill(id: NodeId): void {
+    this.cluster.crash(id);
+    for (const other of this.running) {
+      this.#later(8, () => this.input(other, (core) => core.peerDown(id)));
+    }
+  }
+
+  restart(id: NodeId): void {
+    this.cluster.restart(id);
+    this.#after(id);
+  }
+
+  write(id: NodeId): void {
+    this.input(id, (core) => core.propose(Buffer.from("a command")));
+  }
+
+  input(id: NodeId, give: (core: RaftCore) => unknown): void {
+    if (!this.cluster.isUp(id)) return;
+    this.cluster.step(id, give);
+    this.#after(id);
+  }
+
+  /** The whole traces of these nodes. */
+  read(ids: readonly NodeId[] = this.running): ClusterTraces {
+    const traces = new ClusterTraces();
+    for (const id of ids) {
+      const text = Buffer.from(this.traces.get(id)?.whole() ?? []).toString();
+      for (const line of text.trimEnd().split("\n")) traces.take(line);
+    }
+    traces.readBy(this.nowMs);
+    return traces;
+  }
+
+  #after(id: NodeId): void {
+    const { cluster } = this;
+    this.views.get(id)?.push(cluster.view(id));
+    for (const { from, to, message } of cluster.network.splice(0)) this.#post(from, to, message);
+    if (!cluster.hasWrite(id) || this.#writing.has(id)) return;
+    this.#writing.add(id);
+    this.#later(4, () => {
+      this.#writing.delete(id);
+      if (!cluster.hasWrite(id)) return;
+      cluster.finishWrite(id);
+      this.#after(id);
+    });
+  }
+
+  /** Like TCP, a link keeps the order of its messages. */
+  #post(from: NodeId, to: NodeId, message: RaftMessage): void {
+    const { delayMaxMs = 2, lossRate = 0 } = this.#options;
+    const posted = { from, to, message };
+    this.sent.push(posted);
+    if (this.random.chance(lossRate)) return;
+    const freeMs = this.#linkFreeMs.get(from + to) ?? 0;
+    const atMs = Math.max(freeMs, this.nowMs + 1 + this.random.below(delayMaxMs));
+    this.#linkFreeMs.set(from + to, atMs);
+    const run = (): void => {
+      if (this.cluster.isLost(posted)) return;
+      this.deliveries.push({ ...posted, view: this.cluster.view(to) });
+      this.input(to, (core) => core.receive(from, message));
+    };
+    this.#due.push({ atMs, run });
+  }
+
+  #later(maxMs: number, run: () => void): void {
+    this.#due.push({ atMs: this.nowMs + 1 + this.random.below(maxMs), run });
+  }
+}

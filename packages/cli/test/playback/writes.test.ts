@@ -1,0 +1,89 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { scaled } from "../../../node/test/system/scale.ts";
+import type { Episode } from "../../src/playback/episode.ts";
+import type { Traces } from "../../src/playback/trace-event.ts";
+import { writeEpisode } from "../../src/playback/write-episode.ts";
+import { latestWrite } from "../../src/playback/write-events.ts";
+import { transcript } from "./step-claims.ts";
+import { TracedCluster } from "./traced-cluster.ts";
+
+function lastWrite(traces: Traces): Episode {
+  return writeEpisode(traces, latestWrite(traces.records, Infinity) ?? assert.fail("no write"));
+}
+
+test("a write goes from the client through a majority's disks to its commit, whatever the clocks say", () => {
+  for (let seed = 1; seed <= scaled(20, 500); seed += 1) {
+    const real = new TracedCluster({ seed, size: 3 + (seed % 3), skewMs: 5000, delayMaxMs: 8 });
+    const leader = real.settle();
+    for (let writes = 0; writes <= seed % 6; writes += 1) {
+      real.write(leader);
+      real.run(real.random.below(3));
+    }
+    real.run(100);
+    const episode = lastWrite(real.read());
+    const text = transcript(episode);
+    const entry = `entry ${real.cluster.view(leader).lastLogIndex}`;
+    const inOrder = (...parts: readonly string[]): void =>
+      assert.match(text, new RegExp(parts.join("[^]*"), "u"));
+    const holders = /a majority has stored it: (.*)\./u.exec(text)?.[1]?.split(/, | and /u) ?? [];
+    assert.ok(holders.length > real.running.length / 2, text);
+    assert.deepEqual(episode.gaps, [], text);
+    const commit = `${leader} commits ${entry}`;
+    inOrder(
+      `\n0 \\+0 The leader ${leader} accepts a command of 9 bytes.* ${entry}`,
+      commit,
+      "reply",
+    );
+    for (const id of holders) inOrder(`${id} has ${entry} on its disk`, commit);
+    for (const id of real.running.filter((one) => one !== leader)) {
+      const stored = `${id} tells ${leader} that it has stored ${entry}\\.`;
+      inOrder(`${leader} sends ${entry}.* to ${id}`, `${id} has ${entry} on its disk`, stored);
+      inOrder(
+        commit,
+        `(tells ${id} .* is committed|committed, to ${id})`,
+        `${id} applies ${entry}`,
+      );
+      if (holders.includes(id)) inOrder(stored, commit);
+    }
+  }
+});
+
+test("a write that reaches no majority has no commit and no reply", () => {
+  const real = new TracedCluster({ seed: 1, size: 3 });
+  const leader = real.settle();
+  real.cluster.isolate(leader);
+  real.write(leader);
+  real.run(130);
+  const { title, steps } = lastWrite(real.read());
+  assert.equal(title, "A write: entry 2 of term 1, not committed in these traces");
+  assert.deepEqual(
+    steps.map(({ message }) => message?.verdict),
+    ["request", "lost", "lost", undefined],
+  );
+});
+
+test("without the leader's trace, a write shows only what the followers saw", () => {
+  const real = new TracedCluster({ seed: 1, size: 3 });
+  const leader = real.settle();
+  real.write(leader);
+  real.run(50);
+  real.kill(leader);
+  real.settle();
+  const episode = lastWrite(real.read());
+  assert.deepEqual(episode.gaps, [{ nodeId: leader, text: `${leader}'s trace is missing.` }]);
+  assert.match(episode.steps[0]?.sentence ?? "", new RegExp(`^${leader} sends entry 2 to`, "u"));
+  assert.doesNotMatch(transcript(episode), /accepts|commits|reply/u);
+});
+
+test("a single node commits a write by itself", () => {
+  const real = new TracedCluster({ seed: 1, size: 1 });
+  real.write(real.settle());
+  real.run(20);
+  const { steps, gaps } = lastWrite(real.read());
+  assert.deepEqual(gaps, []);
+  assert.deepEqual(
+    steps.map(({ message }) => message?.label),
+    ["write", undefined, undefined, "reply"],
+  );
+});
