@@ -50,7 +50,7 @@ export function electionEpisode(traces: Traces, election: Election): Episode | n
   const order = withoutAftermath(withoutPrelude(all), election);
   if (!order.some(({ event }) => isCampaign(event))) return null;
   const coverage = new Coverage(traces, "election", order, shifts);
-  const steps = stepsOf(order, (ordered) =>
+  const steps = stepsOf(order, coverage.bystanders(), (ordered) =>
     ordered.event.fact.kind === "turn"
       ? [{ sentence: ordered.event.fact.sentence, message: null }]
       : messageStep(ordered, coverage, (passage) =>

@@ -10,9 +10,10 @@ export type Wording = Pick<Step, "sentence" | "message">;
 /** One step for each event that `word` has a sentence for. The others only advance the states. */
 export function stepsOf(
   order: readonly Ordered[],
+  bystanders: ReadonlyMap<NodeId, NodeSnapshot>,
   word: (ordered: Ordered) => readonly Wording[],
 ): Step[] {
-  const states = new Map<NodeId, NodeSnapshot>();
+  const states = new Map(bystanders);
   for (const { event } of order.toReversed()) states.set(event.nodeId, event.before);
   const steps: Step[] = [];
   const down = new Set<NodeId>();

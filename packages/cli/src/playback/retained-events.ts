@@ -5,7 +5,7 @@ import type { Exchanged, Message, TraceEvent } from "./trace-event.ts";
 /** About thirty ordinary elections, or a minute without a quorum. */
 const ELECTION_EVENTS_MAX = 1000;
 /** Enough for the traces of busy nodes to overlap, although they are read at different times. */
-const WRITE_EVENTS_MAX = 4000;
+export const WRITE_EVENTS_MAX = 4000;
 /** How many of a new leader's probes for a matching entry are retained, per follower. */
 const PROBES_MAX = 3;
 

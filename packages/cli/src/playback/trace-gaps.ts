@@ -1,7 +1,8 @@
 import type { NodeId } from "@quorate/wire";
 import type { Ordered } from "./causal-order.ts";
-import type { Episode, Gap } from "./episode.ts";
-import type { Span, Traces } from "./trace-event.ts";
+import type { Episode, Gap, NodeSnapshot } from "./episode.ts";
+import { WRITE_EVENTS_MAX } from "./retained-events.ts";
+import type { NodeRecord, Span, Traces } from "./trace-event.ts";
 
 /** A trace may be this much older or younger than an episode's ends, and still count as whole. */
 const SLACK_MS = 15;
@@ -33,9 +34,24 @@ export class Coverage {
     );
   }
 
+  /** The states of the nodes that ran throughout and took no part, such as a cut-off leader. */
+  bystanders(): Map<NodeId, NodeSnapshot> {
+    const [fromMs = 0, toMs = 0] = [this.#order[0]?.atMs, this.#order.at(-1)?.atMs];
+    const states = new Map<NodeId, NodeSnapshot>();
+    for (const record of this.#traces.records) {
+      const { nodeId } = record;
+      if (this.#order.some(({ event }) => event.nodeId === nodeId)) continue;
+      if (!this.covers(nodeId, fromMs, toMs + SLACK_MS)) continue;
+      const state = stateAt(record, fromMs - (this.#shifts.get(nodeId) ?? 0));
+      if (state !== null) states.set(nodeId, state);
+    }
+    return states;
+  }
+
   gapsOf(nodes: readonly NodeId[]): Gap[] {
+    const bystanders = this.bystanders();
     return nodes.flatMap((nodeId) => {
-      const predicate = this.#shortfallOf(nodeId);
+      const predicate = bystanders.has(nodeId) ? null : this.#shortfallOf(nodeId);
       return predicate === null ? [] : [{ nodeId, text: `${nodeId}'s trace ${predicate}.` }];
     });
   }
@@ -66,4 +82,15 @@ export class Coverage {
   #spansOf(id: NodeId): readonly Span[] {
     return this.#traces.records.find(({ nodeId }) => nodeId === id)?.spans ?? [];
   }
+}
+
+/** The state after a node's last event before `atMs`; null if it may have changed unnoticed. */
+function stateAt({ elections, writes, spans }: NodeRecord, atMs: number): NodeSnapshot | null {
+  const [turn, write] = [elections, writes].map((all) => all.findLast((one) => one.atMs <= atMs));
+  if (write === undefined && writes.length >= WRITE_EVENTS_MAX) return null;
+  const last = (write?.atMs ?? -Infinity) > (turn?.atMs ?? -Infinity) ? write : turn;
+  const sinceMs = spans.findLast(({ fromMs }) => (fromMs ?? 0) <= atMs)?.fromMs ?? 0;
+  // A heartbeat ends a pre-vote without an event.
+  if (last === undefined || last.atMs < sinceMs || last.after.role === "preCandidate") return null;
+  return last.after;
 }

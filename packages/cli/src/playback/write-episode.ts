@@ -12,7 +12,7 @@ import { carries, lanesOf, type Write } from "./write-events.ts";
 export function writeEpisode(traces: Traces, write: Write): Episode {
   const { order, shifts } = causalOrder(lanesOf(traces.records, write), traces.records);
   const coverage = new Coverage(traces, "write", order, shifts);
-  const steps = stepsOf(order, (ordered) =>
+  const steps = stepsOf(order, coverage.bystanders(), (ordered) =>
     isExchange(ordered.event)
       ? messageStep(ordered, coverage, (passage) => clauseOf(passage, write))
       : localSteps(ordered.event, write),

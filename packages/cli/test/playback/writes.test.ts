@@ -55,7 +55,12 @@ test("a write that reaches no majority has no commit and no reply", () => {
   real.cluster.isolate(leader);
   real.write(leader);
   real.run(130);
-  const { title, steps } = lastWrite(real.read());
+  const { title, steps, gaps } = lastWrite(real.read());
+  assert.deepEqual(gaps, []);
+  for (const id of real.running.filter((one) => one !== leader)) {
+    const { role, lastIndex } = steps.at(-1)?.states.get(id) ?? assert.fail(id);
+    assert.deepEqual([role, lastIndex], ["follower", 1], "a node that takes no part has a state");
+  }
   assert.equal(title, "A write: entry 2 of term 1, not committed in these traces");
   assert.deepEqual(
     steps.map(({ message }) => message?.verdict),
