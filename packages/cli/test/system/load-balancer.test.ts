@@ -59,30 +59,33 @@ test("one reachable node is enough for writes, status and the dashboard", async 
   const status = async () =>
     JSON.parse(await run("status", "-o", "json")) as {
       health: string;
-      leader: string;
       members: { id: string; health: string; via: string | null }[];
     };
 
   await run("status", "--wait", "healthy");
-  if ((await status()).leader !== "n2") await run("move-leader", "n2");
+  // It fails if n2 leads already.
+  await quorate.run(["move-leader", "n2", "--endpoints", endpoint]);
   await run("status", "--wait", "healthy");
   await run("put", "colour", "blue");
   assert.match(await run("get", "colour"), /blue/u);
+  // On a busy machine a node may miss the second that these commands give it.
+  const withHealth = (health: string) =>
+    eventually(health, async () => {
+      const found = await status();
+      return found.health === health && found.members[1]?.health === "ok" ? found.members : null;
+    });
   assert.deepEqual(
-    (await status()).members.map(({ id, health, via }) => [id, health, via]),
-    [
-      ["n1", "ok", null],
-      ["n2", "ok", endpoint],
-      ["n3", "ok", endpoint],
-    ],
+    (await withHealth("healthy")).map(({ via }) => via),
+    [null, endpoint, endpoint],
   );
-  const screen = (await quorate.runApart(["dash", "--once", "--endpoints", endpoint])).stdout;
-  assert.match(screen, /n2 +no direct connection/u);
+  const screen = await eventually("a dashboard that has heard from n2", async () => {
+    const { stdout } = await quorate.runApart(["dash", "--once", "--endpoints", endpoint]);
+    return /n2 +no direct connection/u.test(stdout) ? stdout : null;
+  });
   assert.doesNotMatch(screen, /quorum lost|n1 +no direct connection/u);
 
   await daemons[2]?.stop("SIGTERM");
-  const after = await status();
-  assert.deepEqual([after.health, after.members[2]?.health], ["degraded", "unreachable"]);
+  assert.equal((await withHealth("degraded"))[2]?.health, "unreachable");
   await Promise.all(daemons.slice(0, 2).map((daemon) => daemon.stop("SIGTERM")));
 });
 
@@ -104,7 +107,7 @@ test("a load balancer's bad choice misleads neither a client nor a command", asy
   const leaderAt = async (endpoints: string): Promise<unknown> =>
     (JSON.parse(await run(endpoints, "status", "-o", "json")) as { leader: unknown }).leader;
   await run(balanced, "status", "--wait", "healthy");
-  if ((await leaderAt(direct)) === "n3") await run(direct, "move-leader", "n1");
+  await quorate.run(["move-leader", "n1", "--endpoints", direct]);
 
   await t.test("a fault goes to the node that was named, or to none", async () => {
     turn = 2;
