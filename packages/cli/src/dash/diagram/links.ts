@@ -181,7 +181,11 @@ function rateOf(link: SceneLink | undefined): number {
 
 /** The smaller the boxes, the less room there is between them for figures. */
 function figuresOf({ perSecond, roundTripMs = null }: SceneLink, boxHeight: number): string[] {
-  const rate = perSecond === null || boxHeight < 3 ? [] : [`${count(Math.round(perSecond), 4)}/s`];
+  // The rate is of the last complete second, so under a new leader it is still 0.
+  const rate =
+    perSecond === null || perSecond === 0 || boxHeight < 3
+      ? []
+      : [`${count(Math.round(perSecond), 4)}/s`];
   const delay = roundTripMs === null || boxHeight < 4 ? [] : [`${milliseconds(roundTripMs)}ms`];
   return delay.length === 0 ? rate : [[...rate, ...delay].join(" "), ...rate];
 }

@@ -62,7 +62,7 @@ export function storyboard(footage: Footage): { frames: Frame[]; still: number }
   const chapters = Object.entries({
     "before, in real time": realTime(history, startMs - 1 - BEFORE_MS, startMs),
     "no leader": loss === undefined ? [] : [{ moment: loss, ui: {}, durationMs: LOSS_MS }],
-    "the election, in slow motion": during === undefined ? [] : slowMotion(election, during),
+    "the election, in slow motion": during === undefined ? [] : slowMotion(footage, during),
     "after, in real time": realTime(history, afterMs, afterMs + AFTER_MS),
   }).filter(([, shots]) => shots.length > 0);
   const titles = chapters.map(([title]) => title);
@@ -90,13 +90,21 @@ function realTime(history: History, fromMs: number, toMs: number): Shot[] {
   return shots;
 }
 
-function slowMotion(election: Episode, moment: Moment): Shot[] {
+function slowMotion({ election, history }: Footage, during: Moment): Shot[] {
+  // The header comes from the statuses, and must not say "no leader" above a diagram that has one.
+  const term = Math.max(
+    ...Array.from(election.steps.at(-1)?.states.values() ?? [], (one) => one.term),
+  );
+  const elected = history.moments.find(({ cluster }) => cluster.report.leader?.term === term);
+  const won = election.steps.findIndex(({ states }) =>
+    [...states.values()].some((one) => one.role === "leader" && one.term === term),
+  );
   const patterns = election.steps.map(({ sentence }) =>
     election.nodes.reduce((text, id) => text.replaceAll(id, ""), sentence).replaceAll(/\d/gu, ""),
   );
   return election.steps.flatMap(({ message }, step) => {
     const shot = (elapsed: number, durationMs: number): Shot => ({
-      moment,
+      moment: won >= 0 && step >= won ? (elected ?? during) : during,
       ui: { mode: "slow", playback: { ...startPlayback(election), step, elapsed } },
       durationMs,
     });
