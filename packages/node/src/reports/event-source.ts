@@ -123,7 +123,8 @@ export class EventSource implements DriverObserver {
     const nowMs = this.#options.clock.nowMs();
     if (durationMs <= this.#options.persistSlowMs || nowMs - this.#slowReportedMs < FOLD_MS) return;
     this.#slowReportedMs = nowMs;
-    const text = `had a slow disk write: ${formatDuration(durationMs)} for ${batch.entries.length} entries`;
+    const entries = batch.entries.length === 1 ? "1 entry" : `${batch.entries.length} entries`;
+    const text = `had a slow disk write: ${formatDuration(durationMs)} for ${entries}`;
     this.#emit("persistSlow", "warning", text, {
       durationMs: Math.round(durationMs),
       entries: batch.entries.length,
