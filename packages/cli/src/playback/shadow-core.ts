@@ -59,7 +59,7 @@ export class ShadowCore {
       return;
     }
     if (state.leaderId !== peer) return;
-    const lost = `${state.id} loses its connection to the leader ${peer}, which refuses a new one`;
+    const lost = `${state.id} loses its connection to the leader ${peer} and cannot reconnect`;
     if (!drew) {
       this.#onTurn("lostLeader", state.term + 1, `${lost}.`, peer);
       return;
@@ -69,7 +69,7 @@ export class ShadowCore {
     this.#isHurried = true;
     const order = votersOf(state.log.configuration).filter((id) => id !== peer);
     const waits = order.indexOf(state.id) > 0;
-    const sentence = waits ? `${lost}, and shortens its election timer.` : `${lost}.`;
+    const sentence = waits ? `${lost}, so it shortens its election timer.` : `${lost}.`;
     this.#onTurn("lostLeader", state.term + 1, sentence, peer);
     if (waits) return;
     const cause = `${state.id} is the first of the remaining voters and need not wait for its timer`;
