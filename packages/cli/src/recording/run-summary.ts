@@ -1,10 +1,11 @@
-import type { NodeId } from "@quorate/wire";
+import type { NodeId, Term } from "@quorate/wire";
 
 import type { Moment } from "../dash/history.ts";
 import type { Stint } from "../dash/timeline.ts";
 import { formatDuration } from "../shell/durations.ts";
 import { CommandError } from "../shell/errors.ts";
 import { leaderStatus } from "../cluster/member-progress.ts";
+import { type FaultSpan, FaultSpans } from "./fault-spans.ts";
 import type { Recorded } from "./recording-file.ts";
 
 export interface Sample {
@@ -18,7 +19,10 @@ export interface Sample {
 export interface RunSummary {
   readonly last: Recorded;
   readonly stints: readonly Stint[];
+  readonly faults: readonly FaultSpan[];
+  /** By term, whatever order they were reported in. */
   readonly elections: readonly {
+    readonly term: Term;
     readonly atMs: number;
     readonly id: NodeId;
     readonly text: string;
@@ -42,6 +46,7 @@ export async function summarize(
 ): Promise<RunSummary> {
   const stints = new Set<Stint>();
   const elections: RunSummary["elections"][number][] = [];
+  const faults = new FaultSpans();
   const samples: Sample[] = [];
   const moments: Moment[] = [];
   const dueMs = chosenMs.toSorted((a, b) => a - b);
@@ -54,6 +59,7 @@ export async function summarize(
       for (const stint of timeline.stints) stints.add(stint);
     }
     if (now.cluster.samples !== before.samples) samples.push(sampleOf(now));
+    if (report !== before.report) faults.observe(now.cluster, now.atMs);
     elections.push(...electionsIn(now));
     const isNewLeader = timeline.reigns !== before.timeline.reigns && report.leader !== null;
     if (chosenMs.length === 0 && isNewLeader && moments.length + dueMs.length < MOMENTS_MAX) {
@@ -63,10 +69,32 @@ export async function summarize(
       dueMs.shift();
       moments.push(now);
     }
-    refuseTooMany(stints.size + samples.length);
+    refuseTooMany(stints.size + samples.length + faults.count);
     last = now;
   }
-  return finished(last, { stints: [...stints], elections, samples, moments }, chosenMs);
+  return finished(
+    last,
+    {
+      stints: [...stints],
+      faults: faults.until(last?.atMs ?? 0),
+      elections: inTermOrder(elections),
+      samples,
+      moments,
+    },
+    chosenMs,
+  );
+}
+
+/** An election cannot have happened later than one of a higher term. */
+function inTermOrder(elections: RunSummary["elections"]): RunSummary["elections"] {
+  let latestMs = Infinity;
+  return elections
+    .toSorted((a, b) => b.term - a.term)
+    .map((election) => {
+      latestMs = Math.min(latestMs, election.atMs);
+      return { ...election, atMs: latestMs };
+    })
+    .reverse();
 }
 
 function isDue(
@@ -121,5 +149,10 @@ function electionsIn({ input, atMs, startMs, cluster }: Recorded): RunSummary["e
   const id = cluster.links.get(input.address)?.nodeId ?? input.address;
   return events
     .filter(({ kind, wallMs }) => kind === "electionWon" && (!arePast || wallMs >= startMs))
-    .map(({ text, wallMs }) => ({ atMs: arePast ? Math.min(wallMs, atMs) : atMs, id, text }));
+    .map(({ text, term, wallMs }) => ({
+      term,
+      atMs: arePast ? Math.min(wallMs, atMs) : atMs,
+      id,
+      text,
+    }));
 }

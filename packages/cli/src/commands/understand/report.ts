@@ -64,7 +64,7 @@ export function addReportCommand({ program, act }: CommandLine): void {
     .command("report")
     .summary("write an HTML report of a recorded run")
     .description(
-      "Writes an HTML page that shows roles over time, elections, commit latency and the logs.",
+      "Writes an HTML page that shows faults and roles over time, elections, commit latency and the logs.",
     )
     .argument("<file>", "output file, such as run.html; overwritten if it exists")
     .option("--from <file>", "the recording to report on")

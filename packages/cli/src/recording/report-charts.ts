@@ -1,0 +1,132 @@
+import { escapeMarkup } from "../dash/svg.ts";
+import type { Stint } from "../dash/timeline.ts";
+import { timeTicks, valueTicks } from "./axis-ticks.ts";
+import { FAULT_KINDS } from "./fault-spans.ts";
+import type { RunSummary, Sample } from "./run-summary.ts";
+
+const CHART = {
+  left: 64,
+  width: 880,
+  right: 28,
+  row: 26,
+  faultRow: 20,
+  gap: 8,
+  height: 120,
+} as const;
+/** The average width of a character of a label. */
+const CHARACTER_WIDTH = 7;
+const GRID_COLOUR = "#e3e7ec";
+
+/** From the Okabe-Ito palette, which is safe for colour-blind readers. */
+export const TIMELINE_COLOURS = {
+  leader: "#009e73",
+  follower: "#b9d9ee",
+  "asks for votes": "#e69f00",
+  "down or not replying": "#555c66",
+  fault: "#e3aecb",
+} as const;
+
+interface Bar {
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly y: number;
+  readonly height: number;
+  readonly kind: keyof typeof TIMELINE_COLOURS;
+  /** The tooltip. */
+  readonly text: string;
+  /** The first that fits is drawn. */
+  readonly labels: readonly string[];
+}
+
+/** One row for each kind of fault that occurred, and below them one for each node's roles. */
+export function timelineChart(run: RunSummary): string {
+  const kinds = FAULT_KINDS.filter((kind) => run.faults.some((fault) => fault.kind === kind));
+  const faults = kinds.flatMap((kind, row) => {
+    const place = { y: row * CHART.faultRow, height: CHART.faultRow - 3 };
+    const bars = run.faults
+      .filter((fault) => fault.kind === kind)
+      .map((fault) => bar(run, { ...fault, ...place, kind: "fault", labels: [fault.label] }));
+    return [`<text y="${place.y + 13}">${kind}</text>`, ...bars];
+  });
+  const top = kinds.length === 0 ? 0 : kinds.length * CHART.faultRow + CHART.gap;
+  const nodes = [...Map.groupBy(run.stints, ({ id }) => id)].toSorted(([a], [b]) =>
+    a.localeCompare(b, "en", { numeric: true }),
+  );
+  const roles = nodes.flatMap(([id, stints], row) => {
+    const place = { y: top + row * CHART.row, height: CHART.row - 4 };
+    const bars = stints.map((stint, at) => {
+      const toMs = stints[at + 1]?.atMs ?? run.last.atMs;
+      return bar(run, { ...place, ...wordsFor(stint), fromMs: stint.atMs, toMs });
+    });
+    return [`<text y="${place.y + 15}">${escapeMarkup(id)}</text>`, ...bars];
+  });
+  return chart(run, top + nodes.length * CHART.row, [...faults, ...roles]);
+}
+
+function wordsFor({ role, term }: Stint): Pick<Bar, "kind" | "text" | "labels"> {
+  if (term === null) {
+    const text = role === "down" ? role : "no reply";
+    return { kind: "down or not replying", text, labels: [text] };
+  }
+  const kind = role === "leader" || role === "follower" ? role : "asks for votes";
+  const name = role === "preCandidate" ? "asks for pre-votes" : role;
+  const text = `${name}, term ${term}`;
+  return { kind, text, labels: [text, `term ${term}`] };
+}
+
+function bar(run: RunSummary, { fromMs, toMs, y, height, kind, text, labels }: Bar): string {
+  const x = xOf(run, fromMs);
+  const width = Math.max(1, xOf(run, toMs) - x);
+  const label = labels.find(({ length }) => CHARACTER_WIDTH * length + 4 < width);
+  const ink = kind === "down or not replying" ? "#fff" : "#000";
+  const rectangle = `<rect x="${x}" y="${y}" width="${width}" height="${height}" fill="${TIMELINE_COLOURS[kind]}" stroke="#fff" stroke-width="${width > 2 ? 0.5 : 0}"><title>${escapeMarkup(text)}</title></rect>`;
+  if (label === undefined) return rectangle;
+  return `${rectangle}<text x="${x + 4}" y="${y + height / 2 + 4}" fill="${ink}">${escapeMarkup(label)}</text>`;
+}
+
+/** Faults are shaded. Missing samples leave a gap in the line. */
+export function lineChart(run: RunSummary, colours: Partial<Record<keyof Sample, string>>): string {
+  const { samples } = run;
+  const names = Object.keys(colours) as (keyof Sample)[];
+  const highest = samples.reduce(
+    (most, sample) => Math.max(most, ...names.map((name) => sample[name] ?? 0)),
+    0,
+  );
+  if (highest === 0) return "<p>No writes were recorded.</p>";
+  const ticks = valueTicks(highest);
+  const top = ticks.at(-1)?.value ?? highest;
+  const yOf = (value: number): number =>
+    Math.round(CHART.height - ((CHART.height - 6) * value) / top);
+  const shades = run.faults.map(
+    ({ fromMs, toMs }) =>
+      `M${xOf(run, fromMs)} 6H${xOf(run, toMs)}V${CHART.height}H${xOf(run, fromMs)}Z`,
+  );
+  const scale = ticks.map(
+    ({ value, label }) =>
+      `<path d="M${CHART.left} ${yOf(value)}h${CHART.width}" stroke="${GRID_COLOUR}"/><text x="${CHART.left - 8}" y="${yOf(value) + 4}" text-anchor="end">${label}</text>`,
+  );
+  const lines = names.map((name) => {
+    const steps = samples.map(({ atMs, [name]: value }, at) => {
+      if (value === null) return "";
+      return `${(samples[at - 1]?.[name] ?? null) === null ? "M" : "L"}${xOf(run, atMs)} ${yOf(value)}`;
+    });
+    return `<path d="${steps.join("")}" fill="none" stroke="${colours[name]}" stroke-width="1.5"/>`;
+  });
+  const shade = `<path d="${shades.join("")}" fill="${TIMELINE_COLOURS.fault}" opacity=".25"/>`;
+  return chart(run, CHART.height, [shade, ...scale, ...lines]);
+}
+
+function xOf({ last }: RunSummary, atMs: number): number {
+  return Math.round(
+    CHART.left + (CHART.width * (atMs - last.startMs)) / Math.max(1, last.atMs - last.startMs),
+  );
+}
+
+function chart(run: RunSummary, height: number, marks: readonly string[]): string {
+  const { startMs, atMs } = run.last;
+  const axis = timeTicks(atMs - startMs).map(({ value, label }) => {
+    const x = xOf(run, startMs + value);
+    return `<path d="M${x} 0V${height + 3}" stroke="${GRID_COLOUR}"/><text x="${x}" y="${height + 16}" text-anchor="middle">${label}</text>`;
+  });
+  return `<svg class="chart" viewBox="0 0 ${CHART.left + CHART.width + CHART.right} ${height + 20}">${axis.join("")}${marks.join("\n")}</svg>`;
+}

@@ -1,0 +1,68 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { timeTicks, valueTicks } from "../src/recording/axis-ticks.ts";
+import type { Recorded } from "../src/recording/recording-file.ts";
+import { reportPage } from "../src/recording/report-page.ts";
+import { summarize } from "../src/recording/run-summary.ts";
+import { eventOf, NOON, SyntheticCluster } from "./dash/synthetic.ts";
+
+/** A partition, a slow disk, a crash, and two elections that are reported in the wrong order. */
+async function summaryOfFaults() {
+  const lines: Recorded[] = [];
+  const cluster = new SyntheticCluster(["n1", "n2", "n3"]);
+  const input = cluster.input.bind(cluster);
+  cluster.input = (one) => {
+    input(one);
+    const { state, atMs } = cluster;
+    lines.push({ clusterName: "demo", startMs: NOON, atMs, cluster: state, input: one });
+  };
+  const cut = (...peers: string[]) => ({
+    faults: peers.flatMap((peer) =>
+      (["to", "from"] as const).map((direction) => ({ peer, direction, dropRate: 1, delayMs: 0 })),
+    ),
+  });
+  cluster.report();
+  cluster.pass(1_000);
+  cluster.report(["n2"], cut("n1"));
+  cluster.report(["n1"], { ...cut("n2", "n3"), role: "preCandidate" });
+  cluster.pass(4_000);
+  cluster.report(["n1"]);
+  cluster.report(["n2"], { aimedFaults: [{ kind: "disk", trouble: "slow", delayMs: 80 }] });
+  cluster.events("n3", [eventOf(1, "leads term 9", { kind: "electionWon", term: 9 })]);
+  cluster.pass(2_000);
+  cluster.events("n1", [eventOf(1, "leads term 8", { kind: "electionWon", term: 8 })]);
+  cluster.refuse("n3");
+  cluster.pass(1_000, ["n3"]);
+  return await summarize(ReadableStream.from(lines), []);
+}
+
+test("report: each fault is one span, however its nodes report it", async () => {
+  const { faults } = await summaryOfFaults();
+  assert.deepEqual(
+    faults.map(({ text, fromMs, toMs }) => [text, fromMs - NOON, toMs - NOON]),
+    [
+      ["partition: {n1} | {n2 n3}", 1_000, 5_000],
+      ["n2 has a slow disk (+80 ms)", 5_000, 8_100],
+      ["down: n3", 7_100, 8_100],
+    ],
+  );
+});
+
+test("report: the timeline marks faults and uses no internal names, and elections are in order", async () => {
+  const page = reportPage(await summaryOfFaults(), []);
+  assert.match(page, /<rect[^>]*><title>partition: \{n1\} \| \{n2 n3\}<\/title>/u);
+  assert.match(page, /asks for pre-votes, term 7/u);
+  assert.doesNotMatch(page, /preCandidate/u);
+  assert.match(page, /<td>5 s<\/td><td>n1 leads term 8.*\n.*<td>5 s<\/td><td>n3 leads term 9/u);
+});
+
+test("report: axes have round ticks", () => {
+  const labels = (ticks: readonly { label: string }[]): string =>
+    ticks.map(({ label }) => label).join(" | ");
+  assert.equal(labels(timeTicks(62_200)), "0 | 10 s | 20 s | 30 s | 40 s | 50 s | 60 s");
+  assert.equal(labels(timeTicks(0)), "0");
+  assert.match(labels(timeTicks(86_400_000)), /^0 \| 3 h .* 24 h$/u);
+  assert.equal(labels(valueTicks(127)), "0 | 50 | 100 | 150");
+  assert.equal(labels(valueTicks(0.33)), "0 | 0.1 | 0.2 | 0.3 | 0.4");
+});
