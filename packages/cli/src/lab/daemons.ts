@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { NodeId, Term } from "@quorate/wire";
+import type { LogIndex, NodeId, Term } from "@quorate/wire";
 
 import { CommandError } from "../shell/errors.ts";
 import { onFile } from "../local-cluster/file-failure.ts";
@@ -19,7 +19,12 @@ export interface Cast {
   /** Extra nodes that run and wait to be added to the cluster. */
   readonly spares?: number;
   /** Initial logs, given as the term of each entry. Entry 1 is committed. */
-  readonly prepared?: { readonly currentTerm: Term; readonly logs: readonly (readonly Term[])[] };
+  readonly prepared?: {
+    readonly currentTerm: Term;
+    readonly logs: readonly (readonly Term[])[];
+    /** This entry is so large that it is replicated without those after it. */
+    readonly largeIndex?: LogIndex;
+  };
   /** Gets a ten-minute election timeout, so that it stays leader while it is partitioned. */
   readonly longTimeoutNode?: NodeId;
   readonly flags?: readonly string[];
@@ -101,7 +106,7 @@ export class Daemons {
     this.#cast = cast;
     this.#clusterId = `lab-${randomUUID()}`;
     if (cast.prepared === undefined) return;
-    const { currentTerm, logs } = cast.prepared;
+    const { logs, ...shared } = cast.prepared;
     const nodes = this.ids.map((id, at) => ({
       id,
       address: this.addressOf(id),
@@ -110,7 +115,7 @@ export class Daemons {
     }));
     await runLabProgram(
       "prepare",
-      JSON.stringify({ clusterId: this.#clusterId, currentTerm, commitIndex: 1, nodes }),
+      JSON.stringify({ clusterId: this.#clusterId, ...shared, commitIndex: 1, nodes }),
     );
   }
 

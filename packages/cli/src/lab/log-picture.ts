@@ -1,4 +1,4 @@
-import type { DescribedEntry, NodeStatus } from "@quorate/wire";
+import type { DescribedEntry, LogIndex, NodeStatus } from "@quorate/wire";
 
 /** One node at one point in a story. For a node that is down, its last known state. */
 export interface NodePicture extends Pick<
@@ -11,6 +11,9 @@ export interface NodePicture extends Pick<
   readonly isUp: boolean;
   readonly entries: readonly DescribedEntry[];
 }
+
+/** How the text of a prepared entry begins. */
+const TERM_ONLY = "put log=";
 
 /** Patterns that can appear in a picture, and their explanations for a newcomer. */
 const LEGEND: readonly (readonly [sign: RegExp, meaning: string])[] = [
@@ -28,6 +31,16 @@ const LEGEND: readonly (readonly [sign: RegExp, meaning: string])[] = [
 /** The legend sentences that apply to `picture`. */
 export function legendOf(picture: string): string[] {
   return LEGEND.filter(([sign]) => sign.test(picture)).map(([, meaning]) => meaning);
+}
+
+/** Reduces each log to the terms of its entries up to `lastIndex`, as the paper's figures do. */
+export function asTerms(nodes: readonly NodePicture[], lastIndex: LogIndex): NodePicture[] {
+  return nodes.map((node) => ({
+    ...node,
+    entries: node.entries
+      .filter(({ index }) => index <= lastIndex)
+      .map((entry) => ({ ...entry, text: TERM_ONLY })),
+  }));
 }
 
 const COLUMNS_MAX = 76;
@@ -73,7 +86,7 @@ function cellOf({ entries, commitIndex }: NodePicture, index: number): string {
 
 function labelOf({ kind, text }: DescribedEntry): string {
   // A prepared entry shows only its term, as in the paper's figures.
-  if (text.startsWith("put log=")) return "";
+  if (text.startsWith(TERM_ONLY)) return "";
   if (text.startsWith("put ")) return `:${text.slice(4, 4 + LABEL_MAX_UNITS)}`;
   return { noop: ":no-op", joint: ":old+new", members: ":members" }[kind] ?? ":*";
 }

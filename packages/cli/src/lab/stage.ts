@@ -66,13 +66,23 @@ export class Stage extends LabCluster {
   }
 
   /** Waits until `id` reports an event of this kind whose text contains `part`, and quotes it. */
-  quote(id: NodeId, kind: NodeEventKind, part = ""): Promise<void> {
-    return this.poll(`${id} reports ${kind} ${part}`, async () => {
+  async quote(id: NodeId, kind: NodeEventKind, part = ""): Promise<void> {
+    this.#audience.hear({
+      kind: "quote",
+      text: `${id} ${await this.untilReported(id, kind, part)}`,
+    });
+  }
+
+  /** Like {@link quote}, but only returns the event's text. */
+  async untilReported(id: NodeId, kind: NodeEventKind, part: string): Promise<string> {
+    let text = "";
+    await this.poll(`${id} reports ${kind} ${part}`, async () => {
       const events = await pastEvents(this.observer, this.daemons.addressOf(id));
       const event = events.findLast((one) => one.kind === kind && one.text.includes(part));
-      if (event !== undefined) this.#audience.hear({ kind: "quote", text: `${id} ${event.text}` });
+      text = event?.text ?? "";
       return event !== undefined;
     });
+    return text;
   }
 
   check(claim: string, holds: boolean): void {

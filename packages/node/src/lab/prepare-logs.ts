@@ -1,5 +1,6 @@
 import type { LogIndex, NodeId, Term } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
+import { RAFT_DEFAULTS } from "../raft/index.ts";
 import { bootstrapDirectory, openStorage } from "../storage/index.ts";
 import { preparedEntry } from "../sim/stepped/cluster-start.ts";
 
@@ -8,6 +9,8 @@ export interface PreparedLogs {
   readonly clusterId: string;
   readonly currentTerm: Term;
   readonly commitIndex: LogIndex;
+  /** An entry that fills an AppendEntries, so that it is replicated without those after it. */
+  readonly largeIndex?: LogIndex | undefined;
   readonly nodes: readonly {
     readonly id: NodeId;
     readonly address: string;
@@ -23,6 +26,7 @@ export async function prepareLogs({
   clusterId,
   currentTerm,
   commitIndex,
+  largeIndex,
   nodes,
 }: PreparedLogs): Promise<void> {
   const configuration = configurationOf({ voters: nodes.map(({ id }) => id) });
@@ -35,7 +39,9 @@ export async function prepareLogs({
       expect: { clusterId, nodeId },
       onFailure: reject,
     });
-    const entries = log.map((term, at) => preparedEntry(at + 1, term));
+    const entries = log.map((term, at) =>
+      preparedEntry(at + 1, term, at + 1 === largeIndex ? RAFT_DEFAULTS.appendEntriesMaxBytes : 0),
+    );
     storage.persist(
       { sequence: 1, hardState: { currentTerm, votedFor: null, commitIndex }, entries },
       resolve,

@@ -1,6 +1,7 @@
 import type { Story } from "../stage.ts";
 import { outdatedCandidate, slowLink, splitVote } from "./elections.ts";
-import { figure7, figure8 } from "./figures.ts";
+import { figure7 } from "./figure-7.ts";
+import { figure8 } from "./figure-8.ts";
 import { CHANGE_CRASHES, jointConsensus } from "./joint-changes.ts";
 import { LEADER_CRASHES } from "./leader-crashes.ts";
 import { learner, naiveChange, removedServer, removeLeader } from "./members.ts";

@@ -50,8 +50,8 @@ const CONFIG: Omit<RaftConfig, "nodeId"> = {
 const READ_IDS = 2 ** 48;
 
 /** An entry of a server's initial log. Its value identifies it. */
-export function preparedEntry(index: LogIndex, term: Term): LogEntry {
-  const value = Buffer.from(`${index}@${term}`);
+export function preparedEntry(index: LogIndex, term: Term, valueMinBytes = 0): LogEntry {
+  const value = Buffer.from(`${index}@${term}`.padEnd(valueMinBytes));
   const data = encodeCommand({ kind: "put", key: Buffer.from("log"), value });
   return { index, term, kind: "command", data };
 }

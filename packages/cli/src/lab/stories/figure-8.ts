@@ -1,0 +1,141 @@
+import { asTerms } from "../log-picture.ts";
+import type { Stage, Story } from "../stage.ts";
+import { leadersIn, termAt, UP_TO_DATE } from "./scenes.ts";
+
+/** The figure ends at this index. A leader appends more entries once its first one commits. */
+const LAST_INDEX = 3;
+
+function showLogs(stage: Stage): Promise<void> {
+  return stage.show(asTerms(stage.pictures, LAST_INDEX));
+}
+
+function holdersOf(stage: Stage, term: number): string {
+  return stage.pictures
+    .filter((node) => termAt(node, 2) === term)
+    .map(({ nodeId }) => nodeId)
+    .join(" ");
+}
+
+function reachA(stage: Stage): Promise<void> {
+  // A gate drops whole messages, so in (c) entry 2 has to travel without entry 3.
+  const logs = [[1, 2], [1, 2], [1], [1], [1]];
+  return stage.begin({ voters: 5, prepared: { currentTerm: 2, logs, largeIndex: 2 } });
+}
+
+async function reachB(stage: Stage): Promise<void> {
+  await stage.kill("n1");
+  await stage.gate("n5", { message: "AppendEntries", index: 2 });
+  await stage.elect("n5");
+  await stage.until("n5 has stored entry 2", () => stage.node("n5").durableIndex === 2);
+}
+
+/** Resolves with a function that lets n1 replicate entry 3. */
+async function reachC(stage: Stage): Promise<() => Promise<void>> {
+  await stage.kill("n5");
+  await stage.start("n1");
+  await stage.gate("n1", { message: "AppendEntries", index: 2, peer: "n4" });
+  const release = await stage.gate("n1", { message: "AppendEntries", index: 3 });
+  await stage.elect("n1");
+  await stage.until(
+    "n1 knows that two followers have entry 2",
+    () => stage.node("n1").peers.filter(({ matchIndex }) => matchIndex === 2).length === 2,
+  );
+  return release;
+}
+
+async function playAToC(stage: Stage): Promise<void> {
+  await reachA(stage);
+  stage.say(
+    "(a) n1 to n5 are the paper's S1 to S5. n1 was the leader in term 2 (each election starts a new term), and has replicated entry 2 only to n2.",
+  );
+  await showLogs(stage);
+  stage.say(
+    "(b) n1 crashes. n5 is elected with the votes of n3, n4 and itself. It appends a different entry 2, which reaches no other node.",
+  );
+  await reachB(stage);
+  await stage.quote("n5", "electionWon");
+  await showLogs(stage);
+  stage.check("only n5 has an entry 2 from term 3", holdersOf(stage, 3) === "n5");
+  stage.say(
+    "(c) n5 crashes. n1 restarts, is elected, and appends entry 3. It continues to replicate entry 2, which reaches n3.",
+  );
+  await reachC(stage);
+  await stage.quote("n1", "electionWon");
+  await showLogs(stage);
+  stage.check(
+    "n1 knows that entry 2 from term 2 is on 3 of 5 nodes, but does not commit it",
+    holdersOf(stage, 2) === "n1 n2 n3" && stage.node("n1").commitIndex === 1,
+  );
+}
+
+async function playD(stage: Stage): Promise<void> {
+  stage.say(
+    "(d) Here is why. n1 crashes and n5 restarts. Its last entry has a higher term than that of any other running node, so they vote for it.",
+  );
+  stage.explain(UP_TO_DATE);
+  await stage.kill("n1");
+  await stage.start("n5");
+  await stage.elect("n5");
+  await stage.quote("n5", "electionWon");
+  await stage.untilCaughtUp("n5");
+  await showLogs(stage);
+  stage.check(
+    "entry 2 is overwritten on every running node; no client was told that it had committed",
+    holdersOf(stage, 3) === "n2 n3 n4 n5",
+  );
+}
+
+async function playE(stage: Stage): Promise<void> {
+  stage.say(
+    "(e) We repeat (a) to (c). This time entry 3, from n1's own term, reaches a majority before n1 crashes.",
+  );
+  await reachA(stage);
+  await reachB(stage);
+  const release = await reachC(stage);
+  await release();
+  await stage.untilCaughtUp("n1", ["n1", "n2", "n3"]);
+  stage.check(
+    "entry 2 from term 2 is committed together with entry 3",
+    holdersOf(stage, 2) === "n1 n2 n3" && stage.node("n1").commitIndex >= 3,
+  );
+  await stage.kill("n1");
+  await stage.start("n5");
+  await stage.letCampaign("n5");
+  for (const id of ["n2", "n3"]) {
+    await stage.untilReported(id, "voteRefused", "refused n5 a pre-vote for term 5: its log ends");
+  }
+  await stage.gate("n5", { message: "PreVote" });
+  await stage.refresh();
+  stage.say(
+    "n5 restarts and asks for votes. n2 and n3 refuse, because their last entry has a higher term. Of the running nodes only they can win, and both have entry 2 from term 2.",
+  );
+  await showLogs(stage);
+  stage.check("n5 is not elected", leadersIn(stage.nodes) === "");
+}
+
+async function playWithoutRule(stage: Stage): Promise<void> {
+  const [counted, lost] = await stage.simulate("figure-8", "without-rule");
+  stage.say(
+    "Now we repeat (c) on simulated nodes that commit ANY entry stored on a majority. n1 counts three replicas and commits entry 2:",
+  );
+  await stage.show(asTerms(counted, LAST_INDEX), "simulated");
+  stage.say("n1 crashes, and n5 wins as in (d):");
+  await stage.show(asTerms(lost, LAST_INDEX), "simulated");
+  stage.check(
+    "without the rule, a committed entry is overwritten",
+    counted[0]?.commitIndex === 2 && termAt(counted[0], 2) === 2 && termAt(lost[1], 2) === 3,
+  );
+}
+
+export const figure8: Story = {
+  name: "figure-8",
+  title: "an entry on a majority can still be overwritten",
+  rule: "A leader commits by counting replicas only for entries of its own term. Entries from earlier terms are committed indirectly, when a later entry commits.",
+  read: "Raft §5.4.2 and Figure 8",
+  async play(stage) {
+    await playAToC(stage);
+    await playD(stage);
+    await playE(stage);
+    await playWithoutRule(stage);
+  },
+};
