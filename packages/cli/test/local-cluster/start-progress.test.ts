@@ -11,6 +11,7 @@ import {
   startProgressOf,
 } from "../../src/local-cluster/start-progress.ts";
 import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
+import { progressLine } from "../../src/commands/local/while-starting.ts";
 
 /** A node whose process runs, and says so much of its start; null: nothing. */
 function runningNode(context: TestContext, id: string, told: string | null): LocalNodeReport {
@@ -71,4 +72,12 @@ test("start progress: a few nodes are told one by one, many together, none not a
   );
   assert.equal(describeStarts(nodes), "starting: 6 nodes, the slowest at 7 %");
   assert.equal(describeStarts([runningNode(context, "n1", null)]), "");
+});
+
+test("the progress line says whether Ctrl-C deletes the cluster", () => {
+  assert.match(
+    progressLine("starting: n1 4 %", true),
+    /Ctrl-C cancels and deletes the new cluster$/u,
+  );
+  assert.match(progressLine("starting: n1 4 %", false), /Ctrl-C stops waiting$/u);
 });

@@ -7,6 +7,12 @@ import { ProgressLine } from "../../output/progress-line.ts";
 const FIRST_NOTE_MS = 5_000;
 const NOTE_INTERVAL_MS = 30_000;
 
+/** The line on a terminal; empty while no node reports progress. */
+export function progressLine(progress: string, isNew: boolean): string {
+  const onInterrupt = isNew ? "cancels and deletes the new cluster" : "stops waiting";
+  return progress === "" ? "" : `  ${progress}   Ctrl-C ${onInterrupt}`;
+}
+
 /**
  * Shows the progress of starting nodes while `work` waits for them: one updating line on a
  * terminal, otherwise an occasional plain line. Quick starts show nothing. `work` must not print.
@@ -20,7 +26,6 @@ export async function showingStarts<Result>(
   isNew = false,
 ): Promise<Result> {
   const text = (): string => describeStarts(cluster.nodes());
-  const onInterrupt = isNew ? "cancels and deletes the new cluster" : "stops waiting";
   const line = new ProgressLine(context.stderr, context.options.quiet);
   const note = (): void => {
     const progress = text();
@@ -29,10 +34,7 @@ export async function showingStarts<Result>(
   };
   let timer = setTimeout(note, FIRST_NOTE_MS);
   if (context.stderr.isTTY === true) clearTimeout(timer);
-  line.show(() => {
-    const progress = text();
-    return progress === "" ? "" : `  ${progress}   Ctrl-C ${onInterrupt}`;
-  });
+  line.show(() => progressLine(text(), isNew));
   try {
     return await work();
   } finally {
