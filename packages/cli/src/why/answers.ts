@@ -49,10 +49,10 @@ function lastDecisions({ report, events }: Evidence): string[] {
         return { atMs, origin, text: `${node} ${event.text}` };
       });
   });
-  const votes = statuses.flatMap(({ nodeId, votesGranted }) =>
+  const votes = statuses.flatMap(({ nodeId, role, votesGranted }) =>
     votesGranted === null
       ? []
-      : `${nodeId} has ${votesGranted} of the ${report.quorum} votes that it needs`,
+      : `${nodeId} has ${votesGranted} of the ${report.quorum} ${role === "preCandidate" ? "pre-votes" : "votes"} that it needs`,
   );
   const ordered = inCausalOrder(decisions.toSorted((a, b) => a.atMs - b.atMs));
   return [...ordered.map(({ text }) => text), ...votes];

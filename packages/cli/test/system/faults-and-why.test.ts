@@ -113,7 +113,7 @@ test("aimed faults, why and doctor: on one cluster of five", async (t) => {
   await t.test("why no-leader: three of five are down", async () => {
     await quorate.succeed("kill", "n3");
     await says(
-      /^✗ There is no leader\.\n1\. n3, n4 and n5 are down.*\n.*start n3 n4 n5[^]*has 2 of the 3 votes/u,
+      /^✗ There is no leader\.\n1\. n3, n4 and n5 are down.*\n.*start n3 n4 n5[^]*has 2 of the 3 pre-votes/u,
       "why",
       "no-leader",
     );
