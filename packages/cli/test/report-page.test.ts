@@ -7,8 +7,7 @@ import { reportPage } from "../src/recording/report-page.ts";
 import { summarize } from "../src/recording/run-summary.ts";
 import { eventOf, NOON, SyntheticCluster } from "./dash/synthetic.ts";
 
-/** A partition, a slow disk, a crash, and two elections that are reported in the wrong order. */
-async function summaryOfFaults() {
+function recorded() {
   const lines: Recorded[] = [];
   const cluster = new SyntheticCluster(["n1", "n2", "n3"]);
   const input = cluster.input.bind(cluster);
@@ -17,6 +16,12 @@ async function summaryOfFaults() {
     const { state, atMs } = cluster;
     lines.push({ clusterName: "demo", startMs: NOON, atMs, cluster: state, input: one });
   };
+  return { cluster, summary: () => summarize(ReadableStream.from(lines), []) };
+}
+
+/** A partition, a slow disk, a crash, and two elections that are reported in the wrong order. */
+function summaryOfFaults() {
+  const { cluster, summary } = recorded();
   const cut = (...peers: string[]) => ({
     faults: peers.flatMap((peer) =>
       (["to", "from"] as const).map((direction) => ({ peer, direction, dropRate: 1, delayMs: 0 })),
@@ -34,7 +39,7 @@ async function summaryOfFaults() {
   cluster.events("n1", [eventOf(1, "leads term 8", { kind: "electionWon", term: 8 })]);
   cluster.refuse("n3");
   cluster.pass(1_000, ["n3"]);
-  return await summarize(ReadableStream.from(lines), []);
+  return summary();
 }
 
 test("report: each fault is one span, however its nodes report it", async () => {
@@ -44,7 +49,7 @@ test("report: each fault is one span, however its nodes report it", async () => 
     [
       ["partition: {n1} | {n2 n3}", 1_000, 5_000],
       ["n2 has a slow disk (+80 ms)", 5_000, 8_100],
-      ["down: n3", 7_100, 8_100],
+      ["down: n3", 7_000, 8_100],
     ],
   );
 });
@@ -55,6 +60,15 @@ test("report: the timeline marks faults and uses no internal names, and election
   assert.match(page, /asks for pre-votes, term 7/u);
   assert.doesNotMatch(page, /preCandidate/u);
   assert.match(page, /<td>5 s<\/td><td>n1 leads term 8.*\n.*<td>5 s<\/td><td>n3 leads term 9/u);
+});
+
+test("report: a pause begins when the node fell silent, not when that was noticed", async () => {
+  const { cluster, summary } = recorded();
+  cluster.report();
+  cluster.pass(1_000);
+  cluster.pass(3_000, ["n2"]);
+  const { faults, stints } = await summary();
+  assert.deepEqual([faults[0]?.fromMs, stints.at(-1)?.atMs], [NOON + 1_000, NOON + 1_000]);
 });
 
 test("report: axes have round ticks", () => {

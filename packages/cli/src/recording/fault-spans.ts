@@ -17,7 +17,10 @@ export interface FaultSpan {
   readonly toMs: number;
 }
 
-type Fault = Pick<FaultSpan, "label" | "text">;
+type Fault = Pick<FaultSpan, "label" | "text"> & {
+  /** For missing nodes, when the last of them fell silent. */
+  readonly sinceMs?: number;
+};
 
 /** Nodes report one at a time, so a fault of several nodes passes through brief partial states. */
 const PARTIAL_MAX_MS = 250;
@@ -34,16 +37,23 @@ export class FaultSpans {
   observe(cluster: ClusterState, atMs: number): void {
     for (const kind of FAULT_KINDS) {
       const fault = faultOf(kind, cluster);
-      const open = this.#open.get(kind);
-      if (open?.text === fault?.text) continue;
-      const isPartial = open !== undefined && atMs - open.fromMs < PARTIAL_MAX_MS;
-      const followsOn = this.#ended.findLast((span) => span.kind === kind)?.toMs === open?.fromMs;
-      if (open !== undefined && !(isPartial && (fault !== null || followsOn))) {
-        this.#ended.push({ ...open, kind, toMs: atMs });
-      }
-      if (fault === null) this.#open.delete(kind);
-      else this.#open.set(kind, { ...fault, fromMs: isPartial ? open.fromMs : atMs });
+      if (this.#open.get(kind)?.text === fault?.text) continue;
+      const fromMs = this.#end(kind, fault, atMs);
+      if (fault !== null) this.#open.set(kind, { ...fault, fromMs });
     }
+  }
+
+  /** Ends the open span of this kind. Returns when the span of `next` begins. */
+  #end(kind: FaultKind, next: Fault | null, atMs: number): number {
+    const open = this.#open.get(kind);
+    const lastEndMs = this.#ended.findLast((span) => span.kind === kind)?.toMs ?? -Infinity;
+    // Silence is noticed only after the election that it causes.
+    if (open === undefined) return Math.max(lastEndMs, next?.sinceMs ?? atMs);
+    this.#open.delete(kind);
+    const isTransition = next !== null || lastEndMs === open.fromMs;
+    if (isTransition && atMs - open.fromMs < PARTIAL_MAX_MS) return open.fromMs;
+    this.#ended.push({ ...open, kind, toMs: atMs });
+    return atMs;
   }
 
   /** All spans in the order of their starts. Those that are still open end at `endMs`. */
@@ -56,11 +66,13 @@ export class FaultSpans {
 function faultOf(kind: FaultKind, { report, links }: ClusterState): Fault | null {
   const nodes = report.nodes.filter(({ id }) => report.members.some((member) => member.id === id));
   if (kind === "partition") {
-    const label = describeCuts(
+    if (report.cuts.length === 0) return null;
+    const cuts = describeCuts(
       nodes.map(({ id }) => id),
       report.cuts,
     );
-    return report.cuts.length === 0 ? null : { label, text: `partition: ${label}` };
+    const cutOff = nodes.filter(({ health }) => health === "minority").map(({ id }) => id);
+    return { label: cutOff.length === 0 ? cuts : cutOff.join(" "), text: `partition: ${cuts}` };
   }
   if (kind === "down" || kind === "no reply") {
     const verdicts = kind === "down" ? ["refused"] : ["silent", "unreachable"];
@@ -69,7 +81,9 @@ function faultOf(kind: FaultKind, { report, links }: ClusterState): Fault | null
     );
     const label = missing.map(({ id }) => id).join(" ");
     const what = kind === "down" ? "down" : "no reply (paused, stuck or unreachable)";
-    return label === "" ? null : { label, text: `${what}: ${label}` };
+    const lostMs = missing.flatMap(({ address }) => links.get(address)?.lostAtMs ?? []);
+    const since = lostMs.length === 0 ? {} : { sinceMs: Math.max(...lostMs) };
+    return label === "" ? null : { label, text: `${what}: ${label}`, ...since };
   }
   const injected = nodes.flatMap((node) =>
     (statusOf(node)?.aimedFaults ?? [])

@@ -44,7 +44,7 @@ export async function summarize(
   recording: AsyncIterable<Recorded>,
   chosenMs: readonly number[],
 ): Promise<RunSummary> {
-  const stints = new Set<Stint>();
+  const stints = new Map<Stint, Stint>();
   const elections: RunSummary["elections"][number][] = [];
   const faults = new FaultSpans();
   const samples: Sample[] = [];
@@ -56,7 +56,9 @@ export async function summarize(
     const { timeline, report } = now.cluster;
     const sinceMs = now.atMs - now.startMs;
     if (timeline.stints !== before.timeline.stints) {
-      for (const stint of timeline.stints) stints.add(stint);
+      for (const stint of timeline.stints) {
+        if (!stints.has(stint)) stints.set(stint, backdated(stint, now));
+      }
     }
     if (now.cluster.samples !== before.samples) samples.push(sampleOf(now));
     if (report !== before.report) faults.observe(now.cluster, now.atMs);
@@ -75,7 +77,7 @@ export async function summarize(
   return finished(
     last,
     {
-      stints: [...stints],
+      stints: [...stints.values()],
       faults: faults.until(last?.atMs ?? 0),
       elections: inTermOrder(elections),
       samples,
@@ -83,6 +85,14 @@ export async function summarize(
     },
     chosenMs,
   );
+}
+
+/** A node stopped replying when it was last heard from, not when its silence was noticed. */
+function backdated(stint: Stint, { cluster }: Recorded): Stint {
+  const lostAtMs = [...cluster.links.values()].find(({ nodeId }) => nodeId === stint.id)?.lostAtMs;
+  const previous = cluster.timeline.stints.findLast((one) => one.id === stint.id && one !== stint);
+  const wasReplying = previous !== undefined && previous.term !== null;
+  return wasReplying && stint.term === null ? { ...stint, atMs: lostAtMs ?? stint.atMs } : stint;
 }
 
 /** An election cannot have happened later than one of a higher term. */
