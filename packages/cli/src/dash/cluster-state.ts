@@ -1,3 +1,4 @@
+import type { NodeId } from "@quorate/wire";
 import type { ClusterReport } from "../cluster/report-types.ts";
 import type { FeedLine } from "./event-feed.ts";
 import type { LocalNode } from "./local-actions.ts";
@@ -23,6 +24,8 @@ export interface ClusterState {
   readonly undecided: number;
   /** When a leader was last seen; initially the dashboard's start time. */
   readonly leaderSeenMs: number;
+  /** The nodes that the current partition has left without a majority at any time. */
+  readonly cutOff: readonly NodeId[];
   readonly noLeaderNoted: boolean;
   /** Whether there was a quorum at the last evaluation; null before the first. */
   readonly quorumNoted: boolean | null;

@@ -78,16 +78,19 @@ function undecidedIn(links: ClusterState["links"], { members, nodes }: ClusterRe
  * Nodes report their cut links one at a time, so only the start and end of a partition are noted.
  */
 function noteCuts(state: ClusterState, before: ClusterState, atMs: number): ClusterState {
+  if (state.report === before.report) return state;
   const isCut = state.report.cuts.length > 0;
-  if (isCut === before.report.cuts.length > 0) return state;
+  const minority = state.report.nodes
+    .filter(({ health }) => health === "minority")
+    .map(({ id }) => id);
+  const cutOff = isCut ? [...new Set([...before.cutOff, ...minority])] : [];
+  if (isCut === before.report.cuts.length > 0) return { ...state, cutOff };
   const text = isCut ? "was partitioned by an injected fault" : "is no longer partitioned";
   const line: FeedNote = { subject: null, severity: isCut ? "warning" : "good", text };
   // The status that shows the end of a partition arrives after the events that it causes.
-  const establishes = before.report.nodes
-    .filter(({ health }) => health === "minority")
-    .map(({ id }) => OBSERVED.rejoined(id));
+  const establishes = before.cutOff.map(OBSERVED.rejoined);
   const origin = { node: null, clusterId: state.report.clusterId, establishes };
-  return { ...state, feed: appendNote(state.feed, line, atMs, origin) };
+  return { ...state, cutOff, feed: appendNote(state.feed, line, atMs, origin) };
 }
 
 function noteQuorum(state: ClusterState, atMs: number): ClusterState {

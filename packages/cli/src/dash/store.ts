@@ -54,6 +54,7 @@ export function emptyCluster(atMs: number): ClusterState {
     report: reportCluster([]),
     undecided: 0,
     leaderSeenMs: atMs,
+    cutOff: [],
     noLeaderNoted: false,
     quorumNoted: null,
   };

@@ -112,6 +112,24 @@ describe("events are in causal order", () => {
     assert.deepEqual(feedOf(cluster), ["n3 is down (connection refused)", "n1 lost n3"]);
   });
 
+  it("a partition ends before its nodes reconnect, though they report its end one by one", () => {
+    const cluster = new SyntheticCluster(THREE);
+    const cut = (peer: string) => ({ peer, direction: "to", dropRate: 1, delayMs: 0 }) as const;
+    cluster.report();
+    cluster.report(["n1"], { faults: [cut("n2"), cut("n3")] });
+    cluster.report(["n2", "n3"], { faults: [cut("n1")] });
+    cluster.pass(2_000);
+    cluster.report(["n1", "n2"]);
+    cluster.events("n2", [
+      eventOf(1, "found n1", { kind: "peerConnected", details: { peer: "n1" } }),
+    ]);
+    cluster.report(["n3"]);
+    assert.deepEqual(feedOf(cluster).slice(-2), [
+      "cluster is no longer partitioned",
+      "n2 found n1",
+    ]);
+  });
+
   it("a crash is not taken for the cause of a connection that was lost long before", () => {
     const cluster = new SyntheticCluster(THREE);
     cluster.report();
