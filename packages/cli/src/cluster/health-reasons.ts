@@ -127,7 +127,9 @@ function notFollowing(nodes: readonly NodeReport[], { leader }: Facts): string[]
   const lost = open.filter(isLost);
   const follows = late.length === 1 ? "follows" : "follow";
   const isGone = late.every(({ leaderId }) =>
-    nodes.every(({ id, health }) => id !== leaderId || health === "down" || health === "lost data"),
+    nodes.every(
+      ({ id, health }) => id !== leaderId || (health !== "unreachable" && health !== "silent"),
+    ),
   );
   const missingLeader = isGone ? "a leader that is gone" : "a leader that does not reply";
   const whom = leader === null ? missingLeader : `a leader other than ${leader.id}`;

@@ -152,8 +152,7 @@ export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> }
   },
   "tick-ms": {
     placeholder: "MS",
-    description:
-      "tick length; heartbeat-ms and election-timeout-ms are multiples of it (default 10)",
+    description: "must divide heartbeat-ms and election-timeout-ms (default 10)",
     parse: wholeNumber("milliseconds", 1, 1000),
   },
   "heartbeat-ms": {

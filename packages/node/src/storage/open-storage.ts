@@ -1,4 +1,6 @@
+import { randomInt } from "node:crypto";
 import { join, resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 
 import { decodeKeptEntries, markLasting } from "@quorate/wire";
@@ -8,7 +10,7 @@ import type { SnapshotPoint } from "../raft/index.ts";
 import { removeUnfinishedBootstraps } from "./directory/bootstrap-directory.ts";
 import { checkDirectory } from "./directory/check-directory.ts";
 import type { DirectoryListener } from "./directory-listener.ts";
-import { DirectoryLock, lockedError } from "./directory/directory-lock.ts";
+import { DirectoryLock, lockedError, readLock } from "./directory/directory-lock.ts";
 import { findSnapshots } from "./snapshot/find-snapshots.ts";
 import { OpeningSnapshot } from "./snapshot/opening-snapshot.ts";
 import { DATABASE_FILE, SNAPSHOTS_FOLDER } from "./log/schema.ts";
@@ -21,6 +23,9 @@ import type {
   StorageReport,
   StorageThreadOptions,
 } from "./thread/thread-messages.ts";
+
+const LOCK_ATTEMPTS = 3;
+const LOCK_RETRY_MAX_MS = 50;
 
 export interface OpenStorageOptions {
   readonly directory: string;
@@ -50,6 +55,21 @@ export async function openStorage(options: OpenStorageOptions): Promise<SqliteSt
   const directory = resolve(options.directory);
   checkDirectory(directory);
   removeUnfinishedBootstraps(directory);
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await openOnce(directory, options);
+    } catch (error) {
+      if (!(error instanceof StorageError && error.code === "locked")) throw error;
+      // Two simultaneous openings can each hold the read lock that keeps the other out. Both lose,
+      // and then neither announces itself.
+      const isLast = attempt === LOCK_ATTEMPTS || (await readLock(directory)).kind !== "free";
+      if (isLast) throw await lockedError(directory);
+      await sleep(randomInt(LOCK_RETRY_MAX_MS));
+    }
+  }
+}
+
+async function openOnce(directory: string, options: OpenStorageOptions): Promise<SqliteStorage> {
   const memory = channelMemory();
   const worker = startThread(memory, {
     databasePath: join(directory, DATABASE_FILE),
@@ -63,8 +83,7 @@ export async function openStorage(options: OpenStorageOptions): Promise<SqliteSt
     return new SqliteStorage({ worker, memory }, opened, lock, options.onFailure);
   } catch (error) {
     await worker.terminate();
-    const isLocked = error instanceof StorageError && error.code === "locked";
-    throw isLocked ? await lockedError(directory) : error;
+    throw error;
   }
 }
 
