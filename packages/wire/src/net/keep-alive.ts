@@ -8,6 +8,9 @@ export interface KeepAliveOptions {
   readonly silenceMs: number;
 }
 
+/** A round trip of more than twice the previous one, plus this margin, is measured again. */
+const JUMP_MARGIN_MS = 10;
+
 /** What a {@link KeepAlive} needs from its connection. */
 export interface KeepAliveLine {
   /** Sends a Ping, and returns its nonce. Nonces increase. */
@@ -35,6 +38,8 @@ export class KeepAlive {
   #blockedSince: number | null = null;
   #nonce = 0;
   #pingSentAt: number | null = null;
+  /** Whether the outstanding Ping repeats a measurement that jumped. */
+  #isConfirming = false;
   #stopped = false;
 
   constructor(options: KeepAliveOptions, stack: NetworkStack, line: KeepAliveLine) {
@@ -73,12 +78,19 @@ export class KeepAlive {
   /** Pongs come in order, so the reply to a later Ping of the connection stands in for a lost one. */
   pongReceived(nonce: number): void {
     if (this.#pingSentAt === null || nonce < this.#nonce) return;
-    this.roundTripMs = this.#stack.nowMs() - this.#pingSentAt;
+    const sampleMs = this.#stack.nowMs() - this.#pingSentAt;
     this.#pingSentAt = null;
+    const expectedMaxMs =
+      this.roundTripMs === null ? this.#options.intervalMs : 2 * this.roundTripMs + JUMP_MARGIN_MS;
+    // A Pong that waited for a cut or a pause to end measures the outage, not the link.
+    this.#isConfirming = !this.#isConfirming && sampleMs > expectedMaxMs;
+    if (this.#isConfirming) this.#ping();
+    else this.roundTripMs = sampleMs;
   }
 
   /** Pings at once after a cut has healed, because the outstanding Ping may have been lost. */
   renew(): void {
+    this.#isConfirming = false;
     this.#pingSentAt = null;
     this.#ping();
   }

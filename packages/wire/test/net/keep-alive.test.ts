@@ -8,15 +8,23 @@ class Scene {
   readonly time = new ManualTime();
   isBlocked = false;
   overdueCount = 0;
+  pingCount = 0;
   readonly keepAlive: KeepAlive = new KeepAlive(
     { intervalMs: 100, silenceMs: 1000 },
     { ...this.time.stack, soon: (fn) => this.time.stack.after(0, fn) },
     {
-      ping: () => 1,
+      ping: () => (this.pingCount += 1),
       isBlocked: () => this.isBlocked,
       onOverdue: () => (this.overdueCount += 1),
     },
   );
+
+  /** Replies to the latest Ping after `delayMs`, and returns the reported round-trip time. */
+  replyAfter(delayMs: number): number | null {
+    this.pass(delayMs, () => this.keepAlive.heard());
+    this.keepAlive.pongReceived(this.pingCount);
+    return this.keepAlive.roundTripMs;
+  }
 
   /** Lets time pass in which `happens` happens every 50 ms. */
   pass(durationMs: number, happens: () => void): void {
@@ -63,4 +71,19 @@ test("KeepAlive: time in which this process stood still counts against nobody", 
   assert.equal(scene.overdueCount, 0);
   scene.time.pass(700);
   assert.ok(scene.overdueCount > 0);
+});
+
+test("KeepAlive: a Pong that waited out a cut is not reported, and a new Ping follows at once", () => {
+  const scene = new Scene();
+  assert.equal(scene.replyAfter(0), 0);
+  assert.equal(scene.replyAfter(3000), 0);
+  assert.equal(scene.pingCount, 3);
+  assert.equal(scene.replyAfter(50), 50);
+});
+
+test("KeepAlive: a link that has become slow is reported by the second measurement", () => {
+  const scene = new Scene();
+  assert.equal(scene.replyAfter(0), 0);
+  assert.equal(scene.replyAfter(500), 0);
+  assert.equal(scene.replyAfter(400), 400);
 });
