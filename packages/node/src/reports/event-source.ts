@@ -268,13 +268,14 @@ export class EventSource implements DriverObserver {
     if (was === is) return;
     if (was !== null) {
       const stillLeads = after.role === "leader";
-      const text = stillLeads
+      // A transfer ends the term. A leader may also step down within it, or for another candidate.
+      const successor = after.leaderId ?? after.votedFor ?? was;
+      const moved = after.currentTerm > before.currentTerm && successor === was;
+      const failure = stillLeads
         ? `aborted the leadership transfer to ${was}`
-        : `transferred leadership to ${was}`;
-      this.#emit("transferEnded", stillLeads ? "warning" : "good", text, {
-        target: was,
-        moved: !stillLeads,
-      });
+        : `stepped down before the leadership transfer to ${was} completed`;
+      const text = moved ? `transferred leadership to ${was}` : failure;
+      this.#emit("transferEnded", moved ? "good" : "warning", text, { target: was, moved });
     }
     if (is !== null) {
       this.#emit("transferStarted", "info", `started transferring leadership to ${is}`, {

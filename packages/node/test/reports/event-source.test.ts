@@ -197,6 +197,21 @@ test("events: a transfer is told at its beginning and with its end (Diss. §3.10
   );
 });
 
+test("events: a leader that steps down for another reason has not transferred leadership", () => {
+  const endOf = (changes: Partial<RaftView>) => {
+    const scene = new Scene();
+    scene.view = { ...FOLLOWER, role: "leader", leaderId: "n1", transferTarget: "n2" };
+    scene.step({ transferTarget: null, role: "follower", leaderId: null, ...changes });
+    const ended = scene.told.find(({ kind }) => kind === "transferEnded");
+    return [ended?.severity, ended?.text, ended?.details["moved"]];
+  };
+  const failed = ["warning", "stepped down before the leadership transfer to n2 completed", false];
+  assert.deepEqual(endOf({}), failed);
+  assert.deepEqual(endOf({ currentTerm: 8, leaderId: "n3" }), failed);
+  assert.deepEqual(endOf({ currentTerm: 8, votedFor: "n3" }), failed);
+  assert.equal(endOf({ currentTerm: 8, votedFor: "n2" })[2], true);
+});
+
 test("events: members are told with their entry, and who was promoted (§6)", () => {
   const scene = new Scene();
   const { voters } = FOLLOWER.configuration;
