@@ -2,6 +2,7 @@ import { useInput, usePaste, useStdin, useStdout, useWindowSize } from "ink";
 import {
   createElement,
   type ReactElement,
+  useCallback,
   useEffect,
   useLayoutEffect,
   useRef,
@@ -9,6 +10,7 @@ import {
 } from "react";
 import type { Dashboard } from "./dashboard.ts";
 import type { FrameScheduler } from "./frame-scheduler.ts";
+import { useJobControl } from "./job-control.ts";
 import { mouseTargets } from "./mouse.ts";
 import { repaint, type Screen } from "./repaint.ts";
 import { type DrawingStyle, frameLines } from "./screens/frame.ts";
@@ -18,6 +20,7 @@ export interface AppProps {
   readonly scheduler: FrameScheduler;
   readonly style: DrawingStyle;
   readonly hasKeys: boolean;
+  readonly hasMouse: boolean;
   readonly onFrame: (frame: number) => void;
 }
 
@@ -26,7 +29,7 @@ export interface AppProps {
  * directly: Ink would parse the colours of every cell again, at several times the cost of a frame.
  */
 export function App(props: AppProps): ReactElement | null {
-  const { dashboard, scheduler, style, hasKeys, onFrame } = props;
+  const { dashboard, scheduler, style, hasKeys, hasMouse, onFrame } = props;
   useSyncExternalStore(scheduler.subscribe, scheduler.frame);
   const size = useWindowSize();
   const frames = useRef(0);
@@ -51,21 +54,28 @@ export function App(props: AppProps): ReactElement | null {
     stdout.on("resize", forget);
     return () => void stdout.off("resize", forget);
   }, [stdout]);
-  return hasKeys ? createElement(Keys, { dashboard, lines }) : null;
+  const repaintAll = useCallback(() => {
+    shown.current = null;
+    scheduler.request();
+  }, [scheduler]);
+  const suspend = useJobControl(hasMouse, repaintAll);
+  return hasKeys ? createElement(Keys, { dashboard, lines, suspend }) : null;
 }
 
 /** Listens to the keyboard; only mounted on a terminal, where raw mode works. */
 function Keys({
   dashboard,
   lines,
+  suspend,
 }: {
   readonly dashboard: Dashboard;
   readonly lines: readonly string[];
+  readonly suspend: () => void;
 }): null {
   const { stdin } = useStdin();
   const drawn = useRef(lines);
   drawn.current = lines;
-  useInput((input, key) => dashboard.press(input, key));
+  useInput((input, key) => (key.ctrl && input === "z" ? suspend() : dashboard.press(input, key)));
   usePaste((text) => dashboard.paste(text));
   useEffect(() => {
     // Ink ignores mouse reports, but this listener receives the same input.

@@ -27,10 +27,10 @@ export interface InkScreenOptions {
  * @throws any error that a component throws.
  */
 export async function drawWithInk(options: InkScreenOptions): Promise<void> {
-  const { dashboard, style, hasKeys, stdin, stdout, stderr, onFrame } = options;
+  const { dashboard, style, hasKeys, hasMouse, stdin, stdout, stderr, onFrame } = options;
   const scheduler = new FrameScheduler(options.framesPerSecond);
   const stopListening = dashboard.onChange(() => scheduler.request());
-  const app = createElement(App, { dashboard, scheduler, style, hasKeys, onFrame });
+  const app = createElement(App, { dashboard, scheduler, style, hasKeys, hasMouse, onFrame });
   const screen = render(app, {
     stdin,
     stdout,
@@ -42,9 +42,9 @@ export async function drawWithInk(options: InkScreenOptions): Promise<void> {
     exitOnCtrlC: false,
   });
   const releaseMouse = (): void => {
-    if (options.hasMouse) stdout.write(MOUSE_OFF);
+    if (hasMouse) stdout.write(MOUSE_OFF);
   };
-  if (options.hasMouse) stdout.write(MOUSE_ON);
+  if (hasMouse) stdout.write(MOUSE_ON);
   process.once("exit", releaseMouse);
   try {
     const gone = screen.waitUntilExit();

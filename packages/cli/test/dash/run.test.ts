@@ -166,6 +166,39 @@ describe("dash: on a terminal", () => {
     assert.equal(terminal.isCursorShown, true);
   });
 
+  for (const [how, pid] of [
+    ["SIGTSTP", process.pid],
+    ["Ctrl-Z", 0],
+  ] as const) {
+    it(`${how} restores the terminal before it stops, and repaints afterwards`, async (t) => {
+      const { terminal } = await start(t, { options: { mouse: true } });
+      await terminal.shows(/3\/3 up/u);
+      const modes = () => [terminal.isAlternate, terminal.hasMouse, !terminal.isCursorShown];
+      const stopped = Promise.withResolvers<unknown[]>();
+      t.mock.method(process, "kill", (...signal: unknown[]) => {
+        terminal.afterOutput(() => stopped.resolve([...signal, ...modes()]));
+        return true;
+      });
+      if (how === "SIGTSTP") process.emit("SIGTSTP");
+      else terminal.press("\u001A");
+      assert.deepEqual(await stopped.promise, [pid, "SIGTSTP", false, false, false]);
+      await terminal.shows(/─ Nodes[^]*q quit/u);
+      assert.deepEqual(modes(), [true, true, true]);
+      terminal.press("jj");
+      await terminal.shows(/▸ n3/u);
+    });
+  }
+
+  it("SIGCONT repaints what the shell wrote over", async (t) => {
+    const { terminal } = await start(t);
+    await terminal.shows(/3\/3 up/u);
+    terminal.stdout.write("\u001B[2J$ fg");
+    await terminal.settled();
+    process.emit("SIGCONT");
+    await terminal.shows(/─ Nodes[^]*q quit/u);
+    assert.doesNotMatch(terminal.text(), /\$ fg/u);
+  });
+
   it("deltas, events and gaps appear as they come", async (t) => {
     const { terminal, nodes } = await start(t);
     await terminal.shows(/LEADER/u);

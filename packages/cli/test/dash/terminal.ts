@@ -48,6 +48,10 @@ export class MemoryTerminal {
     return !(this.#screen as unknown as CoreTerminal)._core.coreService.isCursorHidden;
   }
 
+  get hasMouse(): boolean {
+    return this.#screen.modes.mouseTrackingMode !== "none";
+  }
+
   /** The lines on the screen, without what is blank at their ends. */
   lines(): readonly string[] {
     const buffer = this.#screen.buffer.active;
@@ -64,6 +68,11 @@ export class MemoryTerminal {
   /** Resolves when all that was written is on the screen. */
   settled(): Promise<void> {
     return new Promise((resolve) => this.#screen.write("", resolve));
+  }
+
+  /** Calls `look` when the screen shows what was written so far, and nothing later. */
+  afterOutput(look: () => void): void {
+    this.#screen.write("", look);
   }
 
   press(keys: string): void {
