@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { NodeStatus } from "@quorate/wire";
+import { selectView } from "../../src/dash/select.ts";
+import { logPanel } from "../../src/dash/widgets/log-panel.ts";
+import { nodeTable } from "../../src/dash/widgets/node-table.ts";
+import { createPaint } from "../../src/dash/widgets/paint.ts";
+import { SyntheticCluster } from "./synthetic.ts";
+
+/** The leader's line in the log panel and in the node table, when n1 has three more entries. */
+function leaderLines(follower: Partial<NodeStatus>): string[] {
+  const cluster = new SyntheticCluster(["n1", "n2", "n3"]);
+  cluster.report();
+  cluster.report(["n1"], { lastLogIndex: 1050, ...follower });
+  const view = selectView(cluster.state, cluster.atMs);
+  const shown = { rows: view.rows, selectedId: null };
+  const paint = createPaint("none");
+  return [
+    logPanel(view, shown, 100, paint),
+    nodeTable(view, shown, { columns: 100, hasLog: true }, paint),
+  ].map((lines) => lines.find((line) => /^\W+n2 /u.test(line)) ?? "");
+}
+
+test("log strip: a leader has the entries of its term that a follower reported first", () => {
+  const lines = leaderLines({ commitIndex: 1048, logTail: [{ term: 7, count: 19 }] });
+  for (const line of lines) assert.match(line, /777⁷⁷(?![⁷·])/u);
+});
+
+test("log strip: a leader does lack a follower's surplus entries of an earlier term", () => {
+  const lines = leaderLines({
+    commitIndex: 1000,
+    lastLogTerm: 6,
+    logTail: [{ term: 6, count: 52 }],
+  });
+  for (const line of lines) assert.match(line, /7⁷⁷···/u);
+});
