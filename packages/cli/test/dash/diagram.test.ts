@@ -3,8 +3,11 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { stripVTControlCharacters } from "node:util";
 import fc from "fast-check";
+import { Canvas } from "../../src/dash/diagram/canvas.ts";
 import { diagramLines } from "../../src/dash/diagram/draw.ts";
 import { layOut } from "../../src/dash/diagram/layout.ts";
+import { labelLinks } from "../../src/dash/diagram/links.ts";
+import { pathBetween } from "../../src/dash/diagram/path.ts";
 import type { Scene } from "../../src/dash/diagram/scene.ts";
 import { widthOf } from "../../src/dash/format.ts";
 import { toAscii } from "../../src/dash/widgets/ascii.ts";
@@ -35,6 +38,19 @@ describe("diagram: golden pictures", () => {
       const path = join(import.meta.dirname, "diagrams", `${name}.txt`);
       t.assert.fileSnapshot(text, path, { serializers: [String] });
     });
+  }
+});
+
+it("diagram: a label never takes the place of an arrowhead", () => {
+  const [towards] = sceneOf(3).nodes;
+  assert.ok(towards !== undefined);
+  for (let gap = 1; gap < 20; gap++) {
+    const left = { x: 0, y: 0, width: 4, height: 1 };
+    const path = pathBetween({ ...left, x: 4 + gap }, left);
+    const canvas = new Canvas(30, 1);
+    const labels = ["20/s 0.4ms", "20/s"];
+    labelLinks(canvas, [{ path, towards, labels, rank: 1, stroke: "solid", tone: "good" }]);
+    assert.match(canvas.lines(createPaint("none")).join(""), /◄/u, `a gap of ${gap}`);
   }
 });
 

@@ -73,8 +73,9 @@ export function drawLinks(canvas: Canvas, scene: Scene, layout: Layout): Line[] 
 export function labelLinks(canvas: Canvas, lines: readonly Line[]): void {
   for (const { path, labels, tone, towards, rank } of lines.toReversed()) {
     const spots = [...spotsOn(path), ...(rank >= RANKS.weak ? spotsBeside(path) : [])];
-    label(canvas, spots, labels, tone);
+    // The arrowhead comes first, or a label could take its cell.
     if (towards !== undefined) mark(canvas, cellAlong(path, 1), arrowOf(path), tone);
+    label(canvas, spots, labels, tone);
   }
 }
 
