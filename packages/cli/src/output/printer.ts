@@ -129,6 +129,18 @@ export class Printer {
     }
   }
 
+  /** Like {@link progress}, but erases the text when `work` ends. */
+  async progressDuring<T>(text: string, work: () => Promise<T>): Promise<T> {
+    const { stderr, quiet } = this.#options;
+    if (stderr.isTTY !== true || quiet) return work();
+    stderr.write(`  ${this.paintError("dim", terminalSafe(text, this.paintError))}`);
+    try {
+      return await work();
+    } finally {
+      stderr.write(`\r  ${" ".repeat(text.length)}\r`);
+    }
+  }
+
   /** Prints debugging detail to stderr, only with `-v`. */
   trace(text: string): void {
     if (this.#options.verbose) {

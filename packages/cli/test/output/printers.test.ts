@@ -201,3 +201,9 @@ test("logs: a record becomes time, level, message and fields; anything else stay
   assert.equal(formatLogLine("    at main.ts:3:7"), "    at main.ts:3:7");
   assert.equal(formatLogLine("42"), "42");
 });
+
+test("progressDuring erases its text when the work ends, even by failing", async () => {
+  const { printer, stderr } = printerOn(true, "simple");
+  await assert.rejects(printer.progressDuring("reading", () => Promise.reject(new Error("no"))));
+  assert.match(stderr.text, /^[^\n]*reading[^\n]*\r {9}\r$/u);
+});

@@ -185,11 +185,9 @@ async function optionsOf(
       try: ["quorate dash --replay run.jsonl --at 40s"],
     });
   }
-  context.printer.progress("reading the recording");
-  const replay = await loadReplay(
-    await openInput(context, file),
-    file,
-    at ?? (base.once ? Infinity : 0),
+  const input = await openInput(context, file);
+  const replay = await context.printer.progressDuring("reading the recording", () =>
+    loadReplay(input, file, at ?? (base.once ? Infinity : 0)),
   );
   return { ...base, replay, clusterName: replay.clusterName };
 }
