@@ -174,3 +174,12 @@ test("why alone names the most serious problem", () => {
   );
   assert.match(answer({ n1: slow, n2: { role: "follower" } }), /^true There is no leader/u);
 });
+
+test("why alone does not call a cluster slow because of past elections", () => {
+  const evidence = evidenceOf();
+  const won = [4, 5, 6, 7].map((term) =>
+    eventOf(term, "leads", { kind: "electionWon", term, details: { term } }),
+  );
+  evidence.events.set("n2", won);
+  assert.match(diagnose(evidence, NOON).verdict, /^The cluster works now, after several recent/u);
+});

@@ -10,8 +10,7 @@ export function diagnose(evidence: Evidence, nowMs: number): Answer {
   const slow = whySlow(evidence, nowMs);
   if (health === "healthy") {
     const state = `${leader?.id} leads term ${term}, and ${up} of ${size} voters are up`;
-    const opening = slow.isSo ? "The cluster works, but slowly" : "Nothing is wrong";
-    return { ...slow, verdict: `${opening}: ${state}. ${slow.verdict}` };
+    return { ...slow, verdict: `${openingOf(slow)}: ${state}. ${slow.verdict}` };
   }
   // Some problems, such as a lagging follower, do not answer any of the questions.
   const unexplained = reasons.map((text): Cause => ({
@@ -25,4 +24,12 @@ export function diagnose(evidence: Evidence, nowMs: number): Answer {
     causes: slow.causes.length > 0 ? slow.causes : unexplained,
     facts: slow.facts,
   };
+}
+
+function openingOf({ isSo, causes }: Answer): string {
+  if (!isSo) return "Nothing is wrong";
+  // Past elections do not slow down the writes of now.
+  return causes.every(({ code }) => code === "elections")
+    ? "The cluster works now, after several recent elections"
+    : "The cluster works, but slowly";
 }
