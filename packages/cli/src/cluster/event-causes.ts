@@ -19,6 +19,7 @@ export interface CausalLinks {
 export const OBSERVED = {
   down: (id: NodeId): string => `down ${id}`,
   rejoined: (id: NodeId): string => `rejoined ${id}`,
+  rebuilt: "rebuilt",
 } as const;
 
 /** The links of an event of `node`. A missing detail, as from an older release, matches nothing. */
@@ -130,7 +131,7 @@ function processLinks(node: NodeId, { kind, details }: NodeEvent): CausalLinks {
   const peer = String(details["peer"]);
   switch (kind) {
     case "started":
-      return { establishes: [`started ${node}`] };
+      return { establishes: [`started ${node}`], mayFollow: [OBSERVED.rebuilt] };
     case "stopping":
       return { establishes: [OBSERVED.down(node)] };
     case "peerConnected":

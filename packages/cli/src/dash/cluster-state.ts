@@ -1,4 +1,4 @@
-import type { NodeId } from "@quorate/wire";
+import type { Incarnation, NodeId } from "@quorate/wire";
 import type { ClusterReport } from "../cluster/report-types.ts";
 import type { FeedLine } from "./event-feed.ts";
 import type { LocalNode } from "./local-actions.ts";
@@ -26,6 +26,10 @@ export interface ClusterState {
   readonly leaderSeenMs: number;
   /** The nodes that the current partition has left without a majority at any time. */
   readonly cutOff: readonly NodeId[];
+  /** Increases whenever the cluster's history is forgotten, because it may have been rebuilt. */
+  readonly generation: number;
+  /** The voters' incarnations in the forgotten history, until a rebuild is confirmed or ruled out. */
+  readonly formerVoters: ReadonlyMap<NodeId, Incarnation | null> | null;
   readonly noLeaderNoted: boolean;
   /** Whether there was a quorum at the last evaluation; null before the first. */
   readonly quorumNoted: boolean | null;

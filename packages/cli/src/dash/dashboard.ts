@@ -86,7 +86,9 @@ export class Dashboard {
 
   dispatch(input: DashInput): void {
     const atMs = this.#options.nowMs();
+    const { generation } = this.#cluster;
     this.#cluster = reduce(this.#cluster, input, atMs);
+    if (this.#cluster.generation !== generation) this.player.forget();
     this.#history.offer({ atMs, cluster: this.#cluster });
     this.#changed();
   }

@@ -24,7 +24,7 @@ export function evaluateHealth(
     : before.report;
   const undecided = undecidedIn(changed.links, report);
   const timeline =
-    report === before.report ? before.timeline : extendTimeline(before.timeline, report, atMs);
+    report === before.report ? changed.timeline : extendTimeline(changed.timeline, report, atMs);
   const next = noteQuorum(
     noteCuts({ ...changed, report, undecided, timeline }, before, atMs),
     atMs,

@@ -12,8 +12,9 @@ export interface ObservedState {
 }
 
 /** The input of the health report: one observation per watched address or local process. */
-export function observationsOf({ links, local, localAtMs }: ObservedState): NodeObservation[] {
-  const watched = [...links.values()].map((link) => {
+export function observationsOf(state: ObservedState): NodeObservation[] {
+  const { links, local, localAtMs } = state;
+  const watched = shownLinks(state).map((link) => {
     const node = local.find(({ address }) => address === link.address);
     const id = node?.id ?? link.nodeId ?? link.address;
     // A node that has sent something since the last poll is running, whatever the poll found.
@@ -29,6 +30,31 @@ export function observationsOf({ links, local, localAtMs }: ObservedState): Node
       observeNode({ ...node, local: processOf(node, false) }, NOT_ASKED, node.starting ?? null),
     ),
   ];
+}
+
+/** The links, except those to former members that neither reply nor have a local process. */
+export function shownLinks({ links, local }: ObservedState): NodeLink[] {
+  const all = [...links.values()];
+  return all.filter(
+    (link) =>
+      link.verdict === "live" ||
+      local.some(({ address, state }) => address === link.address && state !== "stopped") ||
+      !isFormerMember(link, all),
+  );
+}
+
+/** Judges by the last statuses, so that a former member stays hidden while the cluster is down. */
+function isFormerMember(link: NodeLink, all: readonly NodeLink[]): boolean {
+  const statuses = all
+    .flatMap(({ status }) => (status === null || status.members.length === 0 ? [] : [status]))
+    .filter(({ clusterId }) => clusterId === (link.status?.clusterId ?? clusterId))
+    .toSorted((a, b) => b.lastLogTerm - a.lastLogTerm || b.lastLogIndex - a.lastLogIndex);
+  // The cluster of a node that has not replied is unknown, so any status may list it.
+  const sources = link.status === null ? statuses : statuses.slice(0, 1);
+  const members = sources.flatMap((status) => status.members);
+  return (
+    link.nodeId !== null && members.length > 0 && members.every(({ id }) => id !== link.nodeId)
+  );
 }
 
 const NOT_ASKED: NodeAnswer = { kind: "unreachable", detail: "no reply yet" };

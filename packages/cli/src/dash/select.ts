@@ -6,6 +6,7 @@ import type { FeedLine } from "./event-feed.ts";
 import { lastWitness } from "./link-wording.ts";
 import type { LocalNode } from "./local-actions.ts";
 import type { NodeLink } from "./node-link.ts";
+import { shownLinks } from "./observations.ts";
 import { hasAnyStatus } from "./evaluate-health.ts";
 import type { ClusterState } from "./cluster-state.ts";
 import type { Timeline } from "./timeline.ts";
@@ -96,7 +97,7 @@ export interface ClusterView {
 /** Derives the view of `state` at `nowMs`. Pure. */
 export function selectView(state: ClusterState, nowMs: number): ClusterView {
   const { report } = state;
-  const links = [...state.links.values()];
+  const links = shownLinks(state);
   const leader = report.leader === null ? null : statusOf(report.leader);
   return {
     nowMs,
@@ -125,7 +126,7 @@ function isConnecting(links: readonly NodeLink[]): boolean {
 /** The reported health, or `connecting` until the nodes have had time to reply. */
 function healthOf(state: ClusterState): Health {
   const { report, undecided, quorumNoted } = state;
-  const links = [...state.links.values()];
+  const links = shownLinks(state);
   const isOpen =
     report.health === "unreachable"
       ? (links.length === 0 || isConnecting(links)) && !hasAnyStatus(state)
@@ -257,11 +258,9 @@ function noteOf(state: ClusterState, link: NodeLink, nowMs: number): string | nu
 /** Ten seconds of samples. */
 const RECENT_SAMPLES = 20;
 
-function scaleOf({ links, samples, timeline }: ClusterState, leader: NodeStatus | null): LogScale {
-  const lastIndex = Math.max(
-    0,
-    ...Array.from(links.values(), (link) => link.status?.lastLogIndex ?? 0),
-  );
+function scaleOf(state: ClusterState, leader: NodeStatus | null): LogScale {
+  const { samples, timeline } = state;
+  const lastIndex = Math.max(0, ...shownLinks(state).map((link) => link.status?.lastLogIndex ?? 0));
   const earlier = samples.slice(-RECENT_SAMPLES).find((sample) => sample.lastIndex > 0);
   return {
     lastIndex,

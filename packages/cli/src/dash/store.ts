@@ -3,6 +3,7 @@ import {
   appendNodeEvents,
   appendNote,
   type FeedNote,
+  insertNote,
   insertPastEvents,
   type Reporter,
 } from "./event-feed.ts";
@@ -13,6 +14,7 @@ import type { LocalNode } from "./local-actions.ts";
 import type { LinkProblem, LinkVerdict, NodeLink } from "./node-link.ts";
 import type { ClusterState } from "./cluster-state.ts";
 import { evaluateHealth } from "./evaluate-health.ts";
+import { forgetIfRebuilt, noteRebuild } from "./rebuild.ts";
 import { EMPTY_TIMELINE } from "./timeline.ts";
 import { addSample } from "./traffic.ts";
 
@@ -55,6 +57,8 @@ export function emptyCluster(atMs: number): ClusterState {
     undecided: 0,
     leaderSeenMs: atMs,
     cutOff: [],
+    generation: 0,
+    formerVoters: null,
     noLeaderNoted: false,
     quorumNoted: null,
   };
@@ -121,13 +125,12 @@ function applyReport(
   switch (report.kind) {
     case "ended":
       return endLink(state, link, report, atMs);
-    case "state":
-      return applyStatus(
-        noteForwarding(state, link, report, atMs),
-        { ...link, via: report.via },
-        report.status,
-        atMs,
-      );
+    case "state": {
+      const { status, via } = report;
+      const current = noteForwarding(forgetIfRebuilt(state, link, status), link, report, atMs);
+      const known = { ...(current.links.get(link.address) ?? link), via };
+      return noteRebuild(applyStatus(current, known, status, atMs), status, atMs);
+    }
     case "delta":
       return link.status === null
         ? state
@@ -168,8 +171,15 @@ function noteContact(
   const isSameNode = before.status?.nodeId === next.status?.nodeId;
   const restarted = isSameNode && before.status?.bootId !== next.status?.bootId;
   if (before.lostAtMs === null || !(restarted || isUnavailable(before.verdict))) return updated;
-  const text = returnText(updated.links, next, { lostAtMs: before.lostAtMs, restarted, atMs });
-  return note(updated, atMs, { subject: next.nodeId, severity: "good", text });
+  // A new process has been running since before the dashboard reconnected, and its events follow.
+  const { lostAtMs } = before;
+  const startedMs = atMs - heard.status.uptimeMs;
+  const backMs = restarted && startedMs > lostAtMs ? startedMs : atMs;
+  const text = returnText(updated.links, next, { lostAtMs, restarted, atMs: backMs });
+  const line: FeedNote = { subject: next.nodeId, severity: "good", text };
+  if (!restarted) return note(updated, atMs, line);
+  const feed = insertNote(updated.feed, line, reporterOf(next), { sinceMs: backMs, atMs });
+  return { ...updated, feed };
 }
 
 function noteForwarding(
@@ -252,14 +262,15 @@ function applyEvents(
   atMs: number,
 ): ClusterState {
   const unseen = events.filter(({ sequence }) => sequence > link.lastSequence);
+  const lastSequence = unseen.at(-1)?.sequence ?? link.lastSequence;
+  const heard = noteContact(state, link, { lastSequence }, atMs);
   const feed = (arePast ? insertPastEvents : appendNodeEvents)(
-    state.feed,
+    heard.feed,
     reporterOf(link),
     unseen,
     atMs,
   );
-  const lastSequence = unseen.at(-1)?.sequence ?? link.lastSequence;
-  return noteContact({ ...state, feed }, link, { lastSequence }, atMs);
+  return { ...heard, feed };
 }
 
 function advanceClock(state: ClusterState, atMs: number): ClusterState {

@@ -21,12 +21,13 @@ export interface Extent {
   readonly isReached?: (record: NodeRecord) => boolean;
 }
 
+/** In the past tense, because an episode is still shown after the node has returned. */
 const UNAVAILABLE: Readonly<Record<Exclude<LinkVerdict, "live">, string>> = {
-  connecting: "the dashboard has no connection to the node",
-  silent: "the node does not respond",
-  refused: "the node is down, and its trace was only in memory",
-  unreachable: "the node cannot be reached",
-  turnedAway: "the node rejects the dashboard's connection",
+  connecting: "the dashboard had no connection to the node",
+  silent: "the node did not respond",
+  refused: "the node was down when the traces were read",
+  unreachable: "the node could not be reached",
+  turnedAway: "the node rejected the dashboard's connection",
 };
 
 const INDIRECT = "the node cannot be reached directly from here";

@@ -23,15 +23,24 @@ export interface LiveEpisodesOptions extends TraceAccess {
   readonly isLab: boolean;
 }
 
+/** One reading of the traces for an election. */
+interface Capture {
+  readonly reign: Reign | undefined;
+  readonly atMs: number;
+  /** The addresses that were connected when it started. */
+  readonly reached: readonly string[];
+  readonly traces: Promise<Traces>;
+}
+
 /**
  * The episodes of a running cluster. It reads traces only after an election and on request, because
  * following them under load would cost more than the rest of the dashboard.
  */
 export class LiveEpisodes implements EpisodeSource {
   readonly #options: LiveEpisodesOptions;
-  readonly #shelf = new EpisodeShelf();
-  /** The last capture: what it was for, when it started and when the next may, and its result. */
-  #capture: { reign: Reign | undefined; atMs: number; traces: Promise<Traces> } | null = null;
+  #shelf = new EpisodeShelf();
+  #generation = 0;
+  #capture: Capture | null = null;
   #nextCaptureMs = 0;
 
   constructor(options: LiveEpisodesOptions) {
@@ -43,6 +52,7 @@ export class LiveEpisodes implements EpisodeSource {
    * took part are still running and a busy node of an older release still has its trace.
    */
   observe(): void {
+    this.#forgetOldHistory();
     const { reigns } = this.#options.cluster().timeline;
     const reign = reigns.at(-1);
     if (reigns.length < 2 || reign === undefined || reign.id === null) return;
@@ -52,7 +62,21 @@ export class LiveEpisodes implements EpisodeSource {
   }
 
   find(kind: Episode["kind"], atMs: number): Promise<Episode | string> {
+    this.#forgetOldHistory();
     return kind === "election" ? this.#findElection(atMs) : this.#findWrite(atMs);
+  }
+
+  #forgetOldHistory(): void {
+    const { generation } = this.#options.cluster();
+    if (generation === this.#generation) return;
+    this.#generation = generation;
+    this.#shelf = new EpisodeShelf();
+    this.#capture = null;
+  }
+
+  #reached(): string[] {
+    const links = [...this.#options.cluster().links.values()];
+    return links.filter(({ verdict }) => verdict === "live").map(({ address }) => address);
   }
 
   async #findElection(atMs: number): Promise<Episode | string> {
@@ -67,10 +91,14 @@ export class LiveEpisodes implements EpisodeSource {
     return wanted() ?? this.#whyNone(traces, what);
   }
 
-  /** An election without a winner goes on, and one that was captured early may have. */
+  /**
+   * An election without a winner goes on, and one that was captured early may have. A node that has
+   * connected since may have a part of it.
+   */
   #isCaptured(reign: Reign | undefined): boolean {
     const capture = this.#capture;
     if (capture === null || reign === undefined || capture.reign !== reign) return false;
+    if (this.#reached().some((address) => !capture.reached.includes(address))) return false;
     return reign.id === null
       ? this.#options.nowMs() < this.#nextCaptureMs
       : capture.atMs >= reign.atMs + SETTLING_MS;
@@ -82,15 +110,16 @@ export class LiveEpisodes implements EpisodeSource {
     const term = reign === undefined || reign.id === null ? Infinity : reign.term;
     const isReached = (record: NodeRecord): boolean => hasSeenResult(record, term);
     this.#nextCaptureMs = Infinity;
+    const shelf = this.#shelf;
     const traces = this.#fetch({ ...WHOLE, start: FROM_ELECTION, isReached })
       .then((read) => {
-        this.#shelf.addElections(read, cluster().timeline.reigns, atMs);
+        shelf.addElections(read, cluster().timeline.reigns, atMs);
         return read;
       })
       .finally(() => {
         this.#nextCaptureMs = nowMs() + Math.max(PAUSE_MIN_MS, 10 * (nowMs() - atMs));
       });
-    this.#capture = { reign, atMs, traces };
+    this.#capture = { reign, atMs, reached: this.#reached(), traces };
     return traces;
   }
 

@@ -14,6 +14,8 @@ class Watched {
   readonly dash: SyntheticCluster;
   readonly episodes: LiveEpisodes;
   reads = 0;
+  /** Running nodes that the dashboard has not reconnected to. */
+  unseen: readonly NodeId[] = [];
   /** Replaces a node's reply. */
   intercept: (id: NodeId) => TracePage | undefined = () => undefined;
 
@@ -56,7 +58,7 @@ class Watched {
     const { cluster, nowMs } = this.real;
     this.dash.atMs = nowMs;
     for (const id of cluster.ids) {
-      if (!cluster.isUp(id)) {
+      if (!cluster.isUp(id) || this.unseen.includes(id)) {
         this.dash.end(id, "refused", "connection refused");
         continue;
       }
@@ -88,7 +90,7 @@ test("an election is captured when it happens, and nothing is read at other time
   assert.deepEqual(earlier.gaps, [
     {
       nodeId: first,
-      text: `${first}'s trace is missing: the node is down, and its trace was only in memory.`,
+      text: `${first}'s trace is missing: the node was down when the traces were read.`,
     },
   ]);
   assert.match((await watched.find("election")).title, new RegExp(`^${real.leader} wins`, "u"));
@@ -157,4 +159,41 @@ test("a node that refuses, and an address that leads to another node, are gaps",
     await watched.episodes.find("write", real.nowMs),
     "The nodes' traces do not show a write: they hold only the recent past.",
   );
+});
+
+test("an election is read again when a node connects after it was captured", async () => {
+  const real = new TracedCluster({ seed: 5, size: 3 });
+  const first = real.settle();
+  const [next = "", late = ""] = real.running.filter((id) => id !== first);
+  const watched = new Watched(real);
+  watched.unseen = [late];
+  real.input(first, (core) => core.transferLeadership(next));
+  await watched.run(500);
+  assert.equal((await watched.find("election")).gaps.length, 1);
+  watched.unseen = [];
+  await watched.run(20);
+  assert.deepEqual((await watched.find("election")).gaps, []);
+});
+
+test("the elections of a cluster are forgotten when it is rebuilt", async () => {
+  const real = new TracedCluster({ seed: 6, size: 3 });
+  const watched = new Watched(real);
+  await watched.run(600);
+  real.kill(real.settle());
+  await watched.run(1500);
+  assert.match((await watched.find("election")).title, /wins term 2/u);
+  const fresh = new TracedCluster({ seed: 7, size: 3 });
+  fresh.nowMs = real.nowMs;
+  const leader = fresh.settle();
+  real.nowMs = fresh.nowMs;
+  watched.dash.atMs = fresh.nowMs;
+  for (const [id, trace] of fresh.traces) {
+    real.traces.set(id, trace);
+    watched.dash.end(id, "refused", "connection refused");
+  }
+  for (const id of fresh.running) {
+    const { role, currentTerm, leaderId } = fresh.cluster.view(id);
+    watched.dash.report([id], { role, currentTerm, leaderId, incarnation: "new", bootId: "new" });
+  }
+  assert.equal((await watched.find("election")).title, `${leader} wins term 1`);
 });

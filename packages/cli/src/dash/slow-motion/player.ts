@@ -78,6 +78,15 @@ export class Player {
     if (isOpened) this.#showSequence("election", atMs);
   }
 
+  /** Clears the live sequence page, because its episode belongs to a history that has ended. */
+  forget(): void {
+    const { page, mode, frozen } = this.#screen.ui();
+    if (page !== "sequence" || mode === "slow" || frozen !== null) return;
+    this.cancel();
+    const noEpisode = "A node is back with a new data directory. Press 6 to read the traces again.";
+    this.#screen.setUi({ playback: null, noEpisode });
+  }
+
   /** Discards the result of the request in flight. */
   cancel(): void {
     this.#requests += 1;
