@@ -72,9 +72,9 @@ export class ClusterTraces implements Traces {
 class FollowedNode implements NodeRecord {
   readonly nodeId: NodeId;
   spans: readonly Span[] = [];
+  aheadMs: number | null = null;
   readonly #events = new RetainedEvents();
   #reader: TraceReader | null = null;
-  #aheadMs: number | null = null;
 
   constructor(nodeId: NodeId) {
     this.nodeId = nodeId;
@@ -89,13 +89,13 @@ class FollowedNode implements NodeRecord {
   }
 
   get skewMs(): number {
-    const aheadMs = this.#aheadMs ?? 0;
+    const aheadMs = this.aheadMs ?? 0;
     return Math.abs(aheadMs) < SKEW_MIN_MS ? 0 : aheadMs;
   }
 
   readBy(nowMs: number): void {
     const toMs = this.spans.at(-1)?.toMs;
-    if (toMs !== undefined) this.#aheadMs = Math.max(this.#aheadMs ?? -Infinity, toMs - nowMs);
+    if (toMs !== undefined) this.aheadMs = Math.max(this.aheadMs ?? -Infinity, toMs - nowMs);
   }
 
   /** Returns false if the rows continue a page that could not be read. */

@@ -37,7 +37,11 @@ export class EpisodeShelf {
       const episode = electionEpisode(traces, election);
       if (episode === null) continue;
       const atMs = dateOf(election, reigns, Math.min(episode.atMs, nowMs));
-      this.#shelve({ election, episode: { ...episode, atMs } });
+      // The win is not later than the dashboard's first sight of the winner.
+      const seenMs = reigns.find(({ term }) => term === election.term)?.atMs ?? nowMs;
+      const wonAtMs = Math.max(atMs, Math.min(episode.atMs, seenMs));
+      const won = election.winner === null ? {} : { wonAtMs };
+      this.#shelve({ election, episode: { ...episode, atMs, ...won } });
     }
     this.#settledTerm = elections.at(-5)?.term ?? this.#settledTerm;
   }

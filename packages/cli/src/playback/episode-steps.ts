@@ -20,6 +20,7 @@ export function stepsOf(
   let startMs: number | undefined;
   for (const ordered of order) {
     const { nodeId, after, fact } = ordered.event;
+    const opening = steps.length === 0 ? { statesBefore: new Map(states) } : {};
     states.set(nodeId, after);
     down.delete(nodeId);
     if (fact.kind === "receive") down.delete(fact.peer);
@@ -27,7 +28,15 @@ export function stepsOf(
     for (const wording of word(ordered)) {
       startMs ??= ordered.atMs;
       const offsetMs = Math.round(ordered.atMs - startMs);
-      steps.push({ ...wording, nodeId, offsetMs, states: new Map(states), down: [...down] });
+      const first = steps.length === 0 ? opening : {};
+      steps.push({
+        ...wording,
+        ...first,
+        nodeId,
+        offsetMs,
+        states: new Map(states),
+        down: [...down],
+      });
     }
   }
   return steps;

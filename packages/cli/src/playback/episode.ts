@@ -6,6 +6,8 @@ export interface Episode {
   readonly title: string;
   /** When it happened, on the dashboard's clock. */
   readonly atMs: number;
+  /** When the election was won, on the same clock. It may have begun long before. */
+  readonly wonAtMs?: number;
   /** Every node that was a member or took part, with or without a trace. Sorted. */
   readonly nodes: readonly NodeId[];
   /** Never empty. */
@@ -29,6 +31,8 @@ export interface Step {
   readonly message: StepMessage | null;
   /** After the step. A node without a trace is absent. */
   readonly states: ReadonlyMap<NodeId, NodeSnapshot>;
+  /** Only on the first step: the states before it. */
+  readonly statesBefore?: ReadonlyMap<NodeId, NodeSnapshot>;
   /** Leaders whose exit a node has noticed by this step, and that have done nothing since. */
   readonly down?: readonly NodeId[];
 }

@@ -74,6 +74,8 @@ export interface NodeRecord {
   readonly spans: readonly Span[];
   /** How far its clock is ahead of the reader's, if that is large enough to be certain; else 0. */
   readonly skewMs: number;
+  /** The estimate behind {@link skewMs}, however small. Null if there is none. */
+  readonly aheadMs: number | null;
 }
 
 /** The traces of a cluster. */

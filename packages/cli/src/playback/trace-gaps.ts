@@ -63,7 +63,22 @@ export class Coverage {
       if (tookPart) return null;
       if (this.covers(id, fromMs, toMs + SLACK_MS)) return `shows nothing of this ${this.#kind}`;
     }
-    return this.#lackOf(id, tookPart, toMs);
+    return tookPart && this.#coversOnReaderClock(id) ? null : this.#lackOf(id, tookPart, toMs);
+  }
+
+  /**
+   * Messages may bound a clock's error on one side only, which misplaces a whole trace on the common
+   * clock. The times at which the traces were read are a second way to align them.
+   */
+  #coversOnReaderClock(id: NodeId): boolean {
+    const ahead = new Map(this.#traces.records.map(({ nodeId, aheadMs }) => [nodeId, aheadMs]));
+    const ownMs = ahead.get(id) ?? 0;
+    const times = this.#order.map(
+      ({ event }) => event.atMs - (ahead.get(event.nodeId) ?? 0) + ownMs,
+    );
+    return this.#spansOf(id).some(({ fromMs, toMs }) =>
+      times.every((atMs) => (fromMs ?? 0) <= atMs + SLACK_MS && toMs >= atMs - SLACK_MS),
+    );
   }
 
   #lackOf(id: NodeId, tookPart: boolean, toMs: number): string {

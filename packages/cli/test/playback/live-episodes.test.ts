@@ -197,3 +197,16 @@ test("the elections of a cluster are forgotten when it is rebuilt", async () => 
   }
   assert.equal((await watched.find("election")).title, `${leader} wins term 1`);
 });
+
+test("an election after a long outage carries the time at which it was won", async () => {
+  const real = new TracedCluster({ seed: 8, size: 3 });
+  real.settle();
+  const watched = new Watched(real);
+  for (const id of real.running) real.kill(id);
+  await watched.run(4000);
+  const restartMs = real.nowMs;
+  for (const id of real.cluster.ids) real.restart(id);
+  await watched.run(1000);
+  const { wonAtMs = 0 } = await watched.find("election");
+  assert.ok(wonAtMs > restartMs && wonAtMs < real.nowMs);
+});

@@ -188,7 +188,7 @@ test(
       await terminal.shows(new RegExp(`Step ${shown.length + 1} of`, "u"));
       const panel = panelOf(terminal.text());
       ({ count } = panel);
-      assert.match(panel.gaps, new RegExp(`^${killed}'s trace is missing: the node is down`, "u"));
+      assert.match(panel.gaps, new RegExp(`^${killed}'s trace is missing: the node was down`, "u"));
       prove(panel.sentence, shown, traces);
       shown.push(panel.sentence);
     }

@@ -41,7 +41,7 @@ export function sequencePage(
   );
   const heading = {
     title: printable(episode.title),
-    caption: `${timeOfDay(episode.atMs, "s")}${isComplete ? "" : " · ↑↓ more"}`,
+    caption: `${timeOfDay(episode.wonAtMs ?? episode.atMs, "s")}${isComplete ? "" : " · ↑↓ more"}`,
   };
   return [...panel(heading, { ...size, rows }, paint, () => lines), ...sentence];
 }

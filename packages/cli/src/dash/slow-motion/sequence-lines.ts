@@ -7,6 +7,7 @@ import {
   offsetText,
   roleText,
   sequenceOf,
+  statesBefore,
   type SequenceStep,
 } from "./sequence.ts";
 
@@ -199,7 +200,7 @@ export function sequenceLines(
   const middle = rows.findIndex(({ at }) => at === current) - Math.floor((count - 1) / 2);
   const first = Math.max(0, Math.min(middle, rows.length - count));
   // The head shows the roles as they are just above the first visible row.
-  const { states } = episode.steps[Math.max(0, rows[first - 1]?.at ?? 0)] ?? {};
+  const states = statesBefore(episode, (rows[first - 1]?.at ?? -1) + 1);
   const head = headRows(layout, states).map((row) => " ".repeat(GUTTER) + row.painted(paint));
   const body = rows.slice(first, first + count).map(({ row, at, step }) => {
     if (step === null) return " ".repeat(GUTTER) + row.painted(paint);

@@ -8,7 +8,7 @@ export interface Lane {
   /** Null: the client. */
   readonly id: NodeId | null;
   readonly name: string;
-  /** The node's state at the first step. Null for the client, and for a node without a trace. */
+  /** The node's state before the first step. Null for the client, and for a node without a trace. */
   readonly first: NodeSnapshot | null;
   readonly isTraced: boolean;
 }
@@ -33,13 +33,13 @@ export function sequenceOf(episode: Episode): {
   const lanes = ids.map((id) => ({
     id,
     name: printable(id ?? "client"),
-    first: (id === null ? null : episode.steps[0]?.states.get(id)) ?? null,
+    first: (id === null ? null : statesBefore(episode, 0)?.get(id)) ?? null,
     isTraced: id === null || episode.steps.some(({ states }) => states.has(id)),
   }));
   const steps = episode.steps.map((step, at) => {
     const { message } = step;
     const [from, to] = [ids.indexOf(message?.from ?? null), ids.indexOf(message?.to ?? null)];
-    const before = (episode.steps[at - 1] ?? step).states;
+    const before = statesBefore(episode, at) ?? step.states;
     return {
       step,
       lane: ids.indexOf(step.nodeId),
@@ -54,6 +54,11 @@ export function sequenceOf(episode: Episode): {
     };
   });
   return { lanes, steps };
+}
+
+/** The nodes' states before step number `at`. */
+export function statesBefore({ steps }: Episode, at: number): Step["states"] | undefined {
+  return steps[at - 1]?.states ?? steps[0]?.statesBefore ?? steps[0]?.states;
 }
 
 /** A role and a term: "candidate T8". */
