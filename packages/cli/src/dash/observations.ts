@@ -48,7 +48,11 @@ function isFormerMember(link: NodeLink, all: readonly NodeLink[]): boolean {
   const statuses = all
     .flatMap(({ status }) => (status === null || status.members.length === 0 ? [] : [status]))
     .filter(({ clusterId }) => clusterId === (link.status?.clusterId ?? clusterId))
-    .toSorted((a, b) => b.lastLogTerm - a.lastLogTerm || b.lastLogIndex - a.lastLogIndex);
+    .toSorted((a, b) =>
+      a.lastLogTerm === b.lastLogTerm
+        ? b.lastLogIndex - a.lastLogIndex
+        : b.lastLogTerm - a.lastLogTerm,
+    );
   // The cluster of a node that has not replied is unknown, so any status may list it.
   const sources = link.status === null ? statuses : statuses.slice(0, 1);
   const members = sources.flatMap((status) => status.members);

@@ -166,14 +166,23 @@ function noteContact(
   }
   const sinceMs = before.verdict === "live" ? before.sinceMs : atMs;
   const next: NodeLink = { ...heard, verdict: "live", sinceMs, retryAtMs: null, lostAtMs: null };
-  const updated = withLink(state, next);
+  return noteReturn(withLink(state, next), before, next, atMs);
+}
+
+/** Notes that a node is back, if contact with it had been lost. */
+function noteReturn(
+  updated: ClusterState,
+  before: NodeLink,
+  next: NodeLink,
+  atMs: number,
+): ClusterState {
   // A load balancer's address may lead to another node now.
   const isSameNode = before.status?.nodeId === next.status?.nodeId;
   const restarted = isSameNode && before.status?.bootId !== next.status?.bootId;
   if (before.lostAtMs === null || !(restarted || isUnavailable(before.verdict))) return updated;
   // A new process has been running since before the dashboard reconnected, and its events follow.
   const { lostAtMs } = before;
-  const startedMs = atMs - heard.status.uptimeMs;
+  const startedMs = atMs - (next.status?.uptimeMs ?? 0);
   const backMs = restarted && startedMs > lostAtMs ? startedMs : atMs;
   const text = returnText(updated.links, next, { lostAtMs, restarted, atMs: backMs });
   const line: FeedNote = { subject: next.nodeId, severity: "good", text };
