@@ -40,7 +40,7 @@ async function measureTour(terminal: Tmux): Promise<void> {
   terminal.press("T");
   await terminal.shows(/take the tour\?.*y\/n/u);
   terminal.press("y");
-  for (const seen of ["a failover", "a split brain", "the logs are repaired"]) {
+  for (const seen of ["failover", "split brain", "the logs are repaired"]) {
     await terminal.shows(new RegExp(`✓ ${seen}`, "u"), TIMEOUT_MS);
     printFigure(seen, `${Math.round((performance.now() - beganMs) / 1000)} s after npm start`);
   }
