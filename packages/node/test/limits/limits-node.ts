@@ -46,7 +46,11 @@ export class LimitsNode {
   static async start(t: TestContext): Promise<LimitsNode> {
     const [config] = await localConfigs(t, 1);
     assert.ok(config !== undefined);
-    const server = await startServer({ ...config, allowFaults: true }, { application: ECHO_SIZE });
+    // A leader steps down if one write takes an election timeout, as a large one may on a busy machine.
+    const server = await startServer(
+      { ...config, allowFaults: true, electionTimeoutMs: 1500 },
+      { application: ECHO_SIZE },
+    );
     const node = new LimitsNode(server, await RawClient.connect(server.status().address));
     t.after(async () => {
       node.raw.close();
