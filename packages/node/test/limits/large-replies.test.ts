@@ -4,6 +4,7 @@ import type { TestContext } from "node:test";
 import type { ClientReply } from "@quorate/wire";
 import type * as Library from "@quorate/wire/client";
 import { op } from "@quorate/wire/client";
+import { until } from "../harness/eventually.ts";
 import { releasedPrograms } from "../released/released-programs.ts";
 import { bytes } from "../server/raw-client.ts";
 import { commandFor, LimitsNode, TIMEOUT_MS } from "./limits-node.ts";
@@ -104,9 +105,6 @@ test("large replies: transactions whose replies together overflow a connection a
     1,
   );
   const transaction = doing(read(first("b", 5)));
-  node.raw.connection.pauseReading();
-  for (let at = 0; at < 12; at++) node.raw.send({ type: "Txn", session: null, transaction });
-  node.raw.connection.flush();
   const results = await Promise.all(
     times(12, (at) =>
       node.client.txn({ success: [op.list({ prefix: "b/" }), op.put(`k${at}`, "v")] }),
@@ -118,6 +116,12 @@ test("large replies: transactions whose replies together overflow a connection a
   );
   assert.equal(node.server.status().revision, 5 + 12, "each took effect once");
 
+  // The pause is kept short, because the node disconnects a client that reads nothing for 10 s.
+  const { requestsFailed } = node.server.status();
+  node.raw.connection.pauseReading();
+  for (let at = 0; at < 12; at++) node.raw.send({ type: "Txn", session: null, transaction });
+  node.raw.connection.flush();
+  await until("a reply is refused", () => node.server.status().requestsFailed > requestsFailed);
   node.raw.connection.resumeReading();
   const { raw } = node;
   await raw.until(() => (raw.replies.length === 12 || raw.closed !== null ? true : undefined));
