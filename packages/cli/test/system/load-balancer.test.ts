@@ -7,7 +7,7 @@ import { test } from "node:test";
 
 import { QuorateClient } from "@quorate/wire/client";
 
-import { eventually } from "../../../node/test/harness/eventually.ts";
+import { eventually, until } from "../../../node/test/harness/eventually.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 import { ManualShell } from "./manual-shell.ts";
 
@@ -110,8 +110,13 @@ test("a load balancer's bad choice misleads neither a client nor a command", asy
   await quorate.run(["move-leader", "n1", "--endpoints", direct]);
 
   await t.test("a fault goes to the node that was named, or to none", async () => {
-    turn = 2;
-    await run(balanced, "disk", "n3", "--slow", "1ms");
+    // The command fails without effect if the balancer does not show it n3 first.
+    await until("the fault is injected", async () => {
+      turn = 2;
+      return (
+        (await quorate.run(["disk", "n3", "--slow", "1ms", "--endpoints", balanced])).code === 0
+      );
+    });
     await using observer = new QuorateClient({ endpoints: [], timeoutMs: 30_000 });
     const faults = await Promise.all(
       direct.split(",").map(async (one) => (await observer.status(one)).aimedFaults?.length ?? 0),
@@ -139,7 +144,9 @@ test("a load balancer's bad choice misleads neither a client nor a command", asy
     );
     turn = 2;
     await run(balanced, "status", "--wait", "leader");
-    turn = 2;
-    assert.notEqual(await leaderAt(balanced), null);
+    await until("status finds the leader", async () => {
+      turn = 2;
+      return (await leaderAt(balanced)) !== null;
+    });
   });
 });
