@@ -130,6 +130,7 @@ test("the manual has no page whose programs no test runs", () => {
     "README.md",
     "docs/guides/embedding.md",
     "docs/guides/installing.md",
+    "docs/guides/recipes.md",
     "docs/reference/client.md",
   ]);
 });

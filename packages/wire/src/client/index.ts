@@ -15,6 +15,7 @@ export type {
   WriteOptions,
 } from "./client-options.ts";
 export type { LeaseId, Compare, SortOrder, SortTarget } from "../protocol/store.ts";
+export type { KeySpace } from "./key-space.ts";
 export type { NodeInspector } from "./node-inspector.ts";
 export { QuorateClient } from "./quorate-client.ts";
 export {

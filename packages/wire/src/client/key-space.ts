@@ -1,0 +1,179 @@
+import type { ByteSource } from "./byte-argument.ts";
+import { orRejected } from "./client-calls.ts";
+import type { DeleteResult, GetOptions, PutResult, RequestOptions } from "./client-options.ts";
+import { campaign, ElectionObserver, type Leadership, leaderOf } from "./store/election.ts";
+import type { Keys } from "./store/keys.ts";
+import type { Lease, TimeToLive, TimeToLiveOptions } from "./store/lease.ts";
+import type { LeaseReference } from "./store/lease-argument.ts";
+import type { GrantLeaseOptions } from "./store/lease-calls.ts";
+import type { ListResult } from "./store/list.ts";
+import { lock, type Lock, type LockOptions } from "./store/lock.ts";
+import type { ListOptions, RangeOptions } from "./store/range-options.ts";
+import type { RecordStream } from "./store/range-reader.ts";
+import type { ValueResult } from "./store/reads.ts";
+import type { Steps } from "./store/step.ts";
+import type { StoredRecord } from "./store/stored-record.ts";
+import type { Branches, TransactionResult } from "./store/transaction.ts";
+import type { TurnParts } from "./store/turn.ts";
+import type { Watch, WatchOptions } from "./store/watch-options.ts";
+import type {
+  ConditionalPutOptions,
+  ConditionalPutResult,
+  DeleteOptions,
+  DeleteRangeOptions,
+  DeleteRangeResult,
+  PutOptions,
+  UnchangedSince,
+} from "./store/write-options.ts";
+
+/**
+ * The operations on keys, leases, watches, locks and elections. A `QuorateClient` is the key space
+ * of the whole store.
+ */
+export class KeySpace {
+  readonly #parts: TurnParts;
+
+  /** Applications do not call this: they create a `QuorateClient`. */
+  constructor(parts: TurnParts) {
+    this.#parts = parts;
+  }
+
+  /** Reads a key. */
+  get(key: ByteSource, options?: GetOptions): Promise<ValueResult> {
+    return orRejected(() => this.#parts.reads.get(key, options));
+  }
+
+  /** Reads a set of keys into memory. For a set that may not fit, use {@link range}. */
+  list(keys: Keys, options: ListOptions = {}): Promise<ListResult> {
+    return orRejected(() => this.#parts.reads.list(keys, options));
+  }
+
+  /**
+   * Streams any number of keys, all read at the same revision:
+   * `for await (const record of client.range({ prefix: "users/" }))`.
+   *
+   * @throws RequestError `invalid`.
+   */
+  range(keys: Keys, options: RangeOptions = {}): RecordStream {
+    return this.#parts.reads.range(keys, options);
+  }
+
+  /** Sets a key. */
+  put(key: ByteSource, value: ByteSource, options?: PutOptions): Promise<PutResult> {
+    return orRejected(() => this.#parts.writes.put(key, value, options));
+  }
+
+  /** Sets a key only if it does not exist. Otherwise the result contains the current record. */
+  putIfAbsent(
+    key: ByteSource,
+    value: ByteSource,
+    options: ConditionalPutOptions = {},
+  ): Promise<ConditionalPutResult> {
+    return orRejected(() => this.#parts.writes.putIf(null, key, value, options));
+  }
+
+  /**
+   * Compare-and-swap: sets a key only if it is unchanged since `since`, which is the record that a
+   * read found, or its modRevision. Otherwise the result contains the current record.
+   */
+  putIfUnchanged(
+    key: ByteSource,
+    value: ByteSource,
+    since: UnchangedSince,
+    options: ConditionalPutOptions = {},
+  ): Promise<ConditionalPutResult> {
+    return orRejected(() => this.#parts.writes.putIf(since, key, value, options));
+  }
+
+  /** Deletes a key. Does nothing if the key does not exist. */
+  delete(key: ByteSource, options: DeleteOptions = {}): Promise<DeleteResult> {
+    return orRejected(() => this.#parts.writes.delete(key, options));
+  }
+
+  /** Deletes a set of keys atomically. */
+  deleteRange(keys: Keys, options: DeleteRangeOptions = {}): Promise<DeleteRangeResult> {
+    return orRejected(() => this.#parts.writes.deleteRange(keys, options));
+  }
+
+  /**
+   * Atomically runs `success` if all comparisons hold, and `failure` otherwise:
+   *
+   *     await client.txn({
+   *       compare: [compare("stock", "value", "=", "1")],
+   *       success: [op.put("stock", "0"), op.put("order/7", "paid")],
+   *       failure: [op.list("stock")],
+   *     });
+   */
+  txn<const Success extends Steps, const Failure extends Steps>(
+    transaction: Branches<Success, Failure>,
+    options: RequestOptions = {},
+  ): Promise<TransactionResult<Success, Failure>> {
+    return orRejected(() => this.#parts.writes.txn(transaction, options));
+  }
+
+  /**
+   * Grants a lease with a TTL of `ttlMs` and keeps it alive in the background. Keys attached to the
+   * lease are deleted when it ends. The cluster raises a TTL below 2 s to 2 s.
+   */
+  grantLease(ttlMs: number, options: GrantLeaseOptions = {}): Promise<Lease> {
+    return orRejected(() => this.#parts.leases.grant(ttlMs, options));
+  }
+
+  /**
+   * Revokes a lease and deletes its keys atomically. Also resolves if the lease has already ended.
+   */
+  revokeLease(lease: LeaseReference, options: RequestOptions = {}): Promise<void> {
+    return orRejected(() => this.#parts.leases.revoke(lease, options));
+  }
+
+  /** Renews a lease once. Resolves with its TTL in ms, or null if the lease has ended. */
+  keepLeaseAlive(lease: LeaseReference, options: RequestOptions = {}): Promise<number | null> {
+    return orRejected(() => this.#parts.leases.keepAlive(lease, options));
+  }
+
+  /** Returns a lease's remaining time and, if requested, its keys. */
+  timeToLive(lease: LeaseReference, options: TimeToLiveOptions = {}): Promise<TimeToLive> {
+    return orRejected(() => this.#parts.leases.timeToLive(lease, options));
+  }
+
+  /**
+   * Streams every change to a set of keys:
+   * `for await (const { events } of client.watch({ prefix: "users/" }))`.
+   *
+   * @throws RequestError `invalid`, or `closed`.
+   */
+  watch(keys: Keys, options: WatchOptions = {}): Watch {
+    return this.#parts.watches.watch(keys, options);
+  }
+
+  /**
+   * Waits until this client holds the exclusive lock `name`. Each contender creates the key
+   * `name/LEASE-ID`, as etcd's clients do; other keys under the name are ignored.
+   */
+  lock(name: ByteSource, options: LockOptions = {}): Promise<Lock> {
+    return lock(this.#parts, name, options);
+  }
+
+  /** Waits until this client wins the election `name`. Observers see `value`. */
+  campaign(name: ByteSource, value: ByteSource, options: LockOptions = {}): Promise<Leadership> {
+    return campaign(this.#parts, name, value, options);
+  }
+
+  /** Returns the key and value of the leader of the election `name`, or null if it has none. */
+  leader(name: ByteSource, options: RequestOptions = {}): Promise<StoredRecord | null> {
+    return leaderOf(this.#parts, name, options);
+  }
+
+  /**
+   * Streams the current leader of the election `name`, then each new value and each new leader.
+   * Yields nothing while there is no leader.
+   *
+   * @throws RequestError `invalid`.
+   */
+  observe(
+    name: ByteSource,
+    options: { readonly signal?: AbortSignal } = {},
+  ): AsyncIterableIterator<StoredRecord> & AsyncDisposable {
+    return new ElectionObserver(this.#parts, name, options);
+  }
+}
