@@ -168,8 +168,6 @@ test("dash: on one cluster of three", async (context) => {
     async (inner) => {
       const terminal = await startDash(inner, quorate);
       assert.equal(terminal.pane().isAlternate, true);
-      // Room for the events of an election in which both that are left ask for votes.
-      terminal.resize(80, 50);
       const killed = await leaderOf(quorate);
       await terminal.shows(new RegExp(`${killed} +★ LEADER`, "u"));
       process.kill(quorate.runFile(killed).pid, "SIGKILL");
@@ -180,7 +178,14 @@ test("dash: on one cluster of three", async (context) => {
         `down after ${Math.round(downMs)} ms, leader ${Math.round(leaderMs)} ms later`,
       );
       await terminal.shows(/! DEGRADED {2}2\/3 up {2}no loss safe/u);
+      // A split vote can push an event off any screen, so the test filters for each.
+      terminal.type("/down !detected");
+      terminal.press("Enter");
       await terminal.shows(new RegExp(`✗ ${killed} {2}is down \\(connection refused\\)`, "u"));
+      terminal.press("Escape");
+      await terminal.shows(/╭─ Nodes/u);
+      terminal.type("/leads votes");
+      terminal.press("Enter");
       await terminal.shows(/✓ n\d {2}leads term \d+ with 2 of 3 votes/u);
     },
   );

@@ -7,7 +7,7 @@ import { test } from "node:test";
 
 import { QuorateClient } from "@quorate/wire/client";
 
-import { eventually, until } from "../../../node/test/harness/eventually.ts";
+import { eventually } from "../../../node/test/harness/eventually.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 import { ManualShell } from "./manual-shell.ts";
 
@@ -35,9 +35,23 @@ async function firewall(t: TestContext, port: number, targetPort: number): Promi
   await once(server.listen(port, "127.0.0.1"), "listening");
 }
 
+/** Passes each connection to the next of `targetPorts`, in turn. Resolves with its address. */
+async function balancer(t: TestContext, port: number, targetPorts: number[]): Promise<string> {
+  let turn = 0;
+  const server = createServer((near) => {
+    const far = connect(targetPorts[turn++ % targetPorts.length] ?? 0, "127.0.0.1");
+    near.pipe(far).pipe(near);
+    near.on("error", () => undefined).on("close", () => far.destroy());
+    far.on("error", () => undefined).on("close", () => near.destroy());
+  });
+  t.after(() => void server.close());
+  await once(server.listen(port, "127.0.0.1"), "listening");
+  return `127.0.0.1:${port}`;
+}
+
 /** Three daemons whose advertised addresses work only for nodes. */
 async function startCluster(t: TestContext) {
-  const quorate = await LocalQuorate.prepare(t, 7);
+  const quorate = await LocalQuorate.prepare(t, 11);
   const shell = new ManualShell(t, quorate);
   const advertised = (at: number): number => quorate.basePort + at;
   const listening = (at: number): number => quorate.basePort + 3 + at;
@@ -91,32 +105,19 @@ test("one reachable node is enough for writes, status and the dashboard", async 
 
 test("a load balancer's bad choice misleads neither a client nor a command", async (t) => {
   const { quorate, listening } = await startCluster(t);
-  let turn = 0;
-  const balancer = createServer((near) => {
-    const far = connect(listening(turn++ % 3), "127.0.0.1");
-    near.pipe(far).pipe(near);
-    near.on("error", () => undefined).on("close", () => far.destroy());
-    far.on("error", () => undefined).on("close", () => near.destroy());
-  });
-  t.after(() => void balancer.close());
-  await once(balancer.listen(quorate.basePort + 6, "127.0.0.1"), "listening");
-  const balanced = `127.0.0.1:${quorate.basePort + 6}`;
+  // Each step has a balancer of its own, so that a late connection cannot take the next one's turn.
+  let port = quorate.basePort + 6;
+  const balancerFromN3 = (): Promise<string> => balancer(t, port++, [2, 0, 1].map(listening));
   const direct = NAMES.map((_, at) => `127.0.0.1:${listening(at)}`).join();
   const run = (endpoints: string, ...args: string[]): Promise<string> =>
     quorate.succeed(...args, "--endpoints", endpoints, "--timeout", "30s");
   const leaderAt = async (endpoints: string): Promise<unknown> =>
     (JSON.parse(await run(endpoints, "status", "-o", "json")) as { leader: unknown }).leader;
-  await run(balanced, "status", "--wait", "healthy");
+  await run(await balancerFromN3(), "status", "--wait", "healthy");
   await quorate.run(["move-leader", "n1", "--endpoints", direct]);
 
   await t.test("a fault goes to the node that was named, or to none", async () => {
-    // The command fails without effect if the balancer does not show it n3 first.
-    await until("the fault is injected", async () => {
-      turn = 2;
-      return (
-        (await quorate.run(["disk", "n3", "--slow", "1ms", "--endpoints", balanced])).code === 0
-      );
-    });
+    await run(await balancerFromN3(), "disk", "n3", "--slow", "1ms");
     await using observer = new QuorateClient({ endpoints: [], timeoutMs: 30_000 });
     const faults = await Promise.all(
       direct.split(",").map(async (one) => (await observer.status(one)).aimedFaults?.length ?? 0),
@@ -125,8 +126,8 @@ test("a load balancer's bad choice misleads neither a client nor a command", asy
   });
 
   await t.test("reads and watches leave a follower whose disk is full", async () => {
-    turn = 2;
-    await using client = new QuorateClient({ endpoints: [balanced], timeoutMs: 30_000 });
+    const endpoints = [await balancerFromN3()];
+    await using client = new QuorateClient({ endpoints, timeoutMs: 30_000 });
     await client.put("a", "1");
     const watch = client.watch("a", { startRevision: 2 });
     await run(direct, "disk", "n3", "--full");
@@ -142,11 +143,7 @@ test("a load balancer's bad choice misleads neither a client nor a command", asy
     await eventually("n3 has no leader", async () =>
       (await observer.status(`127.0.0.1:${listening(2)}`)).leaderId === null ? true : undefined,
     );
-    turn = 2;
-    await run(balanced, "status", "--wait", "leader");
-    await until("status finds the leader", async () => {
-      turn = 2;
-      return (await leaderAt(balanced)) !== null;
-    });
+    await run(await balancerFromN3(), "status", "--wait", "leader");
+    assert.notEqual(await leaderAt(await balancerFromN3()), null);
   });
 });

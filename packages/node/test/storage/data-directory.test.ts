@@ -229,6 +229,17 @@ test("openStorage: lets one of two openings at once win", async (t) => {
   await winners[0]?.value.close();
 });
 
+test("openStorage: tries again if the opening that kept it out has lost too", async (t) => {
+  const directory = bootstrapped(t);
+  const rival = new SqliteDatabase(join(directory, "raft.db"));
+  rival.prepare("SELECT * FROM meta").all();
+  // The rival keeps its read lock until the first attempt's storage thread has given up.
+  process.once("worker", (thread) => thread.once("exit", () => rival.close()));
+  const storage = await open(directory);
+  assert.equal(rival.open, false);
+  await storage.close();
+});
+
 test("openStorage: says that a SQLite tool has the database open", async (t) => {
   const directory = bootstrapped(t);
   const tool = new SqliteDatabase(join(directory, "raft.db"));

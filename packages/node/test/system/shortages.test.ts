@@ -8,14 +8,13 @@ import { test } from "node:test";
 import type { TestContext } from "node:test";
 import type { Daemon } from "../harness/daemon.ts";
 import { Daemons } from "../harness/daemons.ts";
-import { until } from "../harness/eventually.ts";
 import { bytes, RawClient } from "../server/raw-client.ts";
 
 const SNAPSHOT_LOG_BYTES = 65_536;
 
 /** A node that leads alone. */
-async function startOne(t: TestContext): Promise<Daemon> {
-  const flags = ["--snapshot-log-bytes", String(SNAPSHOT_LOG_BYTES)];
+async function startOne(t: TestContext, ...more: string[]): Promise<Daemon> {
+  const flags = ["--snapshot-log-bytes", String(SNAPSHOT_LOG_BYTES), ...more];
   return (await Daemons.start(t, { flags })).leader();
 }
 
@@ -63,33 +62,26 @@ test("quorated: a used-up disk quota is waited out like a full disk, and named",
     t.skip("strace, which makes writes fail with EDQUOT, is not installed");
     return;
   }
-  const daemon = await startOne(t);
+  // A leader steps down if a write takes an election timeout.
+  const daemon = await startOne(t, "--election-timeout-ms", "3000");
   const client = await RawClient.connect(daemon.address);
+  await client.ask({ type: "Get", key: bytes("k"), consistency: "linearizable" });
+  // Paused, the node cannot meet the quota with a write of its own before it has accepted the put.
+  process.kill(daemon.pid, "SIGSTOP");
   const inject = "inject=pwrite64:error=EDQUOT";
   const strace = spawn("strace", ["-f", "-p", String(daemon.pid), "-e", inject], {
     stdio: ["ignore", "ignore", "pipe"],
   });
   t.after(() => strace.kill("SIGKILL"));
   await once(strace.stderr, "data");
-  const put = client.ask({ type: "Put", key: bytes("k"), value: bytes("v") }, 15_000);
+  const put = client.ask({ type: "Put", key: bytes("k"), value: bytes("v") }, 60_000);
+  await new Promise(setImmediate);
+  process.kill(daemon.pid, "SIGCONT");
   const told = await daemon.logged(({ shortage }) => typeof shortage === "string");
   assert.match(String(told["msg"]), /user's disk quota is exhausted/u);
   strace.kill("SIGTERM");
   await once(strace, "exit");
   const reply = await put;
-  // On a busy machine the leader may step down over the wait, or another write may hit the quota first.
-  const code = reply.type === "ErrorReply" ? reply.code : null;
-  assert.ok([null, "leadershipLost", "noLeader", "storageFull"].includes(code), String(code));
-  await until("the node writes again", async () => {
-    const next = await client.ask({ type: "Put", key: bytes("later"), value: bytes("v") });
-    return next.type === "PutReply";
-  });
-  const read = await client.ask({ type: "Get", key: bytes("k"), consistency: "linearizable" });
-  const wasAccepted = code === null || code === "leadershipLost";
-  assert.equal(
-    read.type === "GetReply" && read.found !== null,
-    wasAccepted,
-    "an accepted write is kept",
-  );
+  assert.equal(reply.type, "PutReply", "it was kept, and written when there was room");
   client.close();
 });
