@@ -1,3 +1,4 @@
+import { deferred } from "../net/deferred.ts";
 import type { SessionOperation, SessionReply } from "../protocol/client-messages.ts";
 import { type CallSpec, Call, type CallContext, type CallOwner } from "./call.ts";
 import { type CallRequest, callRequest } from "./call-request.ts";
@@ -221,7 +222,7 @@ export class ClientCalls {
   }
 
   #start<Result>(limits: RequestLimits, request: CallRequest<Result>): StartedCall<Result> {
-    const { promise, resolve, reject } = Promise.withResolvers<Result>();
+    const { promise, resolve, reject } = deferred<Result>();
     const owner = { done: resolve, failed: reject };
     const call = this.#begin({ request, effect: request.effect, limits, owner });
     return { call, promise };

@@ -2,9 +2,14 @@ import type { ErrorReply, Outcome, RequestErrorCode } from "../protocol/client-m
 import { QuorateError } from "../protocol/errors.ts";
 import type { NodeId } from "../protocol/ids.ts";
 import type { ConnectionError } from "../net/index.ts";
+import { shareAcrossCopies } from "./shared-class.ts";
 
 /** A node rejected a request with an error reply. */
 export class AnswerError extends QuorateError {
+  static {
+    shareAcrossCopies(this, "AnswerError");
+  }
+
   override readonly name = "AnswerError";
   override readonly code: RequestErrorCode;
   /** What this node knows about whether the request took effect. */
@@ -57,6 +62,10 @@ export type ClientErrorCode =
 
 /** A request failed, after all retries that were safe. */
 export class RequestError extends QuorateError {
+  static {
+    shareAcrossCopies(this, "RequestError");
+  }
+
   override readonly name = "RequestError";
   override readonly code: ClientErrorCode;
   /**

@@ -1,3 +1,4 @@
+import { deferred } from "../net/deferred.ts";
 import type { SessionOperation } from "../protocol/client-messages.ts";
 import type { NetworkStack, StackTimer } from "../net/index.ts";
 import { afterLong, atDeadline } from "./long-timer.ts";
@@ -122,7 +123,7 @@ export class Sessions {
 
   #wait(limits: () => RequestLimits): Promise<Slot> {
     const { timeoutMs, signal } = limits();
-    const { promise, resolve, reject } = Promise.withResolvers<Slot>();
+    const { promise, resolve, reject } = deferred<Slot>();
     const waiter: Waiter = { limits, resolve, reject };
     const fail = (code: "timeout" | "canceled", message: string): void => {
       if (this.#waiters.delete(waiter)) reject(neverSent(code, message));

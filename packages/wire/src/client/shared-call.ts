@@ -1,3 +1,4 @@
+import { deferred } from "../net/deferred.ts";
 import type { NetworkStack } from "../net/index.ts";
 import type { Interruptible } from "./in-flight-calls.ts";
 import { atDeadline } from "./long-timer.ts";
@@ -38,7 +39,7 @@ export class SharedCall<Result> {
   /** @throws RequestError if the call fails, or this caller times out or is canceled. */
   async wait({ timeoutMs, signal }: RequestLimits): Promise<Result> {
     const { call, promise } = this.#started;
-    const { promise: gaveUp, reject } = Promise.withResolvers<never>();
+    const { promise: gaveUp, reject } = deferred<never>();
     const onAbort = (): void => reject(canceledError());
     const timer = atDeadline(this.#stack, timeoutMs, () => reject(call.overdue(timeoutMs)));
     signal?.addEventListener("abort", onAbort);

@@ -1,3 +1,5 @@
+import { type Deferred, deferred } from "../net/deferred.ts";
+
 /** A value and its approximate size in memory. */
 interface Queued<Value> {
   readonly value: Value;
@@ -36,7 +38,7 @@ class Fifo<Item> {
 /** Buffers a stream's values for a `for await` loop, and queues the loop's pending reads. */
 export class ValueQueue<Value> {
   #values = new Fifo<Queued<Value>>();
-  readonly #readers = new Fifo<PromiseWithResolvers<IteratorResult<Value, undefined>>>();
+  readonly #readers = new Fifo<Deferred<IteratorResult<Value, undefined>>>();
   #bytes = 0;
   #error: Error | null = null;
   #isOver = false;
@@ -73,7 +75,7 @@ export class ValueQueue<Value> {
       return Promise.resolve({ done: false, value: first.value });
     }
     if (this.#isOver) return this.#ending();
-    const reader = Promise.withResolvers<IteratorResult<Value, undefined>>();
+    const reader = deferred<IteratorResult<Value, undefined>>();
     this.#readers.add(reader);
     return reader.promise;
   }

@@ -7,6 +7,7 @@ import { type Address, parseAddress } from "./address.ts";
 import { afterTurns } from "./after-turns.ts";
 import { ConnectionError } from "./connection-error.ts";
 import { Connection, type ConnectionHandlers } from "./connection.ts";
+import { deferred } from "./deferred.ts";
 import { FramedSocket, QUEUE_MAX_BYTES } from "./framed-socket.ts";
 import type { KeepAliveOptions } from "./keep-alive.ts";
 import { NamedDial } from "./named-dial.ts";
@@ -79,7 +80,7 @@ export function dial(options: DialOptions): Dialing {
 }
 
 function dialAt(address: Address, options: DialOptions, onAccepted?: () => void): Dialing {
-  const { promise, resolve, reject } = Promise.withResolvers<Connection>();
+  const { promise, resolve, reject } = deferred<Connection>();
   // A caller that cancels need not handle the rejection.
   promise.catch(() => undefined);
   let settled = false;

@@ -1,5 +1,6 @@
 import { ConnectionError, type ConnectionErrorKind } from "./connection-error.ts";
 import type { Connection } from "./connection.ts";
+import { deferred } from "./deferred.ts";
 import type { HostResolver, Resolution } from "./host-resolver.ts";
 import type { NetworkStack, StackTimer } from "./network-stack.ts";
 
@@ -47,7 +48,7 @@ export interface NamedDialOptions {
  */
 export class NamedDial {
   readonly #options: NamedDialOptions;
-  readonly #outcome = Promise.withResolvers<Connection>();
+  readonly #outcome = deferred<Connection>();
   readonly #attempts = new Map<string, Attempt>();
   readonly #failures: Failure[] = [];
   #untried: string[] = [];

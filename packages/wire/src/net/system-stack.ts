@@ -8,6 +8,7 @@ import {
 import type { ConnectionOptions } from "node:tls";
 
 import type { Address } from "./address.ts";
+import { deferred } from "./deferred.ts";
 import { HostResolver } from "./host-resolver.ts";
 import type {
   NetworkStack,
@@ -70,9 +71,10 @@ let readBuffer: Buffer | null = null;
  */
 function connectPlain({ host, port }: Address): Socket {
   const buffer = (readBuffer ??= Buffer.allocUnsafeSlow(READ_BYTES));
-  const callback = (length: number): boolean => {
+  // Only Node.js promises that `filled` is the buffer that it was given.
+  const callback = (length: number, filled: Uint8Array): boolean => {
     const chunk = Buffer.allocUnsafe(length);
-    buffer.copy(chunk, 0, 0, length);
+    chunk.set(filled.subarray(0, length));
     socket.emit("data", chunk);
     return true;
   };
@@ -132,7 +134,7 @@ class SystemServer implements StreamServer {
   }
 
   async listen({ host, port }: Address): Promise<number> {
-    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    const { promise, resolve, reject } = deferred<void>();
     this.#server.once("error", reject);
     this.#server.listen({ host, port, backlog: BACKLOG }, resolve);
     await promise;
@@ -144,7 +146,7 @@ class SystemServer implements StreamServer {
   }
 
   close(): Promise<void> {
-    const { promise, resolve } = Promise.withResolvers<void>();
+    const { promise, resolve } = deferred<void>();
     this.#server.close(() => resolve());
     return promise;
   }

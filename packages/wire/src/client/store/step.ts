@@ -1,7 +1,12 @@
 import type { Operation, OperationAnswer } from "../../protocol/store.ts";
+import { shareAcrossCopies } from "../shared-class.ts";
 
 /** One step of a transaction, created by a function of `op`. */
 export class Step<Answer> {
+  static {
+    shareAcrossCopies(this, "Step");
+  }
+
   readonly operation: Operation;
   /** Converts the node's response for the program. Returns null if it does not match this step. */
   readonly read: (answer: OperationAnswer) => Answer | null;

@@ -1,3 +1,4 @@
+import { type Deferred, deferred } from "../../net/deferred.ts";
 import type { ClientReply, RequestErrorCode } from "../../protocol/client-messages.ts";
 import { ConnectionError, type StackTimer } from "../../net/index.ts";
 import type { KeyRange } from "../../protocol/store.ts";
@@ -41,7 +42,7 @@ export interface ClientWatchOptions extends KeyRange {
 /** A {@link Watch} that fails over to another node whenever it loses its own. */
 export class ClientWatch implements Watch, ClientPart, ServedWatch {
   readonly opened: Promise<number>;
-  readonly #opening: PromiseWithResolvers<number> = Promise.withResolvers<number>();
+  readonly #opening: Deferred<number> = deferred<number>();
   readonly #calls: ClientCalls;
   readonly #shared: SharedWatching;
   readonly #options: ClientWatchOptions;
