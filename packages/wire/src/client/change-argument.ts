@@ -2,12 +2,16 @@ import type { LinkFault, MembersChange } from "../protocol/client-messages.ts";
 import { isIdentifier, type NodeId } from "../protocol/ids.ts";
 import { FAULTS_TTL_MAX_MS } from "../protocol/limits.ts";
 import { endpointArgument } from "./endpoint-argument.ts";
+import { CHANGE_MISREADINGS } from "./foreign-options.ts";
 import { invalidArgument } from "./invalid-argument.ts";
+import { PASS_AS_OPTION, refuseMisplaced } from "./misplaced-options.ts";
+import { type Fields, refuseMisreadings } from "./misreadings.ts";
 
 const KINDS = '"add", "promote", "remove", "replace" or "updateAddress"';
 const RULES_MAX = 1024;
 
-type Fields = Readonly<Record<string, unknown>>;
+const CHANGE_FIELDS = ["kind", "id", "address", "asLearner", "withId"];
+const CHANGE_OPTIONS = ["expectedConfigurationIndex", "force", "dryRun", "timeoutMs", "signal"];
 
 /** Validates a node id. @throws RequestError `invalid`. */
 export function nodeIdArgument(name: string, id: unknown): NodeId {
@@ -25,8 +29,21 @@ export function clusterIdArgument(id: unknown): string {
  * Validates a membership change and keeps only the fields of its kind. @throws RequestError
  * `invalid`.
  */
-export function changeArgument(change: unknown): MembersChange {
+export function changeArgument(change: unknown, options: unknown): MembersChange {
   const fields = fieldsOf("change", change);
+  refuseMisplaced("change", fields, {
+    names: CHANGE_OPTIONS,
+    other: options,
+    advice: PASS_AS_OPTION,
+  });
+  refuseMisplaced("options", options, {
+    names: ["asLearner"],
+    other: fields,
+    advice: "set it in the change",
+  });
+  if (fields["kind"] === "add") {
+    refuseMisreadings("change", fields, CHANGE_FIELDS, CHANGE_MISREADINGS);
+  }
   const { kind } = fields as { readonly kind?: unknown };
   const id = (): NodeId => nodeIdArgument("change.id", fields["id"]);
   const address = (): string => endpointArgument("change.address", fields["address"]);

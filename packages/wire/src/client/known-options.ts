@@ -12,3 +12,8 @@ export const REQUEST_OPTIONS: readonly string[] = [
   "endpoint",
   "ifRevision",
 ];
+
+/** For a write that cannot honor `ifRevision`, and must not ignore it. */
+export const UNCONDITIONAL_OPTIONS: readonly string[] = REQUEST_OPTIONS.filter(
+  (name) => name !== "ifRevision",
+);

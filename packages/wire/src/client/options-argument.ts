@@ -1,5 +1,14 @@
 import type { ReadConsistency } from "../protocol/client-messages.ts";
+import { SPELLINGS } from "./foreign-options.ts";
 import { invalidArgument } from "./invalid-argument.ts";
+import {
+  type Fields,
+  type Misreading,
+  misspelled,
+  plainName,
+  refuseMisreadings,
+  unknownNames,
+} from "./misreadings.ts";
 
 /** A request's timeout and abort signal, with defaults applied. */
 export interface RequestLimits {
@@ -9,7 +18,7 @@ export interface RequestLimits {
 }
 
 /** Options that restrict a call. Silently ignoring one would do more than the caller intended. */
-const CONDITIONS = ["ifRevision", "expectedConfigurationIndex", "dryRun"];
+const CONDITIONS = new Set(["ifRevision", "expectedConfigurationIndex", "dryRun"].map(plainName));
 
 const ABBREVIATION_MIN_LETTERS = 5;
 
@@ -32,21 +41,41 @@ function isTypoOf(name: string, option: string): boolean {
   return right.length === 2 && wrong === `${right[1]}${right[0]}`;
 }
 
+/** The most specific advice comes first. */
+function refuseMistakes(
+  options: Fields,
+  known: readonly string[],
+  misreadings: readonly Misreading[],
+): void {
+  const spellings = known.flatMap((option) => SPELLINGS.get(option) ?? []);
+  refuseMisreadings("options", options, known, [...spellings, ...misreadings]);
+  for (const name of unknownNames(options, known)) {
+    const meant =
+      known.find((option) => plainName(option) === plainName(name)) ??
+      known.find((option) => isTypoOf(name, option));
+    if (meant !== undefined) throw misspelled("options", name, meant);
+    if (CONDITIONS.has(plainName(name)) && options[name] !== false) {
+      throw invalidArgument("options", name, `one of ${known.join(", ")}`);
+    }
+  }
+}
+
 /**
  * The options passed to one call, each validated when it is read. A null or missing option means
  * the default. Options are read during the call, so later changes to the object have no effect.
  */
 export class PassedOptions {
-  readonly #options: Readonly<Record<string, unknown>> | null;
+  readonly #options: Fields | null;
 
   /**
    * @param known the options of this call and of similar calls, which may share one object. Other
-   *   properties are ignored unless they look like typos, so an application can pass its whole
-   *   configuration.
-   * @throws RequestError `invalid` for a non-object, a likely typo, or a condition that the call
+   *   properties are ignored, so an application can pass its whole configuration, unless they are
+   *   typos of these options or other clients' names for them.
+   * @param misreadings further properties that this call must not ignore: see foreign-options.ts.
+   * @throws RequestError `invalid` for those, for a non-object, and for a condition that the call
    *   does not support.
    */
-  constructor(options: unknown, known: readonly string[]) {
+  constructor(options: unknown, known: readonly string[], misreadings: readonly Misreading[] = []) {
     if (options === undefined || options === null) {
       this.#options = null;
       return;
@@ -54,11 +83,13 @@ export class PassedOptions {
     if (typeof options !== "object" || Array.isArray(options)) {
       throw invalidArgument("options", options, `an object with ${known.join(", ")}`);
     }
-    this.#options = options as Readonly<Record<string, unknown>>;
-    for (const name of Object.keys(options)) {
-      if (known.includes(name) || this.#options[name] === undefined) continue;
-      const isMistake = CONDITIONS.includes(name) || known.some((option) => isTypoOf(name, option));
-      if (isMistake) throw invalidArgument("options", name, `one of ${known.join(", ")}`);
+    this.#options = options as Fields;
+    if (isSignal(options)) throw invalidArgument("options", options, "{ signal }");
+    if ("revoke" in options && known.includes("lease")) {
+      throw invalidArgument("options", options, "{ lease }");
+    }
+    if (unknownNames(this.#options, known).length > 0) {
+      refuseMistakes(this.#options, known, misreadings);
     }
   }
 

@@ -19,6 +19,7 @@ import {
   faultsTtlArgument,
   nodeIdArgument,
 } from "./change-argument.ts";
+import { CHANGE_OPTION_MISREADINGS, CLIENT_MISREADINGS } from "./foreign-options.ts";
 import { InFlightCalls } from "./in-flight-calls.ts";
 import { ClientCalls, orRejected } from "./client-calls.ts";
 import type {
@@ -85,7 +86,7 @@ export class QuorateClient extends KeySpace {
 
   /** @param platform the network, clock and random source. Only a simulator needs to pass it. */
   constructor(options: QuorateClientOptions, platform: ClientPlatform = systemPlatform) {
-    const passed = new PassedOptions(options, CLIENT_OPTIONS);
+    const passed = new PassedOptions(options, CLIENT_OPTIONS, CLIENT_MISREADINGS);
     const endpoints = endpointsArgument(passed.get("endpoints"));
     const clientName = passed.get("clientName") ?? "";
     if (typeof clientName !== "string") throw invalidArgument("clientName", clientName, "text");
@@ -195,8 +196,8 @@ export class QuorateClient extends KeySpace {
     options: ChangeMembersOptions = {},
   ): Promise<ChangeMembersResult> {
     return orRejected(() => {
-      const checked = changeArgument(change);
-      const passed = new PassedOptions(options, CHANGE_OPTIONS);
+      const checked = changeArgument(change, options);
+      const passed = new PassedOptions(options, CHANGE_OPTIONS, CHANGE_OPTION_MISREADINGS);
       const expectedConfigurationIndex = passed.count("expectedConfigurationIndex", 0);
       const flags = { force: passed.flag("force", false), dryRun: passed.flag("dryRun", false) };
       const request = callRequest("ChangeMembers", {

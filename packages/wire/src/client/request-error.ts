@@ -2,6 +2,7 @@ import type { ErrorReply, Outcome, RequestErrorCode } from "../protocol/client-m
 import { QuorateError } from "../protocol/errors.ts";
 import type { NodeId } from "../protocol/ids.ts";
 import type { ConnectionError } from "../net/index.ts";
+import { visibleLines } from "../text/index.ts";
 import { shareAcrossCopies } from "./shared-class.ts";
 
 /** A node rejected a request with an error reply. */
@@ -21,7 +22,7 @@ export class AnswerError extends QuorateError {
   readonly compactRevision?: number | null;
 
   constructor(reply: ErrorReply) {
-    super(reply.message);
+    super(visibleLines(reply.message));
     this.code = reply.code;
     this.outcome = reply.outcome;
     this.leaderId = reply.leaderId;
@@ -86,7 +87,10 @@ export class RequestError extends QuorateError {
     outcome: Outcome,
     details: { message: string; attempts?: readonly Attempt[]; cause?: unknown },
   ) {
-    super(details.message, details.cause === undefined ? undefined : { cause: details.cause });
+    super(
+      visibleLines(details.message),
+      details.cause === undefined ? undefined : { cause: details.cause },
+    );
     this.compactRevision =
       details.cause instanceof AnswerError ? (details.cause.compactRevision ?? null) : null;
     this.code = code;

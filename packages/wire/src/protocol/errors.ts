@@ -6,6 +6,17 @@
 export abstract class QuorateError extends Error {
   /** Identifies the error. Each subclass has a fixed set of codes. */
   abstract readonly code: string;
+
+  static {
+    // JSON.stringify would leave out the message, which is not enumerable.
+    Object.defineProperty(this.prototype, "toJSON", {
+      value(this: QuorateError): object {
+        return Object.assign({ name: this.name, code: this.code, message: this.message }, this);
+      },
+      writable: true,
+      configurable: true,
+    });
+  }
 }
 
 /** `bodyTooLarge`: the length prefix exceeds the limit. `bodyEmpty`: it is zero. */

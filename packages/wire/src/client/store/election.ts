@@ -1,5 +1,6 @@
 import { type ByteSource, keyArgument, valueArgument } from "../byte-argument.ts";
 import type { RequestOptions } from "../client-options.ts";
+import { LOCK_MISREADINGS } from "../foreign-options.ts";
 import { LIMIT_OPTIONS } from "../known-options.ts";
 import { LoopStream } from "../loop-stream.ts";
 import { PassedOptions } from "../options-argument.ts";
@@ -50,7 +51,7 @@ export async function campaign(
   value: ByteSource,
   options: LockOptions,
 ): Promise<Leadership> {
-  const passed = new PassedOptions(options, LOCK_OPTIONS);
+  const passed = new PassedOptions(options, LOCK_OPTIONS, LOCK_MISREADINGS);
   const turn = await takeTurn(parts, {
     kind: "leadership",
     name: keyArgument(name),

@@ -1,6 +1,9 @@
 import type { KeyRange } from "../../protocol/store.ts";
 import { type ByteSource, keyArgument, prefixArgument } from "../byte-argument.ts";
+import { BOUND_MISREADINGS } from "../foreign-options.ts";
 import { invalidArgument } from "../invalid-argument.ts";
+import { PASS_AS_OPTION, refuseMisplaced } from "../misplaced-options.ts";
+import { type Fields, refuseMisreadings } from "../misreadings.ts";
 
 /**
  * A selection of keys, in byte order: one key, all keys with a `prefix`, or the range `from`
@@ -24,8 +27,21 @@ const EMPTY_RANGE: KeyRange = { key: new Uint8Array([1]), rangeEnd: new Uint8Arr
 
 const EXPECTED = "a key, { prefix }, or { from, to }";
 
-/** @throws RequestError `invalid` or `tooLarge`. */
-export function keysArgument(keys: unknown): KeyRange {
+const SELECTORS = ["prefix", "from", "to"];
+const SELECT_HERE = "select the keys with { prefix } or { from, to } as the first argument";
+/** Options that change the result of a call with a selection. */
+const OPTIONS = [
+  ["limit", "revision", "keysOnly", "countOnly", "order", "sortBy", "consistency"],
+  ["minModRevision", "maxModRevision", "minCreateRevision", "maxCreateRevision"],
+  ["startRevision", "prevKv", "noPut", "noDelete", "timeoutMs", "signal", "rev", "dryRun"],
+].flat();
+
+/**
+ * @param options the options of the same call, with which the selection is easily mixed up.
+ * @throws RequestError `invalid` or `tooLarge`.
+ */
+export function keysArgument(keys: unknown, options?: unknown): KeyRange {
+  refuseMixedUp(keys, options);
   if (!isSelection(keys)) return { key: keyArgument(keys), rangeEnd: NO_END };
   const { prefix, from, to } = keys;
   const hasBounds = (from ?? null) !== null || (to ?? null) !== null;
@@ -35,11 +51,29 @@ export function keysArgument(keys: unknown): KeyRange {
   }
   // An empty object is more likely a mistake than a request for every key.
   if (!hasBounds) throw invalidArgument("keys", keys, EXPECTED);
+  refuseMisreadings("keys", keys, SELECTORS, BOUND_MISREADINGS);
   const first = prefixArgument("from", from ?? "");
   const key = first.byteLength === 0 ? FIRST_KEY : first;
   if ((to ?? null) === null) return { key, rangeEnd: FIRST_KEY };
   const rangeEnd = keyArgument(to);
   return Buffer.compare(key, rangeEnd) < 0 ? { key, rangeEnd } : EMPTY_RANGE;
+}
+
+function refuseMixedUp(keys: unknown, options: unknown): void {
+  if (isSelection(keys)) {
+    refuseMisplaced("keys", keys, { names: OPTIONS, other: options, advice: PASS_AS_OPTION });
+  }
+  if (options === undefined) return;
+  const names = isUnderPrefix(keys, options) ? ["from", "to"] : SELECTORS;
+  refuseMisplaced("options", options, { names, other: keys, advice: SELECT_HERE });
+}
+
+/** Whether a `prefix` among the options adds nothing, such as that in a program's configuration. */
+function isUnderPrefix(keys: unknown, options: unknown): boolean {
+  const { prefix } = Object(options) as Fields;
+  if (prefix === true) return isSelection(keys);
+  const first = isSelection(keys) ? (keys.prefix ?? keys.from) : keys;
+  return typeof first === "string" && typeof prefix === "string" && first.startsWith(prefix);
 }
 
 /** The range of keys that start with `prefix`. */

@@ -2,9 +2,11 @@ import type { LeaseId } from "../../protocol/store.ts";
 import { callRequest } from "../call-request.ts";
 import type { ClientCalls } from "../client-calls.ts";
 import type { RequestOptions } from "../client-options.ts";
+import { GRANT_MISREADINGS } from "../foreign-options.ts";
 import { invalidArgument } from "../invalid-argument.ts";
 import { REQUEST_OPTIONS } from "../known-options.ts";
 import { PassedOptions } from "../options-argument.ts";
+import { printable } from "../printable.ts";
 import { RequestError } from "../request-error.ts";
 import { HeldLeases } from "./held-leases.ts";
 import { ClientLease, clockGapOf } from "./lease.ts";
@@ -28,7 +30,7 @@ export class LeaseCalls {
 
   async grant(ttlMs: number, options: GrantLeaseOptions): Promise<ClientLease> {
     const wantedMs = ttlArgument(ttlMs);
-    const passed = new PassedOptions(options, [...REQUEST_OPTIONS, "keepAlive"]);
+    const passed = new PassedOptions(options, [...REQUEST_OPTIONS, "keepAlive"], GRANT_MISREADINGS);
     const keepAlive = passed.flag("keepAlive", true);
     const { random, stack } = this.#calls.context.platform;
     const leaseId = newLeaseId(random);
@@ -116,7 +118,7 @@ export class LeaseCalls {
       const { ttlMs, grantedTtlMs, hasMoreKeys = false } = reply;
       for (const key of reply.keys) keys.push(key);
       // A lease that ended between two pages has no keys.
-      if (!hasMoreKeys) return { ttlMs, grantedTtlMs, keys: ttlMs === null ? [] : keys };
+      if (!hasMoreKeys) return printable({ ttlMs, grantedTtlMs, keys: ttlMs === null ? [] : keys });
     }
   }
 

@@ -1,5 +1,6 @@
 import { type ByteSource, keyArgument } from "../byte-argument.ts";
 import type { RequestOptions } from "../client-options.ts";
+import { LOCK_MISREADINGS } from "../foreign-options.ts";
 import { LIMIT_OPTIONS } from "../known-options.ts";
 import { PassedOptions } from "../options-argument.ts";
 import type { Lease } from "./lease.ts";
@@ -51,7 +52,7 @@ export async function lock(
   name: ByteSource,
   options: LockOptions,
 ): Promise<Lock> {
-  const passed = new PassedOptions(options, LOCK_OPTIONS);
+  const passed = new PassedOptions(options, LOCK_OPTIONS, LOCK_MISREADINGS);
   const turn = await takeTurn(parts, {
     kind: "lock",
     name: keyArgument(name),

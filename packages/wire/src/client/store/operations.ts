@@ -4,8 +4,14 @@
  */
 import type { KeyRange } from "../../protocol/store.ts";
 import { type ByteSource, keyArgument, valueArgument } from "../byte-argument.ts";
+import {
+  DELETE_RANGE_MISREADINGS,
+  PUT_STEP_MISREADINGS,
+  SELECT_MISREADINGS,
+} from "../foreign-options.ts";
 import { invalidArgument } from "../invalid-argument.ts";
 import { PassedOptions } from "../options-argument.ts";
+import { printable } from "../printable.ts";
 import { type Keys, keysArgument } from "./keys.ts";
 import { leaseArgument, type LeaseReference } from "./lease-argument.ts";
 import { SELECT_OPTIONS, type SelectOptions, selectionArgument } from "./range-options.ts";
@@ -61,7 +67,8 @@ export const PUT_CHOICES: readonly string[] = ["lease", "ignoreLease", "ignoreVa
 
 /** Sets a key. */
 export function put(key: ByteSource, value: ByteSource, options: PutChoices = {}): Step<PutAnswer> {
-  return putStep(keyArgument(key), valueArgument(value), new PassedOptions(options, PUT_CHOICES));
+  const passed = new PassedOptions(options, PUT_CHOICES, PUT_STEP_MISREADINGS);
+  return putStep(keyArgument(key), valueArgument(value), passed);
 }
 
 /** Like {@link put}, for arguments that are already validated. */
@@ -95,23 +102,26 @@ export function putStep(
 
 /** Reads keys. It sees the changes made by earlier steps. */
 export function list(keys: Keys, options: SelectOptions = {}): Step<ListAnswer> {
-  const passed = new PassedOptions(options, SELECT_OPTIONS);
-  const selection = selectionArgument(keysArgument(keys), passed);
+  const passed = new PassedOptions(options, SELECT_OPTIONS, SELECT_MISREADINGS);
+  const selection = selectionArgument(keysArgument(keys, options), passed);
   return new Step({ kind: "range", ...selection }, (answer) =>
-    answer.kind === "range" ? { ...answer, kvs: answer.kvs.map(storedRecord) } : null,
+    answer.kind === "range" ? printable({ ...answer, kvs: answer.kvs.map(storedRecord) }) : null,
   );
 }
 
 /** Deletes keys. */
 export function deleteRange(keys: Keys, options: DeleteChoices = {}): Step<DeleteAnswer> {
-  return deleteStep(keysArgument(keys), new PassedOptions(options, ["prevKv"]));
+  const passed = new PassedOptions(options, ["prevKv"], DELETE_RANGE_MISREADINGS);
+  return deleteStep(keysArgument(keys, options), passed);
 }
 
 /** Like {@link deleteRange}, for arguments that are already validated. */
 export function deleteStep(range: KeyRange, passed: PassedOptions): Step<DeleteAnswer> {
   const prevKv = passed.flag("prevKv", false);
   return new Step({ kind: "deleteRange", ...range, prevKv }, (answer) =>
-    answer.kind === "deleteRange" ? { ...answer, prevKvs: answer.prevKvs.map(storedRecord) } : null,
+    answer.kind === "deleteRange"
+      ? printable({ ...answer, prevKvs: answer.prevKvs.map(storedRecord) })
+      : null,
   );
 }
 
@@ -121,9 +131,10 @@ export function deleteStep(range: KeyRange, passed: PassedOptions): Step<DeleteA
 export function txn<const Success extends Steps, const Failure extends Steps>(
   branches: Branches<Success, Failure>,
 ): Step<{ readonly kind: "txn" } & TransactionOutcome<Success, Failure>> {
+  const transaction = transactionArgument(branches);
   const own = { ...branches };
-  return new Step({ kind: "txn", ...transactionArgument(own) }, (answer) => {
+  return new Step({ kind: "txn", ...transaction }, (answer) => {
     const outcome = answer.kind === "txn" ? outcomeOf(own, answer) : null;
-    return outcome === null ? null : { kind: "txn", ...outcome };
+    return outcome === null ? null : printable({ kind: "txn" as const, ...outcome });
   });
 }

@@ -2,6 +2,7 @@ import type { ClientReply } from "../../protocol/client-messages.ts";
 import { type ByteSource, keyArgument } from "../byte-argument.ts";
 import type { ClientCalls } from "../client-calls.ts";
 import type { GetOptions, GetResult } from "../client-options.ts";
+import { GET_MISREADINGS, LIST_MISREADINGS, RANGE_MISREADINGS } from "../foreign-options.ts";
 import { REQUEST_OPTIONS } from "../known-options.ts";
 import { PassedOptions } from "../options-argument.ts";
 import { type Keys, keysArgument } from "./keys.ts";
@@ -32,7 +33,7 @@ export class Reads {
 
   get(key: ByteSource, options?: GetOptions): Promise<ValueResult> {
     const keyBytes = keyArgument(key);
-    const passed = new PassedOptions(options, REQUEST_OPTIONS);
+    const passed = new PassedOptions(options, REQUEST_OPTIONS, GET_MISREADINGS);
     const { consistency, maxStalenessMs, pinnedTo } = readingArgument(
       passed,
       this.#calls.context.nodes,
@@ -63,8 +64,8 @@ export class Reads {
   };
 
   list(keys: Keys, options: ListOptions): Promise<ListResult> {
-    const range = keysArgument(keys);
-    const passed = new PassedOptions(options, LIST_OPTIONS);
+    const range = keysArgument(keys, options);
+    const passed = new PassedOptions(options, LIST_OPTIONS, LIST_MISREADINGS);
     const selection = selectionArgument(range, passed);
     return list(
       this.#calls,
@@ -75,8 +76,8 @@ export class Reads {
   }
 
   range(keys: Keys, options: RangeOptions): RecordStream {
-    const range = keysArgument(keys);
-    const passed = new PassedOptions(options, RANGE_OPTIONS);
+    const range = keysArgument(keys, options);
+    const passed = new PassedOptions(options, RANGE_OPTIONS, RANGE_MISREADINGS);
     const selection = selectionArgument(range, passed);
     const reading = readingArgument(passed, this.#calls.context.nodes);
     const limits = this.#calls.limitsOf(passed);

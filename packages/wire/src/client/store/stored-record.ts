@@ -1,6 +1,7 @@
 import type { KeyValue } from "../../protocol/client-messages.ts";
 import type { KeyRecord, LeaseId } from "../../protocol/store.ts";
 import { invalidArgument } from "../invalid-argument.ts";
+import { printable } from "../printable.ts";
 
 /** A key's value and revisions, with methods to decode the value. */
 export interface StoredValue extends KeyValue {
@@ -52,6 +53,8 @@ class OwnRecord implements StoredRecord {
   }
 }
 
+printable(OwnRecord.prototype);
+
 const [TEXT_READER, JSON_READER] = (["text", "json"] as const).map((name): PropertyDescriptor => ({
   value: OwnRecord.prototype[name],
 })) as [PropertyDescriptor, PropertyDescriptor];
@@ -68,9 +71,10 @@ export function storedRecord(record: KeyRecord): StoredRecord {
 export function storedValue(found: KeyValue): StoredValue {
   const { createRevision, modRevision, version } = found;
   const own = { value: new Uint8Array(found.value), createRevision, modRevision, version };
-  // Two `defineProperty` calls take half the time of one `defineProperties`.
+  // Separate `defineProperty` calls take half the time of one `defineProperties`.
   Object.defineProperty(own, "text", TEXT_READER);
-  return Object.defineProperty(own, "json", JSON_READER) as unknown as StoredValue;
+  Object.defineProperty(own, "json", JSON_READER);
+  return printable(own) as unknown as StoredValue;
 }
 
 /**

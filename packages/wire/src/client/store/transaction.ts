@@ -8,7 +8,11 @@ import type {
   Transaction,
   TransactionAnswer,
 } from "../../protocol/store.ts";
+import { BRANCH_MISREADINGS } from "../foreign-options.ts";
 import { invalidArgument } from "../invalid-argument.ts";
+import { LIMIT_OPTIONS } from "../known-options.ts";
+import { PASS_AS_OPTION, refuseMisplaced } from "../misplaced-options.ts";
+import { type Fields, refuseMisreadings, unknownNames } from "../misreadings.ts";
 import { RequestError } from "../request-error.ts";
 import { Step, type Steps } from "./step.ts";
 
@@ -41,11 +45,15 @@ export type TransactionResult<
   Failure extends Steps = Steps,
 > = WritePosition & TransactionOutcome<Success, Failure>;
 
+const BRANCHES = ["compare", "success", "failure"];
+const EXPECTED = "an object with compare, success and failure";
+
 /** @throws RequestError `invalid`. */
 export function transactionArgument(branches: Branches): Transaction {
   if (typeof branches !== "object" || branches === null || Array.isArray(branches)) {
-    throw invalidArgument("transaction", branches, "an object with compare, success and failure");
+    throw invalidArgument("transaction", branches, EXPECTED);
   }
+  refuseLostParts(branches as Fields);
   const { compare = [], success = [], failure = [] } = branches;
   if (!Array.isArray(compare) || !compare.every(isCompare)) {
     throw invalidArgument("transaction.compare", compare, "an array of conditions from compare()");
@@ -55,6 +63,40 @@ export function transactionArgument(branches: Branches): Transaction {
     success: operationsOf("success", success),
     failure: operationsOf("failure", failure),
   };
+}
+
+/** Conditions or steps under another name would be dropped, and the rest would still succeed. */
+function refuseLostParts(fields: Fields): void {
+  const others = unknownNames(fields, BRANCHES);
+  const isEmpty = BRANCHES.every((name) => fields[name] === undefined);
+  if (others.length === 0 && !isEmpty) return;
+  if (fields instanceof Step || typeof fields["then"] === "function") {
+    throw invalidArgument("transaction", fields, EXPECTED);
+  }
+  refuseMisreadings("transaction", fields, BRANCHES, BRANCH_MISREADINGS);
+  const used = new Set(BRANCHES.flatMap((name) => fields[name]));
+  const isLost = (part: unknown): boolean => isPart(part) && !used.has(part);
+  const lost = others.find((name) => isEmpty || [fields[name]].flat().some(isLost));
+  if (lost === undefined) return;
+  throw invalidArgument("transaction", lost, '"compare", "success" or "failure"');
+}
+
+/** @throws RequestError `invalid` if a part of the transaction is in the options, or the reverse. */
+export function refuseMixedUp(branches: unknown, options: unknown): void {
+  refuseMisplaced("transaction", branches, {
+    names: LIMIT_OPTIONS,
+    other: options,
+    advice: PASS_AS_OPTION,
+  });
+  refuseMisplaced("options", options, {
+    names: BRANCHES,
+    other: branches,
+    advice: "pass it in the transaction, which is the first argument",
+  });
+}
+
+function isPart(value: unknown): boolean {
+  return value instanceof Step || isCompare(value);
 }
 
 function operationsOf(name: string, steps: Steps): Transaction["success"] {

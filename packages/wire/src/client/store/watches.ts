@@ -1,4 +1,5 @@
 import type { ClientCalls } from "../client-calls.ts";
+import { WATCH_MISREADINGS } from "../foreign-options.ts";
 import { invalidArgument } from "../invalid-argument.ts";
 import { LIMIT_OPTIONS } from "../known-options.ts";
 import { PassedOptions } from "../options-argument.ts";
@@ -21,8 +22,8 @@ export class Watches {
 
   /** @throws RequestError `invalid` or `closed`. */
   watch(keys: Keys, options: WatchOptions): Watch {
-    const range = keysArgument(keys);
-    const passed = new PassedOptions(options, WATCH_OPTIONS);
+    const range = keysArgument(keys, options);
+    const passed = new PassedOptions(options, WATCH_OPTIONS, WATCH_MISREADINGS);
     const { endpoints } = this.#calls.context.nodes;
     if (endpoints.length === 0) throw invalidArgument("endpoints", [], "at least one host:port");
     return new ClientWatch(this.#calls, this.#shared, {

@@ -4,7 +4,14 @@ import { type ByteSource, keyArgument, valueArgument } from "../byte-argument.ts
 import { callRequest } from "../call-request.ts";
 import type { ClientCalls } from "../client-calls.ts";
 import type { DeleteResult, PutResult, RequestOptions } from "../client-options.ts";
-import { LIMIT_OPTIONS, REQUEST_OPTIONS } from "../known-options.ts";
+import {
+  DELETE_MISREADINGS,
+  DELETE_RANGE_MISREADINGS,
+  PUT_MISREADINGS,
+  UNCONDITIONAL_MISREADINGS,
+  VALUE_MISREADINGS,
+} from "../foreign-options.ts";
+import { LIMIT_OPTIONS, REQUEST_OPTIONS, UNCONDITIONAL_OPTIONS } from "../known-options.ts";
 import { PassedOptions, wholeNumber } from "../options-argument.ts";
 import type { RequestLimits } from "../options-argument.ts";
 import { RequestError } from "../request-error.ts";
@@ -14,7 +21,7 @@ import { type DeleteAnswer, type PutAnswer, PUT_CHOICES } from "./operations.ts"
 import { deleteStep, list, putStep } from "./operations.ts";
 import type { Step, Steps } from "./step.ts";
 import type { AnswersTo, Branches, TransactionResult } from "./transaction.ts";
-import { outcomeOf, transactionArgument, transactionBytes } from "./transaction.ts";
+import { outcomeOf, refuseMixedUp, transactionArgument, transactionBytes } from "./transaction.ts";
 import type {
   CompactResult,
   ConditionalPutOptions,
@@ -28,6 +35,7 @@ import type {
 
 const PUT_OPTIONS = [...REQUEST_OPTIONS, ...PUT_CHOICES];
 const DELETE_OPTIONS = [...REQUEST_OPTIONS, "prevKv"];
+const DELETE_RANGE_OPTIONS = [...UNCONDITIONAL_OPTIONS, "prevKv"];
 const CONDITIONAL_OPTIONS = [...LIMIT_OPTIONS, "lease"];
 
 /** The client's write requests. Each write takes effect once, however often it is retried. */
@@ -41,7 +49,7 @@ export class Writes {
   put(key: ByteSource, value: ByteSource, options?: PutOptions): Promise<PutResult> {
     const keyBytes = keyArgument(key);
     const valueBytes = valueArgument(value);
-    const passed = new PassedOptions(options, PUT_OPTIONS);
+    const passed = new PassedOptions(options, PUT_OPTIONS, PUT_MISREADINGS);
     const ifRevision = passed.count("ifRevision", 0);
     const limits = this.#calls.limitsOf(passed);
     if (!passed.isEmpty && PUT_CHOICES.some((name) => passed.isChosen(name))) {
@@ -75,7 +83,7 @@ export class Writes {
 
   delete(key: ByteSource, options: DeleteOptions): Promise<DeleteResult> {
     const keyBytes = keyArgument(key);
-    const passed = new PassedOptions(options, DELETE_OPTIONS);
+    const passed = new PassedOptions(options, DELETE_OPTIONS, DELETE_MISREADINGS);
     const ifRevision = passed.count("ifRevision", 0);
     const limits = this.#calls.limitsOf(passed);
     if (passed.isChosen("prevKv")) {
@@ -95,8 +103,8 @@ export class Writes {
   }
 
   async deleteRange(keys: Keys, options: DeleteRangeOptions): Promise<DeleteRangeResult> {
-    const passed = new PassedOptions(options, DELETE_OPTIONS);
-    const step = deleteStep(keysArgument(keys), passed);
+    const passed = new PassedOptions(options, DELETE_RANGE_OPTIONS, DELETE_RANGE_MISREADINGS);
+    const step = deleteStep(keysArgument(keys, options), passed);
     const changed = await this.#change("delete", [], [step], this.#calls.limitsOf(passed));
     const [{ deleted, prevKvs }] = changed.responses;
     return { ...positionOf(changed), deleted, prevKvs };
@@ -110,7 +118,7 @@ export class Writes {
     options: ConditionalPutOptions,
   ): Promise<ConditionalPutResult> {
     const keyBytes = keyArgument(key);
-    const passed = new PassedOptions(options, CONDITIONAL_OPTIONS);
+    const passed = new PassedOptions(options, CONDITIONAL_OPTIONS, VALUE_MISREADINGS);
     const branches = {
       compare: [compare(keyBytes, "mod", "=", revisionOf(unchangedSince))],
       success: [putStep(keyBytes, valueArgument(value), passed)],
@@ -125,7 +133,8 @@ export class Writes {
     branches: Branches<Success, Failure>,
     options: RequestOptions,
   ): Promise<TransactionResult<Success, Failure>> {
-    const passed = new PassedOptions(options, REQUEST_OPTIONS);
+    const passed = new PassedOptions(options, UNCONDITIONAL_OPTIONS, UNCONDITIONAL_MISREADINGS);
+    refuseMixedUp(branches, options);
     return this.#run("transaction", branches, this.#calls.limitsOf(passed));
   }
 
@@ -147,7 +156,7 @@ export class Writes {
   /** Uses no session: an application's results are not cached for retries. */
   apply(command: ByteSource, options: RequestOptions): Promise<Uint8Array> {
     const bytes = valueArgument(command, "command");
-    const limits = this.#calls.limitsOf(new PassedOptions(options, REQUEST_OPTIONS));
+    const limits = this.#calls.limitsOf(new PassedOptions(options, UNCONDITIONAL_OPTIONS));
     return this.#calls.call(
       bytes.byteLength,
       limits,

@@ -1,0 +1,219 @@
+/*
+ * What users of etcd3, etcdctl, Consul and ioredis write, and what to write instead. A name belongs
+ * here only if ignoring it changes what the call does. Programs may pass their own properties beside
+ * the options, so names such as `id`, `name`, `version` or `retries` do not.
+ */
+import { ANY_VALUE, type Misreading, spelled, unsupported } from "./misreadings.ts";
+
+const TTL_NAMES =
+  "ttl ttlSeconds ttlSecs ttlSec ttlMillis timeToLive ex px exAt pxAt expire expires expiry " +
+  "expiration expirationTtl expireAt expiresAt expireIn expiresIn expireMs expiresInMs leaseTtl";
+const REVISION_NAMES = "rev atRevision atRev asOf";
+const END_NAMES = "rangeEnd end endKey until";
+const STALE_NAMES = "stale serializable allowStale";
+
+const isTrue = (value: unknown): boolean => value === true;
+const isFalse = (value: unknown): boolean => value === false;
+const has = (field: string) => (value: unknown) => field in Object(value);
+
+function spellings(
+  ...rows: readonly Parameters<typeof spelled>[]
+): ReadonlyMap<string, Misreading> {
+  return new Map(rows.map((row) => [row[0], spelled(...row)]));
+}
+
+/** Other names of an option, by that option. They apply to every call that has it. */
+export const SPELLINGS: ReadonlyMap<string, Misreading> = spellings(
+  ["timeoutMs", "deadline deadlineMs timeoutMillis timeoutSeconds timeoutSecs commandTimeout"],
+  ["signal", "abortSignal abortController"],
+  ["ttlMs", TTL_NAMES, { unless: ["lease"] }],
+  ["lease", "leaseId withLease"],
+  ["ignoreLease", "keepTtl keepLease"],
+  ["ignoreValue", "keepValue"],
+  ["prevKv", "withPrevKv withPreviousKv previousKv previous getPrevious prev prevValue returnOld"],
+  ["revision", REVISION_NAMES],
+  ["startRevision", "rev startRev fromRev fromRevision since sinceRevision index waitIndex"],
+  ["limit", "maxKeys maxResults take"],
+  ["keysOnly", "keys onlyKeys withKeysOnly", { when: isTrue }],
+  ["countOnly", "count onlyCount withCountOnly", { when: isTrue }],
+  ["order", "sortOrder"],
+  ["sortBy", "sort sortTarget orderBy"],
+  ["minModRevision", "minModRev"],
+  ["maxModRevision", "maxModRev"],
+  ["minCreateRevision", "minCreateRev"],
+  ["maxCreateRevision", "maxCreateRev"],
+  ["keepAlive", "autoKeepAlive autoRenew renew", { when: isFalse }],
+  ["keys", "withKeys attachedKeys listKeys"],
+  ["dryRun", "dry"],
+  ["endpoints", "hosts host servers nodes urls url addresses address"],
+);
+
+export const CLIENT_MISREADINGS: readonly Misreading[] = [
+  spelled("timeoutMs", "dialTimeout"),
+  unsupported("keyPrefix", "call client.namespace(prefix)"),
+  // Without a separator at its end it is more likely the program's own, such as that of its pod.
+  unsupported("namespace", "call client.namespace(prefix)", {
+    when: (value) => typeof value === "string" && /.[/:]$/u.test(value),
+  }),
+  unsupported("tls ssl", "the client does not encrypt its connections"),
+  unsupported("credentials", "the client does not encrypt its connections", {
+    when: has("rootCertificate"),
+  }),
+  unsupported("auth", "the cluster has no users or passwords", { when: has("username") }),
+  unsupported("defaultCallOptions", "set timeoutMs, or pass options to each call"),
+];
+
+/** A text `prefix` is left alone: it may be the program's own, and already be part of the key. */
+function severalKeys(method: string): Misreading[] {
+  const advice = `for several keys, call ${method}({ prefix }) or ${method}({ from, to })`;
+  return [
+    unsupported("prefix", advice, { when: isTrue }),
+    unsupported("withPrefix recurse recursive fromKey rangeEnd endKey", advice),
+  ];
+}
+
+const FRESHNESS: readonly Misreading[] = [
+  unsupported(STALE_NAMES, 'pass { consistency: "stale" }', {
+    unless: ["consistency", "maxStalenessMs"],
+  }),
+  spelled("maxStalenessMs", "maxStale maxStaleMs maxAgeMs"),
+];
+
+export const GET_MISREADINGS: readonly Misreading[] = [
+  ...severalKeys("list"),
+  ...FRESHNESS,
+  unsupported(`revision ${REVISION_NAMES}`, "for an earlier value, call list(key, { revision })"),
+  unsupported("keys", "call list({ prefix }, { keysOnly: true })", { when: isTrue }),
+  unsupported("wait waitIndex watch", "to wait for a change, call watch(key, { startRevision })"),
+  unsupported("json parse", "call found.json() on the result", { when: isTrue }),
+];
+
+/** For every call that takes a selection of keys. */
+const SELECTION_MISREADINGS: readonly Misreading[] = [
+  unsupported("withPrefix recurse recursive", "select the keys with { prefix } in place of a key"),
+  unsupported("fromKey rangeEnd endKey", "select the keys with { from, to } in place of a key"),
+  unsupported("match pattern glob", "keys are selected by { prefix } or { from, to } only"),
+];
+
+/** For every read of a selection, also one inside a transaction. */
+export const SELECT_MISREADINGS: readonly Misreading[] = [
+  ...SELECTION_MISREADINGS,
+  unsupported("reverse desc descending", 'call list with { order: "descend" }', {
+    unless: ["order"],
+  }),
+  unsupported("offset skip cursor after startAfter", "select the next keys with { from, to }"),
+  unsupported("separator delimiter", "a prefix selects the keys at every depth"),
+];
+
+export const LIST_MISREADINGS: readonly Misreading[] = [...SELECT_MISREADINGS, ...FRESHNESS];
+
+const IN_KEY_ORDER = "range streams records in ascending key order, so call list";
+
+export const RANGE_MISREADINGS: readonly Misreading[] = [
+  ...LIST_MISREADINGS,
+  unsupported("order sortOrder", IN_KEY_ORDER, { when: (order) => /^desc/iu.test(String(order)) }),
+  unsupported("sort sortBy sortTarget", IN_KEY_ORDER, { when: (target) => target !== "key" }),
+  unsupported("countOnly", "call list(keys, { countOnly: true })"),
+];
+
+export const WATCH_MISREADINGS: readonly Misreading[] = [
+  ...SELECTION_MISREADINGS,
+  unsupported("filter filters only events", "pass noPut or noDelete, or filter in your loop"),
+  unsupported("once", "leave the for await loop after the first change"),
+  unsupported("onChange onPut onDelete callback handler", "read the watch with for await"),
+];
+
+const CONDITION_NAMES =
+  "cas rev ifRev modRevision ifModRevision expectedRevision prevIndex modifyIndex ifMatch";
+const ABSENT_NAMES = "nx ifAbsent ifNotExists onlyIfAbsent createOnly";
+const COMPARED_NAMES = "xx ifExists ifPresent ifValue ifVersion expectedValue expectedVersion";
+const IN_TRANSACTION = "use txn with a condition from compare()";
+
+/** For a write that has no `ifRevision`. */
+export const UNCONDITIONAL_MISREADINGS: readonly Misreading[] = [
+  unsupported(`ifRevision ${CONDITION_NAMES}`, IN_TRANSACTION, ANY_VALUE),
+  unsupported(`${ABSENT_NAMES} ${COMPARED_NAMES}`, IN_TRANSACTION),
+];
+
+const CONDITIONS: readonly Misreading[] = [
+  spelled("ifRevision", CONDITION_NAMES, ANY_VALUE),
+  unsupported(COMPARED_NAMES, IN_TRANSACTION, { when: (value) => value !== false }),
+];
+
+/** For every put, whatever its conditions. */
+export const VALUE_MISREADINGS: readonly Misreading[] = [
+  unsupported(`ttlMs ${TTL_NAMES}`, "pass { lease }, with a lease from grantLease(ttlMs)", {
+    unless: ["lease", "ttlMs"],
+  }),
+  unsupported("acquire", "call lock(name)"),
+  unsupported("ephemeral", "pass { lease }", { unless: ["lease", "ttlMs"] }),
+  unsupported("flags", "a key has no flags, so store them in its value", {
+    when: (flags) => typeof flags === "number" && flags !== 0,
+  }),
+];
+
+export const PUT_MISREADINGS: readonly Misreading[] = [
+  ...VALUE_MISREADINGS,
+  ...CONDITIONS,
+  spelled("prevKv", "get", { when: isTrue }),
+  unsupported(ABSENT_NAMES, "call putIfAbsent(key, value)", { unless: ["ifRevision"] }),
+  unsupported("overwrite prevExist", "call putIfAbsent(key, value)", {
+    when: isFalse,
+    unless: ["ifRevision"],
+  }),
+];
+
+export const PUT_STEP_MISREADINGS: readonly Misreading[] = [
+  ...VALUE_MISREADINGS,
+  ...UNCONDITIONAL_MISREADINGS,
+];
+
+export const DELETE_MISREADINGS: readonly Misreading[] = [
+  ...severalKeys("deleteRange"),
+  ...CONDITIONS,
+];
+
+export const DELETE_RANGE_MISREADINGS: readonly Misreading[] = [
+  ...SELECTION_MISREADINGS,
+  ...UNCONDITIONAL_MISREADINGS,
+  unsupported(
+    "limit minModRevision maxModRevision minCreateRevision maxCreateRevision",
+    "deleteRange deletes every selected key, so list the keys first and delete those",
+  ),
+];
+
+export const GRANT_MISREADINGS: readonly Misreading[] = [
+  unsupported("leaseId", "the client chooses the id of a lease"),
+];
+
+export const LOCK_MISREADINGS: readonly Misreading[] = [
+  spelled("ttlMs", "sessionTtl duration"),
+  spelled("timeoutMs", "waitMs waitTime lockWaitTime maxWait maxWaitMs acquireTimeout"),
+  unsupported("wait blocking", "call tryLock(name)", { when: isFalse }),
+  unsupported("tryOnce lockTryOnce noWait ifAvailable", "call tryLock(name)"),
+  unsupported("shared", "a lock is exclusive; for several holders, use a semaphore"),
+];
+
+/** For the properties of `{ from, to }`. */
+export const BOUND_MISREADINGS: readonly Misreading[] = [
+  spelled("from", "start startKey begin fromKey key gte"),
+  spelled("to", `${END_NAMES} toKey stop lt`),
+  unsupported("gt lte inclusive exclusive after", '"from" is inclusive and "to" is exclusive'),
+];
+
+/** For the properties of a transaction. An empty list also shows what its writer believes. */
+export const BRANCH_MISREADINGS: readonly Misreading[] = [
+  spelled("compare", "if when compares comparisons condition conditions cmp and"),
+  spelled("success", "then onSuccess ops operations steps requests actions commands do"),
+  spelled("failure", "else otherwise onFailure fail"),
+];
+
+/** For the properties of a membership change. */
+export const CHANGE_MISREADINGS: readonly Misreading[] = [
+  spelled("asLearner", "learner isLearner nonVoter"),
+  unsupported("voter", "pass asLearner: true", { when: isFalse, unless: ["asLearner"] }),
+];
+
+export const CHANGE_OPTION_MISREADINGS: readonly Misreading[] = [
+  unsupported("learner isLearner", 'set asLearner in the change, beside kind: "add"'),
+];

@@ -1,0 +1,24 @@
+import { type Fields, unsupported } from "./misreadings.ts";
+
+/**
+ * Refuses the properties `names` of `fields`, which belong in the argument `other`. A program may
+ * pass one object as both arguments.
+ *
+ * @throws RequestError `invalid`, which ends with `advice`.
+ */
+export function refuseMisplaced(
+  argument: string,
+  fields: unknown,
+  { names, other, advice }: { names: readonly string[]; other: unknown; advice: string },
+): void {
+  if (typeof fields !== "object" || fields === null) return;
+  for (const name of Object.keys(fields)) {
+    const value = (fields as Fields)[name] ?? false;
+    if (!names.includes(name) || value === false) continue;
+    if (value === (Object(other) as Fields)[name]) continue;
+    throw unsupported(name, advice).error(argument, name);
+  }
+}
+
+/** The advice for an option that was passed inside another argument. */
+export const PASS_AS_OPTION = "pass it in the options, which are the next argument";
