@@ -10,6 +10,7 @@ import { describe, lossesOf } from "./bench/report.ts";
 import { runBench } from "./bench/run.ts";
 import { findUnsyncedAnswers } from "./bench/sync-check.ts";
 import type { System } from "./bench/system.ts";
+import { tablesOf } from "./bench/tables.ts";
 import type { Workload } from "./bench/workloads.ts";
 import { WORKLOADS } from "./bench/workloads.ts";
 import { readOptions } from "./terminal/read-options.ts";
@@ -27,13 +28,17 @@ ${NAMES.join(" ")}
                     commit, or the folder of another built clone; can be repeated
   --no-loss         exit 1 if this clone is 15 % slower than one of them in every round
   --rounds <n>      number of rounds; default: 3
+  --tables          also print the comparisons as Markdown tables
+  --no-sync-check   skip the check that replies wait for the disk, which runs once for each build
   --json <file>     write every measurement to this file
   --base-port <n>   first port to use; default: 7640
   --help            show this help
 
   npm run bench -- put-256 get-256 --against etcd --against ceiling
+  npm run bench -- watch lock --against etcd --against HEAD~1 --rounds 1
 
-Compare only figures from the same run. Each system takes 2 to 3 minutes per round.
+A ratio above 1 means that this clone is better. Compare only figures from the same run. Each
+system takes 3 to 4 minutes per round.
 `;
 
 const PORTS_EACH = 10;
@@ -43,6 +48,8 @@ interface BenchOptions {
   readonly workloads: readonly Workload[];
   readonly rounds: number;
   readonly isLossFailure: boolean;
+  readonly checksSyncs: boolean;
+  readonly printsTables: boolean;
   readonly file: string | null;
 }
 
@@ -54,6 +61,8 @@ function readArguments(): BenchOptions | string | null {
       against: { type: "string", multiple: true, default: [] },
       rounds: { type: "string", default: "3" },
       "no-loss": { type: "boolean", default: false },
+      "no-sync-check": { type: "boolean", default: false },
+      tables: { type: "boolean", default: false },
       json: { type: "string" },
       "base-port": { type: "string", default: "7640" },
       help: { type: "boolean", default: false },
@@ -81,6 +90,8 @@ function readArguments(): BenchOptions | string | null {
     workloads,
     rounds,
     isLossFailure: values["no-loss"],
+    checksSyncs: !values["no-sync-check"],
+    printsTables: values.tables,
     file: values.json ?? null,
   };
 }
@@ -107,7 +118,7 @@ async function main(): Promise<number> {
     process.stderr.write(`error: ${asked}\n  try:  npm run bench -- --help\n`);
     return 2;
   }
-  const unsynced = findUnsyncedAnswers(ROOT);
+  const unsynced = asked.checksSyncs ? findUnsyncedAnswers(ROOT) : null;
   if (unsynced !== null) {
     process.stderr.write(`${unsynced}error: could not confirm that replies wait for fsync\n`);
     return 1;
@@ -122,6 +133,7 @@ async function main(): Promise<number> {
   const measured = await runBench({ systems, workloads, rounds, onProgress });
   const names = systems.map(({ name }) => name);
   process.stdout.write(`${describe(measured, names)}\n`);
+  if (asked.printsTables) process.stdout.write(`\n${tablesOf(measured, names)}\n`);
   if (file !== null) writeFileSync(file, `${JSON.stringify(measured, null, 2)}\n`);
   if (!asked.isLossFailure) return 0;
   const losses = names.slice(1).flatMap((other) => lossesOf(measured, "quorate", other));

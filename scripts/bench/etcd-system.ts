@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunningSystem, System } from "./system.ts";
 import type { Workload } from "./workloads.ts";
+import { LISTED_KEYS, STORED_KEYS, WATCHERS } from "./workloads.ts";
 
 const PROGRAM = join(import.meta.dirname, "../../.quorate/etcd-load");
 const MEMBERS = 3;
@@ -20,6 +21,7 @@ const INSTALL =
 export class EtcdSystem implements System {
   readonly name = "etcd";
   readonly #basePort: number;
+  #isLoadBuilt = false;
 
   constructor(basePort: number) {
     this.#basePort = basePort;
@@ -35,7 +37,19 @@ export class EtcdSystem implements System {
       : `there is no Go client of etcd: ${INSTALL}`;
   }
 
+  takes({ operation }: Workload): boolean {
+    return operation !== "failover";
+  }
+
   async start(): Promise<RunningSystem> {
+    if (!this.#isLoadBuilt) {
+      const env = { ...process.env, GO111MODULE: "off", GOPATH: GO_PATH };
+      execFileSync("go", ["build", "-o", PROGRAM], {
+        cwd: join(import.meta.dirname, "etcd-load"),
+        env,
+      });
+      this.#isLoadBuilt = true;
+    }
     const folder = mkdtempSync(join(tmpdir(), "quorate-bench-etcd-"));
     const members = new EtcdMembers(folder, this.#basePort);
     await members.start();
@@ -55,9 +69,6 @@ class EtcdMembers implements RunningSystem {
 
   async start(): Promise<void> {
     process.once("exit", this.#kill);
-    const source = join(import.meta.dirname, "etcd-load/main.go");
-    const environment = { ...process.env, GO111MODULE: "off", GOPATH: GO_PATH };
-    execFileSync("go", ["build", "-o", PROGRAM, source], { env: environment });
     const cluster = this.#clientPorts.map((port) => `m${port}=http://127.0.0.1:${port + 1}`);
     for (const port of this.#clientPorts) {
       const [client, peer] = [port, port + 1].map((one) => `http://127.0.0.1:${one}`) as [
@@ -116,6 +127,9 @@ class EtcdMembers implements RunningSystem {
       `-rate=${workload.rate ?? 0}`,
       `-total=${workload.total}`,
       `-value-bytes=${workload.valueBytes}`,
+      `-watchers=${WATCHERS}`,
+      `-listed-keys=${LISTED_KEYS}`,
+      `-stored-keys=${STORED_KEYS}`,
     ];
   }
 

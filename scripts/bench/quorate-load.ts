@@ -2,35 +2,25 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { Latencies } from "../../packages/cli/src/bench/latencies.ts";
+import type { Line } from "./quorate-operations.ts";
+import { Operations } from "./quorate-operations.ts";
 import type { LoadFigures } from "./system.ts";
 import type { Workload } from "./workloads.ts";
 
 const [library = "", addresses = "", asked = ""] = process.argv.slice(2);
-const { QuorateClient } = (await import(
+const exported = (await import(
   pathToFileURL(library).href
 )) as typeof import("@quorate/wire/client");
 const workload = JSON.parse(asked) as Workload;
-const { operation, connections, clients, valueBytes, rate } = workload;
+const { connections, clients, rate } = workload;
 const endpoints = addresses.split(",");
-const value = Buffer.alloc(valueBytes, "v");
-const READ_KEY = keyOf(0);
+const operations = new Operations(exported, workload);
 
-function keyOf(number: number): string {
-  return `bench/${String(number).padStart(10, "0")}`;
-}
-
-/** As with etcd's client, a connection reads stale values of one node. */
-const lines = Array.from({ length: connections }, (_, at) => ({
-  client: new QuorateClient({ endpoints, timeoutMs: 30_000 }),
-  stale: { consistency: "stale", endpoint: endpoints[at % endpoints.length] ?? "" } as const,
+/** As with etcd's client, a connection reads from one node. */
+const lines = Array.from({ length: connections }, (_, at): Line => ({
+  client: new exported.QuorateClient({ endpoints, timeoutMs: 30_000 }),
+  endpoint: endpoints[at % endpoints.length] ?? "",
 }));
-
-type Line = (typeof lines)[number];
-
-function request({ client, stale }: Line, number: number): Promise<unknown> {
-  if (operation === "put") return client.put(keyOf(number), value);
-  return operation === "get" ? client.get(READ_KEY) : client.get(READ_KEY, stale);
-}
 
 let next = 0;
 let failed = 0;
@@ -52,8 +42,9 @@ async function repeat(line: Line, run: Run, latencies: Latencies): Promise<void>
       while (performance.now() < lastMs) await sleep(Math.max(1, lastMs - performance.now()));
     }
     try {
-      await request(line, number);
-    } catch {
+      await operations.request(line, number);
+    } catch (error) {
+      if (failed === 0) process.stderr.write(`a request failed: ${String(error)}\n`);
       failed += 1;
     }
     const nowMs = performance.now();
@@ -69,6 +60,7 @@ async function load(total: number, limitMs: number): Promise<LoadFigures> {
   const beganMs = performance.now();
   const run = { first: next, end: next + total, beganMs, untilMs: beganMs + limitMs };
   await Promise.all(users.map((line) => repeat(line, run, latencies)));
+  await operations.settle();
   const seconds = (performance.now() - beganMs) / 1000;
   const { user, system } = process.cpuUsage(before);
   return {
@@ -81,8 +73,9 @@ async function load(total: number, limitMs: number): Promise<LoadFigures> {
   };
 }
 
-for (const { client } of lines) await client.put(READ_KEY, value);
+await operations.prepare(lines);
 await load(workload.warmUp, workload.warmUpMaxMs);
 process.stdout.write("warm\n");
 process.stdout.write(`${JSON.stringify(await load(workload.total, Infinity))}\n`);
+await operations.close();
 await Promise.all(lines.map(({ client }) => client.close()));

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { LocalNodes } from "../measure/local-nodes.ts";
-import type { RunningSystem, System } from "./system.ts";
+import type { LoadFigures, RunningSystem, System } from "./system.ts";
 
 const LOAD = join(import.meta.dirname, "quorate-load.ts");
 
@@ -36,9 +36,20 @@ export class QuorateSystem implements System {
         nodes.endpoints.join(","),
         JSON.stringify(workload),
       ],
+      failOver: (times) => failOver(nodes, times),
       stop: () => nodes.remove(),
     };
   }
+}
+
+function failOver(nodes: LocalNodes, times: number): LoadFigures {
+  const printed = nodes.run("bench", "failover", "--rounds", String(times), "-o", "json");
+  const { p50Us, p99Us, maxUs } = JSON.parse(printed) as Record<
+    `${"p50" | "p99" | "max"}Us`,
+    number
+  >;
+  const latencies = { p50Ms: p50Us / 1000, p99Ms: p99Us / 1000, maxMs: maxUs / 1000 };
+  return { perSecond: 0, ...latencies, failed: 0, clientUs: 0 };
 }
 
 /** Release 787ceaa has no bundle. */

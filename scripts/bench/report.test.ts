@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { describe, lossesOf } from "./report.ts";
 import type { Measurement } from "./run.ts";
+import { tablesOf } from "./tables.ts";
 
 function measured(system: string, round: number, perSecond: number): Measurement {
   const figures = { perSecond, p50Ms: 1, p99Ms: 2, maxMs: 3, failed: 0, clientUs: 0 };
@@ -29,4 +30,33 @@ test("bench: a loss is clear where every round shows it", () => {
   const others = [measured("b", 1, 100), measured("b", 2, 100), measured("a", 1, 50)];
   assert.deepEqual(lossesOf([...others, measured("a", 2, 80)], "a", "b"), ["put-1"]);
   assert.deepEqual(lossesOf([...others, measured("a", 2, 95)], "a", "b"), []);
+});
+
+test("bench: less is better for an idle cluster's CPU and for failover", () => {
+  const idle = (system: string, nodeUs: number): Measurement => {
+    const one = measured(system, 1, 1);
+    assert.ok(one.costs !== null);
+    return {
+      ...one,
+      workload: "idle",
+      costs: { ...one.costs, leaderUs: nodeUs, followerUs: nodeUs },
+    };
+  };
+  const failover = (system: string, p50Ms: number): Measurement => {
+    const one = measured(system, 1, 0);
+    return { ...one, workload: "failover", figures: { ...one.figures, p50Ms }, costs: null };
+  };
+  const all = [idle("a", 10_000), idle("b", 20_000), failover("a", 40), failover("b", 30)];
+  assert.deepEqual(lossesOf(all, "a", "b"), ["failover"]);
+  const puts = [measured("a", 1, 12_345), measured("b", 1, 1000)];
+  assert.deepEqual(
+    tablesOf([...all, ...puts], ["a", "b"])
+      .split("\n")
+      .slice(2),
+    [
+      "| put, 1 client | 12,300/s | 1,000/s | 12.35 |",
+      "| CPU of an idle cluster, share of a core | 3 % | 6 % | 2.00 |",
+      "| writes stop after the leader is killed | 40 ms | 30 ms | 0.75 |",
+    ],
+  );
 });

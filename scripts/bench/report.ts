@@ -1,4 +1,6 @@
+import type { Costs } from "./costs.ts";
 import type { Measurement } from "./run.ts";
+import type { LoadFigures } from "./system.ts";
 
 /** The median of all rounds, with the smallest and the largest. */
 export interface Spread {
@@ -11,6 +13,10 @@ function spreadOf(values: readonly number[]): Spread {
   const sorted = values.toSorted((a, b) => a - b);
   const at = (part: number): number => sorted[Math.floor((sorted.length - 1) * part)] ?? Number.NaN;
   return { median: at(0.5), least: at(0), most: at(1) };
+}
+
+export function median(values: readonly number[]): number {
+  return spreadOf(values).median;
 }
 
 /** A line for each workload and system, and how the first system stands to each other one. */
@@ -47,31 +53,54 @@ export function lossesOf(measured: readonly Measurement[], ours: string, theirs:
   });
 }
 
-/** Of requests a second, round by round: in a round both saw the same machine. */
-function ratioOf(ours: readonly Measurement[], theirs: readonly Measurement[]): Spread {
-  const ratios = ours.flatMap(({ round, figures }) => {
-    const other = theirs.find((one) => one.round === round);
-    return other === undefined ? [] : [figures.perSecond / other.figures.perSecond];
+/** What a workload is judged by. */
+export interface Score {
+  readonly value: number;
+  readonly unit: "/s" | " ms" | " %";
+}
+
+export function scoreOf({ workload, figures, costs }: Measurement): Score {
+  if (costs === null) return { value: figures.p50Ms, unit: " ms" };
+  if (workload !== "idle") return { value: figures.perSecond, unit: "/s" };
+  const busyUs = (costs.leaderUs + 2 * costs.followerUs) * figures.perSecond;
+  return { value: busyUs / 10_000, unit: " %" };
+}
+
+/** Above 1 if `ours` is better. Taken round by round: in a round both saw the same machine. */
+export function ratioOf(ours: readonly Measurement[], theirs: readonly Measurement[]): Spread {
+  const ratios = ours.flatMap((one) => {
+    const other = theirs.find(({ round }) => round === one.round);
+    if (other === undefined) return [];
+    const { value, unit } = scoreOf(one);
+    const ratio = value / scoreOf(other).value;
+    return [unit === "/s" ? ratio : 1 / ratio];
   });
   return spreadOf(ratios);
 }
 
 function describeOne(measured: readonly Measurement[]): string {
-  const median = (value: (one: Measurement) => number): number =>
-    spreadOf(measured.map((one) => value(one))).median;
-  const { median: rate, least, most } = spreadOf(measured.map((one) => one.figures.perSecond));
+  const scores = measured.map((one) => scoreOf(one));
+  const { median: middle, least, most } = spreadOf(scores.map(({ value }) => value));
+  const unit = scores[0]?.unit;
+  if (unit !== "/s") {
+    return `${middle.toFixed(1)}${unit} (${least.toFixed(1)} to ${most.toFixed(1)})`;
+  }
+  const figure = (name: keyof LoadFigures): number =>
+    median(measured.map(({ figures }) => figures[name]));
+  const cost = (name: keyof Costs): number =>
+    median(measured.flatMap(({ costs }) => costs?.[name] ?? []));
   const failed = measured.reduce((sum, { figures }) => sum + figures.failed, 0);
   const parts = [
-    `${whole(rate)}/s (${whole(least)} to ${whole(most)})`,
-    `p50 ${median(({ figures }) => figures.p50Ms).toFixed(1)} ms`,
-    `p99 ${median(({ figures }) => figures.p99Ms).toFixed(1)} ms`,
-    `leader ${median(({ costs }) => costs.leaderUs).toFixed(0)} µs`,
-    `(first thread ${median(({ costs }) => costs.leaderLoopUs).toFixed(0)})`,
-    `follower ${median(({ costs }) => costs.followerUs).toFixed(0)} µs`,
-    `clients ${median(({ figures }) => figures.clientUs).toFixed(0)} µs`,
-    `writes ${whole(median(({ costs }) => costs.writtenBytes))} B`,
-    `flushes ${median(({ costs }) => costs.flushes).toFixed(2)}`,
-    `${whole(median(({ costs }) => costs.residentBytes) / 1e6)} MB`,
+    `${whole(middle)}/s (${whole(least)} to ${whole(most)})`,
+    `p50 ${figure("p50Ms").toFixed(1)} ms`,
+    `p99 ${figure("p99Ms").toFixed(1)} ms`,
+    `leader ${whole(cost("leaderUs"))} µs`,
+    `(first thread ${whole(cost("leaderLoopUs"))})`,
+    `follower ${whole(cost("followerUs"))} µs`,
+    `clients ${whole(figure("clientUs"))} µs`,
+    `writes ${whole(cost("writtenBytes"))} B`,
+    `flushes ${cost("flushes").toFixed(2)}`,
+    `${whole(cost("residentBytes") / 1e6)} MB`,
     ...(failed > 0 ? [`${failed} FAILED`] : []),
   ];
   return parts.join("  ");

@@ -13,7 +13,8 @@ export interface Measurement {
   readonly workload: string;
   readonly round: number;
   readonly figures: LoadFigures;
-  readonly costs: Costs;
+  /** Null if nodes were replaced during the measurement. */
+  readonly costs: Costs | null;
 }
 
 export interface BenchPlan {
@@ -63,6 +64,9 @@ function warmMemory({ operation, warmUp, total, valueBytes }: Workload): void {
 type Result = Pick<Measurement, "figures" | "costs">;
 
 async function measure(running: RunningSystem, workload: Workload): Promise<Result> {
+  if (workload.operation === "failover" && running.failOver !== undefined) {
+    return { figures: running.failOver(workload.total), costs: null };
+  }
   const pids = running.pids();
   const [program, ...args] = running.loadCommand(workload);
   const child = spawn(program, args, { stdio: ["ignore", "pipe", "inherit"] });

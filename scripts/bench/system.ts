@@ -17,6 +17,8 @@ export interface RunningSystem {
   pids(): readonly number[];
   /** The program that makes the load. It prints a line after the warm-up, then {@link LoadFigures} as one. */
   loadCommand(workload: Workload): readonly [string, ...string[]];
+  /** Kills the leader repeatedly. The latencies are those of the first write after each kill. */
+  failOver?(times: number): LoadFigures;
   stop(): Promise<void>;
 }
 

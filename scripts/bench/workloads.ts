@@ -1,7 +1,19 @@
 /** What is asked of each system, in the same way. */
 export interface Workload {
   readonly name: string;
-  readonly operation: "put" | "get" | "getStale";
+  /** Its row in docs/reference/performance.md. */
+  readonly title: string;
+  /** A request of `idle` is a pause of one second, and one of `failover` kills the leader. */
+  readonly operation:
+    | "put"
+    | "get"
+    | "getStale"
+    | "watch"
+    | "lock"
+    | "txn"
+    | "list"
+    | "idle"
+    | "failover";
   readonly connections: number;
   /** Requests that are under way at a time. */
   readonly clients: number;
@@ -18,6 +30,15 @@ export interface Workload {
   readonly rate?: number;
 }
 
+export const WATCHERS = 200;
+/** A list returns the first keys of a prefix, and counts all of them. */
+export const LISTED_KEYS = 500;
+export const STORED_KEYS = 20_000;
+
+function clientsOf(count: number): string {
+  return count === 1 ? "1 client" : `${count.toLocaleString("en-US")} clients`;
+}
+
 /** With one client it takes longest until each function was called often enough to be optimised. */
 function warmUpMaxMsOf(clients: number): number {
   return clients === 1 ? 12_000 : 4000;
@@ -27,6 +48,7 @@ function put(name: string, load: readonly [number, number, number], valueBytes =
   const [connections, clients, total] = load;
   return {
     name,
+    title: `put${valueBytes === 256 ? "" : ` of ${valueBytes} bytes`}, ${clientsOf(clients)}`,
     operation: "put",
     connections,
     clients,
@@ -49,9 +71,25 @@ function gets(suffix: string, load: readonly [number, number, number]): readonly
     valueBytes: 256,
   };
   return [
-    { name: `get-${suffix}`, operation: "get", ...given },
-    { name: `stale-${suffix}`, operation: "getStale", ...given },
+    { name: `get-${suffix}`, title: `get, ${clientsOf(clients)}`, operation: "get", ...given },
+    {
+      name: `stale-${suffix}`,
+      title: `stale get, ${clientsOf(clients)}`,
+      operation: "getStale",
+      ...given,
+    },
   ];
+}
+
+function row(
+  name: string,
+  title: string,
+  operation: Workload["operation"],
+  load: readonly [number, number, number],
+): Workload {
+  const [connections, clients, total] = load;
+  const warmUp = { warmUp: 3 * total, warmUpMaxMs: 2500 };
+  return { name, title, operation, connections, clients, ...warmUp, total, valueBytes: 256 };
 }
 
 export const WORKLOADS: readonly Workload[] = [
@@ -61,11 +99,23 @@ export const WORKLOADS: readonly Workload[] = [
   put("put-256", [16, 256, 60_000]),
   put("put-1000", [64, 1000, 60_000]),
   // The same compilation holds up 500 of these.
-  { ...put("put-open", [16, 1000, 20_000]), rate: 5000, warmUp: 25_000, warmUpMaxMs: 6000 },
+  {
+    ...put("put-open", [16, 1000, 20_000]),
+    title: "put, fixed rate of 5,000/s",
+    rate: 5000,
+    warmUp: 25_000,
+    warmUpMaxMs: 6000,
+  },
   put("put-4k", [4, 16, 8000], 4096),
   put("put-64k", [4, 16, 1500], 65_536),
   put("put-1m", [4, 16, 160], 1_000_000),
   ...gets("1", [1, 1, 20_000]),
   ...gets("256", [16, 256, 160_000]),
   ...gets("1000", [64, 1000, 160_000]),
+  row("watch", `puts seen by ${WATCHERS} watchers`, "watch", [4, 16, 4000]),
+  row("lock", "one lock, 16 contenders", "lock", [4, 16, 600]),
+  row("txn", "compare-and-put transactions, 256 clients", "txn", [16, 256, 20_000]),
+  row("list", `lists of ${LISTED_KEYS} keys`, "list", [4, 16, 500]),
+  row("idle", "CPU of an idle cluster, share of a core", "idle", [1, 1, 5]),
+  row("failover", "writes stop after the leader is killed", "failover", [1, 1, 7]),
 ];

@@ -21,7 +21,7 @@ import (
 
 var (
 	endpoints   = flag.String("endpoints", "", "host:port,host:port")
-	operation   = flag.String("operation", "put", "put, get or getStale")
+	operation   = flag.String("operation", "put", "see operations.go")
 	connections = flag.Int("connections", 1, "")
 	clients     = flag.Int("clients", 1, "requests that are under way at a time")
 	warmUp      = flag.Int64("warm-up", 100, "requests before those that count")
@@ -29,40 +29,35 @@ var (
 	total       = flag.Int64("total", 1000, "requests")
 	rate        = flag.Int64("rate", 0, "requests that are due each second; 0: one after each answer")
 	valueBytes  = flag.Int("value-bytes", 256, "")
+	watchers    = flag.Int("watchers", 200, "")
+	listedKeys  = flag.Int64("listed-keys", 500, "")
+	storedKeys  = flag.Int64("stored-keys", 20000, "")
 )
-
-const readKey = "bench/0000000000"
 
 func main() {
 	flag.Parse()
 	members := strings.Split(*endpoints, ",")
-	if *operation == "put" {
+	if *operation != "get" && *operation != "getStale" && *operation != "list" {
 		members = []string{leaderOf(members)}
 	}
 	pool := make([]*clientv3.Client, *connections)
 	for at := range pool {
 		pool[at] = connect(members[at%len(members)])
 	}
-	value := strings.Repeat("v", *valueBytes)
-	_, err := pool[0].Put(context.Background(), readKey, value)
-	must(err)
-	for _, client := range pool {
-		_, err := client.Get(context.Background(), readKey)
-		must(err)
-	}
-	load(pool, value, 0, *warmUp, *warmUpMax)
-	load(pool, value, *warmUp, *total, time.Hour)
+	users := prepare(pool)
+	load(users, 1, *warmUp, *warmUpMax)
+	load(users, 1+*warmUp, *total, time.Hour)
 }
 
-func load(pool []*clientv3.Client, value string, first, total int64, limit time.Duration) {
+func load(users []user, first, total int64, limit time.Duration) {
 	tookMs := make([]float64, total)
 	var next, failed int64
-	var users sync.WaitGroup
+	var running sync.WaitGroup
 	before, began := processorUs(), time.Now()
-	for user := 0; user < *clients; user++ {
-		users.Add(1)
-		go func(client *clientv3.Client) {
-			defer users.Done()
+	for _, one := range users {
+		running.Add(1)
+		go func(by user) {
+			defer running.Done()
 			for number := atomic.AddInt64(&next, 1) - 1; number < total; number = atomic.AddInt64(&next, 1) - 1 {
 				at := time.Now()
 				if at.Sub(began) > limit {
@@ -72,14 +67,15 @@ func load(pool []*clientv3.Client, value string, first, total int64, limit time.
 					at = began.Add(time.Duration(number) * time.Second / time.Duration(*rate))
 					time.Sleep(time.Until(at))
 				}
-				if request(client, first+number, value) != nil {
+				if request(by, first+number) != nil {
 					atomic.AddInt64(&failed, 1)
 				}
 				tookMs[number] = float64(time.Since(at).Microseconds()) / 1000
 			}
-		}(pool[user%len(pool)])
+		}(one)
 	}
-	users.Wait()
+	running.Wait()
+	settle()
 	seconds := time.Since(began).Seconds()
 	spent := processorUs() - before
 	sort.Float64s(tookMs)
@@ -88,18 +84,6 @@ func load(pool []*clientv3.Client, value string, first, total int64, limit time.
 		"perSecond": float64(total-failed) / seconds, "failed": failed, "clientUs": float64(spent) / float64(total),
 		"p50Ms": share(0.5), "p99Ms": share(0.99), "maxMs": share(1),
 	}))
-}
-
-func request(client *clientv3.Client, number int64, value string) (err error) {
-	switch *operation {
-	case "put":
-		_, err = client.Put(context.Background(), fmt.Sprintf("bench/%010d", number), value)
-	case "get":
-		_, err = client.Get(context.Background(), readKey)
-	default:
-		_, err = client.Get(context.Background(), readKey, clientv3.WithSerializable())
-	}
-	return err
 }
 
 func connect(endpoint string) *clientv3.Client {

@@ -1,0 +1,148 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.etcd.io/etcd/clientv3"
+	"go.etcd.io/etcd/clientv3/concurrency"
+)
+
+// One request of each workload. quorate-operations.ts makes the same requests to Quorate.
+
+const prefix = "bench/"
+
+var (
+	ctx     = context.Background()
+	readKey = keyOf(0)
+	value   string
+	// Bytes of values that the watchers have yet to see.
+	unseenBytes int64
+)
+
+// A user has one request under way at a time.
+type user struct {
+	client *clientv3.Client
+	mutex  *concurrency.Mutex
+}
+
+func keyOf(number int64) string {
+	return fmt.Sprintf("%s%010d", prefix, number)
+}
+
+// prepare opens the connections and the watches, and writes the keys that the workload reads.
+func prepare(pool []*clientv3.Client) []user {
+	value = strings.Repeat("v", *valueBytes)
+	for _, client := range pool {
+		_, err := client.Put(ctx, readKey, value)
+		must(err)
+	}
+	if *operation == "list" {
+		fill(pool[0])
+	}
+	for at := 0; *operation == "watch" && at < *watchers; at++ {
+		watch(pool[at%len(pool)])
+	}
+	users := make([]user, *clients)
+	for at := range users {
+		users[at].client = pool[at%len(pool)]
+		if *operation == "lock" {
+			session, err := concurrency.NewSession(users[at].client)
+			must(err)
+			users[at].mutex = concurrency.NewMutex(session, "lock")
+		}
+	}
+	return users
+}
+
+func request(by user, number int64) (err error) {
+	switch *operation {
+	case "put":
+		_, err = by.client.Put(ctx, keyOf(number), value)
+	case "get":
+		_, err = by.client.Get(ctx, readKey)
+	case "getStale":
+		_, err = by.client.Get(ctx, readKey, clientv3.WithSerializable())
+	case "watch":
+		if _, err = by.client.Put(ctx, keyOf(number), value); err == nil {
+			atomic.AddInt64(&unseenBytes, int64(*watchers*len(value)))
+		}
+	case "lock":
+		if err = by.mutex.Lock(ctx); err == nil {
+			err = by.mutex.Unlock(ctx)
+		}
+	case "txn":
+		err = putIfAbsent(by.client, keyOf(number))
+	case "list":
+		err = list(by.client)
+	case "idle":
+		time.Sleep(time.Second)
+	default:
+		must(fmt.Errorf("unknown operation %q", *operation))
+	}
+	return err
+}
+
+// settle waits until every watcher has seen every put.
+func settle() {
+	for atomic.LoadInt64(&unseenBytes) > 0 {
+		time.Sleep(time.Millisecond)
+	}
+}
+
+func fill(client *clientv3.Client) {
+	for first := int64(0); first < *storedKeys; first += 250 {
+		var puts sync.WaitGroup
+		for number := first; number < first+250; number++ {
+			puts.Add(1)
+			go func(key string) {
+				defer puts.Done()
+				_, err := client.Put(ctx, key, value)
+				must(err)
+			}(keyOf(number))
+		}
+		puts.Wait()
+	}
+}
+
+func watch(client *clientv3.Client) {
+	changes := client.Watch(ctx, prefix, clientv3.WithPrefix(), clientv3.WithCreatedNotify())
+	<-changes
+	go func() {
+		for change := range changes {
+			must(change.Err())
+			for _, event := range change.Events {
+				atomic.AddInt64(&unseenBytes, -int64(len(event.Kv.Value)))
+			}
+		}
+	}()
+}
+
+func putIfAbsent(client *clientv3.Client, key string) error {
+	reply, err := client.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(key), "=", 0)).
+		Then(clientv3.OpPut(key, value)).Else(clientv3.OpGet(key)).Commit()
+	if err == nil && !reply.Succeeded {
+		return errors.New("the key exists")
+	}
+	return err
+}
+
+func list(client *clientv3.Client) error {
+	reply, err := client.Get(ctx, prefix, clientv3.WithPrefix(), clientv3.WithLimit(*listedKeys))
+	if err != nil {
+		return err
+	}
+	bytes := 0
+	for _, kv := range reply.Kvs {
+		bytes += len(kv.Key) + len(kv.Value)
+	}
+	if bytes != int(*listedKeys)*(len(readKey)+len(value)) || reply.Count != *storedKeys {
+		return errors.New("the list is incomplete")
+	}
+	return nil
+}

@@ -1,0 +1,120 @@
+/* One request of each workload. `etcd-load/operations.go` makes the same requests to etcd. */
+import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
+import type * as Library from "@quorate/wire/client";
+import type { Workload } from "./workloads.ts";
+import { LISTED_KEYS, STORED_KEYS, WATCHERS } from "./workloads.ts";
+
+const PREFIX = "bench/";
+const READ_KEY = keyOf(0);
+
+function keyOf(number: number): string {
+  return `${PREFIX}${String(number).padStart(10, "0")}`;
+}
+
+/** A connection, and the node that serves its stale reads and its lists. */
+export interface Line {
+  readonly client: Library.QuorateClient;
+  readonly endpoint: string;
+}
+
+export class Operations {
+  readonly #library: typeof Library;
+  readonly #operation: Workload["operation"];
+  readonly #value: Buffer;
+  readonly #watches: Library.Watch[] = [];
+  /** Bytes of values that the watchers have yet to see. */
+  #unseenBytes = 0;
+
+  constructor(library: typeof Library, { operation, valueBytes }: Workload) {
+    this.#library = library;
+    this.#operation = operation;
+    this.#value = Buffer.alloc(valueBytes, "v");
+  }
+
+  /** Opens the connections and the watches, and writes the keys that the workload reads. */
+  async prepare(lines: readonly Line[]): Promise<void> {
+    for (const { client } of lines) await client.put(READ_KEY, this.#value);
+    await Promise.all(
+      lines.map(async ({ client }, at) => {
+        if (this.#operation === "list" && at === 0) await this.#fill(client);
+        if (this.#operation === "watch") await this.#watch(client, WATCHERS / lines.length);
+      }),
+    );
+  }
+
+  request({ client, endpoint }: Line, number: number): Promise<unknown> {
+    switch (this.#operation) {
+      case "put":
+        return client.put(keyOf(number), this.#value);
+      case "get":
+        return client.get(READ_KEY);
+      case "getStale":
+        return client.get(READ_KEY, { consistency: "stale", endpoint });
+      case "watch":
+        return this.#putWatched(client, keyOf(number));
+      case "lock":
+        return client.lock("lock").then((lock) => lock.release());
+      case "txn":
+        return this.#putIfAbsent(client, keyOf(number));
+      case "list":
+        return this.#list(client, endpoint);
+      case "idle":
+        return sleep(1000);
+      case "failover":
+        throw new Error("the quorate command measures failover");
+    }
+  }
+
+  /** Waits until every watcher has seen every put. */
+  async settle(): Promise<void> {
+    while (this.#unseenBytes > 0) await sleep(1);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#watches.map((watch) => watch.return()));
+  }
+
+  async #fill(client: Library.QuorateClient): Promise<void> {
+    for (let first = 0; first < STORED_KEYS; first += 250) {
+      await Promise.all(
+        Array.from({ length: 250 }, (_, at) => client.put(keyOf(first + at), this.#value)),
+      );
+    }
+  }
+
+  async #watch(client: Library.QuorateClient, count: number): Promise<void> {
+    const watches = Array.from({ length: count }, () => client.watch({ prefix: PREFIX }));
+    this.#watches.push(...watches);
+    await Promise.all(watches.map(({ opened }) => opened));
+    for (const watch of watches) void this.#follow(watch);
+  }
+
+  async #follow(watch: Library.Watch): Promise<void> {
+    for await (const { events } of watch) {
+      for (const { kv } of events) this.#unseenBytes -= kv.value.length;
+    }
+  }
+
+  async #putWatched(client: Library.QuorateClient, key: string): Promise<void> {
+    await client.put(key, this.#value);
+    this.#unseenBytes += WATCHERS * this.#value.length;
+  }
+
+  async #putIfAbsent(client: Library.QuorateClient, key: string): Promise<void> {
+    const { compare, op } = this.#library;
+    const { succeeded } = await client.txn({
+      compare: [compare(key, "mod", "=", 0)],
+      success: [op.put(key, this.#value)],
+      failure: [op.list(key)],
+    });
+    assert.ok(succeeded);
+  }
+
+  async #list(client: Library.QuorateClient, endpoint: string): Promise<void> {
+    const { kvs, count } = await client.list({ prefix: PREFIX }, { limit: LISTED_KEYS, endpoint });
+    const bytes = kvs.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+    assert.equal(bytes, LISTED_KEYS * (READ_KEY.length + this.#value.length));
+    assert.equal(count, STORED_KEYS);
+  }
+}
