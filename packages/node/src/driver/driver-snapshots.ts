@@ -158,6 +158,11 @@ export class DriverSnapshots {
     this.#startIfDue();
   }
 
+  /** Whether {@link tick} may have something to do, or the core may get an input from here. */
+  get needsTicks(): boolean {
+    return this.#sender.isSending || this.#taker.mayBeDue || this.#intake.progress !== null;
+  }
+
   tick(): void {
     this.#sender.tick();
     // A snapshot may have become due while the last one was written or sent, with no write

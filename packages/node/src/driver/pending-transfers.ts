@@ -20,6 +20,10 @@ export class PendingTransfers {
     this.#timeoutTicks = timeoutTicks;
   }
 
+  get size(): number {
+    return this.#pending.length;
+  }
+
   add(fromTerm: Term, nowTick: number, done: Done): void {
     this.#pending.push({ fromTerm, deadlineTick: nowTick + this.#timeoutTicks, done });
   }

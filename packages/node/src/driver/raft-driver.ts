@@ -142,6 +142,13 @@ export class RaftDriver<Result> {
         return role === "leader" ? null : electionTicksLeft;
       },
       tick: () => this.#tick(),
+      sleep: {
+        quietTicks: () => (this.#needsTicks() ? 0 : this.#core.quietTicks),
+        pass: (count) => {
+          this.#tickCount += count;
+          this.#core.passQuietTicks(count);
+        },
+      },
     });
     this.#lastView = this.#core.view();
   }
@@ -240,6 +247,7 @@ export class RaftDriver<Result> {
       done({ kind: "notApplied", code: "stopping", leaderId: null });
       return;
     }
+    this.#wake();
     const proposed = this.#core.propose(data);
     if (proposed.kind === "accepted") {
       this.#proposals.add(proposed.index, proposed.term, this.#tickCount, done);
@@ -276,6 +284,7 @@ export class RaftDriver<Result> {
       done({ kind: "notApplied", code: "stopping", leaderId: null });
       return;
     }
+    this.#wake();
     const result = this.#core.changeMembers(target, options);
     if (result.kind === "accepted") {
       this.#changes.add(result.index, result.term, this.#tickCount, done);
@@ -293,7 +302,9 @@ export class RaftDriver<Result> {
    * nothing.
    */
   mintOrigin(origin: Origin): void {
-    if (!this.#stopping && this.#core.mintOrigin(origin).kind === "accepted") this.#scheduleStep();
+    if (this.#stopping) return;
+    this.#wake();
+    if (this.#core.mintOrigin(origin).kind === "accepted") this.#scheduleStep();
   }
 
   /**
@@ -313,6 +324,7 @@ export class RaftDriver<Result> {
       done({ kind: "failed", code: "stopping", leaderId: null });
       return;
     }
+    this.#wake();
     this.#reads.add(this.#core.readIndex(), done);
     this.#scheduleStep();
   }
@@ -326,6 +338,7 @@ export class RaftDriver<Result> {
       done({ kind: "failed", code: "stopping", leaderId, reason: "the node is stopping" });
       return;
     }
+    this.#wake();
     const result = this.#core.transferLeadership(target);
     if (result.kind === "started") {
       this.#lease?.revoke(currentTerm);
@@ -415,8 +428,21 @@ export class RaftDriver<Result> {
     this.#scheduleStep();
   }
 
+  /** Whether the driver itself counts ticks. A leader's lease takes a gap between them for a stall. */
+  #needsTicks(): boolean {
+    if (this.#lease !== null && this.#core.role === "leader") return true;
+    const pending = this.#proposals.size + this.#changes.size + this.#transfers.size;
+    return pending > 0 || this.#snapshots.needsTicks;
+  }
+
+  /** Call before each input to the core. The step that follows decides how long to sleep. */
+  #wake(): void {
+    if (this.#ticks.wake()) this.#scheduleStep();
+  }
+
   #receive(from: NodeId, message: RaftMessage): void {
     if (this.#stopping) return;
+    this.#wake();
     this.#observer.onMessageReceived?.(from, message);
     this.#core.receive(from, message);
   }
@@ -425,6 +451,7 @@ export class RaftDriver<Result> {
     if (this.#stopping) return;
     this.#observer.onPeerDown?.(peer, refused);
     if (refused) {
+      this.#wake();
       this.#core.peerDown(peer);
       this.#scheduleStep();
     }
@@ -435,10 +462,12 @@ export class RaftDriver<Result> {
     if (this.#stepScheduled || this.#stopping || !this.#isRestored) return;
     this.#stepScheduled = true;
     this.#clock.soon(() => {
+      this.#ticks.wake();
       // These proposals are part of this step, and need not schedule another.
       if (!this.#isBusy()) this.#proposeWaiting();
       this.#stepScheduled = false;
       if (!this.#stopping) this.#step();
+      this.#ticks.sleep();
     });
   }
 

@@ -72,6 +72,10 @@ export class SnapshotSender {
     return sizes.length === 0 ? null : Math.max(...sizes);
   }
 
+  get isSending(): boolean {
+    return this.#transfers.size > 0;
+  }
+
   progress(): Map<NodeId, ByteProgress> {
     return new Map([...this.#transfers].map(([id, transfer]) => [id, transfer.progress]));
   }

@@ -143,10 +143,18 @@ export class SnapshotTaker {
     if (taking.pause !== null) this.#schedule(taking);
   }
 
+  /** False if {@link startIfDue} does nothing until more entries are applied. */
+  get mayBeDue(): boolean {
+    return this.#taking !== null || this.#appliedBytes >= this.#limitBytes;
+  }
+
+  get #limitBytes(): number {
+    return this.#spread * dueBytes(this.#options.logBytes, this.#options.snapshotBytes());
+  }
+
   /** Starts a snapshot of the current state, if one is due. */
   startIfDue(): void {
-    const limitBytes =
-      this.#spread * dueBytes(this.#options.logBytes, this.#options.snapshotBytes());
+    const limitBytes = this.#limitBytes;
     if (this.#appliedBytes < limitBytes || this.#taking !== null || this.#lastApplied === null) {
       return;
     }

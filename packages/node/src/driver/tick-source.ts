@@ -13,17 +13,36 @@ export interface TickSourceOptions {
   /** Ticks until an election would start, or null if none can. */
   readonly ticksUntilElection: () => number | null;
   readonly tick: () => void;
+  /** If absent, the timer fires for every tick. */
+  readonly sleep?: Sleeper;
+}
+
+/** A receiver of ticks that needs only some of them on time. */
+export interface Sleeper {
+  /** How many of the next ticks have no effect beyond being counted, unless an input comes first. */
+  quietTicks(): number;
+  /** Receives quiet ticks after their time, in place of `tick`. */
+  pass(count: number): void;
 }
 
 /**
  * Turns the monotonic clock into ticks with one coarse timer. After the event loop or the process
  * has stalled, timers run before the messages that wait in the sockets. So the sockets are read
  * first before any late tick, and before a tick that would start an election.
+ *
+ * The timer skips quiet ticks, so an idle node wakes only for heartbeats. They are delivered before
+ * the next input or tick, in the order that they would have had without the sleep.
  */
 export class TickSource {
   readonly #options: TickSourceOptions;
   #nextTickMs = 0;
   #timer: Timer | null = null;
+  /** When the timer is due. */
+  #wakeMs = 0;
+  /** The ticks from {@link #nextTickMs} on that the timer skips. */
+  #quietTicks = 0;
+  /** False from a tick that is not quiet until its delivery: a busy node asks once per tick. */
+  #maySleep = false;
 
   constructor(options: TickSourceOptions) {
     this.#options = options;
@@ -39,16 +58,49 @@ export class TickSource {
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;
+    this.#quietTicks = 0;
+    this.#maySleep = false;
+  }
+
+  /**
+   * Call before an input: delivers the quiet ticks whose time has passed. If it returns true, the
+   * source was asleep, and {@link sleep} must follow in this event loop iteration.
+   */
+  wake(): boolean {
+    if (this.#quietTicks === 0) return false;
+    const count = Math.min(this.#dueTicks(), this.#quietTicks);
+    this.#quietTicks = 0;
+    this.#nextTickMs += count * this.#options.intervalMs;
+    if (count > 0) this.#options.sleep?.pass(count);
+    return true;
+  }
+
+  /** Call after inputs have been processed: sets the timer to the next tick that is not quiet. */
+  sleep(): void {
+    if (!this.#maySleep) return;
+    // The ticks of a stall must pass the limit on bursts, so they never count as quiet.
+    const isLate = this.#dueTicks() > 0;
+    this.#quietTicks = isLate ? 0 : (this.#options.sleep?.quietTicks() ?? 0);
+    this.#maySleep = this.#quietTicks > 0;
+    const hasMoved = Math.abs(this.#plannedMs - this.#wakeMs) > this.#options.intervalMs / 2;
+    if (isLate || hasMoved) this.#arm();
+  }
+
+  get #plannedMs(): number {
+    return this.#nextTickMs + this.#quietTicks * this.#options.intervalMs;
   }
 
   #arm(): void {
     const { clock } = this.#options;
-    const delayMs = Math.max(0, this.#nextTickMs - clock.nowMs());
-    this.#timer = clock.after(delayMs, () => this.#fire());
+    this.#timer?.cancel();
+    this.#wakeMs = this.#plannedMs;
+    this.#timer = clock.after(Math.max(0, this.#wakeMs - clock.nowMs()), () => this.#fire());
   }
 
   #fire(): void {
     const { clock } = this.#options;
+    this.#maySleep = false;
+    this.wake();
     const due = this.#dueTicks();
     if (due === 0) {
       this.#arm();
@@ -71,8 +123,11 @@ export class TickSource {
     this.#nextTickMs =
       due > burstMaxTicks ? clock.nowMs() + intervalMs : this.#nextTickMs + due * intervalMs;
     const count = Math.min(due, burstMaxTicks);
-    this.#arm();
     for (let given = 0; given < count && this.#timer !== null; given++) tick();
+    if (this.#timer === null) return;
+    this.#quietTicks = this.#options.sleep?.quietTicks() ?? 0;
+    this.#maySleep = this.#quietTicks > 0;
+    this.#arm();
   }
 
   #dueTicks(): number {

@@ -42,7 +42,7 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
  * Whether the follower lacks the latest commit index, or a round that reads wait for. Both reach it
  * within a tick.
  */
-function needsUpdate(state: RaftState, leader: LeaderState, progress: Progress): boolean {
+export function needsUpdate(state: RaftState, leader: LeaderState, progress: Progress): boolean {
   const awaitedRound = leader.roundInFlight?.round ?? 0;
   return progress.sentCommit < state.commitIndex || progress.sentRound < awaitedRound;
 }

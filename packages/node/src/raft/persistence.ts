@@ -66,6 +66,11 @@ export class Persistence {
     if (commitIndex > this.#handedHardState.commitIndex) this.#commitPointLagTicks += 1;
   }
 
+  /** Whether a tick would age nothing. */
+  isSettled(commitIndex: LogIndex): boolean {
+    return this.#inFlight === null && commitIndex <= this.#handedHardState.commitIndex;
+  }
+
   /** Ticks for which the current batch has been in flight. */
   get inFlightTicks(): number {
     return this.#inFlightTicks;

@@ -29,6 +29,7 @@ import type {
   SnapshotChunk,
   SnapshotPoint,
 } from "./output.ts";
+import { quietTicksOf } from "./quiet-ticks.ts";
 import type { RaftConfig } from "./raft-config.ts";
 import { assertRaftConfig } from "./raft-config.ts";
 import { entrySizeBytes } from "./raft-log.ts";
@@ -143,6 +144,19 @@ export class RaftCore implements LiveView {
     tickForwardedReads(state);
     if (state.leader === null) tickElection(state);
     else tickLeader(state, state.leader);
+  }
+
+  /**
+   * How many of the next ticks have no output, unless an input comes first. The driver may sleep
+   * through them, and give them to {@link passQuietTicks} before the next input.
+   */
+  get quietTicks(): number {
+    return quietTicksOf(this.#state);
+  }
+
+  /** The same as `count` calls of {@link tick}. A trace marks that they come after their time. */
+  passQuietTicks(count: number): void {
+    for (let given = 0; given < count; given++) this.tick();
   }
 
   /**

@@ -90,6 +90,11 @@ export class NodeTrace implements TraceSink {
     this.#ticks += 1;
   }
 
+  afterQuietTicks(): void {
+    this.#writeTime(this.#options.wallMs());
+    this.#ticks = 0;
+  }
+
   beforeInput(): void {
     const wallMs = this.#options.wallMs();
     if (wallMs !== this.#lastWallMs) this.#writeTime(wallMs);

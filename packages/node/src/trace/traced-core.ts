@@ -23,6 +23,8 @@ export interface TraceSink {
   beforeInput?(): void;
   /** The core has entered a term, or has become the leader. */
   electionSeen?(): void;
+  /** Ticks that the node slept through have been recorded, all at once. */
+  afterQuietTicks?(): void;
 }
 
 /** A core that records every input, random number and output, in order. */
@@ -30,6 +32,7 @@ export class TracedCore extends RaftCore {
   readonly #sink: TraceSink;
   #recordedRole: Role = "follower";
   #recordedTerm: Term = 0;
+  #isCatchingUp = false;
 
   constructor(
     sink: TraceSink,
@@ -45,9 +48,17 @@ export class TracedCore extends RaftCore {
   }
 
   override tick(): void {
-    this.#sink.beforeTick();
+    if (!this.#isCatchingUp) this.#sink.beforeTick();
     this.#sink.cells.push("tick", END);
     super.tick();
+  }
+
+  /** A reader takes the time before a tick as that tick's, so these ticks get none. */
+  override passQuietTicks(count: number): void {
+    this.#isCatchingUp = true;
+    super.passQuietTicks(count);
+    this.#isCatchingUp = false;
+    this.#sink.afterQuietTicks?.();
   }
 
   override receive(from: NodeId, message: RaftMessage): void {

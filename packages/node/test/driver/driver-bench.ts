@@ -10,7 +10,7 @@ import type { Transport, TransportHandlers } from "../../src/ports/transport.ts"
 import type { PersistBatch } from "../../src/raft/index.ts";
 import { RAFT_DEFAULTS } from "../../src/raft/index.ts";
 import type { ProposalOutcome } from "../../src/driver/driver-outcomes.ts";
-import { RaftDriver } from "../../src/driver/raft-driver.ts";
+import { type CreateCore, RaftDriver } from "../../src/driver/raft-driver.ts";
 import { SimSnapshotFiles, SimSnapshotStore } from "../../src/sim/disk/sim-snapshot-store.ts";
 
 export const TICK_MS = 10;
@@ -94,7 +94,7 @@ class RecordingTransport implements Transport {
   }
 }
 
-/** One node, n1, alone on ports that the test holds. */
+/** One node, n1 by default, alone on ports that the test holds. */
 export class Bench {
   readonly log: string[] = [];
   readonly scheduler: SimScheduler = new SimScheduler();
@@ -104,15 +104,30 @@ export class Bench {
   readonly machine: KvStateMachine = new KvStateMachine();
   readonly driver: RaftDriver<KvResult>;
 
-  constructor(voters: readonly NodeId[], applyMaxBytes = RAFT_DEFAULTS.applyMaxBytes) {
+  firedTimers = 0;
+
+  constructor(
+    voters: readonly NodeId[],
+    applyMaxBytes = RAFT_DEFAULTS.applyMaxBytes,
+    { nodeId = "n1", createCore }: { nodeId?: NodeId; createCore?: CreateCore | undefined } = {},
+  ) {
     this.storage = new HeldStorage(voters, this.log);
     this.driver = new RaftDriver({
-      config: { ...RAFT_DEFAULTS, nodeId: "n1", applyMaxBytes },
+      config: { ...RAFT_DEFAULTS, nodeId, applyMaxBytes },
       tickIntervalMs: TICK_MS,
       storage: this.storage,
       transport: this.transport,
-      clock: this.process,
-      random: new SeededRandom("driver"),
+      clock: {
+        nowMs: () => this.process.nowMs(),
+        soon: (fn) => this.process.soon(fn),
+        after: (delayMs, fn) =>
+          this.process.after(delayMs, () => {
+            this.firedTimers += 1;
+            fn();
+          }),
+      },
+      ...(createCore === undefined ? {} : { createCore }),
+      random: new SeededRandom(nodeId === "n1" ? "driver" : nodeId),
       stateMachine: this.machine,
       snapshots: new SimSnapshotStore({
         files: new SimSnapshotFiles(),

@@ -112,3 +112,54 @@ test("TickSource: stopped, it gives no tick any more, not even a late one", () =
   run(bench, 100);
   assert.deepEqual(bench.log, []);
 });
+
+/** A source whose receiver has six quiet ticks after each `hear`, as a follower has. */
+function sleeperOf(): Bench & { readonly hear: () => void } {
+  const bench = benchOf();
+  const { process, log } = bench;
+  let quietTicks = 6;
+  const source = new TickSource({
+    clock: process,
+    intervalMs: INTERVAL_MS,
+    burstMaxTicks: BURST_MAX_TICKS,
+    ticksUntilElection: () => null,
+    tick: () => {
+      quietTicks = Math.max(0, quietTicks - 1);
+      log.push(process.nowMs());
+    },
+    sleep: {
+      quietTicks: () => quietTicks,
+      pass: (count) => {
+        quietTicks -= count;
+        log.push(`${count} quiet`);
+      },
+    },
+  });
+  const hear = (): void => {
+    source.wake();
+    quietTicks = 6;
+    log.push("heartbeat");
+    process.soon(() => source.sleep());
+  };
+  source.start();
+  return { ...bench, source, hear };
+}
+
+test("TickSource: quiet ticks come before the next input or tick, and keep the rhythm", () => {
+  const bench = sleeperOf();
+  run(bench, 45);
+  bench.hear();
+  run(bench, 80);
+  assert.deepEqual(bench.log, [10, "3 quiet", "heartbeat", "6 quiet", 110, 120]);
+});
+
+test("TickSource: after a heartbeat that waited out a stall, a sleeper gets only a burst of ticks", () => {
+  const bench = sleeperOf();
+  run(bench, 15);
+  bench.process.pause();
+  bench.process.deliver(bench.hear);
+  run(bench, 1000);
+  bench.process.resume();
+  run(bench, 9);
+  assert.deepEqual(bench.log, [10, "5 quiet", "heartbeat", 1015, 1015, 1015]);
+});

@@ -1,0 +1,43 @@
+import { needsUpdate } from "./leader.ts";
+import type { LeaderState, RaftState } from "./raft-state.ts";
+
+/**
+ * How many of the next ticks would only advance timers, unless an input comes first. The answer
+ * errs towards 0, and is 0 once a peer is overdue: from then on the driver looks at every tick.
+ */
+export function quietTicksOf(state: RaftState): number {
+  if (!state.persistence.isSettled(state.commitIndex) || state.forwardedReads.size > 0) return 0;
+  const ticks = state.leader === null ? followerTicks(state) : leaderTicks(state, state.leader);
+  return Math.max(0, ticks);
+}
+
+/** Until the next heartbeat is one tick late. */
+function followerTicks(state: RaftState): number {
+  if (state.leaderId === null) return 0;
+  return Math.min(
+    state.config.heartbeatTicks + 1 - state.leaderSilenceTicks,
+    state.electionTimeoutTicks - state.electionElapsedTicks - 1,
+    ticksBelowHalfTimeout(state, state.leaderSilenceTicks),
+  );
+}
+
+/** Until the next heartbeat is due. */
+function leaderTicks(state: RaftState, leader: LeaderState): number {
+  const { config, configuration } = state;
+  const isWaiting = leader.transfer !== null || leader.waitingReads.length > 0;
+  if (isWaiting || configuration.staging.length > 0) return 0;
+  // The quorum check must see a new configuration at once.
+  if (state.commitIndex < state.log.lastIndex) return 0;
+  let ticks = config.heartbeatTicks - leader.heartbeatElapsedTicks - 1;
+  for (const progress of leader.progress.values()) {
+    if (progress.departedTicks !== null || needsUpdate(state, leader, progress)) return 0;
+    // A follower that already counts as silent changes nothing by staying so.
+    if (!progress.wasHeardWithin(config.electionTicks)) continue;
+    ticks = Math.min(ticks, ticksBelowHalfTimeout(state, progress.silentTicks));
+  }
+  return ticks;
+}
+
+function ticksBelowHalfTimeout({ config }: RaftState, silentTicks: number): number {
+  return Math.ceil(config.electionTicks / 2) - 1 - silentTicks;
+}

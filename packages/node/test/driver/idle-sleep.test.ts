@@ -1,0 +1,138 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { NodeId, RaftMessage } from "@quorate/wire";
+import { SeededRandom } from "@quorate/node/testing";
+import type { CreateCore } from "../../src/driver/raft-driver.ts";
+import { RAFT_DEFAULTS, RaftCore } from "../../src/raft/index.ts";
+import { NodeTrace, type TraceLine } from "../../src/trace/node-trace.ts";
+import { Bench, TICK_MS } from "./driver-bench.ts";
+
+const IDS = ["n1", "n2", "n3"] as const;
+const HEARTBEAT_MS = RAFT_DEFAULTS.heartbeatTicks * TICK_MS;
+
+/** A core that lets its driver skip no tick. */
+class SleeplessCore extends RaftCore {
+  override get quietTicks(): number {
+    return 0;
+  }
+}
+
+/** Three drivers in step, a millisecond at a time. Messages and syncs take that long. */
+class Trio {
+  /** Every message, sync and outcome, with its time. */
+  readonly history: string[] = [];
+  readonly nodes = new Map<NodeId, Bench>();
+  readonly cutOff = new Set<NodeId>();
+  readonly stalledDisks = new Set<NodeId>();
+  nowMs = 0;
+
+  constructor(createCore?: CreateCore) {
+    for (const nodeId of IDS) {
+      this.nodes.set(nodeId, new Bench(IDS, undefined, { nodeId, createCore }));
+    }
+  }
+
+  get leader(): Bench {
+    const leader = [...this.nodes.values()].find(({ driver }) => driver.live.role === "leader");
+    assert.ok(leader !== undefined, "no node leads");
+    return leader;
+  }
+
+  note(what: unknown): void {
+    this.history.push(`${this.nowMs} ${JSON.stringify(what)}`);
+  }
+
+  runFor(durationMs: number): void {
+    for (let passed = 0; passed < durationMs; passed++) {
+      // Inputs come between two whole milliseconds, and so never at the instant of a tick.
+      for (const node of this.nodes.values()) node.runFor(this.nowMs === 0 ? 0.5 : 1);
+      this.nowMs += 1;
+      for (const [id, node] of this.nodes) {
+        for (const { to, message } of node.transport.sent.splice(0)) this.#carry(id, to, message);
+        if (node.storage.inFlight === 0 || this.stalledDisks.has(id)) continue;
+        this.note([id, "synced"]);
+        node.storage.finish();
+      }
+    }
+  }
+
+  #carry(from: NodeId, to: NodeId, message: RaftMessage): void {
+    this.note([from, to, message]);
+    if (!this.cutOff.has(from) && !this.cutOff.has(to)) this.nodes.get(to)?.receive(from, message);
+  }
+}
+
+function toggle(set: Set<NodeId>, id: NodeId): void {
+  if (!set.delete(id)) set.add(id);
+}
+
+/** Idle periods with one request or fault between them. */
+function historyOf(seed: number, createCore?: CreateCore): string[] {
+  const trio = new Trio(createCore);
+  const random = new SeededRandom(`idle ${seed}`);
+  for (let round = 0; round < 25; round++) {
+    trio.runFor(1 + random.below(500));
+    const id = IDS[random.below(3)] ?? "n1";
+    const node = trio.nodes.get(id);
+    const note = (outcome: unknown): void => trio.note(outcome);
+    const crash = (): void => {
+      trio.cutOff.add(id);
+      for (const other of trio.nodes.values()) other.transport.handlers?.onPeerDown(id, true);
+    };
+    const actions = [
+      () => node?.driver.readIndex(note),
+      () => node?.driver.transferLeadership(null, note),
+      () => node?.put("v"),
+      () => toggle(trio.cutOff, id),
+      () => toggle(trio.stalledDisks, id),
+      crash,
+      () => trio.cutOff.clear(),
+      () => trio.stalledDisks.clear(),
+    ];
+    actions[random.below(actions.length)]?.();
+  }
+  return trio.history;
+}
+
+test("idle nodes that sleep send, sync and reply at the same times as nodes that take every tick", () => {
+  for (let seed = 1; seed <= 8; seed++) {
+    const sleepless = historyOf(seed, (...given) => new SleeplessCore(...given));
+    assert.ok(sleepless.length > 100);
+    assert.deepEqual(historyOf(seed), sleepless, `seed ${seed}`);
+  }
+});
+
+test("an idle leader wakes once per heartbeat, and no timer of a follower fires", () => {
+  const trio = new Trio();
+  trio.runFor(2000);
+  const nodes = [...trio.nodes.values()];
+  for (const node of nodes) node.firedTimers = 0;
+  trio.runFor(1000);
+  assert.deepEqual(
+    nodes.map(({ firedTimers }) => firedTimers),
+    nodes.map((node) => (node === trio.leader ? 1000 / HEARTBEAT_MS : 0)),
+  );
+});
+
+test("a trace has every tick of an idle node, and gives the time only of a tick that was on time", () => {
+  const traces: NodeTrace[] = [];
+  const trio: Trio = new Trio((...given) => {
+    const { nodeId } = given[0];
+    const wallMs = (): number => trio.nodes.get(nodeId)?.process.nowMs() ?? 0;
+    const trace = new NodeTrace({ nodeId, bootId: "b", wallMs });
+    traces.push(trace);
+    return trace.createCore(...given);
+  });
+  trio.runFor(2000);
+  for (const trace of traces) {
+    const { rows } = JSON.parse(Buffer.from(trace.whole()).toString()) as TraceLine;
+    let ticks = 0;
+    for (const [at, [kind]] of rows.entries()) {
+      if (kind !== "tick") continue;
+      ticks += 1;
+      const before = rows[at - 1];
+      if (before?.[0] === "time") assert.equal(before[1], ticks * TICK_MS);
+    }
+    assert.ok(ticks >= (2000 - 2 * HEARTBEAT_MS) / TICK_MS, `only ${ticks} ticks`);
+  }
+});
