@@ -29,6 +29,7 @@ export {
   ORIGIN_CAPABILITY,
   PROTOCOL_VERSION,
   SHARED_ENTRIES_CAPABILITY,
+  SHARED_EVENTS_CAPABILITY,
   STORE_CAPABILITY,
 } from "./protocol/hello.ts";
 export { clientHello } from "./protocol/client-hello.ts";
@@ -81,3 +82,4 @@ export {
 export { SOFTWARE_VERSION } from "./protocol/software-version.ts";
 export { copyShared, unclearedBytes } from "./protocol/bytes.ts";
 export { SequenceMap } from "./protocol/sequence-map.ts";
+export { encodeEventsOnce } from "./protocol/requests/watch.ts";

@@ -669,12 +669,17 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     revision: integer,
     startRevision: integer,
   }),
-  WatchEvents: message("WatchEvents", {
-    requestId: integer,
-    revision: integer,
-    isPart: fc.boolean(),
-    events: fc.array(watchEvent, { maxLength: 4 }),
-  }),
+  WatchEvents: fc.record(
+    {
+      type: fc.constant("WatchEvents" as const),
+      requestId: integer,
+      revision: integer,
+      isPart: fc.boolean(),
+      events: fc.array(watchEvent, { maxLength: 4 }),
+      alsoFor: fc.array(integer, { minLength: 1, maxLength: 4 }),
+    },
+    { requiredKeys: ["type", "requestId", "revision", "isPart", "events"], noNullPrototype: true },
+  ),
   LeaseGrant: message("LeaseGrant", {
     requestId: integer,
     session: orNull(sessionOperation),

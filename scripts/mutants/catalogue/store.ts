@@ -88,6 +88,22 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "store",
+    name: "watches-with-other-filters-share-events",
+    file: "packages/node/src/service/watch/event-batch.ts",
+    find: " || !hasSameFilters(request, from.request)",
+    replace: "",
+    test: WATCHES,
+  },
+  {
+    rule: "store",
+    name: "watches-share-the-bytes-of-a-value",
+    file: "packages/wire/src/client/store/stored-record.ts",
+    find: "new Uint8Array(this.#sharedValue)",
+    replace: "this.#sharedValue",
+    test: "packages/node/test/server/shared-events.test.ts",
+  },
+  {
+    rule: "store",
     name: "watch-begins-again-at-its-start",
     file: "packages/wire/src/client/store/watch.ts",
     find: "const startRevision = this.#collector.nextRevision;",

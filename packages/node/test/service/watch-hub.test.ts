@@ -235,3 +235,80 @@ test("WatchHub: without watchers it reads no compacted change, at a stop or in a
   assert.doesNotThrow(() => watch.hub.beginStop());
   assert.doesNotThrow(() => watch.clock.pass(0));
 });
+
+/** Opens a watch that cannot be refused. */
+function opened(watch: WatchUnderTest, options: Partial<WatchRequest> = {}): Watcher {
+  const watcher = watch.watch(options);
+  assert.ok(watcher !== null);
+  return watcher;
+}
+
+function nextOf({ hub }: WatchUnderTest, watcher: Watcher): WatchMessage {
+  const message = hub.next(watcher);
+  assert.ok(message !== null && message !== "compacted");
+  return message;
+}
+
+for (const startRevision of [0, 1]) {
+  const who = startRevision === 0 ? "up to date" : "behind";
+  test(`WatchHub: watchers that are ${who} share a message only if it is the same for them`, () => {
+    const watch = new WatchUnderTest();
+    if (startRevision === 1) watch.put("a");
+    const differences = [{ prevKv: true }, { noPut: true }, { rangeEnd: bytes("b") }];
+    const first = opened(watch, { startRevision });
+    const same = opened(watch, { startRevision });
+    const elsewhere = opened(watch, { startRevision });
+    const others = differences.map((options) => opened(watch, { startRevision, ...options }));
+    if (startRevision === 0) watch.put("a");
+    others.push(opened(watch, { startRevision: 2 }));
+    watch.put("b");
+    watch.clock.pass(0);
+
+    const { events } = nextOf(watch, first);
+    assert.equal(events.length, 2);
+    for (const other of [first, ...others]) assert.equal(watch.hub.share(other, events), false);
+    assert.equal(watch.hub.share(same, events), true);
+    assert.equal(watch.hub.next(same), null);
+    assert.equal(nextOf(watch, elsewhere).events, events, "the events are built once");
+    assert.deepEqual(
+      others.map((other) => revisionsOf([watch.hub.next(other) ?? []].flat())),
+      [[1, 2], [], [1], [2]],
+    );
+  });
+}
+
+test("WatchHub: a full message is not shared with a watcher that has more to come", () => {
+  const watch = new WatchUnderTest();
+  const whole = opened(watch, { key: bytes("a"), rangeEnd: bytes("") });
+  const torn = opened(watch);
+  watch.store.put("a", "x".repeat(300_000));
+  watch.store.put("b", "");
+  watch.hub.applied();
+  watch.clock.pass(0);
+  const { events, revision } = nextOf(watch, whole);
+  assert.equal(revision, 2);
+  assert.equal(watch.hub.share(torn, events), false, "it has yet to get revision 2");
+  assert.equal(nextOf(watch, torn).revision, 1);
+});
+
+test("WatchHub: changes for many connections are sent in rounds, and delay no other key", () => {
+  const watch = new WatchUnderTest();
+  const only = (key: string): Partial<WatchRequest> => ({ key: bytes(key), rangeEnd: bytes("") });
+  for (let at = 0; at < 200; at++) watch.watch(only("wide"));
+  watch.watch(only("lock"));
+  watch.put("wide");
+  assert.equal(watch.read().length, 200, "the first change is sent at once");
+  watch.put("wide");
+  watch.put("lock");
+  assert.deepEqual(revisionsOf(watch.read()), [3]);
+  watch.put("wide");
+  watch.clock.pass(10);
+  assert.deepEqual(
+    watch.read().map((message) => revisionsOf([message])),
+    Array.from({ length: 200 }, () => [2, 4]),
+  );
+  watch.put("wide");
+  assert.deepEqual(watch.read(), []);
+  watch.hub.beginStop();
+  assert.equal(revisionsOf(watch.read()).length, 200, "a node that stops holds nothing back");
+});

@@ -391,12 +391,18 @@ export class NodeLink {
       this.#connection?.destroy(new ConnectionError("closed", this.endpoint, { message: text }));
       return;
     }
+    this.#deliver(message.requestId, message);
+    if (message.type !== "WatchEvents") return;
+    for (const requestId of message.alsoFor ?? []) this.#deliver(requestId, message);
+  }
+
+  #deliver(requestId: RequestId, message: ClientReply): void {
     // Replies to abandoned requests are dropped.
-    const request = this.#requests.get(message.requestId);
+    const request = this.#requests.get(requestId);
     if (request === undefined) return;
     const { type } = request.message;
     if (message.type === "ErrorReply" || !STREAMS.has(type)) {
-      this.#requests.delete(message.requestId);
+      this.#requests.delete(requestId);
       if (type !== this.#notedType) this.#answeredAtMs.set(type, this.#options.stack.nowMs());
       this.#notedType = type;
     }

@@ -7,7 +7,11 @@ import type {
 import { Dialer } from "../net/index.ts";
 import { clientHello } from "../protocol/client-hello.ts";
 import { FRAGMENTS_CAPABILITY } from "../protocol/fragment.ts";
-import { HISTORY_CAPABILITY, SHARED_ENTRIES_CAPABILITY } from "../protocol/hello.ts";
+import {
+  HISTORY_CAPABILITY,
+  SHARED_ENTRIES_CAPABILITY,
+  SHARED_EVENTS_CAPABILITY,
+} from "../protocol/hello.ts";
 import type { LogIndex, NodeId } from "../protocol/ids.ts";
 import type { LeaseId } from "../protocol/store.ts";
 import type { ByteSource } from "./byte-argument.ts";
@@ -59,7 +63,12 @@ const TIMEOUT_MS = 5000;
 const CONNECT_TIMEOUT_MS = 1000;
 const KEEP_ALIVE = { intervalMs: 500, silenceMs: 2000 } as const;
 
-const CAPABILITIES = [FRAGMENTS_CAPABILITY, HISTORY_CAPABILITY, SHARED_ENTRIES_CAPABILITY];
+const CAPABILITIES = [
+  FRAGMENTS_CAPABILITY,
+  HISTORY_CAPABILITY,
+  SHARED_ENTRIES_CAPABILITY,
+  SHARED_EVENTS_CAPABILITY,
+];
 
 const STATUS_OPTIONS = [...REQUEST_OPTIONS, "member", "reconnect"];
 const CLIENT_OPTIONS = ["endpoints", "clusterId", "timeoutMs", "clientName", "sessions"];

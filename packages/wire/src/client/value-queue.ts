@@ -18,6 +18,10 @@ class Fifo<Item> {
     return this.#items.length - this.#taken;
   }
 
+  get first(): Item | undefined {
+    return this.#items[this.#taken];
+  }
+
   add(item: Item): void {
     this.#items.push(item);
   }
@@ -55,6 +59,11 @@ export class ValueQueue<Value> {
 
   get isEmpty(): boolean {
     return this.#values.length === 0;
+  }
+
+  /** The buffered value that the next read gets. */
+  get first(): Value | undefined {
+    return this.#values.first?.value;
   }
 
   push(value: Value, bytes: number): void {

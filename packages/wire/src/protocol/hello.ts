@@ -26,6 +26,9 @@ export const LAB_CAPABILITY = "lab";
  */
 export const SHARED_ENTRIES_CAPABILITY = "shared-entries";
 
+/** Capability of a client that accepts one WatchEvents for several of its watches (`alsoFor`). */
+export const SHARED_EVENTS_CAPABILITY = "shared-events";
+
 /**
  * Capability of a node that supports store level 3 (epochs and random session ids), and of a client
  * that wants to receive epochs.

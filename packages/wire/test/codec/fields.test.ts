@@ -47,6 +47,7 @@ const LENGTHS: Readonly<Record<string, number>> = {
   LeaseTimeToLiveReply: 7,
   Leases: 3,
   LeasesReply: 5,
+  WatchEvents: 6,
 };
 
 /** What stands for the fields at the end that a message may be without. */
@@ -54,6 +55,7 @@ function defaultsOf(type: string): readonly unknown[] {
   const defaults = Object.values(laterFields[type] ?? {});
   // These are not there at all where they have their defaults.
   if (type === "Pong") return [0];
+  if (type === "WatchEvents") return [[]];
   if (type === "Status") return [0, null];
   if (type === "LeaseTimeToLive" || type === "LeasesReply") return [null];
   if (type === "LeaseTimeToLiveReply" || type === "Leases") return [false];

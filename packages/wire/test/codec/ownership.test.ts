@@ -7,9 +7,10 @@ import fc from "fast-check";
 import type { WireMessage } from "../../src/index.ts";
 import { decodeBody, encodeFrame, EncodeError, FRAME_BODY_MAX_BYTES } from "../../src/index.ts";
 import { encodeConfiguration, encodeEntries, HELLO_BODY_MAX_BYTES } from "../../src/index.ts";
+import { encodeEventsOnce } from "../../src/protocol/requests/watch.ts";
 import { encodeFrameParts } from "../../src/protocol/codec/index.ts";
 import { partsOf } from "./frame-parts.ts";
-import { wireMessage } from "../arbitraries.ts";
+import { messagesByType, wireMessage } from "../arbitraries.ts";
 
 const PUT = {
   type: "Put",
@@ -188,4 +189,19 @@ test("encodeFrameParts: small frames follow each other in memory, and stay as th
   for (const [nonce, { bytes, start, end }] of parts.entries()) {
     assert.deepEqual(decodeBody(bytes.subarray(start + 4, end)), { type: "Ping", nonce });
   }
+});
+
+test("encodeEventsOnce: frames have the same bytes as without it, and share those of the events", () => {
+  fc.assert(
+    fc.property(messagesByType.WatchEvents, (generated) => {
+      const message = { ...generated, events: [...generated.events] };
+      const frame = Buffer.from(encodeFrame(message));
+      encodeEventsOnce(message.events);
+      const parts = partsOf(message);
+      assert.deepEqual(Buffer.concat(parts), frame);
+      assert.equal(partsOf({ ...message, requestId: 1 })[1], parts[1]);
+      assert.ok(parts.length > 1);
+    }),
+    { numRuns: 50, seed: 1 },
+  );
 });

@@ -8,7 +8,12 @@ import type {
   SubscribeRequest,
   WireMessage,
 } from "@quorate/wire";
-import { HISTORY_CAPABILITY, isClientRequest, SHARED_ENTRIES_CAPABILITY } from "@quorate/wire";
+import {
+  HISTORY_CAPABILITY,
+  isClientRequest,
+  SHARED_ENTRIES_CAPABILITY,
+  SHARED_EVENTS_CAPABILITY,
+} from "@quorate/wire";
 import type { Connection, ConnectionHandlers } from "@quorate/wire/net";
 import { ConnectionError } from "@quorate/wire/net";
 import type { RequestContext } from "../../service/request-context.ts";
@@ -93,6 +98,7 @@ export class ClientSession implements ConnectionHandlers {
       context: this.#context,
       replies: this.#replies,
       scheduler,
+      sharesEvents: capabilities.includes(SHARED_EVENTS_CAPABILITY),
       refuse: (requestId, refusal) => this.#refuse(requestId, refusal),
     });
   }

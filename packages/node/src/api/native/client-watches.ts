@@ -1,4 +1,4 @@
-import type { RequestId, WatchRequest } from "@quorate/wire";
+import type { RequestId, WatchEvents, WatchRequest } from "@quorate/wire";
 import type { NodeService } from "../../service/node-service.ts";
 import type { Refusal } from "../../service/refusal.ts";
 import type { RequestContext } from "../../service/request-context.ts";
@@ -11,12 +11,19 @@ import type { ReplySource, ReplyScheduler } from "./reply-scheduler.ts";
 const WATCHES_MAX = 50_000;
 /** Each message is charged at least this many bytes of the scheduler's budget. */
 const MESSAGE_MIN_BYTES = 1024;
+/**
+ * Maximum number of further watches that share a message. The client makes records for each of them
+ * before its program runs, so this bounds the memory that one read of its socket turns into.
+ */
+const SHARERS_MAX = 63;
 
 export interface ClientWatchesOptions {
   readonly service: Pick<NodeService, "watch">;
   readonly context: RequestContext;
   readonly replies: ReplyQueue;
   readonly scheduler: ReplyScheduler;
+  /** Whether the client understands `alsoFor`. */
+  readonly sharesEvents: boolean;
   /** Ends a watch with an ErrorReply. */
   readonly refuse: (requestId: RequestId, refusal: Refusal) => void;
 }
@@ -32,6 +39,8 @@ export class ClientWatches implements WatchSink, ReplySource {
   readonly #ready = new Set<RequestId>();
   /** Reused between calls: a new iterator would scan all deleted entries again. */
   #cursor = this.#ready.values();
+  /** A ready watch that could not share the last message, and so keeps its turn. */
+  #first: RequestId | null = null;
 
   constructor(options: ClientWatchesOptions) {
     this.#options = options;
@@ -52,13 +61,14 @@ export class ClientWatches implements WatchSink, ReplySource {
   cancel(requestId: RequestId): void {
     this.#watches.get(requestId)?.close();
     this.#watches.delete(requestId);
-    this.#ready.delete(requestId);
+    this.#dequeue(requestId);
   }
 
   close(): void {
     for (const watch of this.#watches.values()) watch.close();
     this.#watches.clear();
     this.#ready.clear();
+    this.#first = null;
     this.#options.scheduler.remove(this);
   }
 
@@ -83,22 +93,42 @@ export class ClientWatches implements WatchSink, ReplySource {
       this.cancel(requestId);
       refuse(requestId, message);
     } else if (message !== null) {
-      bytes = replies.send(message);
+      bytes = replies.send(this.#options.sharesEvents ? this.#shared(message) : message);
     }
     if (this.#ready.size > 0) scheduler.add(this);
     return Math.max(bytes, MESSAGE_MIN_BYTES);
   }
 
+  /** Adds the watches that are next in turn, for as long as they are due the same message. */
+  #shared(message: WatchEvents): WatchEvents {
+    const alsoFor: RequestId[] = [];
+    while (alsoFor.length < SHARERS_MAX) {
+      const requestId = this.#takeReady();
+      if (requestId === null) break;
+      if (this.#watches.get(requestId)?.share(message) !== true) {
+        this.#ready.add(requestId);
+        this.#first = requestId;
+        break;
+      }
+      alsoFor.push(requestId);
+    }
+    return alsoFor.length === 0 ? message : { ...message, alsoFor };
+  }
+
   #takeReady(): RequestId | null {
     if (this.#ready.size === 0) return null;
-    let next = this.#cursor.next();
-    if (next.done === true) {
+    let requestId = this.#first ?? this.#cursor.next().value;
+    if (requestId === undefined) {
       this.#cursor = this.#ready.values();
-      next = this.#cursor.next();
+      requestId = this.#cursor.next().value;
     }
-    const requestId = next.value ?? null;
-    if (requestId !== null) this.#ready.delete(requestId);
-    return requestId;
+    if (requestId !== undefined) this.#dequeue(requestId);
+    return requestId ?? null;
+  }
+
+  #dequeue(requestId: RequestId): void {
+    this.#ready.delete(requestId);
+    if (this.#first === requestId) this.#first = null;
   }
 
   #refuseByConnection(requestId: RequestId): Refusal | null {

@@ -1,14 +1,11 @@
-import type { KeyRange, WatchEvent, WatchRequest } from "@quorate/wire";
-import { isInRange } from "../../kv/mvcc/key-range.ts";
+import type { WatchEvent, WatchRequest } from "@quorate/wire";
+import { encodeEventsOnce } from "@quorate/wire";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
+import { EventBatch, type WatchCursor } from "./event-batch.ts";
+import { FanOutPacer } from "./fan-out-pacer.ts";
 import { WatcherIndex } from "./watcher-index.ts";
 
-/** Limits of one message, so that the client gets events soon and the event loop is not blocked. */
-const EVENTS_MAX = 1000;
-const EVENT_BYTES_MAX: number = 256 * 1024;
-/** Maximum number of changes scanned in one step for a watcher that is behind. */
-const SCAN_MAX = 4096;
 /** Maximum number of changes queued for a watcher. Beyond that, it scans the history instead. */
 const PENDING_MAX = 1024;
 /**
@@ -38,19 +35,8 @@ export interface WatchMessage {
 }
 
 /** One watch. It stores positions in the history, and no events. */
-export interface Watcher {
-  readonly request: WatchRequest;
-  readonly range: KeyRange;
+export interface Watcher extends WatchCursor {
   readonly sink: WatchSink;
-  /**
-   * The first change that was neither sent nor skipped: its revision, and its offset (`sub`) in it.
-   */
-  revision: number;
-  sub: number;
-  /** Positions of the changes to send. Null if the watcher is behind, and scans the history. */
-  pending: number[] | null;
-  /** The revision that has been sent only in part, or 0. */
-  partRevision: number;
   /** All events up to this revision have been sent. */
   sentRevision: number;
   sentMs: number;
@@ -60,12 +46,14 @@ export interface Watcher {
  * Notifies watchers of changes. Watchers that are up to date are looked up by the changed key. A
  * watcher that is behind, because it starts in the past or its client reads slowly, scans the
  * history from its own position. A slow client therefore needs no buffer, and delays no other.
+ * Consecutive watchers that are due the same events share them, built and encoded once.
  */
 export class WatchHub {
   readonly #store: KvStateMachine;
   readonly #clock: Clock;
   readonly #watchers = new Set<Watcher>();
   readonly #index = new WatcherIndex<Watcher>();
+  readonly #pacer: FanOutPacer<Watcher>;
   /** Position of the first change that has not been dispatched to the up-to-date watchers. */
   #next = 0;
   /** The value of {@link #next} when the hold was last moved. */
@@ -76,12 +64,16 @@ export class WatchHub {
   #isStopping = false;
   /** The store's compactRevision when watchers were last checked against it. */
   #compactRevision = 0;
+  #lastBatch: EventBatch | null = null;
   #holdTimer: Timer | null = null;
   #progressTimer: Timer | null = null;
 
   constructor(store: KvStateMachine, clock: Clock) {
     this.#store = store;
     this.#clock = clock;
+    this.#pacer = new FanOutPacer(clock, (watcher) => {
+      if (this.#watchers.has(watcher)) watcher.sink.ready(watcher);
+    });
   }
 
   get watcherCount(): number {
@@ -94,6 +86,7 @@ export class WatchHub {
   beginStop(): void {
     this.#isStopping = true;
     this.#dispatch();
+    this.#pacer.release();
     this.#notifyIdle();
   }
 
@@ -101,6 +94,7 @@ export class WatchHub {
   stop(): void {
     this.#holdTimer?.cancel();
     this.#progressTimer?.cancel();
+    this.#pacer.clear();
     this.#watchers.clear();
   }
 
@@ -135,13 +129,17 @@ export class WatchHub {
   close(watcher: Watcher): void {
     if (watcher.pending !== null) this.#index.remove(watcher);
     this.#watchers.delete(watcher);
-    if (this.#watchers.size === 0) this.#store.holdChanges(Infinity);
+    if (this.#watchers.size > 0) return;
+    this.#store.holdChanges(Infinity);
+    this.#lastBatch = null;
   }
 
   /**
    * Call after entries were applied. Dispatches their changes at the end of this loop iteration.
    */
   applied(): void {
+    // A compaction changes which previous records the events have.
+    this.#lastBatch = null;
     if (this.#isScheduled || this.#watchers.size === 0) return;
     const isCompacted = this.#store.compactRevision > this.#compactRevision;
     if (!isCompacted && this.#skipUnwatched()) return;
@@ -157,6 +155,7 @@ export class WatchHub {
 
   /** Call after a snapshot has replaced the state, which invalidates all positions. */
   restored(): void {
+    this.#lastBatch = null;
     for (const watcher of this.#watchers) {
       // Nothing was pending for this watcher, so it is up to date with the last dispatch.
       if (watcher.pending?.length === 0 && watcher.revision <= this.#dispatchedRevision) {
@@ -174,33 +173,48 @@ export class WatchHub {
    * it still needs have been discarded.
    */
   next(watcher: Watcher): WatchMessage | "compacted" | null {
-    if (watcher.pending !== null) return this.#nextPending(watcher, watcher.pending);
-    if (watcher.revision < this.#store.compactRevision) return "compacted";
-    const { changes } = this.#store;
-    const from = changes.placeOf(watcher.revision) + watcher.sub;
-    const stop = Math.min(changes.end, from + SCAN_MAX);
-    const batch = new EventBatch(this.#store, watcher);
-    let position = from;
-    for (; position < stop && !batch.isFull; position++) {
-      if (isInRange(watcher.range, this.#store.changedKeyAt(position))) batch.add(position);
+    if (this.#isCompacted(watcher)) return "compacted";
+    const last = this.#lastBatch;
+    if (last?.fits(watcher) === true) {
+      encodeEventsOnce(last.events);
+      return this.#advance(watcher, last);
     }
-    const isDone = position === changes.end;
-    this.#moveTo(watcher, position);
-    if (isDone) this.#catchUp(watcher);
-    else watcher.sink.ready(watcher);
-    return this.#messageOf(watcher, batch);
+    const batch = new EventBatch(this.#store, watcher);
+    if (batch.events.length > 0) this.#lastBatch = batch;
+    return this.#advance(watcher, batch);
   }
 
-  #nextPending(watcher: Watcher, pending: number[]): WatchMessage | "compacted" | null {
-    const [first] = pending;
-    if (first !== undefined && first < this.#store.changes.start) return "compacted";
-    const batch = new EventBatch(this.#store, watcher);
-    let count = 0;
-    for (; count < pending.length && !batch.isFull; count++) batch.add(pending[count] ?? 0);
-    pending.splice(0, count);
-    const [left] = pending;
-    this.#moveTo(watcher, left ?? this.#next);
-    if (left !== undefined) watcher.sink.ready(watcher);
+  /**
+   * If the watcher's next message is the one with these `events`, which {@link next} has just
+   * returned, counts it as sent to this watcher too. Otherwise returns false and changes nothing.
+   */
+  share(watcher: Watcher, events: readonly WatchEvent[]): boolean {
+    const batch = this.#lastBatch;
+    if (batch?.events !== events || !batch.fits(watcher)) return false;
+    this.#advance(watcher, batch);
+    return true;
+  }
+
+  #isCompacted({ pending, revision }: Watcher): boolean {
+    if (pending === null) return revision < this.#store.compactRevision;
+    return (pending[0] ?? Infinity) < this.#store.changes.start;
+  }
+
+  /** Moves the watcher past a batch that fits it. */
+  #advance(watcher: Watcher, batch: EventBatch): WatchMessage | null {
+    const { changes } = this.#store;
+    const { pending } = watcher;
+    if (pending === null) {
+      const position = changes.placeOf(watcher.revision) + watcher.sub + batch.count;
+      this.#moveTo(watcher, position);
+      if (position === changes.end) this.#catchUp(watcher);
+      else watcher.sink.ready(watcher);
+    } else {
+      pending.splice(0, batch.count);
+      const [left] = pending;
+      this.#moveTo(watcher, left ?? this.#next);
+      if (left !== undefined) watcher.sink.ready(watcher);
+    }
     return this.#messageOf(watcher, batch);
   }
 
@@ -264,17 +278,19 @@ export class WatchHub {
     for (let position = this.#next; position < changes.end; position++) {
       if (!this.#index.mayWatch(this.#store.changedDigestAt(position))) continue;
       const revision = changes.revisionAt(position);
+      const woken: Watcher[] = [];
       this.#index.visit(this.#store.changedKeyAt(position), (watcher) => {
         // The watcher starts later, or has already scanned this change while it was behind.
         if (revision < watcher.revision || watcher.pending === null) return;
         if (watcher.pending.length === 0) {
           watcher.revision = revision;
-          watcher.sub = position - changes.placeOf(revision);
-          watcher.sink.ready(watcher);
+          watcher.sub = woken[0]?.sub ?? position - changes.placeOf(revision);
+          woken.push(watcher);
         }
         watcher.pending.push(position);
         if (watcher.pending.length > PENDING_MAX) this.#fallBehind(watcher);
       });
+      this.#pacer.add(woken);
     }
     this.#next = changes.end;
     this.#dispatchedRevision = this.#store.revision;
@@ -322,33 +338,5 @@ export class WatchHub {
     this.#store.holdChanges(this.#nextBefore);
     this.#nextBefore = this.#next;
     this.#holdTimer = this.#clock.after(HOLD_MS, () => this.#moveHold());
-  }
-}
-
-/** Collects the events of one message. */
-class EventBatch {
-  readonly events: WatchEvent[] = [];
-  /** The revision of the last event, or 0 if there is none. */
-  lastRevision = 0;
-  readonly #store: KvStateMachine;
-  readonly #request: WatchRequest;
-  #bytes = 0;
-
-  constructor(store: KvStateMachine, { request }: Watcher) {
-    this.#store = store;
-    this.#request = request;
-  }
-
-  get isFull(): boolean {
-    return this.events.length >= EVENTS_MAX || this.#bytes >= EVENT_BYTES_MAX;
-  }
-
-  add(position: number): void {
-    const { prevKv, noPut, noDelete } = this.#request;
-    const event = this.#store.eventAt(position, prevKv);
-    if (event.type === "put" ? noPut : noDelete) return;
-    this.lastRevision = event.kv.modRevision;
-    this.events.push(event);
-    this.#bytes += event.kv.key.length + event.kv.value.length + (event.prevKv?.value.length ?? 0);
   }
 }

@@ -15,6 +15,11 @@ export interface OpenWatch {
   readonly created: WatchCreated;
   /** Returns null if there is nothing to send. After a refusal the watch must be closed. */
   next(): WatchEvents | Refusal | null;
+  /**
+   * Whether its next message is `message`, which another watch has just returned. If so, the caller
+   * must deliver `message` to this watch too.
+   */
+  share(message: WatchEvents): boolean;
   close(): void;
 }
 
@@ -46,6 +51,7 @@ export class WatchRequests {
         }
         return message === null ? null : { type: "WatchEvents", requestId, ...message };
       },
+      share: ({ events }) => hub.share(watcher, events),
       close: () => hub.close(watcher),
     };
   }

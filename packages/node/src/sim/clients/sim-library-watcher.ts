@@ -10,6 +10,8 @@ import { SimStack } from "../network/sim-stack.ts";
 import type { SimStreams } from "../network/sim-streams.ts";
 
 const WATCHED = { key: Buffer.from("key-"), rangeEnd: Buffer.from("key.") };
+/** Several watches of one client, so that nodes send them shared messages. */
+const WATCH_COUNT = 3;
 
 /** A process that watches all shared keys through the client library, which picks the nodes. */
 export class SimLibraryWatcher {
@@ -18,9 +20,9 @@ export class SimLibraryWatcher {
   readonly #streams: SimStreams;
   readonly #plan: SimulationPlan;
   readonly #random: SeededRandom;
-  readonly #changes: WatchedChanges;
+  readonly #changes: readonly WatchedChanges[];
   #clients = 0;
-  #watch: Watch | null = null;
+  readonly #watches = new Map<WatchedChanges, Watch>();
   #client: QuorateClient | null = null;
 
   constructor(name: string, { cluster, streams, plan }: WatcherWorld, random: SeededRandom) {
@@ -31,7 +33,10 @@ export class SimLibraryWatcher {
     this.#random = random;
     const { store } = cluster.checker.history;
     const shows = { prevKv: false, noPut: false, noDelete: false };
-    this.#changes = new WatchedChanges(name, store, { ...WATCHED, ...shows });
+    this.#changes = Array.from(
+      { length: WATCH_COUNT },
+      () => new WatchedChanges(name, store, { ...WATCHED, ...shows }),
+    );
   }
 
   start(): void {
@@ -45,13 +50,14 @@ export class SimLibraryWatcher {
   }
 
   stop(): void {
-    void this.#watch?.return();
+    for (const watch of this.#watches.values()) void watch.return();
     void this.#client?.close();
-    this.#watch = null;
+    this.#watches.clear();
   }
 
   get isCaughtUp(): boolean {
-    return this.#changes.hasAll(this.#cluster.checker.history.store.model.revision);
+    const { revision } = this.#cluster.checker.history.store.model;
+    return this.#changes.every((changes) => changes.hasAll(revision));
   }
 
   #begin(nodes: readonly string[]): void {
@@ -69,29 +75,33 @@ export class SimLibraryWatcher {
     );
     const client = this.#client;
     process.deliver(() => {
-      this.#follow(client).catch((error: unknown) => this.#cluster.promises.failed(error));
+      for (const changes of this.#changes) {
+        this.#follow(client, changes).catch((error: unknown) =>
+          this.#cluster.promises.failed(error),
+        );
+      }
     });
   }
 
-  async #follow(client: QuorateClient): Promise<void> {
+  async #follow(client: QuorateClient, changes: WatchedChanges): Promise<void> {
     const { coverage, trace } = this.#cluster;
-    const startRevision = this.#changes.nextRevision;
+    const startRevision = changes.nextRevision;
     const watch = client.watch({ prefix: WATCHED.key }, { startRevision });
-    this.#watch = watch;
+    this.#watches.set(changes, watch);
     try {
-      this.#changes.opened(await watch.opened, 0);
-      trace.record("watches", this.#name, this.#changes.nextRevision);
+      changes.opened(await watch.opened, 0);
+      trace.record("watches", this.#name, changes.nextRevision);
       for await (const { revision, events } of watch) {
         trace.record("watched", this.#name, revision);
-        this.#changes.received({ revision, events, isPart: false }, 0);
+        changes.received({ revision, events, isPart: false }, 0);
         coverage.add("changesWatchedInLibrary", events.length);
       }
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
       trace.record("unwatched", this.#name, error.code);
       if (error.code !== "compacted") return;
-      this.#changes.compacted(error.compactRevision ?? 0);
-      await this.#follow(client);
+      changes.compacted(error.compactRevision ?? 0);
+      await this.#follow(client, changes);
     }
   }
 }

@@ -1,10 +1,13 @@
 import type { WatchEvents } from "../../protocol/client-messages.ts";
-import type { WatchEvent } from "../../protocol/store.ts";
-import { storedRecord } from "./stored-record.ts";
+import type { KeyRecord, WatchEvent } from "../../protocol/store.ts";
+import { sharingRecord, storedRecord } from "./stored-record.ts";
 import type { KeyEvent, WatchChange } from "./watch-options.ts";
 
 /** Approximate memory overhead of an event, in addition to its keys and values. */
 const EVENT_BYTES = 400;
+
+/** For a message that several watches get: its events, with one copy of each value for them all. */
+const sharedEvents = new WeakMap<WatchEvents, readonly WatchEvent[]>();
 
 /** Groups the events of each revision into one change. They may arrive in several messages. */
 export class ChangeCollector {
@@ -24,8 +27,10 @@ export class ChangeCollector {
     return this.#bytes;
   }
 
-  add({ revision, isPart, events }: WatchEvents): void {
-    for (const event of events) this.#add(event);
+  add(message: WatchEvents): void {
+    const { revision, isPart, events, alsoFor } = message;
+    if (alsoFor === undefined) for (const event of events) this.#add(event, storedRecord);
+    else for (const event of sharedEventsOf(message)) this.#add(event, sharingRecord);
     if (isPart) return;
     this.#complete();
     this.nextRevision = Math.max(this.nextRevision, revision + 1);
@@ -37,13 +42,16 @@ export class ChangeCollector {
     this.#bytes = 0;
   }
 
-  #add({ type, kv, prevKv }: WatchEvent): void {
+  #add({ type, kv, prevKv }: WatchEvent, toRecord: typeof storedRecord): void {
     const { modRevision } = kv;
     if (modRevision < this.nextRevision) return;
     if (modRevision > this.nextRevision) this.#complete();
     this.nextRevision = modRevision;
-    const before = prevKv === null ? null : storedRecord(prevKv);
-    this.#events.push({ type, kv: storedRecord(kv), prevKv: before });
+    const before = prevKv === null ? null : toRecord(prevKv);
+    const event = { type, kv: toRecord(kv), prevKv: before };
+    // Most revisions have one event, and a `push` would reserve space for 17.
+    if (this.#events.length === 0) this.#events = [event];
+    else this.#events.push(event);
     const valueBytes = kv.value.byteLength + (prevKv?.value.byteLength ?? 0);
     this.#bytes += EVENT_BYTES + 2 * kv.key.byteLength + valueBytes;
   }
@@ -56,4 +64,21 @@ export class ChangeCollector {
     this.nextRevision += 1;
     this.#deliver(change, bytes);
   }
+}
+
+function sharedEventsOf(message: WatchEvents): readonly WatchEvent[] {
+  const known = sharedEvents.get(message);
+  if (known !== undefined) return known;
+  const events = message.events.map(({ type, kv, prevKv }) => ({
+    type,
+    kv: withCopiedValue(kv),
+    prevKv: prevKv === null ? null : withCopiedValue(prevKv),
+  }));
+  sharedEvents.set(message, events);
+  return events;
+}
+
+/** The value of a decoded record is a view of the receive buffer. */
+function withCopiedValue(record: KeyRecord): KeyRecord {
+  return { ...record, value: new Uint8Array(record.value) };
 }

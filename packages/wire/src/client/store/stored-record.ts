@@ -21,18 +21,45 @@ export interface StoredRecord extends StoredValue, KeyRecord {
   keyText(): string;
 }
 
-/** Copies its bytes, so that the receive buffer can be freed. */
-class OwnRecord implements StoredRecord {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
-  readonly createRevision: number;
-  readonly modRevision: number;
-  readonly version: number;
-  readonly lease: LeaseId | null;
+/** V8 keeps this many bytes in its own heap, where a copy costs less than deferring it. */
+const CHEAP_COPY_MAX_BYTES = 64;
 
-  constructor(record: KeyRecord) {
+/** Copies its bytes, so that the receive buffer can be freed and no other record sees a change. */
+class OwnRecord implements StoredRecord {
+  // Only declared, so that the constructor decides what kind of property `value` is.
+  declare readonly key: Uint8Array;
+  declare readonly value: Uint8Array;
+  declare readonly createRevision: number;
+  declare readonly modRevision: number;
+  declare readonly version: number;
+  declare readonly lease: LeaseId | null;
+  /** Bytes that other records have too, until the program asks for `value`. */
+  #sharedValue: Uint8Array | null = null;
+  #copiedValue: Uint8Array | null = null;
+
+  /** An own, enumerable property, so that the record is compared and cloned like any other. */
+  static readonly #COPY_ON_ACCESS: PropertyDescriptor = {
+    enumerable: true,
+    configurable: true,
+    get(this: OwnRecord) {
+      if (this.#sharedValue !== null) this.#copiedValue = new Uint8Array(this.#sharedValue);
+      this.#sharedValue = null;
+      return this.#copiedValue;
+    },
+    set(this: OwnRecord, value: Uint8Array) {
+      this.#sharedValue = null;
+      this.#copiedValue = value;
+    },
+  };
+
+  constructor(record: KeyRecord, isCopyDeferred: boolean) {
     this.key = new Uint8Array(record.key);
-    this.value = new Uint8Array(record.value);
+    if (isCopyDeferred) {
+      this.#sharedValue = record.value;
+      Object.defineProperty(this, "value", OwnRecord.#COPY_ON_ACCESS);
+    } else {
+      this.value = new Uint8Array(record.value);
+    }
     this.createRevision = record.createRevision;
     this.modRevision = record.modRevision;
     this.version = record.version;
@@ -44,7 +71,7 @@ class OwnRecord implements StoredRecord {
   }
 
   text(): string {
-    return utf8(this.value);
+    return utf8((#sharedValue in this ? this.#sharedValue : null) ?? (this as StoredValue).value);
   }
 
   json(): unknown {
@@ -61,7 +88,15 @@ const [TEXT_READER, JSON_READER] = (["text", "json"] as const).map((name): Prope
 
 /** Wraps a record for the application. */
 export function storedRecord(record: KeyRecord): StoredRecord {
-  return new OwnRecord(record);
+  return new OwnRecord(record, false);
+}
+
+/**
+ * Like {@link storedRecord}, for one of many records of a value that never changes. `text` and
+ * `json` read those bytes, and only a program that asks for `value` pays for a copy.
+ */
+export function sharingRecord(record: KeyRecord): StoredRecord {
+  return new OwnRecord(record, record.value.length > CHEAP_COPY_MAX_BYTES);
 }
 
 /**

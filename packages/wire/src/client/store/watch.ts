@@ -71,9 +71,10 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     this.#calls = calls;
     this.#shared = shared;
     this.#options = options;
-    this.#collector = new ChangeCollector(options.startRevision, (change, bytes) =>
-      this.#queue.push(change, bytes),
-    );
+    this.#collector = new ChangeCollector(options.startRevision, (change, bytes) => {
+      if (this.#queue.isAwaited) this.#readRevision = change.revision;
+      this.#queue.push(change, bytes);
+    });
     this.opened = this.#opening.promise;
     // Not every program awaits it.
     this.opened.catch(() => undefined);
@@ -91,15 +92,14 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     return this.#queue.isEmpty ? Math.max(0, nextRevision - 1) : this.#readRevision;
   }
 
-  async next(): Promise<IteratorResult<WatchChange, undefined>> {
+  next(): Promise<IteratorResult<WatchChange, undefined>> {
+    this.#readRevision = this.#queue.first?.revision ?? this.#readRevision;
     const next = this.#queue.next();
     this.#count();
     if (this.#stream === null && this.#stopSearching === null && this.#hasCaughtUp()) {
       this.#findNode();
     }
-    const result = await next;
-    if (result.done !== true) this.#readRevision = result.value.revision;
-    return result;
+    return next;
   }
 
   return(): Promise<IteratorResult<WatchChange, undefined>> {

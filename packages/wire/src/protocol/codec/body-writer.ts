@@ -4,6 +4,7 @@ import { unclearedBytes } from "../bytes.ts";
 import { EncodeError } from "../errors.ts";
 import { BODY_VALUES_MAX, FRAME_PREFIX_BYTES } from "../limits.ts";
 import { ByteParts } from "./byte-parts.ts";
+import { PackedField } from "./packed-field.ts";
 
 /**
  * A binary field of at least this size is sent without a copy. For smaller ones, a copy is cheaper.
@@ -67,8 +68,9 @@ export function packFrameParts(
   bodyMaxBytes: number,
   take: TakePart,
 ): number {
-  const at = fields.findLastIndex(isShared);
+  const at = fields.findLastIndex((field) => isShared(field) || field instanceof PackedField);
   const shared = at === -1 ? null : fields[at];
+  if (shared instanceof PackedField) return packBeside(fields, at, shared, { bodyMaxBytes, take });
   if (isShared(shared)) return packAround(fields, at, shared, { bodyMaxBytes, take });
   const arena = pack(fields);
   const { start, end } = arena;
@@ -93,11 +95,7 @@ function packAround(
   { bodyMaxBytes, take }: { readonly bodyMaxBytes: number; readonly take: TakePart },
 ): number {
   const { byteLength } = shared;
-  let tailBytes = 0;
-  for (const field of fields.slice(at + 1)) {
-    const { start, end } = pack(field);
-    tailBytes += end - start - FRAME_PREFIX_BYTES;
-  }
+  const tailBytes = packedBytesOf(fields.slice(at + 1));
   const arena = pack(fields.with(at, byteLength));
   const { start, end } = arena;
   const frameBytes = end - start + byteLength;
@@ -111,6 +109,33 @@ function packAround(
   }
   if (tailBytes > 0) take(arena, gap, end);
   return frameBytes;
+}
+
+/** Packs a nil in place of `packed`, and leaves that byte out. */
+function packBeside(
+  fields: readonly unknown[],
+  at: number,
+  { bytes }: PackedField,
+  { bodyMaxBytes, take }: { readonly bodyMaxBytes: number; readonly take: TakePart },
+): number {
+  const tailBytes = packedBytesOf(fields.slice(at + 1));
+  const arena = pack(fields.with(at, null));
+  const { start, end } = arena;
+  const frameBytes = end - start - 1 + bytes.length;
+  arena.writeUInt32BE(checkedBodyBytes(fields, frameBytes, bodyMaxBytes), start);
+  take(arena, start, end - tailBytes - 1);
+  take(bytes, 0, bytes.length);
+  if (tailBytes > 0) take(arena, end - tailBytes, end);
+  return frameBytes;
+}
+
+function packedBytesOf(fields: readonly unknown[]): number {
+  let bytes = 0;
+  for (const field of fields) {
+    const { start, end } = pack(field);
+    bytes += end - start - FRAME_PREFIX_BYTES;
+  }
+  return bytes;
 }
 
 /** Leaves space for a length prefix. Read the bounds before anything else is packed. */
@@ -162,6 +187,7 @@ function checkedBodyBytes(
 function countValues(value: unknown): number {
   if (typeof value !== "object" || value === null) return 1;
   if (value instanceof Uint8Array || value instanceof ByteParts) return 1;
+  if (value instanceof PackedField) return countValues(value.value);
   const children: readonly unknown[] = Array.isArray(value) ? value : Object.entries(value).flat();
   let count = 1;
   for (const child of children) count += countValues(child);

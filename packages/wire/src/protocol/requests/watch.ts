@@ -1,5 +1,7 @@
+import { packValue } from "../codec/body-writer.ts";
 import { asArray, asBoolean, asInteger } from "../codec/checks.ts";
 import type { Codec } from "../codec/codec.ts";
+import { PackedField } from "../codec/packed-field.ts";
 import { plainCodec } from "../codec/plain-codec.ts";
 import { asEvent, asKeyRange, eventFields } from "../codec/records.ts";
 import { STORE_CAPABILITY } from "../hello.ts";
@@ -49,6 +51,8 @@ export interface WatchEvents {
   /** The revision was too large for one message, and continues in the next. */
   readonly isPart: boolean;
   readonly events: readonly WatchEvent[];
+  /** Further streams that get this same message. Absent means none. */
+  readonly alsoFor?: readonly RequestId[];
 }
 
 /** Fields: requestId, key, rangeEnd, startRevision, prevKv, noPut, noDelete, minRevision. */
@@ -70,17 +74,38 @@ const watchCodec: Codec<WatchRequest> = {
   }),
 };
 
-/** Fields: requestId, revision, isPart, events. */
+const packedEvents = new WeakMap<readonly WatchEvent[], PackedField>();
+
+/**
+ * Encodes `events` now, for all later messages that have this very array. It must not be modified
+ * afterwards.
+ */
+export function encodeEventsOnce(events: readonly WatchEvent[]): void {
+  if (packedEvents.has(events)) return;
+  const fields = events.map(eventFields);
+  packedEvents.set(events, new PackedField(fields, packValue(fields)));
+}
+
+/** Fields: requestId, revision, isPart, events, and alsoFor if there is one. */
 const watchEventsCodec: Codec<WatchEvents> = {
   code: 0x64,
-  toFields: (m, code) => [code, m.requestId, m.revision, m.isPart, m.events.map(eventFields)],
-  fromFields: (fields) => ({
-    type: "WatchEvents",
-    requestId: asInteger(fields[1], "WatchEvents.requestId"),
-    revision: asInteger(fields[2], "WatchEvents.revision"),
-    isPart: asBoolean(fields[3], "WatchEvents.isPart"),
-    events: asArray(fields[4], "WatchEvents.events", asEvent),
-  }),
+  toFields: ({ requestId, revision, isPart, events, alsoFor }, code) => {
+    const eventsField = packedEvents.get(events) ?? events.map(eventFields);
+    const fields = [code, requestId, revision, isPart, eventsField];
+    return alsoFor === undefined ? fields : [...fields, alsoFor];
+  },
+  fromFields: (fields) => {
+    const message: WatchEvents = {
+      type: "WatchEvents",
+      requestId: asInteger(fields[1], "WatchEvents.requestId"),
+      revision: asInteger(fields[2], "WatchEvents.revision"),
+      isPart: asBoolean(fields[3], "WatchEvents.isPart"),
+      events: asArray(fields[4], "WatchEvents.events", asEvent),
+    };
+    if (fields[5] === undefined) return message;
+    const alsoFor = asArray(fields[5], "WatchEvents.alsoFor", asInteger);
+    return alsoFor.length === 0 ? message : { ...message, alsoFor };
+  },
 };
 
 export const watchRequest: RequestDefinition<WatchRequest, WatchCreated | WatchEvents, "session"> =

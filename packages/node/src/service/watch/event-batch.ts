@@ -1,0 +1,100 @@
+import type { KeyRange, WatchEvent, WatchRequest } from "@quorate/wire";
+import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import { compareBytes } from "../../kv/mvcc/compare-bytes.ts";
+import { isInRange } from "../../kv/mvcc/key-range.ts";
+
+/** Limits of one message, so that the client gets events soon and the event loop is not blocked. */
+const EVENTS_MAX = 1000;
+const EVENT_BYTES_MAX: number = 256 * 1024;
+/** Maximum number of changes scanned in one step for a watcher that is behind. */
+const SCAN_MAX = 4096;
+
+/** Everything that decides which events a watcher gets next. */
+export interface WatchCursor {
+  readonly request: WatchRequest;
+  readonly range: KeyRange;
+  /**
+   * The first change that was neither sent nor skipped: its revision, and its offset (`sub`) in it.
+   */
+  revision: number;
+  sub: number;
+  /** Positions of the changes to send. Null if the watcher is behind, and scans the history. */
+  pending: number[] | null;
+  /** The revision that has been sent only in part, or 0. */
+  partRevision: number;
+}
+
+/** The events of one message. All watchers that it {@link fits} share it, so it never changes. */
+export class EventBatch {
+  readonly events: WatchEvent[] = [];
+  /** The revision of the last event, or 0 if there is none. */
+  lastRevision = 0;
+  /** How many changes it covers: of the pending ones, or else of the history. */
+  readonly count: number;
+  readonly #store: KvStateMachine;
+  /** The cursor before the batch. Of `pending`, it has the covered changes and the next one. */
+  readonly #from: WatchCursor;
+  #bytes = 0;
+
+  /** Collects the events that follow `cursor`, without moving it. */
+  constructor(store: KvStateMachine, cursor: WatchCursor) {
+    const { request, range, revision, sub, pending, partRevision } = cursor;
+    this.#store = store;
+    this.#from = { request, range, revision, sub, pending: null, partRevision };
+    this.count = pending === null ? this.#scan() : this.#collect(pending);
+    this.#from.pending = pending?.slice(0, this.count + 1) ?? null;
+  }
+
+  /** Whether these are the events that follow `cursor`, and they leave it at the same change. */
+  fits({ request, range, revision, sub, pending, partRevision }: WatchCursor): boolean {
+    const from = this.#from;
+    const isAtStart =
+      revision === from.revision && sub === from.sub && partRevision === from.partRevision;
+    if (!isAtStart || !hasSameFilters(request, from.request)) return false;
+    if (pending === null) return from.pending === null && isSameRange(range, from.range);
+    if (from.pending === null) return false;
+    for (let at = 0; at <= this.count; at++) {
+      if (pending[at] !== from.pending[at]) return false;
+    }
+    return true;
+  }
+
+  #collect(pending: readonly number[]): number {
+    let count = 0;
+    for (; count < pending.length && !this.#isFull; count++) this.#add(pending[count] ?? 0);
+    return count;
+  }
+
+  #scan(): number {
+    const { range, revision, sub } = this.#from;
+    const { changes } = this.#store;
+    const start = changes.placeOf(revision) + sub;
+    const stop = Math.min(changes.end, start + SCAN_MAX);
+    let position = start;
+    for (; position < stop && !this.#isFull; position++) {
+      if (isInRange(range, this.#store.changedKeyAt(position))) this.#add(position);
+    }
+    return position - start;
+  }
+
+  get #isFull(): boolean {
+    return this.events.length >= EVENTS_MAX || this.#bytes >= EVENT_BYTES_MAX;
+  }
+
+  #add(position: number): void {
+    const { prevKv, noPut, noDelete } = this.#from.request;
+    const event = this.#store.eventAt(position, prevKv);
+    if (event.type === "put" ? noPut : noDelete) return;
+    this.lastRevision = event.kv.modRevision;
+    this.events.push(event);
+    this.#bytes += event.kv.key.length + event.kv.value.length + (event.prevKv?.value.length ?? 0);
+  }
+}
+
+function hasSameFilters(a: WatchRequest, b: WatchRequest): boolean {
+  return a.prevKv === b.prevKv && a.noPut === b.noPut && a.noDelete === b.noDelete;
+}
+
+function isSameRange(a: KeyRange, b: KeyRange): boolean {
+  return compareBytes(a.key, b.key) === 0 && compareBytes(a.rangeEnd, b.rangeEnd) === 0;
+}
