@@ -42,6 +42,9 @@ catalogs:
     string-width:
       specifier: 8.3.0
       version: 8.3.0
+    zod:
+      specifier: 4.6.7
+      version: 4.6.7
 
 importers:
 
@@ -115,6 +118,9 @@ importers:
       fast-check:
         specifier: 'catalog:'
         version: 4.10.2
+      zod:
+        specifier: 'catalog:'
+        version: 4.6.7
 
   packages/wire:
     dependencies:

@@ -17,6 +17,7 @@ catalog:
   pino: 10.4.0
   react: 19.3.1
   string-width: 8.3.0
+  zod: 4.6.7
 
 # No install script runs: everything native comes as prebuilt binaries.
 allowBuilds:

@@ -27,11 +27,14 @@ export interface ClientPart {
   historyChanged?(error: RequestError): void;
 }
 
+/** How the parts of a key space make requests. A namespace adds its prefix at this boundary. */
+export type ClientCalls = Omit<CallRunner, "close" | "historyChanged">;
+
 /**
  * Runs all requests of one client. Limits how many are in flight, assigns writes to sessions, and
  * tracks the highest revision in any reply.
  */
-export class ClientCalls {
+export class CallRunner {
   readonly context: CallContext;
   /** Default request timeout, in ms. */
   readonly timeoutMs: number;

@@ -142,9 +142,6 @@ const CONDITIONS: readonly Misreading[] = [
 
 /** For every put, whatever its conditions. */
 export const VALUE_MISREADINGS: readonly Misreading[] = [
-  unsupported(`ttlMs ${TTL_NAMES}`, "pass { lease }, with a lease from grantLease(ttlMs)", {
-    unless: ["lease", "ttlMs"],
-  }),
   unsupported("acquire", "call lock(name)"),
   unsupported("ephemeral", "pass { lease }", { unless: ["lease", "ttlMs"] }),
   unsupported("flags", "a key has no flags, so store them in its value", {
@@ -164,6 +161,9 @@ export const PUT_MISREADINGS: readonly Misreading[] = [
 ];
 
 export const PUT_STEP_MISREADINGS: readonly Misreading[] = [
+  unsupported(`ttlMs ${TTL_NAMES}`, "pass { lease }, with a lease from grantLease(ttlMs)", {
+    unless: ["lease"],
+  }),
   ...VALUE_MISREADINGS,
   ...UNCONDITIONAL_MISREADINGS,
 ];

@@ -19,6 +19,15 @@ export type { KeySpace } from "./key-space.ts";
 export type { NodeInspector } from "./node-inspector.ts";
 export { QuorateClient } from "./quorate-client.ts";
 export {
+  type Decoder,
+  InvalidValueError,
+  type StandardSchema,
+  type Validator,
+} from "./recipes/decoder.ts";
+export type * from "./recipes/json-options.ts";
+export type { JsonValues } from "./recipes/json-values.ts";
+export type { TransactOptions, Tx, TxPutOptions } from "./recipes/transact-options.ts";
+export {
   AnswerError,
   type Attempt,
   type ClientErrorCode,

@@ -1,6 +1,12 @@
 import type { ByteSource } from "./byte-argument.ts";
 import { orRejected } from "./client-calls.ts";
 import type { DeleteResult, GetOptions, PutResult, RequestOptions } from "./client-options.ts";
+import { partsWithin } from "./namespace/namespace.ts";
+import type { Validator } from "./recipes/decoder.ts";
+import { expiresInMs } from "./recipes/expires-in.ts";
+import { JsonValues } from "./recipes/json-values.ts";
+import { transact } from "./recipes/transact.ts";
+import type { TransactOptions, Tx } from "./recipes/transact-options.ts";
 import { campaign, ElectionObserver, type Leadership, leaderOf } from "./store/election.ts";
 import type { Keys } from "./store/keys.ts";
 import type { Lease, TimeToLive, TimeToLiveOptions } from "./store/lease.ts";
@@ -38,6 +44,27 @@ export class KeySpace {
     this.#parts = parts;
   }
 
+  /**
+   * The keys under `prefix`, shown without it. The namespace shares this client's connections, and
+   * needs no closing.
+   *
+   * @throws RequestError `invalid` or `tooLarge`.
+   */
+  namespace(prefix: ByteSource): KeySpace {
+    return new KeySpace(partsWithin(this.#parts, prefix));
+  }
+
+  /**
+   * The same keys with JSON values, which `validator` checks on every read and write.
+   *
+   * @throws RequestError `invalid`.
+   */
+  json<Value = unknown, Input = Value>(
+    validator?: Validator<Value, Input>,
+  ): JsonValues<Value, Input> {
+    return new JsonValues(this.#parts, validator);
+  }
+
   /** Reads a key. */
   get(key: ByteSource, options?: GetOptions): Promise<ValueResult> {
     return orRejected(() => this.#parts.reads.get(key, options));
@@ -58,7 +85,12 @@ export class KeySpace {
     return this.#parts.reads.range(keys, options);
   }
 
-  /** Sets a key. */
+  /** The time until a key expires: Infinity if it never does, and null if it does not exist. */
+  expiresInMs(key: ByteSource, options: RequestOptions = {}): Promise<number | null> {
+    return expiresInMs(this.#parts, key, options);
+  }
+
+  /** Sets a key. With `ttlMs`, the cluster deletes it after that time. */
   put(key: ByteSource, value: ByteSource, options?: PutOptions): Promise<PutResult> {
     return orRejected(() => this.#parts.writes.put(key, value, options));
   }
@@ -109,6 +141,17 @@ export class KeySpace {
     options: RequestOptions = {},
   ): Promise<TransactionResult<Success, Failure>> {
     return orRejected(() => this.#parts.writes.txn(transaction, options));
+  }
+
+  /**
+   * Runs `run` as a serializable transaction, and resolves with its result. After a conflict it
+   * runs again, so it must have no effects except through `tx`. If it throws, nothing is written.
+   */
+  transact<Result>(
+    run: (tx: Tx) => Result | Promise<Result>,
+    options: TransactOptions = {},
+  ): Promise<Result> {
+    return transact(this.#parts, run, options);
   }
 
   /**

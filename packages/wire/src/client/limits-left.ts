@@ -1,4 +1,5 @@
 import type { NetworkStack } from "../net/index.ts";
+import type { RequestOptions } from "./client-options.ts";
 import type { RequestLimits } from "./options-argument.ts";
 
 /**
@@ -11,4 +12,9 @@ export function limitsLeft(
 ): () => RequestLimits {
   const deadline = stack.nowMs() + timeoutMs;
   return () => ({ timeoutMs: Math.max(1, Math.ceil(deadline - stack.nowMs())), signal });
+}
+
+/** `limits` as the options of a public method. */
+export function optionsOf({ timeoutMs, signal }: RequestLimits): RequestOptions {
+  return signal === null ? { timeoutMs } : { timeoutMs, signal };
 }

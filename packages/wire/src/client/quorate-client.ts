@@ -25,7 +25,7 @@ import {
 } from "./change-argument.ts";
 import { CHANGE_OPTION_MISREADINGS, CLIENT_MISREADINGS } from "./foreign-options.ts";
 import { InFlightCalls } from "./in-flight-calls.ts";
-import { ClientCalls, orRejected } from "./client-calls.ts";
+import { CallRunner, orRejected } from "./client-calls.ts";
 import type {
   ChangeMembersOptions,
   ChangeMembersResult,
@@ -44,6 +44,7 @@ import { MemberSync } from "./member-sync.ts";
 import { NodeInspector } from "./node-inspector.ts";
 import { NodeSearch } from "./node-search.ts";
 import { PassedOptions } from "./options-argument.ts";
+import { TtlLeases } from "./recipes/ttl-leases.ts";
 import { LeaseCalls } from "./store/lease-calls.ts";
 import { Reads } from "./store/reads.ts";
 import type { TurnParts } from "./store/turn.ts";
@@ -90,7 +91,7 @@ const CHANGE_OPTIONS = [...LIMIT_OPTIONS, "expectedConfigurationIndex", "force",
  */
 export class QuorateClient extends KeySpace {
   readonly #nodes: KnownNodes;
-  readonly #calls: ClientCalls;
+  readonly #calls: CallRunner;
   readonly #parts: TurnParts;
 
   /** @param platform the network, clock and random source. Only a simulator needs to pass it. */
@@ -118,11 +119,11 @@ export class QuorateClient extends KeySpace {
     const members = new MemberSync(nodes, platform.stack);
     const context = { platform, nodes, search, members, inFlight };
     const sessions = passed.flag("sessions", true);
-    const calls: ClientCalls = new ClientCalls(context, { timeoutMs, sessions });
+    const calls: CallRunner = new CallRunner(context, { timeoutMs, sessions });
     const parts = {
       calls,
       reads: new Reads(calls),
-      writes: new Writes(calls),
+      writes: new Writes(calls, new TtlLeases(calls)),
       watches: new Watches(calls),
       leases: new LeaseCalls(calls),
     };

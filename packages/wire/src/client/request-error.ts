@@ -50,6 +50,7 @@ export interface Attempt {
  * - `tooManyOutstanding`: the client has reached its limit on requests or bytes in flight.
  * - `historyChanged`: the cluster was rebuilt or restored from a backup. Earlier revisions, leases
  *   and locks are invalid. The client uses the new history from now on.
+ * - `invalidValue`: a stored value is not JSON, or its validator rejected it.
  */
 export type ClientErrorCode =
   | RequestErrorCode
@@ -59,7 +60,8 @@ export type ClientErrorCode =
   | "canceled"
   | "closed"
   | "tooManyOutstanding"
-  | "historyChanged";
+  | "historyChanged"
+  | "invalidValue";
 
 /** A request failed, after all retries that were safe. */
 export class RequestError extends QuorateError {

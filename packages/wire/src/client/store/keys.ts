@@ -76,6 +76,16 @@ function isUnderPrefix(keys: unknown, options: unknown): boolean {
   return typeof first === "string" && typeof prefix === "string" && first.startsWith(prefix);
 }
 
+/** The inverse of {@link keysArgument}. */
+export function keysOf({ key, rangeEnd }: KeyRange): Keys {
+  if (rangeEnd.byteLength === 0) return key;
+  return isUnbounded(rangeEnd) ? { from: key } : { from: key, to: rangeEnd };
+}
+
+export function isUnbounded(rangeEnd: Uint8Array): boolean {
+  return rangeEnd.byteLength === 1 && rangeEnd[0] === 0;
+}
+
 /** The range of keys that start with `prefix`. */
 function prefixRange(prefix: Uint8Array): KeyRange {
   if (prefix.byteLength === 0) return { key: FIRST_KEY, rangeEnd: FIRST_KEY };

@@ -23,9 +23,14 @@ export class LeaseCalls {
   readonly #calls: ClientCalls;
   readonly #held: HeldLeases;
 
-  constructor(calls: ClientCalls) {
+  constructor(calls: ClientCalls, held: HeldLeases = new HeldLeases(calls)) {
     this.#calls = calls;
-    this.#held = new HeldLeases(calls);
+    this.#held = held;
+  }
+
+  /** The same leases, for a namespace. */
+  through(calls: ClientCalls): LeaseCalls {
+    return new LeaseCalls(calls, this.#held);
   }
 
   async grant(ttlMs: number, options: GrantLeaseOptions): Promise<ClientLease> {
@@ -145,7 +150,7 @@ function ttlArgument(ttlMs: unknown): number {
 }
 
 /** etcd's clients expect a positive 63-bit id. */
-function newLeaseId(random: () => number): LeaseId {
+export function newLeaseId(random: () => number): LeaseId {
   const high = Math.floor(random() * 2 ** 31);
   const low = 1 + Math.floor(random() * (2 ** 32 - 1));
   return high === 0 ? low.toString(16) : high.toString(16) + low.toString(16).padStart(8, "0");

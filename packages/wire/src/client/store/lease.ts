@@ -10,7 +10,7 @@ import { RequestError } from "../request-error.ts";
 /** The fraction of the TTL after which a keep-alive is sent. */
 const KEEP_ALIVE_FRACTION = 1 / 3;
 /** Some systems report their uptime in whole seconds. A larger gap between the two clocks is a suspension. */
-const SUSPENSION_MIN_MS = 1500;
+export const SUSPENSION_MIN_MS = 1500;
 
 export interface TimeToLiveOptions extends RequestOptions {
   /** Whether to return the keys attached to the lease. Default: false. */

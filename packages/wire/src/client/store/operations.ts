@@ -2,7 +2,7 @@
  * The steps of a transaction, exported as `op`: `op.put("a", "1")`. Each validates and copies its
  * arguments, and may throw a RequestError `invalid` or `tooLarge`.
  */
-import type { KeyRange } from "../../protocol/store.ts";
+import type { KeyRange, LeaseId, PutOperation } from "../../protocol/store.ts";
 import { type ByteSource, keyArgument, valueArgument } from "../byte-argument.ts";
 import {
   DELETE_RANGE_MISREADINGS,
@@ -98,6 +98,11 @@ export function putStep(
       ? { kind: "put", prevKv: answer.prevKv === null ? null : storedRecord(answer.prevKv) }
       : null,
   );
+}
+
+/** A copy of a {@link put} that attaches its key to `lease`. */
+export function withLease({ operation, read }: Step<PutAnswer>, lease: LeaseId): Step<PutAnswer> {
+  return new Step({ ...(operation as PutOperation), lease }, read);
 }
 
 /** Reads keys. It sees the changes made by earlier steps. */

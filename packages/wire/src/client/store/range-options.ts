@@ -57,7 +57,13 @@ export interface RangeOptions extends RecordFilter, ReadOptions {
 }
 
 const FILTERS = ["minModRevision", "maxModRevision", "minCreateRevision", "maxCreateRevision"];
-const READ_OPTIONS = ["timeoutMs", "signal", "consistency", "maxStalenessMs", "endpoint"];
+export const READ_OPTIONS: readonly string[] = [
+  "timeoutMs",
+  "signal",
+  "consistency",
+  "maxStalenessMs",
+  "endpoint",
+];
 export const RANGE_OPTIONS: readonly string[] = [
   ...READ_OPTIONS,
   ...FILTERS,

@@ -16,7 +16,7 @@ export interface TurnParts {
   readonly calls: ClientCalls;
   readonly reads: Reads;
   readonly writes: Writes;
-  readonly watches: Watches;
+  readonly watches: Pick<Watches, "watch">;
   readonly leases: LeaseCalls;
 }
 
@@ -128,7 +128,7 @@ async function guard(
  * it again.
  */
 async function untilWithdrawn(
-  watches: Watches,
+  watches: TurnParts["watches"],
   { key, lease }: { readonly key: Uint8Array; readonly lease: string | null },
   options: { readonly startRevision: number; readonly signal: AbortSignal },
 ): Promise<boolean> {

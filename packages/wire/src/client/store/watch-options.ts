@@ -48,7 +48,8 @@ export interface WatchChange {
  * watch and 64 MiB in total. Beyond that it closes the stream, and reopens it at the same revision
  * once the reader has caught up.
  */
-export interface Watch extends AsyncIterableIterator<WatchChange>, AsyncDisposable {
+export interface Watch<Change = WatchChange>
+  extends AsyncIterableIterator<Change>, AsyncDisposable {
   /**
    * Resolves with the watch's first revision once a node has opened it. No change is missed from
    * then on. Rejects if the watch ends first.
@@ -56,10 +57,10 @@ export interface Watch extends AsyncIterableIterator<WatchChange>, AsyncDisposab
   readonly opened: Promise<number>;
   /** All changes up to this revision have been delivered. 0 until the watch is open. */
   readonly revision: number;
-  next(): Promise<IteratorResult<WatchChange, undefined>>;
+  next(): Promise<IteratorResult<Change, undefined>>;
   /**
    * Ends the watch without an error. Leaving a `for await` loop early calls this, as does `await
    * using`.
    */
-  return(): Promise<IteratorResult<WatchChange, undefined>>;
+  return(): Promise<IteratorResult<Change, undefined>>;
 }

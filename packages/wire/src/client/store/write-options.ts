@@ -3,7 +3,13 @@ import type { RequestOptions, WriteOptions } from "../client-options.ts";
 import type { PutChoices } from "./operations.ts";
 import type { StoredRecord } from "./stored-record.ts";
 
-export interface PutOptions extends WriteOptions, PutChoices {}
+export interface PutOptions extends WriteOptions, PutChoices {
+  /**
+   * The cluster deletes the key this many ms from now, unless it is overwritten first. At least
+   * 2,000. Default: it stays until it is deleted.
+   */
+  readonly ttlMs?: number | null;
+}
 
 export interface DeleteOptions extends WriteOptions {
   /** Return the deleted record. */
@@ -22,7 +28,8 @@ export interface DeleteRangeResult extends WritePosition {
   readonly prevKvs: readonly StoredRecord[];
 }
 
-export interface ConditionalPutOptions extends RequestOptions, Pick<PutChoices, "lease"> {}
+export interface ConditionalPutOptions
+  extends RequestOptions, Pick<PutOptions, "lease" | "ttlMs"> {}
 
 /** The result of a conditional put. */
 export interface ConditionalPutResult extends WritePosition {

@@ -14,11 +14,12 @@ import {
 import { LIMIT_OPTIONS, REQUEST_OPTIONS, UNCONDITIONAL_OPTIONS } from "../known-options.ts";
 import { PassedOptions, wholeNumber } from "../options-argument.ts";
 import type { RequestLimits } from "../options-argument.ts";
+import { type TtlLeases, ttlOption } from "../recipes/ttl-leases.ts";
 import { RequestError } from "../request-error.ts";
 import { compare } from "./compare.ts";
 import { type Keys, keysArgument } from "./keys.ts";
 import { type DeleteAnswer, type PutAnswer, PUT_CHOICES } from "./operations.ts";
-import { deleteStep, list, putStep } from "./operations.ts";
+import { deleteStep, list, putStep, withLease } from "./operations.ts";
 import type { Step, Steps } from "./step.ts";
 import type { AnswersTo, Branches, TransactionResult } from "./transaction.ts";
 import { outcomeOf, refuseMixedUp, transactionArgument, transactionBytes } from "./transaction.ts";
@@ -33,16 +34,20 @@ import type {
   UnchangedSince,
 } from "./write-options.ts";
 
-const PUT_OPTIONS = [...REQUEST_OPTIONS, ...PUT_CHOICES];
+/** The options that a plain Put request cannot express. */
+const PUT_EXTRAS = [...PUT_CHOICES, "ttlMs"];
+const PUT_OPTIONS = [...REQUEST_OPTIONS, ...PUT_EXTRAS];
 const DELETE_OPTIONS = [...REQUEST_OPTIONS, "prevKv"];
 const DELETE_RANGE_OPTIONS = [...UNCONDITIONAL_OPTIONS, "prevKv"];
-const CONDITIONAL_OPTIONS = [...LIMIT_OPTIONS, "lease"];
+const CONDITIONAL_OPTIONS = [...LIMIT_OPTIONS, "lease", "ttlMs"];
 
 /** The client's write requests. Each write takes effect once, however often it is retried. */
 export class Writes {
+  readonly ttlLeases: TtlLeases;
   readonly #calls: ClientCalls;
 
-  constructor(calls: ClientCalls) {
+  constructor(calls: ClientCalls, ttlLeases: TtlLeases) {
+    this.ttlLeases = ttlLeases;
     this.#calls = calls;
   }
 
@@ -52,9 +57,11 @@ export class Writes {
     const passed = new PassedOptions(options, PUT_OPTIONS, PUT_MISREADINGS);
     const ifRevision = passed.count("ifRevision", 0);
     const limits = this.#calls.limitsOf(passed);
-    if (!passed.isEmpty && PUT_CHOICES.some((name) => passed.isChosen(name))) {
+    if (!passed.isEmpty && PUT_EXTRAS.some((name) => passed.isChosen(name))) {
       const step = putStep(keyBytes, valueBytes, passed);
-      return this.#putWith(keyBytes, step, ifRevision, limits);
+      return this.#expiring(step, passed, (put, left) =>
+        this.#putWith(keyBytes, put, ifRevision, left),
+      );
     }
     // Built by hand on this hot path, because `callRequest` copies a message field by field.
     return this.#calls.write(keyBytes.byteLength + valueBytes.byteLength, limits, (session) => ({
@@ -119,12 +126,12 @@ export class Writes {
   ): Promise<ConditionalPutResult> {
     const keyBytes = keyArgument(key);
     const passed = new PassedOptions(options, CONDITIONAL_OPTIONS, VALUE_MISREADINGS);
-    const branches = {
-      compare: [compare(keyBytes, "mod", "=", revisionOf(unchangedSince))],
-      success: [putStep(keyBytes, valueArgument(value), passed)],
-      failure: [list(keyBytes)],
-    } as const;
-    const result = await this.#run("put", branches, this.#calls.limitsOf(passed));
+    const unchanged = [compare(keyBytes, "mod", "=", revisionOf(unchangedSince))];
+    const step = putStep(keyBytes, valueArgument(value), passed);
+    const result = await this.#expiring(step, passed, (put, limits) => {
+      const branches = { compare: unchanged, success: [put], failure: [list(keyBytes)] } as const;
+      return this.#run("put", branches, limits);
+    });
     const found = result.succeeded ? null : (result.responses[0].kvs[0] ?? null);
     return { ...positionOf(result), succeeded: result.succeeded, found };
   }
@@ -165,6 +172,20 @@ export class Writes {
         fields: () => ({ command: bytes }),
         read: ({ answer }) => answer.slice(),
       }),
+    );
+  }
+
+  /** Runs `write` with the put, which is attached to a lease if the options have a TTL. */
+  #expiring<Result>(
+    put: Step<PutAnswer>,
+    passed: PassedOptions,
+    write: (put: Step<PutAnswer>, limits: RequestLimits) => Promise<Result>,
+  ): Promise<Result> {
+    const ttlMs = ttlOption(passed);
+    const limits = this.#calls.limitsOf(passed);
+    if (ttlMs === null) return write(put, limits);
+    return this.ttlLeases.write([ttlMs], limits, (leaseOf, left) =>
+      write(withLease(put, leaseOf(ttlMs)), left),
     );
   }
 

@@ -1,0 +1,140 @@
+import assert from "node:assert/strict";
+import { ALL_KEYS, InvalidValueError, op } from "@quorate/wire/client";
+import { z } from "zod";
+import { type Scene, sceneTest } from "./scene.ts";
+
+const Config = z.object({ port: z.number() });
+
+async function spaceOf(scene: Scene) {
+  const { endpoints } = await scene.cluster({ hosts: ["n1"] });
+  return scene.program("app", { endpoints }).client.namespace("config/");
+}
+
+sceneTest(
+  "json: gets, lists and watches typed values, and tells null from absent",
+  async (scene) => {
+    const space = await spaceOf(scene);
+    const configs = space.json(Config);
+    const play = async (): Promise<void> => {
+      const { revision } = await configs.put("web", { port: 80 });
+      const port: number | undefined = (await configs.get("web")).found?.value.port;
+      assert.equal(port, 80);
+      const record = {
+        key: "web",
+        value: { port },
+        createRevision: revision,
+        modRevision: revision,
+        version: 1,
+        lease: null,
+      };
+      assert.deepEqual((await configs.list(ALL_KEYS)).kvs, [record]);
+      await space.delete("web");
+      await using watch = configs.watch(ALL_KEYS, { startRevision: revision, prevKv: true });
+      assert.deepEqual((await watch.next()).value?.events, [
+        { type: "put", key: "web", kv: record, prevKv: null },
+      ]);
+      assert.deepEqual((await watch.next()).value?.events, [
+        { type: "delete", key: "web", kv: null, prevKv: record },
+      ]);
+      assert.equal((await configs.get("web")).found, null);
+      await space.json().put("nothing", null);
+      assert.equal((await space.json().get("nothing")).found?.value, null);
+    };
+    await scene.until(play());
+  },
+);
+
+sceneTest(
+  "json: an invalid stored value is an error that names its key, or goes to onInvalid",
+  async (scene) => {
+    const space = await spaceOf(scene);
+    const configs = space.json(Config);
+    const play = async (): Promise<void> => {
+      const puts = [op.put("a", '{"port":"80"}'), op.put("b", "{"), op.put("c", '{"port":1}')];
+      const { revision } = await space.txn({ success: puts });
+      const invalid = {
+        code: "invalidValue",
+        modRevision: revision,
+        message: /"a" at revision \d+ is not valid: port: /u,
+      };
+      await assert.rejects(configs.get("a"), invalid);
+      await assert.rejects(space.json().get("b"), InvalidValueError);
+      await assert.rejects(configs.list(ALL_KEYS), invalid);
+      await assert.rejects(
+        configs.update("a", () => ({ port: 1 })),
+        invalid,
+      );
+      const watch = configs.watch(ALL_KEYS, { startRevision: revision });
+      await assert.rejects(watch.next(), invalid);
+      assert.deepEqual([watch.revision, (await watch.next()).done], [revision - 1, true]);
+
+      const skipped: string[] = [];
+      const onInvalid = ({ key }: InvalidValueError) =>
+        void skipped.push(Buffer.from(key).toString());
+      assert.deepEqual(
+        (await configs.list(ALL_KEYS, { onInvalid })).kvs.map(({ key }) => key),
+        ["c"],
+      );
+      await using tolerant = configs.watch(ALL_KEYS, { startRevision: revision, onInvalid });
+      assert.deepEqual(
+        (await tolerant.next()).value?.events.map(({ key }) => key),
+        ["c"],
+      );
+      assert.deepEqual(skipped, ["a", "b", "a", "b"]);
+    };
+    await scene.until(play());
+  },
+);
+
+sceneTest("json: a value that could not be read back is not written", async (scene) => {
+  const space = await spaceOf(scene);
+  const invalid = { code: "invalid", outcome: "notApplied" };
+  const slow = z.number().refine((value) => Promise.resolve(value > 0));
+  const play = async (): Promise<void> => {
+    await assert.rejects(space.json(Config).put("k", { port: "80" as never }), {
+      ...invalid,
+      message: /"k".*port: /u,
+    });
+    await assert.rejects(space.json(z.date()).put("k", new Date(0)), invalid);
+    await assert.rejects(space.json(slow).put("k", 0), invalid);
+    await assert.rejects(
+      space.json(slow).update("k", () => 0),
+      invalid,
+    );
+    await assert.rejects(
+      space.json().update("k", () => undefined),
+      invalid,
+    );
+    await assert.rejects(space.json((value) => value === 1).put("k", 1 as never), {
+      message: /must return the value or throw/u,
+    });
+    assert.throws(() => space.json({} as never), invalid);
+    assert.throws(() => space.json().watch("k", { onInvalid: true as never }), invalid);
+    assert.equal((await space.list(ALL_KEYS)).count, 0);
+  };
+  await scene.until(play());
+});
+
+sceneTest("json: stores a schema's input, and reads its output", async (scene) => {
+  const space = await spaceOf(scene);
+  const lengths = space.json(z.string().transform((text) => Promise.resolve(text.length)));
+  await scene.until(lengths.put("k", "four"));
+  const length: number | undefined = (await scene.until(lengths.get("k"))).found?.value;
+  assert.deepEqual([length, (await scene.until(space.get("k"))).found?.text()], [4, '"four"']);
+});
+
+sceneTest(
+  "json: concurrent updates are all applied, and keep the key's TTL unless they name one",
+  async (scene) => {
+    const space = await spaceOf(scene);
+    const counters = space.json((value) => z.number().parse(value));
+    const add = (options = {}) => counters.update("n", (count = 0) => count + 1, options);
+    assert.equal(await scene.until(add({ ttlMs: 60_000 })), 1);
+    await scene.runFor(1000);
+    const counts = await scene.until(Promise.all([add(), add(), add()]));
+    assert.deepEqual(new Set(counts), new Set([2, 3, 4]));
+    assert.ok(((await scene.until(space.expiresInMs("n"))) ?? Infinity) <= 59_000);
+    await scene.until(add({ lease: null }));
+    assert.equal(await scene.until(space.expiresInMs("n")), Infinity);
+  },
+);

@@ -1,0 +1,233 @@
+import assert from "node:assert/strict";
+import { ALL_KEYS, type KeySpace, op, type Tx } from "@quorate/wire/client";
+import { type Scene, sceneTest } from "./scene.ts";
+
+async function setUp(scene: Scene) {
+  const cluster = await scene.cluster({ hosts: ["n1"] });
+  const program = (name: string, sessions = true) =>
+    scene.program(name, { endpoints: cluster.endpoints, sessions });
+  const { client: other } = program("other");
+  const contents = async () =>
+    (await scene.until(other.list(ALL_KEYS))).kvs.map((kv) => `${kv.keyText()}=${kv.text()}`);
+  return { cluster, program, client: program("app").client, other, contents };
+}
+
+const textAt = async (tx: Tx, key: string) => (await tx.get(key)).found?.text() ?? null;
+const increment = async (tx: Tx): Promise<void> =>
+  tx.put("n", String(Number(await textAt(tx, "n")) + 1));
+
+sceneTest("transact: concurrent increments are all applied, each once", async (scene) => {
+  const { client, other, contents } = await setUp(scene);
+  await scene.until(
+    Promise.all(
+      Array.from({ length: 40 }, (_, at) => (at % 2 === 0 ? client : other).transact(increment)),
+    ),
+  );
+  assert.deepEqual(await contents(), ["n=40"]);
+});
+
+type Meddle = (other: KeySpace) => Promise<unknown>;
+const RACES: readonly (readonly [string, number, Meddle])[] = [
+  ["a key that it read changes", 2, (other) => other.put("a", "2")],
+  ["a key that it read is deleted", 2, (other) => other.delete("a")],
+  ["a key that it found absent is created", 2, (other) => other.put("absent", "")],
+  ["a key is added to its range", 2, (other) => other.put("r/2", "")],
+  ["a key is deleted from its range", 2, (other) => other.delete("r/1")],
+  ["only keys that it did not read change", 1, (other) => other.put("out", "theirs")],
+];
+for (const [what, attempts, meddle] of RACES) {
+  sceneTest(`transact: runs ${attempts} time(s) if ${what}`, async (scene) => {
+    const { client, other } = await setUp(scene);
+    const [mine, theirs] = [client.namespace("ns/"), other.namespace("ns/")];
+    await scene.until(theirs.txn({ success: [op.put("a", "1"), op.put("r/1", "")] }));
+    const run = async (tx: Tx): Promise<number> => {
+      await Promise.all([tx.get("a"), tx.get("absent"), tx.list({ prefix: "r/" })]);
+      if (tx.attempt === 1) await meddle(theirs);
+      tx.put("out", String(tx.attempt));
+      return tx.attempt;
+    };
+    assert.equal(await scene.until(mine.transact(run)), attempts);
+    assert.equal((await scene.until(theirs.get("out"))).found?.text(), String(attempts));
+  });
+}
+
+sceneTest(
+  "transact: reads one revision, even that of an empty store, and commits nothing if it only reads",
+  async (scene) => {
+    const { client, other } = await setUp(scene);
+    const run = async (tx: Tx) => {
+      const a = await textAt(tx, "a");
+      await other.txn({ success: [op.put("a", `${a}+`), op.put("b", `${a}+`)] });
+      return [a, await textAt(tx, "b"), tx.attempt];
+    };
+    assert.deepEqual(await scene.until(client.transact(run)), [null, null, 1]);
+    assert.deepEqual(await scene.until(client.transact(run)), ["null+", "null+", 1]);
+  },
+);
+
+sceneTest(
+  "transact: reads its own writes, and commits the last write of each key",
+  async (scene) => {
+    const { client, contents } = await setUp(scene);
+    await scene.until(
+      client.txn({ success: [op.put("b", "old"), op.put("c", "old"), op.put("d", "old")] }),
+    );
+    const run = async (tx: Tx) => {
+      const before = textAt(tx, "b");
+      tx.put("b", "first", { ttlMs: 2000 });
+      tx.put("b", "new", { ignoreLease: true });
+      tx.put("a", "new");
+      tx.delete("c");
+      const { kvs } = await tx.list({ to: "e" });
+      return [
+        await before,
+        await textAt(tx, "b"),
+        await textAt(tx, "c"),
+        kvs.map((kv) => kv.keyText() + kv.text()),
+      ];
+    };
+    assert.deepEqual(await scene.until(client.transact(run)), [
+      "old",
+      "new",
+      null,
+      ["anew", "bnew", "dold"],
+    ]);
+    assert.deepEqual(await contents(), ["a=new", "b=new", "d=old"]);
+    await scene.runFor(3000);
+    assert.deepEqual(await contents(), ["a=new", "d=old"]);
+  },
+);
+
+sceneTest(
+  "transact: restarts after a compaction, even if the function catches the error",
+  async (scene) => {
+    const { client, other, contents } = await setUp(scene);
+    await scene.until(other.put("a", "1"));
+    const run = async (tx: Tx): Promise<void> => {
+      await tx.get("a");
+      if (tx.attempt < 3) await other.compact((await other.put("b", "2")).revision);
+      const b = textAt(tx, "b");
+      tx.put("c", `${tx.attempt === 1 ? await b : await b.catch(() => "lost")} ${tx.attempt}`);
+    };
+    await scene.until(client.transact(run));
+    assert.deepEqual(await contents(), ["a=1", "b=2", "c=2 3"]);
+  },
+);
+
+sceneTest("transact: does not run again after a commit whose outcome is unknown", async (scene) => {
+  const { program, contents } = await setUp(scene);
+  const { client } = program("sessionless", false);
+  const run = async (tx: Tx): Promise<void> => {
+    await increment(tx);
+    if (tx.attempt > 1) return;
+    scene.streams.block("n1", "sessionless");
+    scene.after(4000, () => scene.streams.unblock("n1", "sessionless"));
+  };
+  await assert.rejects(scene.until(client.transact(run, { timeoutMs: 20_000 }), 30_000), {
+    outcome: "unknown",
+  });
+  assert.deepEqual(await contents(), ["n=1"]);
+});
+
+sceneTest(
+  "transact: gives up at either limit with `conflict`, and names the key",
+  async (scene) => {
+    const { client, other, contents } = await setUp(scene);
+    const run = async (tx: Tx): Promise<void> => {
+      await increment(tx);
+      await other.put("n", "theirs");
+    };
+    const conflict = { code: "conflict", outcome: "notApplied" };
+    await assert.rejects(scene.until(client.transact(run, { maxAttempts: 3 })), {
+      ...conflict,
+      message: /3 attempts.*"n".*maxAttempts/u,
+    });
+    await assert.rejects(scene.until(client.transact(run)), {
+      ...conflict,
+      message: /after \d\d attempts.*timeoutMs/u,
+    });
+    assert.deepEqual(await contents(), ["n=theirs"]);
+  },
+);
+
+sceneTest(
+  "transact: writes nothing if its function throws, hangs, is canceled or outlives the client",
+  async (scene) => {
+    const { client, contents } = await setUp(scene);
+    const hang = (tx: Tx): Promise<void> => new Promise(() => tx.put("k", ""));
+    const mine = new Error("out of stock");
+    const fail = (tx: Tx): never => {
+      tx.put("k", "");
+      throw mine;
+    };
+    await assert.rejects(client.transact(fail), (error) => error === mine);
+    await assert.rejects(scene.until(client.transact(hang)), {
+      code: "timeout",
+      outcome: "notApplied",
+    });
+    const controller = new AbortController();
+    const canceled = client.transact(hang, { signal: controller.signal });
+    controller.abort();
+    await assert.rejects(canceled, { code: "canceled" });
+    await assert.rejects(client.transact(fail, { signal: controller.signal }), {
+      code: "canceled",
+    });
+    const closed = client.transact(hang);
+    await client.close();
+    await assert.rejects(closed, { code: "closed", outcome: "notApplied" });
+    assert.deepEqual(await contents(), []);
+  },
+);
+
+sceneTest("transact: what it read in one history is not committed to the next", async (scene) => {
+  const { cluster, client, other } = await setUp(scene);
+  await scene.until(client.put("n", "100"));
+  let resume = (): void => undefined;
+  const run = async (tx: Tx): Promise<void> => {
+    await increment(tx);
+    await new Promise<void>((resolve) => (resume = resolve));
+  };
+  const failed = assert.rejects(client.transact(run, { timeoutMs: 60_000 }), {
+    code: "historyChanged",
+  });
+  await scene.runFor(100);
+  cluster.rebuild();
+  await scene.start(cluster);
+  await scene.until(other.put("n", "1"));
+  // Another request of the client is the first to meet the new history.
+  await scene.until(client.get("n").catch(() => null));
+  resume();
+  await scene.until(failed);
+  assert.equal((await scene.until(other.get("n"))).found?.text(), "1");
+});
+
+sceneTest("transact: explains its size limits, and a missing await", async (scene) => {
+  const { client, contents } = await setUp(scene);
+  const attempt = (run: (tx: Tx) => unknown) => scene.until(client.transact(run));
+  const putMany = (count: number, value: Uint8Array | string) => (tx: Tx) => {
+    for (let at = 0; at < count; at++) tx.put(`k${at}`, value);
+  };
+  await assert.rejects(attempt(putMany(129, "")), {
+    code: "tooManyOperations",
+    message: /writes 129 keys; the limit is 128/u,
+  });
+  await assert.rejects(attempt(putMany(2, Buffer.alloc(1_000_000))), {
+    code: "tooLarge",
+    message: /writes 2000004 bytes/u,
+  });
+  await attempt(putMany(128, ""));
+  assert.equal(await attempt(async (tx) => (await tx.list(ALL_KEYS)).kvs.length), 128);
+  await assert.rejects(
+    attempt(async (tx) => tx.put("n", String((await tx.list(ALL_KEYS)).kvs.length))),
+    { code: "tooManyOperations", message: /has read 129 keys and ranges/u },
+  );
+  const forgetful = (tx: Tx): void => {
+    tx.put("half", "");
+    increment(tx).catch(() => undefined);
+  };
+  await assert.rejects(attempt(forgetful), { code: "invalid", message: /await/u });
+  const leaked = (await attempt((tx) => tx)) as Tx;
+  assert.throws(() => leaked.put("n", ""), { code: "invalid", message: /already returned/u });
+  await assert.rejects(client.transact({} as never), { code: "invalid" });
+  assert.equal((await contents()).length, 128);
+});

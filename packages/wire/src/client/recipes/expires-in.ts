@@ -1,0 +1,26 @@
+import { type ByteSource, keyArgument } from "../byte-argument.ts";
+import type { RequestOptions } from "../client-options.ts";
+import { REQUEST_OPTIONS } from "../known-options.ts";
+import { limitsLeft, optionsOf } from "../limits-left.ts";
+import { PassedOptions } from "../options-argument.ts";
+import type { TurnParts } from "../store/turn.ts";
+
+/** Null if the key does not exist, and Infinity if it has no lease. */
+export async function expiresInMs(
+  { calls, reads, leases }: TurnParts,
+  key: ByteSource,
+  options: RequestOptions,
+): Promise<number | null> {
+  const keyBytes = keyArgument(key);
+  const limits = calls.limitsOf(new PassedOptions(options, REQUEST_OPTIONS));
+  const left = limitsLeft(calls.context.platform.stack, limits);
+  for (;;) {
+    const { kvs } = await reads.list(keyBytes, { ...optionsOf(left()), keysOnly: true });
+    const [found] = kvs;
+    if (found === undefined) return null;
+    if (found.lease === null) return Infinity;
+    const { ttlMs } = await leases.timeToLive(found.lease, optionsOf(left()));
+    // Otherwise the lease ended between the two reads: the key is gone, or has a new value.
+    if (ttlMs !== null) return ttlMs;
+  }
+}

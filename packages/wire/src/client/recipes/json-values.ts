@@ -1,0 +1,183 @@
+import { type ByteSource, keyArgument } from "../byte-argument.ts";
+import type { GetOptions, PutResult } from "../client-options.ts";
+import { GET_MISREADINGS } from "../foreign-options.ts";
+import { invalidArgument } from "../invalid-argument.ts";
+import { REQUEST_OPTIONS } from "../known-options.ts";
+import { PassedOptions } from "../options-argument.ts";
+import { RequestError } from "../request-error.ts";
+import type { Keys } from "../store/keys.ts";
+import { MappedWatch } from "../store/mapped-watch.ts";
+import { READ_OPTIONS } from "../store/range-options.ts";
+import { json, type StoredRecord } from "../store/stored-record.ts";
+import type { TurnParts } from "../store/turn.ts";
+import type { Watch, WatchChange } from "../store/watch-options.ts";
+import {
+  type Check,
+  checkedOr,
+  type Decoder,
+  InvalidValueError,
+  isThenable,
+  jsonDecoder,
+  quotedKey,
+  reasonOf,
+  type Validator,
+  validatorArgument,
+} from "./decoder.ts";
+import type {
+  InvalidValueOptions,
+  JsonChange,
+  JsonEvent,
+  JsonGetResult,
+  JsonListOptions,
+  JsonListResult,
+  JsonPutOptions,
+  JsonRecord,
+  JsonUpdateOptions,
+  JsonWatchOptions,
+} from "./json-options.ts";
+import { transact, TRANSACT_OPTIONS } from "./transact.ts";
+import type { Tx, TxPutOptions } from "./transact-options.ts";
+import { ttlOption } from "./ttl-leases.ts";
+
+type OnInvalid = NonNullable<InvalidValueOptions["onInvalid"]> | null;
+
+/**
+ * Reads and writes values as JSON. A stored value that is not valid causes an
+ * {@link InvalidValueError}. A value that would not be valid when read back is not written, and the
+ * call fails with `invalid`. `Input` differs from `Value` if the validator transforms its input:
+ * the input is stored, and each read transforms it.
+ */
+export class JsonValues<Value, Input = Value> {
+  readonly #parts: TurnParts;
+  readonly #check: Check<Value>;
+  readonly #decode: Decoder<Value>;
+
+  /** Applications call `client.json(validator)` instead. */
+  constructor(parts: TurnParts, validator: Validator<Value, Input> | undefined) {
+    this.#parts = parts;
+    this.#check = validatorArgument(validator);
+    this.#decode = jsonDecoder(this.#check);
+  }
+
+  /** Reads a key. */
+  async get(key: ByteSource, options: GetOptions = {}): Promise<JsonGetResult<Value>> {
+    const passed = new PassedOptions(options, REQUEST_OPTIONS, GET_MISREADINGS);
+    const known = Object.fromEntries(READ_OPTIONS.map((name) => [name, passed.get(name)]));
+    // Unlike a get, a list returns the key's lease.
+    const { kvs, revision } = await this.#parts.reads.list(keyArgument(key), known);
+    return { found: await this.#recordOf(kvs[0] ?? null, null), revision };
+  }
+
+  /** Reads a set of keys into memory. */
+  async list(keys: Keys, options: JsonListOptions = {}): Promise<JsonListResult<Value>> {
+    const [onInvalid, others] = splitOptions(options);
+    const listed = await this.#parts.reads.list(keys, others);
+    const kvs = await Promise.all(listed.kvs.map((record) => this.#recordOf(record, onInvalid)));
+    return { ...listed, kvs: kvs.filter((record) => record !== null) };
+  }
+
+  /** Sets a key. */
+  async put(key: ByteSource, value: Input, options: JsonPutOptions = {}): Promise<PutResult> {
+    const keyBytes = keyArgument(key);
+    const text = json(value);
+    const checked = this.#readBack(keyBytes, text);
+    // Without a pause, puts keep their order and the options are read during the call.
+    if (isThenable(checked)) await checked;
+    return await this.#parts.writes.put(keyBytes, text, options);
+  }
+
+  /**
+   * Atomically replaces a value with what `change` returns, and resolves with the new value.
+   * `change` gets undefined if the key does not exist. It runs again after a conflict, as in
+   * `transact`.
+   */
+  async update(
+    key: ByteSource,
+    change: (current: Value | undefined) => Input | Promise<Input>,
+    options: JsonUpdateOptions = {},
+  ): Promise<Value> {
+    const keyBytes = keyArgument(key);
+    if (typeof change !== "function") {
+      throw invalidArgument("change", change, "a function that returns the new value");
+    }
+    const passed = new PassedOptions(options, [...TRANSACT_OPTIONS, "lease", "ttlMs"]);
+    const { lease, ttlMs, ...limits } = options ?? {};
+    const keepsLease = ttlOption(passed) === null && lease === undefined;
+    const run = async (tx: Tx): Promise<Value> => {
+      const { found } = await tx.get(keyBytes);
+      const text = json(await change(found === null ? undefined : await this.#decode(found)));
+      const value = await this.#readBack(keyBytes, text);
+      const expiry = keepsLease
+        ? { ignoreLease: found !== null }
+        : ({ lease, ttlMs } as TxPutOptions);
+      tx.put(keyBytes, text, expiry);
+      return value;
+    };
+    return await transact(this.#parts, run, limits);
+  }
+
+  /**
+   * Streams every change to a set of keys.
+   *
+   * @throws RequestError `invalid`, or `closed`.
+   */
+  watch(keys: Keys, options: JsonWatchOptions = {}): Watch<JsonChange<Value>> {
+    const [onInvalid, others] = splitOptions(options);
+    const watch = this.#parts.watches.watch(keys, others);
+    return new MappedWatch(watch, (change) => this.#changeOf(change, onInvalid));
+  }
+
+  async #changeOf(change: WatchChange, onInvalid: OnInvalid): Promise<JsonChange<Value> | null> {
+    const events: JsonEvent<Value>[] = [];
+    for (const event of change.events) {
+      const kv = event.type === "put" ? await this.#recordOf(event.kv, onInvalid) : null;
+      if (event.type === "put" && kv === null) continue;
+      const common = {
+        key: event.kv.keyText(),
+        prevKv: await this.#recordOf(event.prevKv, onInvalid),
+      };
+      events.push(kv === null ? { type: "delete", ...common, kv } : { type: "put", ...common, kv });
+    }
+    const isAllInvalid = events.length === 0 && change.events.length > 0;
+    return isAllInvalid ? null : { revision: change.revision, events };
+  }
+
+  async #recordOf(
+    record: StoredRecord | null,
+    onInvalid: OnInvalid,
+  ): Promise<JsonRecord<Value> | null> {
+    if (record === null) return null;
+    const { createRevision, modRevision, version, lease } = record;
+    try {
+      const value = await this.#decode(record);
+      return { key: record.keyText(), value, createRevision, modRevision, version, lease };
+    } catch (error) {
+      if (onInvalid === null || !(error instanceof InvalidValueError)) throw error;
+      onInvalid(error);
+      return null;
+    }
+  }
+
+  /** Checks the text and not the value, because JSON changes some values: a Date becomes a string. */
+  #readBack(key: Uint8Array, text: string): Value | Promise<Value> {
+    return checkedOr(
+      () => this.#check(JSON.parse(text)),
+      (cause) => {
+        const message = `the value for ${quotedKey(key)} is not valid: ${reasonOf(cause)}`;
+        return new RequestError("invalid", "notApplied", { message, cause });
+      },
+    );
+  }
+}
+
+/** Separates `onInvalid` from the options that the read itself validates. */
+function splitOptions<Options extends InvalidValueOptions>(
+  options: Options,
+): [OnInvalid, Omit<Options, "onInvalid">] {
+  if (typeof options !== "object" || options === null || !("onInvalid" in options)) {
+    return [null, options];
+  }
+  const { onInvalid = null, ...others } = options;
+  if (onInvalid === null || typeof onInvalid === "function") return [onInvalid, others];
+  throw invalidArgument("onInvalid", onInvalid, "a function");
+}

@@ -1,0 +1,62 @@
+import type { Watch, WatchChange } from "./watch-options.ts";
+
+/** A watch whose changes are converted. A conversion that fails ends it with that error. */
+export class MappedWatch<Change> implements Watch<Change> {
+  readonly opened: Promise<number>;
+  readonly #watch: Watch;
+  readonly #convert: (change: WatchChange) => Change | null | Promise<Change | null>;
+  /** Keeps the changes in order if `next` is called again during a conversion. */
+  #previous: Promise<unknown> = Promise.resolve();
+  /** The revision of a change that was received but not delivered. */
+  #heldRevision: number | null = null;
+
+  /** @param convert returns null to skip a change. */
+  constructor(
+    watch: Watch,
+    convert: (change: WatchChange) => Change | null | Promise<Change | null>,
+  ) {
+    this.opened = watch.opened;
+    this.#watch = watch;
+    this.#convert = convert;
+  }
+
+  get revision(): number {
+    return this.#heldRevision === null ? this.#watch.revision : this.#heldRevision - 1;
+  }
+
+  next(): Promise<IteratorResult<Change, undefined>> {
+    const next = this.#previous.then(() => this.#take());
+    this.#previous = next.catch(() => undefined);
+    return next;
+  }
+
+  async return(): Promise<IteratorResult<Change, undefined>> {
+    await this.#watch.return();
+    return { done: true, value: undefined };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async #take(): Promise<IteratorResult<Change, undefined>> {
+    // Leaving the loop would end the watch, so this is not a `for await`.
+    for (;;) {
+      const next = await this.#watch.next();
+      if (next.done === true) return next;
+      this.#heldRevision = next.value.revision;
+      try {
+        const value = await this.#convert(next.value);
+        this.#heldRevision = null;
+        if (value !== null) return { done: false, value };
+      } catch (error) {
+        await this.#watch.return();
+        throw error;
+      }
+    }
+  }
+}
