@@ -3,6 +3,8 @@ import type { Mutant } from "../mutant.ts";
 const CLIENT = "packages/wire/src/client";
 const HISTORIES = "packages/node/test/applications/histories.test.ts";
 const LOCKS = "packages/node/test/applications/locks.test.ts";
+const HANDOVER = "packages/node/test/applications/handover.test.ts";
+const PERMITS = "packages/node/test/applications/permits.test.ts";
 const WATCHES = "packages/node/test/applications/watches.test.ts";
 
 /** Breaks of what the client library promises. Runs with applications find these too: see their proof. */
@@ -82,10 +84,18 @@ export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "lock-waiter-watches-from-now",
-    file: `${CLIENT}/store/turn.ts`,
-    find: "older, { startRevision: revision + 1, signal }",
-    replace: "older, { startRevision: 0, signal }",
+    file: `${CLIENT}/store/waiting-room.ts`,
+    find: "{ startRevision: lineup.revision + 1, signal }",
+    replace: "{ startRevision: 0, signal }",
     test: LOCKS,
+  },
+  {
+    rule: "store",
+    name: "semaphore-admits-one-more",
+    file: `${CLIENT}/store/turn.ts`,
+    find: "return { limit, value: Buffer",
+    replace: "return { limit: limit + 1, value: Buffer",
+    test: PERMITS,
   },
   {
     rule: "store",
@@ -122,6 +132,70 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
     find: "this.#inFlightBytes + sizeBytes <= this.#windowBytes",
     replace: "true",
     test: LOCKS,
+  },
+  {
+    rule: "store",
+    name: "lock-waiter-ignores-its-key",
+    file: `${CLIENT}/store/lineup.ts`,
+    find: "this.#byKey.get(textOf(key))?.token !== token",
+    replace: "false",
+    test: HANDOVER,
+  },
+  {
+    rule: "store",
+    name: "lock-waiter-skips-later-changes",
+    file: `${CLIENT}/store/waiting-room.ts`,
+    find: "noiseBytes = 0;\n        this.#settleSoon();",
+    replace: "this.#settle(lineup);",
+    test: HANDOVER,
+  },
+  {
+    rule: "store",
+    name: "lock-waiter-stays-at-a-deposed-leader",
+    file: `${CLIENT}/store/waiting-room.ts`,
+    find: "nodes.leader === null || nodes.leader === watchedAt",
+    replace: "true",
+    test: HANDOVER,
+  },
+  {
+    rule: "store",
+    name: "semaphore-counts-past-another-limit",
+    file: `${CLIENT}/store/lineup.ts`,
+    find: "left === 0 || value !== this.#admission.value",
+    replace: "left === 0",
+    test: PERMITS,
+  },
+  {
+    rule: "store",
+    name: "with-lock-misses-a-late-loss",
+    file: `${CLIENT}/recipes/with-lock.ts`,
+    find: "? null : keyLost(key)",
+    replace: "? null : null",
+    test: PERMITS,
+  },
+  {
+    rule: "store",
+    name: "keep-alive-waits-behind-own-writes",
+    file: `${CLIENT}/node-link.ts`,
+    find: "connection.sendUrgent(request.message)",
+    replace: "connection.send(request.message)",
+    test: HANDOVER,
+  },
+  {
+    rule: "store",
+    name: "keep-alive-reply-waits-behind-reads",
+    file: "packages/node/src/api/native/client-session.ts",
+    find: "connection.sendUrgent(reply)",
+    replace: "connection.send(reply)",
+    test: HANDOVER,
+  },
+  {
+    rule: "store",
+    name: "holder-fills-its-connection",
+    file: `${CLIENT}/node-link.ts`,
+    find: "!this.#options.holdsLeases()",
+    replace: "true",
+    test: HANDOVER,
   },
   {
     rule: "store",

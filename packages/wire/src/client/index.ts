@@ -44,6 +44,8 @@ export { compare, type CompareOperands, type CompareOperator } from "./store/com
 export { ALL_KEYS, type Keys } from "./store/keys.ts";
 export type { Leadership } from "./store/election.ts";
 export type { Lock, LockOptions } from "./store/lock.ts";
+export type { Permit, Semaphore } from "./recipes/semaphore.ts";
+export type { HeldWork, Holding } from "./recipes/with-lock.ts";
 export type { KeyEvent, Watch, WatchChange, WatchOptions } from "./store/watch-options.ts";
 export type { Lease, TimeToLive, TimeToLiveOptions } from "./store/lease.ts";
 export type { LeaseReference } from "./store/lease-argument.ts";

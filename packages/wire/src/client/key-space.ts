@@ -7,13 +7,15 @@ import { expiresInMs } from "./recipes/expires-in.ts";
 import { JsonValues } from "./recipes/json-values.ts";
 import { transact } from "./recipes/transact.ts";
 import type { TransactOptions, Tx } from "./recipes/transact-options.ts";
+import { createSemaphore, type Semaphore } from "./recipes/semaphore.ts";
+import { type HeldWork, withLock } from "./recipes/with-lock.ts";
 import { campaign, ElectionObserver, type Leadership, leaderOf } from "./store/election.ts";
 import type { Keys } from "./store/keys.ts";
 import type { Lease, TimeToLive, TimeToLiveOptions } from "./store/lease.ts";
 import type { LeaseReference } from "./store/lease-argument.ts";
 import type { GrantLeaseOptions } from "./store/lease-calls.ts";
 import type { ListResult } from "./store/list.ts";
-import { lock, type Lock, type LockOptions } from "./store/lock.ts";
+import { lock, type Lock, type LockOptions, tryLock } from "./store/lock.ts";
 import type { ListOptions, RangeOptions } from "./store/range-options.ts";
 import type { RecordStream } from "./store/range-reader.ts";
 import type { ValueResult } from "./store/reads.ts";
@@ -195,6 +197,32 @@ export class KeySpace {
    */
   lock(name: ByteSource, options: LockOptions = {}): Promise<Lock> {
     return lock(this.#parts, name, options);
+  }
+
+  /** Takes the lock `name` if it is free. Otherwise resolves with null, and leaves no key behind. */
+  tryLock(name: ByteSource, options: LockOptions = {}): Promise<Lock | null> {
+    return tryLock(this.#parts, name, options);
+  }
+
+  /**
+   * Calls `work` while this client holds the lock `name`, and then releases it, even if `work` throws.
+   * Rejects with `leaseNotFound` if the lock was lost before `work` ended.
+   */
+  withLock<Result>(
+    name: ByteSource,
+    work: HeldWork<Result>,
+    options: LockOptions = {},
+  ): Promise<Result> {
+    return withLock(this.#parts, name, work, options);
+  }
+
+  /**
+   * A lock that up to `limit` contenders hold at once, in order of arrival. Sends no request.
+   *
+   * @throws RequestError `invalid` or `tooLarge`.
+   */
+  semaphore(name: ByteSource, limit: number): Semaphore {
+    return createSemaphore(this.#parts, name, limit);
   }
 
   /** Waits until this client wins the election `name`. Observers see `value`. */

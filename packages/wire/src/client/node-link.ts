@@ -30,6 +30,12 @@ const UNWRITTEN_MAX_BYTES = 256 * 1024;
 /** A request is large if its values total at least this size. */
 const LARGE_VALUE_BYTES = 16 * 1024;
 
+/**
+ * A node stops reading a connection with 4 MiB of uncommitted puts, and would then not see its
+ * keep-alives. So a client that holds a lease has less than that in flight.
+ */
+const HOLDER_IN_FLIGHT_MAX_BYTES = 3.5 * 1024 * 1024;
+
 /** Requests that get a stream of replies until they are canceled. */
 const STREAMS: ReadonlySet<ClientRequest["type"]> = new Set(["Subscribe", "Watch"]);
 
@@ -59,6 +65,7 @@ export interface LinkOptions {
   readonly keepAlive: KeepAliveOptions;
   readonly stack: NetworkStack;
   readonly dialer: Dialer;
+  holdsLeases(): boolean;
   /** The node has sent its hello, or updated it. Called before any request is transmitted. */
   onHello(): void;
   onLost(error: ConnectionError | null): void;
@@ -231,6 +238,7 @@ export class NodeLink {
         onMessage: (message) => this.#receive(message),
         onBatchEnd: () => {
           this.#notedType = null;
+          if (this.#unsent.size > 0) this.#sendUnsent();
         },
         onDrain: () => this.#drained(),
         onClose: (error) => this.#lost(error),
@@ -317,13 +325,17 @@ export class NodeLink {
       this.#options.stack.soon(() => this.#refuse(request, "notUpgraded", message));
       return;
     }
-    if (writtenBytesOf(request.message) >= LARGE_VALUE_BYTES && !hasCapacity(connection)) {
+    const isLarge = writtenBytesOf(request.message) >= LARGE_VALUE_BYTES;
+    if (isLarge && !this.#isNextLarge(connection, request)) {
       this.#unsent.add(request);
       return;
     }
+    if (isLarge) this.#unsent.delete(request);
     try {
+      // On a slow link, the large writes ahead of a keep-alive can take longer than its lease lasts.
+      if (request.message.type === "LeaseKeepAlive") connection.sendUrgent(request.message);
       // Keys and values are the client's own copies.
-      connection.sendShared(request.message);
+      else connection.sendShared(request.message);
       request.sent = true;
     } catch (error) {
       if (!(error instanceof EncodeError || error instanceof TypeError)) throw error;
@@ -334,6 +346,18 @@ export class NodeLink {
     }
     // The application may block the event loop before this turn ends, while the lease runs out.
     if (request.message.type === "LeaseKeepAlive") connection.flush();
+  }
+
+  /** Whether a large write may be sent now. They are sent in order. */
+  #isNextLarge(connection: Connection, request: LinkRequest): boolean {
+    const [first = request] = this.#unsent;
+    if (!hasCapacity(connection) || first !== request) return false;
+    if (!this.#options.holdsLeases()) return true;
+    let bytes = 0;
+    for (const { sent, message } of this.#requests.values()) {
+      if (sent) bytes += writtenBytesOf(message);
+    }
+    return bytes === 0 || bytes + writtenBytesOf(request.message) <= HOLDER_IN_FLIGHT_MAX_BYTES;
   }
 
   #reject(request: LinkRequest, { refusal }: Mismatch): void {
@@ -369,10 +393,14 @@ export class NodeLink {
   /** A drain shows that the node is reading, which counts as progress for pending puts. */
   #drained(): void {
     this.#answeredAtMs.set("Put", this.#options.stack.nowMs());
+    this.#sendUnsent();
+  }
+
+  #sendUnsent(): void {
     for (const request of this.#unsent) {
-      if (this.#connection === null || !hasCapacity(this.#connection)) return;
-      this.#unsent.delete(request);
+      if (this.#connection === null) return;
       this.#transmit(this.#connection, request);
+      if (this.#unsent.has(request)) return;
     }
   }
 

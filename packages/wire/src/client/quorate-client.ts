@@ -111,6 +111,7 @@ export class QuorateClient extends KeySpace {
         connectTimeoutMs: Math.min(CONNECT_TIMEOUT_MS, timeoutMs),
         keepAlive: KEEP_ALIVE,
         stack: platform.stack,
+        holdsLeases: (): boolean => leases.holdsAny,
       },
       onHistoryChanged: (why) => calls.historyChanged(why),
     });
@@ -120,12 +121,13 @@ export class QuorateClient extends KeySpace {
     const context = { platform, nodes, search, members, inFlight };
     const sessions = passed.flag("sessions", true);
     const calls: CallRunner = new CallRunner(context, { timeoutMs, sessions });
+    const leases: LeaseCalls = new LeaseCalls(calls);
     const parts = {
       calls,
       reads: new Reads(calls),
       writes: new Writes(calls, new TtlLeases(calls)),
       watches: new Watches(calls),
-      leases: new LeaseCalls(calls),
+      leases,
     };
     super(parts);
     this.#nodes = nodes;

@@ -195,6 +195,8 @@ export class ClientSession implements ConnectionHandlers {
       // Copy the key of a request that will wait, so that it does not retain the whole read buffer.
       const isWaiting = this.#replies.isWaiting;
       this.#submit(isWaiting ? { ...request, key: new Uint8Array(request.key) } : request);
+    } else if (request.type === "LeaseKeepAlive") {
+      this.#options.service.handle(request, this.#context, (reply) => this.#sendRenewal(reply));
     } else if (request.type === "Range") {
       this.#submit({ ...request, ...copyRange(request) });
     } else {
@@ -226,11 +228,25 @@ export class ClientSession implements ConnectionHandlers {
     else leadershipWaits.add(this, leadWaitMs, enqueue);
   }
 
-  #sendReply(reply: ClientReply, requestBytes = 0): void {
-    // A holder that blocks its event loop cannot finish a new handshake in time, but it can renew on this connection.
-    if (reply.type === "LeaseReply") {
-      this.#options.connection.tolerateSilence(Math.min(reply.ttlMs, HOLDER_SILENCE_MAX_MS));
+  /** On a slow link, the large replies ahead of a keep-alive's can take longer than its lease lasts. */
+  #sendRenewal(reply: ClientReply): void {
+    const { connection } = this.#options;
+    if (reply.type !== "LeaseReply" || connection.backlogBytes === 0) {
+      this.#sendReply(reply);
+      return;
     }
+    this.#tolerateHolder(reply);
+    connection.sendUrgent(reply);
+    this.#end();
+  }
+
+  /** A holder that blocks its event loop cannot finish a new handshake in time, but it can renew on this connection. */
+  #tolerateHolder(reply: { readonly ttlMs: number }): void {
+    this.#options.connection.tolerateSilence(Math.min(reply.ttlMs, HOLDER_SILENCE_MAX_MS));
+  }
+
+  #sendReply(reply: ClientReply, requestBytes = 0): void {
+    if (reply.type === "LeaseReply") this.#tolerateHolder(reply);
     try {
       if (!UNPACED_REPLIES.has(reply.type) || this.#replies.fits(reply)) this.#replies.send(reply);
       else this.#refuse(reply.requestId, refuseOverflowingReply(reply));

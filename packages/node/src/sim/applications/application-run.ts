@@ -3,7 +3,9 @@ import type { SimulationPlan } from "../campaign/simulation-plan.ts";
 import { nodeNames } from "../campaign/simulation-plan.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import { LockLedger } from "../checkers/lock-ledger.ts";
+import { PermitLedger } from "../checkers/permit-ledger.ts";
 import { SimLockUser } from "../clients/sim-lock-user.ts";
+import { SimPermitUser } from "../clients/sim-permit-user.ts";
 import { SimProgram } from "../clients/sim-program.ts";
 import { CALM_STREAMS } from "../network/stream-faults.ts";
 import { ApplicationFaults } from "./application-faults.ts";
@@ -28,7 +30,10 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
   const { cluster, neighbour } = deploy(stage, plan);
   const deployments = [cluster, neighbour];
   let ledger = new LockLedger();
-  cluster.onChange = ({ type, kv }) => {
+  let permits = new PermitLedger();
+  cluster.onChange = (event) => {
+    const { type, kv } = event;
+    permits.changed(event);
     if (type === "delete") {
       ledger.leaseEnded(Buffer.from(kv.key).toString().split("/").at(-1) ?? "");
     }
@@ -43,22 +48,27 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
   ].map((one) => new SimWriter(one, () => deployments.flatMap(({ histories }) => histories)));
   const mirrors = ["m1", "m2"].map((name) => new SimMirror(program(name), cluster));
   const lockers = ["l1", "l2", "l3"].map((name) => new SimLockUser(program(name), () => ledger));
+  const sharers = ["p1", "p2"].map((name) => new SimPermitUser(program(name), () => permits));
   // A new client binds to whichever cluster replies first.
-  await requireProgress(stage, writers, lockers, 1);
+  await requireProgress(stage, writers, [...lockers, ...sharers], 1);
 
   stage.streams.faults = { ...(plan.streams ?? CALM_STREAMS), slowReaderChance: 0 };
   const faults = new ApplicationFaults(stage, plan, {
     cluster,
     deployments,
-    programs: [...writers, ...mirrors, ...lockers, ...lockers].map((one) => one.program),
+    programs: [...writers, ...mirrors, ...lockers, ...lockers, ...sharers].map(
+      (one) => one.program,
+    ),
     onReplaced: () => {
       ledger = new LockLedger();
+      permits = new PermitLedger();
     },
   });
   await stage.runFor((plan.safetyUs / 1000) * FAULT_TIME_FACTOR);
   faults.stop();
 
-  await requireProgress(stage, writers, lockers, 1);
+  await requireProgress(stage, writers, [...lockers, ...sharers], 1);
+  for (const sharer of sharers) sharer.stop();
   for (const locker of lockers) locker.isHurried = true;
   await requireProgress(stage, [], lockers, CALM_TURNS);
   for (const user of [...writers, ...lockers]) user.stop();
@@ -91,7 +101,7 @@ function deploy(stage: Stage, plan: SimulationPlan): Record<"cluster" | "neighbo
 async function requireProgress(
   stage: Stage,
   writers: readonly SimWriter[],
-  lockers: readonly SimLockUser[],
+  lockers: readonly (SimLockUser | SimPermitUser)[],
   turns: number,
 ): Promise<void> {
   const writeGoals = writers.map(({ writes }) => writes + 1);

@@ -135,6 +135,7 @@ export const COVERAGE_MARKS = [
 export const APPLICATION_MARKS = [
   "applicationRuns",
   "locksLost",
+  "permitsTaken",
   "clustersRebuilt",
   "clustersRestored",
   "addressesTakenOver",

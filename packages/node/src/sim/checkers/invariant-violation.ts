@@ -25,6 +25,7 @@ export const INVARIANTS = [
   "Watches Tell All",
   "Leases Last",
   "Locks Exclude",
+  "Permits Limit",
   "One History",
   "Bounded Log",
   "Bounded Windows",

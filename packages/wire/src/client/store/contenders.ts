@@ -7,6 +7,7 @@ import type { ByteSource } from "../byte-argument.ts";
 import { keyArgument } from "../byte-argument.ts";
 import type { RequestOptions } from "../client-options.ts";
 import { RequestError } from "../request-error.ts";
+import type { RangeOptions } from "./range-options.ts";
 import type { Reads } from "./reads.ts";
 import type { StoredRecord } from "./stored-record.ts";
 
@@ -19,7 +20,7 @@ const ID_START = /^[0-9a-f]{0,16}/u;
 /** The contenders at one revision. */
 export interface Queue {
   readonly revision: number;
-  /** Oldest first, without values. */
+  /** Oldest first. */
   readonly contenders: readonly StoredRecord[];
 }
 
@@ -30,8 +31,12 @@ export class Contenders {
   constructor(name: ByteSource) {
     this.#prefix = Buffer.concat([keyArgument(name), Buffer.from("/")]);
     if (this.#prefix.length - 1 <= NAME_MAX_BYTES) return;
-    const message = `the lock or election name has ${this.#prefix.length - 1} bytes; the limit is ${NAME_MAX_BYTES} bytes`;
+    const message = `the name of the lock, semaphore or election has ${this.#prefix.length - 1} bytes; the limit is ${NAME_MAX_BYTES} bytes`;
     throw new RequestError("tooLarge", "notApplied", { message });
+  }
+
+  get name(): Uint8Array {
+    return this.#prefix.subarray(0, -1);
   }
 
   /** Covers every key whose suffix starts with a hexadecimal digit. */
@@ -47,25 +52,22 @@ export class Contenders {
     return lease !== null && this.keyOf(lease).equals(key);
   }
 
-  async read(reads: Reads, options: RequestOptions): Promise<Queue> {
+  async read(reads: Reads, options: RequestOptions, hasValues = false): Promise<Queue> {
     for (;;) {
       try {
-        return await this.#readPages(reads, options);
+        return await this.#readPages(reads, { ...options, keysOnly: !hasValues });
       } catch (error) {
         if (!isCompacted(error)) throw error;
       }
     }
   }
 
-  async #readPages(reads: Reads, options: RequestOptions): Promise<Queue> {
+  async #readPages(reads: Reads, options: RangeOptions): Promise<Queue> {
     const contenders: StoredRecord[] = [];
     let { from }: { from: Uint8Array | null } = this.range;
     let revision = 0;
     while (from !== null) {
-      const page = reads.range(
-        { ...this.range, from },
-        { ...options, revision, keysOnly: true, limit: PAGE_KEYS },
-      );
+      const page = reads.range({ ...this.range, from }, { ...options, revision, limit: PAGE_KEYS });
       let count = 0;
       from = null;
       for await (const record of page) {

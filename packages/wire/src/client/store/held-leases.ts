@@ -23,6 +23,10 @@ export class HeldLeases {
     this.#calls = calls;
   }
 
+  get isEmpty(): boolean {
+    return this.#leases.size === 0;
+  }
+
   add(lease: ClientLease): void {
     const { signal, id } = lease;
     if (signal.aborted) return;

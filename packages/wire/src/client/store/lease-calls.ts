@@ -33,6 +33,11 @@ export class LeaseCalls {
     return new LeaseCalls(calls, this.#held);
   }
 
+  /** Whether this client has a live lease. */
+  get holdsAny(): boolean {
+    return !this.#held.isEmpty;
+  }
+
   async grant(ttlMs: number, options: GrantLeaseOptions): Promise<ClientLease> {
     const wantedMs = ttlArgument(ttlMs);
     const passed = new PassedOptions(options, [...REQUEST_OPTIONS, "keepAlive"], GRANT_MISREADINGS);

@@ -4,7 +4,7 @@ import { LOCK_MISREADINGS } from "../foreign-options.ts";
 import { LIMIT_OPTIONS } from "../known-options.ts";
 import { PassedOptions } from "../options-argument.ts";
 import type { Lease } from "./lease.ts";
-import { takeTurn, type Turn, type TurnParts } from "./turn.ts";
+import { takeTurn, tryTurn, type Turn, type TurnOptions, type TurnParts } from "./turn.ts";
 
 export interface LockOptions {
   /**
@@ -12,7 +12,10 @@ export interface LockOptions {
    * live holder renews it automatically for as long as it likes.
    */
   readonly ttlMs?: number;
-  /** How long to wait for the lock, in ms. Default: Infinity. */
+  /**
+   * How long to wait for the lock, in ms. Default: Infinity, or the client's request timeout for
+   * `tryLock` and `tryAcquire`.
+   */
   readonly timeoutMs?: number;
   /** Cancels the wait. It has no effect once the lock is held. */
   readonly signal?: AbortSignal;
@@ -52,22 +55,40 @@ export async function lock(
   name: ByteSource,
   options: LockOptions,
 ): Promise<Lock> {
+  return new HeldLock(await takeTurn(parts, lockArgument(name, options, Infinity)));
+}
+
+/** Null if another contender holds the lock. */
+export async function tryLock(
+  parts: TurnParts,
+  name: ByteSource,
+  options: LockOptions,
+): Promise<Lock | null> {
+  const turn = await tryTurn(parts, lockArgument(name, options, parts.calls.timeoutMs));
+  return turn === null ? null : new HeldLock(turn);
+}
+
+/** `timeoutMs` is the default timeout. @throws RequestError `invalid` or `tooLarge`. */
+export function lockArgument(
+  name: ByteSource,
+  options: LockOptions,
+  timeoutMs: number,
+): TurnOptions {
   const passed = new PassedOptions(options, LOCK_OPTIONS, LOCK_MISREADINGS);
-  const turn = await takeTurn(parts, {
+  return {
     kind: "lock",
     name: keyArgument(name),
     value: EMPTY_VALUE,
     ttlMs: ttlOf(passed),
-    limits: passed.limits(Infinity),
-  });
-  return new HeldLock(turn);
+    limits: passed.limits(timeoutMs),
+  };
 }
 
 export function ttlOf(passed: PassedOptions): number {
   return passed.count("ttlMs", 1) ?? TTL_MS;
 }
 
-class HeldLock implements Lock {
+export class HeldLock implements Lock {
   readonly key: Uint8Array;
   readonly token: number;
   readonly #lease: Lease;

@@ -1,14 +1,20 @@
-/* etcd's recipe for locks and elections: the contender with the oldest key has its turn. */
+/*
+ * etcd's recipe for locks and elections: the contender with the oldest key has its turn. In a semaphore,
+ * the `limit` oldest do.
+ */
 import type { ClientCalls } from "../client-calls.ts";
 import { JoinedSignal } from "../joined-signal.ts";
 import { atDeadline } from "../long-timer.ts";
 import type { RequestLimits } from "../options-argument.ts";
 import { RequestError } from "../request-error.ts";
-import { Contenders, isCompacted } from "./contenders.ts";
-import { type ClientLease, type Lease, leaseLost } from "./lease.ts";
+import { Contenders } from "./contenders.ts";
+import { type ClientLease, leaseLost } from "./lease.ts";
 import type { LeaseCalls } from "./lease-calls.ts";
+import { type Admission, Lineup, type Ticket, type Verdict } from "./lineup.ts";
 import type { Reads } from "./reads.ts";
+import { waitInRoom } from "./waiting-room.ts";
 import type { Watches } from "./watches.ts";
+import { guard } from "./withdrawal.ts";
 import type { Writes } from "./writes.ts";
 
 /** The parts of the client that locks and elections use. */
@@ -21,21 +27,29 @@ export interface TurnParts {
 }
 
 export interface TurnOptions {
-  /** For error messages. */
-  readonly kind: "lock" | "leadership";
+  readonly kind: "lock" | "leadership" | "permit";
   readonly name: Uint8Array;
   readonly value: Uint8Array;
+  /** For a permit: the semaphore's limit, which is stored as the key's value. */
+  readonly limit?: number;
   readonly ttlMs: number;
   /** Applied to the wait. */
   readonly limits: RequestLimits;
 }
 
-/** The oldest contender's key. It keeps its turn for as long as its lease lives. */
-export interface Turn {
-  readonly key: Uint8Array;
-  /** The key's create revision, which is higher than that of every earlier holder. */
-  readonly token: number;
-  readonly lease: Lease;
+/** A contender that keeps its turn for as long as its lease lives. Earlier ones had lower tokens. */
+export interface Turn extends Ticket {
+  readonly lease: ClientLease;
+}
+
+/** One call's way into a queue. */
+interface Attempt {
+  readonly parts: TurnParts;
+  readonly options: TurnOptions;
+  readonly contenders: Contenders;
+  readonly admission: Admission;
+  /** Its signal aborts when the caller cancels, the time is up, or the lease ends. */
+  readonly limits: { readonly timeoutMs: number; readonly signal: AbortSignal };
 }
 
 /**
@@ -43,23 +57,61 @@ export interface Turn {
  */
 const GUARD_DELAY_MS = 50;
 
-/**
- * Resolves when it is this client's turn. A client that gives up revokes its lease, so it blocks no
- * others.
- */
-export async function takeTurn(parts: TurnParts, options: TurnOptions): Promise<Turn> {
+/** Resolves when it is this client's turn. */
+export function takeTurn(parts: TurnParts, options: TurnOptions): Promise<Turn> {
+  return contend(parts, options, async (attempt, lease) => {
+    const turn = await enqueue(attempt, lease);
+    return judge(attempt, turn, await waitInRoom(parts, attempt, turn, attempt.limits.signal));
+  });
+}
+
+/** Null if this client would have to wait. Its key is gone by then, if it created one. */
+export async function tryTurn(parts: TurnParts, options: TurnOptions): Promise<Turn | null> {
+  const { stack } = parts.calls.context.platform;
+  const { timeoutMs, signal } = options.limits;
+  const endMs = stack.nowMs() + timeoutMs;
+  // A read is enough to refuse, so polling a held lock writes nothing.
+  const before = await Lineup.read(
+    parts.reads,
+    new Contenders(options.name),
+    admissionOf(options),
+    signal === null ? { timeoutMs } : { timeoutMs, signal },
+  );
+  if (before.otherValue !== null) throw disagreementError(options, before.otherValue);
+  if (!before.hasRoom) return null;
+  const left = { timeoutMs: Math.max(1, Math.ceil(endMs - stack.nowMs())), signal };
+  const tried = await contend(parts, { ...options, limits: left }, async (attempt, lease) => {
+    const { contenders, admission, limits } = attempt;
+    const turn = await enqueue(attempt, lease);
+    const lineup = await Lineup.read(parts.reads, contenders, admission, limits);
+    const verdict = lineup.verdictFor(turn, true);
+    return { lease, turn: verdict === null ? null : judge(attempt, turn, verdict) };
+  });
+  if (tried.turn === null) await tried.lease.revoke({ timeoutMs: left.timeoutMs });
+  return tried.turn;
+}
+
+/** Runs `act` with a new lease. A client that gives up revokes it, so it blocks no others. */
+async function contend<Result>(
+  parts: TurnParts,
+  options: TurnOptions,
+  act: (attempt: Attempt, lease: ClientLease) => Promise<Result>,
+): Promise<Result> {
   const { limits, ttlMs } = options;
   const { calls, leases } = parts;
+  const contenders = new Contenders(options.name);
   const timeoutMs = Math.min(limits.timeoutMs, calls.timeoutMs);
   const { signal } = limits;
   const lease = await leases.grant(ttlMs, signal === null ? { timeoutMs } : { timeoutMs, signal });
   const waiting = new JoinedSignal(signal, lease.signal);
   const timer = atDeadline(calls.context.platform.stack, limits.timeoutMs, () => {
-    const message = `${describe(options)} was not acquired within ${limits.timeoutMs} ms`;
+    const message = `${describeTurn(options)} was not acquired within ${limits.timeoutMs} ms`;
     waiting.abort(new RequestError("timeout", "notApplied", { message }));
   });
   try {
-    return await waitForTurn(parts, options, lease, waiting.signal);
+    const admission = admissionOf(options);
+    const untimed = { timeoutMs: Infinity, signal: waiting.signal };
+    return await act({ parts, options, contenders, admission, limits: untimed }, lease);
   } catch (error) {
     const { reason } = waiting.signal as { readonly reason: unknown };
     waiting.release();
@@ -72,83 +124,46 @@ export async function takeTurn(parts: TurnParts, options: TurnOptions): Promise<
   }
 }
 
-async function waitForTurn(
-  parts: TurnParts,
-  options: TurnOptions,
-  lease: ClientLease,
-  signal: AbortSignal,
-): Promise<Turn> {
-  const queue = new Contenders(options.name);
-  const key = queue.keyOf(lease.id);
-  const limits = { timeoutMs: Infinity, signal };
+async function enqueue(attempt: Attempt, lease: ClientLease): Promise<Turn> {
+  const { parts, options, contenders, limits } = attempt;
+  const key = contenders.keyOf(lease.id);
   const { revision: token } = await parts.writes.put(key, options.value, { ...limits, lease });
   const turn = { key, token, lease };
   parts.calls.context.platform.stack.after(GUARD_DELAY_MS, () => void guard(parts, turn)).unref();
-  for (;;) {
-    // One read shows both whether this key still exists and which contender is ahead of it.
-    const { contenders, revision } = await queue.read(parts.reads, limits);
-    const position = contenders.findIndex(
-      (one) => one.createRevision === token && key.equals(one.key),
-    );
-    if (position === -1 || lease.signal.aborted) throw goneError(options);
-    const older = contenders[position - 1];
-    if (older === undefined) return turn;
-    await untilWithdrawn(parts.watches, older, { startRevision: revision + 1, signal });
-  }
+  return turn;
 }
 
-/** Ends the lease, and with it the turn, as soon as its key is deleted or loses the lease. */
-async function guard(
-  { reads, watches }: TurnParts,
-  { key, token, lease }: Turn & { readonly lease: ClientLease },
-): Promise<void> {
-  const { signal } = lease;
-  try {
-    for (let revision = token; !signal.aborted;) {
-      const own = { key, lease: lease.id };
-      if (await untilWithdrawn(watches, own, { startRevision: revision + 1, signal })) break;
-      const now = await reads.list(key, { keysOnly: true, timeoutMs: Infinity, signal });
-      const [found] = now.kvs;
-      if (found?.createRevision !== token || found.lease !== lease.id) break;
-      ({ revision } = now);
-    }
-  } catch {
-    // The lease has ended, or the client is overloaded. The lease's own checks continue.
-    return;
-  }
-  if (signal.aborted) return;
-  lease.end(
-    leaseLost(`the key ${Buffer.from(key).toString()} was deleted or detached from its lease`),
+function judge({ options }: Attempt, turn: Turn, verdict: Verdict): Turn {
+  if (verdict.kind === "disagrees") throw disagreementError(options, verdict.otherValue);
+  if (verdict.kind === "admitted" && !turn.lease.signal.aborted) return turn;
+  throw leaseLost(
+    `this client's lease ended, or its key was deleted, while it waited for ${describeTurn(options)}`,
   );
-  await lease[Symbol.asyncDispose]();
 }
 
-/**
- * True if the key was deleted, or put without its lease. False if its history was compacted: read
- * it again.
- */
-async function untilWithdrawn(
-  watches: TurnParts["watches"],
-  { key, lease }: { readonly key: Uint8Array; readonly lease: string | null },
-  options: { readonly startRevision: number; readonly signal: AbortSignal },
-): Promise<boolean> {
-  try {
-    for await (const { events } of watches.watch(key, options)) {
-      if (events.some(({ type, kv }) => type === "delete" || kv.lease !== lease)) return true;
-    }
-  } catch (error) {
-    if (!isCompacted(error)) throw error;
-  }
-  return false;
+function admissionOf({ limit, value }: TurnOptions): Admission {
+  if (limit === undefined) return { limit: 1, value: null };
+  return { limit, value: Buffer.from(value).toString("latin1") };
 }
 
-function describe({ kind, name }: TurnOptions): string {
+/** The value of a semaphore's keys. */
+export function limitValue(limit: number): Uint8Array {
+  return Buffer.from(`{"limit":${limit}}`);
+}
+
+function disagreementError({ name, limit }: TurnOptions, otherValue: string): RequestError {
+  const otherLimit = /^\{"limit":(\d+)\}$/u.exec(otherValue)?.[1];
   const quoted = `"${Buffer.from(name).toString()}"`;
-  return kind === "lock" ? `the lock ${quoted}` : `leadership of ${quoted}`;
+  const message =
+    otherLimit === undefined
+      ? `${quoted} is in use as a lock or an election: give the semaphore another name`
+      : `the semaphore ${quoted} is in use with a limit of ${otherLimit}, not ${limit}: ` +
+        "use the same limit in every client, and change it only while nobody holds a permit";
+  return new RequestError("conditionFailed", "notApplied", { message });
 }
 
-function goneError(options: TurnOptions): RequestError {
-  return leaseLost(
-    `this client's lease ended, or its key was deleted, while it waited for ${describe(options)}`,
-  );
+export function describeTurn({ kind, name }: TurnOptions): string {
+  const quoted = `"${Buffer.from(name).toString()}"`;
+  if (kind === "permit") return `a permit of the semaphore ${quoted}`;
+  return kind === "lock" ? `the lock ${quoted}` : `leadership of ${quoted}`;
 }

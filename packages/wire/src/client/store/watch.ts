@@ -35,6 +35,7 @@ export interface ClientWatchOptions extends KeyRange {
   readonly prevKv: boolean;
   readonly noPut: boolean;
   readonly noDelete: boolean;
+  readonly prefersLeader: boolean;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | null;
 }
@@ -155,7 +156,8 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     this.#stopSearching = null;
     this.#deadline ??= atDeadline(platform.stack, this.#options.timeoutMs, () => this.#timeOut());
     // After a failure, choose a node that has a leader: others may also be partitioned, or removed.
-    const connected = this.#failedAt === null ? nodes.anyConnected() : null;
+    const preferred = this.#options.prefersLeader ? nodes.leader : null;
+    const connected = this.#failedAt === null ? (preferred ?? nodes.anyConnected()) : null;
     if (connected !== null) {
       this.#open(connected);
       return;

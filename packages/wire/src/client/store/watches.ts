@@ -20,14 +20,18 @@ export class Watches {
     this.#shared = { unreadBytes: 0, nodes: new WatchedNodes(calls.context) };
   }
 
-  /** @throws RequestError `invalid` or `closed`. */
-  watch(keys: Keys, options: WatchOptions): Watch {
+  /**
+   * @param at `leader`: prefer the leader, which applies a change before its followers learn of the commit.
+   * @throws RequestError `invalid` or `closed`.
+   */
+  watch(keys: Keys, options: WatchOptions, at: "leader" | "any" = "any"): Watch {
     const range = keysArgument(keys, options);
     const passed = new PassedOptions(options, WATCH_OPTIONS, WATCH_MISREADINGS);
     const { endpoints } = this.#calls.context.nodes;
     if (endpoints.length === 0) throw invalidArgument("endpoints", [], "at least one host:port");
     return new ClientWatch(this.#calls, this.#shared, {
       ...range,
+      prefersLeader: at === "leader",
       ...passed.limits(Infinity),
       startRevision: passed.count("startRevision", 0) ?? 0,
       prevKv: passed.flag("prevKv", false),

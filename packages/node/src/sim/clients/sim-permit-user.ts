@@ -1,0 +1,82 @@
+import { type Holding, RequestError } from "@quorate/wire/client";
+import { type PermitLedger, PERMITS_PREFIX } from "../checkers/permit-ledger.ts";
+import { settled, type SimProgram } from "./sim-program.ts";
+
+const TASKS = 4;
+const TTL_MS = 2000;
+const HOLD_MEANS_MS = [0, 20, 100, 600] as const;
+/** Occasionally a task disagrees about the limit. */
+const LIMITS = [2, 2, 2, 2, 2, 2, 2, 3] as const;
+const EVICTION_CHANCE = 0.05;
+
+/** Several tasks share a client, and use a semaphore and a lock in each of their forms. */
+export class SimPermitUser {
+  readonly program: SimProgram;
+  /** How often it has held a permit or the lock. */
+  turns = 0;
+  readonly #ledger: () => PermitLedger;
+  readonly #stop = new AbortController();
+
+  /** `ledger` returns the ledger of the current history. */
+  constructor(program: SimProgram, ledger: () => PermitLedger) {
+    this.program = program;
+    this.#ledger = ledger;
+    program.run(async () => {
+      await Promise.all(Array.from({ length: TASKS }, () => this.#runTask()));
+      await program.client.close();
+    });
+  }
+
+  stop(): void {
+    this.#stop.abort();
+  }
+
+  async #runTask(): Promise<void> {
+    const { random, world, name } = this.program;
+    while (!this.#stop.signal.aborted) {
+      const outcome = await settled(this.#takeTurn());
+      if (outcome instanceof RequestError) world.trace.record("no permit", name, outcome.code);
+      if (random.chance(EVICTION_CHANCE)) await this.#evict();
+      await this.program.sleep(random.exponential(400));
+    }
+  }
+
+  async #takeTurn(): Promise<void> {
+    const { client, random } = this.program;
+    const ledger = this.#ledger();
+    const work = (holding: Holding): Promise<void> => this.#hold(ledger, holding);
+    const options = { ttlMs: TTL_MS, signal: this.#stop.signal };
+    const semaphore = client.semaphore(`${PERMITS_PREFIX}pool`, random.pick(LIMITS));
+    const lockName = `${PERMITS_PREFIX}lock`;
+    const held = await random.pick<() => Promise<(Holding & AsyncDisposable) | null | void>>([
+      () => semaphore.acquire(options),
+      () => semaphore.acquire({ ...options, timeoutMs: 200 }),
+      () => semaphore.tryAcquire(options),
+      () => semaphore.withPermit(work, options),
+      () => client.tryLock(lockName, options),
+      () => client.withLock(lockName, work, options),
+    ])();
+    if (held === null || held === undefined) return;
+    await work(held);
+    await held[Symbol.asyncDispose]();
+  }
+
+  async #hold(ledger: PermitLedger, holding: Holding): Promise<void> {
+    const { random, world, name } = this.program;
+    this.turns += 1;
+    world.trace.record("permit", name, holding.token);
+    world.coverage.add("permitsTaken");
+    if (ledger === this.#ledger()) ledger.acquired(name, holding);
+    await this.program.sleep(random.exponential(random.pick(HOLD_MEANS_MS)));
+  }
+
+  /** Deletes the key of a holder or a waiter, as an operator might. */
+  async #evict(): Promise<void> {
+    const { client, random } = this.program;
+    const ledger = this.#ledger();
+    if (ledger.keys.length === 0) return;
+    const key = random.pick(ledger.keys);
+    ledger.evicting(key);
+    await settled(client.delete(key));
+  }
+}

@@ -1,0 +1,169 @@
+import assert from "node:assert/strict";
+import type { Lock, QuorateClient } from "@quorate/wire/client";
+import type { Deployment } from "../../src/sim/applications/deployment.ts";
+import { type Scene, sceneTest } from "./scene.ts";
+
+function connect(scene: Scene, { endpoints }: Deployment, name: string): QuorateClient {
+  return scene.program(name, { endpoints }).client;
+}
+
+/** The key of the newest contender for the lock "m". */
+async function newestKey(scene: Scene, client: QuorateClient): Promise<Uint8Array> {
+  const { kvs } = await scene.until(
+    client.list({ prefix: "m/" }, { order: "descend", sortBy: "create" }),
+  );
+  assert.ok(kvs[0] !== undefined);
+  return kvs[0].key;
+}
+
+sceneTest("lock: a waiter gets it from the leader's event, without a request", async (scene) => {
+  const cluster = await scene.cluster();
+  const [holder, waiter] = [connect(scene, cluster, "holder"), connect(scene, cluster, "waiter")];
+  for (let round = 0; round < 3; round++) {
+    const lock = await scene.until(holder.lock("m"));
+    const waiting = waiter.lock("m");
+    await scene.runFor(100);
+    const followers = cluster.servers.filter(({ isLeader }) => !isLeader).map(({ host }) => host);
+    const join = scene.cut("waiter", followers);
+    scene.streams.block("waiter", cluster.leader?.host ?? "");
+    await scene.until(lock.release());
+    const taken = await scene.until(waiting, 100);
+    assert.ok(taken.token > lock.token);
+    join();
+    scene.streams.unblockAll();
+    await scene.until(taken.release());
+  }
+});
+
+for (const order of ["before", "after"] as const) {
+  sceneTest(
+    `lock: a waiter is refused if its key was deleted just ${order} the release`,
+    async (scene) => {
+      const cluster = await scene.cluster({ hosts: ["n1"] });
+      const holder = connect(scene, cluster, "holder");
+      const waiter = scene.program("waiter", { endpoints: cluster.endpoints });
+      const lock = await scene.until(holder.lock("m"));
+      const refused = assert.rejects(waiter.client.lock("m"), { code: "leaseNotFound" });
+      // Shorter than the delay of the watch on its own key.
+      await scene.runFor(20);
+      const resume = waiter.pause();
+      const key = await newestKey(scene, holder);
+      assert.notDeepEqual(Buffer.from(key), Buffer.from(lock.key));
+      const steps = [() => holder.delete(key), () => lock.release()];
+      for (const step of order === "before" ? steps : steps.toReversed()) {
+        await scene.until<unknown>(step());
+      }
+      await scene.until(holder.lock("m"));
+      resume();
+      await scene.until(refused);
+    },
+  );
+}
+
+sceneTest(
+  "lock: a long queue keeps its order, and its far end does not react to releases",
+  async (scene) => {
+    const cluster = await scene.cluster({ hosts: ["n1"] });
+    const first = await scene.until(connect(scene, cluster, "first").lock("m"));
+    const waits: Promise<Lock>[] = [];
+    for (let at = 0; at < 14; at++) {
+      waits.push(connect(scene, cluster, `c${at}`).lock("m", { ttlMs: 600_000 }));
+      await scene.runFor(20);
+    }
+    await scene.runFor(100);
+    const sentBefore = scene.streams.links.sentBytes("c13");
+    let held = first;
+    for (const [at, wait] of waits.entries()) {
+      if (at === 6) {
+        const sentBytes = scene.streams.links.sentBytes("c13") - sentBefore;
+        assert.ok(sentBytes < 100, `the last waiter has sent ${sentBytes} bytes`);
+      }
+      await scene.until(held.release());
+      const next = await scene.until(wait, 100);
+      assert.ok(next.token > held.token);
+      held = next;
+    }
+  },
+);
+
+sceneTest("lock: waiters that give up leave no gap in a long queue", async (scene) => {
+  const cluster = await scene.cluster({ hosts: ["n1"] });
+  const crowd = connect(scene, cluster, "crowd");
+  const lock = await scene.until(crowd.lock("m"));
+  const giveUp = new AbortController();
+  const canceled = Array.from({ length: 8 }, () =>
+    assert.rejects(crowd.lock("m", { signal: giveUp.signal }), { code: "canceled" }),
+  );
+  await scene.runFor(100);
+  const waiting = connect(scene, cluster, "last").lock("m");
+  await scene.runFor(100);
+  giveUp.abort();
+  await scene.until(Promise.all(canceled));
+  await assert.rejects(scene.until(waiting, 200), /not settled/u);
+  await scene.until(lock.release());
+  await scene.until(waiting, 100);
+});
+
+sceneTest("lock: the application's data under its name is not sent to waiters", async (scene) => {
+  const cluster = await scene.cluster({ hosts: ["n1"] });
+  const holder = connect(scene, cluster, "holder");
+  const lock = await scene.until(holder.lock("m"));
+  const waiting = connect(scene, cluster, "waiter").lock("m");
+  await scene.runFor(100);
+  const sentBefore = scene.streams.links.sentBytes("n1");
+  for (let at = 0; at < 20; at++) await scene.until(holder.put("m/data", Buffer.alloc(50_000)));
+  const sentBytes = scene.streams.links.sentBytes("n1") - sentBefore;
+  assert.ok(sentBytes < 200_000, `the node has sent ${sentBytes} bytes`);
+  await scene.until(lock.release());
+  await scene.until(waiting, 100);
+});
+
+sceneTest("lock: a waiter leaves a frozen leader soon after the failover", async (scene) => {
+  const cluster = await scene.cluster();
+  const lock = await scene.until(connect(scene, cluster, "holder").lock("m"));
+  const waiter = connect(scene, cluster, "waiter");
+  const waiting = waiter.lock("m");
+  await scene.runFor(100);
+  // The deposed leader still answers the waiter's pings.
+  scene.cut(cluster.leader?.host ?? "", cluster.hosts);
+  await scene.until(Promise.all([lock.release(), waiter.put("k", "v")]));
+  await scene.until(waiting, 600);
+});
+
+const LOADS = {
+  "sends large values over a slow link": { slow: "holder", isWriting: true, tasks: 1 },
+  "reads large values over a slow link": { slow: "holder", isWriting: false, tasks: 1 },
+  "sends more large values than the follower's link carries": {
+    slow: "follower",
+    isWriting: true,
+    tasks: 10,
+  },
+} as const;
+
+for (const [title, { slow, isWriting, tasks }] of Object.entries(LOADS)) {
+  sceneTest(`lock: its holder keeps it while it ${title}`, async (scene) => {
+    const cluster = await scene.cluster({ hosts: slow === "holder" ? ["n1"] : ["n1", "n2"] });
+    const { client } = scene.program("holder", { endpoints: cluster.endpoints, timeoutMs: 60_000 });
+    const value = Buffer.alloc(1024 * 1024);
+    await scene.until(client.put("k", value));
+    const lock = await scene.until(client.lock("m", { ttlMs: 4000 }));
+    // The send windows forget the fast link.
+    await scene.runFor(1000);
+    if (slow === "holder") {
+      const link = { bytesPerMs: 200, delayUs: 100_000 };
+      scene.streams.links.limit("holder", { up: link, down: link });
+    } else {
+      const host = cluster.servers.find(({ isLeader }) => !isLeader)?.host ?? "";
+      scene.streams.links.limit(host, { down: { bytesPerMs: 2000, delayUs: 50_000 } });
+    }
+    const requests = Array.from({ length: tasks }, () =>
+      isWriting ? client.put("k", value) : client.get("k"),
+    );
+    const revisions = (await scene.until(Promise.all(requests), 60_000)).map((one) => one.revision);
+    assert.equal(lock.signal.reason, undefined);
+    assert.deepEqual(
+      revisions,
+      revisions.toSorted((a, b) => a - b),
+    );
+  });
+}

@@ -1,0 +1,52 @@
+import type { ByteSource } from "../byte-argument.ts";
+import { wholeNumber } from "../options-argument.ts";
+import { Contenders } from "../store/contenders.ts";
+import { HeldLock, type Lock, lockArgument, type LockOptions } from "../store/lock.ts";
+import { limitValue, takeTurn, tryTurn, type TurnOptions, type TurnParts } from "../store/turn.ts";
+import { type HeldWork, withTurn } from "./with-lock.ts";
+
+/**
+ * One of a semaphore's permits, held like a {@link Lock}. Tokens increase in the order in which permits
+ * are granted, but several are valid at once.
+ */
+export type Permit = Lock;
+
+/**
+ * Lets up to `limit` contenders hold a permit at once, in order of arrival. Every method rejects with
+ * `conditionFailed` if the semaphore is in use with another limit.
+ */
+export interface Semaphore {
+  readonly limit: number;
+  /** Waits for a permit. */
+  acquire(options?: LockOptions): Promise<Permit>;
+  /** Takes a permit if one is free. Otherwise resolves with null, and leaves no key behind. */
+  tryAcquire(options?: LockOptions): Promise<Permit | null>;
+  /**
+   * Calls `work` with a permit, and then releases it, even if `work` throws. Rejects with
+   * `leaseNotFound` if the permit was lost before `work` ended.
+   */
+  withPermit<Result>(work: HeldWork<Result>, options?: LockOptions): Promise<Result>;
+}
+
+/** @throws RequestError `invalid` or `tooLarge`. */
+export function createSemaphore(parts: TurnParts, name: ByteSource, limit: number): Semaphore {
+  const { name: ownName } = new Contenders(name);
+  const value = limitValue(wholeNumber("limit", limit, 1, Number.MAX_SAFE_INTEGER));
+  const permitArgument = (options: LockOptions, timeoutMs: number): TurnOptions => ({
+    ...lockArgument(ownName, options, timeoutMs),
+    kind: "permit",
+    value,
+    limit,
+  });
+  return {
+    limit,
+    acquire: async (options = {}) =>
+      new HeldLock(await takeTurn(parts, permitArgument(options, Infinity))),
+    tryAcquire: async (options = {}) => {
+      const turn = await tryTurn(parts, permitArgument(options, parts.calls.timeoutMs));
+      return turn === null ? null : new HeldLock(turn);
+    },
+    withPermit: async (work, options = {}) =>
+      await withTurn(parts, permitArgument(options, Infinity), work),
+  };
+}

@@ -1,0 +1,63 @@
+import type { ByteSource } from "../byte-argument.ts";
+import { invalidArgument } from "../invalid-argument.ts";
+import { RequestError } from "../request-error.ts";
+import { type Lock, lockArgument, type LockOptions } from "../store/lock.ts";
+import { describeTurn, takeTurn, type Turn } from "../store/turn.ts";
+import type { TurnOptions, TurnParts } from "../store/turn.ts";
+import { keyLost } from "../store/withdrawal.ts";
+
+/** What a function knows about the lock or permit under which it runs. */
+export type Holding = Pick<Lock, "key" | "token" | "signal">;
+
+/** A function that runs under a lock or a permit. It should stop when the signal aborts. */
+export type HeldWork<Result> = (holding: Holding) => Result | PromiseLike<Result>;
+
+export async function withLock<Result>(
+  parts: TurnParts,
+  name: ByteSource,
+  work: HeldWork<Result>,
+  options: LockOptions,
+): Promise<Result> {
+  return await withTurn(parts, lockArgument(name, options, Infinity), work);
+}
+
+/** Runs `work` during a turn. A loss takes precedence over the error that it may have caused. */
+export async function withTurn<Result>(
+  parts: TurnParts,
+  options: TurnOptions,
+  work: HeldWork<Result>,
+): Promise<Result> {
+  if (typeof work !== "function") throw invalidArgument("work", work, "a function");
+  const turn = await takeTurn(parts, options);
+  const { key, token, lease } = turn;
+  const holding = {
+    key,
+    token,
+    // Reading the lease's signal checks the clock.
+    get signal(): AbortSignal {
+      return lease.signal;
+    },
+  };
+  const [outcome] = await Promise.allSettled([(async () => await work(holding))()]);
+  const loss = await findLoss(parts, turn);
+  await lease[Symbol.asyncDispose]();
+  if (loss !== null) {
+    const message = `${describeTurn(options)} was lost while the function ran, or may have been: ${loss.message}`;
+    const cause: unknown = outcome.status === "rejected" ? outcome.reason : loss;
+    throw new RequestError("leaseNotFound", "unknown", { message, cause });
+  }
+  if (outcome.status === "rejected") throw outcome.reason;
+  return outcome.value;
+}
+
+/** The signal reports a deleted key with a delay, so the key is read as well. */
+async function findLoss({ reads }: TurnParts, { key, token, lease }: Turn): Promise<Error | null> {
+  const { signal } = lease;
+  try {
+    const [found] = (await reads.list(key, { keysOnly: true, signal })).kvs;
+    return found?.createRevision === token && found.lease === lease.id ? null : keyLost(key);
+  } catch {
+    // Without a reply, the lease decides.
+    return lease.signal.aborted ? (signal.reason as Error) : null;
+  }
+}
