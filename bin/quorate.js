@@ -1,13 +1,13 @@
-#!/bin/sh
+#!/usr/bin/env sh
 ":" /*
 self=$0
 [ -L "$self" ] && self=$(readlink -f "$self")
 here=${self%/*}
 [ "$here" = "$self" ] && here=.
 node_flags=
-. "$here/own-node.sh"
+. "$here/choose-node.sh"
 */
-// The shell reads the lines above, and starts this file again with the Node.js that came with it.
+// The shell reads the lines above, and starts this file again with a Node.js that is new enough.
 import { start } from "./start.js";
 
 await start("quorate");

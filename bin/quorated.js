@@ -1,4 +1,4 @@
-#!/bin/sh
+#!/usr/bin/env sh
 ":" /*
 self=$0
 [ -L "$self" ] && self=$(readlink -f "$self")
@@ -6,9 +6,9 @@ here=${self%/*}
 [ "$here" = "$self" ] && here=.
 # Shorter pauses and less memory for a small heap: docs/reference/performance.md.
 node_flags="--v8-pool-size=1 --max-semi-space-size=8"
-. "$here/own-node.sh"
+. "$here/choose-node.sh"
 */
-// The shell reads the lines above, and starts this file again with the Node.js that came with it.
+// The shell reads the lines above, and starts this file again with a Node.js that is new enough.
 import { start } from "./start.js";
 
 await start("quorated");

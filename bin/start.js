@@ -1,6 +1,9 @@
 import { existsSync } from "node:fs";
 
+/** Also in choose-node.sh. */
 const NODE_MAJOR_MIN = 24;
+
+export const NODE_NEEDED = `quorate needs Node.js ${NODE_MAJOR_MIN} or newer, this is ${process.version}`;
 
 /**
  * Runs a program of this package in this process. This file must be readable for every Node.js that
@@ -8,15 +11,17 @@ const NODE_MAJOR_MIN = 24;
  */
 export async function start(program) {
   const file = new URL(`../dist/${program}.js`, import.meta.url);
-  const fault = findFault(file);
+  const fault = findFault(program, file);
   if (fault === null) await import(file.href);
-  else {
-    process.stderr.write(`error: ${fault.what}\n  why:  ${fault.why}\n  try:  ${fault.remedy}\n`);
-    process.exitCode = 1;
-  }
+  else report(fault);
 }
 
-function findFault(file) {
+export function report({ what, why, remedy }) {
+  process.stderr.write(`error: ${what}\n  why:  ${why}\n  try:  ${remedy}\n`);
+  process.exitCode = 1;
+}
+
+function findFault(program, file) {
   if (!existsSync(file)) {
     return {
       what: "this copy of quorate is not built",
@@ -25,9 +30,13 @@ function findFault(file) {
     };
   }
   if (Number.parseInt(process.versions.node, 10) >= NODE_MAJOR_MIN) return null;
+  if (process.env.QUORATE_NODEJS) {
+    const remedy = "set it to the path of a newer one, or unset it";
+    return { what: NODE_NEEDED, why: "QUORATE_NODEJS names this one", remedy };
+  }
   return {
-    what: `quorate needs Node.js ${NODE_MAJOR_MIN} or newer, this is ${process.version}`,
-    why: "it comes with one, which only `npx quorate` and `quorate` use",
-    remedy: "npx quorate …   (if that says the same: install it again with --include=optional)",
+    what: NODE_NEEDED,
+    why: "it finds a newer one only when it is started as a program, not as an argument of `node`",
+    remedy: `npx ${program} …`,
   };
 }

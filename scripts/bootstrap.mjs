@@ -3,7 +3,7 @@
 // changed, and hands over to the pinned Node in node_modules.
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { constants } from "node:os";
 import { dirname, delimiter, join } from "node:path";
@@ -164,6 +164,7 @@ async function install() {
       `${again}   (shows the full output)`,
     );
   }
+  await linkNode();
   await linkPrograms();
   await writeFile(STAMP, wanted);
   progress(`Installed in ${seconds(began)}.`);
@@ -171,21 +172,40 @@ async function install() {
 
 /** Makes `npx quorate` run the same program in a clone as in an installed package. */
 async function linkPrograms() {
-  for (const name of PROGRAMS) {
-    await rm(join(BIN, name), { force: true });
-    await symlink(`../../bin/${name}.js`, join(BIN, name));
+  for (const name of PROGRAMS) await link(`../../bin/${name}.js`, join(BIN, name));
+}
+
+/**
+ * The pinned Node is a dependency of the scripts, because one of the root would be installed into
+ * every user's project. These links put it where the steps and the programs in bin/ look for it.
+ */
+async function linkNode() {
+  const { optionalDependencies } = JSON.parse(readFileSync(join(ROOT, "scripts/package.json")));
+  const name = Object.keys(optionalDependencies).find((candidate) =>
+    existsSync(join(ROOT, "scripts/node_modules", candidate, "bin/node")),
+  );
+  if (name === undefined) {
+    const why = `none was installed for ${process.platform}-${process.arch}`;
+    throw new StepError("the pinned Node is missing", why, "use Linux or macOS, on x64 or arm64");
   }
+  await link(`../scripts/node_modules/${name}`, join(MODULES, name));
+  await link(`../${name}/bin/node`, NODE);
+}
+
+async function link(target, path) {
+  await rm(path, { force: true });
+  await symlink(target, path);
 }
 
 /** Whether something was compiled or installed since the programs were bundled. */
 function isBundleOld() {
   const changedAt = (path) => statSync(join(ROOT, path), { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  const bundledAt = changedAt("dist/quorate.js");
+  const bundledAt = Math.min(changedAt("dist/quorate.js"), changedAt("packages/client/dist"));
   const compiled = [...PROJECTS, "packages/node/dist/raft"].map((p) => `${p}/tsconfig.tsbuildinfo`);
   return [
     "node_modules/.quorate-installed",
     "scripts/bundle.ts",
-    "scripts/bundle/late-messages.ts",
+    ...readdirSync(join(ROOT, "scripts/bundle")).map((name) => `scripts/bundle/${name}`),
     ...compiled,
   ].some((path) => changedAt(path) > bundledAt);
 }

@@ -1,16 +1,8 @@
 /**
- * Builds the contents of the `quorate` package in `dist/`, next to `bin/`. All runtime dependencies
- * are bundled, so installing the package adds only the pinned Node.js.
+ * Builds the contents of the `quorate` package in `dist/`, next to `bin/`, and those of
+ * `@quorate/client` in `packages/client/dist/`. All runtime dependencies are bundled.
  */
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -18,12 +10,15 @@ import type { InputOptions, OutputChunk, Plugin } from "rolldown";
 import { rolldown } from "rolldown";
 import { PROGRAM_BANNER, starterFiles } from "./bundle/compiled-whole.ts";
 import { withLateMessages } from "./bundle/late-messages.ts";
+import type { Library } from "./bundle/libraries.ts";
+import { bundleLibrary, NEEDS_ITS_FILES, needsNewNode } from "./bundle/libraries.ts";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const OUTPUT = join(ROOT, "dist");
 
 /** Replaces the output once it is complete, because programs may start during a build. */
 const UNFINISHED = join(ROOT, ".quorate", "dist");
+const UNFINISHED_CLIENT = join(ROOT, ".quorate", "client-dist");
 
 const CLIENT = "@quorate/wire/client";
 
@@ -43,15 +38,8 @@ const DAEMON = {
 /** The simulator and the replay, which the command starts. A daemon never loads them. */
 const LAB = { lab: "packages/node/src/lab/main.ts" };
 
-/** Nodes in an application's own process. */
-const EMBEDDED = { node: "packages/node/src/embedding/index.ts" };
-
-/** Each is a single file that imports only Node's built-ins, so applications can rebundle it. */
-const ALONE = {
-  client: "packages/wire/src/client/index.ts",
-  replay: "packages/node/src/lab/replay/index.ts",
-  "history-check": "packages/cli/src/verify/history-check.ts",
-};
+/** The thread of `quorate verify`: a single file. */
+const HISTORY_CHECK = { "history-check": "packages/cli/src/verify/history-check.ts" };
 
 const sqliteBesideBundle: Plugin = {
   name: "sqlite-beside-bundle",
@@ -70,7 +58,27 @@ const lateMessages: Plugin = {
 /** Embedded nodes share the application's client library, so they accept the objects it creates. */
 const clientBesideBundle: Plugin = {
   name: "client-beside-bundle",
-  resolveId: (id) => (id === CLIENT ? { id: "./client.js", external: "relative" } : null),
+  resolveId: (id) => (id === CLIENT ? { id: "./client.cjs", external: "relative" } : null),
+};
+
+const CLIENT_LIBRARY: Library = {
+  name: "client",
+  source: "packages/wire/src/client/index.ts",
+};
+
+const NODE_LIBRARY: Library = {
+  name: "node",
+  source: "packages/node/src/embedding/index.ts",
+  guard:
+    needsNewNode("node", ". Or start nodes with `npx quorate up`, and use quorate/client.") +
+    NEEDS_ITS_FILES,
+  plugins: [sqliteBesideBundle, lateMessages, clientBesideBundle],
+};
+
+const REPLAY_LIBRARY: Library = {
+  name: "replay",
+  source: "packages/node/src/lab/replay/index.ts",
+  guard: needsNewNode("replay"),
 };
 
 /** The bundler's runtime imports it before any of our modules have loaded. */
@@ -137,8 +145,8 @@ async function bundlePrograms(
   return output.filter((file) => file.type === "chunk");
 }
 
-async function bundleAlone(name: string, path: string): Promise<readonly OutputChunk[]> {
-  await using build = await rolldown({ ...COMMON, input: { [name]: path } });
+async function bundleAlone(input: Record<string, string>): Promise<readonly OutputChunk[]> {
+  await using build = await rolldown({ ...COMMON, input });
   const { output } = await build.write({ dir: UNFINISHED, codeSplitting: false });
   return output.filter((file) => file.type === "chunk");
 }
@@ -175,46 +183,40 @@ function copySqlite(): void {
     recursive: true,
     filter: (path) => !SQLITE_UNUSED.test(relative(folder, path)),
   });
+  // Its own manifest has `exports`, which tools treat inconsistently inside another package.
+  writeFileSync(join(UNFINISHED, SQLITE, "package.json"), '{ "type": "commonjs" }\n');
 }
 
-/** Where each package's declarations go in the bundle. */
-const TYPES = { wire: "types", node: "types/node" } as const;
-
-/** Copies a declaration file, and those that it imports from the same package. */
-function copyTypes(from: keyof typeof TYPES, path: string, done: Set<string> = new Set()): void {
-  if (done.has(path)) return;
-  done.add(path);
-  const text = readFileSync(join(ROOT, "packages", from, "dist", path), "utf8");
-  const leadsTo = /((?:from|import\() ?"\.[^"]*)\.ts"/gu;
-  const target = join(UNFINISHED, TYPES[from], path);
-  const client = relative(dirname(target), join(UNFINISHED, TYPES.wire, "client/index.js"));
-  mkdirSync(dirname(target), { recursive: true });
-  writeFileSync(
-    target,
-    text.replaceAll(leadsTo, '$1.js"').replaceAll(`"${CLIENT}"`, `"${client}"`),
-  );
-  for (const [found] of text.matchAll(leadsTo)) {
-    const specifier = found.slice(found.indexOf('"') + 1, -1);
-    copyTypes(from, join(dirname(path), specifier.replace(/\.ts$/u, ".d.ts")), done);
-  }
+/** The package `@quorate/client` is what `quorate` has of the client library, and nothing else. */
+async function bundleClient(): Promise<OutputChunk> {
+  const chunk = await bundleLibrary(CLIENT_LIBRARY, COMMON, UNFINISHED);
+  writeLicenses([chunk]);
+  cpSync(UNFINISHED, UNFINISHED_CLIENT, { recursive: true });
+  return chunk;
 }
 
-rmSync(UNFINISHED, { recursive: true, force: true });
+function finish(unfinished: string, output: string): void {
+  rmSync(output, { recursive: true, force: true });
+  renameSync(unfinished, output);
+}
+
+for (const folder of [UNFINISHED, UNFINISHED_CLIENT]) {
+  rmSync(folder, { recursive: true, force: true });
+}
+const clientChunk = await bundleClient();
 const bundles = [
   bundlePrograms(COMMAND),
   bundlePrograms(DAEMON),
   bundlePrograms(LAB),
-  bundlePrograms(EMBEDDED, clientBesideBundle),
-  ...Object.entries(ALONE).map(([name, path]) => bundleAlone(name, path)),
+  bundleAlone(HISTORY_CHECK),
+  bundleLibrary(NODE_LIBRARY, COMMON, UNFINISHED),
+  bundleLibrary(REPLAY_LIBRARY, COMMON, UNFINISHED),
 ];
-const chunks = (await Promise.all(bundles)).flat();
+const chunks = [clientChunk, ...(await Promise.all(bundles)).flat()];
 for (const [name, text] of Object.entries(starterFiles("quorated.js", "daemon.js"))) {
   writeFileSync(join(UNFINISHED, name), text);
 }
 writeLicenses(chunks);
 copySqlite();
-copyTypes("wire", "client/index.d.ts");
-copyTypes("node", "embedding/index.d.ts");
-copyTypes("node", "lab/replay/index.d.ts");
-rmSync(OUTPUT, { recursive: true, force: true });
-renameSync(UNFINISHED, OUTPUT);
+finish(UNFINISHED_CLIENT, join(ROOT, "packages/client/dist"));
+finish(UNFINISHED, OUTPUT);

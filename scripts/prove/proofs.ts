@@ -11,7 +11,7 @@ export interface Proof {
   readonly name: string;
   readonly what: string;
   readonly whole: Run;
-  /** Some of it, drawn by `seed`. Absent: it needs a quiet machine, which CI does not have. */
+  /** Some of it, drawn by `seed`. Absent: it needs a quiet machine, or downloads. */
   readonly part?: (seed: string) => Run;
 }
 
@@ -91,6 +91,11 @@ export const PROOFS: readonly Proof[] = [
     name: "manual",
     what: "the manual's commands work twice in a row, with the lab's stories and quorate verify",
     whole: { minutes: 8, command: ["test.ts", "--long", "manual-commands"] },
+  },
+  {
+    name: "package",
+    what: "the installed packages work on Node.js 20, Bun and Deno, in Jest and Vitest, and bundled",
+    whole: { minutes: 3, command: ["compatibility.ts"] },
   },
   {
     name: "bugs",

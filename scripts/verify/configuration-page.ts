@@ -36,6 +36,12 @@ const VARIABLES: Readonly<Record<string, string>> = {
   XDG_STATE_HOME:
     "local clusters are stored in its subdirectory `quorate` (default `~/.local/state`)",
 };
+/** Those that the launchers in bin/ read. */
+const LAUNCHER_VARIABLES = {
+  QUORATE_NODEJS: "the [Node.js](../guides/installing.md#which-nodejs) that both programs run on",
+  QUORATE_NO_DOWNLOAD: "if `1`, neither program downloads a Node.js",
+  XDG_CACHE_HOME: "a downloaded Node.js is kept in its subdirectory `quorate` (default `~/.cache`)",
+};
 const PROGRAMS = /^packages\/(?:cli|node)\/src\/(?!sim\/)/u;
 const VARIABLE = /\benv(?:ironment)?\["(?<read>[A-Z_]+)"\](?! = )|"(?<own>QUORATE_[A-Z]+)"/gu;
 /** The dashboard sets it for the libraries that it loads. */
@@ -164,7 +170,9 @@ async function variableRows(): Promise<Row[]> {
   const described = Object.entries(VARIABLES);
   // Fails with the names that lack a description, or that nothing reads any more.
   assert.deepEqual([...names].sort(), described.map(([name]) => name).sort());
-  return described.map(([name, meaning]) => [code(name), meaning]);
+  return [...described, ...Object.entries(LAUNCHER_VARIABLES)]
+    .toSorted(([one], [other]) => (one < other ? -1 : 1))
+    .map(([name, meaning]) => [code(name), meaning]);
 }
 
 function code(text: string): string {

@@ -26,6 +26,7 @@ const FOREIGN = {
   node: ["--conditions", "--expose-gc", "--max-semi-space-size", "--test", "--v8-pool-size"],
   profiling: ["--perf-basic-prof", "--interpreted-frames-native-stack", "--no-children"],
   npm: ["--allow-git", "--ignore-scripts", "--include", "--omit"],
+  esbuild: ["--bundle", "--external", "--outfile", "--platform"],
   etcdctl: ["--dial-timeout"],
   system: ["F_FULLFSYNC", "NODE_OPTIONS", "O_DIRECT", "TCP_NODELAY"],
 };

@@ -7,7 +7,7 @@ const NODE_MAJOR_MIN = 24;
 if (Number(process.versions.node.split(".")[0]) < NODE_MAJOR_MIN) {
   process.stderr.write(
     `error: quorate needs Node.js ${NODE_MAJOR_MIN} or newer, but this is ${process.version}\n` +
-      "  try:  npx quorate …   (in the project's folder, this uses the bundled Node.js)\n",
+      "  try:  npx quorate …   (in the project's folder, this finds a newer Node.js)\n",
   );
   process.exitCode = 1;
 } else {

@@ -5,7 +5,13 @@ import test from "node:test";
 import { SOFTWARE_VERSION } from "@quorate/wire";
 
 test("software version: the code and all packages say the same", () => {
-  for (const folder of ["", "packages/wire/", "packages/node/", "packages/cli/"]) {
+  for (const folder of [
+    "",
+    "packages/wire/",
+    "packages/node/",
+    "packages/cli/",
+    "packages/client/",
+  ]) {
     const file = new URL(`../../../${folder}package.json`, import.meta.url);
     const { version } = JSON.parse(readFileSync(file, "utf8")) as { readonly version: string };
     const remedy = `packages/wire/src/protocol/software-version.ts has to say what ${folder}package.json says`;

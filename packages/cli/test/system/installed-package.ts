@@ -23,12 +23,9 @@ export interface Installed {
 export function installPackage(): Installed {
   const project = mkdtempSync(join(tmpdir(), "quorate-installed-"));
   after(() => rmSync(project, { recursive: true, force: true, maxRetries: 5 }));
-  const pack = ["pack", "--ignore-scripts", "--silent", "--pack-destination", project];
-  const tarball = execFileSync("npm", pack, { cwd: REPOSITORY, encoding: "utf8" }).trim();
-  const home = join(project, "node_modules", "quorate");
+  const home = unpackInto(project, ".", "quorate");
   const programs = join(project, "node_modules", ".bin");
-  for (const folder of [home, programs]) mkdirSync(folder, { recursive: true });
-  execFileSync("tar", ["-xzf", join(project, tarball), "-C", home, "--strip-components=1"]);
+  mkdirSync(programs);
   for (const name of readdirSync(join(REPOSITORY, "node_modules"))) {
     if (!name.startsWith("node-")) continue;
     symlinkSync(join(REPOSITORY, "node_modules", name), join(project, "node_modules", name));
@@ -38,4 +35,14 @@ export function installPackage(): Installed {
   writeFileSync(join(project, "package.json"), '{"private":true,"type":"module"}\n');
   const files = readdirSync(home, { recursive: true, encoding: "utf8" });
   return { project, home, quorate, files };
+}
+
+/** Packs a folder of the repository, and unpacks it as the project's package `name`; returns where. */
+export function unpackInto(project: string, source: string, name: string): string {
+  const pack = ["pack", source, "--ignore-scripts", "--silent", "--pack-destination", project];
+  const tarball = execFileSync("npm", pack, { cwd: REPOSITORY, encoding: "utf8" }).trim();
+  const home = join(project, "node_modules", name);
+  mkdirSync(home, { recursive: true });
+  execFileSync("tar", ["-xzf", join(project, tarball), "-C", home, "--strip-components=1"]);
+  return home;
 }

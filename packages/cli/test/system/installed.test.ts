@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { NODE_FLAGS } from "../../src/local-cluster/node-process.ts";
-import { installPackage } from "./installed-package.ts";
+import { installPackage, unpackInto } from "./installed-package.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
 const COMPILER = fileURLToPath(
@@ -17,6 +17,7 @@ const COMPILER = fileURLToPath(
 const NODE_TYPES = fileURLToPath(new URL("../../node_modules/@types", import.meta.url));
 
 const installed = installPackage();
+const clientHome = unpackInto(installed.project, "./packages/client", "@quorate/client");
 
 /** Reading a value may take so many files of the package; each more costs a millisecond. */
 const FILES_OF_GET_MAX = 12;
@@ -126,6 +127,7 @@ test("installed: the package holds what runs and its types, and no script that m
   const manifest = JSON.parse(readFileSync(join(home, "package.json"), "utf8")) as {
     readonly scripts: Readonly<Record<string, string>>;
     readonly dependencies?: object;
+    readonly optionalDependencies?: object;
   };
   const installing = ["preinstall", "install", "postinstall", "prepare"];
   assert.deepEqual(
@@ -133,6 +135,46 @@ test("installed: the package holds what runs and its types, and no script that m
     [],
   );
   assert.equal(manifest.dependencies, undefined);
+  // npm would link the `node` of a package of Node.js into the project.
+  assert.equal(manifest.optionalDependencies, undefined);
+});
+
+test("installed: the client's own package takes under 1 MB of disk, and has no native code", () => {
+  const files = readdirSync(clientHome, { recursive: true, encoding: "utf8" }).toSorted();
+  const built = ["LICENSES.txt", "client.cjs", "client.d.cts", "client.d.ts", "client.js"];
+  const inDist = built.map((name) => `dist/${name}`);
+  assert.deepEqual(files, ["LICENSE", "README.md", "dist", ...inDist, "package.json"]);
+  const sizes = files.map((file) => Math.ceil(statSync(join(clientHome, file)).size / 4096) * 4096);
+  assert.ok(sizes.reduce((sum, size) => sum + size) < 1_000_000, sizes.join(" + "));
+});
+
+test("installed: both formats share their classes, and both packages accept each other's objects", () => {
+  const program = `import assert from "node:assert/strict";
+import { createRequire } from "node:module";
+import * as alone from "@quorate/client";
+import * as library from "quorate/client";
+import { startCluster } from "quorate/node";
+assert.deepEqual({ ...createRequire(import.meta.url)("quorate/client") }, { ...library });
+assert.deepEqual(Object.keys(alone), Object.keys(library));
+await using cluster = await startCluster({ size: 1 });
+assert.ok(cluster.client instanceof library.QuorateClient);
+await cluster.client.txn({ success: [alone.op.put("key", "value")] }, { timeoutMs: 60_000 });
+const error = await cluster.client.get("").catch((thrown) => thrown);
+class Derived extends alone.RequestError {}
+const types = [alone.RequestError, library.RequestError, alone.AnswerError, Derived];
+console.log(...types.map((type) => error instanceof type), null instanceof alone.RequestError);`;
+  const said = execFileSync(process.execPath, [writeProgram("mixed.js", program)]);
+  assert.equal(String(said), "true true false false false\n");
+});
+
+test("installed: on an old Node.js the libraries that need a new one say so", () => {
+  const old = 'Object.defineProperty(process.versions, "node", { value: "22.13.0" });';
+  for (const name of ["quorate/node", "quorate/replay"]) {
+    const program = writeProgram("old.js", `${old} await import("${name}");`);
+    const { status, stderr } = spawnSync(process.execPath, [program], { encoding: "utf8" });
+    assert.equal(status, 1);
+    assert.ok(stderr.includes(`\nError: ${name} needs Node.js 24 or newer, this is v`), stderr);
+  }
 });
 
 test("installed: what applications import has types for both ways in which TypeScript finds packages", () => {
@@ -144,6 +186,18 @@ await cluster.nodes[0]?.client.get("key");
 await startCluster({ size: "1" });
 `;
   writeProgram("program.ts", `${embedded}${PROGRAM}${wrong}`);
+  const required = `import { QuorateClient } from "quorate/client";
+import { RequestError } from "@quorate/client";
+export const client: QuorateClient = new QuorateClient({ endpoints: [] });
+// @ts-expect-error An outcome is text.
+export const outcome: number = RequestError.prototype.outcome;`;
+  writeProgram("required.cts", required);
+  const mixed = `import type { QuorateClient } from "quorate/client";
+import { op } from "@quorate/client";
+import { client } from "./required.cjs";
+const same: QuorateClient = client;
+await same.txn({ success: [op.put("key", "value")] });`;
+  writeProgram("mixed.ts", mixed);
   for (const [kind, resolution, ...more] of [
     ["nodenext", "nodenext"],
     // The declarations themselves are judged once.
@@ -153,7 +207,7 @@ await startCluster({ size: "1" });
     const places = ["--typeRoots", NODE_TYPES, "--module", kind, "--moduleResolution", resolution];
     const { status, stdout } = spawnSync(
       process.execPath,
-      [COMPILER, ...flags, ...places, "program.ts"],
+      [COMPILER, ...flags, ...places, "program.ts", "mixed.ts"],
       { cwd: installed.project, encoding: "utf8" },
     );
     assert.equal(status, 0, `${resolution}: ${stdout}`);

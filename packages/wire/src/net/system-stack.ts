@@ -51,7 +51,11 @@ export const systemStack: NetworkStack = {
 
   ...clock,
 
-  busyMs: () => performance.now() - performance.nodeTiming.idleTime,
+  busyMs: () => {
+    // Deno does not measure it.
+    const idleMs = (performance as Partial<typeof performance>).nodeTiming?.idleTime;
+    return idleMs === undefined ? 0 : performance.now() - idleMs;
+  },
 
   soon: (fn: () => void): StackTimer => new Immediate(setImmediate(fn)),
 

@@ -1,0 +1,59 @@
+# Sourced by the programs beside it, with their folder in $here and what they ask of Node.js in
+# $node_flags: becomes a Node.js that is new enough, and lets it run the same file. `exec` keeps the
+# process: signals, exit codes, the terminal and every byte of the arguments stay as they are.
+# docs/guides/installing.md has the order, and pinned-node.txt a line for each platform.
+
+# A file can be executable and still not run: a build for glibc on Alpine, for example.
+# The minimum is also in start.js.
+is_usable() {
+  [ -x "$1" ] || return 1
+  case $("$1" --version 2>/dev/null </dev/null) in
+    v2[4-9].* | v[3-9][0-9].* | v[1-9][0-9][0-9].*) return 0 ;;
+  esac
+  return 1
+}
+
+if [ -n "${QUORATE_NODEJS:-}" ]; then
+  command -v "$QUORATE_NODEJS" >/dev/null && exec "$QUORATE_NODEJS" $node_flags "$0" "$@"
+  printf 'error: QUORATE_NODEJS names no program: %s\n' "$QUORATE_NODEJS" >&2
+  echo "  try:  set it to the path of Node.js 24 or newer, or unset it" >&2
+  exit 127
+fi
+
+pinned_packages=
+while read -r pinned_package pinned_version _; do
+  pinned_packages="$pinned_packages $pinned_package"
+  pinned_folder=quorate/node-$pinned_version
+done <"$here/pinned-node.txt"
+
+folder=$(CDPATH='' cd -P "$here" && pwd -P)
+while :; do
+  for pinned_package in $pinned_packages; do
+    node=$folder/node_modules/$pinned_package/bin/node
+    is_usable "$node" && exec "$node" $node_flags "$0" "$@"
+  done
+  [ -n "$folder" ] || break
+  folder=${folder%/*}
+done
+
+machine_node=$(command -v node)
+is_usable "$machine_node" && exec "$machine_node" $node_flags "$0" "$@"
+
+# A relative XDG_CACHE_HOME is invalid, and would put a copy in every working directory.
+case ${XDG_CACHE_HOME:-} in
+  /*) folder=$XDG_CACHE_HOME/$pinned_folder ;;
+  *) folder=${HOME:+$HOME/.cache/$pinned_folder} ;;
+esac
+for pinned_package in ${folder:+$pinned_packages}; do
+  node=$folder/$pinned_package/bin/node
+  is_usable "$node" && exec "$node" $node_flags "$0" "$@"
+done
+
+if [ -z "$machine_node" ]; then
+  echo "error: quorate finds no Node.js" >&2
+  echo "  try:  put Node.js 24 or newer on the PATH, or set QUORATE_NODEJS to its path" >&2
+  exit 127
+fi
+# Standard input belongs to the command.
+node=$("$machine_node" "$here/fetch-node.js" "$folder" </dev/null) || exit
+exec "$node" $node_flags "$0" "$@"

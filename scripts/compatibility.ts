@@ -1,0 +1,146 @@
+/**
+ * Tries the installed packages with other people's programs: runtimes, test runners, a bundler and
+ * the checkers of packages. It downloads them, so it is a proof (`npm run prove -- package`).
+ */
+import assert from "node:assert/strict";
+import { existsSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { startCluster } from "../packages/node/src/embedding/index.ts";
+import * as programs from "./compatibility/programs.ts";
+import type { Command } from "./compatibility/project.ts";
+import { installTools, node, Project, tool } from "./compatibility/project.ts";
+
+try {
+  installTools();
+} catch (error) {
+  process.stdout.write(`skipped: npm cannot install the outside programs\n${String(error)}\n`);
+  process.exit(0);
+}
+
+const project = new Project();
+const cluster = await startCluster({ size: 1 });
+after(async () => {
+  await cluster.stop();
+  rmSync(project.folder, { recursive: true, force: true });
+});
+
+/** By name, so that the client resolves it. */
+const endpoint = cluster.endpoints.join().replace("127.0.0.1", "localhost");
+
+const RUNTIMES: Readonly<Record<string, Command>> = {
+  "Node.js 20.0": [node("oldest")],
+  "Node.js 20": [node("old")],
+  "the pinned Node.js": [process.execPath],
+  Bun: [tool("bun")],
+  Deno: [tool("deno"), "run", "--allow-all"],
+};
+
+async function succeeds(command: Command, machineNode?: string): Promise<string> {
+  const { code, output } = await project.run(command, machineNode);
+  assert.equal(code, 0, output);
+  return output;
+}
+
+async function fails(command: Command, message: RegExp): Promise<void> {
+  const { code, output } = await project.run(command);
+  assert.equal(code, 1, output);
+  assert.match(output, message);
+}
+
+async function bundle(file: string, format: string, ...flags: readonly string[]): Promise<string> {
+  const output = `bundles/${file}.${format === "esm" ? "mjs" : "cjs"}`;
+  const how = ["--bundle", "--minify", "--platform=node", `--format=${format}`, ...flags];
+  await succeeds([tool("esbuild"), file, ...how, `--outfile=${output}`]);
+  return output;
+}
+
+const main = programs.main(endpoint);
+const asModule = project.write("module.mjs", programs.importing("@quorate/client") + main);
+const asScript = project.write("script.cjs", programs.requiring("quorate/client") + main);
+const embedding = project.write("embedding.mjs", programs.EMBEDDING);
+
+test("publint and attw find no fault in either package", async () => {
+  for (const tarball of project.tarballs) {
+    await succeeds([tool("publint"), "run", tarball, "--strict"]);
+    await succeeds([tool("attw"), tarball]);
+  }
+});
+
+test("on a machine with Node.js 20 the command downloads its own once, and leaves the project's", async () => {
+  assert.equal(existsSync(join(project.folder, "node_modules/.bin/node")), false);
+  const version: Command = ["node_modules/.bin/quorate", "version"];
+  assert.match(await succeeds(version, node("oldest")), /Downloading Node\.js/u);
+  const again = await succeeds(version, node("oldest"));
+  assert.doesNotMatch(again, /Downloading/u);
+  assert.ok(again.includes(`Node.js ${process.version}`), again);
+});
+
+test("the command and the daemon run on the machine's Node.js 24", async () => {
+  const quorate = (...words: readonly string[]): Promise<string> =>
+    succeeds(["node_modules/.bin/quorate", ...words], node("least"));
+  assert.match(await quorate("version"), /Node\.js v24\.0\.0/u);
+  try {
+    await quorate("up", "--base-port", "20900");
+    await quorate("put", "hello", "world");
+    await quorate("kill", "leader", "--wait");
+    assert.equal(await quorate("get", "hello"), "world\n");
+    await quorate("dash", "--once");
+  } finally {
+    await quorate("down", "--purge", "-y");
+  }
+});
+
+for (const [name, runtime] of Object.entries(RUNTIMES)) {
+  test(`the client works on ${name}, from import and require`, async () => {
+    for (const file of [asModule, asScript]) {
+      assert.equal(await succeeds([...runtime, file]), "ok\n");
+    }
+  });
+}
+
+test("the client works in a minified bundle of either format", async () => {
+  for (const format of ["esm", "cjs"]) {
+    assert.equal(await succeeds([node("old"), await bundle(asModule, format)]), "ok\n");
+  }
+});
+
+test("quorate/node works on Node.js 24, and says what it needs on an older one", async () => {
+  assert.equal(await succeeds([node("least"), embedding]), "ok\n");
+  for (const old of [node("oldest"), node("old")]) {
+    await fails([old, embedding], /Error: quorate\/node needs Node\.js 24 or newer, this is v20/u);
+  }
+});
+
+test("a bundled service embeds a node if quorate/node is external, and says so otherwise", async () => {
+  for (const format of ["esm", "cjs"]) {
+    await fails([process.execPath, await bundle(embedding, format)], /Mark it as external/u);
+    for (const external of ["quorate", "quorate/node"]) {
+      const service = await bundle(embedding, format, `--external:${external}`);
+      assert.equal(await succeeds([process.execPath, service]), "ok\n");
+    }
+  }
+});
+
+test("Jest runs the client on Node.js 20, also in jsdom", async () => {
+  const tests = programs.requiring("@quorate/client") + programs.clientTests(endpoint, "jest");
+  const file = project.write("client.test.js", tests);
+  await succeeds([tool("jest"), file], node("old"));
+  await succeeds([tool("jest"), file, "--env=jsdom"], node("old"));
+});
+
+test("Jest runs clusters, in two files of one process", async () => {
+  const tests = `const { startCluster, startNode } = require("quorate/node");
+${programs.requiring("quorate/client")}${programs.clusterTests("jest")}`;
+  const files = ["one.test.js", "two.test.js"].map((name) => project.write(name, tests));
+  assert.doesNotMatch(await succeeds([tool("jest"), "--runInBand", ...files]), /did not exit/u);
+});
+
+test("Vitest runs the client and clusters, in processes and in threads", async () => {
+  const tests = `import { startCluster, startNode } from "quorate/node";
+${programs.importing("quorate/client")}${programs.clientTests(endpoint, "vi")}${programs.clusterTests("vi")}`;
+  const file = project.write("all.spec.mjs", tests);
+  for (const pool of ["forks", "threads"]) {
+    await succeeds([tool("vitest"), "run", file, "--globals", `--pool=${pool}`]);
+  }
+});

@@ -1,0 +1,92 @@
+/** The texts of what a user writes. Each needs `library`, the client's exports, in its scope. */
+
+/** Defines `exercise(endpoints)`, which uses every kind of call and throws if one misbehaves. */
+const EXERCISE = `
+function same(actual, expected) {
+  if (actual !== expected) throw new Error(actual + " is not " + expected);
+}
+async function exercise(endpoints) {
+  const { QuorateClient, RequestError, compare, op } = library;
+  const key = "k" + Math.random();
+  const client = new QuorateClient({ endpoints, timeoutMs: 60000 });
+  try {
+    const { revision } = await client.put(key, "1");
+    same((await client.get(key)).found.text(), "1");
+    // Larger than one read from a socket.
+    const large = Uint8Array.from({ length: 500000 }, (_, at) => at % 251);
+    await client.put(key + "/large", large);
+    const { value } = (await client.get(key + "/large")).found;
+    same(value.length === large.length && value.every((byte, at) => byte === large[at]), true);
+    await client.txn({ compare: [compare(key, "value", "=", "1")], success: [op.put(key, "2")] });
+    for await (const { events } of client.watch(key, { startRevision: revision + 1 })) {
+      same(events[0].kv.text(), "2");
+      break;
+    }
+    await Promise.all(Array.from({ length: 200 }, (_, at) => client.put(key + "/n" + at, "x")));
+    same((await client.list({ prefix: key + "/n" })).kvs.length, 200);
+    await client.put(key + "/brief", "x", { lease: await client.grantLease(60000) });
+    await (await client.lock(key + "/lock")).release();
+    same((await client.get(key, { signal: AbortSignal.abort() }).catch((e) => e)).code, "canceled");
+  } finally {
+    await client.close();
+  }
+  same((await client.get(key).catch((error) => error)) instanceof RequestError, true);
+}
+`;
+
+export function importing(from: string): string {
+  return `import * as library from "${from}";${EXERCISE}`;
+}
+
+export function requiring(from: string): string {
+  return `const library = require("${from}");${EXERCISE}`;
+}
+
+/** The end of a program that prints "ok". */
+export function main(endpoint: string): string {
+  return `exercise(["${endpoint}"]).then(() => console.log("ok"));`;
+}
+
+/** A test for Jest or Vitest, whose object of mocks is called `mocks`. */
+export function clientTests(endpoint: string, mocks: string): string {
+  return `
+afterEach(() => void ${mocks}.useRealTimers());
+test("the client", () => exercise(["${endpoint}"]), 120000);
+test("the client with fake timers", () => {
+  ${mocks}.useFakeTimers();
+  return exercise(["${endpoint}"]);
+}, 120000);
+`;
+}
+
+/** The same for `startCluster` and `startNode`, which must be in scope too. */
+export function clusterTests(mocks: string): string {
+  return `
+afterEach(() => void ${mocks}.useRealTimers());
+test.each([false, true])("a cluster; fake timers: %s", async (isFaked) => {
+  if (isFaked) ${mocks}.useFakeTimers();
+  const application = () => ({ apply: (bytes) => bytes, save: () => new Uint8Array(1), load() {} });
+  const cluster = await startCluster({ application });
+  try {
+    expect(cluster.client).toBeInstanceOf(library.QuorateClient);
+    expect([...(await cluster.client.apply(Uint8Array.of(7)))]).toEqual([7]);
+    await exercise(cluster.endpoints);
+    const taken = startNode({ id: "a", members: { a: cluster.endpoints[0] }, dataDirectory: "data/" + Math.random() });
+    await expect(taken).rejects.toMatchObject({ name: "ListenError" });
+  } finally {
+    await cluster.stop();
+  }
+}, 120000);
+`;
+}
+
+/** A service that embeds a node, and prints "ok". */
+export const EMBEDDING: string = `import { startCluster } from "quorate/node";
+${importing("quorate/client")}
+startCluster({ size: 1 }).then(async (cluster) => {
+  await exercise(cluster.endpoints);
+  await cluster.client.txn({ success: [library.op.put("a", "1")] });
+  await cluster.stop();
+  console.log("ok");
+});
+`;
