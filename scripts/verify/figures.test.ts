@@ -3,7 +3,9 @@ import { test } from "node:test";
 import { mismatchedFigures } from "./figures.ts";
 
 const README = `With 1,000 clients: 30,400 writes per second, and 83,700 linearizable
-reads per second. Writes resume 30 ms after the leader is killed. A key takes 454 bytes of memory.`;
+reads per second. Writes resume 30 ms after the leader is killed. A key takes 454 bytes of memory.
+It is 3.10 times as fast with 200 watchers, 3.20 times with a contended lock, 5.30 times with
+transactions and 5.40 times with lists.`;
 
 const PERFORMANCE = `
 | workload               | p99 | per second |
@@ -19,6 +21,13 @@ const PERFORMANCE = `
 | measurement                    | result    |
 | ------------------------------ | --------- |
 | memory per key, with its value | 454 bytes |
+
+| workload                                  | Quorate | ratio |
+| ----------------------------------------- | ------- | ----- |
+| puts seen by 200 watchers                 | 1/s     | 3.10  |
+| one lock, 16 contenders                   | 2/s     | 3.20  |
+| compare-and-put transactions, 256 clients | 3/s     | 5.30  |
+| lists of 500 keys                         | 4/s     | 5.40  |
 `;
 
 test("figures: equal figures pass, wherever the README wraps its lines", () => {
@@ -37,5 +46,13 @@ test("figures: rewording either page does not disable the check", () => {
   ]);
   assert.deepEqual(mismatchedFigures(README, PERFORMANCE.replace("p50", "median")), [
     'docs/reference/performance.md: no figure for "the leader is killed" in "p50"',
+  ]);
+});
+
+test("figures: a row that is not measured needs no claim, and allows none", () => {
+  const unmeasured = PERFORMANCE.replace("4/s     | 5.40", "not measured | ");
+  assert.deepEqual(mismatchedFigures(README.replace("5.40 times", "faster"), unmeasured), []);
+  assert.deepEqual(mismatchedFigures(README, unmeasured), [
+    'docs/reference/performance.md: no figure for "lists of 500 keys" in "ratio"',
   ]);
 });

@@ -18,6 +18,14 @@ const FIGURES: readonly Figure[] = [
   { words: "linearizable reads per second", row: "get, 256 clients", column: "per second" },
   { words: "ms after the leader is killed", row: "the leader is killed", column: "p50" },
   { words: "bytes of memory", row: "memory per key, with its value", column: "result" },
+  { words: "times as fast with 200 watchers", row: "puts seen by 200 watchers", column: "ratio" },
+  { words: "times with a contended lock", row: "one lock, 16 contenders", column: "ratio" },
+  {
+    words: "times with transactions",
+    row: "compare-and-put transactions, 256 clients",
+    column: "ratio",
+  },
+  { words: "times with lists", row: "lists of 500 keys", column: "ratio" },
 ];
 
 const NUMBER = String.raw`\d[\d,]*(?:\.\d+)?`;
@@ -33,6 +41,7 @@ export function mismatchedFigures(readme: string, performance: string): string[]
   return FIGURES.flatMap(({ words, row, column }) => {
     const claimed = new RegExp(`(${NUMBER}) ${words}`, "u").exec(prose)?.[1];
     const measured = new RegExp(NUMBER, "u").exec(cellOf(performance, row, column) ?? "")?.[0];
+    if (claimed === undefined && cellOf(performance, row, "Quorate") === "not measured") return [];
     if (claimed === undefined) return [`${README}: no figure for "${words}"`];
     if (measured === undefined) return [`${PERFORMANCE}: no figure for "${row}" in "${column}"`];
     if (claimed === measured) return [];
