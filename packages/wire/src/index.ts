@@ -22,6 +22,7 @@ export type * from "./protocol/raft-messages.ts";
 export { FRAGMENTS_CAPABILITY } from "./protocol/fragment.ts";
 export type { ConnectionRole, Hello, HelloRefusalCode, HelloRefused } from "./protocol/hello.ts";
 export {
+  BATCHES_CAPABILITY,
   FORWARDING_CAPABILITY,
   HELLO_REFUSAL_CODES,
   HISTORY_CAPABILITY,
@@ -83,3 +84,4 @@ export { SOFTWARE_VERSION } from "./protocol/software-version.ts";
 export { copyShared, unclearedBytes } from "./protocol/bytes.ts";
 export { SequenceMap } from "./protocol/sequence-map.ts";
 export { encodeEventsOnce } from "./protocol/requests/watch.ts";
+export { type PackedRecords, unpackRecords } from "./protocol/codec/packed-records.ts";

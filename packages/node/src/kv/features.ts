@@ -2,9 +2,9 @@
  * The store's level determines which commands it accepts. A log entry raises it once every member
  * supports the new level. It never decreases.
  */
-export type StoreLevel = 1 | 2 | 3;
+export type StoreLevel = 1 | 2 | 3 | 4;
 
-const NEWEST_LEVEL: StoreLevel = 3;
+export const NEWEST_LEVEL: StoreLevel = 4;
 
 /** The level that introduces each feature. Level 1 has single-key operations and sessions. */
 const FEATURES = {
@@ -16,6 +16,8 @@ const FEATURES = {
   randomSessionIds: 3,
   /** Below this level, a transaction's limits are checked against an estimate. */
   exactTransactionLimits: 3,
+  /** Transactions in the entries of `batchedWrites`. */
+  batchedTransactions: 4,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

@@ -4,7 +4,6 @@ import type {
   KeyValue,
   LeaseId,
   LogEntry,
-  RangeSelection,
   SessionOperation,
   WatchEvent,
 } from "@quorate/wire";
@@ -20,6 +19,7 @@ import { HostedApplication, shortHash } from "./hosted-application.ts";
 import type {
   CommandEnvelope,
   KeyChange,
+  ListedChange,
   SessionCommand,
   StateCheck,
   StoreChange,
@@ -30,7 +30,7 @@ import { KvSnapshot } from "./snapshot/kv-snapshot.ts";
 import type { StoreLevel } from "./features.ts";
 import { KvState } from "./kv-state.ts";
 import type { Lease } from "./lease-table.ts";
-import type { SelectedPart } from "./mvcc/range-reader.ts";
+import type { PartSelection, SelectedPart } from "./mvcc/range-reader.ts";
 import { selectPart } from "./mvcc/range-reader.ts";
 import { refuseRevision } from "./mvcc/revision-check.ts";
 import type { Moment } from "./session-table.ts";
@@ -170,12 +170,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /** Reads the first part of a range: as much as one event loop iteration allows. */
-  readRange(selection: RangeSelection): SelectedPart | StoreRefusal {
+  readRange(selection: PartSelection): SelectedPart | StoreRefusal {
     const { revision } = selection;
     const refusal = refuseRevision(this.#state, revision);
     if (refusal !== null) return refusal;
-    const moment = { revision: revision === 0 ? this.revision : revision, sub: Infinity };
-    return selectPart(this.#state.versions, selection, moment);
+    return selectPart(this.#state.versions, selection, revision === 0 ? this.revision : revision);
   }
 
   /**
@@ -408,7 +407,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return { kind: "sessionOpened", revision, sessionId, ttlMs };
   }
 
-  #changeAll(changes: readonly (KeyChange & CommandEnvelope)[], entry: LogEntry): KvResult {
+  #changeAll(changes: readonly ListedChange[], entry: LogEntry): KvResult {
     const state = this.#state;
     const results: KvResult[] = [];
     for (const change of changes) results.push(this.#change(change, entry));

@@ -1,6 +1,6 @@
 import type { LogEntry, Term } from "@quorate/wire";
 import type { Proposer } from "../service/proposer.ts";
-import { hasFeature } from "../kv/features.ts";
+import { hasFeature, NEWEST_LEVEL } from "../kv/features.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import type { HousekeepingCommand } from "../kv/commands/kv-command.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
@@ -88,8 +88,10 @@ export class Housekeeper implements DriverObserver<KvResult> {
       this.#timer = null;
       return;
     }
-    if (!hasFeature(this.#options.store, "epochs")) this.#upgrade(after);
-    else if (this.#epochTerm !== after.currentTerm) this.#beginEpoch(after.currentTerm);
+    const { store } = this.#options;
+    const needsEpoch = hasFeature(store, "epochs") && this.#epochTerm !== after.currentTerm;
+    if (needsEpoch) this.#beginEpoch(after.currentTerm);
+    else if (store.level < NEWEST_LEVEL) this.#upgrade(after);
     this.#timer ??= this.#options.clock.after(CHECK_INTERVAL_MS, () => this.#check());
   }
 

@@ -1,5 +1,6 @@
 import type { Founder, Hello, NodeId, OriginId } from "@quorate/wire";
 import {
+  BATCHES_CAPABILITY,
   FORWARDING_CAPABILITY,
   FRAGMENTS_CAPABILITY,
   HISTORY_CAPABILITY,
@@ -20,6 +21,7 @@ const CAPABILITIES: readonly string[] = [
   HISTORY_CAPABILITY,
   FRAGMENTS_CAPABILITY,
   FORWARDING_CAPABILITY,
+  BATCHES_CAPABILITY,
 ];
 
 /** The sender of a hello, and its current state. */

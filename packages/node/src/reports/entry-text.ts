@@ -2,7 +2,7 @@ import type { DescribedEntry, LogEntry, Operation } from "@quorate/wire";
 import { decodeConfiguration } from "@quorate/wire";
 import { textOfBytes, visibleText } from "@quorate/wire/text";
 import { decodeCommand } from "../kv/commands/command-codec.ts";
-import type { DecodedCommand, KeyChange } from "../kv/commands/kv-command.ts";
+import type { DecodedCommand, ListedChange } from "../kv/commands/kv-command.ts";
 import { memberText } from "./member-events.ts";
 
 const SHOWN_MAX_BYTES = 40;
@@ -33,11 +33,10 @@ function commandText(command: DecodedCommand): string {
   switch (command.kind) {
     case "put":
     case "delete":
+    case "txn":
       return stepText(command);
     case "changes":
       return stepsText(command.changes);
-    case "txn":
-      return `txn: ${stepsText(command.transaction.success)}`;
     case "openSession":
       return "open a client session";
     case "keepSession":
@@ -65,12 +64,13 @@ function commandText(command: DecodedCommand): string {
   }
 }
 
-function stepsText(steps: readonly (KeyChange | Operation)[]): string {
+function stepsText(steps: readonly (ListedChange | Operation)[]): string {
   const listed = steps.slice(0, LISTED_MAX).map(stepText).join(", ");
   return steps.length === 1 ? listed : `${steps.length} operations: ${listed}`;
 }
 
-function stepText(step: KeyChange | Operation): string {
+function stepText(step: ListedChange | Operation): string {
+  if ("transaction" in step) return `txn: ${stepsText(step.transaction.success)}`;
   if (step.kind === "txn") return "txn";
   if (step.kind === "put") return `put ${shown(step.key)}=${shown(step.value)}`;
   return `${step.kind === "range" ? "get" : "del"} ${shown(step.key)}`;

@@ -43,9 +43,12 @@ function mayWrite(entry: LogEntry, key: Uint8Array | null): boolean {
   if (entry.kind !== "command") return false;
   const command = decodeCommand(entry.data);
   if (command.kind === "invalid") return true;
-  if (command.kind === "txn") return mayPut(command.transaction, key);
   const changes = command.kind === "changes" ? command.changes : [command];
-  return changes.some((change) => change.kind === "put" && isSame(change.key, key));
+  return changes.some((change) =>
+    change.kind === "txn"
+      ? mayPut(change.transaction, key)
+      : change.kind === "put" && isSame(change.key, key),
+  );
 }
 
 function mayPut({ success, failure }: Transaction, key: Uint8Array | null): boolean {

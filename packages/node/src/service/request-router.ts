@@ -107,7 +107,7 @@ export class RequestRouter {
     ChangeMembers: (request, done) => this.#changeMembers(request, done),
     SetFaults: (request, done) => this.#setFaults(request, done),
     Range: (request, done, context) => this.#read(request, done, backpressureFor(request, context)),
-    Txn: (request, done) => this.#write(request, done),
+    Txn: (request, done, { sharesEntries }) => this.#write(request, done, sharesEntries),
     Apply: (request, done) => this.#write(request, done),
     Compact: (request, done) => this.#write(request, done),
     LeaseGrant: (request, done) => this.#write(request, done),

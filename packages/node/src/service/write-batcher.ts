@@ -1,8 +1,10 @@
+import type { Operation, Transaction } from "@quorate/wire";
 import type { Proposer } from "./proposer.ts";
 import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
-import type { CommandEnvelope, KeyChange } from "../kv/commands/kv-command.ts";
+import type { ListedChange } from "../kv/commands/kv-command.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
+import { isOneKey } from "../kv/mvcc/key-range.ts";
 import { assert } from "../raft/index.ts";
 import type { Refusal } from "./refusal.ts";
 
@@ -23,14 +25,48 @@ const BATCH_MAX_BYTES: number = 64 * 1024;
 const CHANGE_OVERHEAD_BYTES = 64;
 
 /**
- * Batches the puts and deletes that arrive in one event loop iteration into one log entry. Every
- * member then pays for the checksum and the database row only once.
+ * What each compare and operation of a transaction counts for, besides its key and value. It is far
+ * more than they add to the entry, because each may read a stored value, and a member applies an
+ * entry without a pause. A batch thus has no more steps than one large transaction.
+ */
+const STEP_OVERHEAD_BYTES = 256;
+
+/** Whether a transaction may be added to a batch: it is small, and scans no range. */
+export function fitsBatch(transaction: Transaction): boolean {
+  return CHANGE_OVERHEAD_BYTES + weightOf(transaction) < BATCH_MAX_BYTES;
+}
+
+function weightOf({ compare, success, failure }: Transaction): number {
+  let sum = 0;
+  for (const one of compare) {
+    if (!isOneKey(one)) return Infinity;
+    sum += STEP_OVERHEAD_BYTES + one.key.length + (one.target === "value" ? one.operand.length : 0);
+  }
+  for (const operation of success) sum += STEP_OVERHEAD_BYTES + weightOfOperation(operation);
+  for (const operation of failure) sum += STEP_OVERHEAD_BYTES + weightOfOperation(operation);
+  return sum;
+}
+
+function weightOfOperation(operation: Operation): number {
+  if (operation.kind === "txn") return weightOf(operation);
+  if (operation.kind === "put") return operation.key.length + operation.value.length;
+  return isOneKey(operation) ? operation.key.length : Infinity;
+}
+
+function weightOfChange(change: ListedChange): number {
+  if (change.kind === "txn") return weightOf(change.transaction);
+  return change.key.length + (change.kind === "put" ? change.value.length : 0);
+}
+
+/**
+ * Batches the puts, deletes and transactions that arrive in one event loop iteration into one log
+ * entry. Every member then pays for the checksum and the database row only once.
  */
 export class WriteBatcher<Waiter> {
   readonly #driver: Pick<RaftDriver<KvResult>, "beforeNextBatch">;
   readonly #proposer: Proposer;
   readonly #handlers: BatchHandlers<Waiter>;
-  #changes: (KeyChange & CommandEnvelope)[] = [];
+  #changes: ListedChange[] = [];
   #waiters: Waiter[] = [];
   #sizeBytes = 0;
   readonly #propose = (): void => this.propose();
@@ -49,10 +85,12 @@ export class WriteBatcher<Waiter> {
     return this.#changes.length === 0;
   }
 
-  /** The bytes of `change` are read up to a tick later, so the caller must not modify them. */
-  add(change: KeyChange & CommandEnvelope, waiter: Waiter): void {
-    const valueBytes = change.kind === "put" ? change.value.length : 0;
-    const sizeBytes = change.key.length + valueBytes + CHANGE_OVERHEAD_BYTES;
+  /**
+   * The bytes of `change` are read up to a tick later, so the caller must not modify them. A
+   * transaction must pass {@link fitsBatch}.
+   */
+  add(change: ListedChange, waiter: Waiter): void {
+    const sizeBytes = CHANGE_OVERHEAD_BYTES + weightOfChange(change);
     if (this.#sizeBytes + sizeBytes > BATCH_MAX_BYTES) this.propose();
     this.#changes.push(change);
     this.#waiters.push(waiter);

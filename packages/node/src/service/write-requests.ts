@@ -19,7 +19,7 @@ import type {
 import { CLIENT_REQUESTS, VALUE_MAX_BYTES } from "@quorate/wire";
 import type { Proposer } from "./proposer.ts";
 import { hasFeature } from "../kv/features.ts";
-import type { CommandEnvelope, KeyChange, KvCommand } from "../kv/commands/kv-command.ts";
+import type { KvCommand, ListedChange } from "../kv/commands/kv-command.ts";
 import {
   isKeySize,
   isSessionOperation,
@@ -35,18 +35,14 @@ import type { Random } from "../ports/random.ts";
 import { refuseTransaction } from "../kv/transaction-check.ts";
 import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
-import { WriteBatcher } from "./write-batcher.ts";
+import { fitsBatch, WriteBatcher } from "./write-batcher.ts";
 import type { Refusal } from "./refusal.ts";
 import { keySizeRefusal } from "./refusal.ts";
 
+type BatchableRequest = PutRequest | DeleteRequest | TxnRequest;
+
 /** Requests that change the store. Within a session, each is applied at most once. */
-type ChangeRequest =
-  | PutRequest
-  | DeleteRequest
-  | TxnRequest
-  | CompactRequest
-  | LeaseGrantRequest
-  | LeaseRevokeRequest;
+type ChangeRequest = BatchableRequest | CompactRequest | LeaseGrantRequest | LeaseRevokeRequest;
 
 export type WriteRequest =
   | ChangeRequest
@@ -110,7 +106,7 @@ export class WriteRequests {
     else this.#proposeAlone(request, reply);
   }
 
-  #addToBatch(request: PutRequest | DeleteRequest, reply: Reply): void {
+  #addToBatch(request: BatchableRequest, reply: Reply): void {
     const { requestId } = request;
     const proposedMs = this.#batcher.isEmpty ? this.#options.clock.nowMs() : null;
     this.#batcher.add(changeOf(request), { reply, requestId, leaseId: "", proposedMs });
@@ -142,11 +138,15 @@ export class WriteRequests {
     reply("type" in built ? built : refuse(requestId, built));
   }
 
-  /** A member on version 0.1 cannot apply an entry with several changes. */
-  #canBatch(request: WriteRequest): request is PutRequest | DeleteRequest {
-    const isKeyChange = request.type === "Put" || request.type === "Delete";
+  /** A member without the feature would skip the whole entry. */
+  #canBatch(request: WriteRequest): request is BatchableRequest {
     const { store, driver } = this.#options;
-    return isKeyChange && hasFeature(store, "batchedWrites") && driver.live.role === "leader";
+    if (driver.live.role !== "leader") return false;
+    if (request.type === "Txn") {
+      return hasFeature(store, "batchedTransactions") && fitsBatch(request.transaction);
+    }
+    const isKeyChange = request.type === "Put" || request.type === "Delete";
+    return isKeyChange && hasFeature(store, "batchedWrites");
   }
 
   /** Rejects commands that a member may not support: version 0.1 would silently skip them. */
@@ -180,9 +180,8 @@ export class WriteRequests {
     switch (request.type) {
       case "Put":
       case "Delete":
-        return changeOf(request);
       case "Txn":
-        return { kind: "txn", transaction: request.transaction };
+        return changeOf(request);
       case "Apply":
         return { kind: "application", command: request.command };
       case "Compact":
@@ -231,7 +230,11 @@ function validate(request: WriteRequest): Refusal | null {
 }
 
 /** The cluster time is 0 here, because the entry carries the timestamp. */
-function changeOf(request: PutRequest | DeleteRequest): KeyChange & CommandEnvelope {
+function changeOf(request: BatchableRequest): ListedChange {
+  if (request.type === "Txn") {
+    const { transaction, session } = request;
+    return { kind: "txn", transaction, session, clusterTimeMs: 0 };
+  }
   const { key, ifRevision, session } = request;
   return request.type === "Put"
     ? { kind: "put", key, value: request.value, ifRevision, session, clusterTimeMs: 0 }

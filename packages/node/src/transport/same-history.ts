@@ -8,7 +8,7 @@ import type {
   Origin,
   OriginId,
 } from "@quorate/wire";
-import { HISTORY_CAPABILITY, ORIGIN_CAPABILITY } from "@quorate/wire";
+import { BATCHES_CAPABILITY, HISTORY_CAPABILITY, ORIGIN_CAPABILITY } from "@quorate/wire";
 
 /** What a node knows about its own log, to decide whether a peer's log has the same history. */
 export interface OwnHistory {
@@ -59,9 +59,10 @@ function refuseVersion(
   { nodeId, level = 1 }: Pick<OwnHistory, "nodeId" | "level">,
   hello: Hello,
 ): HelloRefused | null {
-  if (!hasFeature({ level }, "epochs") || hello.capabilities.includes(HISTORY_CAPABILITY)) {
-    return null;
-  }
+  const needed = hasFeature({ level }, "batchedTransactions")
+    ? BATCHES_CAPABILITY
+    : HISTORY_CAPABILITY;
+  if (!hasFeature({ level }, "epochs") || hello.capabilities.includes(needed)) return null;
   return {
     type: "HelloRefused",
     code: "protocolVersion",

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import type { ClientReply, NodeEvent } from "@quorate/wire";
 import {
+  BATCHES_CAPABILITY,
   HISTORY_CAPABILITY,
   KEY_MAX_BYTES,
   ORIGIN_CAPABILITY,
@@ -299,7 +300,10 @@ test("server: hellos for another cluster or node, or from a stranger, get a type
   const [server] = servers;
   assert.ok(server !== undefined);
   const { nodeId } = server.status();
-  const origin = { capabilities: [ORIGIN_CAPABILITY, HISTORY_CAPABILITY], isEmpty: true };
+  const origin = {
+    capabilities: [ORIGIN_CAPABILITY, HISTORY_CAPABILITY, BATCHES_CAPABILITY],
+    isEmpty: true,
+  };
   const peer = {
     role: "peer",
     clusterId: "test",

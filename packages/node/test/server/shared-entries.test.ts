@@ -38,25 +38,50 @@ test("writes share an entry of the log only where their client expects it", asyn
   for (const client of [sharing, released]) client.connection.close();
 });
 
-test("a transaction does not overtake the batched puts that its connection sent before it", async (t) => {
+const RANGE = {
+  kind: "deleteRange",
+  key: bytes("x"),
+  rangeEnd: bytes("z"),
+  prevKv: false,
+} as const;
+
+for (const [name, failure] of [
+  ["on one key", []],
+  ["on a range", [RANGE]],
+] as const) {
+  test(`a transaction ${name} does not overtake the batched puts that its connection sent before it`, async (t) => {
+    const [server] = await startServers(t, 1);
+    assert.ok(server !== undefined);
+    const hello = clientHello({ capabilities: [SHARED_ENTRIES_CAPABILITY] });
+    const client = await RawClient.connect(server.listenAddress, hello);
+    t.after(() => client.close());
+    await untilEntriesAreShared(client);
+    const key = bytes("k");
+    const requests = [
+      numbered({ type: "Put", key, value: bytes("first") }, 1_000_001),
+      numbered(
+        { type: "Txn", session: null, transaction: { ...doing(put(key, bytes("last"))), failure } },
+        1_000_002,
+      ),
+    ];
+    client.replies.length = 0;
+    // One write, so the node reads both while the put still waits for its batch.
+    client.connection.sendFrame(Buffer.concat(requests.map((request) => encodeFrame(request))));
+    await client.until(() => client.replies[1]);
+    const reply = await client.ask({ type: "Get", key, consistency: "linearizable" });
+    assert.deepEqual(reply.type === "GetReply" && reply.found?.value, bytes("last"));
+  });
+}
+
+test("transactions share an entry in a new cluster", async (t) => {
   const [server] = await startServers(t, 1);
   assert.ok(server !== undefined);
   const hello = clientHello({ capabilities: [SHARED_ENTRIES_CAPABILITY] });
   const client = await RawClient.connect(server.listenAddress, hello);
   t.after(() => client.close());
-  await untilEntriesAreShared(client);
-  const key = bytes("k");
-  const requests = [
-    numbered({ type: "Put", key, value: bytes("first") }, 1_000_001),
-    numbered(
-      { type: "Txn", session: null, transaction: doing(put(key, bytes("last"))) },
-      1_000_002,
-    ),
-  ];
-  client.replies.length = 0;
-  // One write, so the node reads both while the put still waits for its batch.
-  client.connection.sendFrame(Buffer.concat(requests.map((request) => encodeFrame(request))));
-  await client.until(() => client.replies[1]);
-  const reply = await client.ask({ type: "Get", key, consistency: "linearizable" });
-  assert.deepEqual(reply.type === "GetReply" && reply.found?.value, bytes("last"));
+  const request = { type: "Txn", session: null, transaction: doing(put(bytes("k"))) } as const;
+  await until("transactions to share an entry", async () => {
+    const [one, other] = await Promise.all([client.ask(request), client.ask(request)]);
+    return one.type === "TxnReply" && other.type === "TxnReply" && one.index === other.index;
+  });
 });

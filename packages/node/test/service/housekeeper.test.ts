@@ -10,6 +10,7 @@ import { SnapshotTaker } from "../../src/driver/snapshot-taker.ts";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import type { KvCommand, StateCheck } from "../../src/kv/commands/kv-command.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
+import type { StoreLevel } from "../../src/kv/features.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import type { StoreLimits } from "../../src/kv/store-limits.ts";
 import { StoreWatch } from "../../src/reports/store-watch.ts";
@@ -34,6 +35,7 @@ class Leader {
   readonly store = new KvStateMachine();
   readonly results: KvResult[] = [];
   hasRoom = true;
+  supportedLevel: StoreLevel = 2;
   onApplied: (entry: LogEntry) => void = () => undefined;
   readonly #clusterClock = new ClusterClock(
     () => this.clock.nowMs(),
@@ -61,7 +63,7 @@ class Leader {
       limits: LIMITS,
       acceptsWrites: () => this.hasRoom,
       random: { below: () => 7 },
-      supportedLevel: () => 2,
+      supportedLevel: () => this.supportedLevel,
     });
     this.#housekeeper.onStep(view, view);
   }
@@ -109,6 +111,16 @@ class Leader {
 test("Housekeeper: takes the store to what all members know once there is an origin, not before", () => {
   assert.equal(new Leader().store.level, 2);
   assert.equal(new Leader(viewOf({ role: "leader", origin: null })).store.level, 1);
+});
+
+test("Housekeeper: raises a store with epochs to the next level, which its snapshots keep", () => {
+  const leader = new Leader();
+  for (const level of [3, 4] as const) {
+    leader.supportedLevel = level;
+    for (let step = 0; step < 3; step++) leader.step("leader");
+    leader.reload();
+    assert.deepEqual([leader.store.level, leader.store.epochs.length], [level, 1]);
+  }
 });
 
 test("Housekeeper: forgets what is older than both limits, and nothing younger", () => {

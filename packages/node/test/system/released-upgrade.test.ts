@@ -64,7 +64,7 @@ test(
     await back.end("SIGTERM");
     back.launch({ program: FIRST, mayEnd: true });
     await back.awaitEnd();
-    assert.match(back.lastWords, /has format 4.*reads up to 2/u);
+    assert.match(back.lastWords, /has format 5.*reads up to 2/u);
     back.launch({ program: QUORATED });
     await writer.stop();
     await requireOneHash(cluster);
@@ -76,7 +76,7 @@ test(
 
 testWith(
   "179b542",
-  "a rolling upgrade keeps serving, reaches store level 3, and then refuses that release",
+  "a rolling upgrade keeps serving, reaches the newest store level, and then refuses that release",
   async (t, programs) => {
     const { quorated: old } = programs;
     const cluster = await Daemons.start(t, { size: 3, program: old, flags: FLAGS });
@@ -111,7 +111,7 @@ testWith(
     await back.end("SIGTERM");
     back.launch({ program: old, mayEnd: true });
     await back.awaitEnd();
-    assert.match(back.lastWords, /has format 4.*reads up to 3/u);
+    assert.match(back.lastWords, /has format 5.*reads up to 3/u);
     back.launch({ program: QUORATED });
     await writer.stop();
     await requireOneHash(cluster);

@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Hello } from "@quorate/wire";
-import { configurationOf, ORIGIN_CAPABILITY } from "@quorate/wire";
+import {
+  BATCHES_CAPABILITY,
+  configurationOf,
+  HISTORY_CAPABILITY,
+  ORIGIN_CAPABILITY,
+} from "@quorate/wire";
 import type { OwnHistory } from "../../src/transport/same-history.ts";
 import { refuseHistory, refuseNewcomer } from "../../src/transport/same-history.ts";
 import { clientHello } from "../server/raw-client.ts";
@@ -110,4 +115,15 @@ test("history: a newcomer has no data, or those of this history", () => {
     refuseNewcomer(NAMED, old) ?? "",
     /upgrade it to the version of the members, then add it/u,
   );
+});
+
+test("history: a member that lacks the store's level is refused", () => {
+  const codesAt = (level: number): (string | null)[] =>
+    [[], [HISTORY_CAPABILITY], [HISTORY_CAPABILITY, BATCHES_CAPABILITY]].map((more) => {
+      const hello = peer("n2", { origin: "ours", capabilities: [ORIGIN_CAPABILITY, ...more] });
+      return codeOf({ ...NAMED, level }, hello);
+    });
+  assert.deepEqual(codesAt(2), [null, null, null]);
+  assert.deepEqual(codesAt(3), ["protocolVersion", null, null]);
+  assert.deepEqual(codesAt(4), ["protocolVersion", "protocolVersion", null]);
 });

@@ -35,6 +35,9 @@ export const SHARED_EVENTS_CAPABILITY = "shared-events";
  */
 export const HISTORY_CAPABILITY = "history";
 
+/** Capability of a node that supports store level 4: transactions that share a log entry. */
+export const BATCHES_CAPABILITY = "batches";
+
 /** Capability of a node that forwards requests: it supports EnableForwarding, and `member` in Status. */
 export const FORWARDING_CAPABILITY = "forwarding";
 

@@ -48,6 +48,8 @@ const LENGTHS: Readonly<Record<string, number>> = {
   Leases: 3,
   LeasesReply: 5,
   WatchEvents: 6,
+  Range: 8,
+  RangeReply: 9,
 };
 
 /** What stands for the fields at the end that a message may be without. */
@@ -56,6 +58,8 @@ function defaultsOf(type: string): readonly unknown[] {
   // These are not there at all where they have their defaults.
   if (type === "Pong") return [0];
   if (type === "WatchEvents") return [[]];
+  if (type === "Range") return [false, false];
+  if (type === "RangeReply") return [null, null];
   if (type === "Status") return [0, null];
   if (type === "LeaseTimeToLive" || type === "LeasesReply") return [null];
   if (type === "LeaseTimeToLiveReply" || type === "Leases") return [false];
@@ -299,4 +303,20 @@ test("texts for people: the sender cuts what the receiver would refuse", () => {
   assert.equal(refused.message, "é".repeat(512));
   assert.equal(refused.remedy, "é".repeat(512));
   assertBadField([0x02, "wrongNode", long, ""], "HelloRefused.message");
+});
+
+test("packed records: refused unless they are whole, and their lengths fit their bytes", () => {
+  const head = [0x60, 1, 12, [], 1, null, 0];
+  const reply = (bytes: number, last: unknown): unknown[] => [...head, Buffer.alloc(bytes), last];
+  const record = [1, 2, 3, 12, 4, "a0"];
+  assert.equal(decodeBody(packr.pack(reply(6, [...record, ...record]))).type, "RangeReply");
+  const bad = [
+    reply(2, record),
+    reply(4, record),
+    reply(3, null),
+    reply(3, record.slice(0, -1)),
+    reply(3, [4, -1, ...record.slice(2)]),
+    ...record.map((_, at) => reply(3, record.with(at, "no"))),
+  ];
+  for (const fields of bad) assertBadField(fields, "RangeReply.packed");
 });

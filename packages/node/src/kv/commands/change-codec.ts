@@ -11,8 +11,15 @@ import {
   writeSession,
 } from "./command-parts.ts";
 import { integerIn, setSafeInteger, wordIn } from "./integers.ts";
-import type { ChangeList, CommandEnvelope, DecodedCommand, KeyChange } from "./kv-command.ts";
+import type {
+  ChangeList,
+  CommandEnvelope,
+  DecodedCommand,
+  KeyChange,
+  ListedChange,
+} from "./kv-command.ts";
 import { isKeySize, isValueSize } from "./kv-command.ts";
+import { decodeVersion3, encodeVersion3 } from "./store-command-codec.ts";
 
 const CONDITION_BYTES = 8;
 const LENGTH_BYTES = 4;
@@ -47,15 +54,19 @@ export function encodeChanges({
   changes,
   clusterTimeMs,
 }: ChangeList & CommandEnvelope): Uint8Array {
+  const parts = changes.map((one) => (one.kind === "txn" ? encodeVersion3(one, one) : one));
   let sizeBytes = HEADER_BYTES;
-  for (const change of changes) sizeBytes += LENGTH_BYTES + sizeOf(change);
+  for (const part of parts) {
+    sizeBytes += LENGTH_BYTES + ("kind" in part ? sizeOf(part) : part.length);
+  }
   const data = unclearedBytes(sizeBytes);
   const view = new DataView(data.buffer, data.byteOffset, sizeBytes);
   writeHeader(view, 0, { version: 4, kind: 1, flags: 0, clusterTimeMs });
   let at = HEADER_BYTES;
-  for (const change of changes) {
-    const end = write(data, view, at + LENGTH_BYTES, change);
-    view.setUint32(at, end - at - LENGTH_BYTES);
+  for (const part of parts) {
+    const from = at + LENGTH_BYTES;
+    const end = "kind" in part ? write(data, view, from, part) : copy(data, from, part);
+    view.setUint32(at, end - from);
     at = end;
   }
   return data;
@@ -83,6 +94,12 @@ function write(data: Uint8Array, view: DataView, at: number, change: Change): nu
   if (change.kind === "delete") return valueAt;
   data.set(change.value, valueAt);
   return valueAt + change.value.length;
+}
+
+/** Returns the offset after `bytes`. */
+function copy(data: Uint8Array, at: number, bytes: Uint8Array): number {
+  data.set(bytes, at);
+  return at + bytes.length;
 }
 
 function flagsOf({ ifRevision = null, session }: Change): number {
@@ -128,25 +145,30 @@ export function decodeChange(
   });
 }
 
-/** Decodes a list of version 2 changes. If any is invalid, the whole list is. */
+/** Decodes a list of changes. If any is invalid, the whole list is. */
 export function decodeChanges(data: Uint8Array): DecodedCommand {
   const clusterTimeMs = data.length < HEADER_BYTES ? Number.NaN : integerIn(data, 3);
   if (data[1] !== 1 || data[2] !== 0 || !Number.isSafeInteger(clusterTimeMs)) {
     return invalid("the header of the change list is invalid");
   }
-  const changes: Change[] = [];
+  const changes: ListedChange[] = [];
   for (let at = HEADER_BYTES; at < data.length;) {
     const from = at + LENGTH_BYTES;
     at = from + wordIn(data, from - LENGTH_BYTES);
-    const kind =
-      at <= data.length && data[from] === 2 ? KINDS[(data[from + 1] ?? 0) - 1] : undefined;
-    const change = kind === undefined ? null : decodeChange(kind, data, from, at);
-    if (change?.kind !== "put" && change?.kind !== "delete") {
+    const change = at <= data.length ? decodeListed(data, from, at) : null;
+    if (change?.kind !== "put" && change?.kind !== "delete" && change?.kind !== "txn") {
       return invalid(`change ${changes.length + 1} in the list is invalid`);
     }
     changes.push(change);
   }
   return { kind: "changes", changes, clusterTimeMs, session: null };
+}
+
+function decodeListed(data: Uint8Array, from: number, end: number): DecodedCommand | null {
+  const kindNumber = data[from + 1] ?? 0;
+  if (data[from] === 3) return decodeVersion3(kindNumber, data.subarray(from, end));
+  const kind = data[from] === 2 ? KINDS[kindNumber - 1] : undefined;
+  return kind === undefined ? null : decodeChange(kind, data, from, end);
 }
 
 function decodeKey(

@@ -5,28 +5,12 @@ import {
   encodeChange,
   encodeChanges,
 } from "./change-codec.ts";
-import {
-  FLAG_SESSION,
-  HEADER_BYTES,
-  invalid,
-  readSession,
-  SESSION_BYTES,
-  writeHeader,
-  writeSession,
-} from "./command-parts.ts";
+import { HEADER_BYTES, invalid, writeHeader } from "./command-parts.ts";
 import { integerIn, setSafeInteger } from "./integers.ts";
-import type {
-  ApplicationCommand,
-  CommandEnvelope,
-  DecodedCommand,
-  HousekeepingCommand,
-  KvCommand,
-  SessionCommand,
-  StoreChange,
-} from "./kv-command.ts";
+import type { CommandEnvelope, DecodedCommand, KvCommand, SessionCommand } from "./kv-command.ts";
 import { isSessionTtl } from "./kv-command.ts";
 import { isRandomId } from "../random-id.ts";
-import { decodeStoreCommand, encodeStoreCommand, STORE_KINDS } from "./store-command-codec.ts";
+import { decodeVersion3, encodeVersion3 } from "./store-command-codec.ts";
 
 /*
  * Layouts; integers are big-endian, u64 holds at most 2^53 - 1:
@@ -40,7 +24,8 @@ import { decodeStoreCommand, encodeStoreCommand, STORE_KINDS } from "./store-com
  *   version 3  u8 3 | u8 kind | u8 flags | u64 cluster time in ms | as version 2 (flag 2)
  *              | see store-command-codec.ts
  *   version 4  u8 4 | u8 1 | u8 0 | u64 cluster time in ms
- *              | for each change: u32 length | a put or delete of version 2
+ *              | for each change: u32 length | a put or delete of version 2, or (from level 4 on)
+ *                a txn of version 3
  *
  * These layouts must never change, because existing logs contain them. A new kind of command
  * needs a new number, and may be proposed only once every member supports it.
@@ -88,22 +73,6 @@ function encodeSessionCommand(
   const kind = KINDS.indexOf(command.kind) + 1;
   writeHeader(view, 0, { version: 2, kind, flags: 0, clusterTimeMs });
   for (const [at, number] of numbers.entries()) setSafeInteger(view, HEADER_BYTES + 8 * at, number);
-  return data;
-}
-
-function encodeVersion3(
-  command: StoreChange | HousekeepingCommand | ApplicationCommand,
-  { session, clusterTimeMs }: CommandEnvelope,
-): Uint8Array {
-  const body = encodeStoreCommand(command);
-  const prefixBytes = HEADER_BYTES + (session === null ? 0 : SESSION_BYTES);
-  const data = new Uint8Array(prefixBytes + body.length);
-  const view = new DataView(data.buffer);
-  const flags = session === null ? 0 : FLAG_SESSION;
-  const kind = STORE_KINDS.indexOf(command.kind) + 1;
-  writeHeader(view, 0, { version: 3, kind, flags, clusterTimeMs });
-  if (session !== null) writeSession(view, HEADER_BYTES, session);
-  data.set(body, prefixBytes);
   return data;
 }
 
@@ -162,21 +131,4 @@ function decodeSessionCommand(
   return Number.isSafeInteger(number)
     ? { kind, sessionId: number, ...envelope }
     : invalid("the session id is too large");
-}
-
-function decodeVersion3(kindNumber: number, data: Uint8Array): DecodedCommand {
-  const kind = STORE_KINDS[kindNumber - 1];
-  if (kind === undefined) return invalid(`command kind ${kindNumber} of version 3 is unknown`);
-  const flags = data[2] ?? 0;
-  if (flags !== 0 && flags !== FLAG_SESSION) return invalid(`flags ${flags} are invalid`);
-  const prefixBytes = HEADER_BYTES + (flags === 0 ? 0 : SESSION_BYTES);
-  if (data.length < prefixBytes) return invalid(`${data.length} bytes are too few for a command`);
-  const clusterTimeMs = integerIn(data, 3);
-  if (!Number.isSafeInteger(clusterTimeMs)) return invalid("the cluster time is too large");
-  const session = flags === 0 ? null : readSession(data, HEADER_BYTES);
-  if (session === "bad") return invalid("the session fields are invalid");
-  const command = decodeStoreCommand(kind, data.subarray(prefixBytes));
-  return command === null
-    ? invalid(`the body of ${kind} is malformed`)
-    : { ...command, clusterTimeMs, session };
 }

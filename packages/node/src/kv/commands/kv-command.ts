@@ -20,10 +20,18 @@ export type KeyChange =
       readonly ifRevision?: number | null;
     };
 
+export interface TransactionChange {
+  readonly kind: "txn";
+  readonly transaction: Transaction;
+}
+
+/** A change that can share an entry with others. A transaction can do so from level 4 on. */
+export type ListedChange = (KeyChange | TransactionChange) & CommandEnvelope;
+
 /** Several changes in one entry, applied in order. Each has its own session and revision. */
 export interface ChangeList {
   readonly kind: "changes";
-  readonly changes: readonly (KeyChange & CommandEnvelope)[];
+  readonly changes: readonly ListedChange[];
 }
 
 /** A command that manages a client's session (Diss. §6.3). */
@@ -39,7 +47,7 @@ export type SessionCommand =
 
 /** A client's change, which its session applies exactly once. */
 export type StoreChange =
-  | { readonly kind: "txn"; readonly transaction: Transaction }
+  | TransactionChange
   /** Discards the history before `revision`. */
   | { readonly kind: "compact"; readonly revision: number }
   | { readonly kind: "leaseGrant"; readonly leaseId: LeaseId; readonly ttlMs: number }

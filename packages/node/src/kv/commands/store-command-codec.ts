@@ -1,8 +1,19 @@
 import { DecodeError, decodeTransaction, encodeTransaction } from "@quorate/wire";
 import type { LeaseId } from "@quorate/wire";
-import { getInteger, setSafeInteger } from "./integers.ts";
+import {
+  FLAG_SESSION,
+  HEADER_BYTES,
+  invalid,
+  readSession,
+  SESSION_BYTES,
+  writeHeader,
+  writeSession,
+} from "./command-parts.ts";
+import { getInteger, integerIn, setSafeInteger } from "./integers.ts";
 import type {
   ApplicationCommand,
+  CommandEnvelope,
+  DecodedCommand,
   HousekeepingCommand,
   StateCheck,
   StoreChange,
@@ -23,7 +34,7 @@ import { leaseIdOf, leaseWords } from "../lease-id.ts";
  *   application      the application's own bytes
  *   beginEpoch       u64 id
  */
-export const STORE_KINDS = [
+const STORE_KINDS = [
   "txn",
   "compact",
   "leaseGrant",
@@ -40,7 +51,40 @@ const CHECK_BYTES: number = 9 + HASH_CHARACTERS;
 
 type StoreCommand = StoreChange | HousekeepingCommand | ApplicationCommand;
 
-export function encodeStoreCommand(command: StoreCommand): Uint8Array {
+export function encodeVersion3(
+  command: StoreCommand,
+  { session, clusterTimeMs }: CommandEnvelope,
+): Uint8Array {
+  const body = encodeStoreCommand(command);
+  const prefixBytes = HEADER_BYTES + (session === null ? 0 : SESSION_BYTES);
+  const data = new Uint8Array(prefixBytes + body.length);
+  const view = new DataView(data.buffer);
+  const flags = session === null ? 0 : FLAG_SESSION;
+  const kind = STORE_KINDS.indexOf(command.kind) + 1;
+  writeHeader(view, 0, { version: 3, kind, flags, clusterTimeMs });
+  if (session !== null) writeSession(view, HEADER_BYTES, session);
+  data.set(body, prefixBytes);
+  return data;
+}
+
+export function decodeVersion3(kindNumber: number, data: Uint8Array): DecodedCommand {
+  const kind = STORE_KINDS[kindNumber - 1];
+  if (kind === undefined) return invalid(`command kind ${kindNumber} of version 3 is unknown`);
+  const flags = data[2] ?? 0;
+  if (flags !== 0 && flags !== FLAG_SESSION) return invalid(`flags ${flags} are invalid`);
+  const prefixBytes = HEADER_BYTES + (flags === 0 ? 0 : SESSION_BYTES);
+  if (data.length < prefixBytes) return invalid(`${data.length} bytes are too few for a command`);
+  const clusterTimeMs = integerIn(data, 3);
+  if (!Number.isSafeInteger(clusterTimeMs)) return invalid("the cluster time is too large");
+  const session = flags === 0 ? null : readSession(data, HEADER_BYTES);
+  if (session === "bad") return invalid("the session fields are invalid");
+  const command = decodeStoreCommand(kind, data.subarray(prefixBytes));
+  return command === null
+    ? invalid(`the body of ${kind} is malformed`)
+    : { ...command, clusterTimeMs, session };
+}
+
+function encodeStoreCommand(command: StoreCommand): Uint8Array {
   switch (command.kind) {
     case "txn":
       return encodeTransaction(command.transaction);
@@ -67,10 +111,7 @@ export function encodeStoreCommand(command: StoreCommand): Uint8Array {
  * Decodes `body`, or returns null if it is malformed for this kind. Byte fields are views of
  * `body`.
  */
-export function decodeStoreCommand(
-  kind: StoreCommand["kind"],
-  body: Uint8Array,
-): StoreCommand | null {
+function decodeStoreCommand(kind: StoreCommand["kind"], body: Uint8Array): StoreCommand | null {
   const view = new DataView(body.buffer, body.byteOffset, body.byteLength);
   switch (kind) {
     case "txn":

@@ -4,7 +4,19 @@ import { compareBytes } from "./compare-bytes.ts";
 /** A leaf is split when it reaches this size. */
 const LEAF_MAX = 512;
 
-interface Leaf {
+/** How many of a leaf's keys exist. */
+export interface Tally {
+  readonly existing: number;
+  /** The last revision that created or deleted one of them. */
+  readonly since: number;
+}
+
+/** A reader may store a tally here. It is reset to null when it no longer holds. */
+export interface Tallied {
+  tally: Tally | null;
+}
+
+interface Leaf extends Tallied {
   /** Lower bound of this leaf's keys, and upper bound of the previous leaf's. */
   readonly from: Uint8Array;
   readonly slots: Uint32Array;
@@ -23,6 +35,9 @@ export interface SlotKeys {
 
 /** Called for each key until it returns false. */
 export type KeyVisitor = (slot: number) => boolean;
+
+/** Called with consecutive slots until it returns false. `leaf` is null unless they fill one. */
+export type RunVisitor = (slots: Uint32Array, leaf: Tallied | null) => boolean;
 
 /**
  * Key slots sorted by key, outside the JavaScript heap: an array of leaves with a few hundred slots
@@ -53,6 +68,7 @@ export class KeyOrder {
     leaf.slots.copyWithin(position + 1, position, leaf.count);
     leaf.slots[position] = slot;
     leaf.count += 1;
+    leaf.tally = null;
     if (leaf.count === LEAF_MAX) this.#split(at, false);
   }
 
@@ -62,10 +78,16 @@ export class KeyOrder {
     const leaf = this.#leafAt(at);
     leaf.slots[leaf.count] = slot;
     leaf.count += 1;
+    leaf.tally = null;
     if (leaf.count === LEAF_MAX) this.#split(at, true);
   }
 
-  /** Removes the slot of an existing key. */
+  /** Call when a key that keeps its slot is deleted or created again. */
+  resetTally(key: Uint8Array): void {
+    this.#leafAt(this.#leafOf(key)).tally = null;
+  }
+
+  /** Removes the slot of a key that was deleted, which leaves the tally true. */
   remove(slot: number, key: Uint8Array): void {
     const at = this.#leafOf(key);
     const leaf = this.#leafAt(at);
@@ -107,6 +129,19 @@ export class KeyOrder {
       if (at === 0) return;
       at -= 1;
       position = this.#leafAt(at).count;
+    }
+  }
+
+  /** Visits the keys from `key` up to `end` (null: all), a leaf at a time. No run is empty. */
+  visitRuns(key: Uint8Array, end: Uint8Array | null, visit: RunVisitor): void {
+    const first = this.#leafOf(key);
+    const last = end === null ? this.#leaves.length - 1 : this.#leafOf(end);
+    for (let at = first; at <= last; at++) {
+      const leaf = this.#leafAt(at);
+      const from = at === first ? this.#positionIn(leaf, key) : 0;
+      const to = at === last && end !== null ? this.#positionIn(leaf, end) : leaf.count;
+      const whole = to - from === leaf.count ? leaf : null;
+      if (from < to && !visit(leaf.slots.subarray(from, to), whole)) return;
     }
   }
 
@@ -159,5 +194,5 @@ export class KeyOrder {
 }
 
 function newLeaf(from: Uint8Array): Leaf {
-  return { from, slots: new Uint32Array(LEAF_MAX), count: 0 };
+  return { from, slots: new Uint32Array(LEAF_MAX), count: 0, tally: null };
 }

@@ -1,5 +1,13 @@
-import type { KeyRange, KeyRecord, RangeSelection } from "@quorate/wire";
+import type {
+  KeyRange,
+  KeyRecord,
+  PackedRecords,
+  RangeRequest,
+  RangeSelection,
+} from "@quorate/wire";
+import { type CountedPart, countPart } from "./key-count.ts";
 import { endOf, isOneKey, keyAfter, type VersionVisitor } from "./key-range.ts";
+import { packRecords } from "./pack-records.ts";
 import type { Moment, VersionStore } from "./version-store.ts";
 import { NONE } from "./version-table.ts";
 
@@ -28,12 +36,13 @@ export interface Selected {
   readonly more: boolean;
 }
 
+export type PartSelection = RangeSelection & Pick<RangeRequest, "wantsPacked" | "countsRest">;
+
 /** The records selected from the first part of a range. */
-export interface SelectedPart {
+export interface SelectedPart extends CountedPart {
   readonly kvs: readonly KeyRecord[];
-  readonly count: number;
-  /** The part of the range that was not scanned, or null. */
-  readonly rest: KeyRange | null;
+  /** Holds the records instead of `kvs`, if that was asked for. */
+  readonly packed?: PackedRecords;
 }
 
 /**
@@ -70,33 +79,43 @@ export function selectAll(
  */
 export function selectPart(
   store: VersionStore,
-  selection: RangeSelection,
-  moment: Moment,
+  selection: PartSelection,
+  revision: number,
 ): SelectedPart {
-  const { limit, sortOrder, sortTarget } = selection;
+  const { limit, sortOrder, sortTarget, keysOnly } = selection;
+  if (selection.countOnly && !isOneKey(selection)) {
+    return { kvs: [], ...countPart(store, selection, revision, PART_KEYS_MAX) };
+  }
+  const moment = { revision, sub: Infinity };
   const isByKey = sortTarget === "key" || sortOrder === "none";
   const part = new Part(store, selection, isByKey ? limit : 0);
   const isDown = isByKey && sortOrder === "descend";
   const rest = isDown
     ? visitDown(store, selection, moment, part)
     : visitUp(store, selection, moment, part);
-  const { found, count } = part;
+  const { found } = part;
   if (!isByKey) {
     sortVersions(store, selection, found);
     if (limit > 0 && found.length > limit) found.length = limit;
   }
-  const kvs = found.map((version) => store.recordOf(version, !selection.keysOnly));
-  return { kvs, count, rest };
+  const further =
+    rest !== null && part.isAtLimit && selection.countsRest === true
+      ? countPart(store, rest, revision, PART_KEYS_MAX - part.scanned)
+      : { count: 0, rest };
+  const counted = { count: part.count + further.count, rest: further.rest };
+  return selection.wantsPacked === true
+    ? { kvs: [], packed: packRecords(store, found, keysOnly), ...counted }
+    : { kvs: found.map((version) => store.recordOf(version, !keysOnly)), ...counted };
 }
 
 /** Collects the records of one part, and tracks whether the part is full. */
 class Part {
   readonly found: number[] = [];
   count = 0;
+  scanned = 0;
   readonly #store: VersionStore;
   readonly #selection: RangeSelection;
   readonly #limit: number;
-  #scanned = 0;
   #bytes = 0;
 
   constructor(store: VersionStore, selection: RangeSelection, limit: number) {
@@ -105,14 +124,17 @@ class Part {
     this.#limit = limit;
   }
 
+  get isAtLimit(): boolean {
+    return this.#limit > 0 && this.found.length >= this.#limit;
+  }
+
   get isFull(): boolean {
-    const isAtLimit = this.#limit > 0 && this.found.length >= this.#limit;
-    return isAtLimit || this.#scanned >= PART_KEYS_MAX || this.#bytes >= PART_BYTES_MAX;
+    return this.isAtLimit || this.scanned >= PART_KEYS_MAX || this.#bytes >= PART_BYTES_MAX;
   }
 
   /** Adds a scanned key's version, which is {@link NONE} if the key did not exist. */
   add(version: number): void {
-    this.#scanned += 1;
+    this.scanned += 1;
     if (version === NONE) return;
     this.count += 1;
     const { countOnly, keysOnly, sortTarget } = this.#selection;

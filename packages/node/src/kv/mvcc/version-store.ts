@@ -5,7 +5,7 @@ import { ChangeLog } from "./change-log.ts";
 import type { HashSeed } from "./key-hash.ts";
 import { digestOf, keyHash } from "./key-hash.ts";
 import { KeyIndex } from "./key-index.ts";
-import type { KeyVisitor } from "./key-order.ts";
+import type { KeyVisitor, RunVisitor } from "./key-order.ts";
 import { KeyOrder } from "./key-order.ts";
 import { KeyTable } from "./key-table.ts";
 import { leaseIdOf, leaseWords } from "../lease-id.ts";
@@ -215,6 +215,11 @@ export class VersionStore {
     this.#order.visitBelow(key, visit);
   }
 
+  /** Like {@link visitFrom}, up to `end` (null: all), in runs of slots. */
+  visitRuns(key: Uint8Array, end: Uint8Array | null, visit: RunVisitor): void {
+    this.#order.visitRuns(key, end, visit);
+  }
+
   fieldsOf(version: number): VersionFields {
     return this.#versions.fieldsOf(version);
   }
@@ -306,6 +311,8 @@ export class VersionStore {
     if (slot === NONE) {
       this.#index.add(keySlot, hash);
       this.#order.add(keySlot, key);
+    } else if (isNew) {
+      this.#order.resetTally(key);
     }
     return isNew;
   }
@@ -313,6 +320,7 @@ export class VersionStore {
   /** Deletes an existing key, given its newest version. */
   delete(version: number, { revision, sub }: Moment): void {
     const key = this.keyOf(version);
+    this.#order.resetTally(key);
     this.#add({ key, value: NO_BYTES }, version, {
       createRevision: 0,
       modRevision: revision,

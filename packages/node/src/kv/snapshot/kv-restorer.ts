@@ -16,6 +16,7 @@ import {
   FORMAT_LEVEL_1,
   FORMAT_LEVEL_2,
   FORMAT_LEVEL_3,
+  FORMAT_LEVEL_4,
   MAGIC,
   PREAMBLE_BYTES,
   TAG_APPLICATION,
@@ -281,6 +282,7 @@ function levelOf(view: DataView): StoreLevel {
   if (version === FORMAT_LEVEL_1) return 1;
   if (version === FORMAT_LEVEL_2) return 2;
   if (version === FORMAT_LEVEL_3) return 3;
+  if (version === FORMAT_LEVEL_4) return 4;
   throw new KvSnapshotError("unsupportedVersion", `snapshot format ${version} is unknown`);
 }
 

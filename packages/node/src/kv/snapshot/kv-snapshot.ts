@@ -16,6 +16,7 @@ import {
   FORMAT_LEVEL_1,
   FORMAT_LEVEL_2,
   FORMAT_LEVEL_3,
+  FORMAT_LEVEL_4,
   KEY_RECORD_BYTES,
   LEASE_RECORD_BYTES,
   MAGIC,
@@ -98,7 +99,9 @@ export class KvSnapshot implements StateSnapshot {
     this.#moment = { revision, sub: Infinity };
     this.#compactRevision = compactRevision;
     this.#isLevel1 = !hasFeature(state, "mvcc");
-    this.#format = { 1: FORMAT_LEVEL_1, 2: FORMAT_LEVEL_2, 3: FORMAT_LEVEL_3 }[level];
+    this.#format = { 1: FORMAT_LEVEL_1, 2: FORMAT_LEVEL_2, 3: FORMAT_LEVEL_3, 4: FORMAT_LEVEL_4 }[
+      level
+    ];
     this.#epochs = state.epochs;
     const header = [revision, clusterTimeMs, appliedIndex];
     this.#keyCount = versions.keyCount;

@@ -17,6 +17,8 @@ export const FORMAT_LEVEL_1 = 2;
 export const FORMAT_LEVEL_2 = 3;
 /** Format 3 with epochs. */
 export const FORMAT_LEVEL_3 = 4;
+/** The same records as format 4. The number alone records the store's level. */
+export const FORMAT_LEVEL_4 = 5;
 export const PREAMBLE_BYTES = 8;
 export const BLOCK_HEAD_BYTES = 8;
 /** Maximum size of a block: the target size, plus one record of the maximum size. */

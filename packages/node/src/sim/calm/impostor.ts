@@ -1,5 +1,10 @@
 import type { Hello, WireMessage } from "@quorate/wire";
-import { HISTORY_CAPABILITY, ORIGIN_CAPABILITY, PROTOCOL_VERSION } from "@quorate/wire";
+import {
+  BATCHES_CAPABILITY,
+  HISTORY_CAPABILITY,
+  ORIGIN_CAPABILITY,
+  PROTOCOL_VERSION,
+} from "@quorate/wire";
 import type { Connection } from "@quorate/wire/net";
 import { listen } from "@quorate/wire/net";
 import { allMembers } from "../../raft/index.ts";
@@ -100,7 +105,7 @@ const HELLO: Hello = {
   bootId: STRANGER,
   advertiseAddress: `${STRANGER}:${SIM_PORT}`,
   softwareVersion: "simulated",
-  capabilities: [ORIGIN_CAPABILITY, HISTORY_CAPABILITY],
+  capabilities: [ORIGIN_CAPABILITY, HISTORY_CAPABILITY, BATCHES_CAPABILITY],
   bootNumber: 1,
   configurationIndex: 0,
   origin: "another",

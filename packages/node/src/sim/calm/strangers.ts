@@ -1,5 +1,6 @@
 import type { Hello, HelloRefused, NodeId, WireMessage } from "@quorate/wire";
 import {
+  BATCHES_CAPABILITY,
   decodeBody,
   encodeFrame,
   FRAME_BODY_MAX_BYTES,
@@ -281,7 +282,7 @@ function peerHello(
     bootId,
     advertiseAddress: simAddress(from),
     softwareVersion: "simulated",
-    capabilities: [ORIGIN_CAPABILITY, HISTORY_CAPABILITY],
+    capabilities: [ORIGIN_CAPABILITY, HISTORY_CAPABILITY, BATCHES_CAPABILITY],
     bootNumber,
     configurationIndex,
     ...(origin === null ? {} : { origin: origin.id }),

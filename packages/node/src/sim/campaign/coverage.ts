@@ -128,6 +128,7 @@ export const COVERAGE_MARKS = [
   "leasesEnded",
   "leasesEndedByOtherLeaders",
   "entriesOfSeveralChanges",
+  "entriesWithTransactions",
   "locksTaken",
 ] as const;
 
@@ -164,6 +165,7 @@ export const RARE_MARKS: Readonly<Partial<Record<CoverageMark, Chances>>> = {
   snapshotsForged: { of: "seeds", atLeast: 500 },
   forgedSnapshotsRefused: { of: "snapshotsForged", atLeast: 20 },
   writesRefusedByFullDisks: { of: "seeds", atLeast: 500 },
+  entriesWithTransactions: { of: "seeds", atLeast: 1000 },
   transactionsRepeated: { of: "seeds", atLeast: 1000 },
   watchesCompacted: { of: "seeds", atLeast: 1000 },
   watchesOverSnapshots: { of: "seeds", atLeast: 1000 },

@@ -67,7 +67,9 @@ interface ObservedLife {
 export class ClusterChecker {
   readonly history: History = new History(() => this.#coverage.add("clientRetries"));
   readonly ledger: CommittedLedger = new CommittedLedger((entry) => {
-    if (this.history.entryCommitted(entry) > 1) this.#coverage.add("entriesOfSeveralChanges");
+    const batch = this.history.entryCommitted(entry);
+    if (batch.length > 1) this.#coverage.add("entriesOfSeveralChanges");
+    if (batch.some(({ kind }) => kind === "txn")) this.#coverage.add("entriesWithTransactions");
     if (entry.kind === "configuration") this.#configurationCommitted(entry);
   });
   readonly #elections = new ElectionLedger();

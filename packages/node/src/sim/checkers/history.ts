@@ -71,15 +71,15 @@ export class History {
     return this.#floor;
   }
 
-  /** Records the next committed entry. Returns the number of commands in it. */
-  entryCommitted(entry: LogEntry): number {
+  /** Records the next committed entry. Returns its changes if it is a batch, and otherwise none. */
+  entryCommitted(entry: LogEntry): ChangeList["changes"] {
     const command = entry.kind === "command" ? decodeCommand(entry.data) : null;
     if (command?.kind === "changes") {
       this.#changesCommitted(entry, command);
-      return command.changes.length;
+      return command.changes;
     }
     this.#commandCommitted(entry, command);
-    return 1;
+    return [];
   }
 
   #changesCommitted(entry: LogEntry, command: ChangeList & CommandEnvelope): void {
@@ -293,7 +293,7 @@ export class History {
     index: LogIndex,
     result: KvResult,
   ): void {
-    const first = this.sessions.acknowledged(change.sessionId, change.serial, result);
+    const first = indexAt(this.sessions.acknowledged(change.sessionId, change.serial, result));
     requireInvariant(
       first > change.floor && first <= index,
       "Exactly Once",

@@ -5,6 +5,7 @@ import type { KvResult } from "../../kv/commands/kv-result.ts";
 import type { ProposalOutcome } from "../../driver/driver-outcomes.ts";
 import type { SimCluster } from "../machine/sim-cluster.ts";
 import type { SimulationPlan } from "../campaign/simulation-plan.ts";
+import { indexAt } from "../checkers/change-place.ts";
 import { RequestGenerator } from "./request-generator.ts";
 
 const TO_NODE_MEAN_US = 200;
@@ -160,7 +161,7 @@ export class SimSessionClient {
       coverage.add("sessionsExpired");
       this.#expired(change);
     } else if ("at" in result || result.kind === "refusal") {
-      if (checker.history.sessions.firstOf(sessionId, serial) !== index) {
+      if (indexAt(checker.history.sessions.firstOf(sessionId, serial) ?? 0) !== index) {
         coverage.add("duplicatesAnswered");
         if (result.kind === "txnAnswer") coverage.add("transactionsRepeated");
       }

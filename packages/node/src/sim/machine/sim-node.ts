@@ -1,6 +1,5 @@
 import type { NodeId, RangeSelection, SessionOperation, WatchRequest } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
-import { encodeCommand } from "../../kv/commands/command-codec.ts";
 import type { KvCommand } from "../../kv/commands/kv-command.ts";
 import type { KvResult, StoreRefusal } from "../../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
@@ -25,6 +24,7 @@ import { SimLife } from "./sim-life.ts";
 import type { Tear } from "../disk/sim-snapshot-store.ts";
 import { SimSnapshotFiles } from "../disk/sim-snapshot-store.ts";
 import type { SimWorld } from "./sim-world.ts";
+import { SimWrites } from "./sim-writes.ts";
 
 export interface SimNodeOptions extends LifeOptions {
   readonly random: SeededRandom;
@@ -43,6 +43,7 @@ export class SimNode {
   readonly id: NodeId;
   readonly disk: SimDisk;
   readonly #world: SimWorld;
+  readonly #writes = new WeakMap<SimLife, SimWrites>();
   readonly #options: SimNodeOptions;
   readonly #snapshotFiles: SimSnapshotFiles;
   readonly #identity: SimIdentity;
@@ -249,13 +250,19 @@ export class SimNode {
   ): boolean {
     const life = this.#listening;
     if (life === null) return false;
-    life.process.deliver(() => {
-      const clusterTimeMs = life.fabric.clusterClock.stamp(life.driver.view().currentTerm);
-      checkStamp(this.id, clusterTimeMs, life.machine.clusterTimeMs);
-      this.#world.leaseTimes.stamped(clusterTimeMs, life.driver.view().currentTerm);
-      life.driver.propose(encodeCommand(command, { clusterTimeMs, session }), answer);
-    });
+    life.process.deliver(() => this.#writesOf(life).propose(command, session, answer));
     return true;
+  }
+
+  #writesOf(life: SimLife): SimWrites {
+    const writes =
+      this.#writes.get(life) ??
+      new SimWrites(life, (clusterTimeMs) => {
+        checkStamp(this.id, clusterTimeMs, life.machine.clusterTimeMs);
+        this.#world.leaseTimes.stamped(clusterTimeMs, life.driver.view().currentTerm);
+      });
+    this.#writes.set(life, writes);
+    return writes;
   }
 
   /** An operator's membership change. Does nothing if the node is not listening. */

@@ -142,7 +142,7 @@ export function messageFabric(ingredients: NodeIngredients, network: SimNetwork)
           limits: storeLimits,
           acceptsWrites: () => !directory.isFull(),
           random: ingredients.random,
-          supportedLevel: () => 3,
+          supportedLevel: () => 4,
         });
   return {
     driver,

@@ -36,7 +36,7 @@ export async function list(
   const parts = new ListParts(selection);
   const left = limitsLeft(calls.context.platform.stack, limits);
   for (let wanted: RangeSelection | null = parts.wanted; wanted !== null;) {
-    const part = await readPart(calls, wanted, reading, {
+    const part = await readPart(calls, { ...wanted, countsRest: true }, reading, {
       first: parts.revision,
       limits: left(),
     });

@@ -1,4 +1,5 @@
-import type { RangeReply } from "../../protocol/client-messages.ts";
+import type { RangeReply, RangeRequest } from "../../protocol/client-messages.ts";
+import { unpackRecords } from "../../protocol/codec/packed-records.ts";
 import type { RangeSelection } from "../../protocol/store.ts";
 import { callRequest } from "../call-request.ts";
 import type { ClientCalls } from "../client-calls.ts";
@@ -12,7 +13,7 @@ import type { Reading } from "./range-options.ts";
  */
 export function readPart(
   calls: ClientCalls,
-  selection: RangeSelection,
+  selection: RangeSelection & Pick<RangeRequest, "countsRest">,
   { consistency, maxStalenessMs, pinnedTo }: Reading,
   { first, limits }: { readonly first: number | null; readonly limits: RequestLimits },
 ): Promise<RangeReply> {
@@ -22,10 +23,15 @@ export function readPart(
       : ({ consistency: "stale", maxStalenessMs: null } as const);
   const request = callRequest("Range", {
     verb: "range",
-    fields: () => ({ ...selection, ...freshness, minRevision: first ?? calls.revision }),
+    fields: () => ({
+      ...selection,
+      ...freshness,
+      wantsPacked: true as const,
+      minRevision: first ?? calls.revision,
+    }),
     read: (reply) => {
       calls.saw(reply.revision);
-      return reply;
+      return reply.packed === undefined ? reply : { ...reply, kvs: unpackRecords(reply.packed) };
     },
   });
   const need = consistency === "stale" ? "any" : "led";

@@ -1,5 +1,6 @@
-import { asInteger, asMeasure, orNull } from "../codec/checks.ts";
-import type { Codec } from "../codec/codec.ts";
+import { asBoolean, asInteger, asMeasure, orNull } from "../codec/checks.ts";
+import { type Codec, fieldOr, withoutDefaults } from "../codec/codec.ts";
+import { asPackedRecords, type PackedRecords } from "../codec/packed-records.ts";
 import {
   asFields,
   asKeyRange,
@@ -27,6 +28,13 @@ export interface RangeRequest extends RangeSelection {
   readonly maxStalenessMs: number | null;
   /** Read once the store is at this revision or a later one. 0 means any. */
   readonly minRevision: number;
+  /** The client can read {@link RangeReply.packed}. Older releases ignore this. */
+  readonly wantsPacked?: true;
+  /**
+   * After the limit, the node goes on counting, so `rest` may begin after records that it did not
+   * return. Older releases ignore this.
+   */
+  readonly countsRest?: true;
 }
 
 export interface RangeReply {
@@ -45,15 +53,21 @@ export interface RangeReply {
   readonly rest: KeyRange | null;
   /** Upper bound on the result's staleness in ms; 0 for a linearizable read. */
   readonly ageMs: number;
+  /** If present, it holds the records, and `kvs` is empty. */
+  readonly packed?: PackedRecords;
 }
 
-/** Fields: requestId, consistency, maxStalenessMs|nil, minRevision, an array: the selection. */
+/**
+ * Fields: requestId, consistency, maxStalenessMs|nil, minRevision, an array: the selection,
+ * wantsPacked, countsRest.
+ */
 const rangeCodec: Codec<RangeRequest> = {
   code: 0x50,
   toFields: (m, code) => {
     const consistency = consistencyNumber(m.consistency);
     const fields = [code, m.requestId, consistency, m.maxStalenessMs, m.minRevision];
-    return [...fields, selectionFields(m)];
+    const wishes = [m.wantsPacked ?? false, m.countsRest ?? false];
+    return withoutDefaults([...fields, selectionFields(m), ...wishes], [false, false]);
   },
   fromFields: (fields) => ({
     type: "Range",
@@ -62,15 +76,21 @@ const rangeCodec: Codec<RangeRequest> = {
     maxStalenessMs: orNull(asMeasure)(fields[3], "Range.maxStalenessMs"),
     minRevision: asInteger(fields[4], "Range.minRevision"),
     ...selectionAt(asFields(fields[5], "Range.selection"), 0, "Range"),
+    ...(asBoolean(fieldOr(fields, 6, false), "Range.wantsPacked") ? { wantsPacked: true } : {}),
+    ...(asBoolean(fieldOr(fields, 7, false), "Range.countsRest") ? { countsRest: true } : {}),
   }),
 };
 
-/** Fields: requestId, revision, records, count, the rest|nil: an array of key and rangeEnd, ageMs. */
+/**
+ * Fields: requestId, revision, records, count, the rest|nil: an array of key and rangeEnd, ageMs,
+ * packed bytes|nil, packed columns|nil.
+ */
 const rangeReplyCodec: Codec<RangeReply> = {
   code: 0x60,
   toFields: (m, code) => {
     const rest = m.rest === null ? null : [m.rest.key, m.rest.rangeEnd];
-    return [code, m.requestId, m.revision, m.kvs.map(recordFields), m.count, rest, m.ageMs];
+    const fields = [code, m.requestId, m.revision, m.kvs.map(recordFields), m.count, rest, m.ageMs];
+    return m.packed === undefined ? fields : [...fields, m.packed.bytes, m.packed.columns];
   },
   fromFields: (fields) => ({
     type: "RangeReply",
@@ -80,6 +100,9 @@ const rangeReplyCodec: Codec<RangeReply> = {
     count: asInteger(fields[4], "RangeReply.count"),
     rest: orNull(asRest)(fields[5], "RangeReply.rest"),
     ageMs: asMeasure(fields[6], "RangeReply.ageMs"),
+    ...(fieldOr(fields, 7, null) === null
+      ? {}
+      : { packed: asPackedRecords(fields[7], fields[8], "RangeReply.packed") }),
   }),
 };
 

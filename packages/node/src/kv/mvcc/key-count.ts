@@ -1,0 +1,62 @@
+import type { KeyRange } from "@quorate/wire";
+import type { Tally } from "./key-order.ts";
+import { endOf } from "./key-range.ts";
+import type { Moment, VersionStore } from "./version-store.ts";
+import { NONE } from "./version-table.ts";
+
+/** The number of keys in the first part of a range. */
+export interface CountedPart {
+  readonly count: number;
+  /** The part of the range that was not counted, or null. */
+  readonly rest: KeyRange | null;
+}
+
+/**
+ * Counts the keys that a range had at the end of `revision`. A leaf of the key order remembers its
+ * count until one of its keys is created or deleted, so most leaves are not scanned. Stops at the
+ * end of the leaf in which it has examined `examinedMax` keys and remembered counts.
+ */
+export function countPart(
+  store: VersionStore,
+  range: KeyRange,
+  revision: number,
+  examinedMax: number,
+): CountedPart {
+  const moment = { revision, sub: Infinity };
+  let count = 0;
+  let examined = 0;
+  let rest: KeyRange | null = null;
+  store.visitRuns(range.key, endOf(range), (slots, leaf) => {
+    if (examined >= examinedMax) {
+      rest = { key: store.keyOf(store.newestOf(slots[0] ?? 0)).slice(), rangeEnd: range.rangeEnd };
+      return false;
+    }
+    if (leaf?.tally === null) {
+      leaf.tally = tallyOf(store, slots);
+      examined += slots.length;
+    }
+    const tally = leaf?.tally ?? null;
+    const isKnown = tally !== null && tally.since <= revision;
+    count += isKnown ? tally.existing : countAt(store, slots, moment);
+    examined += isKnown ? 1 : slots.length;
+    return true;
+  });
+  return { count, rest };
+}
+
+function tallyOf(store: VersionStore, slots: Uint32Array): Tally {
+  let existing = 0;
+  let since = 0;
+  for (const slot of slots) {
+    const { version, createRevision, modRevision } = store.fieldsOf(store.newestOf(slot));
+    if (version > 0) existing += 1;
+    since = Math.max(since, version > 0 ? createRevision : modRevision);
+  }
+  return { existing, since };
+}
+
+function countAt(store: VersionStore, slots: Uint32Array, moment: Moment): number {
+  let count = 0;
+  for (const slot of slots) if (store.versionAt(slot, moment) !== NONE) count += 1;
+  return count;
+}

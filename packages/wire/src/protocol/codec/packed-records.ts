@@ -1,0 +1,52 @@
+import type { KeyRecord, LeaseId } from "../store.ts";
+import { asBytes, asInteger, badField } from "./checks.ts";
+import { asFields, asLeaseId } from "./records.ts";
+
+/**
+ * Records in two parts, so that a node builds and encodes no object for each of them.
+ */
+export interface PackedRecords {
+  /** The key and then the value of each record, without gaps. */
+  readonly bytes: Uint8Array;
+  /** For each record: key length, value length, createRevision, modRevision, version, lease. */
+  readonly columns: readonly (number | LeaseId | null)[];
+}
+
+const COLUMNS = 6;
+const LEASE_COLUMN = 5;
+
+export function asPackedRecords(bytes: unknown, columns: unknown, field: string): PackedRecords {
+  const packed = { bytes: asBytes(bytes, field), columns: asFields(columns, field) };
+  let sizeBytes = 0;
+  for (let at = 0; at < packed.columns.length; at++) {
+    const value = packed.columns[at];
+    const column = at % COLUMNS;
+    if (column < 2) sizeBytes += asInteger(value, field);
+    else if (column < LEASE_COLUMN) asInteger(value, field);
+    else if (value !== null) asLeaseId(value, field);
+  }
+  if (packed.columns.length % COLUMNS !== 0 || sizeBytes !== packed.bytes.length) {
+    throw badField(field, "whole records whose lengths add up to their bytes");
+  }
+  return packed as PackedRecords;
+}
+
+/** The keys and values are views of the packed bytes. */
+export function unpackRecords({ bytes, columns }: PackedRecords): KeyRecord[] {
+  const records: KeyRecord[] = [];
+  let end = 0;
+  for (let at = 0; at < columns.length; at += COLUMNS) {
+    const keyAt = end;
+    const valueAt = keyAt + (columns[at] as number);
+    end = valueAt + (columns[at + 1] as number);
+    records.push({
+      key: bytes.subarray(keyAt, valueAt),
+      createRevision: columns[at + 2] as number,
+      modRevision: columns[at + 3] as number,
+      version: columns[at + 4] as number,
+      value: bytes.subarray(valueAt, end),
+      lease: columns[at + LEASE_COLUMN] as LeaseId | null,
+    });
+  }
+  return records;
+}
