@@ -7,6 +7,7 @@ import type {
   ClientRequest,
   SessionOperation,
 } from "../../protocol/client-messages.ts";
+import { unpackRecords } from "../../protocol/codec/packed-records.ts";
 import type { ReplyTo } from "../../protocol/requests/index.ts";
 import type {
   Operation,
@@ -62,8 +63,11 @@ const REQUESTS: Table<Extract<ClientRequest, { readonly type: CallType }>> = {
 
 const REPLIES: Table<ReplyTo<CallType>> = {
   GetReply: ({ found }) => ({ found }),
-  RangeReply: ({ kvs, rest }, prefix) => ({
-    kvs: kvs.map((record) => prefix.removeFromRecord(record)),
+  RangeReply: ({ kvs, packed, rest }, prefix) => ({
+    kvs: (packed === undefined ? kvs : unpackRecords(packed)).map((record) =>
+      prefix.removeFromRecord(record),
+    ),
+    packed: undefined,
     rest: rest === null ? null : prefix.removeFromRange(rest),
   }),
   TxnReply: ({ answer }, prefix) => ({ answer: removeFromAnswers(answer, prefix) }),
