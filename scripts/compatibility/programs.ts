@@ -5,6 +5,16 @@ const EXERCISE = `
 function same(actual, expected) {
   if (actual !== expected) throw new Error(actual + " is not " + expected);
 }
+async function exerciseRecipes(space) {
+  await space.put("brief", "x", { ttlMs: 60000 });
+  await space.json().put("count", 1);
+  await space.transact(async (tx) => {
+    tx.put("count", String((await tx.get("count")).found.json() + 1));
+  });
+  same((await space.json().get("count")).found.value, 2);
+  same(await space.withLock("lock", () => space.tryLock("lock")), null);
+  same(await space.semaphore("permits", 2).withPermit(() => "held"), "held");
+}
 async function exercise(endpoints) {
   const { QuorateClient, RequestError, compare, op } = library;
   const key = "k" + Math.random();
@@ -26,6 +36,7 @@ async function exercise(endpoints) {
     same((await client.list({ prefix: key + "/n" })).kvs.length, 200);
     await client.put(key + "/brief", "x", { lease: await client.grantLease(60000) });
     await (await client.lock(key + "/lock")).release();
+    await exerciseRecipes(client.namespace(key + "/recipes/"));
     same((await client.get(key, { signal: AbortSignal.abort() }).catch((e) => e)).code, "canceled");
   } finally {
     await client.close();
