@@ -2,6 +2,7 @@ import { accessSync, constants } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 
 import { CommandError } from "../shell/errors.ts";
+import { withHome } from "../shell/input-file.ts";
 import { onFile } from "./file-failure.ts";
 import { holdsNode } from "./node-data.ts";
 import { namesIn } from "./node-folder.ts";
@@ -10,7 +11,7 @@ import { makePrivateDirectory, realPathOf, removeIfEmpty } from "./state-directo
 /** Resolves the `--dir` argument to an absolute path. @throws CommandError `usage`. */
 export function directoryArgument(text: string): string {
   // Reject control characters, because paths are shown in tables with one line per node.
-  if (text.trim() !== "" && !/\p{Cc}/u.test(text)) return resolve(text);
+  if (text.trim() !== "" && !/\p{Cc}/u.test(text)) return resolve(withHome(text));
   throw new CommandError("usage", `--dir: ${JSON.stringify(text)} is not a valid folder name`, {
     why: ["it is empty, or contains control characters"],
     try: ["quorate up --dir ./cluster"],

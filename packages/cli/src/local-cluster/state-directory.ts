@@ -1,6 +1,7 @@
 import {
   chownSync,
   closeSync,
+  existsSync,
   fsyncSync,
   mkdirSync,
   openSync,
@@ -16,6 +17,7 @@ import { userInfo } from "node:os";
 import { dirname, join, resolve } from "node:path";
 
 import { isIdentifier } from "@quorate/wire";
+import { expandHome } from "@quorate/wire/text";
 
 import type { Environment } from "../shell/environment.ts";
 import { fileFailure, isAbsence, onFile, onFileIfThere, systemCode } from "./file-failure.ts";
@@ -25,9 +27,10 @@ import { ownNameOf } from "./own-name.ts";
 export function stateRootOf(environment: Environment): string {
   const stateHome = environment["XDG_STATE_HOME"] ?? "";
   const home = environment["HOME"] ?? "";
+  const homeOf = (): string => (home === "" ? userInfo().homedir : home);
   // Absolute, because the path is stored and must mean the same from another working directory.
-  if (stateHome !== "") return join(resolve(stateHome), "quorate");
-  return join(resolve(home === "" ? userInfo().homedir : home), ".local", "state", "quorate");
+  if (stateHome !== "") return join(resolve(expandHome(stateHome, homeOf, existsSync)), "quorate");
+  return join(resolve(homeOf()), ".local", "state", "quorate");
 }
 
 /** Resolves `path`. Returns null if it does not exist or is a dangling symlink. */

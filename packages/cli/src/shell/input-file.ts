@@ -1,6 +1,8 @@
+import { existsSync } from "node:fs";
 import { open } from "node:fs/promises";
+import { homedir } from "node:os";
 
-import { bytesOfText } from "@quorate/wire/text";
+import { bytesOfText, expandHome } from "@quorate/wire/text";
 
 import type { CommandContext } from "./context.ts";
 import { CommandError } from "./errors.ts";
@@ -34,6 +36,12 @@ export async function openInput(
 
 /** The path to pass to `fs`: a buffer if the name is not valid UTF-8. */
 export function pathOf(file: string): string | Buffer {
-  const bytes = file.isWellFormed() ? null : bytesOfText(file);
-  return bytes === null ? file : Buffer.from(bytes);
+  const path = withHome(file);
+  const bytes = path.isWellFormed() ? null : bytesOfText(path);
+  return bytes === null ? path : Buffer.from(bytes);
+}
+
+/** Expands a `~` that the shell has left, as in `--dir=~/cluster`. */
+export function withHome(path: string): string {
+  return expandHome(path, homedir, existsSync);
 }

@@ -1,29 +1,19 @@
-import type { QuorateClient, StoredRecord } from "@quorate/wire/client";
+import type { QuorateClient } from "@quorate/wire/client";
 import { compare, op } from "@quorate/wire/client";
 
+import { findPending, type PendingPut } from "./pending-puts.ts";
 import type { NumberedKey } from "./read-keys.ts";
 
 /** The limit on operations in a transaction. */
-const BATCH_KEYS = 128;
+export const BATCH_KEYS = 128;
 /** Larger batches would delay other clients. A larger key is sent alone. */
-const BATCH_BYTES: number = 256 * 1024;
+export const BATCH_BYTES: number = 256 * 1024;
 const IN_FLIGHT_MAX = 8;
-/**
- * A range read scans at most this many records per key of the batch. Beyond that, keys are read one
- * by one.
- */
-const NEIGHBOURS_MAX = 4;
 
 /** Keys that are written in one transaction. */
 interface Batch {
   readonly keys: NumberedKey[];
   bytes: number;
-}
-
-/** A key that must be written, and its current modRevision (0 if it does not exist). */
-interface PendingPut {
-  readonly key: NumberedKey;
-  readonly modRevision: number;
 }
 
 export interface KeyWriterOptions {
@@ -138,60 +128,9 @@ export class KeyWriter {
     return missing.length;
   }
 
-  /** Finds the keys that are missing from the store or need to be overwritten. */
   async #find(keys: readonly NumberedKey[]): Promise<PendingPut[]> {
-    const inOrder = keys.toSorted((one, other) => Buffer.compare(one.key, other.key));
-    const last = inOrder.at(-1);
-    if (last === undefined) return [];
-    const [first = last] = inOrder;
-    const diff = new BatchDiff(keys, this.#ifAbsent);
-    // The keys are usually adjacent in the store too, so one range read covers all but the last.
-    const limit = NEIGHBOURS_MAX * keys.length;
-    let scanned = 0;
-    for await (const stored of this.#client.range({ from: first.key, to: last.key }, { limit })) {
-      diff.add(stored);
-      scanned += 1;
-    }
-    const unseen = scanned < limit ? [last] : diff.unseen;
-    await Promise.all(
-      unseen.map(async ({ key }) => {
-        const { kvs } = await this.#client.list(key);
-        for (const stored of kvs) diff.add(stored);
-      }),
-    );
-    this.#expectsExisting = diff.unseen.length < keys.length;
-    return diff.missing;
-  }
-}
-
-/** Compares a batch's keys with the stored records, as those are read. */
-class BatchDiff {
-  readonly #ifAbsent: boolean;
-  readonly #unseen: Map<string, NumberedKey>;
-  readonly #others: PendingPut[] = [];
-
-  constructor(keys: readonly NumberedKey[], ifAbsent: boolean) {
-    this.#ifAbsent = ifAbsent;
-    this.#unseen = new Map(keys.map((key) => [key.key.toString("latin1"), key]));
-  }
-
-  /** Keys for which no stored record has been seen. */
-  get unseen(): NumberedKey[] {
-    return [...this.#unseen.values()];
-  }
-
-  /** The keys to write. Valid once every key of the batch has been diff up. */
-  get missing(): PendingPut[] {
-    return [...this.#others, ...this.unseen.map((key) => ({ key, modRevision: 0 }))];
-  }
-
-  add({ key: storedKey, value, lease, modRevision }: StoredRecord): void {
-    const name = Buffer.from(storedKey).toString("latin1");
-    const key = this.#unseen.get(name);
-    if (key === undefined) return;
-    this.#unseen.delete(name);
-    // A leased key would expire, so it is rewritten even if its value matches.
-    const isSame = lease === null && Buffer.compare(value, key.value) === 0;
-    if (!isSame && !this.#ifAbsent) this.#others.push({ key, modRevision });
+    const { pending, someExist } = await findPending(this.#client, keys, this.#ifAbsent);
+    this.#expectsExisting = someExist;
+    return pending;
   }
 }

@@ -23,7 +23,7 @@ export async function* readKeys(input: Input): AsyncGenerator<NumberedKey> {
   try {
     for await (const untrimmed of decodeLines(input, LINE_MAX_CHARACTERS)) {
       // The error is deferred by one line: an invalid last line may just mean a truncated file.
-      if (fault !== null) throw invalidLine(line, fault);
+      if (fault !== null) throw invalidAt(`line ${line}`, fault);
       line += 1;
       // This also strips byte-order marks, which appear mid-file in concatenated files.
       const text = untrimmed.trim();
@@ -38,20 +38,23 @@ export async function* readKeys(input: Input): AsyncGenerator<NumberedKey> {
   }
   if (last === "") throw emptyFile();
   // A truncated line lacks its closing brace.
-  if (fault !== null && (!reader.isOpen || last.endsWith("}"))) throw invalidLine(line, fault);
+  if (fault !== null && (!reader.isOpen || last.endsWith("}"))) {
+    throw invalidAt(`line ${line}`, fault);
+  }
   if (reader.isOpen) throw truncated(line, reader.count);
 }
 
-function invalidLine(line: number, fault: InvalidLineError): CommandError {
+/** @param place where the fault is, such as `line 3`. */
+export function invalidAt(place: string, fault: InvalidLineError): CommandError {
   // A message either continues the sentence ("is not valid JSON"), or starts with a field's name.
   const separator = fault.message.startsWith('"') ? ": " : " ";
-  return new CommandError("usage", `line ${line}${separator}${fault.message}`, {
+  return new CommandError("usage", `${place}${separator}${fault.message}`, {
     try: fault.remedies,
     cause: fault,
   });
 }
 
-function wrongEncoding(error: EncodingError): CommandError {
+export function wrongEncoding(error: EncodingError): CommandError {
   const isOtherText = error.cause !== undefined;
   return new CommandError("usage", error.message, {
     try: isOtherText ? ["iconv -f LATIN1 -t UTF-8 <file>   (if it is Latin-1)"] : [],
@@ -60,7 +63,7 @@ function wrongEncoding(error: EncodingError): CommandError {
 }
 
 /** Empty input is an error, because it usually means that the producing program failed. */
-function emptyFile(): CommandError {
+export function emptyFile(): CommandError {
   return new CommandError("usage", "there is nothing to import: the input is empty", {
     why: ["even an export of an empty store has two lines"],
   });

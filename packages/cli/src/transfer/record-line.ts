@@ -44,6 +44,11 @@ const IGNORED: ReadonlySet<string> = new Set([
   "version",
 ]);
 
+/** Fields that show a record of etcd or Consul, whose value is base64 although it is a string. */
+const BASE64_FIELDS: ReadonlySet<string> = new Set(["flags", "create_revision", "mod_revision"]);
+const AS_IT_WAS_WRITTEN = "import the file as etcdctl or consul wrote it, without jq";
+const AS_OBJECT = "quorate import <file> --format json   (if each field is a key)";
+
 /** The longest valid line: every byte escaped as `\u0000`, plus the field names. */
 export const LINE_MAX_CHARACTERS: number = 6 * (KEY_MAX_BYTES + VALUE_MAX_BYTES) + 4096;
 
@@ -100,9 +105,7 @@ function fieldsOf(line: string): Readonly<Record<string, unknown>> {
   } catch {
     throw notJson(line);
   }
-  if (Array.isArray(value)) {
-    throw new InvalidLineError("is an array: each key needs its own line", ["jq -c '.[]' <file>"]);
-  }
+  if (Array.isArray(value)) throw new InvalidLineError("is an array: each key needs its own line");
   if (typeof value === "object" && value !== null) return value as Record<string, unknown>;
   throw new InvalidLineError('is not a JSON object such as {"key":"a","value":"1"}');
 }
@@ -113,28 +116,31 @@ function notJson(line: string): InvalidLineError {
   }
   const isSpread = /^\s*[[\]{},]\s*$/u.test(line);
   return isSpread
-    ? new InvalidLineError("is part of a JSON document: each key needs its own line", [
-        "jq -c '.[]' <file>   (for an array)",
-        "jq -c '.kvs[]' <file>   (quorate get --prefix -o json)",
-      ])
+    ? new InvalidLineError("is part of a JSON document: each key needs its own line")
     : new InvalidLineError('is not valid JSON such as {"key":"a","value":"1"}');
 }
 
-function keyOf(fields: Readonly<Record<string, unknown>>): KeyLine {
+/** Decodes a record. @throws InvalidLineError. */
+export function keyOf(fields: Readonly<Record<string, unknown>>): KeyLine {
   const { key: keyField, value: valueField, lease = null, ...others } = fields;
   const unknown = Object.keys(others).find((name) => !IGNORED.has(name));
   if (unknown !== undefined) {
-    throw new InvalidLineError(`has an unknown field ${JSON.stringify(unknown)}`);
+    throw new InvalidLineError(`has an unknown field ${JSON.stringify(unknown)}`, [
+      BASE64_FIELDS.has(unknown) ? AS_IT_WAS_WRITTEN : AS_OBJECT,
+    ]);
   }
   if (lease !== null && typeof lease !== "string") {
     throw new InvalidLineError('"lease" must be a string');
   }
-  const key = bytesOf("key", keyField);
-  const value = bytesOf("value", valueField);
+  return checkedKey(bytesOf("key", keyField), bytesOf("value", valueField), lease !== null);
+}
+
+/** @throws InvalidLineError unless the store accepts a key and a value of these sizes. */
+export function checkedKey(key: Buffer, value: Buffer, isLeased: boolean): KeyLine {
   if (key.length === 0) throw new InvalidLineError('"key" must not be empty');
   if (key.length > KEY_MAX_BYTES) throw tooLong("key", key, KEY_MAX_BYTES);
   if (value.length > VALUE_MAX_BYTES) throw tooLong("value", value, VALUE_MAX_BYTES);
-  return { kind: "key", key, value, isLeased: lease !== null };
+  return { kind: "key", key, value, isLeased };
 }
 
 function tooLong(name: string, { length }: Uint8Array, max: number): InvalidLineError {
@@ -143,23 +149,32 @@ function tooLong(name: string, { length }: Uint8Array, max: number): InvalidLine
 
 /** The inverse of `jsonBytes`: decodes a string or a `{"base64": …}` object. */
 function bytesOf(name: string, field: unknown): Buffer {
-  if (typeof field === "string") {
-    if (field.isWellFormed()) return Buffer.from(field, "utf8");
-    throw new InvalidLineError(`"${name}" contains a lone surrogate, which UTF-8 cannot encode`);
-  }
-  if (field === undefined) throw new InvalidLineError(`has no "${name}"`);
+  if (typeof field === "string" || field === undefined) return utf8Of(name, field);
   if (typeof field === "object" && field !== null && "base64" in field) {
     const { base64, ...others } = field;
-    const bytes = typeof base64 === "string" ? Buffer.from(base64, "base64") : null;
-    // Node skips invalid base64 characters, so check that the bytes encode back to the input.
-    const isValid = bytes?.toString("base64") === base64 && Object.keys(others).length === 0;
-    if (bytes !== null && isValid) return bytes;
-    throw new InvalidLineError(`"${name}" is not valid base64`);
+    return base64Of(name, Object.keys(others).length === 0 ? base64 : null);
   }
   const given = JSON.stringify(field).slice(0, 40);
   throw new InvalidLineError(
     `"${name}" is ${given}: expected a string, or bytes as {"base64":"AP8="}`,
   );
+}
+
+/** The bytes of the field `name`, which is text. @throws InvalidLineError. */
+export function utf8Of(name: string, field: unknown): Buffer {
+  if (field === undefined) throw new InvalidLineError(`has no "${name}"`);
+  if (typeof field !== "string") throw new InvalidLineError(`"${name}" is not a string`);
+  if (field.isWellFormed()) return Buffer.from(field, "utf8");
+  throw new InvalidLineError(`"${name}" contains a lone surrogate, which UTF-8 cannot encode`);
+}
+
+/** The bytes of the field `name`, which is base64. @throws InvalidLineError. */
+export function base64Of(name: string, field: unknown): Buffer {
+  if (field === undefined) throw new InvalidLineError(`has no "${name}"`);
+  const bytes = typeof field === "string" ? Buffer.from(field, "base64") : null;
+  // Node skips invalid base64 characters, so check that the bytes encode back to the input.
+  if (bytes !== null && bytes.toString("base64") === field) return bytes;
+  throw new InvalidLineError(`"${name}" is not valid base64`);
 }
 
 /** Accepts a number or a decimal string, since large counts are written as strings. */

@@ -22,6 +22,8 @@ const PARTS = {
   failure: "failure requests (get, put, del):",
 } as const;
 
+const PART_RULE = "an empty line ends a part: conditions, success requests, failure requests";
+
 const TARGETS: Readonly<Record<string, keyof CompareOperands>> = {
   ver: "version",
   version: "version",
@@ -61,14 +63,49 @@ export async function readTransaction(
   announce(PARTS.success);
   const success = await reader.read(stepOf);
   announce(PARTS.failure);
+  const separatorLine = reader.line;
   const failure = await reader.read(stepOf);
+  const isClosed = !reader.isAtEnd;
   if (mustReachEnd) await reader.expectEnd();
-  return { compare: conditions, success, failure };
+  const transaction = { compare: conditions, success, failure };
+  refuseNoEffect(transaction, separatorLine);
+  // etcdctl needs an empty line after the third part, so its scripts have one.
+  if (success.length === 0 && failure.length > 0 && !isClosed) throw strayLine(separatorLine);
+  return transaction;
+}
+
+function refuseNoEffect(transaction: TypedTransaction, separatorLine: number): void {
+  if (transaction.compare.length > 0) return;
+  if (transaction.failure.length > 0) {
+    const message = `line ${separatorLine}: the requests after this empty line would never run`;
+    throw new CommandError("usage", message, {
+      why: ["they are the failure requests, but there is no condition that could be false"],
+      try: ["remove the empty line"],
+    });
+  }
+  if (transaction.success.length > 0) return;
+  throw new CommandError("usage", "the transaction is empty", {
+    why: [PART_RULE],
+    try: ["quorate help txn"],
+  });
+}
+
+function strayLine(line: number): CommandError {
+  const message = `line ${line}: after this second empty line, requests run only if a condition is false`;
+  return new CommandError("usage", message, {
+    why: [PART_RULE],
+    try: [
+      "remove the line, to run them if the conditions hold",
+      "end the input with an empty line, to confirm that nothing runs if they hold",
+    ],
+  });
 }
 
 class PartReader {
+  /** The number of the last line that was read. */
+  line = 0;
+  isAtEnd = false;
   readonly #lines: AsyncIterator<string>;
-  #number = 0;
 
   constructor(lines: AsyncIterator<string>) {
     this.#lines = lines;
@@ -88,8 +125,8 @@ class PartReader {
   async expectEnd(): Promise<void> {
     for (let line = await this.#next(); line !== null; line = await this.#next()) {
       if (line === "") continue;
-      throw new CommandError("usage", `line ${this.#number}: unexpected fourth part`, {
-        why: ["an empty line ends a part: conditions, success requests, failure requests"],
+      throw new CommandError("usage", `line ${this.line}: unexpected fourth part`, {
+        why: [PART_RULE],
       });
     }
   }
@@ -97,8 +134,9 @@ class PartReader {
   /** Null at the end of the input. */
   async #next(): Promise<string | null> {
     const next = await this.#lines.next();
+    this.isAtEnd = next.done === true;
     if (next.done === true) return null;
-    this.#number += 1;
+    this.line += 1;
     return next.value.trim();
   }
 
@@ -109,7 +147,7 @@ class PartReader {
       const isMistake = error instanceof CommandError || error instanceof RequestError;
       if (!isMistake) throw error;
       const why = [line, ...(error instanceof CommandError ? error.why : [])];
-      const message = `line ${this.#number}: ${error.message}`;
+      const message = `line ${this.line}: ${error.message}`;
       throw new CommandError("usage", message, { why, cause: error });
     }
   }

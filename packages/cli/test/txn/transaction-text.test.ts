@@ -69,3 +69,20 @@ test("a mistake in a transaction is named with its line", async () => {
     await assert.rejects(read(text), { code: "usage", message });
   }
 });
+
+test("an empty transaction is refused, and so is an empty line that changes its meaning", async () => {
+  const condition = 'version("stock") = "0"';
+  const mistakes = [
+    ["", /^the transaction is empty/u],
+    [" \n\n\n", /^the transaction is empty/u],
+    [`${condition}\n\n\nput stock 9`, /^line 3: .* only if a condition is false/u],
+    ["\n\nput a 1\n", /^line 2: .* would never run/u],
+    ["\nput a 1\n\nput b 2", /^line 3: .* would never run/u],
+  ] as const;
+  for (const [text, message] of mistakes) {
+    await assert.rejects(read(text), { code: "usage", message });
+  }
+  const forEtcdctl = await read(`${condition}\n\n\nput stock 9\n`);
+  assert.deepEqual([forEtcdctl.success.length, forEtcdctl.failure.length], [0, 1]);
+  assert.equal((await read(condition)).compare.length, 1);
+});

@@ -9,7 +9,7 @@ import { ConfigError } from "./config-error.ts";
 import type { Member } from "./initial-cluster.ts";
 import { show } from "./parsed.ts";
 import type { LogLevel, SettingKey, SettingValues } from "./settings.ts";
-import { isSettingKey, SETTINGS } from "./settings.ts";
+import { isSettingKey, settingLike, SETTINGS } from "./settings.ts";
 
 /** The complete configuration of one node. Durations are in milliseconds. */
 export interface NodeConfig {
@@ -91,11 +91,14 @@ export function parseNodeConfig(flags: RawSettings, file: RawSettings = {}): Nod
 function unknownKeys(flags: RawSettings, file: RawSettings): ConfigFault[] {
   return [...new Set([...Object.keys(flags), ...Object.keys(file)])]
     .filter((key) => !isSettingKey(key))
-    .map((key) => ({
-      key,
-      problem: "is not a known setting",
-      remedy: `one of ${Object.keys(SETTINGS).join(", ")}`,
-    }));
+    .map((key) => {
+      const meant = settingLike(key);
+      return {
+        key,
+        problem: `is not a known setting${meant === undefined ? "" : `; write ${meant}`}`,
+        remedy: meant ?? `one of ${Object.keys(SETTINGS).join(", ")}`,
+      };
+    });
 }
 
 function missingRemedy(key: SettingKey): string {

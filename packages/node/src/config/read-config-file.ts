@@ -1,6 +1,7 @@
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
+import { homedir } from "node:os";
 
-import { decodeFile } from "@quorate/wire/text";
+import { decodeFile, expandHome } from "@quorate/wire/text";
 
 import type { ConfigFault } from "./config-error.ts";
 import type { RawSettings } from "./node-config.ts";
@@ -19,7 +20,7 @@ export function readConfigFile(path: unknown): ReadSettings {
   if (typeof path !== "string") return refuse("has no value", "--config FILE");
   let content: unknown;
   try {
-    const text = decodeFile(readFileSync(path));
+    const text = decodeFile(readFileSync(expandHome(path, homedir, existsSync)));
     if (text === null) return refuse(`${path} is not UTF-8`, "save it as UTF-8");
     content = parseJson(text);
   } catch (error) {

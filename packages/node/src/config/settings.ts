@@ -1,6 +1,8 @@
+import { existsSync } from "node:fs";
+import { homedir } from "node:os";
 import { isIdentifier } from "@quorate/wire";
 import { parseAddress } from "@quorate/wire/net";
-import { parseWholeNumber } from "@quorate/wire/text";
+import { expandHome, parseWholeNumber } from "@quorate/wire/text";
 import { parseMembers } from "./initial-cluster.ts";
 import type { Member } from "./initial-cluster.ts";
 import type { Parsed } from "./parsed.ts";
@@ -69,14 +71,19 @@ const address = (raw: unknown): Parsed<string> =>
         remedy: "an address such as 127.0.0.1:7001 or [::1]:7001",
       };
 
-const path = (raw: unknown): Parsed<string> =>
-  typeof raw === "string" && raw !== "" && !raw.includes("\0")
-    ? { kind: "value", value: raw }
-    : {
-        kind: "fault",
-        problem: `${show(raw)} is not a path`,
-        remedy: "the path of a file or directory",
-      };
+const path = (raw: unknown): Parsed<string> => {
+  if (typeof raw !== "string" || raw === "" || raw.includes("\0")) {
+    const problem = `${show(raw)} is not a path`;
+    return { kind: "fault", problem, remedy: "the path of a file or directory" };
+  }
+  const value = expandHome(raw, homedir, existsSync);
+  if (!/^[~$]/u.test(value) || existsSync(value)) return { kind: "value", value };
+  return {
+    kind: "fault",
+    problem: `${show(raw)} begins with something that only a shell expands`,
+    remedy: `the full path, or ${show(`./${raw}`)} if that is really its name`,
+  };
+};
 
 const wholeNumber =
   (unit: string, min: number, max: number): ((raw: unknown) => Parsed<number>) =>
@@ -229,4 +236,15 @@ export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> }
 
 export function isSettingKey(key: string): key is SettingKey {
   return Object.hasOwn(SETTINGS, key);
+}
+
+/** Makes `dataDir`, `data_dir` and `data-dir` one name. */
+export function plainName(name: string): string {
+  return name.toLowerCase().replaceAll(/[-_]/gu, "");
+}
+
+/** The setting that `name` spells differently, or without its unit. */
+export function settingLike(name: string): string | undefined {
+  const plain = plainName(name).replace("interval", "");
+  return Object.keys(SETTINGS).find((key) => [plain, `${plain}ms`].includes(plainName(key)));
 }

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { QuorateClient } from "@quorate/wire/client";
 import type { Application } from "../kv/application.ts";
+import { checkClusterOptions } from "./check-options.ts";
 import type { RunningNode } from "./start-node.ts";
 import { startNode } from "./start-node.ts";
 
@@ -38,7 +39,9 @@ export interface TestCluster extends AsyncDisposable {
  *     await cluster.client.put("greeting", "hello");
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
+  checkClusterOptions(options);
   const { size = 3, application, settings, onFailure } = options;
+  const clusterId = settings?.["cluster-id"];
   const folder = await mkdtemp(join(tmpdir(), "quorate-cluster-"));
   const ports = await freePorts(size);
   const members = Object.fromEntries(
@@ -50,6 +53,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
         id,
         members,
         dataDirectory: join(folder, id),
+        ...(typeof clusterId === "string" ? { clusterId } : {}),
         ...(settings === undefined ? {} : { settings }),
         ...(onFailure === undefined ? {} : { onFailure }),
         ...(application === undefined ? {} : { application: application() }),

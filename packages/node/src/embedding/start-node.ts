@@ -11,6 +11,7 @@ import type { QuorateServer } from "../server/server.ts";
 import { startServer } from "../server/server.ts";
 import { isBootstrapped, StorageError } from "../storage/index.ts";
 import { claimApplication } from "./application-claim.ts";
+import { checkNodeOptions } from "./check-options.ts";
 import { explainRefusal, refuseSecondFounding } from "./lost-data.ts";
 import type { NodeOptions } from "./node-options.ts";
 
@@ -48,6 +49,7 @@ export interface RunningNode extends AsyncDisposable {
  * @throws TypeError if `application` is not valid.
  */
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
+  checkNodeOptions(options);
   const { id, application } = options;
   const config = configOf(options);
   await using resources = new AsyncDisposableStack();

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { homedir, tmpdir } from "node:os";
+import { join, resolve } from "node:path";
 import { test } from "node:test";
 import { readCommandLine } from "../../src/config/command-line.ts";
 import { ConfigError, formatConfigError } from "../../src/config/config-error.ts";
@@ -245,4 +245,29 @@ test("NodeConfig: a program's own is checked in every field before a folder is t
   for (const settings of [null, "n1", 5n]) {
     assert.match(faultsOf(() => parseNodeConfig(settings as never)).message, /is not an object/u);
   }
+});
+
+test("NodeConfig: ~ is the home directory, unless an earlier release took it for a name", (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-tilde-"));
+  const before = process.cwd();
+  process.chdir(folder);
+  t.after(() => {
+    process.chdir(before);
+    rmSync(folder, { recursive: true });
+  });
+  const config = parseNodeConfig({ ...VALID, "data-dir": "~/data", "log-file": "$HOME/n2.log" });
+  assert.equal(config.dataDirectory, join(homedir(), "data"));
+  assert.equal(config.logFile, join(homedir(), "n2.log"));
+  for (const path of ["~ann/data", "$STATE/data"]) {
+    const { message } = faultsOf(() => parseNodeConfig({ ...VALID, "data-dir": path }));
+    assert.match(message, /^data-dir: .* only a shell expands$/u);
+  }
+  mkdirSync("./~/data", { recursive: true });
+  const { dataDirectory } = parseNodeConfig({ ...VALID, "data-dir": "~/data" });
+  assert.equal(dataDirectory, resolve("./~/data"));
+});
+
+test("NodeConfig: a setting in another spelling is refused with its own", () => {
+  const { message } = faultsOf(() => parseNodeConfig({ ...VALID, heartbeatInterval: 50 }));
+  assert.equal(message, "heartbeatInterval: is not a known setting; write heartbeat-ms");
 });

@@ -3,5 +3,6 @@ export { bytesOfText, isLossyText, LOST_CHARACTER, textOfBytes } from "./byte-te
 export { decodeFile, decodeLines, EncodingError } from "./decode-file.ts";
 export type { ByteNotation } from "./format-bytes.ts";
 export { formatBytes } from "./format-bytes.ts";
+export { expandHome } from "./home-path.ts";
 export { parseWholeNumber, plainSpelling } from "./typed-number.ts";
 export { visibleLines, visibleText } from "./visible-text.ts";

@@ -1,19 +1,20 @@
-import { statSync } from "node:fs";
-import { addAbortSignal } from "node:stream";
+import type { QuorateClient } from "@quorate/wire/client";
+import { textOfBytes, visibleText } from "@quorate/wire/text";
+import { Option } from "commander";
 
 import type { CommandLine } from "../../shell/command-line.ts";
 import { wholeNumberArgument } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
-import { openInput, pathOf } from "../../shell/input-file.ts";
+import { jsonBytes, type JsonValue } from "../../output/json.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
+import { counted, IMPORT_FORMATS } from "../../transfer/import-formats.ts";
+import { ImportInput, type InputFlags } from "../../transfer/import-input.ts";
+import { planImport } from "../../transfer/import-plan.ts";
 import { KeyWriter } from "../../transfer/key-writer.ts";
-import { readKeys } from "../../transfer/read-keys.ts";
-import type { NumberedKey } from "../../transfer/read-keys.ts";
 import { withNextStep } from "../../transfer/run-failure.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
-import type { KeyFlags } from "./key-argument.ts";
-import { addKeyBase64, bytesOfKey, startsWith } from "./key-argument.ts";
+import { addKeyBase64 } from "./key-argument.ts";
 import { requestKeys } from "./keys.ts";
 
 const EXAMPLES = `
@@ -22,55 +23,41 @@ Examples:
   quorate import backup.ndjson --prefix users/   only the keys that begin with users/
   zcat backup.ndjson.gz | quorate import -
   jq -c '{key: .name, value: .address}' hosts.json | quorate import -
+  etcdctl get '' --prefix -w json | quorate import -
+  consul kv export | quorate import - --dry-run  list what would be created or changed
+  quorate import .env --into config/web/         DB_HOST becomes config/web/DB_HOST
+  quorate import config.json --flatten           {"db": {"port": 1}} becomes db/port
 
-A hand-written file has one line per key: {"key":"a","value":"1"}. For binary data, use
-{"base64":"AP8="} instead of a string. A file is validated in full before anything is written;
-standard input is validated as it is read.
+The format is recognized by the content:
+${Object.entries(IMPORT_FORMATS)
+  .map(([format, description]) => `  ${format.padEnd(9)}${description}`)
+  .join("\n")}
+
+Hand-written records have one line per key: {"key":"a","value":"1"}. For binary data, use
+{"base64":"AP8="} instead of a string. Such lines can be of any number; the other formats are
+limited to 128 MiB. The input is validated in full before anything is written, except for lines
+from standard input, which are validated as they are read.
 Import deletes nothing, and skips keys that already have the right value, so you can rerun it after
 an interruption. Imported keys get new revisions. Keys that had a lease are skipped, because they
 belonged to a running program; --leased imports them without a lease.
 `;
 
-interface ImportFlags extends KeyFlags {
-  readonly prefix: string;
-  readonly leased: boolean;
+/** The JSON of a dry run lists this many keys. Its counts cover all of them. */
+const PLAN_KEYS_MAX = 10_000;
+
+interface ImportFlags extends InputFlags {
   readonly ifAbsent: boolean;
-  readonly fromLine: number;
+  readonly dryRun: boolean;
 }
 
-async function importKeys(
-  context: CommandContext,
-  file: string,
-  flags: ImportFlags,
-): Promise<void> {
-  const { written, unchanged, leased } = await new ImportRun(context, file, flags).run();
-  const { printer } = context;
-  const others = unchanged === 0 ? "" : `; ${unchanged} already existed`;
-  printer.line(`imported ${written} keys${others}`);
-  if (leased > 0) {
-    printer.note(`skipped ${leased} keys that had a lease: add --leased to import them`);
-  }
-  printer.document("ImportResult", { written, unchanged, leftOut: leased });
-}
-
-interface Imported {
-  readonly written: number;
-  readonly unchanged: number;
-  /** Keys that were skipped because they had a lease. */
-  readonly leased: number;
-}
-
-/** Imports a file from `--from-line` to its end. */
+/** Imports a file from `--from-line` to its end, or shows what that would do. */
 class ImportRun {
   readonly #context: CommandContext;
   readonly #file: string;
   readonly #flags: ImportFlags;
-  readonly #prefix: Uint8Array;
   readonly #signal: AbortSignal;
-  /** Keys read so far, and the total in the file (null if unknown). */
-  #read = 0;
-  #total: number | null = null;
-  #leased = 0;
+  readonly #input: ImportInput;
+  readonly #progress: ProgressLine;
   /** The line from which to resume after a failure. */
   #nextLine: number;
 
@@ -78,86 +65,106 @@ class ImportRun {
     this.#context = context;
     this.#file = file;
     this.#flags = flags;
-    this.#prefix = bytesOfKey(flags.prefix, flags);
     this.#signal = context.interrupts.claim();
+    this.#input = new ImportInput(context, file, flags, this.#signal);
+    this.#progress = new ProgressLine(context.stderr, context.options.quiet);
     this.#nextLine = flags.fromLine;
   }
 
-  async run(): Promise<Imported> {
-    const { stderr, options } = this.#context;
-    const progress = new ProgressLine(stderr, options.quiet);
+  async run(): Promise<void> {
+    const { dryRun } = this.#flags;
     try {
-      progress.show(() => `validating the file: ${this.#read} keys`);
-      if (isRegularFile(this.#file)) await this.#check();
-      const began = performance.now();
-      progress.show(
-        () => `importing: ${this.#progressText()} in ${formatDuration(performance.now() - began)}`,
+      this.#progress.show(() => `validating the file: ${this.#input.read} keys`);
+      await this.#input.open();
+      this.#progress.end();
+      this.#printFormat();
+      await requestKeys(this.#context, { isWrite: !dryRun }, (client) =>
+        dryRun ? this.#plan(client) : this.#import(client),
       );
-      return await this.#import();
     } catch (error) {
       throw this.#explain(error);
     } finally {
-      progress.end();
+      this.#input.close();
+      this.#progress.end();
     }
   }
 
-  #progressText(): string {
-    return this.#total === null ? `${this.#read} keys` : `${this.#read} of ${this.#total} keys`;
+  #printFormat(): void {
+    const { printer } = this.#context;
+    const { format, hasLines } = this.#input;
+    const text = `format: ${format} (${IMPORT_FORMATS[format]})`;
+    // Scripts expect one line of output from the import of an export.
+    if (hasLines && !this.#flags.dryRun) printer.progress(text);
+    else printer.line(text);
   }
 
-  async #keys(): Promise<AsyncIterable<NumberedKey>> {
-    return readKeys(addAbortSignal(this.#signal, await openInput(this.#context, this.#file)));
-  }
-
-  /** Validates the whole file, so that nothing is written from an invalid one. */
-  async #check(): Promise<void> {
-    for await (const _key of await this.#keys()) this.#read += 1;
-    this.#total = this.#read;
-    this.#read = 0;
-  }
-
-  async #import(): Promise<Imported> {
-    return requestKeys(this.#context, { isWrite: true }, async (client) => {
-      const writer = new KeyWriter(client, this.#flags);
-      try {
-        for await (const key of await this.#keys()) {
-          this.#read += 1;
-          if (this.#isWanted(key)) await writer.add(key);
-          this.#nextLine = key.line + 1;
-        }
-        await writer.end();
-      } catch (error) {
-        await writer.settle();
-        this.#nextLine = writer.firstMissing ?? this.#nextLine;
-        throw error;
-      }
-      return { written: writer.written, unchanged: writer.unchanged, leased: this.#leased };
+  async #import(client: QuorateClient): Promise<void> {
+    const input = this.#input;
+    const began = performance.now();
+    this.#progress.show(() => {
+      const keys = input.total === null ? input.read : `${input.read} of ${input.total}`;
+      return `importing: ${keys} keys in ${formatDuration(performance.now() - began)}`;
     });
+    const writer = new KeyWriter(client, this.#flags);
+    try {
+      for await (const key of input.keys()) await writer.add(key);
+      await writer.end();
+    } catch (error) {
+      await writer.settle();
+      this.#nextLine = writer.firstMissing ?? input.nextLine;
+      throw error;
+    }
+    this.#progress.end();
+    const { written, unchanged } = writer;
+    const others = unchanged === 0 ? "" : `; ${unchanged} already existed`;
+    this.#report(`imported ${written} keys${others}`, "ImportResult", { written, unchanged });
   }
 
-  /** Adds to an error the line from which to resume. */
+  async #plan(client: QuorateClient): Promise<void> {
+    const { printer } = this.#context;
+    const counts = { create: 0, change: 0, leave: 0 };
+    const keys: JsonValue[] = [];
+    for await (const { key, action } of planImport(client, this.#input.keys(), this.#flags)) {
+      counts[action] += 1;
+      printer.line(`${action.padEnd(7)}${visibleText(textOfBytes(key))}`);
+      if (keys.length < PLAN_KEYS_MAX) keys.push({ key: jsonBytes(key), action });
+    }
+    const { create, change, leave } = counts;
+    const summary = `would create ${counted(create, "key")}, change ${change} and leave ${leave}`;
+    const more = create + change + leave > keys.length;
+    const fields = { created: create, changed: change, unchanged: leave, keys, more };
+    this.#report(`${summary}; nothing was written (--dry-run)`, "ImportPlan", fields);
+  }
+
+  #report(summary: string, kind: string, fields: Readonly<Record<string, JsonValue>>): void {
+    const { printer } = this.#context;
+    const { format, leased, notes } = this.#input;
+    printer.line(summary);
+    for (const note of notes) printer.note(note);
+    printer.document(kind, { ...fields, leftOut: leased, format, notes });
+  }
+
+  /** Adds to an error how to resume. */
   #explain(error: unknown): unknown {
     const isInterrupted = error instanceof Error && error.name === "AbortError";
     const cause: unknown = isInterrupted ? this.#signal.reason : error;
     const line = this.#nextLine;
     if (line <= this.#flags.fromLine) return cause;
+    if (!this.#input.hasLines) {
+      const why = "some keys may have been imported; running the command again skips them";
+      return withNextStep(cause, { why, try: [] });
+    }
     const why = `everything before line ${line} was imported`;
     return withNextStep(cause, { why, try: [this.#commandFrom(line)] });
   }
 
-  #isWanted({ key, line, isLeased }: NumberedKey): boolean {
-    if (line < this.#flags.fromLine || !startsWith(key, this.#prefix)) return false;
-    if (!isLeased || this.#flags.leased) return true;
-    this.#leased += 1;
-    return false;
-  }
-
   /** The command that resumes this import at `line`. */
   #commandFrom(line: number): string {
-    const { prefix, keyBase64, leased, ifAbsent } = this.#flags;
+    const { prefix, into, keyBase64, leased, ifAbsent } = this.#flags;
     const words = [
       ["quorate import", quoteForShell(this.#file)],
       prefix === "" ? [] : ["--prefix", quoteForShell(prefix)],
+      into === "" ? [] : ["--into", quoteForShell(into)],
       keyBase64 ? ["--key-base64"] : [],
       leased ? ["--leased"] : [],
       ifAbsent ? ["--if-absent"] : [],
@@ -167,18 +174,24 @@ class ImportRun {
   }
 }
 
-/** Whether it is a regular file, which can be read twice. */
-function isRegularFile(file: string): boolean {
-  return file !== "-" && (statSync(pathOf(file), { throwIfNoEntry: false })?.isFile() ?? false);
-}
-
 export function addImportCommand({ program, act }: CommandLine): void {
   const command = program
     .command("import")
     .summary("load keys from a file")
-    .description("Loads keys from an export, or from a file of JSON lines that you wrote.")
+    .description(
+      "Loads keys from an export of Quorate, etcd or Consul, a JSON object or a .env file.",
+    )
     .argument("<file>", "input file, or - for standard input")
+    .addOption(
+      new Option(
+        "--format <format>",
+        "format of the input (default: recognized by its content)",
+      ).choices(Object.keys(IMPORT_FORMATS)),
+    )
+    .option("--dry-run", "list what would be created, changed or left, and write nothing", false)
     .option("--prefix <key>", "import only keys with this prefix", "")
+    .option("--into <prefix>", "put this prefix before every imported key", "")
+    .option("--flatten", "make a key a/b of each field of a nested JSON object", false)
     .option("--if-absent", "do not overwrite existing keys", false)
     .option("--leased", "also import keys that had a lease, as permanent keys", false)
     .option(
@@ -190,6 +203,6 @@ export function addImportCommand({ program, act }: CommandLine): void {
   addKeyBase64(command)
     .addHelpText("after", EXAMPLES)
     .action((file: string, flags: ImportFlags) =>
-      act((context) => importKeys(context, file, flags)),
+      act((context) => new ImportRun(context, file, flags).run()),
     );
 }

@@ -28,7 +28,7 @@ Examples:
 
 There are three parts, each ended by an empty line: conditions, requests to run if all conditions
 hold, and requests to run otherwise. A condition compares version, create, mod, value or lease
-using =, !=, < or >.
+using =, !=, < or >. If the second part is empty, the third must end with its empty line.
 Requests are get, put and del, with their usual flags. Double quotes allow escapes: "\\n", "\\xfc".
 
 Exit code 7: a condition was false, and the failure requests were applied.
@@ -55,6 +55,9 @@ async function txn(
     announce: (part) => (isInteractive ? printer.line(part) : undefined),
     mustReachEnd: !isInteractive,
   });
+  if (typed.success.length === 0 && typed.failure.length > 0) {
+    printer.note("there are no success requests: the requests run only if a condition is false");
+  }
   const result = await requestKeys(context, { isWrite: true }, (client) => client.txn(typed));
   const { succeeded, responses, revision, index, term } = result;
   const steps = succeeded ? typed.success : typed.failure;

@@ -11,6 +11,7 @@ import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
 import type { JsonValue } from "../../output/json.ts";
+import { withHome } from "../../shell/input-file.ts";
 import { checkInput } from "../../shell/standard-input.ts";
 import type { FileCheckProgress } from "../../verify/history-check.ts";
 import { checkFile, NoHistoryError } from "../../verify/history-check.ts";
@@ -138,6 +139,6 @@ export function addCheckHistoryCommand({ program, act }: CommandLine): void {
     .option("--ignore-positions", "ignore the log positions recorded in the history", false)
     .addHelpText("after", EXAMPLES)
     .action((file: string, options: CheckHistoryOptions) =>
-      act((context) => check(context, file, options)),
+      act((context) => check(context, withHome(file), options)),
     );
 }

@@ -16,6 +16,7 @@ import type { CommandContext, Target } from "../../shell/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
+import { withHome } from "../../shell/input-file.ts";
 import { makePrivateDirectory, removeIfEmpty } from "../../local-cluster/state-directory.ts";
 import { observeCluster } from "../../cluster/observe.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
@@ -229,7 +230,7 @@ async function verify(context: CommandContext, flags: VerifyFlags): Promise<numb
   const selected = resolveTarget(context);
   const folder = evidenceFolder(context, selected);
   const historyPath =
-    flags.history === undefined ? join(folder, "history.ndjson") : resolve(flags.history);
+    flags.history === undefined ? join(folder, "history.ndjson") : resolve(withHome(flags.history));
   let isKept = false;
   try {
     const { report, seed } = await runVerify(context, flags, selected, historyPath);

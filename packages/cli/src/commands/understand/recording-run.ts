@@ -7,7 +7,7 @@ import type { CommandContext } from "../../shell/context.ts";
 import { watchingClient } from "../../dash/streams-of.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
-import { pathOf } from "../../shell/input-file.ts";
+import { pathOf, withHome } from "../../shell/input-file.ts";
 import { onFile } from "../../local-cluster/file-failure.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 import { viaOf } from "../../cluster/node-health.ts";
@@ -71,7 +71,9 @@ export function checkOutputs(
   force: boolean,
   input: string | undefined,
 ): void {
-  const all = [...paths, ...(input === undefined ? [] : [input])].map((path) => resolve(path));
+  const all = [...paths, ...(input === undefined ? [] : [input])].map((path) =>
+    resolve(withHome(path)),
+  );
   if (new Set(all).size < all.length) {
     throw new CommandError("usage", "the same file is named twice");
   }

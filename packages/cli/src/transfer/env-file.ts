@@ -1,0 +1,114 @@
+/*
+ * Reads a .env file. Node's `util.parseEnv` is not used, because it reports no mistakes: it joins a
+ * line without `=` to the next name, and drops the rest of a value after `#` or `\"`.
+ */
+import type { DecodedKeys } from "./import-formats.ts";
+import { invalidAt, type NumberedKey } from "./read-keys.ts";
+import { checkedKey, InvalidLineError } from "./record-line.ts";
+
+/** The start of an assignment, up to its `=`. */
+export const ENV_ASSIGNMENT: RegExp = /^\s*(?:export\s+)?(?<name>[\p{L}\p{N}_./-]+)\s*=/u;
+
+const BLANK_OR_COMMENT = /^\s*(?:#.*)?$/su;
+/** The text before a closing quote, by that quote. Only double quotes have escapes. */
+const QUOTED: Readonly<Record<string, RegExp>> = {
+  '"': /^[^"\\]*(?:\\.[^"\\]*)*(?=")/su,
+  "'": /^[^']*(?=')/u,
+  "`": /^[^`]*(?=`)/u,
+};
+const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", '"': '"', "\\": "\\" };
+const LISTED_LINES_MAX = 5;
+
+/** What a reader might not expect, which is reported with the lines where it occurs. */
+const SURPRISES = {
+  variable: "variables such as ${NAME} are not expanded",
+  backslash: String.raw`\\ in double quotes is one backslash, while single quotes keep both`,
+  repeated: "a name is set again, and its last value counts",
+} as const;
+
+/** @throws CommandError `usage` for a line that is no assignment, or that tools read differently. */
+export function decodeEnv(lines: readonly string[]): DecodedKeys {
+  return new EnvReader(lines).read();
+}
+
+class EnvReader {
+  readonly #lines: readonly string[];
+  readonly #keys: Map<string, NumberedKey> = new Map();
+  readonly #surprises: Map<keyof typeof SURPRISES, number[]> = new Map();
+  /** The number of lines that have been read. */
+  #read = 0;
+
+  constructor(lines: readonly string[]) {
+    this.#lines = lines;
+  }
+
+  read(): DecodedKeys {
+    for (let text = this.#next(); text !== null; text = this.#next()) {
+      if (BLANK_OR_COMMENT.test(text)) continue;
+      const line = this.#read;
+      try {
+        this.#assign(text, line);
+      } catch (error) {
+        throw error instanceof InvalidLineError ? invalidAt(`line ${line}`, error) : error;
+      }
+    }
+    const notes = [...this.#surprises].map(([surprise, lines]) => {
+      const more = lines.length > LISTED_LINES_MAX ? ", …" : "";
+      const listed = lines.slice(0, LISTED_LINES_MAX).join(", ") + more;
+      return `${lines.length === 1 ? "line" : "lines"} ${listed}: ${SURPRISES[surprise]}`;
+    });
+    return { keys: [...this.#keys.values()], notes };
+  }
+
+  #next(): string | null {
+    this.#read += 1;
+    return this.#lines[this.#read - 1] ?? null;
+  }
+
+  #assign(text: string, line: number): void {
+    const start = ENV_ASSIGNMENT.exec(text);
+    if (start === null) throw new InvalidLineError("is not NAME=value, a comment or empty");
+    const name = start.groups?.["name"] ?? "";
+    const rest = text.slice(start[0].length);
+    const quote = rest.trimStart().charAt(0);
+    const pattern = QUOTED[quote];
+    let value = pattern === undefined ? unquoted(rest) : this.#quoted(rest.trimStart(), pattern);
+    if (quote !== "'" && /\$[{(]|(?<!\w)\$[A-Z_]{2}/u.test(value)) this.#note("variable", line);
+    if (quote === '"') {
+      if (value.includes("\\\\")) this.#note("backslash", line);
+      value = value.replaceAll(/\\(.)/gu, (escape, letter: string) => ESCAPES[letter] ?? escape);
+    }
+    if (this.#keys.has(name)) this.#note("repeated", line);
+    this.#keys.set(name, { ...checkedKey(Buffer.from(name), Buffer.from(value), false), line });
+  }
+
+  /** Reads from the quote that `first` begins with to its closing quote, on this or a later line. */
+  #quoted(first: string, pattern: RegExp): string {
+    const quote = first.charAt(0);
+    const parts: string[] = [];
+    for (let text: string | null = first.slice(1); text !== null; text = this.#next()) {
+      const [inside = null] = pattern.exec(text) ?? [];
+      parts.push(inside ?? text);
+      if (inside === null) continue;
+      if (BLANK_OR_COMMENT.test(text.slice(inside.length + 1))) return parts.join("\n");
+      const where = parts.length > 1 ? ` in line ${this.#read}` : "";
+      throw new InvalidLineError(`has a value with text after its closing ${quote}${where}`);
+    }
+    throw new InvalidLineError(`has a value without its closing ${quote}`);
+  }
+
+  #note(surprise: keyof typeof SURPRISES, line: number): void {
+    const lines = this.#surprises.get(surprise) ?? [];
+    lines.push(line);
+    this.#surprises.set(surprise, lines);
+  }
+}
+
+function unquoted(text: string): string {
+  const [value = ""] = text.split(/\s#/u, 1);
+  if (!value.includes("#")) return value.trim();
+  // Node and dotenv end the value there; a shell and Docker Compose do not.
+  throw new InvalidLineError(
+    "has a # that may begin a comment: put the value in quotes, or a space before the #",
+  );
+}

@@ -1,0 +1,142 @@
+import { statSync } from "node:fs";
+import { addAbortSignal, Readable } from "node:stream";
+
+import { KEY_MAX_BYTES } from "@quorate/wire";
+
+import { bytesOfKey, type KeyFlags, startsWith } from "../commands/keys/key-argument.ts";
+import type { CommandContext } from "../shell/context.ts";
+import { CommandError } from "../shell/errors.ts";
+import { openInput, pathOf } from "../shell/input-file.ts";
+import { IMPORT_FORMATS, type ImportFormat } from "./import-formats.ts";
+import { type ImportSource, openSource, type SourceOptions } from "./import-source.ts";
+import type { NumberedKey } from "./read-keys.ts";
+
+/** The flags that choose the keys of an import, and their names in the store. */
+export interface InputFlags extends KeyFlags, SourceOptions {
+  readonly prefix: string;
+  readonly into: string;
+  readonly leased: boolean;
+  readonly fromLine: number;
+}
+
+/** The keys that an import takes from its file. */
+export class ImportInput {
+  /** Keys read so far, and the total in the file (null if unknown). */
+  read = 0;
+  total: number | null = null;
+  /** Keys that were skipped because they had a lease. */
+  leased = 0;
+  /** The line after the last one that the consumer of {@link keys} has dealt with. */
+  nextLine: number;
+  readonly #context: CommandContext;
+  readonly #file: string;
+  readonly #flags: InputFlags;
+  readonly #signal: AbortSignal;
+  readonly #prefix: Uint8Array;
+  readonly #into: Uint8Array;
+  #stream: NodeJS.ReadableStream | null = null;
+  #source: ImportSource | null = null;
+  #hasPrefix = false;
+
+  constructor(context: CommandContext, file: string, flags: InputFlags, signal: AbortSignal) {
+    this.#context = context;
+    this.#file = file;
+    this.#flags = flags;
+    this.#signal = signal;
+    this.#prefix = bytesOfKey(flags.prefix, flags);
+    this.#into = bytesOfKey(flags.into, flags);
+    this.nextLine = flags.fromLine;
+  }
+
+  get format(): ImportFormat {
+    return this.#source?.kind === "document" ? this.#source.format : "quorate";
+  }
+
+  /** Whether `--from-line` can resume it. */
+  get hasLines(): boolean {
+    return this.#source?.kind === "lines";
+  }
+
+  /** What the user should check. Complete once all keys have been read. */
+  get notes(): string[] {
+    const notes = this.#source?.kind === "document" ? [...this.#source.notes] : [];
+    if (this.leased > 0) {
+      notes.push(`skipped ${this.leased} keys that had a lease: add --leased to import them`);
+    }
+    if (this.read > 0 && !this.#hasPrefix) {
+      notes.push("no key of the input begins with --prefix: to add a prefix to them, use --into");
+    }
+    return notes;
+  }
+
+  /**
+   * Recognizes the format and validates the input, so that nothing is written from an invalid one.
+   * JSON lines from a pipe cannot be read twice, and are validated by {@link keys}.
+   */
+  async open(): Promise<void> {
+    const source = await this.#openSource();
+    this.#source = source;
+    this.#checkFlags();
+    if (source.kind === "lines" && !isRegularFile(this.#file)) return;
+    for await (const key of source.keys) {
+      this.read += 1;
+      if (startsWith(key.key, this.#prefix)) this.#renamed(key);
+    }
+    [this.total, this.read] = [this.read, 0];
+    if (source.kind === "lines") this.#source = await this.#openSource();
+  }
+
+  /** The selected keys, under their names in the store. */
+  async *keys(): AsyncGenerator<NumberedKey> {
+    for await (const key of this.#source?.keys ?? []) {
+      this.#signal.throwIfAborted();
+      this.read += 1;
+      if (this.#isWanted(key)) yield this.#renamed(key);
+      this.nextLine = key.line + 1;
+    }
+  }
+
+  /** Releases the input, which would keep the process alive if it is a pipe that is half read. */
+  close(): void {
+    if (this.#stream instanceof Readable) this.#stream.destroy();
+  }
+
+  async #openSource(): Promise<ImportSource> {
+    this.#stream = addAbortSignal(this.#signal, await openInput(this.#context, this.#file));
+    return openSource(this.#stream, this.#flags);
+  }
+
+  #checkFlags(): void {
+    const input = `the input is ${IMPORT_FORMATS[this.format]}`;
+    if (this.#flags.flatten && this.format !== "json") {
+      throw new CommandError("usage", `--flatten is for ${IMPORT_FORMATS.json}, but ${input}`);
+    }
+    if (this.#flags.fromLine > 1 && !this.hasLines) {
+      throw new CommandError("usage", `--from-line is for JSON lines, but ${input}`, {
+        why: ["without it, import skips the keys that already have the right value"],
+      });
+    }
+  }
+
+  #isWanted({ key, line, isLeased }: NumberedKey): boolean {
+    if (!startsWith(key, this.#prefix)) return false;
+    this.#hasPrefix = true;
+    if (line < this.#flags.fromLine) return false;
+    if (!isLeased || this.#flags.leased) return true;
+    this.leased += 1;
+    return false;
+  }
+
+  #renamed(key: NumberedKey): NumberedKey {
+    if (this.#into.length === 0) return key;
+    const name = Buffer.concat([this.#into, key.key]);
+    if (name.length <= KEY_MAX_BYTES) return { ...key, key: name };
+    const size = `${name.length} bytes, but the limit is ${KEY_MAX_BYTES}`;
+    throw new CommandError("usage", `with --into, a key has ${size}`);
+  }
+}
+
+/** Whether it is a regular file, which can be read twice. */
+function isRegularFile(file: string): boolean {
+  return file !== "-" && (statSync(pathOf(file), { throwIfNoEntry: false })?.isFile() ?? false);
+}

@@ -1,0 +1,172 @@
+import { decodeLines, EncodingError, formatBytes } from "@quorate/wire/text";
+
+import { CommandError } from "../shell/errors.ts";
+import type { Input } from "../shell/input-file.ts";
+import { decodeEnv, ENV_ASSIGNMENT } from "./env-file.ts";
+import { type DecodedKeys, IMPORT_FORMATS, type ImportFormat } from "./import-formats.ts";
+import { decodeConsul, decodeEtcd, decodeRecords, formatOfJson, isObject } from "./json-formats.ts";
+import { decodePlainJson } from "./plain-json.ts";
+import { emptyFile, type NumberedKey, readKeys, wrongEncoding } from "./read-keys.ts";
+import { LINE_MAX_CHARACTERS } from "./record-line.ts";
+
+/** The limit on input that is decoded as a whole, which takes several times its size in memory. */
+const DOCUMENT_MAX_BYTES: number = 128 * 1024 * 1024;
+
+/** What people write in JSON by hand, outside its strings. */
+const STRING_OR_HABIT =
+  /"[^"\\]*(?:\\.[^"\\]*)*"|(?<comma>,(?=\s*[\]}]))|(?<comment>\/[/*]|#)|(?<quote>')/gu;
+const HABITS: Readonly<Record<string, string>> = {
+  comma: "a comma after the last entry",
+  comment: "a comment",
+  quote: "single quotes",
+};
+
+export interface SourceOptions {
+  /** Default: the format that the content shows. */
+  readonly format?: ImportFormat | undefined;
+  readonly flatten: boolean;
+}
+
+/** JSON lines are validated as they are streamed. All other input is already valid as a whole. */
+export type ImportSource =
+  | { readonly kind: "lines"; readonly keys: AsyncIterable<NumberedKey> }
+  | (DecodedKeys & { readonly kind: "document"; readonly format: ImportFormat });
+
+/**
+ * Recognizes the format of `input` by its content, and decodes it.
+ *
+ * @throws CommandError `usage` if it is invalid, ambiguous or too large.
+ */
+export async function openSource(input: Input, options: SourceOptions): Promise<ImportSource> {
+  const { format = "quorate" } = options;
+  const { firstLine, all } = await peek(input);
+  if (format === "quorate" && firstLine !== null && isExportLine(firstLine)) {
+    return { kind: "lines", keys: readKeys(all) };
+  }
+  return { kind: "document", ...decodeDocument(await readLines(all), options) };
+}
+
+/** Whether JSON lines begin like this. A faulty record counts, so that its fault is named. */
+function isExportLine(line: string): boolean {
+  try {
+    const fields: unknown = JSON.parse(line);
+    return isObject(fields) && ("key" in fields || String(fields["kind"]).startsWith("Export"));
+  } catch {
+    return /^\{"apiVersion":"quorate|^\{\s*"key"\s*:.*\}$/u.test(line);
+  }
+}
+
+/** The first line that is not blank, if it could be one of an export, and the whole input again. */
+async function peek(input: Input): Promise<{ firstLine: string | null; all: Input }> {
+  const rest = input[Symbol.asyncIterator]();
+  const seen: (Uint8Array | string)[] = [];
+  // It has no `return`, so leaving a loop over it keeps the input open.
+  const recording: Input = {
+    [Symbol.asyncIterator]: () => ({
+      next: async () => {
+        const next = await rest.next();
+        if (next.done !== true) seen.push(next.value);
+        return next;
+      },
+    }),
+  };
+  async function* all(): Input {
+    try {
+      yield* seen.splice(0);
+      yield* { [Symbol.asyncIterator]: () => rest };
+    } finally {
+      await rest.return?.();
+    }
+  }
+  try {
+    for await (const line of decodeLines(limited(recording), LINE_MAX_CHARACTERS)) {
+      if (line.trim() !== "") return { firstLine: line.trim(), all: all() };
+    }
+  } catch (error) {
+    // Reading it as a document reports a wrong encoding, and accepts a longer line.
+    if (!(error instanceof EncodingError)) throw error;
+  }
+  return { firstLine: null, all: all() };
+}
+
+async function* limited(input: Input): Input {
+  let bytes = 0;
+  for await (const chunk of input) {
+    bytes += chunk.length;
+    if (bytes > DOCUMENT_MAX_BYTES) {
+      const limit = formatBytes(DOCUMENT_MAX_BYTES, "binary");
+      throw new CommandError("usage", `the input has more than ${limit}`, {
+        why: ["only JSON lines, as quorate export writes them, can be of any size"],
+        try: ["export and import one prefix at a time"],
+      });
+    }
+    yield chunk;
+  }
+}
+
+async function readLines(input: Input): Promise<string[]> {
+  const lines: string[] = [];
+  try {
+    for await (const line of decodeLines(limited(input))) lines.push(line);
+    return lines;
+  } catch (error) {
+    throw error instanceof EncodingError ? wrongEncoding(error) : error;
+  }
+}
+
+function decodeDocument(
+  lines: readonly string[],
+  options: SourceOptions,
+): DecodedKeys & { readonly format: ImportFormat } {
+  const first = lines.find((line) => !/^\s*(?:#|$)/u.test(line));
+  if (first === undefined) throw emptyFile();
+  if (first.includes("\0")) {
+    const message = "the input is binary, or UTF-16 without a byte-order mark: save it as UTF-8";
+    throw new CommandError("usage", message);
+  }
+  if (options.format === "env" || (options.format === undefined && ENV_ASSIGNMENT.test(first))) {
+    return { format: "env", ...decodeEnv(lines) };
+  }
+  if (options.format === undefined && !/^\s*[[{]/u.test(first)) {
+    throw unknownFormat(lines.indexOf(first) + 1);
+  }
+  const text = lines.join("\n");
+  const document = parseJson(text);
+  const format = options.format ?? formatOfJson(document);
+  if (format === "etcd") return { format, ...decodeEtcd(document, options.format === format) };
+  if (format === "consul") return { format, ...decodeConsul(document) };
+  if (format === "quorate") return { format, ...decodeRecords(document) };
+  return { format, ...decodePlainJson(text, options.flatten) };
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (cause) {
+    if (!(cause instanceof SyntaxError)) throw cause;
+    const message = `the input is not valid JSON: ${cause.message.replaceAll(/\s+/gu, " ")}`;
+    throw new CommandError("usage", message, { why: likelyCause(text, cause), cause });
+  }
+}
+
+/** Node's message often has no line, and never names the habit behind the mistake. */
+function likelyCause(text: string, { message }: SyntaxError): string[] {
+  if (message.includes("after JSON")) {
+    return ['only records such as {"key":"a","value":"1"} may follow each other, one per line'];
+  }
+  for (const { groups = {}, index } of text.matchAll(STRING_OR_HABIT)) {
+    const habit = Object.keys(HABITS).find((name) => groups[name] !== undefined);
+    if (habit === undefined) continue;
+    const line = text.slice(0, index).split("\n").length;
+    return [`line ${line} has ${HABITS[habit]}, which JSON does not allow`];
+  }
+  return [];
+}
+
+function unknownFormat(line: number): CommandError {
+  const message = `line ${line} is neither JSON nor NAME=value, so the input is in none of the formats`;
+  return new CommandError("usage", message, {
+    why: [`they are: ${Object.values(IMPORT_FORMATS).join("; ")}`],
+    try: ["etcdctl get '' --prefix -w json | quorate import -", "quorate help import"],
+  });
+}

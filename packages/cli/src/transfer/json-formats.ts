@@ -1,0 +1,142 @@
+/* Decodes the JSON documents that etcd, Consul and `quorate get -o json` write. */
+import { CommandError } from "../shell/errors.ts";
+import { ambiguousInput, counted, type DecodedKeys, type ImportFormat } from "./import-formats.ts";
+import { invalidAt, type NumberedKey } from "./read-keys.ts";
+import type { KeyLine } from "./record-line.ts";
+import { base64Of, checkedKey, InvalidLineError, keyOf, utf8Of } from "./record-line.ts";
+
+export type Fields = Readonly<Record<string, unknown>>;
+
+const ETCD_FIELDS = ["header", "kvs", "more", "count"];
+
+export function isObject(value: unknown): value is Fields {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+/**
+ * The format of a parsed document.
+ *
+ * @throws CommandError `usage` if two formats would store different keys or values.
+ */
+export function formatOfJson(document: unknown): ImportFormat {
+  if (Array.isArray(document)) return formatOfList(document);
+  if (!isObject(document)) return "json";
+  const { header, apiVersion, kvs } = document;
+  if (isObject(header) && ("revision" in header || "cluster_id" in header)) return "etcd";
+  if (apiVersion === "quorate/v1") return "quorate";
+  if (Array.isArray(kvs) && kvs.some(isRecord)) return formatOfList(kvs);
+  if (!isRecord(document)) return "json";
+  throw ambiguousInput('the input is one object with the fields "key" and "value"', {
+    quorate: "it is one key",
+    json: "each field is a key",
+  });
+}
+
+function isRecord(value: unknown): boolean {
+  return isObject(value) && "key" in value && "value" in value;
+}
+
+function formatOfList(list: readonly unknown[]): ImportFormat {
+  const allHave = (...names: string[]): boolean =>
+    list.every((entry) => isObject(entry) && names.some((name) => name in entry));
+  if (allHave("flags", "Flags")) return "consul";
+  if (allHave("mod_revision")) return "etcd";
+  if (allHave("key") && allHave("modRevision")) return "quorate";
+  if (!allHave("key", "Key")) {
+    throw new CommandError("usage", 'the input is a JSON array whose entries have no "key"', {
+      try: [`jq -c '.[] | {key: .name, value: tojson}' <file> | quorate import -`],
+    });
+  }
+  throw ambiguousInput("the input is a list of keys, but its values may be text or base64", {
+    quorate: "keys and values are text",
+    consul: "values are base64",
+    etcd: "keys and values are base64",
+  });
+}
+
+/** Decodes the entries of `document`, which is a list, or has one in `kvs`. */
+function decodeEntries(document: unknown, decode: (entry: Fields) => KeyLine): NumberedKey[] {
+  const entries = isObject(document) ? document["kvs"] : document;
+  if (!Array.isArray(entries)) throw new CommandError("usage", "the input has no list of keys");
+  return entries.map((entry: unknown, at) => {
+    try {
+      if (!isObject(entry)) throw new InvalidLineError("is not a JSON object");
+      return { ...decode(entry), line: at + 1 };
+    } catch (error) {
+      throw error instanceof InvalidLineError ? invalidAt(`entry ${at + 1}`, error) : error;
+    }
+  });
+}
+
+function partialNotes(document: unknown): string[] {
+  const isPartial = isObject(document) && document["more"] === true;
+  return isPartial ? ["the input has only some of the keys: it was written with --limit"] : [];
+}
+
+/** One record, a list of records, or the output of `quorate get --prefix -o json`. */
+export function decodeRecords(document: unknown): DecodedKeys {
+  const isOne = isObject(document) && !("kvs" in document) && !("kind" in document);
+  return {
+    keys: decodeEntries(isOne ? [document] : document, keyOf),
+    notes: partialNotes(document),
+  };
+}
+
+/**
+ * etcd leaves out every field that is empty or 0. Its 64-bit numbers lose digits in `JSON.parse`,
+ * which does no harm: only whether a key has a lease is used.
+ *
+ * @param isForced whether the user named the format, and so vouches for a file without values.
+ */
+export function decodeEtcd(document: unknown, isForced: boolean): DecodedKeys {
+  if (isObject(document)) {
+    const other = Object.keys(document).find((name) => !ETCD_FIELDS.includes(name));
+    if (other !== undefined) throw notFromGet(`it has the field ${JSON.stringify(other)}`);
+    if ((document["kvs"] ?? null) === null) {
+      if (Number(document["count"] ?? 0) > 0) throw notFromGet("it has only the number of keys");
+      return { keys: [], notes: ["the input has no keys: etcdctl found none"] };
+    }
+  }
+  const keys = decodeEntries(document, ({ key, value, lease }) =>
+    checkedKey(base64Of("key", key), base64Of("value", value ?? ""), Number(lease ?? 0) !== 0),
+  );
+  if (!isForced && keys.length > 0 && keys.every(({ value }) => value.length === 0)) {
+    throw ambiguousInput("no key has a value: was the input written with --keys-only?", {
+      etcd: "the values really are empty",
+    });
+  }
+  return { keys, notes: partialNotes(document) };
+}
+
+function notFromGet(why: string): CommandError {
+  return new CommandError("usage", `the input is not a list of etcd's keys: ${why}`, {
+    try: ["etcdctl get '' --prefix -w json > <file>"],
+  });
+}
+
+/** `consul kv export` writes its fields in lower case, and Consul's HTTP API with a capital. */
+export function decodeConsul(document: unknown): DecodedKeys {
+  const scopes = new Set<string>();
+  let flagged = 0;
+  const keys = decodeEntries(document, (entry) => {
+    const fields = new Map(Object.entries(entry).map(([name, one]) => [name.toLowerCase(), one]));
+    if (!fields.has("value")) throw new InvalidLineError('has no "value"');
+    if (Number(fields.get("flags") ?? 0) !== 0) flagged += 1;
+    scopes.add(JSON.stringify([fields.get("partition"), fields.get("namespace")]));
+    const value = base64Of("value", fields.get("value") ?? "");
+    // A session holds its key as a lease does.
+    return checkedKey(utf8Of("key", fields.get("key")), value, Boolean(fields.get("session")));
+  });
+  if (scopes.size > 1) {
+    throw new CommandError("usage", "the keys are from several of Consul's namespaces", {
+      why: ["keys with the same name would overwrite each other"],
+      try: ["consul kv export -namespace <name> | quorate import - --into <name>/"],
+    });
+  }
+  const folders = keys.filter(({ key, value }) => value.length === 0 && key.at(-1) === 0x2f).length;
+  const notes = [
+    flagged > 0 ? [`Consul's flags are not imported: ${counted(flagged, "key")} had some`] : [],
+    folders > 0 ? [`folders become keys with an empty value: the input has ${folders}`] : [],
+  ];
+  return { keys, notes: notes.flat() };
+}

@@ -1,0 +1,75 @@
+import type { QuorateClient, StoredRecord } from "@quorate/wire/client";
+
+import type { NumberedKey } from "./read-keys.ts";
+
+/**
+ * A range read scans at most this many records per key of the batch. Beyond that, keys are read one
+ * by one.
+ */
+const NEIGHBOURS_MAX = 4;
+
+/** A key that must be written, and its current modRevision (0 if it does not exist). */
+export interface PendingPut {
+  readonly key: NumberedKey;
+  readonly modRevision: number;
+}
+
+/** Finds the keys that are missing from the store or need to be overwritten. */
+export async function findPending(
+  client: QuorateClient,
+  keys: readonly NumberedKey[],
+  ifAbsent: boolean,
+): Promise<{ readonly pending: PendingPut[]; readonly someExist: boolean }> {
+  const inOrder = keys.toSorted((one, other) => Buffer.compare(one.key, other.key));
+  const last = inOrder.at(-1);
+  if (last === undefined) return { pending: [], someExist: false };
+  const [first = last] = inOrder;
+  const diff = new BatchDiff(keys, ifAbsent);
+  // The keys are usually adjacent in the store too, so one range read covers all but the last.
+  const limit = NEIGHBOURS_MAX * keys.length;
+  let scanned = 0;
+  for await (const stored of client.range({ from: first.key, to: last.key }, { limit })) {
+    diff.add(stored);
+    scanned += 1;
+  }
+  const unseen = scanned < limit ? [last] : diff.unseen;
+  await Promise.all(
+    unseen.map(async ({ key }) => {
+      const { kvs } = await client.list(key);
+      for (const stored of kvs) diff.add(stored);
+    }),
+  );
+  return { pending: diff.missing, someExist: diff.unseen.length < keys.length };
+}
+
+/** Compares a batch's keys with the stored records, as those are read. */
+class BatchDiff {
+  readonly #ifAbsent: boolean;
+  readonly #unseen: Map<string, NumberedKey>;
+  readonly #others: PendingPut[] = [];
+
+  constructor(keys: readonly NumberedKey[], ifAbsent: boolean) {
+    this.#ifAbsent = ifAbsent;
+    this.#unseen = new Map(keys.map((key) => [key.key.toString("latin1"), key]));
+  }
+
+  /** Keys for which no stored record has been seen. */
+  get unseen(): NumberedKey[] {
+    return [...this.#unseen.values()];
+  }
+
+  /** The keys to write. Valid once every key of the batch has been looked up. */
+  get missing(): PendingPut[] {
+    return [...this.#others, ...this.unseen.map((key) => ({ key, modRevision: 0 }))];
+  }
+
+  add({ key: storedKey, value, lease, modRevision }: StoredRecord): void {
+    const name = Buffer.from(storedKey).toString("latin1");
+    const key = this.#unseen.get(name);
+    if (key === undefined) return;
+    this.#unseen.delete(name);
+    // A leased key would expire, so it is rewritten even if its value matches.
+    const isSame = lease === null && Buffer.compare(value, key.value) === 0;
+    if (!isSame && !this.#ifAbsent) this.#others.push({ key, modRevision });
+  }
+}

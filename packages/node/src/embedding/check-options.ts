@@ -1,0 +1,114 @@
+import { ConfigError, type ConfigFault } from "../config/config-error.ts";
+import { show } from "../config/parsed.ts";
+import { plainName, settingLike } from "../config/settings.ts";
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Each option of a function, and its other names, separated by spaces. */
+type Spellings = Readonly<Record<string, string>>;
+
+const SHARED: Spellings = {
+  application: "stateMachine fsm",
+  settings: "setting",
+  onFailure: "onError onFail",
+};
+
+const NODE: Spellings = {
+  ...SHARED,
+  id: "name nodeId nodeName",
+  members: "peers nodes initialCluster endpoints",
+  dataDirectory: "dataDir dataPath dir directory",
+  clusterId: "clusterName initialClusterToken",
+  bootstrap: "",
+  join: "joining retryJoin",
+};
+
+const CLUSTER: Spellings = {
+  ...SHARED,
+  size: "nodes nodeCount count members replicas clusterSize",
+};
+
+/** A program that passes its whole configuration may mean its own log or server with these. */
+const MAYBE_OWN: ReadonlySet<string> = new Set(["log-level", "log-file", "listen"]);
+
+/** Settings that `startCluster` chooses itself for each node. */
+const CHOSEN_SETTINGS = ["name", "data-dir", "initial-cluster"];
+
+/** @throws ConfigError for a property that asks `startNode` for something, but would be ignored. */
+export function checkNodeOptions(options: unknown): void {
+  const fields = fieldsOf(options);
+  const faults = ignoredOptions(fields, NODE);
+  const clusterId = settingsOf(fields)["cluster-id"] ?? "quorate";
+  if (fields["clusterId"] === undefined && clusterId !== "quorate") {
+    const problem = "has no effect in settings; use the option clusterId";
+    faults.push({ key: "cluster-id", problem, remedy: `{ clusterId: ${show(clusterId)} }` });
+  }
+  if (fields["onFailure"] !== undefined && typeof fields["onFailure"] !== "function") {
+    faults.push({ key: "onFailure", problem: "is not a function", remedy: "(error) => {…}" });
+  }
+  if (faults.length > 0) throw new ConfigError(faults);
+}
+
+/** @throws ConfigError as {@link checkNodeOptions} does, for `startCluster`. */
+export function checkClusterOptions(options: unknown): void {
+  const fields = fieldsOf(options);
+  const faults = ignoredOptions(fields, CLUSTER);
+  const size = fields["size"] ?? 3;
+  if (!Number.isInteger(Number(size))) {
+    faults.push({
+      key: "size",
+      problem: `${show(size)} is not a whole number`,
+      remedy: "1, 3 or 5",
+    });
+  }
+  const given = [...Object.keys(fields), ...Object.keys(settingsOf(fields))];
+  for (const key of given.filter((name) => isChosen(name, fields))) {
+    const problem = "has no effect, because startCluster chooses names, ports and directories";
+    faults.push({ key, problem, remedy: "startNode, which takes all three" });
+  }
+  if (faults.length > 0) throw new ConfigError(faults);
+}
+
+function isChosen(name: string, fields: Fields): boolean {
+  if (Object.hasOwn(settingsOf(fields), name)) return CHOSEN_SETTINGS.includes(name);
+  return ["datadir", "datadirectory", "baseport", "ports"].includes(plainName(name));
+}
+
+function fieldsOf(options: unknown): Fields {
+  if (typeof options === "object" && options !== null && !Array.isArray(options)) {
+    return options as Fields;
+  }
+  const problem = `${show(options)} is not an object`;
+  throw new ConfigError([{ key: "options", problem, remedy: "an object with named options" }]);
+}
+
+function settingsOf(fields: Fields): Fields {
+  return Object(fields["settings"]) as Fields;
+}
+
+/** A property is harmless if the option or setting that it resembles is given too. */
+function ignoredOptions(fields: Fields, spellings: Spellings): ConfigFault[] {
+  return Object.keys(fields).flatMap((key) => {
+    if (Object.hasOwn(spellings, key) || (fields[key] ?? null) === null) return [];
+    const option = optionLike(key, spellings);
+    if (option !== undefined) {
+      const problem = `is not an option; write ${option}`;
+      return fields[option] === undefined ? [{ key, problem, remedy: option }] : [];
+    }
+    const setting = settingLike(key);
+    if (setting === undefined || CHOSEN_SETTINGS.includes(setting)) return [];
+    if (Object.hasOwn(settingsOf(fields), setting)) return [];
+    const remedy = `settings: { "${setting}": ${show(fields[key])} }`;
+    const problem = `is not an option; write ${remedy}`;
+    if (!MAYBE_OWN.has(setting)) return [{ key, problem, remedy }];
+    process.emitWarning(`${key} ${problem} if it is meant for Quorate`);
+    return [];
+  });
+}
+
+function optionLike(key: string, spellings: Spellings): string | undefined {
+  const isLike = (name: string): boolean => name !== "" && plainName(name) === plainName(key);
+  return Object.entries(spellings).find(([option, others]) =>
+    [option, ...others.split(" ")].some(isLike),
+  )?.[0];
+}
