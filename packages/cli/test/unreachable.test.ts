@@ -21,7 +21,7 @@ test("no node answers: a user who has not named a cluster is told how to start o
   const begun = noNodeAnswers(targetAt(7001, DEFAULT_RULE), nobody);
   assert.deepEqual(begun.remedies, ["quorate up", "quorate ps -a"]);
   const named = noNodeAnswers(targetAt(7001, "from --endpoints"), nobody);
-  assert.deepEqual(named.remedies, ["quorate ps -a"]);
+  assert.deepEqual(named.remedies, ["check the addresses, and that the nodes are running"]);
 });
 
 test("a request without a cluster: says once what is wrong, and how to start one", async () => {

@@ -63,6 +63,7 @@ const CONDITIONS: ReadonlySet<string> = new Set(["conditionFailed", "conflict"])
 const REMEDIES: Readonly<Record<string, readonly string[]>> = {
   conditionFailed: ["quorate get <key> -o json"],
   conflict: ["quorate member list"],
+  transferFailed: ["quorate member list"],
   changeInProgress: ["quorate member list", "quorate status"],
   notReady: ["quorate status --wait leader"],
   quorumAtRisk: ["quorate status", "retry with --force"],
@@ -77,6 +78,14 @@ function remediesOf({ code, message }: RequestError): readonly string[] {
   // An exceeded store quota has the same code as a full disk, but a different remedy.
   if (message.includes("--store-max-bytes")) return ["quorate del <prefix> --prefix"];
   return REMEDIES[code] ?? [];
+}
+
+/** Whether the state of the other nodes has nothing to do with the failure. */
+function isCausedByRequest({ code, outcome, message }: RequestError): boolean {
+  if (outcome === "unknown") return false;
+  // A transfer fails with the same code for a wrong target as for one that is down.
+  if (code === "transferFailed") return /is not a voter|is already/u.test(message);
+  return CAUSED_BY_REQUEST.has(code) || CONDITIONS.has(code);
 }
 
 /** Maps a failed request to its exit reason. */
@@ -139,6 +148,9 @@ function whatHappened(reason: ExitReason, failed: FailedRequest, report: Cluster
 export async function explainFailure(failed: FailedRequest): Promise<CommandError> {
   const { error, target } = failed;
   const reason = exitReasonOf(error, failed.isWrite);
+  if (isCausedByRequest(error)) {
+    return new CommandError(reason, error.message, { try: remediesOf(error), cause: error });
+  }
   const report = reportCluster(await observeCluster(target, DIAGNOSIS_TIMEOUT_MS));
   const missing = describeMissing(report.nodes);
   const isUnreachable = reason === "unreachable";
@@ -161,7 +173,7 @@ export async function explainFailure(failed: FailedRequest): Promise<CommandErro
   const waits = reason === "notApplied" ? ["quorate status --wait healthy"] : ["quorate status"];
   return new CommandError(reason, whatHappened(reason, failed, report), {
     why: facts,
-    try: CAUSED_BY_REQUEST.has(error.code) ? (REMEDIES[error.code] ?? []) : [...repairs, ...waits],
+    try: [...repairs, ...waits],
     cause: error,
   });
 }

@@ -13,8 +13,10 @@ export function firstSteps({ rule }: Target): string[] {
 
 /** The error for a command that needs a reply from at least one node. */
 export function noNodeAnswers(target: Target, { nodes }: ClusterReport): CommandError {
+  const isLocal = target.cluster !== null || target.rule === DEFAULT_RULE;
+  const check = isLocal ? "quorate ps -a" : "check the addresses, and that the nodes are running";
   return new CommandError("unreachable", "no node answers", {
     why: [`endpoints: ${target.rule}`],
-    try: [...repairCommands(nodes), ...firstSteps(target), "quorate ps -a"],
+    try: [...repairCommands(nodes), ...firstSteps(target), check],
   });
 }

@@ -37,6 +37,20 @@ test("members: with one of three down no change costs the quorum, and a forced o
     assert.match(taken.stderr, new RegExp(`is ${leader}, not ${other}`, "u"));
   });
 
+  await context.test("the node that is down is named only where it is the cause", async () => {
+    for (const [code, ...command] of [
+      [1, "member", "promote", other],
+      [1, "compact", "999"],
+      [1, "move-leader", "n9"],
+      [7, "put", "k", "1", "--if-rev", "999"],
+    ] as const) {
+      const { stderr } = await quorate.fail(code, ...command);
+      assert.doesNotMatch(stderr, /is down|quorate start/u);
+    }
+    const { stderr } = await quorate.fail(1, "move-leader", down);
+    assert.match(stderr, new RegExp(`${down} did not take over.*\\n.*${down} is down`, "u"));
+  });
+
   await context.test("a voter that is needed is not removed, by none of the commands", async () => {
     for (const command of [["member", "remove"], ["remove-node"]]) {
       const { stderr } = await quorate.fail(1, ...command, other);

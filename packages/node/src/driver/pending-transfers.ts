@@ -5,6 +5,7 @@ import type { TransferOutcome } from "./driver-outcomes.ts";
 type Done = (outcome: TransferOutcome) => void;
 
 interface PendingTransfer {
+  readonly target: NodeId;
   readonly fromTerm: Term;
   readonly deadlineTick: number;
   readonly done: Done;
@@ -24,8 +25,8 @@ export class PendingTransfers {
     return this.#pending.length;
   }
 
-  add(fromTerm: Term, nowTick: number, done: Done): void {
-    this.#pending.push({ fromTerm, deadlineTick: nowTick + this.#timeoutTicks, done });
+  add(target: NodeId, fromTerm: Term, nowTick: number, done: Done): void {
+    this.#pending.push({ target, fromTerm, deadlineTick: nowTick + this.#timeoutTicks, done });
   }
 
   /** The core has restarted the transfer. */
@@ -64,7 +65,7 @@ function outcomeOf(
   const { leaderId, currentTerm } = view;
   if (view.role === "leader") {
     if (currentTerm === transfer.fromTerm && view.transferTarget !== null) return null;
-    const reason = "the target did not take over within an election timeout";
+    const reason = `${transfer.target} did not take over within an election timeout`;
     return { kind: "failed", code: "transferFailed", leaderId, reason };
   }
   if (currentTerm > transfer.fromTerm && leaderId !== null) {

@@ -342,7 +342,7 @@ export class RaftDriver<Result> {
     const result = this.#core.transferLeadership(target);
     if (result.kind === "started") {
       this.#lease?.revoke(currentTerm);
-      this.#transfers.add(currentTerm, this.#tickCount, done);
+      this.#transfers.add(result.target, currentTerm, this.#tickCount, done);
       this.#scheduleStep();
     } else if (result.kind === "notLeader") {
       const code = leaderId === null ? "noLeader" : "notLeader";

@@ -28,8 +28,8 @@ export function describeQuorum(
   const lagging = view.configuration.voters.filter((id) => live.has(id) && isLagging(id));
   const before = votesOf(view.configuration.voters, live, lagging);
   const known = new Set(view.peers.map(({ id }) => id));
-  const newcomers = voters.filter((id) => !known.has(id));
-  const after = votesOf(voters, new Set([...live, ...newcomers]), lagging);
+  const newcomers = voters.filter((id) => id !== nodeId && !known.has(id));
+  const after = votesOf(voters, live, lagging, newcomers);
   const changes = !sameVoters(view.configuration.voters, voters);
   if (!changes) {
     // Lag is no reason to refuse such a change: correcting an address may fix it.
@@ -53,15 +53,18 @@ function votesOf(
   voters: readonly NodeId[],
   live: ReadonlySet<NodeId>,
   lagging: readonly NodeId[],
+  newcomers: readonly NodeId[] = [],
 ): { readonly text: string; readonly losses: number } {
-  const silent = voters.filter((id) => !live.has(id));
+  const silent = voters.filter((id) => !live.has(id) && !newcomers.includes(id));
   const majority = majorityOf(voters.length);
   const behind = voters.filter((id) => lagging.includes(id));
   const losses = voters.length - silent.length - behind.length - majority;
-  const answer = `${voters.length - silent.length} of ${voters.length} voters respond`;
+  const responding = voters.length - silent.length - newcomers.length;
+  const answer = `${responding} of ${voters.length} voters respond`;
+  const added = newcomers.map((id) => `, ${id} counts once it has caught up`).join("");
   const missing = silent.length === 0 ? "" : ` (not ${silent.join(", ")})`;
   const lag = behind.length === 0 ? "" : `, ${behind.join(" and ")} cannot keep up`;
-  const text = `${answer}${missing}${lag}, the quorum is ${majority}; ${safe(losses)}`;
+  const text = `${answer}${missing}${lag}${added}, the quorum is ${majority}; ${safe(losses)}`;
   return { text, losses };
 }
 

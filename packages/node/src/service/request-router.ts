@@ -124,7 +124,16 @@ export class RequestRouter {
     Status: ({ requestId, member = this.#options.nodeId }, done, context) => {
       const { nodeId, status, forwarder } = this.#options;
       if (member === nodeId) done({ type: "StatusReply", requestId, status: status() });
-      else forwarder.forward(member, { type: "Status", requestId }, context, done);
+      else {
+        forwarder.forward(member, { type: "Status", requestId }, context, (reply) => {
+          const isStranger = !("type" in reply) && lacksMember(status(), member);
+          done(
+            isStranger
+              ? { code: "invalid", message: `${member} is not a member of this cluster` }
+              : reply,
+          );
+        });
+      }
     },
   };
   #stopping = false;
@@ -333,4 +342,9 @@ export class RequestRouter {
 
 function backpressureFor({ requestId }: UnaryRequest, context: RequestContext): WhenWritable {
   return (build) => context.whenWritable(requestId, build);
+}
+
+/** A node that waits to be added knows no members, and so cannot tell. */
+function lacksMember({ members }: Pick<NodeStatus, "members">, id: NodeId): boolean {
+  return members.length > 0 && members.every((member) => member.id !== id);
 }

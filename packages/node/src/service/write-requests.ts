@@ -273,8 +273,11 @@ function replyFor(requestId: RequestId, leaseId: LeaseId, applied: Applied): Cli
       return { type: "SessionReply", requestId, sessionId: result.sessionId, ttlMs: 0 };
     case "conditionFailed": {
       const { currentRevision: found } = result;
-      const where = found === 0 ? "there is no such key" : `the key is at revision ${found}`;
-      return { code: "conditionFailed", message: where };
+      const state =
+        found === 0
+          ? "there is no such key"
+          : `the key exists, and was last changed at revision ${found}`;
+      return { code: "conditionFailed", message: `the condition is false: ${state}` };
     }
     case "sessionExpired":
       return { code: "sessionExpired" };

@@ -167,7 +167,7 @@ test("PendingReads: an aborted read fails and says whether a leader is known", (
 test("PendingTransfers: moved, given up, or left without a leader in time (Diss. §3.10)", () => {
   const transfers = new PendingTransfers(PATIENCE_TICKS);
   const outcomes: TransferOutcome[] = [];
-  const add = (): void => transfers.add(2, 0, (outcome) => outcomes.push(outcome));
+  const add = (): void => transfers.add("n2", 2, 0, (outcome) => outcomes.push(outcome));
   const leading = viewOf({ role: "leader", currentTerm: 2, leaderId: "n1", transferTarget: "n2" });
   add();
   transfers.settle(leading, 1);
@@ -184,4 +184,7 @@ test("PendingTransfers: moved, given up, or left without a leader in time (Diss.
     outcomes.map((outcome) => (outcome.kind === "moved" ? outcome.leaderId : outcome.code)),
     ["transferFailed", "n2", "noLeader", "stopping"],
   );
+  assert.partialDeepStrictEqual(outcomes[0], {
+    reason: "n2 did not take over within an election timeout",
+  });
 });

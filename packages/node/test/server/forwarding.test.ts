@@ -166,7 +166,10 @@ test("forwarding: a client behind a load balancer writes, locks and reads status
   await using lock = await client.lock("job");
   const member = other.status().nodeId;
   assert.equal((await client.status("127.0.0.1:1", { member })).nodeId, member);
-  await assert.rejects(client.status("127.0.0.1:1", { member: "n9" }), /no connection to n9/u);
+  await assert.rejects(client.status("127.0.0.1:1", { member: "n9" }), {
+    code: "invalid",
+    message: "n9 is not a member of this cluster",
+  });
 
   await leader.stop();
   await client.put("a", "2");

@@ -237,7 +237,7 @@ test("a newcomer costs no quorum: it votes once it has caught up (Diss. §4.2.1)
     "wait for n4 to be started: n4.example:7001 is free",
     "votes before: 2 of 3 voters respond (not n3), the quorum is 2; no further failure is tolerated",
     "votes during: needs majorities of both the old and the new voters; no further failure is tolerated",
-    "votes after: 3 of 4 voters respond (not n3), the quorum is 3; no further failure is tolerated",
+    "votes after: 2 of 4 voters respond (not n3), n4 counts once it has caught up, the quorum is 3; no further failure is tolerated",
   ]);
   await ask(add);
   assert.deepEqual(asked[0]?.target.staging, ["n4"]);

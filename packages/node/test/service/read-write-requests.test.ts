@@ -162,7 +162,7 @@ test("writes: a condition that fails says what the key is at, and changes nothin
     leaderAddress: null,
     compactRevision: null,
     code: "conditionFailed",
-    message: "the key is at revision 1",
+    message: "the condition is false: the key exists, and was last changed at revision 1",
   });
   assert.equal(codeOf(node.put(null, 0)), "conditionFailed");
   assert.equal(codeOf(node.put(null, 1)), "PutReply");

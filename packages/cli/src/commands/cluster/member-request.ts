@@ -97,7 +97,10 @@ export function printChange(
 ): void {
   const { printer } = context;
   const sign = flags.dryRun ? printer.paint("dim", "would") : printer.paint("good", "✓");
-  for (const step of result.steps) printer.line(`${sign} ${step}`);
+  for (const step of result.steps) {
+    // A count of votes is no action that could follow "would".
+    printer.line(flags.dryRun && step.startsWith("votes") ? step : `${sign} ${step}`);
+  }
   if (flags.dryRun) printer.line("Nothing was changed (--dry-run).");
   printer.document("MemberChangeResult", changeFields(change, flags, result));
 }
