@@ -44,6 +44,7 @@ export const SPELLINGS: ReadonlyMap<string, Misreading> = spellings(
   ["maxCreateRevision", "maxCreateRev"],
   ["keepAlive", "autoKeepAlive autoRenew renew", { when: isFalse }],
   ["keys", "withKeys attachedKeys listKeys"],
+  ["maxAttempts", "retries maxRetries maxTries", ANY_VALUE],
   ["dryRun", "dry"],
   ["endpoints", "hosts host servers nodes urls url addresses address"],
 );

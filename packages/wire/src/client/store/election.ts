@@ -4,6 +4,7 @@ import { LOCK_MISREADINGS } from "../foreign-options.ts";
 import { LIMIT_OPTIONS } from "../known-options.ts";
 import { LoopStream } from "../loop-stream.ts";
 import { PassedOptions } from "../options-argument.ts";
+import { printable } from "../printable.ts";
 import { historyChangedError, RequestError } from "../request-error.ts";
 import { compare } from "./compare.ts";
 import { Contenders, isCompacted } from "./contenders.ts";
@@ -100,6 +101,8 @@ class HeldLeadership implements Leadership {
     return this.#lease[Symbol.asyncDispose]();
   }
 }
+
+printable(HeldLeadership.prototype);
 
 /** The leader's key with its latest proclaimed value, or null if there is no leader. */
 export async function leaderOf(

@@ -3,6 +3,7 @@ import type { RequestOptions } from "../client-options.ts";
 import { LOCK_MISREADINGS } from "../foreign-options.ts";
 import { LIMIT_OPTIONS } from "../known-options.ts";
 import { PassedOptions } from "../options-argument.ts";
+import { printable } from "../printable.ts";
 import type { Lease } from "./lease.ts";
 import { takeTurn, tryTurn, type Turn, type TurnOptions, type TurnParts } from "./turn.ts";
 
@@ -111,3 +112,5 @@ export class HeldLock implements Lock {
     return this.#lease[Symbol.asyncDispose]();
   }
 }
+
+printable(HeldLock.prototype);
