@@ -1,4 +1,5 @@
 import type { Mutant } from "../mutant.ts";
+import { VALUE_MUTANTS } from "./values.ts";
 
 const CLIENT = "packages/wire/src/client";
 const HISTORIES = "packages/node/test/applications/histories.test.ts";
@@ -9,6 +10,7 @@ const WATCHES = "packages/node/test/applications/watches.test.ts";
 
 /** Breaks of what the client library promises. Runs with applications find these too: see their proof. */
 export const SIMULATED_APPLICATION_MUTANTS: readonly Mutant[] = [
+  ...VALUE_MUTANTS,
   {
     rule: "store",
     name: "client-takes-any-node",

@@ -14,6 +14,7 @@ import { Deployment } from "./deployment.ts";
 import { SimMirror } from "./sim-mirror.ts";
 import { SimWriter } from "./sim-writer.ts";
 import type { Stage } from "./stage.ts";
+import { ValueUsers } from "./value-users.ts";
 
 const LIVENESS_LIMIT_MS = 30_000;
 /** 2 s leases and the operator's actions need a longer fault phase than a plan provides. */
@@ -49,6 +50,10 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
   const mirrors = ["m1", "m2"].map((name) => new SimMirror(program(name), cluster));
   const lockers = ["l1", "l2", "l3"].map((name) => new SimLockUser(program(name), () => ledger));
   const sharers = ["p1", "p2"].map((name) => new SimPermitUser(program(name), () => permits));
+  const values = new ValueUsers(stage, cluster, [
+    program("v1"),
+    program("v2", cluster.endpoints, false),
+  ]);
   // A new client binds to whichever cluster replies first.
   await requireProgress(stage, writers, [...lockers, ...sharers], 1);
 
@@ -56,9 +61,9 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
   const faults = new ApplicationFaults(stage, plan, {
     cluster,
     deployments,
-    programs: [...writers, ...mirrors, ...lockers, ...lockers, ...sharers].map(
-      (one) => one.program,
-    ),
+    programs: [...writers, ...mirrors, ...lockers, ...lockers, ...sharers]
+      .map((one) => one.program)
+      .concat(values.programs),
     onReplaced: () => {
       ledger = new LockLedger();
       permits = new PermitLedger();
@@ -78,6 +83,7 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
     "Watches Tell All",
     () => "a watcher of a healed cluster lacks a change",
   );
+  await values.finish();
   await checkBusyHolder(stage, cluster, (endpoints) => program("busy", endpoints));
 }
 

@@ -141,6 +141,7 @@ export const APPLICATION_MARKS = [
   "clustersRestored",
   "addressesTakenOver",
   "programsStalled",
+  "transactionsRetried",
   "historyChangesReported",
   "watchesEndedByNewHistories",
 ] as const;

@@ -1,0 +1,56 @@
+import type { Mutant } from "../mutant.ts";
+
+const CLIENT = "packages/wire/src/client";
+const TESTS = "packages/node/test/applications";
+
+/** Breaks of TTLs, namespaces, transactions and JSON values. Runs with applications find these too. */
+export const VALUE_MUTANTS: readonly Mutant[] = [
+  {
+    rule: "store",
+    name: "transaction-misses-a-new-key",
+    file: `${CLIENT}/recipes/tx-attempt.ts`,
+    find: "!isOneKey || kvs.length === 0",
+    replace: "false",
+    test: `${TESTS}/transact.test.ts`,
+  },
+  {
+    rule: "store",
+    name: "transaction-misses-a-deleted-key",
+    file: `${CLIENT}/recipes/tx-attempt.ts`,
+    find: '"mod", "=", modRevision',
+    replace: '"mod", "<", modRevision + 1',
+    test: `${TESTS}/transact.test.ts`,
+  },
+  {
+    rule: "store",
+    name: "transaction-has-no-snapshot",
+    file: `${CLIENT}/recipes/tx-attempt.ts`,
+    find: 'revision, consistency: "stale"',
+    replace: "revision: 0",
+    test: `${TESTS}/transact.test.ts`,
+  },
+  {
+    rule: "store",
+    name: "shared-lease-ends-early",
+    file: `${CLIENT}/recipes/ttl-leases.ts`,
+    find: "Math.ceil(endMs - this.#nowMs())",
+    replace: "0",
+    test: `${TESTS}/expiring-keys.test.ts`,
+  },
+  {
+    rule: "store",
+    name: "namespace-has-no-end",
+    file: `${CLIENT}/namespace/key-prefix.ts`,
+    find: "? this.#end :",
+    replace: "? rangeEnd :",
+    test: `${TESTS}/namespaces.test.ts`,
+  },
+  {
+    rule: "store",
+    name: "stored-json-is-not-validated",
+    file: `${CLIENT}/recipes/decoder.ts`,
+    find: "check(record.json())",
+    replace: "record.json()",
+    test: `${TESTS}/json-values.test.ts`,
+  },
+];
