@@ -21,7 +21,7 @@ function withBug(
     path,
     `process.getBuiltinModule("module").registerHooks({ load(url, context, next) {
     const loaded = next(url, context);
-    if (loaded.format !== "module") return loaded;
+    if (!url.startsWith("file:") || !loaded.source) return loaded;
     return { ...loaded, source: String(loaded.source).replace(${JSON.stringify(find)}, ${JSON.stringify(replace)}) };
   } });`,
   );
