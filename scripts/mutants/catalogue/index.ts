@@ -3,6 +3,7 @@ import { APPLICATION_MUTANTS } from "./applications.ts";
 import { ELECTION_MUTANTS } from "./elections.ts";
 import { rowMutants } from "./founding-rows.ts";
 import { MEMBER_MUTANTS } from "./members.ts";
+import { MIRROR_MUTANTS } from "./mirrors.ts";
 import { MISSED_BUG_MUTANTS } from "./missed-bugs.ts";
 import { RARE_MEETING_MUTANTS } from "./rare-meetings.ts";
 import { REPLICATION_MUTANTS } from "./replication.ts";
@@ -22,6 +23,7 @@ const OF_RULES: readonly Mutant[] = [
   ...SIMULATOR_MUTANTS,
   ...STORE_MUTANTS,
   ...APPLICATION_MUTANTS,
+  ...MIRROR_MUTANTS,
   ...MISSED_BUG_MUTANTS,
   ...THIN_LINK_MUTANTS,
 ];

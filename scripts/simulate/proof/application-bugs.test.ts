@@ -4,11 +4,12 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { SIMULATED_APPLICATION_MUTANTS } from "../../mutants/catalogue/applications.ts";
+import { SIMULATED_MIRROR_MUTANTS } from "../../mutants/catalogue/mirrors.ts";
 import { TryEnvironment } from "../../mutants/environment.ts";
 
 const SEEDS = 200;
 
-for (const mutant of SIMULATED_APPLICATION_MUTANTS) {
+for (const mutant of [...SIMULATED_APPLICATION_MUTANTS, ...SIMULATED_MIRROR_MUTANTS]) {
   test(`runs with applications find ${mutant.name}`, async (t) => {
     const environment = await TryEnvironment.open(mutant);
     t.after(() => environment.close());

@@ -20,7 +20,7 @@ the count is 2
 the count is 3
 `,
   "discovery.ts": `found: 10.0.0.1:8080, 10.0.0.2:8080
-delete: services/web/1
+found: 10.0.0.2:8080
 `,
   "fencing.ts": `written: by the worker, as it takes the lock
 the next token is larger: true

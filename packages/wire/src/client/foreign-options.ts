@@ -124,6 +124,17 @@ export const WATCH_MISREADINGS: readonly Misreading[] = [
   unsupported("onChange onPut onDelete callback handler", "read the watch with for await"),
 ];
 
+export const MIRROR_MISREADINGS: readonly Misreading[] = [
+  ...SELECTION_MISREADINGS,
+  spelled("json", "validator validate schema decode decoder parse"),
+  unsupported("onChange onPut onDelete callback handler", "read the changes with for await"),
+];
+
+export const REGISTER_MISREADINGS: readonly Misreading[] = [
+  spelled("id", "instance instanceId serviceId"),
+  unsupported("lease", "a registration has a lease of its own, whose TTL is ttlMs"),
+];
+
 const CONDITION_NAMES =
   "cas rev ifRev modRevision ifModRevision expectedRevision prevIndex modifyIndex ifMatch";
 const ABSENT_NAMES = "nx ifAbsent ifNotExists onlyIfAbsent createOnly";

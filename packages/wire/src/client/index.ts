@@ -79,3 +79,19 @@ export type {
   PutOptions,
   UnchangedSince,
 } from "./store/write-options.ts";
+export type { Discovery, ServiceInstance } from "./recipes/discovery.ts";
+export type {
+  InvalidEntry,
+  Mirror,
+  MirrorChange,
+  MirrorChangeStream,
+  MirrorEntry,
+  MirrorEvent,
+  MirrorOptions,
+  MirrorState,
+} from "./recipes/mirror-types.ts";
+export type {
+  RegisterOptions,
+  Registration,
+  RegistrationState,
+} from "./recipes/registration-types.ts";

@@ -9,6 +9,11 @@ import { transact } from "./recipes/transact.ts";
 import type { TransactOptions, Tx } from "./recipes/transact-options.ts";
 import { createSemaphore, type Semaphore } from "./recipes/semaphore.ts";
 import { type HeldWork, withLock } from "./recipes/with-lock.ts";
+import { discover, type Discovery } from "./recipes/discovery.ts";
+import { mirror } from "./recipes/mirror.ts";
+import type { Mirror, MirrorOptions } from "./recipes/mirror-types.ts";
+import { register } from "./recipes/registration.ts";
+import type { RegisterOptions, Registration } from "./recipes/registration-types.ts";
 import { campaign, ElectionObserver, type Leadership, leaderOf } from "./store/election.ts";
 import type { Keys } from "./store/keys.ts";
 import type { Lease, TimeToLive, TimeToLiveOptions } from "./store/lease.ts";
@@ -189,6 +194,41 @@ export class KeySpace {
    */
   watch(keys: Keys, options: WatchOptions = {}): Watch {
     return this.#parts.watches.watch(keys, options);
+  }
+
+  /**
+   * Loads a set of keys into memory, and keeps the copy current until it is closed. Its values are
+   * records, or parsed JSON with the option `json`.
+   */
+  mirror(keys: Keys, options?: MirrorOptions & { readonly json?: never }): Promise<Mirror>;
+  mirror<Value = unknown>(keys: Keys, options: MirrorOptions<Value>): Promise<Mirror<Value>>;
+  mirror(keys: Keys, options: MirrorOptions = {}): Promise<Mirror<unknown>> {
+    return mirror(this.#parts, keys, options);
+  }
+
+  /** Lists this process as an instance of `service`, for as long as it lives. */
+  register(
+    service: string,
+    value: ByteSource,
+    options: RegisterOptions = {},
+  ): Promise<Registration> {
+    return register(this.#parts, service, value, options);
+  }
+
+  /**
+   * Loads the instances of `service`, and follows them until it is closed. Their values are text, or
+   * parsed JSON with the option `json`.
+   */
+  discover(
+    service: string,
+    options?: MirrorOptions & { readonly json?: never },
+  ): Promise<Discovery>;
+  discover<Value = unknown>(
+    service: string,
+    options: MirrorOptions<Value>,
+  ): Promise<Discovery<Value>>;
+  discover(service: string, options: MirrorOptions = {}): Promise<Discovery<unknown>> {
+    return discover(this.#parts, service, options);
   }
 
   /**

@@ -11,7 +11,9 @@ import { CALM_STREAMS } from "../network/stream-faults.ts";
 import { ApplicationFaults } from "./application-faults.ts";
 import { checkBusyHolder } from "./busy-holder.ts";
 import { Deployment } from "./deployment.ts";
-import { SimMirror } from "./sim-mirror.ts";
+import { SimCache } from "./sim-cache.ts";
+import { SimMirrorUser } from "./sim-mirror-user.ts";
+import { SimServices } from "./sim-services.ts";
 import { SimWriter } from "./sim-writer.ts";
 import type { Stage } from "./stage.ts";
 import { ValueUsers } from "./value-users.ts";
@@ -47,7 +49,9 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
     program("w2", cluster.endpoints.slice(-1), false),
     program("w3", mixed),
   ].map((one) => new SimWriter(one, () => deployments.flatMap(({ histories }) => histories)));
-  const mirrors = ["m1", "m2"].map((name) => new SimMirror(program(name), cluster));
+  const caches = ["c1", "c2"].map((name) => new SimCache(program(name), cluster));
+  const mirrors = ["m1", "m2"].map((name) => new SimMirrorUser(program(name), cluster));
+  const services = new SimServices(program);
   const lockers = ["l1", "l2", "l3"].map((name) => new SimLockUser(program(name), () => ledger));
   const sharers = ["p1", "p2"].map((name) => new SimPermitUser(program(name), () => permits));
   const values = new ValueUsers(stage, cluster, [
@@ -61,9 +65,9 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
   const faults = new ApplicationFaults(stage, plan, {
     cluster,
     deployments,
-    programs: [...writers, ...mirrors, ...lockers, ...lockers, ...sharers]
+    programs: [...writers, ...caches, ...mirrors, ...lockers, ...lockers, ...sharers]
       .map((one) => one.program)
-      .concat(values.programs),
+      .concat(values.programs, services.programs),
     onReplaced: () => {
       ledger = new LockLedger();
       permits = new PermitLedger();
@@ -71,6 +75,7 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
   });
   await stage.runFor((plan.safetyUs / 1000) * FAULT_TIME_FACTOR);
   faults.stop();
+  for (const user of [...mirrors, services]) user.stop();
 
   await requireProgress(stage, writers, [...lockers, ...sharers], 1);
   for (const sharer of sharers) sharer.stop();
@@ -79,11 +84,13 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
   for (const user of [...writers, ...lockers]) user.stop();
   await stage.runFor(100);
   requireInvariant(
-    await stage.runUntil(() => mirrors.every(({ isCaughtUp }) => isCaughtUp), LIVENESS_LIMIT_MS),
+    await stage.runUntil(() => caches.every(({ isCaughtUp }) => isCaughtUp), LIVENESS_LIMIT_MS),
     "Watches Tell All",
     () => "a watcher of a healed cluster lacks a change",
   );
   await values.finish();
+  for (const mirror of mirrors) await mirror.check(stage);
+  await services.check(stage);
   await checkBusyHolder(stage, cluster, (endpoints) => program("busy", endpoints));
 }
 

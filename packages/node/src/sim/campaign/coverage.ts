@@ -144,6 +144,8 @@ export const APPLICATION_MARKS = [
   "transactionsRetried",
   "historyChangesReported",
   "watchesEndedByNewHistories",
+  "mirrorsReloaded",
+  "registrationsLost",
 ] as const;
 
 const ALL_MARKS: readonly CoverageMark[] = [...COVERAGE_MARKS, ...APPLICATION_MARKS];

@@ -31,6 +31,8 @@ export const INVARIANTS = [
   "Locks Exclude",
   "Permits Limit",
   "One History",
+  "Mirrors Match",
+  "Services Stay Listed",
   "Bounded Log",
   "Bounded Windows",
   "No Disruption",

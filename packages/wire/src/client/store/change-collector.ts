@@ -14,11 +14,16 @@ export class ChangeCollector {
   /** The first revision that has not been delivered completely, or 0 if it is not known yet. */
   nextRevision: number;
   readonly #deliver: (change: WatchChange, bytes: number) => void;
+  readonly #deliversProgress: boolean;
   #events: KeyEvent[] = [];
   #bytes = 0;
 
-  constructor(startRevision: number, deliver: (change: WatchChange, bytes: number) => void) {
-    this.nextRevision = startRevision;
+  constructor(
+    options: { readonly startRevision: number; readonly progressNotify: boolean },
+    deliver: (change: WatchChange, bytes: number) => void,
+  ) {
+    this.nextRevision = options.startRevision;
+    this.#deliversProgress = options.progressNotify;
     this.#deliver = deliver;
   }
 
@@ -33,7 +38,9 @@ export class ChangeCollector {
     else for (const event of sharedEventsOf(message)) this.#add(event, sharingRecord);
     if (isPart) return;
     this.#complete();
-    this.nextRevision = Math.max(this.nextRevision, revision + 1);
+    if (revision < this.nextRevision) return;
+    this.nextRevision = revision + 1;
+    if (this.#deliversProgress) this.#deliver({ revision, events: [] }, EVENT_BYTES);
   }
 
   /** Discards an incomplete revision. The next stream sends it again from its start. */

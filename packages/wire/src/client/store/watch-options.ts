@@ -1,3 +1,4 @@
+import type { RequestError } from "../request-error.ts";
 import type { StoredRecord } from "./stored-record.ts";
 
 export interface WatchOptions {
@@ -9,6 +10,12 @@ export interface WatchOptions {
   readonly noPut?: boolean;
   /** Omit delete events. */
   readonly noDelete?: boolean;
+  /** Also yield a change without events when a node reports that only other keys have changed. */
+  readonly progressNotify?: boolean;
+  /** Called with the node's revision each time that a node begins to serve the watch. */
+  readonly onConnect?: (revision: number) => void;
+  /** Called each time that the watch loses a node, or fails to use one. It then looks for another. */
+  readonly onDisconnect?: (error: RequestError) => void;
   /**
    * How long the watch may be without a node, in ms, before it ends with an error. Default
    * Infinity: it resumes whenever a node is available.

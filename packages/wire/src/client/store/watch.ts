@@ -36,6 +36,9 @@ export interface ClientWatchOptions extends KeyRange {
   readonly noPut: boolean;
   readonly noDelete: boolean;
   readonly prefersLeader: boolean;
+  readonly progressNotify: boolean;
+  readonly onConnect: (revision: number) => void;
+  readonly onDisconnect: (error: RequestError) => void;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | null;
 }
@@ -72,7 +75,7 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     this.#calls = calls;
     this.#shared = shared;
     this.#options = options;
-    this.#collector = new ChangeCollector(options.startRevision, (change, bytes) => {
+    this.#collector = new ChangeCollector(options, (change, bytes) => {
       if (this.#queue.isAwaited) this.#readRevision = change.revision;
       this.#queue.push(change, bytes);
     });
@@ -198,6 +201,7 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     switch (reply.type) {
       case "WatchCreated":
         this.#created(reply.startRevision);
+        this.#options.onConnect(reply.revision);
         this.#calls.saw(reply.revision);
         break;
       case "WatchEvents":
@@ -246,6 +250,10 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     this.#ended();
     this.#failedAt = this.#endpoint;
     this.#log.add(this.#endpoint, nodes.nodeIdAt(this.#endpoint), error);
+    const message = `the watch lost its node: ${error.message}`;
+    this.#options.onDisconnect(
+      new RequestError("unreachable", "notApplied", { message, cause: error }),
+    );
     this.#retryCount += 1;
     const pauseMs = retryPauseMs(this.#retryCount, platform.random());
     const pause = platform.stack.after(pauseMs, () => this.#findNode());

@@ -2,13 +2,18 @@ import type { ClientCalls } from "../client-calls.ts";
 import { WATCH_MISREADINGS } from "../foreign-options.ts";
 import { invalidArgument } from "../invalid-argument.ts";
 import { LIMIT_OPTIONS } from "../known-options.ts";
+import { listenerOption } from "../listener-option.ts";
 import { PassedOptions } from "../options-argument.ts";
 import { type Keys, keysArgument } from "./keys.ts";
 import { ClientWatch, type SharedWatching } from "./watch.ts";
 import type { Watch, WatchOptions } from "./watch-options.ts";
 import { WatchedNodes } from "./watched-nodes.ts";
 
-const WATCH_OPTIONS = [...LIMIT_OPTIONS, "startRevision", "prevKv", "noPut", "noDelete"];
+const WATCH_OPTIONS = [...LIMIT_OPTIONS, "startRevision", "prevKv", "noPut", "noDelete"].concat(
+  "progressNotify",
+  "onConnect",
+  "onDisconnect",
+);
 
 /** Opens the client's watches. */
 export class Watches {
@@ -37,6 +42,9 @@ export class Watches {
       prevKv: passed.flag("prevKv", false),
       noPut: passed.flag("noPut", false),
       noDelete: passed.flag("noDelete", false),
+      progressNotify: passed.flag("progressNotify", false),
+      onConnect: listenerOption(passed, "onConnect"),
+      onDisconnect: listenerOption(passed, "onDisconnect"),
     });
   }
 }

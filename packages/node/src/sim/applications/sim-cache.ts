@@ -9,7 +9,7 @@ import { describeChange, type StoreHistory } from "./store-history.ts";
  * Lists the writers' keys and then watches them, like a cache. Everything that one watch delivers
  * must be consistent with a single history.
  */
-export class SimMirror {
+export class SimCache {
   readonly program: SimProgram;
   readonly #deployment: Deployment;
   /** The revision up to which its copy is current. */

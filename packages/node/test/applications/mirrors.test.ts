@@ -1,0 +1,282 @@
+import assert from "node:assert/strict";
+import type { Mirror, MirrorChange, StoredRecord } from "@quorate/wire/client";
+import { InvalidValueError, op, RequestError } from "@quorate/wire/client";
+import { type Scene, sceneTest } from "./scene.ts";
+
+const CONFIG = { prefix: "c/" };
+
+async function setUp(scene: Scene) {
+  const cluster = await scene.cluster();
+  const app = scene.program("app", { endpoints: cluster.endpoints });
+  const { client: writer } = scene.program("writer", { endpoints: cluster.endpoints });
+  await scene.until(writer.txn({ success: [op.put("c/b", "2"), op.put("c/a", "1")] }));
+  return { cluster, app, client: app.client, writer };
+}
+
+function contentOf(mirror: Mirror): string[] {
+  return mirror.entries().map(({ key, value }) => `${key}=${value.text()}`);
+}
+
+function eventsOf(change: MirrorChange<StoredRecord> | undefined): string[] | undefined {
+  return change?.events.map((event) => {
+    const after = event.type === "put" ? event.value.text() : event.type;
+    return `${event.key} ${event.previous?.text() ?? "absent"} > ${after}`;
+  });
+}
+
+sceneTest("mirror: reads are synchronous, and a transaction is one change", async (scene) => {
+  const { client } = await setUp(scene);
+  const mirror = await scene.until(client.mirror(CONFIG));
+  const before = mirror.entries();
+  assert.deepEqual([mirror.state, mirror.revision, mirror.size], ["current", 1, 2]);
+  assert.deepEqual([mirror.get("c/a")?.text(), mirror.get("c/x")], ["1", undefined]);
+  assert.throws(() => mirror.get("a"), /mirrored keys, with its prefix/u);
+
+  const changes = mirror.changes();
+  const success = [op.put("c/c", "3"), op.deleteRange("c/a"), op.put("c/b", "4"), op.put("d", "5")];
+  const { revision } = await scene.until(client.txn({ success }));
+  await scene.until(mirror.waitFor(revision));
+  assert.deepEqual([contentOf(mirror), mirror.has("c/a")], [["c/b=4", "c/c=3"], false]);
+  const { value } = await changes.next();
+  assert.deepEqual(eventsOf(value), ["c/a 1 > delete", "c/b 2 > 4", "c/c absent > 3"]);
+  assert.deepEqual([value?.revision, value?.historyChanged], [revision, false]);
+  assert.deepEqual(
+    before.map(({ key }) => key),
+    ["c/a", "c/b"],
+  );
+});
+
+sceneTest("mirror: one key, a range and keys that are not text", async (scene) => {
+  const { client } = await setUp(scene);
+  const binary = [Uint8Array.of(0xfe), Uint8Array.of(0xff)] as const;
+  for (const key of binary) await scene.until(client.put(key, key));
+  const one = await scene.until(client.mirror("c/a"));
+  const range = await scene.until(client.mirror({ from: "c/b", to: "d" }));
+  const rest = await scene.until(client.mirror({ from: "d" }));
+  assert.deepEqual([contentOf(one), contentOf(range)], [["c/a=1"], ["c/b=2"]]);
+  assert.deepEqual(
+    binary.map((key) => rest.get(key)?.value),
+    [...binary],
+  );
+  assert.throws(() => one.get("c/a2"), { code: "invalid" });
+  assert.throws(() => range.has("d"), { code: "invalid" });
+});
+
+sceneTest(
+  "mirror: waitFor reaches a revision of other keys, and gives up in time",
+  async (scene) => {
+    const { client } = await setUp(scene);
+    const mirror = await scene.until(client.mirror(CONFIG));
+    const { revision } = await scene.until(client.put("elsewhere", ""));
+    await scene.until(mirror.waitFor(revision));
+    assert.equal(mirror.revision, revision);
+    await assert.rejects(scene.until(mirror.waitFor(99)), {
+      code: "timeout",
+      message: /revision 99/u,
+    });
+    await assert.rejects(mirror.waitFor(99, { signal: AbortSignal.abort() }), { code: "canceled" });
+    await assert.rejects(mirror.waitFor(undefined as never), { code: "invalid" });
+  },
+);
+
+sceneTest("mirror: a slow loop gets only the net difference", async (scene) => {
+  const { client, writer } = await setUp(scene);
+  const mirror = await scene.until(client.mirror(CONFIG));
+  const changes = mirror.changes();
+  for (let count = 0; count < 20; count++) {
+    const success = [op.put("c/a", `v${count}`), op.put(`c/t${count}`, "")];
+    await scene.until(writer.txn({ success }));
+    await scene.until(mirror.waitFor((await scene.until(writer.delete(`c/t${count}`))).revision));
+  }
+  assert.deepEqual(eventsOf((await changes.next()).value), ["c/a 1 > v19"]);
+});
+
+sceneTest(
+  "mirror: it is disconnected while the cluster is down, and until it has caught up",
+  async (scene) => {
+    const { cluster, client, writer } = await setUp(scene);
+    const seen: string[] = [];
+    const mirror: Mirror = await scene.until(
+      client.mirror(CONFIG, { onStateChange: (state) => seen.push(`${state} ${mirror.revision}`) }),
+    );
+    const join = scene.cut("app", cluster.hosts);
+    cluster.stop();
+    await scene.runFor(20_000);
+    assert.deepEqual([mirror.state, contentOf(mirror)], ["disconnected", ["c/a=1", "c/b=2"]]);
+    assert.ok(mirror.error instanceof RequestError);
+    await scene.start(cluster);
+    await scene.until(writer.put("c/a", "3"));
+    await scene.runFor(500);
+    join();
+    assert.ok(await scene.runUntil(() => mirror.state === "current", 20_000));
+    assert.deepEqual([seen, mirror.error], [["disconnected 1", "current 2"], null]);
+  },
+);
+
+sceneTest("mirror: after a compaction it reports the difference", async (scene) => {
+  const { cluster, client, writer } = await setUp(scene);
+  await scene.until(writer.put("c/same", "0"));
+  const mirror = await scene.until(client.mirror(CONFIG));
+  const changes = mirror.changes();
+  const join = scene.cut("app", cluster.hosts);
+  await scene.runFor(10_000);
+  await scene.until(writer.delete("c/a"));
+  await scene.until(writer.put("c/b", "3"));
+  const { revision } = await scene.until(writer.put("c/c", "4"));
+  await scene.until(writer.compact(revision));
+  await scene.runFor(500);
+  join();
+  const { value } = await scene.until(changes.next(), 20_000);
+  assert.deepEqual(eventsOf(value), ["c/a 1 > delete", "c/b 2 > 3", "c/c absent > 4"]);
+  assert.deepEqual([value?.historyChanged, mirror.state], [false, "current"]);
+});
+
+sceneTest(
+  "mirror: after a restore it has the restored keys, even at equal revisions",
+  async (scene) => {
+    const { cluster, client, writer } = await setUp(scene);
+    const backup = cluster.backUp();
+    await scene.start(cluster);
+    await scene.until(writer.put("c/a", "lost"));
+    await scene.until(writer.put("c/lost", ""));
+    const mirror = await scene.until(client.mirror(CONFIG));
+    const changes = mirror.changes();
+    const waiting = assert.rejects(mirror.waitFor(4, { timeoutMs: Infinity }), {
+      code: "historyChanged",
+    });
+    const join = scene.cut("app", cluster.hosts);
+    cluster.restore(backup);
+    await scene.start(cluster);
+    await scene.until(
+      scene.program("other", { endpoints: cluster.endpoints }).client.put("c/a", "new"),
+    );
+    join();
+    const { value } = await scene.until(changes.next(), 20_000);
+    assert.deepEqual(eventsOf(value), ["c/a lost > new", "c/lost  > delete"]);
+    assert.deepEqual([value?.historyChanged, mirror.revision], [true, 2]);
+    await waiting;
+  },
+);
+
+sceneTest(
+  "mirror: a revision of a new history is not mistaken for one of the old",
+  async (scene) => {
+    const { cluster, app, client } = await setUp(scene);
+    const causes: unknown[] = [];
+    const json = async (value: unknown) => app.sleep(1000).then(() => value);
+    const onStateChange = (_: unknown, error: Error | null) =>
+      causes.push((error as RequestError | null)?.code);
+    await scene.until(client.put("c/a", "3"));
+    const mirror = await scene.until(client.mirror(CONFIG, { json, onStateChange }));
+    const join = scene.cut("app", cluster.hosts);
+    cluster.rebuild();
+    await scene.start(cluster);
+    await scene.until(
+      scene.program("other", { endpoints: cluster.endpoints }).client.put("c/z", "9"),
+    );
+    join();
+    assert.ok(await scene.runUntil(() => causes.includes("historyChanged"), 20_000));
+    const { revision } = await scene.until(client.put("c/a", "7"));
+    assert.equal(mirror.revision, revision);
+    await scene.until(mirror.waitFor(revision));
+    assert.equal(mirror.get("c/a"), 7);
+  },
+);
+
+sceneTest("mirror: an invalid value is reported, and spoils no other key", async (scene) => {
+  const { client } = await setUp(scene);
+  const json = (value: unknown): number => {
+    if (typeof value !== "number") throw new Error("not a number");
+    return value;
+  };
+  const mirror = await scene.until(client.mirror(CONFIG, { json }));
+  const parsed = await scene.until(client.mirror(CONFIG, { json: true }));
+  const changes = mirror.changes();
+  await scene.until(client.txn({ success: [op.put("c/a", '"one"'), op.put("c/c", "{")] }));
+  const { value } = await scene.until(changes.next());
+  assert.deepEqual(
+    value?.events.map(({ type, previous }) => [type, previous]),
+    [
+      ["invalid", 1],
+      ["invalid", undefined],
+    ],
+  );
+  assert.throws(() => mirror.get("c/a"), InvalidValueError);
+  assert.deepEqual(
+    mirror.entries().map((entry) => entry.value + 1),
+    [3],
+  );
+  assert.match(mirror.invalidEntries()[0]?.error.message ?? "", /"c\/a".*not a number/u);
+  await scene.until(parsed.waitFor(mirror.revision));
+  assert.equal(parsed.get("c/a"), "one");
+  await scene.until(mirror.waitFor((await scene.until(client.put("c/a", "5"))).revision));
+  assert.equal(mirror.get("c/a"), 5);
+});
+
+sceneTest("mirror: it ends with close, with its signal and with its client", async (scene) => {
+  const { client, writer } = await setUp(scene);
+  const controller = new AbortController();
+  const closed = await scene.until(client.mirror(CONFIG));
+  const canceled = await scene.until(client.mirror(CONFIG, { signal: controller.signal }));
+  const orphaned = await scene.until(client.mirror(CONFIG));
+  const left = orphaned.changes();
+  const reads = [closed.changes().next(), left.next()];
+  const ends = Promise.all([
+    assert.rejects(closed.waitFor(9), { code: "closed" }),
+    assert.rejects(canceled.changes().next(), { code: "canceled" }),
+    assert.rejects(orphaned.changes({ signal: controller.signal }).next(), { code: "canceled" }),
+  ]);
+  await left.return();
+  await closed[Symbol.asyncDispose]();
+  controller.abort();
+  await scene.until(orphaned.waitFor((await scene.until(writer.put("c/a", "3"))).revision));
+  const last = orphaned.changes().next();
+  await client.close();
+  await assert.rejects(last, { code: "closed" });
+  await scene.until(ends);
+  for (const read of reads) assert.equal((await read).done, true);
+  assert.deepEqual(
+    [closed, canceled, orphaned].map((mirror) => `${mirror.state} ${mirror.get("c/a")?.text()}`),
+    ["closed 1", "closed 1", "closed 3"],
+  );
+  await assert.rejects(client.mirror(CONFIG), { code: "closed" });
+});
+
+sceneTest("mirror: the first load fails like any read", async (scene) => {
+  const { cluster, client } = await setUp(scene);
+  for (const options of [
+    { json: "yes" },
+    { onStateChange: 1 },
+    { timeout: 5 },
+    { schema: String },
+  ]) {
+    await assert.rejects(client.mirror(CONFIG, options as never), { code: "invalid" });
+  }
+  await assert.rejects(client.mirror(CONFIG, { signal: AbortSignal.abort() }), {
+    code: "canceled",
+  });
+  cluster.stop();
+  await assert.rejects(scene.until(client.mirror(CONFIG)), { code: "unreachable" });
+});
+
+sceneTest("mirror: the first load does not hide a rebuild from the program", async (scene) => {
+  const { cluster, client } = await setUp(scene);
+  await scene.until(client.get("c/a"));
+  cluster.rebuild();
+  await scene.start(cluster);
+  await assert.rejects(scene.until(client.mirror(CONFIG)), { code: "historyChanged" });
+  assert.equal((await scene.until(client.mirror(CONFIG))).size, 0);
+});
+
+sceneTest("mirror: a slow validator does not split a transaction", async (scene) => {
+  const { app, client } = await setUp(scene);
+  const json = (value: unknown) => app.sleep(100).then(() => value);
+  const mirror = await scene.until(client.mirror(CONFIG, { json }));
+  const seen = new Set<string>();
+  await scene.until(client.txn({ success: [op.put("c/a", "3"), op.put("c/b", "4")] }));
+  await scene.runUntil(
+    () => seen.add([mirror.get("c/a"), mirror.get("c/b")].join()).has("3,4"),
+    1000,
+  );
+  assert.deepEqual([...seen], ["1,2", "3,4"]);
+});

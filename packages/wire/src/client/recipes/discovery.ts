@@ -1,0 +1,100 @@
+import { LoopStream } from "../loop-stream.ts";
+import type { StoredRecord } from "../store/stored-record.ts";
+import type { TurnParts } from "../store/turn.ts";
+import { LiveMirror } from "./mirror.ts";
+import type { Mirror, MirrorEntry, MirrorOptions } from "./mirror-types.ts";
+import { servicePrefix } from "./instance-keys.ts";
+
+/** A registered instance of a service. */
+export interface ServiceInstance<Value = string> {
+  readonly id: string;
+  readonly value: Value;
+  readonly record: StoredRecord;
+}
+
+/**
+ * The instances of a service, kept current by a {@link Mirror}. A `for await` loop over it gets the
+ * current list, and then a new one whenever an instance joins, leaves or changes its value. A slow
+ * loop skips to the latest list.
+ */
+export interface Discovery<Value = string>
+  extends
+    Pick<Mirror<Value>, "revision" | "state" | "error" | "invalidEntries" | "waitFor" | "close">,
+    AsyncIterable<readonly ServiceInstance<Value>[]>,
+    AsyncDisposable {
+  /** Sorted by id, without those that have invalid values. While disconnected, the last known list. */
+  readonly instances: readonly ServiceInstance<Value>[];
+}
+
+/** Resolves when the instances are loaded. */
+export async function discover<Value>(
+  parts: TurnParts,
+  service: string,
+  options: MirrorOptions<Value>,
+): Promise<Discovery<Value>> {
+  const prefix = servicePrefix(service);
+  const mirror = new LiveMirror<Value>(parts, { prefix }, options, (record) => record.text());
+  return discoveryOf(await mirror.start(), prefix);
+}
+
+function discoveryOf<Value>(mirror: Mirror<Value>, prefix: string): Discovery<Value> {
+  let entries: readonly MirrorEntry<Value>[] | null = null;
+  let instances: readonly ServiceInstance<Value>[] = [];
+  const list = (): readonly ServiceInstance<Value>[] => {
+    if (entries === mirror.entries()) return instances;
+    entries = mirror.entries();
+    instances = Object.freeze(
+      entries.map(({ key, value, record }) => ({ id: key.slice(prefix.length), value, record })),
+    );
+    return instances;
+  };
+  return {
+    get instances() {
+      return list();
+    },
+    get revision() {
+      return mirror.revision;
+    },
+    get state() {
+      return mirror.state;
+    },
+    get error() {
+      return mirror.error;
+    },
+    invalidEntries: () => mirror.invalidEntries(),
+    waitFor: (revision, options) => mirror.waitFor(revision, options),
+    close: () => mirror.close(),
+    [Symbol.asyncDispose]: () => mirror.close(),
+    [Symbol.asyncIterator]: () => new InstanceLists(mirror, list),
+  };
+}
+
+class InstanceLists<Value> extends LoopStream<readonly ServiceInstance<Value>[]> {
+  readonly #mirror: Mirror<Value>;
+  readonly #list: () => readonly ServiceInstance<Value>[];
+
+  constructor(mirror: Mirror<Value>, list: () => readonly ServiceInstance<Value>[]) {
+    super(null);
+    this.#mirror = mirror;
+    this.#list = list;
+  }
+
+  protected override async *read(
+    signal: AbortSignal,
+  ): AsyncGenerator<readonly ServiceInstance<Value>[], undefined> {
+    const changes = this.#mirror.changes({ signal });
+    let last: readonly ServiceInstance<Value>[] | null = null;
+    do {
+      const instances = this.#list();
+      // An instance that only moves to a new lease is no news.
+      if (last === null || !areAlike(last, instances)) yield instances;
+      last = instances;
+    } while ((await changes.next()).done !== true);
+  }
+}
+
+function areAlike(a: readonly ServiceInstance<unknown>[], b: typeof a): boolean {
+  const isAlike = ({ id, record }: ServiceInstance<unknown>, at: number): boolean =>
+    id === b[at]?.id && Buffer.compare(record.value, b[at].record.value) === 0;
+  return a.length === b.length && a.every(isAlike);
+}

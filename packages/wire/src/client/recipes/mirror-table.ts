@@ -1,0 +1,138 @@
+import type { StoredRecord } from "../store/stored-record.ts";
+import type { KeyEvent } from "../store/watch-options.ts";
+import type { Decoder, InvalidValueError } from "./decoder.ts";
+import type { InvalidEntry, MirrorEntry, MirrorEvent } from "./mirror-types.ts";
+
+/** A row is replaced, never modified, so an unchanged key keeps the same object. */
+export type Row<Value> = MirrorEntry<Value> | InvalidEntry;
+
+/** New rows by their ids. Undefined deletes a row. */
+type Update<Value> = ReadonlyMap<string, Row<Value> | undefined>;
+
+/** One character per byte. Unlike UTF-8 text, it is unique for binary keys and sorts bytewise. */
+export function rowId({ buffer, byteOffset, byteLength }: Uint8Array): string {
+  return Buffer.from(buffer, byteOffset, byteLength).toString("latin1");
+}
+
+/** The rows of a mirror. It goes from one revision's state to another's synchronously. */
+export class MirrorTable<Value> {
+  readonly differences: Set<Difference<Value>> = new Set();
+  readonly #decode: Decoder<Value>;
+  readonly #rows = new Map<string, Row<Value>>();
+  #entries: readonly MirrorEntry<Value>[] | null = null;
+
+  constructor(decode: Decoder<Value>) {
+    this.#decode = decode;
+  }
+
+  get size(): number {
+    return this.#rows.size;
+  }
+
+  get(id: string): Row<Value> | undefined {
+    return this.#rows.get(id);
+  }
+
+  entries(): readonly MirrorEntry<Value>[] {
+    this.#entries ??= Object.freeze(this.#sorted().filter((row) => "value" in row));
+    return this.#entries;
+  }
+
+  invalidEntries(): readonly InvalidEntry[] {
+    return this.#sorted().filter((row) => "error" in row);
+  }
+
+  /** The row for a record: the present one if the record is the same, or else a new one. */
+  async rowOf(record: StoredRecord): Promise<Row<Value>> {
+    const present = this.#rows.get(rowId(record.key));
+    if (present !== undefined && isSame(present.record, record)) return present;
+    const key = record.keyText();
+    try {
+      return { key, value: await this.#decode(record), record };
+    } catch (error) {
+      return { key, error: error as InvalidValueError, record };
+    }
+  }
+
+  /** Decodes a revision's events. A validator may be asynchronous, so nothing changes yet. */
+  async prepare(events: readonly KeyEvent[]): Promise<Update<Value>> {
+    const update = new Map<string, Row<Value> | undefined>();
+    for (const { type, kv } of events) {
+      update.set(rowId(kv.key), type === "put" ? await this.rowOf(kv) : undefined);
+    }
+    return update;
+  }
+
+  apply(update: Update<Value>): void {
+    for (const [id, row] of update) this.#set(id, row);
+  }
+
+  /** Replaces the whole content, after a load. */
+  replace(loaded: Update<Value>): void {
+    for (const id of this.#rows.keys()) if (!loaded.has(id)) this.#set(id, undefined);
+    this.apply(loaded);
+  }
+
+  #set(id: string, row: Row<Value> | undefined): void {
+    const before = this.#rows.get(id);
+    if (before === row) return;
+    if (row === undefined) this.#rows.delete(id);
+    else this.#rows.set(id, row);
+    this.#entries = null;
+    for (const difference of this.differences) difference.note(id, before, row);
+  }
+
+  #sorted(): Row<Value>[] {
+    return [...this.#rows].sort(byId).map(([, row]) => row);
+  }
+}
+
+/** What has changed in a table since one reader last looked: at most two rows per key. */
+export class Difference<Value> {
+  historyChanged = false;
+  readonly #rows = new Map<string, Readonly<Record<"before" | "after", Row<Value> | undefined>>>();
+
+  get isEmpty(): boolean {
+    return this.#rows.size === 0 && !this.historyChanged;
+  }
+
+  note(id: string, replaced: Row<Value> | undefined, after: Row<Value> | undefined): void {
+    const { before } = this.#rows.get(id) ?? { before: replaced };
+    // A key that came and went unseen takes no memory.
+    if (before === after) this.#rows.delete(id);
+    else this.#rows.set(id, { before, after });
+  }
+
+  /** Returns the difference, and starts a new one. */
+  take(): { readonly events: MirrorEvent<Value>[]; readonly historyChanged: boolean } {
+    const events = [...this.#rows]
+      .sort(byId)
+      .map(([, { before, after }]) => eventOf(before, after));
+    const { historyChanged } = this;
+    this.#rows.clear();
+    this.historyChanged = false;
+    return { events, historyChanged };
+  }
+}
+
+function eventOf<Value>(before?: Row<Value>, after?: Row<Value>): MirrorEvent<Value> {
+  const previous = before !== undefined && "value" in before ? before.value : undefined;
+  if (after === undefined) return { type: "delete", key: before?.key ?? "", previous };
+  if ("value" in after) return { type: "put", ...after, previous };
+  return { type: "invalid", ...after, previous };
+}
+
+/** Equal revisions prove nothing, because a restored cluster uses them again. */
+function isSame(a: StoredRecord, b: StoredRecord): boolean {
+  return (
+    a.modRevision === b.modRevision &&
+    a.createRevision === b.createRevision &&
+    a.version === b.version &&
+    a.lease === b.lease &&
+    Buffer.compare(a.value, b.value) === 0
+  );
+}
+
+function byId([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number {
+  return a < b ? -1 : 1;
+}

@@ -1,0 +1,109 @@
+import type { ByteSource } from "../byte-argument.ts";
+import type { StoredRecord } from "../store/stored-record.ts";
+import type { InvalidValueError, Validator } from "./decoder.ts";
+
+/**
+ * - `current`: a node sends the changes as they happen.
+ * - `disconnected`: the copy may be outdated. The mirror is reconnecting or catching up.
+ * - `closed`: the copy is no longer updated.
+ */
+export type MirrorState = "current" | "disconnected" | "closed";
+
+export interface MirrorOptions<Value = unknown> {
+  /** Parses each value as JSON, once per change. A validator also checks it, and gives it its type. */
+  readonly json?: true | Validator<Value, unknown>;
+  /** The timeout of each request that loads a page of keys, in ms. Default: the client's. */
+  readonly timeoutMs?: number;
+  /** Aborting it cancels the first load, or closes the mirror. */
+  readonly signal?: AbortSignal;
+  /** Called with each new state and its cause, and with `historyChanged` after a restore. */
+  readonly onStateChange?: (state: MirrorState, error: Error | null) => void;
+}
+
+/** A key with a valid value. */
+export interface MirrorEntry<Value> {
+  /** The key as UTF-8. */
+  readonly key: string;
+  readonly value: Value;
+  readonly record: StoredRecord;
+}
+
+/** A key whose value could not be parsed, or was rejected by the validator. */
+export interface InvalidEntry {
+  /** The key as UTF-8. */
+  readonly key: string;
+  readonly error: InvalidValueError;
+  readonly record: StoredRecord;
+}
+
+/** What became of one key. `previous` is undefined if the key was absent or invalid. */
+export type MirrorEvent<Value> = { readonly previous: Value | undefined } & (
+  | ({ readonly type: "put" } & MirrorEntry<Value>)
+  | ({ readonly type: "invalid" } & InvalidEntry)
+  | { readonly type: "delete"; readonly key: string }
+);
+
+/** The difference between two states of a mirror. */
+export interface MirrorChange<Value> {
+  /** The revision of the later state. */
+  readonly revision: number;
+  /** At most one for each key, in key order. */
+  readonly events: readonly MirrorEvent<Value>[];
+  /** Whether the cluster was rebuilt or restored in between. Earlier revisions are then void. */
+  readonly historyChanged: boolean;
+}
+
+/** The changes of a mirror, for a `for await` loop. */
+export interface MirrorChangeStream<Value>
+  extends AsyncIterableIterator<MirrorChange<Value>>, AsyncDisposable {
+  next(): Promise<IteratorResult<MirrorChange<Value>, undefined>>;
+  /** Ends the stream, but not the mirror. Leaving a loop early calls this, as does `await using`. */
+  return(): Promise<IteratorResult<MirrorChange<Value>, undefined>>;
+}
+
+/**
+ * A local copy of a set of keys, with synchronous reads. It always equals the store at
+ * {@link revision}, so a transaction appears whole to reads that have no `await` between them. It
+ * follows the store through failovers, restarts, compactions and restores until it is closed.
+ */
+export interface Mirror<Value = StoredRecord> extends AsyncDisposable {
+  /** It only increases, unless the cluster is rebuilt or restored. */
+  readonly revision: number;
+  /** Reads work in every state. A silent network failure is noticed within 6 s. */
+  readonly state: MirrorState;
+  /** Why the mirror is disconnected or closed. Null if it is current, or {@link close} was called. */
+  readonly error: Error | null;
+  /** The number of keys, including those with invalid values. */
+  readonly size: number;
+  /**
+   * The value of `key`, which includes the prefix, or undefined if there is no such key.
+   *
+   * @throws RequestError `invalid` if the key is not among the mirrored ones, or an
+   *   {@link InvalidValueError}.
+   */
+  get(key: ByteSource): Value | undefined;
+  /** Whether `key` exists, even with an invalid value. */
+  has(key: ByteSource): boolean;
+  /** The keys with valid values, in key order. Later changes do not affect the array. */
+  entries(): readonly MirrorEntry<Value>[];
+  /** The keys with invalid values, in key order. */
+  invalidEntries(): readonly InvalidEntry[];
+  /**
+   * Streams the changes from this call on, including the difference after a reload. Changes that
+   * the loop has not read yet are merged, so a slow loop costs at most one old value per key. The
+   * loop ends with {@link close}, and fails with `canceled` or `closed` if a signal aborts or the
+   * client is closed.
+   */
+  changes(options?: { readonly signal?: AbortSignal }): MirrorChangeStream<Value>;
+  /**
+   * Resolves once the mirror has reached `revision`, such as that of your own write. A revision
+   * that changed only other keys arrives with the node's next progress report. Rejects with
+   * `historyChanged` if the cluster is rebuilt or restored during the wait.
+   */
+  waitFor(
+    revision: number,
+    options?: { readonly timeoutMs?: number; readonly signal?: AbortSignal },
+  ): Promise<void>;
+  /** Stops following the store. The last state stays readable. */
+  close(): Promise<void>;
+}

@@ -1,0 +1,232 @@
+import { type ByteSource, keyArgument } from "../byte-argument.ts";
+import { orRejected } from "../client-calls.ts";
+import { MIRROR_MISREADINGS } from "../foreign-options.ts";
+import { invalidArgument } from "../invalid-argument.ts";
+import { LIMIT_OPTIONS } from "../known-options.ts";
+import { listenerOption } from "../listener-option.ts";
+import { PassedOptions, wholeNumber } from "../options-argument.ts";
+import type { PinnedHistory } from "../pinned-history.ts";
+import { historyChangedError, RequestError } from "../request-error.ts";
+import { type Keys, keysArgument, keysOf } from "../store/keys.ts";
+import type { TurnParts } from "../store/turn.ts";
+import { type Decoder, jsonDecoder, type Validator, validatorArgument } from "./decoder.ts";
+import { MirrorChanges } from "./mirror-changes.ts";
+import { MirrorTable, type Row, rowId } from "./mirror-table.ts";
+import type {
+  InvalidEntry,
+  Mirror,
+  MirrorEntry,
+  MirrorOptions,
+  MirrorState,
+} from "./mirror-types.ts";
+import { Upkeep } from "./upkeep.ts";
+
+const MIRROR_OPTIONS = [...LIMIT_OPTIONS, "json", "onStateChange"];
+/** A watch that finds no connection at all reports nothing, so its opening has a deadline. */
+const OPEN_MAX_MS = 1000;
+const NO_END = "\0";
+
+/** Resolves when the keys are loaded. */
+export async function mirror<Value>(
+  parts: TurnParts,
+  keys: Keys,
+  options: MirrorOptions<Value>,
+): Promise<Mirror<Value>> {
+  return await new LiveMirror<Value>(parts, keys, options, (record) => record).start();
+}
+
+/** Loads the keys at one revision and watches from the next. If the watch ends, it loads again. */
+export class LiveMirror<Value> implements Mirror<Value> {
+  readonly #parts: TurnParts;
+  readonly #keys: Keys;
+  readonly #includes: (id: string) => boolean;
+  readonly #timeoutMs: number;
+  readonly #table: MirrorTable<Value>;
+  readonly #upkeep: Upkeep<MirrorState>;
+  #revision = 0;
+  /** The history in which {@link #revision} is valid. Null before the first load. */
+  #history: PinnedHistory | null = null;
+  /** The mirror is current from this revision on. Infinity while it has no node. */
+  #currentFrom = Infinity;
+
+  /** @param plain decodes the values unless the option `json` is set. */
+  constructor(
+    parts: TurnParts,
+    keys: Keys,
+    options: MirrorOptions<Value>,
+    plain: Decoder<unknown>,
+  ) {
+    const range = keysArgument(keys);
+    const passed = new PassedOptions(options, MIRROR_OPTIONS, MIRROR_MISREADINGS);
+    const { timeoutMs, signal } = parts.calls.limitsOf(passed);
+    const [first, end] = [rowId(range.key), rowId(range.rangeEnd)];
+    this.#parts = parts;
+    // The caller may reuse its own object and buffers.
+    this.#keys = keysOf(range);
+    this.#includes = (id) =>
+      end === "" ? id === first : id >= first && (end === NO_END || id < end);
+    this.#timeoutMs = timeoutMs;
+    this.#table = new MirrorTable(decoderOption(passed, plain) as Decoder<Value>);
+    this.#upkeep = new Upkeep<MirrorState>(parts.calls, {
+      subject: "the mirror",
+      failedState: "disconnected",
+      signal,
+      onStateChange: listenerOption(passed, "onStateChange"),
+    });
+  }
+
+  get revision(): number {
+    return this.#revision;
+  }
+
+  get state(): MirrorState {
+    return this.#upkeep.state;
+  }
+
+  get error(): Error | null {
+    return this.#upkeep.error;
+  }
+
+  get size(): number {
+    return this.#table.size;
+  }
+
+  async start(): Promise<this> {
+    await this.#upkeep.start(async () => {
+      await this.#load();
+      await this.#follow();
+    });
+    return this;
+  }
+
+  get(key: ByteSource): Value | undefined {
+    const row = this.#row(key);
+    if (row !== undefined && "error" in row) throw row.error;
+    return row?.value;
+  }
+
+  has(key: ByteSource): boolean {
+    return this.#row(key) !== undefined;
+  }
+
+  entries(): readonly MirrorEntry<Value>[] {
+    return this.#table.entries();
+  }
+
+  invalidEntries(): readonly InvalidEntry[] {
+    return this.#table.invalidEntries();
+  }
+
+  changes(options?: unknown): MirrorChanges<Value> {
+    const { signal } = new PassedOptions(options, ["signal"]).limits(Infinity);
+    const source = { table: this.#table, upkeep: this.#upkeep, revision: () => this.#revision };
+    return new MirrorChanges(source, signal);
+  }
+
+  waitFor(revision: number, options?: unknown): Promise<void> {
+    return orRejected(() => {
+      const { calls } = this.#parts;
+      const wanted = wholeNumber("revision", revision, 0, Number.MAX_SAFE_INTEGER);
+      const limits = calls.limitsOf(new PassedOptions(options, LIMIT_OPTIONS));
+      const { history } = calls.context.nodes;
+      const isDone = (): boolean => {
+        requireHistory(history);
+        // Until the reload after a restore, the mirror's own revision is one of the old history.
+        return this.#history === history && this.#revision >= wanted;
+      };
+      return this.#upkeep.wait({
+        isDone,
+        limits,
+        goal: `revision ${wanted}`,
+        outcome: "notApplied",
+      });
+    });
+  }
+
+  close(): Promise<void> {
+    this.#upkeep.end(null);
+    return Promise.resolve();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #row(key: ByteSource): Row<Value> | undefined {
+    const id = rowId(keyArgument(key));
+    if (this.#includes(id)) return this.#table.get(id);
+    throw invalidArgument("key", key, "one of the mirrored keys, with its prefix");
+  }
+
+  async #load(): Promise<void> {
+    const { calls, reads } = this.#parts;
+    const { signal } = this.#upkeep;
+    const { history } = calls.context.nodes;
+    const records = reads.range(this.#keys, { timeoutMs: this.#timeoutMs, signal });
+    const rows = new Map<string, Row<Value>>();
+    for await (const record of records) {
+      rows.set(rowId(record.key), await this.#table.rowOf(record));
+    }
+    requireHistory(history);
+    if (signal.aborted) return;
+    this.#table.replace(rows);
+    if (this.#history !== history) {
+      for (const difference of this.#table.differences) difference.historyChanged = true;
+    }
+    this.#history = history;
+    this.#currentFrom = 0;
+    this.#reached(records.revision);
+  }
+
+  async #follow(): Promise<void> {
+    const { calls, watches } = this.#parts;
+    const { signal } = this.#upkeep;
+    const onDisconnect = (error: RequestError): void => {
+      this.#currentFrom = Infinity;
+      this.#upkeep.failed(error);
+    };
+    const watch = watches.watch(this.#keys, {
+      startRevision: this.#revision + 1,
+      progressNotify: true,
+      signal,
+      onDisconnect,
+      onConnect: (revision) => {
+        opening.cancel();
+        if (this.state !== "current") this.#currentFrom = revision;
+        this.#reached(this.#revision);
+      },
+    });
+    const opening = calls.context.platform.stack.after(OPEN_MAX_MS, () => {
+      const message = `no node has opened the mirror's watch within ${OPEN_MAX_MS} ms`;
+      onDisconnect(new RequestError("unreachable", "notApplied", { message }));
+    });
+    try {
+      for await (const { revision, events } of watch) {
+        const update = await this.#table.prepare(events);
+        if (signal.aborted) return;
+        this.#table.apply(update);
+        this.#reached(revision);
+      }
+    } finally {
+      opening.cancel();
+    }
+  }
+
+  #reached(revision: number): void {
+    this.#revision = revision;
+    if (revision >= this.#currentFrom) this.#upkeep.succeeded("current");
+    else this.#upkeep.wake();
+  }
+}
+
+/** @throws RequestError `invalid`. */
+function decoderOption(passed: PassedOptions, plain: Decoder<unknown>): Decoder<unknown> {
+  if (!passed.isChosen("json")) return plain;
+  const json = passed.get("json");
+  return jsonDecoder(validatorArgument(json === true ? null : (json as Validator<unknown>)));
+}
+
+/** @throws RequestError `historyChanged` if the client has left `history`. */
+function requireHistory({ endedBy }: PinnedHistory): void {
+  if (endedBy !== null) throw historyChangedError(endedBy);
+}

@@ -1,0 +1,72 @@
+import type { Mutant } from "../mutant.ts";
+
+const RECIPES = "packages/wire/src/client/recipes";
+const MIRROR = { rule: "store", test: "packages/node/test/applications/mirrors.test.ts" } as const;
+const SERVICE = {
+  rule: "store",
+  test: "packages/node/test/applications/services.test.ts",
+} as const;
+
+/** Breaks of mirrors and registrations. Runs with applications find these too: see their proof. */
+export const SIMULATED_MIRROR_MUTANTS: readonly Mutant[] = [
+  {
+    ...MIRROR,
+    name: "mirror-keeps-deleted-keys-after-a-reload",
+    file: `${RECIPES}/mirror-table.ts`,
+    find: "if (!loaded.has(id)) this.#set(id, undefined);",
+    replace: ";",
+  },
+  {
+    ...MIRROR,
+    name: "mirror-shows-half-a-transaction",
+    file: `${RECIPES}/mirror-table.ts`,
+    find: 'update.set(rowId(kv.key), type === "put"',
+    replace: 'this.#set(rowId(kv.key), type === "put"',
+  },
+  {
+    ...MIRROR,
+    name: "mirror-forgets-what-a-slow-loop-saw",
+    file: `${RECIPES}/mirror-table.ts`,
+    find: "this.#rows.get(id) ?? { before: replaced }",
+    replace: "{ before: replaced }",
+  },
+  {
+    ...SERVICE,
+    name: "registration-fights-its-successor",
+    file: `${RECIPES}/registration.ts`,
+    find: "return this.#isSuperseded || this.#history === history;",
+    replace: "return false;",
+  },
+  {
+    ...SERVICE,
+    name: "registration-ignores-its-key",
+    file: `${RECIPES}/registration.ts`,
+    find: "watch(this.key, {",
+    replace: 'watch("other", {',
+  },
+];
+
+export const MIRROR_MUTANTS: readonly Mutant[] = [
+  ...SIMULATED_MIRROR_MUTANTS,
+  {
+    ...MIRROR,
+    name: "mirror-trusts-a-revision-of-the-old-history",
+    file: `${RECIPES}/mirror.ts`,
+    find: "this.#history === history && this.#revision >= wanted",
+    replace: "this.#revision >= wanted",
+  },
+  {
+    ...MIRROR,
+    name: "mirror-is-current-before-it-has-caught-up",
+    file: `${RECIPES}/mirror.ts`,
+    find: "this.#currentFrom = revision;",
+    replace: "this.#currentFrom = 0;",
+  },
+  {
+    ...SERVICE,
+    name: "registration-yields-to-its-own-old-lease",
+    file: `${RECIPES}/registration.ts`,
+    find: " || this.#ownLeases.has(lease)",
+    replace: " || lease === this.#lease?.id",
+  },
+];
