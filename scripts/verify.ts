@@ -3,6 +3,7 @@ import "./terminal/closed-output.ts";
 import { execFile } from "node:child_process";
 import { checkRules, writeRules } from "./rules/rules-document.ts";
 import { readOptions } from "./terminal/read-options.ts";
+import { checkApiPage, writeApiPage } from "./verify/api/api-page.ts";
 import { checkCoreWall } from "./verify/core-wall.ts";
 import { checkDocuments } from "./verify/documents.ts";
 import { checkFigures } from "./verify/figures.ts";
@@ -18,14 +19,14 @@ Checks the sources. It writes nothing except the compiler's output in dist/. Ste
   types      tsc -b of every package, test and script
   core-wall  the consensus core has no access to clocks, randomness, timers, files or sockets
   dead-code  knip: unused exports, files and dependencies
-  documents  links and anchors resolve; each document has one title; the configuration page matches
-             the code; the commands, flags, settings and variables in the manual exist; the
-             README's figures match the performance page
+  documents  links and anchors resolve; each document has one title; the configuration page and the
+             API reference match the code; the commands, flags, settings and variables in the manual
+             exist; the README's figures match the performance page
   rules      docs/internals/raft-rules.md lists the code and the tests for each rule
   leftovers  no to-do notes and no vague file names
 
 npm run fix formats the sources, applies lint's automatic fixes, and regenerates
-docs/reference/configuration.md and docs/internals/raft-rules.md.
+docs/reference/configuration.md, docs/reference/api.md and docs/internals/raft-rules.md.
 `;
 
 const BIN = "node_modules/.bin";
@@ -47,6 +48,7 @@ const STEPS: Readonly<Record<string, Check>> = {
     const faults = [
       await checkDocuments(),
       await checkConfigurationPage(),
+      checkApiPage(),
       await checkManualNames(),
       checkFigures(),
     ];
@@ -59,7 +61,10 @@ const STEPS: Readonly<Record<string, Check>> = {
 const FIXES: Readonly<Record<string, Check>> = {
   lint: () => faultsOf(`${BIN}/oxlint`, ["--fix"]),
   format: () => faultsOf(`${BIN}/oxfmt`, []),
-  documents: async () => (await loadConfigurationPage()).writeConfigurationPage(),
+  documents: async () => {
+    writeApiPage();
+    return (await loadConfigurationPage()).writeConfigurationPage();
+  },
   rules: writeRules,
 };
 
