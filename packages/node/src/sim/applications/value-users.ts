@@ -52,8 +52,11 @@ export class ValueUsers {
     }
   }
 
-  /** Call once the faults have ended. Stops the programs, and checks all that they did. */
-  async finish(): Promise<void> {
+  /**
+   * Call once the faults have ended. Stops the programs, and checks all that they did in any of
+   * `deployments`. Whether a client chose the right cluster is for "One History" to judge.
+   */
+  async finish(deployments: readonly Deployment[]): Promise<void> {
     this.#isActive = false;
     const stage = this.#stage;
     const hasStopped = await stage.runUntil(() => this.#loops === 0, LIMIT_MS);
@@ -64,7 +67,7 @@ export class ValueUsers {
       "Keys Expire",
       () => `${this.#expiringKeys().join()} never expires`,
     );
-    this.#ledger.check(this.#cluster.histories);
+    this.#ledger.check(deployments.flatMap(({ histories }) => histories));
   }
 
   #repeat(program: SimProgram, acts: readonly (() => Promise<unknown>)[]): void {
