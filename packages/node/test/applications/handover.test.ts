@@ -154,7 +154,7 @@ for (const [title, { slow, isWriting, tasks }] of Object.entries(LOADS)) {
       scene.streams.links.limit("holder", { up: link, down: link });
     } else {
       const host = cluster.servers.find(({ isLeader }) => !isLeader)?.host ?? "";
-      scene.streams.links.limit(host, { down: { bytesPerMs: 2000, delayUs: 50_000 } });
+      scene.streams.links.limit(host, { down: { bytesPerMs: 1000, delayUs: 50_000 } });
     }
     const requests = Array.from({ length: tasks }, () =>
       isWriting ? client.put("k", value) : client.get("k"),
