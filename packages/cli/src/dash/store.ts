@@ -176,9 +176,9 @@ function noteReturn(
   next: NodeLink,
   atMs: number,
 ): ClusterState {
-  // A load balancer's address may lead to another node now.
-  const isSameNode = before.status?.nodeId === next.status?.nodeId;
-  const restarted = isSameNode && before.status?.bootId !== next.status?.bootId;
+  // A load balancer's address, or that of a removed node, may lead to another node now.
+  if (before.status?.nodeId !== next.status?.nodeId) return updated;
+  const restarted = before.status?.bootId !== next.status?.bootId;
   if (before.lostAtMs === null || !(restarted || isUnavailable(before.verdict))) return updated;
   // A new process has been running since before the dashboard reconnected, and its events follow.
   const { lostAtMs } = before;

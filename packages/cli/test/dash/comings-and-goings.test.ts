@@ -98,3 +98,12 @@ test("a resumed node is back before it does anything", () => {
   cluster.events("n3", [eventOf(1, "voted")]);
   assert.deepEqual(feedOf(cluster).slice(-2), ["n3 is back after 3 s", "n3 voted"]);
 });
+
+test("a new node at the address of a removed one is not said to be back", () => {
+  const cluster = new SyntheticCluster(THREE);
+  cluster.report();
+  cluster.refuse("n3");
+  const report = { kind: "state", status: statusOf("n4", ["n1", "n2", "n4"]) } as const;
+  cluster.input({ kind: "link", address: addressOf("n3"), report });
+  assert.doesNotMatch(feedOf(cluster).join("\n"), /is back/u);
+});

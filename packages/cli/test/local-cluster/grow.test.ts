@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import type { TestContext } from "node:test";
 
+import { localActionsOf } from "../../src/commands/cluster/dash.ts";
 import type { ClusterFile } from "../../src/local-cluster/cluster-file.ts";
 import { readClusterFile, writeClusterFile } from "../../src/local-cluster/cluster-file.ts";
 import { newNode, nextFreeId } from "../../src/local-cluster/grow.ts";
@@ -129,4 +130,16 @@ test("cluster.json of a cluster that could not grow yet is read", async (context
   const oldNodes = nodes.map(({ id, host, port }) => ({ id, host, port }));
   writeFileSync(path, JSON.stringify({ formatVersion: 1, ...rest, nodes: oldNodes }));
   assert.deepEqual(readClusterFile(cluster.stateRoot, "demo"), cluster.file);
+});
+
+test("an open dashboard follows the nodes that another command adds and removes", async (context) => {
+  const cluster = await clusterOf(context);
+  const actions = localActionsOf(new LocalCluster(cluster.stateRoot, cluster.file), String);
+  const { port } = cluster.node("n3");
+  cluster.removeNode("n3", { wasMember: true, purge: false });
+  cluster.addNode({ id: "n4", host: HOST, port, joining: true });
+  assert.deepEqual(
+    (await actions.list()).map(({ id }) => id),
+    ["n1", "n2", "n4"],
+  );
 });

@@ -91,6 +91,7 @@ async function withLock<T>(
     onWait: () => undefined,
   });
   try {
+    cluster.reload();
     return await work(held);
   } finally {
     held.release();
@@ -114,12 +115,21 @@ function signalled(cluster: LocalCluster, id: NodeId, signal: "SIGSTOP" | "SIGCO
   return noted.pid;
 }
 
-/** The process actions that the dashboard's keys trigger on a local cluster. */
-function localActionsOf(cluster: LocalCluster, hint: (text: string) => string): LocalActions {
+/**
+ * The process actions that the dashboard's keys trigger on a local cluster. Each listing and
+ * each start reads its file again, because other commands add and remove nodes, or replace the whole cluster.
+ */
+export function localActionsOf(
+  cluster: LocalCluster,
+  hint: (text: string) => string,
+): LocalActions {
   const attempt = (action: () => Promise<number | null>): Promise<LocalActionResult> =>
     attemptWith(hint, action);
   return {
-    list: () => Promise.resolve(cluster.nodes().map(asLocalNode)),
+    list: () => {
+      cluster.reload();
+      return Promise.resolve(cluster.nodes().map(asLocalNode));
+    },
     kill: (id) =>
       attempt(async () => {
         const noted = await cluster.kill(id, REASON);
