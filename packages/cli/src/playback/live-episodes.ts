@@ -84,9 +84,12 @@ export class LiveEpisodes implements EpisodeSource {
     const reign = reigns.at(-1);
     const term = reigns.findLast((one) => one.atMs <= atMs)?.term ?? 0;
     const wanted = (): Episode | null => this.#shelf.electionAt(atMs, term);
-    const traces = await (this.#capture !== null && this.#isCaptured(reign) && wanted() !== null
-      ? this.#capture.traces
-      : this.#captureElection(reign));
+    const isKept = this.#isCaptured(reign) && wanted() !== null;
+    const kept = isKept ? await this.#capture?.traces : undefined;
+    const traces =
+      kept === undefined || endsBeforeCommit(kept, reign)
+        ? await this.#captureElection(reign)
+        : kept;
     const what = term === 0 ? "an election" : `the election of term ${term}`;
     return wanted() ?? this.#whyNone(traces, what);
   }
@@ -153,6 +156,14 @@ export class LiveEpisodes implements EpisodeSource {
     const example = first === undefined ? "" : ` (${first[0]}: ${first[1]})`;
     return `No node's trace can be read${example}.${lab}`;
   }
+}
+
+/** On slow disks or links, a new leader needs longer than {@link SETTLING_MS} for its first commit. */
+function endsBeforeCommit({ records }: Traces, reign: Reign | undefined): boolean {
+  const ofLeader = records.find(({ nodeId }) => nodeId === reign?.id)?.elections ?? [];
+  const has = (turn: "won" | "committed"): boolean =>
+    ofLeader.some((event) => event.term === reign?.term && isTurn(event, turn));
+  return has("won") && !has("committed");
 }
 
 function hasSeenResult({ elections }: NodeRecord, term: number): boolean {

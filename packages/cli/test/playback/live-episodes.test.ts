@@ -210,3 +210,21 @@ test("an election after a long outage carries the time at which it was won", asy
   const { wonAtMs = 0 } = await watched.find("election");
   assert.ok(wonAtMs > restartMs && wonAtMs < real.nowMs);
 });
+
+test("an election is read again if its first commit came after it was captured", async () => {
+  const real = new TracedCluster({ seed: 9, size: 3 });
+  const first = real.settle();
+  const watched = new Watched(real);
+  real.drops = (message) => message.type === "AppendEntries" && message.entries.length > 0;
+  real.kill(first);
+  await watched.run(500);
+  assert.ok(watched.reads > 0);
+  real.drops = () => false;
+  await watched.run(200);
+  const { title, steps } = await watched.find("election");
+  assert.match(title, /wins term 2/u);
+  assert.ok(steps.some(({ sentence }) => sentence.includes("commits entry")));
+  const { reads } = watched;
+  await watched.find("election");
+  assert.equal(watched.reads, reads);
+});

@@ -33,6 +33,8 @@ export class TracedCluster {
   /** The trace of each node's latest process. */
   readonly traces: Map<NodeId, NodeTrace> = new Map();
   nowMs = 1_000_000;
+  /** Messages for which this holds are dropped. */
+  drops: (message: RaftMessage) => boolean = () => false;
   readonly #options: TracedClusterOptions;
   #due: { readonly atMs: number; readonly run: () => void }[] = [];
   readonly #linkFreeMs = new Map<string, number>();
@@ -149,7 +151,7 @@ export class TracedCluster {
     const { delayMaxMs = 2, lossRate = 0 } = this.#options;
     const posted = { from, to, message };
     this.sent.push(posted);
-    if (this.random.chance(lossRate)) return;
+    if (this.random.chance(lossRate) || this.drops(message)) return;
     const freeMs = this.#linkFreeMs.get(from + to) ?? 0;
     const atMs = Math.max(freeMs, this.nowMs + 1 + this.random.below(delayMaxMs));
     this.#linkFreeMs.set(from + to, atMs);
