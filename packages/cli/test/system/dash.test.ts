@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { LocalQuorate, PROGRAM } from "./local-quorate.ts";
+import { until } from "../../../node/test/harness/eventually.ts";
+import { type ClusterStatus, LocalQuorate, PROGRAM } from "./local-quorate.ts";
 import { HAS_TMUX, Tmux } from "./tmux.ts";
 
 const skip = HAS_TMUX ? false : "tmux is not installed: no terminal to draw on";
@@ -39,6 +40,12 @@ test("dash: on one cluster of three", async (context) => {
     "dash: --once draws the same off a terminal, with a node down, and exits 0",
     async () => {
       await quorate.succeed("kill", "n3");
+      // If n3 was the leader, the others have an election first.
+      await until("n1 and n2 agree on a leader", async () => {
+        const { stdout } = await quorate.run(["status", "-o", "json"]);
+        const { members } = JSON.parse(stdout) as ClusterStatus;
+        return members.filter(({ health }) => health === "ok").length === 2;
+      });
       const frame = await quorate.succeed("dash", "--once");
       assert.match(
         frame,
@@ -103,7 +110,11 @@ test("dash: on one cluster of three", async (context) => {
       await terminal.shows(/colour +\d+ +1 +teal/u);
       await after("1 x y", /n1 +✗ down[^]*r start/u);
       await after("r", /✓ HEALTHY[^]*started n1/u);
-      await after("P Right Enter", /Partitioned: \{n1\} \| \{n2 n3\}[^]*n1 +≠ cut off/u);
+      // If n1 is the leader, it is cut off, then deposed, and only then cut off for good.
+      await after(
+        "P Right Enter",
+        /leader n[23].*\n Partitioned: \{n1\} \| \{n2 n3\}[^]*n1 +≠ cut off/u,
+      );
       await after("m H y", /✓ HEALTHY[^]*Healed/u);
       await after("c", /n1 +cut off→/u);
       await after("1 Home", /■ FROZEN.* 1\/\d+/u);

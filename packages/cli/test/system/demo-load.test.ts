@@ -40,7 +40,8 @@ test(
       "writes through the new leader",
       async () => (await stored()).revision > revision + 17,
     );
-    assert.equal((await stored()).count, 17);
+    // A write that timed out leaves its key for the next round. More keys would never get fewer.
+    await until("exactly 16 keys of the load", async () => (await stored()).count === 17);
 
     await drawn;
     // The time axis covers only the sampled seconds, of which a busy machine adds a few.

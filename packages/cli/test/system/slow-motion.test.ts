@@ -173,13 +173,16 @@ test(
       environment: { XDG_STATE_HOME: quorate.stateHome },
     });
     await terminal.shows(/HEALTHY/u);
-    const { leader: killed, members } = await quorate.status();
-    await quorate.succeed("kill", killed ?? assert.fail("no leader"));
+    const [, killed] = /^Killed (n\d)/u.exec(await quorate.succeed("kill", "leader")) ?? [];
     await quorate.succeed("put", "after", "the failover");
-    await terminal.shows(new RegExp(`leader (?!${killed})n\\d +term`, "u"));
+    const header = new RegExp(`leader (?!${killed})(n\\d) +term (\\d+)`, "u");
+    await terminal.shows(header);
+    // Stepping takes long enough for another election, so the winner is noted before it.
+    const [, leader, term] = header.exec(terminal.text()) ?? [];
     terminal.press("e");
     await terminal.shows(/Step \d+ of \d+/u);
     terminal.press("Home");
+    const { members } = await quorate.status();
 
     const traces = new Map<string, string[]>();
     for (const { id, address } of members) if (id !== killed) traces.set(id, await rowsAt(address));
@@ -188,13 +191,15 @@ test(
       await terminal.shows(new RegExp(`Step ${shown.length + 1} of`, "u"));
       const panel = panelOf(terminal.text());
       ({ count } = panel);
-      assert.match(panel.gaps, new RegExp(`^${killed}'s trace is missing: the node was down`, "u"));
+      assert.match(
+        panel.gaps,
+        new RegExp(`(?:^|\\. )${killed}'s trace is missing: the node was down`, "u"),
+      );
       prove(panel.sentence, shown, traces);
       shown.push(panel.sentence);
     }
 
     const story = shown.join("\n");
-    const { leader, term } = await quorate.status();
     assert.match(story, new RegExp(`^n\\d loses its connection to the leader ${killed}`, "mu"));
     assert.match(
       story,
