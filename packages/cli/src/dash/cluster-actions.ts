@@ -3,6 +3,7 @@ import type { NodeId } from "@quorate/wire";
 import { workingIds } from "../cluster/cluster-report.ts";
 import { safeLosses, votingGroups } from "../cluster/safe-losses.ts";
 import type { Permissions, Plan } from "./actions.ts";
+import { liveScene } from "./diagram/live-scene.ts";
 import type { ClusterAction } from "./keymap.ts";
 import type { ClusterView, NodeRow } from "./select.ts";
 import type { UiState } from "./ui-state.ts";
@@ -90,6 +91,13 @@ function planMembers(
     ["add-node"],
     `add a node? ${effectOf([...voters, NEWCOMER], [...working, NEWCOMER])}`,
   );
+}
+
+/** The editor opens with the sides of the current partition, or else as it was left. */
+export function initialSides({ view, ui }: Situation): UiState["sides"] {
+  const { sides } = liveScene(view, null);
+  if (sides.length === 0 || sides.length > SIDES.length) return ui.sides;
+  return new Map(sides.flatMap(({ nodes }, side) => nodes.map((id) => [id, side])));
 }
 
 function groupsOf({ view, ui }: Situation): NodeId[][] {

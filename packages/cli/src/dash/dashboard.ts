@@ -5,7 +5,7 @@ import {
   type Permissions,
   type Plan,
 } from "./actions.ts";
-import { planCommand } from "./cluster-actions.ts";
+import { initialSides, planCommand } from "./cluster-actions.ts";
 import type { DashboardOptions } from "./dashboard-options.ts";
 import { toggleLoad } from "./load-key.ts";
 import { History, type Moment } from "./history.ts";
@@ -194,8 +194,9 @@ export class Dashboard {
     const model = this.model();
     switch (action) {
       case "write":
-      case "partition":
         return this.#setUi({ mode: action, draft: "", message: null });
+      case "partition":
+        return this.#setUi({ mode: action, sides: initialSides(model), message: null });
       case "quit":
         return this.#options.onQuit("quit");
       case "confirm":

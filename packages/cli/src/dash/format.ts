@@ -93,7 +93,7 @@ export function span(ms: number): string {
 /** A latency without its unit: "0.3", "8.4", "120". */
 export function milliseconds(ms: number | null): string {
   if (ms === null) return "-";
-  return ms < 10 ? ms.toFixed(1) : String(Math.round(ms));
+  return ms < 9.95 ? ms.toFixed(1) : String(Math.round(ms));
 }
 
 /** Memory or disk: "70M". */

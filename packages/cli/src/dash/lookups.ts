@@ -17,12 +17,13 @@ export interface ShownKey {
  */
 export interface Lookups {
   readonly nodeId: NodeId | null;
-  readonly entries: readonly DescribedEntry[];
-  readonly keys: readonly ShownKey[];
+  /** Null if the last request was for another page. */
+  readonly entries: readonly DescribedEntry[] | null;
+  readonly keys: readonly ShownKey[] | null;
   readonly problem: string | null;
 }
 
-export const NO_LOOKUPS: Lookups = { nodeId: null, entries: [], keys: [], problem: null };
+export const NO_LOOKUPS: Lookups = { nodeId: null, entries: null, keys: null, problem: null };
 
 /** Enough rows for the tallest screen. */
 const ROWS = 56;
@@ -41,7 +42,7 @@ export async function lookUp(
   const found = { ...NO_LOOKUPS, nodeId: id };
   try {
     return ui.page === "keys"
-      ? { ...found, keys: await lookUpKeys(client, ui, address, before.keys) }
+      ? { ...found, keys: await lookUpKeys(client, ui, address, before.keys ?? []) }
       : {
           ...found,
           entries: await client.inspect(address).log(ROWS, ui.anchor ?? status?.lastLogIndex),

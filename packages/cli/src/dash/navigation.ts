@@ -141,7 +141,7 @@ function move(model: ScreenModel, steps: number): Change {
         ? select(model, steps)
         : moveInStory(ui, model.narration.passages.length, steps);
     case "keys":
-      return amongLines(lookups.keys.length);
+      return amongLines(lookups.keys?.length ?? 0);
     case "sequence":
       return ui.playback === null ? {} : { playback: stepBy(ui.playback, steps) };
     case "events":

@@ -3,6 +3,7 @@ import type { ClusterHealth, ClusterReport, NodeReport } from "../cluster/report
 import { statusOf } from "../cluster/node-health.ts";
 import { roundTripBetween } from "../cluster/round-trip.ts";
 import type { FeedLine } from "./event-feed.ts";
+import { withProvenProgress } from "./leader-progress.ts";
 import { lastWitness } from "./link-wording.ts";
 import type { LocalNode } from "./local-actions.ts";
 import type { NodeLink } from "./node-link.ts";
@@ -98,14 +99,21 @@ export interface ClusterView {
 export function selectView(state: ClusterState, nowMs: number): ClusterView {
   const { report } = state;
   const links = shownLinks(state);
-  const leader = report.leader === null ? null : statusOf(report.leader);
+  const reported = report.leader === null ? null : statusOf(report.leader);
+  const statuses = links.flatMap(({ status }) => status ?? []);
+  const proven = (status: NodeStatus | null) =>
+    status === null ? null : withProvenProgress(status, statuses);
+  const leader = proven(reported);
   return {
     nowMs,
     health: healthOf(state),
     report,
     isSettled: links.length > 0 && !isConnecting(links) && state.undecided === 0,
     noLeaderForMs: report.leader === null ? nowMs - state.leaderSeenMs : 0,
-    rows: report.nodes.map((node) => rowOf(state, node, leader, nowMs)),
+    rows: report.nodes.map((node) => {
+      const row = rowOf(state, node, reported, nowMs);
+      return { ...row, status: proven(row.status) };
+    }),
     scale: scaleOf(state, leader),
     timeline: state.timeline,
     traffic: {

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { stripVTControlCharacters } from "node:util";
 import fc from "fast-check";
-import { Canvas } from "../../src/dash/diagram/canvas.ts";
+import { Canvas, cellAt } from "../../src/dash/diagram/canvas.ts";
 import { diagramLines } from "../../src/dash/diagram/draw.ts";
 import { layOut } from "../../src/dash/diagram/layout.ts";
 import { labelLinks } from "../../src/dash/diagram/links.ts";
@@ -51,6 +51,26 @@ it("diagram: a label never takes the place of an arrowhead", () => {
     const labels = ["20/s 0.4ms", "20/s"];
     labelLinks(canvas, [{ path, towards, labels, rank: 1, stroke: "solid", tone: "good" }]);
     assert.match(canvas.lines(createPaint("none")).join(""), /◄/u, `a gap of ${gap}`);
+  }
+});
+
+it("diagram: no link of up to five nodes passes behind the text of a third", () => {
+  for (const count of [3, 4, 5]) {
+    for (let columns = 30; columns <= 120; columns += 3) {
+      for (let rows = 10; rows <= 40; rows += 3) {
+        const boxes = [...(layOut(sceneOf(count), columns, rows)?.boxes.values() ?? [])];
+        assert.equal(boxes.length, count);
+        const cells = boxes.flatMap((from, at) =>
+          boxes.slice(at + 1).flatMap((to) => pathBetween(from, to).map(cellAt)),
+        );
+        const isBehind = boxes.some(({ x, y, width, height }) =>
+          cells.some(
+            (cell) => cell.x > x && cell.x < x + width - 1 && cell.y > y && cell.y < y + height - 1,
+          ),
+        );
+        assert.ok(!isBehind, `${count} nodes in ${columns}x${rows}`);
+      }
+    }
   }
 });
 

@@ -34,3 +34,17 @@ test("log strip: a leader does lack a follower's surplus entries of an earlier t
   });
   for (const line of lines) assert.match(line, /7⁷⁷···/u);
 });
+
+test("a leader's figures include what its followers prove, but not another leader's commits", () => {
+  const figuresWith = (follower: Partial<NodeStatus>, leader: Partial<NodeStatus> = {}) => {
+    const cluster = new SyntheticCluster(["n1", "n2", "n3"]);
+    cluster.report(cluster.ids, leader);
+    cluster.report(["n1"], follower);
+    const status = selectView(cluster.state, cluster.atMs).rows[1]?.status;
+    return [status?.lastLogIndex, status?.commitIndex];
+  };
+  assert.deepEqual(figuresWith({ commitIndex: 1047 }), [1047, 1047]);
+  assert.deepEqual(figuresWith({ lastLogIndex: 1050, commitIndex: 1049 }), [1050, 1049]);
+  assert.deepEqual(figuresWith({ commitIndex: 1047, currentTerm: 8 }), [1047, 1045]);
+  assert.deepEqual(figuresWith({ commitIndex: 1031 }, { commitIndex: 1030 }), [1047, 1030]);
+});

@@ -2,14 +2,18 @@ process.env["TZ"] = "UTC";
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { describe, it } from "node:test";
+import { describe, it, type TestContext } from "node:test";
+import { stripVTControlCharacters } from "node:util";
 import { widthOf } from "../../src/dash/format.ts";
+import { NO_LOOKUPS } from "../../src/dash/lookups.ts";
 import { mouseTargets } from "../../src/dash/mouse.ts";
 import { Narration } from "../../src/dash/narration.ts";
 import { frameLines } from "../../src/dash/screens/frame.ts";
-import type { ScreenModel } from "../../src/dash/screens/model.ts";
+import type { ScreenModel, ScreenSize } from "../../src/dash/screens/model.ts";
 import { selectView } from "../../src/dash/select.ts";
-import { driven } from "./driven.ts";
+import { startPlayback } from "../../src/dash/slow-motion/playback.ts";
+import { afterFailover, driven } from "./driven.ts";
+import { ELECTION, WRITE } from "./sample-episodes.ts";
 import { SITUATIONS } from "./situations.ts";
 import { eventOf, SyntheticCluster } from "./synthetic.ts";
 
@@ -19,23 +23,61 @@ const SIZES = [
   { columns: 200, rows: 60 },
 ] as const;
 
-function draw(model: ScreenModel, size: (typeof SIZES)[number], ascii = false): readonly string[] {
+function draw(model: ScreenModel, size: ScreenSize, ascii = false): readonly string[] {
   return frameLines(model, size, { colours: "none", ascii });
 }
+
+function assertApproved(
+  t: TestContext,
+  name: string,
+  pictures: readonly (readonly string[])[],
+): void {
+  const text = pictures.map((lines) => lines.map((line) => line.trimEnd()).join("\n"));
+  const path = join(import.meta.dirname, "frames", `${name}.txt`);
+  t.assert.fileSnapshot(`${text.join("\n\n")}\n`, path, { serializers: [String] });
+}
+
+/** Each size and one in ASCII, all without colours, which must only add to the same text. */
+function picturesOf(model: ScreenModel): (readonly string[])[] {
+  const pictures = SIZES.map((size) => draw(model, size));
+  const coloured = SIZES.map((size) => frameLines(model, size, { colours: "256", ascii: false }));
+  assert.deepEqual(
+    coloured.map((lines) => lines.map((line) => stripVTControlCharacters(line))),
+    pictures,
+  );
+  return [...pictures, draw(model, SIZES[1], true)];
+}
+
+describe("screens: replays", () => {
+  const replays = [
+    ["slow-motion", ELECTION, 5, { mode: "slow" }],
+    ["slow-motion-write", WRITE, 3, { mode: "slow" }],
+    ["sequence", ELECTION, 3, { page: "sequence" }],
+  ] as const;
+  for (const [name, episode, step, ui] of replays) {
+    it(`${name} is drawn as it was approved`, (t) => {
+      const model = afterFailover().press();
+      const playback = { ...startPlayback(episode), step, elapsed: 0.45 };
+      const pictures = picturesOf({ ...model, ui: { ...model.ui, ...ui, playback } });
+      assertApproved(t, name, episode === WRITE ? pictures.slice(0, 1) : pictures);
+    });
+  }
+});
 
 describe("screens: a cluster under load", () => {
   for (const [name, situation] of Object.entries(SITUATIONS)) {
     it(`${name}: the nodes and speed pages are drawn as they were approved`, (t) => {
       const { press } = situation();
-      const pictures = [press("1"), press("4")].flatMap((model) => [
-        ...SIZES.map((size) => draw(model, size)),
-        draw(model, SIZES[1], true),
-      ]);
-      const text = pictures.map((lines) => lines.map((line) => line.trimEnd()).join("\n"));
-      const path = join(import.meta.dirname, "frames", `loaded-${name}.txt`);
-      t.assert.fileSnapshot(`${text.join("\n\n")}\n`, path, { serializers: [String] });
+      assertApproved(t, `loaded-${name}`, [press("1"), press("4")].flatMap(picturesOf));
     });
   }
+
+  it("a tall and narrow screen has the diagram above the table, as it was approved", (t) => {
+    const cluster = new SyntheticCluster(["n1", "n2", "n3"]);
+    cluster.report();
+    const model = { ...driven().press(), view: selectView(cluster.state, cluster.atMs) };
+    assertApproved(t, "tall", [draw(model, { columns: 80, rows: 50 })]);
+  });
 
   it("panels fill every page from edge to edge", () => {
     const { press } = SITUATIONS.partitioned();
@@ -79,6 +121,36 @@ describe("screens: a cluster under load", () => {
       cluster.events("n2", [eventOf(3 + at, "", { kind: "committed", details })]);
     }
     assert.match(screen(), /leads term 7.*\n.*committed \D*1055/u);
+  });
+
+  it("nor do bursts of connection events, but advice about an address stays", () => {
+    const { cluster, screen } = SITUATIONS.healthy();
+    for (const id of ["n1", "n3", "n4", "n5"]) {
+      const connected = [1, 2].map((at) =>
+        eventOf(at, `connected ${at}`, { kind: "peerConnected" }),
+      );
+      cluster.events(id, connected);
+    }
+    cluster.events("n5", [eventOf(3, "found n1", { kind: "peerConnected", severity: "warning" })]);
+    assert.match(screen(), /leads term 7[^]*n1 +connected 1 \(\+7 similar\).*\n.*found n1/u);
+  });
+
+  it("the keys page does not take a lookup of entries for an empty store", () => {
+    const lookups = { ...NO_LOOKUPS, nodeId: "n1", entries: [] };
+    const lines = draw({ ...driven().press("5"), lookups }, SIZES[0]);
+    assert.match(lines.join("\n"), /312 total.*\n│ loading/u);
+  });
+
+  it("the partition editor opens with the current sides", () => {
+    const { press, screen } = SITUATIONS.partitioned();
+    press("P");
+    assert.match(screen(), /\{n3 n4 n5\} keeps its leader/u);
+  });
+
+  it("only the leader has a commit latency", () => {
+    const { cluster, press } = SITUATIONS.healthy();
+    cluster.report(["n1"], { commitP50Ms: 3.5, commitP99Ms: 21 });
+    assert.match(draw(press("4"), SIZES[0]).join("\n"), /n1 +- .*\n.*n2 +\d/u);
   });
 
   it("an idle cluster plots no latency, although the leader still reports its last one", () => {

@@ -1,6 +1,7 @@
 import type { NodeId } from "@quorate/wire";
 import type { Point, Rect } from "./canvas.ts";
 import type { Scene, SceneSide } from "./scene.ts";
+import { hiddenLinks, isHidden } from "./sight-lines.ts";
 
 /** A size of node box, and the space that it needs beside or below it for the links. */
 interface BoxSize {
@@ -25,6 +26,8 @@ const BOXES: readonly BoxSize[] = [
 const RING_ASPECT_MAX = 4.2;
 /** From this height on, an empty row separates the headings of a partition from its nodes. */
 const ROOMY_ROWS = 22;
+/** Boxes shrink by up to this many sizes, if then no link passes behind a third node. */
+const SHRINKS_MAX = 2;
 const CLIENT_WIDTH = 10;
 const CURVE_SAMPLES = 240;
 
@@ -39,6 +42,8 @@ export interface Layout {
   readonly client: Rect | null;
   /** Empty if all nodes share one ring. In a partition, the first row is left for headings. */
   readonly regions: readonly Region[];
+  /** How many links within a side pass behind a third node, and so look like traffic to it. */
+  readonly hiddenLinks: number;
 }
 
 interface Group {
@@ -54,10 +59,15 @@ export function layOut(scene: Scene, width: number, height: number): Layout | nu
   const whole = [{ ids: scene.nodes.map(({ id }) => id), side: null }];
   // Separate sides say more than large boxes do.
   for (const groups of scene.sides.length > 0 ? [groupsOf(scene), whole] : [whole]) {
+    const fitting: Layout[] = [];
     for (const box of BOXES) {
-      const layout = place(groups, area, box, scene.hasClient);
-      if (layout !== null) return layout;
+      // A single row has no room for the role, which matters more.
+      if (fitting.length > 0 && box.height === 1) break;
+      const layout = place(groups, area, box, scene);
+      if (layout?.hiddenLinks === 0) return layout;
+      if (layout !== null && fitting.push(layout) > SHRINKS_MAX) break;
     }
+    if (fitting[0] !== undefined) return fitting[0];
   }
   return null;
 }
@@ -69,22 +79,20 @@ function groupsOf({ nodes, sides }: Scene): Group[] {
     .filter(({ ids }) => ids.length > 0);
 }
 
-function place(
-  groups: readonly Group[],
-  area: Rect,
-  box: BoxSize,
-  hasClient: boolean,
-): Layout | null {
+function place(groups: readonly Group[], area: Rect, box: BoxSize, scene: Scene): Layout | null {
   const regions = regionsOf(groups, area, box);
   const boxes = new Map<NodeId, Rect>();
+  let hidden = 0;
   for (const [at, { ids }] of groups.entries()) {
     const ring = ringIn(regions[at] ?? area, ids.length, box);
     if (ring === null) return null;
     for (const [index, rect] of ring.entries()) boxes.set(ids[index] ?? "", rect);
+    hidden += hiddenLinks(ring);
   }
-  const client = hasClient ? clientIn(area, [...boxes.values()], box) : null;
-  if (hasClient && client === null) return null;
-  return { boxes, client, regions: groups.length > 1 ? regions : [] };
+  const leader = boxes.get(scene.nodes.find(({ role }) => role === "leader")?.id ?? "");
+  const client = scene.hasClient ? clientIn(area, [...boxes.values()], leader, box) : null;
+  if (scene.hasClient && client === null) return null;
+  return { boxes, client, regions: groups.length > 1 ? regions : [], hiddenLinks: hidden };
 }
 
 /** Divides the width: each side gets room for one box, and a share of the rest by its size. */
@@ -111,6 +119,7 @@ function ringIn(area: Rect, count: number, box: BoxSize): Rect[] | null {
   // A few nodes look lost at the edges of a large area.
   const height = Math.min(area.height, Math.max(2, count) * (box.height + box.gap.y));
   const round = Math.min(area.width, Math.max(3 * box.width, Math.round(height * RING_ASPECT_MAX)));
+  let fallback: Rect[] | null = null;
   for (const width of [round, area.width]) {
     const room = { x: width - box.width, y: height - box.height };
     const left = area.x + Math.floor((area.width - width) / 2);
@@ -122,10 +131,12 @@ function ringIn(area: Rect, count: number, box: BoxSize): Rect[] | null {
         width: box.width,
         height: box.height,
       }));
-      if (rects.every((rect, at) => isClear(rect, rects.slice(0, at), box.gap))) return rects;
+      if (!rects.every((rect, at) => isClear(rect, rects.slice(0, at), box.gap))) continue;
+      if (hiddenLinks(rects) === 0) return rects;
+      fallback ??= rects;
     }
   }
-  return null;
+  return fallback;
 }
 
 /** Arrangements of `count` points, best first. */
@@ -178,8 +189,13 @@ function stretch(points: readonly Point[], room: Point): Point[] {
   return points.map(({ x, y }) => ({ x: scale("x", x), y: scale("y", y) }));
 }
 
-/** The client takes a corner that the ring leaves free, or else its middle. */
-function clientIn(area: Rect, taken: readonly Rect[], box: BoxSize): Rect | null {
+/** The client takes a corner that the ring leaves free, if possible in sight of the leader. */
+function clientIn(
+  area: Rect,
+  taken: readonly Rect[],
+  leader: Rect | undefined,
+  box: BoxSize,
+): Rect | null {
   const size = { width: CLIENT_WIDTH, height: box.height >= 3 ? 3 : 1 };
   const room = { x: area.width - size.width, y: area.height - size.height };
   if (room.x < 0 || room.y < 0) return null;
@@ -190,11 +206,14 @@ function clientIn(area: Rect, taken: readonly Rect[], box: BoxSize): Rect | null
     { x: 0, y: area.y },
     { x: room.x, y: area.y },
     { x: 0, y: area.y + room.y },
+    { x: room.x, y: area.y + room.y },
     // In the middle it would be in the way of the links.
     ...(box.height < 3 ? [{ x: Math.floor(room.x / 2), y: area.y + Math.floor(room.y / 2) }] : []),
   ].map(({ x, y }) => ({ x, y, width: size.width, height: size.height }));
   const gap = { x: box.gap.x, y: Math.min(1, box.gap.y) };
-  return spots.find((spot) => isClear(spot, taken, gap)) ?? null;
+  const free = spots.filter((spot) => isClear(spot, taken, gap));
+  const inSight = free.find((spot) => leader !== undefined && !isHidden(spot, leader, taken));
+  return inSight ?? free[0] ?? null;
 }
 
 function isClear(rect: Rect, others: readonly Rect[], gap: Point): boolean {

@@ -66,7 +66,7 @@ const SYMBOLS: readonly Section[] = [
   },
 ];
 
-/** A longer sign pushes its meaning to the right. */
+/** A section with a longer sign gives all of its signs more. */
 const SIGN_COLUMNS = 8;
 
 /** From this width, the symbols are beside the keys. */
@@ -94,12 +94,12 @@ export function helpLines(size: ScreenSize, paint: Paint, firstRow = 0): readonl
 }
 
 function sectionLines(section: Section, columns: number, paint: Paint): string[] {
-  const lines = section.items.flatMap(([sign, tone, meaning]) => {
-    const width = Math.max(SIGN_COLUMNS, widthOf(sign) + 1);
-    return wrapWords([meaning], { columns: columns - width - 2, rows: Infinity }).map(
+  const width = Math.max(SIGN_COLUMNS, ...section.items.map(([sign]) => widthOf(sign)));
+  const lines = section.items.flatMap(([sign, tone, meaning]) =>
+    wrapWords([meaning], { columns: columns - width - 2, rows: Infinity }).map(
       (text, at) => ` ${paint.tone(tone, fit(at === 0 ? sign : "", width))} ${text}`,
-    );
-  });
+    ),
+  );
   return ["", ...(section === KEYS ? [] : [paint.tone("bold", ` ${section.title}`)]), ...lines];
 }
 

@@ -40,17 +40,18 @@ export function keysPage(model: ScreenModel, size: ScreenSize, paint: Paint): re
     title: `Keys on ${selected?.id ?? "-"} (${selected?.status?.keyCount ?? 0} total)${prefix}`,
     caption: "/ prefix, Tab next node",
   };
-  const why =
-    whyNoContents(model) ?? (lookups.keys.length === 0 ? "no keys; press w to write one" : null);
+  const keys = lookups.keys ?? [];
+  const none = ui.prefix === "" ? "no keys; press w to write one" : "no key has this prefix";
+  const why = whyNoContents(model) ?? (keys.length === 0 ? none : null);
   return panel(heading, size, paint, ({ columns, rows }) => {
     if (why !== null) return [note(why, columns)];
-    const lines = lookups.keys
+    const lines = keys
       .slice(ui.anchor ?? 0)
       .slice(0, rows)
       .map(({ key, modRevision, version, value }) => [key, modRevision, version, value ?? "…"]);
     return [
       ...grid([["KEY", "REVISION", "VERSION", "VALUE"], ...lines], columns, paint),
-      ...(lookups.keys.length < KEYS_MAX
+      ...(keys.length < KEYS_MAX
         ? []
         : [note("there may be more keys; press / to filter by prefix", columns)]),
     ];

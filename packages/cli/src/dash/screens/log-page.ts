@@ -9,6 +9,8 @@ import { type ScreenModel, type ScreenSize, visibleRows } from "./model.ts";
 /** Rows for the entries and for the frame, ruler and legend of the logs. Nodes get the rest. */
 const RESERVED_ROWS = 9;
 
+const LOADING = "loading …";
+
 /** All logs aligned by index, and the contents of the selected node's entries. */
 export function logPage(model: ScreenModel, { columns, rows }: ScreenSize, paint: Paint): string[] {
   const { view, ui } = model;
@@ -32,7 +34,9 @@ export function whyNoContents({ lookups, selected, permissions, ui }: ScreenMode
   if (ui.frozen !== null && ui.page === "keys") {
     return "keys are only shown live; press L to return to the present";
   }
-  return lookups.nodeId === selected?.id ? lookups.problem : "loading …";
+  if (lookups.nodeId !== selected?.id) return LOADING;
+  const contents = ui.page === "keys" ? lookups.keys : lookups.entries;
+  return lookups.problem ?? (contents === null ? LOADING : null);
 }
 
 /** The entries of the selected node, the newest at the bottom. */
@@ -58,7 +62,7 @@ function entryLines(model: ScreenModel, { columns, rows }: ScreenSize, paint: Pa
       .map(({ id }) => id)
       .join(" ");
   // Entries are always fetched live. For a past moment, keep those whose index and term match.
-  const entries = lookups.entries.filter(
+  const entries = (lookups.entries ?? []).filter(
     ({ index, term }) => ui.frozen === null || termIn(status, index, view.scale) === term,
   );
   const lines = entries

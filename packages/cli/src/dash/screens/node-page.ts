@@ -54,7 +54,7 @@ function facts(status: NodeStatus, { timeline, nowMs }: ClusterView): string[] {
   const stints = timeline.stints.filter(({ id }) => id === status.nodeId);
   const roles = stints.map(
     ({ role, term, atMs }, at) =>
-      `${role}${term === null ? "" : ` T${term}`} ${span((stints[at + 1]?.atMs ?? nowMs) - atMs)}`,
+      `${role === "preCandidate" ? "pre-candidate" : role}${term === null ? "" : ` T${term}`} ${span((stints[at + 1]?.atMs ?? nowMs) - atMs)}`,
   );
   const snapshot =
     status.snapshotIndex === 0

@@ -1,6 +1,7 @@
 import { passageLines } from "../../lab/passage-lines.ts";
 import { diagramLines } from "../diagram/draw.ts";
 import { liveScene } from "../diagram/live-scene.ts";
+import { digestOf } from "../feed-digest.ts";
 import { loadRefused } from "../load-key.ts";
 import { eventLines } from "../widgets/event-lines.ts";
 import { graphGrid } from "../widgets/graph.ts";
@@ -34,6 +35,9 @@ const ROOMY: ScreenSize = { columns: 110, rows: 26 };
 /** From this width, a small diagram has the table beside it. */
 const SNUG = { columns: 80, tableColumns: 48, diagramRows: 12 } as const;
 
+/** From this height, a narrow screen gives the diagram its whole width, above the table. */
+const TALL = { rows: 33, diagramRowsMax: 22 } as const;
+
 const STORY_TONES: Readonly<Record<string, Tone>> = { title: "bold", check: "good", quote: "dim" };
 
 /** The first page: the diagram, nodes, logs, traffic and events, as far as they fit. */
@@ -41,6 +45,7 @@ export function nodesPage(model: ScreenModel, size: ScreenSize, paint: Paint): r
   const isRoomy = size.columns >= ROOMY.columns && size.rows >= ROOMY.rows;
   const top =
     (isRoomy ? roomyTop(model, size, paint) : null) ??
+    tallTop(model, size, paint) ??
     snugTop(model, size, paint) ??
     stackedTop(model, size, paint);
   return [...top, ...feedPanel(model, { ...size, rows: size.rows - top.length }, paint)];
@@ -71,6 +76,15 @@ function roomyTop(model: ScreenModel, size: ScreenSize, paint: Paint): readonly 
           ...(isStory ? logs : []),
         ];
   return [...beside(diagram, column), ...(isStory ? [] : logs)];
+}
+
+/** The diagram above the table and the traffic. Null if the screen is too low, or tells a story. */
+function tallTop(model: ScreenModel, size: ScreenSize, paint: Paint): readonly string[] | null {
+  if (size.rows < TALL.rows || model.narration !== null || !model.hasKeys) return null;
+  const rows = Math.min(TALL.diagramRowsMax, Math.round(size.rows * 0.46));
+  const diagram = diagramPanel(model, { ...size, rows }, paint);
+  if (diagram === null) return null;
+  return [...diagram, ...stackedTop(model, { ...size, rows: size.rows - rows }, paint)];
 }
 
 /**
@@ -168,11 +182,8 @@ export function feedPanel(
 ): readonly string[] {
   if (narration === null) {
     const footer = ` ${leaderBand(view, size.columns - 6, paint)} `;
-    // Even a gentle load would push an election off the panel within seconds.
-    const lastCommit = view.feed.findLast(({ committed }) => committed !== null);
-    const feed = view.feed.filter((line) => line.committed === null || line === lastCommit);
     return panel({ title: "Events", footer }, size, paint, (inner) =>
-      eventLines(feed, inner, paint),
+      eventLines(digestOf(view.feed), inner, paint),
     );
   }
   const rows = size.rows - FRAME_ROWS;

@@ -1,6 +1,6 @@
 import { printable, timeOfDay } from "../format.ts";
 import { sequenceLines } from "../slow-motion/sequence-lines.ts";
-import { sentencePanel } from "../slow-motion/step-panels.ts";
+import { aboveSentence } from "../slow-motion/step-panels.ts";
 import type { Paint } from "../widgets/paint.ts";
 import { panel } from "../widgets/panel.ts";
 import type { ScreenModel, ScreenSize } from "./model.ts";
@@ -27,21 +27,13 @@ export function sequencePage(
     );
   }
   const { episode, step } = playback;
-  const sentence = sentencePanel(
-    playback,
-    { ...size, rows: Math.max(4, Math.floor(size.rows / 3)) },
-    paint,
-  );
-  const rows = size.rows - sentence.length;
-  const { lines, isComplete } = sequenceLines(
-    episode,
-    step,
-    { columns: size.columns - 2, rows: rows - 2 },
-    paint,
-  );
-  const heading = {
-    title: printable(episode.title),
-    caption: `${timeOfDay(episode.wonAtMs ?? episode.atMs, "s")}${isComplete ? "" : " · ↑↓ more"}`,
-  };
-  return [...panel(heading, { ...size, rows }, paint, () => lines), ...sentence];
+  return aboveSentence(playback, size, paint, (available) => {
+    const inner = { columns: available.columns - 2, rows: available.rows - 2 };
+    const { lines, isComplete } = sequenceLines(episode, step, inner, paint);
+    const heading = {
+      title: printable(episode.title),
+      caption: `${timeOfDay(episode.wonAtMs ?? episode.atMs, "s")}${isComplete ? "" : " · ↑↓ more"}`,
+    };
+    return panel(heading, available, paint, () => lines);
+  });
 }

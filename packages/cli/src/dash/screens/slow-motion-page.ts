@@ -2,7 +2,7 @@ import { diagramLines } from "../diagram/draw.ts";
 import { printable } from "../format.ts";
 import { episodeScene } from "../slow-motion/episode-scene.ts";
 import { hasEnded, messageProgress, type Playback } from "../slow-motion/playback.ts";
-import { sentencePanel, stepList } from "../slow-motion/step-panels.ts";
+import { aboveSentence, stepList } from "../slow-motion/step-panels.ts";
 import type { Paint } from "../widgets/paint.ts";
 import { panel } from "../widgets/panel.ts";
 import type { ScreenModel, ScreenSize } from "./model.ts";
@@ -10,26 +10,20 @@ import type { ScreenModel, ScreenSize } from "./model.ts";
 /** The list of steps is shown beside the diagram if it gets at least `min` columns. */
 const LIST_COLUMNS = { min: 40, max: 84, share: 0.38 } as const;
 
+/** One frame of slow motion: the diagram, the steps and the current sentence. */
 export function slowMotionPage(
   { ui: { playback } }: ScreenModel,
   size: ScreenSize,
   paint: Paint,
 ): readonly string[] {
-  return playback === null ? [] : slowMotionLines(playback, size, paint);
+  if (playback === null) return [];
+  return aboveSentence(playback, size, paint, (available) => stage(playback, available, paint));
 }
 
-/**
- * One frame of slow motion, exactly `size.rows` lines: the diagram, the steps and the current
- * sentence.
- */
-function slowMotionLines(playback: Playback, size: ScreenSize, paint: Paint): readonly string[] {
+/** The diagram, the list of steps or both, as far as they fit. */
+function stage(playback: Playback, size: ScreenSize, paint: Paint): readonly string[] {
   const { episode, step } = playback;
-  const sentence = sentencePanel(
-    playback,
-    { ...size, rows: Math.max(4, Math.floor(size.rows / 3)) },
-    paint,
-  );
-  const rows = size.rows - sentence.length;
+  const { rows } = size;
   const heading = { title: printable(episode.title), caption: motionText(playback) };
   const list = (inner: ScreenSize) => stepList(playback, inner, paint);
   const scene = episodeScene(episode, step, messageProgress(playback));
@@ -43,9 +37,9 @@ function slowMotionLines(playback: Playback, size: ScreenSize, paint: Paint): re
         ? []
         : panel({ title: "Steps" }, { columns: listColumns, rows }, paint, list);
     const left = panel(heading, { columns, rows }, paint, () => diagram);
-    return [...left.map((line, row) => line + (right[row] ?? "")), ...sentence];
+    return left.map((line, row) => line + (right[row] ?? ""));
   }
-  return [...panel(heading, { ...size, rows }, paint, list), ...sentence];
+  return panel(heading, size, paint, list);
 }
 
 function motionText(playback: Playback): string {

@@ -77,7 +77,8 @@ function cellsOf(
   const tripAt = (part: number): number | null => trips[Math.ceil(part * trips.length) - 1] ?? null;
   return [
     id,
-    pair(status.commitP50Ms, status.commitP99Ms),
+    // A former leader still reports the latencies of its term.
+    status.role === "leader" ? pair(status.commitP50Ms, status.commitP99Ms) : "-",
     pair(status.persistP50Ms, status.persistP99Ms),
     pair(tripAt(0.5), tripAt(0.99)),
     status.watches ?? 0,

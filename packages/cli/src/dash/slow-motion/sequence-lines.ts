@@ -166,6 +166,9 @@ function stepRows(layout: Layout, { arrow, changes, lane, step }: SequenceStep):
   return [row];
 }
 
+/** Drawing every step for every frame would take most of the dashboard's CPU time. */
+let lastDrawn: { episode: Episode; columns: number; rows: readonly (readonly Row[])[] } | undefined;
+
 /** The sequence diagram, scrolled so that step number `current` is visible and marked. */
 export function sequenceLines(
   episode: Episode,
@@ -185,7 +188,10 @@ export function sequenceLines(
     columns: hasSentences ? pitch * lanes.length : available,
   };
   const count = Math.max(1, size.rows - HEAD_ROWS);
-  const drawn = steps.map((step) => stepRows(layout, step));
+  if (lastDrawn?.episode !== episode || lastDrawn.columns !== size.columns) {
+    lastDrawn = { episode, columns: size.columns, rows: steps.map((one) => stepRows(layout, one)) };
+  }
+  const drawn = lastDrawn.rows;
   const isSpaced = drawn.flat().length + steps.length <= count;
   const empty = { row: lifelines(layout), at: -1, step: null };
   const rows = drawn.flatMap((parts, at) => [

@@ -16,15 +16,24 @@ function wrapped(texts: readonly string[], columns: number, rows = Infinity): re
   return [...lines.slice(0, rows - 1), truncate(lines.slice(rows - 1).join(" "), columns)];
 }
 
-/**
- * The current step's sentence and the missing traces, in at most `size.rows` lines. Its height fits
- * the episode's longest sentence, so that nothing moves between steps.
- */
-export function sentencePanel(
-  { episode, step }: Pick<Playback, "episode" | "step">,
+/** A page of `size`: what `draw` makes of the rows that the current step's sentence leaves. */
+export function aboveSentence(
+  playback: Playback,
   size: Size,
   paint: Paint,
+  draw: (available: Size) => readonly string[],
 ): readonly string[] {
+  const rows = Math.max(4, Math.floor(size.rows / 3));
+  const sentence = sentencePanel(playback, { ...size, rows }, paint);
+  return [...draw({ ...size, rows: size.rows - sentence.length }), ...sentence];
+}
+
+/**
+ * The current step's sentence and the missing traces, in at most `size.rows` lines. Its height fits
+ * the episode's longest sentence, so that nothing moves between steps. Its lower border shows the
+ * progress.
+ */
+function sentencePanel({ episode, step }: Playback, size: Size, paint: Paint): readonly string[] {
   const columns = size.columns - 4;
   const longest = Math.max(
     1,
@@ -44,6 +53,10 @@ export function sentencePanel(
   const heading = {
     title: `Step ${step + 1} of ${episode.steps.length}`,
     caption: current === undefined ? "" : offsetText(current),
+    footer: paint.tone(
+      "accent",
+      "━".repeat(Math.ceil((columns * (step + 1)) / episode.steps.length)),
+    ),
   };
   return panel(heading, { ...size, rows: 2 + sentenceRows + gaps.length }, paint, () => [
     ...Array.from(

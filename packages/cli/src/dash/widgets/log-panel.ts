@@ -1,6 +1,6 @@
 import { count, fit, paintedWidthOf, printable, widthOf } from "../format.ts";
 import type { ClusterView, NodeRow } from "../select.ts";
-import { logStrip, type LogWindow, logWindow, superscriptOf, withOwnEntries } from "./log-strip.ts";
+import { logStrip, type LogWindow, logWindow, superscriptOf } from "./log-strip.ts";
 import type { Paint } from "./paint.ts";
 import { panel } from "./panel.ts";
 
@@ -43,8 +43,7 @@ export function logPanel(
       return name + paint.tone("dim", fit(why, columns - nameColumns - 6));
     }
     const cells = figures.map(([, of]) => figureText(of(row))).join("");
-    const log = { status: withOwnEntries(status, view.rows), scale: view.scale, window };
-    const strip = logStrip(log, isStale, paint);
+    const strip = logStrip({ status, scale: view.scale, window }, isStale, paint);
     return name + strip + paint.tone(isStale ? "dim" : "plain", cells);
   });
   const legend = logLegend(view, columns - 6, paint);

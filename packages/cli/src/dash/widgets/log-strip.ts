@@ -1,6 +1,6 @@
 import type { NodeStatus, Term } from "@quorate/wire";
 import { reportedTermAt } from "../../cluster/log-tail.ts";
-import type { LogScale, NodeRow } from "../select.ts";
+import type { LogScale } from "../select.ts";
 import type { Paint } from "./paint.ts";
 
 /** The indexes that a strip shows. */
@@ -31,26 +31,6 @@ export function logWindow({ lastIndex: to, recentEntries }: LogScale, columns: n
       ? 1
       : Math.max(2, 2 ** Math.floor(Math.log2(recentEntries / columns)));
   return { from: to - step * (Math.min(columns, Math.ceil(to / step)) - 1), to, columns, step };
-}
-
-/**
- * Statuses are sampled at different times, so a follower can report entries that its leader's status
- * does not have yet. Only the leader creates entries of its term, so they are added to its log.
- */
-export function withOwnEntries(status: NodeStatus, rows: readonly NodeRow[]): NodeStatus {
-  const { role, currentTerm: term } = status;
-  if (role !== "leader") return status;
-  const ahead = rows.flatMap(({ status: other }) =>
-    other?.lastLogTerm === term && other.lastLogIndex > status.lastLogIndex ? other : [],
-  );
-  if (ahead.length === 0) return status;
-  const lastLogIndex = Math.max(...ahead.map((other) => other.lastLogIndex));
-  return {
-    ...status,
-    lastLogIndex,
-    commitIndex: Math.max(status.commitIndex, ...ahead.map((other) => other.commitIndex)),
-    logTail: [...status.logTail, { term, count: lastLogIndex - status.lastLogIndex }],
-  };
 }
 
 /**

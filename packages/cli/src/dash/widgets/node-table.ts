@@ -1,7 +1,7 @@
 import type { NodeStatus } from "@quorate/wire";
 import { bytes, count, fit, milliseconds, printable, span, widthOf } from "../format.ts";
 import type { ClusterView, NodeCondition, NodeRow } from "../select.ts";
-import { logStrip, logWindow, withOwnEntries } from "./log-strip.ts";
+import { logStrip, logWindow } from "./log-strip.ts";
 import type { Paint, Tone } from "./paint.ts";
 import { gauge } from "./gauge.ts";
 
@@ -82,8 +82,7 @@ function logCell(view: ClusterView, row: NodeRow, columns: number, paint: Paint)
   if (row.status === null || row.condition === "lost") {
     return paint.tone("dim", fit(printable(row.note ?? ""), columns));
   }
-  const status = withOwnEntries(row.status, view.rows);
-  const strip = { status, scale: view.scale, window: logWindow(view.scale, columns) };
+  const strip = { status: row.status, scale: view.scale, window: logWindow(view.scale, columns) };
   return logStrip(strip, row.isStale, paint);
 }
 
