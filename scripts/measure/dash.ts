@@ -16,22 +16,27 @@ import { readOptions } from "../terminal/read-options.ts";
 const USAGE = `Usage: node --expose-gc --conditions=@quorate/source scripts/measure/dash.ts [options]
 
   --base-port N  first of five free ports  (default: 7660)
+  --only PART    tour, pages or heap  (default: all three)
   --help         show this help
 
-Needs tmux. Prints the time from npm start to the tour's repaired log, at the tour's own pace; the
-CPU use of a 120x40 dashboard on five nodes under full load; and its heap over a simulated hour.`;
+Needs tmux. tour: the time from npm start to the tour's repaired log, at the tour's own pace. pages:
+the CPU use of a 120x40 dashboard on five nodes under full load. heap: its heap over a simulated hour.`;
 
 const ROOT = resolve(import.meta.dirname, "../..");
 const PROGRAM = join(ROOT, "bin/quorate.js");
 const TIMEOUT_MS = 300_000;
-const PAGE_MS = 10_000;
+const PAGE_MS = 5_000;
 
 const { values } = readOptions("scripts/measure/dash.ts", {
   options: {
     "base-port": { type: "string", default: "7660" },
+    only: { type: "string" },
     help: { type: "boolean", default: false },
   },
 });
+
+const PARTS = ["tour", "pages", "heap"];
+const parts = PARTS.filter((part) => part === (values.only ?? part));
 
 /** Presses only the keys that the screen suggests. */
 async function measureTour(terminal: Tmux): Promise<void> {
@@ -52,8 +57,9 @@ async function measureTour(terminal: Tmux): Promise<void> {
 }
 
 async function measurePages(terminal: Tmux): Promise<void> {
+  await terminal.shows(/5\/5 up/u);
   await sleep(PAGE_MS);
-  for (const page of ["1", "2", "3", "4", "5", "Enter"]) {
+  for (const page of ["1", "2", "3", "4", "5", "Enter", "6", "e"]) {
     terminal.press(page);
     const beforeNs = threadsNs(terminal.pid);
     await sleep(PAGE_MS);
@@ -78,19 +84,13 @@ async function measureInTerminal(): Promise<void> {
       rows: 40,
       environment,
     });
-  await measureTour(
-    open(
-      "npm",
-      "--prefix",
-      ROOT,
-      "start",
-      "--",
-      "--nodes",
-      "5",
-      "--base-port",
-      values["base-port"],
-    ),
-  );
+  const cluster = ["--nodes", "5", "--base-port", values["base-port"]];
+  if (parts.includes("tour")) {
+    await measureTour(open("npm", "--prefix", ROOT, "start", "--", ...cluster));
+  } else {
+    await promisify(execFile)(process.execPath, [PROGRAM, "up", ...cluster], { env });
+  }
+  if (!parts.includes("pages")) return;
   const load = spawn(
     process.execPath,
     [PROGRAM, "bench", "put", "--clients", "256", "--total", "5000000"],
@@ -121,7 +121,10 @@ function measureMemory(): void {
 
 if (values.help) {
   process.stdout.write(`${USAGE}\n`);
+} else if (parts.length === 0) {
+  process.stderr.write(`error: --only takes one of ${PARTS.join(", ")}\n`);
+  process.exitCode = 2;
 } else {
-  await measureInTerminal();
-  measureMemory();
+  if (values.only !== "heap") await measureInTerminal();
+  if (parts.includes("heap")) measureMemory();
 }
