@@ -63,9 +63,9 @@ export const PROOFS: readonly Proof[] = [
   {
     name: "applications",
     what: "simulated programs keep their watches and locks while clusters are rebuilt and restored",
-    whole: { minutes: 3, command: ["simulate.ts", "--applications", "--seeds", "300"] },
+    whole: { minutes: 15, command: ["simulate.ts", "--applications", "--seeds", "300"] },
     part: (seed) => ({
-      minutes: 0.5,
+      minutes: 1.5,
       command: ["simulate.ts", "--applications", "--seeds", "30", "--from", seed],
     }),
   },

@@ -43,6 +43,25 @@ sceneTest("history: a cluster without an origin is known by its members", async 
 });
 
 sceneTest(
+  "history: a member's name and address do not prove a node without an origin",
+  async (scene) => {
+    const cluster = new Deployment(scene, { name: "main", hosts: ["n1", "n2", "n3"] });
+    for (const server of cluster.servers.slice(1)) server.start();
+    const { client } = scene.program("app", { endpoints: ["n2:7001"] });
+    await scene.until(client.put("k", "1"));
+    cluster.stop();
+    // The client reaches the new n1 before that has a leader, and so before it has an origin.
+    const stranger = new Deployment(scene, { name: "stranger", hosts: ["n1"], clusterId: "main" });
+    stranger.start();
+    for (const value of ["2", "3", "4"]) await assert.rejects(scene.until(client.put("k", value)));
+    assert.equal(stranger.history.revision, 0);
+    stranger.stop();
+    await scene.start(cluster);
+    await scene.until(client.put("k", "5"));
+  },
+);
+
+sceneTest(
   "history: clusterId picks the cluster, and limits what the client follows",
   async (scene) => {
     const cluster = await scene.cluster();

@@ -1,5 +1,5 @@
 import type { MemberStatus, NodeStatus } from "../protocol/client-messages.ts";
-import type { Hello } from "../protocol/hello.ts";
+import { type Hello, HISTORY_CAPABILITY } from "../protocol/hello.ts";
 import type { ClusterId, NodeId } from "../protocol/ids.ts";
 import type { NodeLink } from "./node-link.ts";
 import { type Mismatch, mismatch, PinnedHistory } from "./pinned-history.ts";
@@ -98,10 +98,11 @@ export class HistoryGuard {
     }
     const found = history.compare(hello);
     if (found !== null || hasOwnMembers || history.recognizes(hello)) return found;
-    // Neither side has an origin to compare, but a member or the caller has named this node.
-    const isNamed =
-      this.#view.expectedNodeId(endpoint) === hello.from || this.#trusted.has(endpoint);
-    if (isNamed && hello.origin === undefined) return null;
+    // Neither side has an origin to compare. A node of another cluster may have a member's name and
+    // address, so these suffice only for a node of 0.1, whose cluster may never get an origin.
+    const isOld = !hello.capabilities.includes(HISTORY_CAPABILITY);
+    const isNamed = isOld && this.#view.expectedNodeId(endpoint) === hello.from;
+    if ((isNamed || this.#trusted.has(endpoint)) && hello.origin === undefined) return null;
     return mismatch("unproven", `${hello.from} has not shown that it has this cluster's members`);
   }
 

@@ -88,7 +88,7 @@ export async function runApplications(stage: Stage, plan: SimulationPlan): Promi
     "Watches Tell All",
     () => "a watcher of a healed cluster lacks a change",
   );
-  await values.finish(deployments);
+  await values.finish();
   for (const mirror of mirrors) await mirror.check(stage);
   await services.check(stage);
   await checkBusyHolder(stage, cluster, (endpoints) => program("busy", endpoints));

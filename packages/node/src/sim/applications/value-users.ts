@@ -52,11 +52,8 @@ export class ValueUsers {
     }
   }
 
-  /**
-   * Call once the faults have ended. Stops the programs, and checks all that they did in any of
-   * `deployments`. Whether a client chose the right cluster is for "One History" to judge.
-   */
-  async finish(deployments: readonly Deployment[]): Promise<void> {
+  /** Call once the faults have ended. Stops the programs, and checks all that they did. */
+  async finish(): Promise<void> {
     this.#isActive = false;
     const stage = this.#stage;
     const hasStopped = await stage.runUntil(() => this.#loops === 0, LIMIT_MS);
@@ -67,7 +64,7 @@ export class ValueUsers {
       "Keys Expire",
       () => `${this.#expiringKeys().join()} never expires`,
     );
-    this.#ledger.check(deployments.flatMap(({ histories }) => histories));
+    this.#ledger.check(this.#cluster.histories);
   }
 
   #repeat(program: SimProgram, acts: readonly (() => Promise<unknown>)[]): void {

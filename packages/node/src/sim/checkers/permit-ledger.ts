@@ -22,8 +22,6 @@ export class PermitLedger {
   readonly #entitled = new Map<number, Contender>();
   readonly #holders = new Map<string, Contender & { readonly held: Held }>();
   readonly #evicted = new Set<string>();
-  /** Every key that was put in this history. */
-  readonly #created = new Set<string>();
   #revision = 0;
 
   get keys(): string[] {
@@ -42,7 +40,6 @@ export class PermitLedger {
     const name = key.slice(0, key.lastIndexOf("/"));
     if (type === "put") {
       const limit = Number(/\d+/u.exec(Buffer.from(kv.value).toString())?.[0] ?? 1);
-      this.#created.add(key);
       this.#contenders.set(key, { name, token: kv.createRevision, limit });
     } else {
       this.#contenders.delete(key);
@@ -75,8 +72,6 @@ export class PermitLedger {
 
   acquired(holder: string, held: Held): void {
     const key = Buffer.from(held.key).toString();
-    // After a rebuild, a client may have joined a foreign cluster at one of the addresses.
-    if (!this.#created.has(key)) return;
     const contender = this.#entitled.get(held.token);
     requireInvariant(
       contender !== undefined,
