@@ -97,6 +97,21 @@ test("a program that modifies its event changes no other watch's, and gets an or
   assert.equal(JSON.stringify(frozen), JSON.stringify(listed));
 });
 
+test("records stay apart after a program has read the bytes of earlier ones", async (t) => {
+  const [, client] = await startWithClient(t);
+  const watches = [client.watch("k"), client.watch("k"), client.watch("k")] as const;
+  await Promise.all(watches.map(({ opened }) => opened));
+  for (let round = 0; round < 3; round++) {
+    await client.put("k", VALUE);
+    for (const watch of watches.slice(0, 2)) {
+      const { value } = await nextRecord(watch);
+      assert.deepEqual(new Uint8Array(value.buffer), new Uint8Array(bytes(VALUE)));
+      value.fill(0x78);
+    }
+    assert.equal((await nextRecord(watches[2])).text(), VALUE);
+  }
+});
+
 test("a watch that is not read, or that ends, holds up none that shares its messages", async (t) => {
   const [, client] = await startWithClient(t);
   const [ending, unread, read] = [client.watch("k"), client.watch("k"), client.watch("k")];

@@ -1,6 +1,6 @@
 import type { WatchEvents } from "../../protocol/client-messages.ts";
 import type { KeyRecord, WatchEvent } from "../../protocol/store.ts";
-import { sharingRecord, storedRecord } from "./stored-record.ts";
+import { sharingRecord, type StoredRecord, storedRecord, type ValueUse } from "./stored-record.ts";
 import type { KeyEvent, WatchChange } from "./watch-options.ts";
 
 /** Approximate memory overhead of an event, in addition to its keys and values. */
@@ -15,6 +15,8 @@ export class ChangeCollector {
   nextRevision: number;
   readonly #deliver: (change: WatchChange, bytes: number) => void;
   readonly #deliversProgress: boolean;
+  readonly #use: ValueUse = { wantsBytes: false };
+  readonly #sharingRecord = (record: KeyRecord): StoredRecord => sharingRecord(record, this.#use);
   #events: KeyEvent[] = [];
   #bytes = 0;
 
@@ -35,7 +37,7 @@ export class ChangeCollector {
   add(message: WatchEvents): void {
     const { revision, isPart, events, alsoFor } = message;
     if (alsoFor === undefined) for (const event of events) this.#add(event, storedRecord);
-    else for (const event of sharedEventsOf(message)) this.#add(event, sharingRecord);
+    else for (const event of sharedEventsOf(message)) this.#add(event, this.#sharingRecord);
     if (isPart) return;
     this.#complete();
     if (revision < this.nextRevision) return;

@@ -24,6 +24,11 @@ export interface StoredRecord extends StoredValue, KeyRecord {
 /** V8 keeps this many bytes in its own heap, where a copy costs less than deferring it. */
 const CHEAP_COPY_MAX_BYTES = 64;
 
+/** Whether a program has asked for the bytes of any value that one watch delivered. */
+export interface ValueUse {
+  wantsBytes: boolean;
+}
+
 /** Copies its bytes, so that the receive buffer can be freed and no other record sees a change. */
 class OwnRecord implements StoredRecord {
   // Only declared, so that the constructor decides what kind of property `value` is.
@@ -36,12 +41,14 @@ class OwnRecord implements StoredRecord {
   /** Bytes that other records have too, until the program asks for `value`. */
   #sharedValue: Uint8Array | null = null;
   #copiedValue: Uint8Array | null = null;
+  readonly #use: ValueUse | null;
 
   /** An own, enumerable property, so that the record is compared and cloned like any other. */
   static readonly #COPY_ON_ACCESS: PropertyDescriptor = {
     enumerable: true,
     configurable: true,
     get(this: OwnRecord) {
+      if (this.#use !== null) this.#use.wantsBytes = true;
       if (this.#sharedValue !== null) this.#copiedValue = new Uint8Array(this.#sharedValue);
       this.#sharedValue = null;
       return this.#copiedValue;
@@ -52,9 +59,11 @@ class OwnRecord implements StoredRecord {
     },
   };
 
-  constructor(record: KeyRecord, isCopyDeferred: boolean) {
+  /** With `use`, the copy of the value is deferred. */
+  constructor(record: KeyRecord, use: ValueUse | null) {
+    this.#use = use;
     this.key = new Uint8Array(record.key);
-    if (isCopyDeferred) {
+    if (use !== null) {
       this.#sharedValue = record.value;
       Object.defineProperty(this, "value", OwnRecord.#COPY_ON_ACCESS);
     } else {
@@ -88,15 +97,17 @@ const [TEXT_READER, JSON_READER] = (["text", "json"] as const).map((name): Prope
 
 /** Wraps a record for the application. */
 export function storedRecord(record: KeyRecord): StoredRecord {
-  return new OwnRecord(record, false);
+  return new OwnRecord(record, null);
 }
 
 /**
  * Like {@link storedRecord}, for one of many records of a value that never changes. `text` and
- * `json` read those bytes, and only a program that asks for `value` pays for a copy.
+ * `json` read those bytes, and only a program that asks for `value` pays for a copy. Once it
+ * has asked, it will probably ask again, and deferring would only add to the cost.
  */
-export function sharingRecord(record: KeyRecord): StoredRecord {
-  return new OwnRecord(record, record.value.length > CHEAP_COPY_MAX_BYTES);
+export function sharingRecord(record: KeyRecord, use: ValueUse): StoredRecord {
+  const isDeferred = !use.wantsBytes && record.value.length > CHEAP_COPY_MAX_BYTES;
+  return new OwnRecord(record, isDeferred ? use : null);
 }
 
 /**
