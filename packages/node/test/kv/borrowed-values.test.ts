@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decodeKeptEntries, encodeEntries, markLasting } from "@quorate/wire";
+import { decodeKeptEntries, encodeEntries, markLasting, unpackRecords } from "@quorate/wire";
 import type { LogEntry } from "@quorate/wire";
 import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
-import { bytes, readAll } from "./store-under-test.ts";
+import { bytes, rangeAt, readAll } from "./store-under-test.ts";
 
 const LARGE = 100_000;
 
@@ -84,4 +84,20 @@ test("KvStateMachine: growth counts from the last snapshot, whether it wrote it 
     store.apply(put(5, "b", 8191));
     assert.equal(store.grownBytes, 4096);
   }
+});
+
+test("KvStateMachine: a packed range holds the values that it shares with the log", () => {
+  const store = new KvStateMachine();
+  store.apply(lasting(put(1, "a")));
+  store.apply(put(2, "b", 10));
+  assert.equal(store.borrowedBytes, LARGE + 1);
+  const part = store.readRange({ ...rangeAt("a", 0), rangeEnd: bytes("c"), wantsPacked: true });
+  assert.ok(!("code" in part) && part.packed !== undefined);
+  assert.deepEqual(
+    unpackRecords(part.packed).map(({ key, value }) => [key, value]),
+    [
+      [bytes("a"), valueOf(1)],
+      [bytes("b"), valueOf(2, 10)],
+    ],
+  );
 });

@@ -192,6 +192,19 @@ export class ValueSlabs {
     return slab.bytes.subarray(start, start + pairBytes);
   }
 
+  /** Copies the first `bytes` of the pair at `location`. A view would cost as much as the copy. */
+  copyPair(location: number, bytes: number, target: Uint8Array, at: number): void {
+    const slab = this.#slabAt(location);
+    const start = slab.borrowed === null ? (location % SLAB_BYTES) + PAIR_HEADER_BYTES : 0;
+    (Buffer.prototype as Buffer).copy.call(
+      slab.borrowed ?? slab.bytes,
+      target,
+      at,
+      start,
+      start + bytes,
+    );
+  }
+
   keyBytesAt(location: number): number {
     return this.#slabAt(location).view.getUint32((location % SLAB_BYTES) + 4);
   }

@@ -1,5 +1,5 @@
 import type { PackedRecords } from "@quorate/wire";
-import { copyShared, unclearedBytes } from "@quorate/wire";
+import { unclearedBytes } from "@quorate/wire";
 import { leaseIdOf } from "../lease-id.ts";
 import type { VersionStore } from "./version-store.ts";
 
@@ -17,12 +17,12 @@ export function packRecords(
   const columns: PackedRecords["columns"][number][] = [];
   let at = 0;
   for (const version of versions) {
-    const pair = keysOnly ? store.keyOf(version) : store.pairOf(version);
     const keyBytes = store.keyBytesOf(version);
+    const pairBytes = keysOnly ? keyBytes : store.bytesOf(version);
     const fields = store.fieldsOf(version);
-    copyShared(pair, bytes, at);
-    at += pair.length;
-    columns.push(keyBytes, pair.length - keyBytes);
+    store.copyPair(version, pairBytes, bytes, at);
+    at += pairBytes;
+    columns.push(keyBytes, pairBytes - keyBytes);
     columns.push(fields.createRevision, fields.modRevision, fields.version, leaseIdOf(fields));
   }
   return { bytes, columns };

@@ -252,6 +252,11 @@ export class VersionStore {
     return this.#values.pairAt(this.#versions.locationOf(version));
   }
 
+  /** Copies the first `bytes` of the key followed by the value. */
+  copyPair(version: number, bytes: number, target: Uint8Array, at: number): void {
+    this.#values.copyPair(this.#versions.locationOf(version), bytes, target, at);
+  }
+
   keyBytesOf(version: number): number {
     return this.#values.keyBytesAt(this.#versions.locationOf(version));
   }

@@ -95,19 +95,21 @@ function packAround(
   { bodyMaxBytes, take }: { readonly bodyMaxBytes: number; readonly take: TakePart },
 ): number {
   const { byteLength } = shared;
-  const tailBytes = packedBytesOf(fields.slice(at + 1));
-  const arena = pack(fields.with(at, byteLength));
+  const packed = fields.with(at, byteLength);
+  // The fields before it are measured, because those after it may hold thousands of values.
+  const headBytes = at === fields.length - 1 ? null : headBytesOf(packed, at + 1);
+  const arena = pack(packed);
   const { start, end } = arena;
   const frameBytes = end - start + byteLength;
   arena.writeUInt32BE(checkedBodyBytes(fields, frameBytes, bodyMaxBytes), start);
-  const gap = end - tailBytes;
+  const gap = headBytes === null ? end : start + headBytes;
   if (byteLength > 0xffff) arena[gap - 5] = BIN_32;
   else arena[gap - 3] = BIN_16;
   take(arena, start, gap);
   for (const part of shared instanceof ByteParts ? shared.parts : [shared]) {
     take(part, 0, part.length);
   }
-  if (tailBytes > 0) take(arena, gap, end);
+  if (gap < end) take(arena, gap, end);
   return frameBytes;
 }
 
@@ -127,6 +129,13 @@ function packBeside(
   take(bytes, 0, bytes.length);
   if (tailBytes > 0) take(arena, end - tailBytes, end);
   return frameBytes;
+}
+
+/** The size of the frame of `fields`, up to the end of the first `count` of them. */
+function headBytesOf(fields: readonly unknown[], count: number): number {
+  const { start, end } = pack(fields.map((field, at) => (at < count ? field : null)));
+  // Each nil takes one byte.
+  return end - start - (fields.length - count);
 }
 
 function packedBytesOf(fields: readonly unknown[]): number {

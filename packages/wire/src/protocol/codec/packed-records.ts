@@ -34,17 +34,19 @@ export function asPackedRecords(bytes: unknown, columns: unknown, field: string)
 /** The keys and values are views of the packed bytes. */
 export function unpackRecords({ bytes, columns }: PackedRecords): KeyRecord[] {
   const records: KeyRecord[] = [];
-  let end = 0;
+  // A constructor call takes half the time of `subarray`.
+  const { buffer } = bytes;
+  let end = bytes.byteOffset;
   for (let at = 0; at < columns.length; at += COLUMNS) {
     const keyAt = end;
     const valueAt = keyAt + (columns[at] as number);
     end = valueAt + (columns[at + 1] as number);
     records.push({
-      key: bytes.subarray(keyAt, valueAt),
+      key: new Uint8Array(buffer, keyAt, valueAt - keyAt),
       createRevision: columns[at + 2] as number,
       modRevision: columns[at + 3] as number,
       version: columns[at + 4] as number,
-      value: bytes.subarray(valueAt, end),
+      value: new Uint8Array(buffer, valueAt, end - valueAt),
       lease: columns[at + LEASE_COLUMN] as LeaseId | null,
     });
   }
