@@ -1,4 +1,5 @@
 import type { RangeReply } from "../../protocol/client-messages.ts";
+import { visitPackedRecords } from "../../protocol/codec/packed-records.ts";
 import type { KeyRecord, RangeSelection, SortTarget } from "../../protocol/store.ts";
 import type { ClientCalls } from "../client-calls.ts";
 import { limitsLeft } from "../limits-left.ts";
@@ -87,7 +88,11 @@ class ListParts {
     // In descending order, nodes send the last part first.
     const isInKeyOrder = sortTarget === "key";
     this.#count += part.count;
-    for (const record of part.kvs) this.#kvs.push(storedRecord(record));
+    // Each view is dropped as soon as it is copied. If a collection finds hundreds of them alive, V8
+    // may allocate all later ones in its old generation, which doubles the cost of a list.
+    const keep = (record: KeyRecord): void => void this.#kvs.push(storedRecord(record));
+    if (part.packed === undefined) for (const record of part.kvs) keep(record);
+    else visitPackedRecords(part.packed, keep);
     if (this.#first === null) this.#first = part;
     else if (!isInKeyOrder && (part.rest === null || this.#kvs.length >= 2 * this.#max)) {
       // Sorting after every part would take quadratic time.

@@ -1,5 +1,4 @@
 import type { RangeReply, RangeRequest } from "../../protocol/client-messages.ts";
-import { unpackRecords } from "../../protocol/codec/packed-records.ts";
 import type { RangeSelection } from "../../protocol/store.ts";
 import { callRequest } from "../call-request.ts";
 import type { ClientCalls } from "../client-calls.ts";
@@ -31,7 +30,7 @@ export function readPart(
     }),
     read: (reply) => {
       calls.saw(reply.revision);
-      return reply.packed === undefined ? reply : { ...reply, kvs: unpackRecords(reply.packed) };
+      return reply;
     },
   });
   const need = consistency === "stale" ? "any" : "led";

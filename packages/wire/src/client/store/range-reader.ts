@@ -1,4 +1,5 @@
 import type { RangeReply } from "../../protocol/client-messages.ts";
+import { unpackRecords } from "../../protocol/codec/packed-records.ts";
 import type { RangeSelection } from "../../protocol/store.ts";
 import type { ClientCalls } from "../client-calls.ts";
 import { LoopStream } from "../loop-stream.ts";
@@ -54,10 +55,11 @@ export class RangeReader extends LoopStream<StoredRecord> implements RecordStrea
         throw this.#calls.takeUnreported() ?? historyChangedError(history.endedBy);
       }
       this.revision = selection.revision === 0 ? part.revision : selection.revision;
-      const rest: RangeSelection | null = this.#restOf(selection, part);
+      const kvs = part.packed === undefined ? part.kvs : unpackRecords(part.packed);
+      const rest: RangeSelection | null = this.#restOf(selection, { ...part, kvs });
       coming = rest === null ? null : this.#ask(rest, signal);
       selection = rest ?? selection;
-      for (const record of part.kvs) yield storedRecord(record);
+      for (const record of kvs) yield storedRecord(record);
     }
   }
 

@@ -32,8 +32,17 @@ export function asPackedRecords(bytes: unknown, columns: unknown, field: string)
 }
 
 /** The keys and values are views of the packed bytes. */
-export function unpackRecords({ bytes, columns }: PackedRecords): KeyRecord[] {
+export function unpackRecords(packed: PackedRecords): KeyRecord[] {
   const records: KeyRecord[] = [];
+  visitPackedRecords(packed, (record) => records.push(record));
+  return records;
+}
+
+/** Like {@link unpackRecords}, one record at a time. */
+export function visitPackedRecords(
+  { bytes, columns }: PackedRecords,
+  visit: (record: KeyRecord) => void,
+): void {
   // A constructor call takes half the time of `subarray`.
   const { buffer } = bytes;
   let end = bytes.byteOffset;
@@ -41,7 +50,7 @@ export function unpackRecords({ bytes, columns }: PackedRecords): KeyRecord[] {
     const keyAt = end;
     const valueAt = keyAt + (columns[at] as number);
     end = valueAt + (columns[at + 1] as number);
-    records.push({
+    visit({
       key: new Uint8Array(buffer, keyAt, valueAt - keyAt),
       createRevision: columns[at + 2] as number,
       modRevision: columns[at + 3] as number,
@@ -50,5 +59,4 @@ export function unpackRecords({ bytes, columns }: PackedRecords): KeyRecord[] {
       lease: columns[at + LEASE_COLUMN] as LeaseId | null,
     });
   }
-  return records;
 }
