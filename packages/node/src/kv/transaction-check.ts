@@ -65,6 +65,7 @@ interface Changes {
 
 /** A branch may put a key only once, and may not also delete it. */
 function refuseOverlaps(operations: readonly Operation[]): StoreRefusal | null {
+  if (operations.length === 1 && operations[0]?.kind !== "txn") return null;
   if (putsInOrder(operations) || putsDifferentKeys(operations)) return null;
   return changesOf(operations) === null ? { code: "duplicateKey" } : null;
 }

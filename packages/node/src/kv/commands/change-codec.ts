@@ -54,7 +54,7 @@ export function encodeChanges({
   changes,
   clusterTimeMs,
 }: ChangeList & CommandEnvelope): Uint8Array {
-  const parts = changes.map((one) => (one.kind === "txn" ? encodeVersion3(one, one) : one));
+  const parts = changes.map((one) => (one.kind === "txn" ? encodeVersion3(one, one, pooled) : one));
   let sizeBytes = HEADER_BYTES;
   for (const part of parts) {
     sizeBytes += LENGTH_BYTES + ("kind" in part ? sizeOf(part) : part.length);
@@ -70,6 +70,11 @@ export function encodeChanges({
     at = end;
   }
   return data;
+}
+
+/** Uses Node's pool, because a part lives only until it is copied into the entry. */
+function pooled(sizeBytes: number): Uint8Array {
+  return Buffer.allocUnsafe(sizeBytes);
 }
 
 function sizeOf(change: Change): number {

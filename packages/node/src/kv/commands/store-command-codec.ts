@@ -51,14 +51,16 @@ const CHECK_BYTES: number = 9 + HASH_CHARACTERS;
 
 type StoreCommand = StoreChange | HousekeepingCommand | ApplicationCommand;
 
+/** Writes every byte that `allocate` returns. */
 export function encodeVersion3(
   command: StoreCommand,
   { session, clusterTimeMs }: CommandEnvelope,
+  allocate = (sizeBytes: number): Uint8Array => new Uint8Array(sizeBytes),
 ): Uint8Array {
   const body = encodeStoreCommand(command);
   const prefixBytes = HEADER_BYTES + (session === null ? 0 : SESSION_BYTES);
-  const data = new Uint8Array(prefixBytes + body.length);
-  const view = new DataView(data.buffer);
+  const data = allocate(prefixBytes + body.length);
+  const view = new DataView(data.buffer, data.byteOffset, data.length);
   const flags = session === null ? 0 : FLAG_SESSION;
   const kind = STORE_KINDS.indexOf(command.kind) + 1;
   writeHeader(view, 0, { version: 3, kind, flags, clusterTimeMs });

@@ -40,24 +40,24 @@ export function compare<Target extends keyof CompareOperands>(
   operator: CompareOperator,
   operand: CompareOperands[Target],
 ): Compare {
-  const range = keysArgument(keys);
+  const { key, rangeEnd } = keysArgument(keys);
   if (typeof operator !== "string" || !Object.hasOwn(RESULTS, operator)) {
     throw invalidArgument("operator", operator, Object.keys(RESULTS).join(" or "));
   }
-  const condition = { ...range, result: RESULTS[operator] };
+  const result = RESULTS[operator];
   const known: keyof CompareOperands = target;
   switch (known) {
     case "version":
     case "create":
     case "mod": {
       const number = wholeNumber("operand", operand, 0, Number.MAX_SAFE_INTEGER);
-      return { ...condition, target: known, operand: number };
+      return { key, rangeEnd, result, target: known, operand: number };
     }
     case "value":
-      return { ...condition, target: known, operand: valueArgument(operand) };
+      return { key, rangeEnd, result, target: known, operand: valueArgument(operand) };
     case "lease": {
       const lease: LeaseId | null = operand === null ? null : leaseArgument("operand", operand);
-      return { ...condition, target: known, operand: lease };
+      return { key, rangeEnd, result, target: known, operand: lease };
     }
     default:
       throw invalidArgument("target", target, '"version", "create", "mod", "value" or "lease"');

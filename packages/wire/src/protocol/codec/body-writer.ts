@@ -83,8 +83,14 @@ export function packFrameParts(
  * Packs `value` without a prefix, into its own memory: a log entry must not keep an arena alive.
  */
 export function packValue(value: unknown): Uint8Array {
+  return new Uint8Array(packView(value));
+}
+
+/** Like {@link packValue}, for a caller that copies the bytes: the view keeps an arena alive. */
+export function packView(value: unknown): Uint8Array {
   const arena = pack(value);
-  return new Uint8Array(arena.subarray(arena.start + FRAME_PREFIX_BYTES, arena.end));
+  const start = arena.start + FRAME_PREFIX_BYTES;
+  return new Uint8Array(arena.buffer, arena.byteOffset + start, arena.end - start);
 }
 
 /** Packs the length of `shared` in its place. A uint and the header of a bin differ only in their first byte. */

@@ -21,7 +21,7 @@ import { COMPARE_RESULTS } from "../store.ts";
 import { asBoolean, asBytes, asInteger, badField, orNull } from "./checks.ts";
 import type { Fields } from "./codec.ts";
 import { unpackFields } from "./body-reader.ts";
-import { packValue } from "./body-writer.ts";
+import { packView } from "./body-writer.ts";
 import {
   asFields,
   asKeyRange,
@@ -241,9 +241,9 @@ function readResponse(steps: Steps, depth: number): OperationAnswer {
   }
 }
 
-/** Encodes `transaction` as MessagePack, for a log entry. */
+/** Encodes `transaction` as MessagePack, for a log entry. Copy the result to keep it. */
 export function encodeTransaction(transaction: Transaction): Uint8Array {
-  return packValue(transactionFields(transaction));
+  return packView(transactionFields(transaction));
 }
 
 /** @throws DecodeError if `data` is not an encoded transaction. */
