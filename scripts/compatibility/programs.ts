@@ -14,6 +14,16 @@ async function exerciseRecipes(space) {
   same((await space.json().get("count")).found.value, 2);
   same(await space.withLock("lock", () => space.tryLock("lock")), null);
   same(await space.semaphore("permits", 2).withPermit(() => "held"), "held");
+  const mirror = await space.mirror({ prefix: "flags/" }, { json: true });
+  await mirror.waitFor((await space.json().put("flags/on", true)).revision);
+  same(mirror.get("flags/on"), true);
+  await mirror.close();
+  const registration = await space.register("web", "here", { ttlMs: 60000 });
+  const discovery = await space.discover("web");
+  same(discovery.instances[0].value, "here");
+  await registration.deregister();
+  for await (const instances of discovery) if (instances.length === 0) break;
+  await discovery.close();
 }
 async function exercise(endpoints) {
   const { QuorateClient, RequestError, compare, op } = library;

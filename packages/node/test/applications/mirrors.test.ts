@@ -232,7 +232,7 @@ sceneTest("mirror: it ends with close, with its signal and with its client", asy
   await scene.until(orphaned.waitFor((await scene.until(writer.put("c/a", "3"))).revision));
   const last = orphaned.changes().next();
   await client.close();
-  await assert.rejects(last, { code: "closed" });
+  assert.equal((await last).done, true);
   await scene.until(ends);
   for (const read of reads) assert.equal((await read).done, true);
   assert.deepEqual(

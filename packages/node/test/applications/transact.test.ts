@@ -150,6 +150,48 @@ sceneTest(
   },
 );
 
+sceneTest("transact: time that runs out after a conflict is a `conflict`", async (scene) => {
+  const { client, other, contents } = await setUp(scene);
+  const sleep = (ms: number) => new Promise<void>((wake) => scene.after(ms, wake));
+  const failsWithConflict = async (linger: (tx: Tx) => Promise<unknown>): Promise<void> => {
+    const run = async (tx: Tx): Promise<void> => {
+      await increment(tx);
+      await other.put("n", "theirs");
+      await linger(tx);
+    };
+    await assert.rejects(scene.until(client.transact(run, { timeoutMs: 5000 })), {
+      code: "conflict",
+      outcome: "notApplied",
+    });
+  };
+  await failsWithConflict((tx) => sleep(tx.attempt === 1 ? 0 : 6000));
+  let attempts = 0;
+  // A third attempt could not finish.
+  await failsWithConflict((tx) => {
+    attempts = tx.attempt;
+    return sleep(2000);
+  });
+  assert.equal(attempts, 2);
+  await failsWithConflict(async (tx) => {
+    if (tx.attempt === 1) return;
+    scene.streams.block("n1", "app");
+    await tx.get("unanswered");
+  });
+  assert.deepEqual(await contents(), ["n=theirs"]);
+});
+
+sceneTest("transact: a commit that times out after a conflict stays `unknown`", async (scene) => {
+  const { client, other } = await setUp(scene);
+  const run = async (tx: Tx): Promise<void> => {
+    await increment(tx);
+    if (tx.attempt === 1) await other.put("n", "5");
+    else scene.streams.block("n1", "app");
+  };
+  await assert.rejects(scene.until(client.transact(run, { timeoutMs: 5000 })), {
+    outcome: "unknown",
+  });
+});
+
 sceneTest(
   "transact: writes nothing if its function throws, hangs, is canceled or outlives the client",
   async (scene) => {

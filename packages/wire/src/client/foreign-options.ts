@@ -128,11 +128,23 @@ export const MIRROR_MISREADINGS: readonly Misreading[] = [
   ...SELECTION_MISREADINGS,
   spelled("json", "validator validate schema decode decoder parse"),
   unsupported("onChange onPut onDelete callback handler", "read the changes with for await"),
+  unsupported(
+    `revision startRevision ${REVISION_NAMES}`,
+    "a mirror follows the current state; for an earlier one, call list or watch",
+  ),
+  unsupported(
+    "limit keysOnly countOnly filter filters tag tags noPut noDelete",
+    "a mirror holds every selected key with its value, so filter what you read from it",
+  ),
 ];
 
 export const REGISTER_MISREADINGS: readonly Misreading[] = [
   spelled("id", "instance instanceId serviceId"),
   unsupported("lease", "a registration has a lease of its own, whose TTL is ttlMs"),
+  unsupported("keepAlive autoRenew", "call put(key, value, { ttlMs })", { when: isFalse }),
+  unsupported("tags meta metadata", "store it in the value, with json({ … })"),
+  unsupported("json", "pass json(value) as the value", { when: isTrue }),
+  unsupported("check checks healthCheck", "an instance is listed for as long as its process lives"),
 ];
 
 const CONDITION_NAMES =

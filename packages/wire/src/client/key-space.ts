@@ -1,6 +1,7 @@
 import type { ByteSource } from "./byte-argument.ts";
 import { orRejected } from "./client-calls.ts";
 import type { DeleteResult, GetOptions, PutResult, RequestOptions } from "./client-options.ts";
+import { refuseSurplus } from "./misplaced-options.ts";
 import { partsWithin } from "./namespace/namespace.ts";
 import type { Validator } from "./recipes/decoder.ts";
 import { expiresInMs } from "./recipes/expires-in.ts";
@@ -57,7 +58,9 @@ export class KeySpace {
    *
    * @throws RequestError `invalid` or `tooLarge`.
    */
-  namespace(prefix: ByteSource): KeySpace {
+  namespace(prefix: ByteSource): KeySpace;
+  namespace(prefix: ByteSource, surplus?: unknown): KeySpace {
+    refuseSurplus(surplus, "pass them to each call, such as put(key, value, options)");
     return new KeySpace(partsWithin(this.#parts, prefix));
   }
 
@@ -68,7 +71,9 @@ export class KeySpace {
    */
   json<Value = unknown, Input = Value>(
     validator?: Validator<Value, Input>,
-  ): JsonValues<Value, Input> {
+  ): JsonValues<Value, Input>;
+  json(validator?: Validator<unknown>, surplus?: unknown): JsonValues<unknown> {
+    refuseSurplus(surplus, "pass them to each call, such as put(key, value, options)");
     return new JsonValues(this.#parts, validator);
   }
 
@@ -261,7 +266,9 @@ export class KeySpace {
    *
    * @throws RequestError `invalid` or `tooLarge`.
    */
-  semaphore(name: ByteSource, limit: number): Semaphore {
+  semaphore(name: ByteSource, limit: number): Semaphore;
+  semaphore(name: ByteSource, limit: number, surplus?: unknown): Semaphore {
+    refuseSurplus(surplus, "pass them to acquire, tryAcquire or withPermit");
     return createSemaphore(this.#parts, name, limit);
   }
 

@@ -1,3 +1,4 @@
+import { invalidArgument } from "./invalid-argument.ts";
 import { type Fields, unsupported } from "./misreadings.ts";
 
 /**
@@ -22,3 +23,9 @@ export function refuseMisplaced(
 
 /** The advice for an option that was passed inside another argument. */
 export const PASS_AS_OPTION = "pass it in the options, which are the next argument";
+
+/** For a method without options, to which a JavaScript program may pass some. */
+export function refuseSurplus(options: unknown, advice: string): void {
+  if (options === undefined || options === null) return;
+  throw invalidArgument("options", options, `none; ${advice}`);
+}

@@ -23,6 +23,11 @@ export function printable<Target extends object>(target: Target): Target {
   return Object.defineProperty(target, inspect.custom, INSPECT);
 }
 
+/** Makes `console.log` show `view()` for an object whose state is private or behind getters. */
+export function printedAs<Target extends object>(target: Target, view: () => object): Target {
+  return Object.defineProperty(target, inspect.custom, { value: view });
+}
+
 function toJSON(this: object): object {
   return withBytes(this, (bytes) => {
     const text = isUtf8(bytes) ? bytes.toString("utf8") : null;

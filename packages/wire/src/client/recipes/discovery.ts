@@ -1,4 +1,5 @@
 import { LoopStream } from "../loop-stream.ts";
+import { printedAs } from "../printable.ts";
 import type { StoredRecord } from "../store/stored-record.ts";
 import type { TurnParts } from "../store/turn.ts";
 import { LiveMirror } from "./mirror.ts";
@@ -48,7 +49,7 @@ function discoveryOf<Value>(mirror: Mirror<Value>, prefix: string): Discovery<Va
     );
     return instances;
   };
-  return {
+  const discovery: Discovery<Value> = {
     get instances() {
       return list();
     },
@@ -67,6 +68,10 @@ function discoveryOf<Value>(mirror: Mirror<Value>, prefix: string): Discovery<Va
     [Symbol.asyncDispose]: () => mirror.close(),
     [Symbol.asyncIterator]: () => new InstanceLists(mirror, list),
   };
+  return printedAs(discovery, () => {
+    const { state, revision, error } = mirror;
+    return { state, revision, error, instances: list().map(({ id, value }) => ({ id, value })) };
+  });
 }
 
 class InstanceLists<Value> extends LoopStream<readonly ServiceInstance<Value>[]> {

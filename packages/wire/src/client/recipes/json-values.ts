@@ -2,13 +2,14 @@ import { type ByteSource, keyArgument } from "../byte-argument.ts";
 import type { GetOptions, PutResult } from "../client-options.ts";
 import { GET_MISREADINGS } from "../foreign-options.ts";
 import { invalidArgument } from "../invalid-argument.ts";
+import { losslessJson } from "../json-text.ts";
 import { REQUEST_OPTIONS } from "../known-options.ts";
 import { PassedOptions } from "../options-argument.ts";
 import { RequestError } from "../request-error.ts";
 import type { Keys } from "../store/keys.ts";
 import { MappedWatch } from "../store/mapped-watch.ts";
 import { READ_OPTIONS } from "../store/range-options.ts";
-import { json, type StoredRecord } from "../store/stored-record.ts";
+import type { StoredRecord } from "../store/stored-record.ts";
 import type { TurnParts } from "../store/turn.ts";
 import type { Watch, WatchChange } from "../store/watch-options.ts";
 import {
@@ -79,7 +80,7 @@ export class JsonValues<Value, Input = Value> {
   /** Sets a key. */
   async put(key: ByteSource, value: Input, options: JsonPutOptions = {}): Promise<PutResult> {
     const keyBytes = keyArgument(key);
-    const text = json(value);
+    const text = losslessJson(value);
     const checked = this.#readBack(keyBytes, text);
     // Without a pause, puts keep their order and the options are read during the call.
     if (isThenable(checked)) await checked;
@@ -105,7 +106,9 @@ export class JsonValues<Value, Input = Value> {
     const keepsLease = ttlOption(passed) === null && lease === undefined;
     const run = async (tx: Tx): Promise<Value> => {
       const { found } = await tx.get(keyBytes);
-      const text = json(await change(found === null ? undefined : await this.#decode(found)));
+      const text = losslessJson(
+        await change(found === null ? undefined : await this.#decode(found)),
+      );
       const value = await this.#readBack(keyBytes, text);
       const expiry = keepsLease
         ? { ignoreLease: found !== null }

@@ -1,4 +1,5 @@
 import { JoinedSignal } from "../joined-signal.ts";
+import { RequestError } from "../request-error.ts";
 import { Difference, type MirrorTable } from "./mirror-table.ts";
 import type { MirrorChange, MirrorChangeStream, MirrorState } from "./mirror-types.ts";
 import type { Upkeep } from "./upkeep.ts";
@@ -32,7 +33,7 @@ export class MirrorChanges<Value> implements MirrorChangeStream<Value> {
 
   async next(): Promise<IteratorResult<MirrorChange<Value>, undefined>> {
     const { upkeep } = this.#source;
-    const isClosed = (): boolean => upkeep.state === "closed" && upkeep.error === null;
+    const isClosed = (): boolean => upkeep.state === "closed" && isOrderly(upkeep.error);
     try {
       while (!this.#isOver && !isClosed()) {
         await upkeep.wait({
@@ -67,4 +68,9 @@ export class MirrorChanges<Value> implements MirrorChangeStream<Value> {
   [Symbol.asyncIterator](): this {
     return this;
   }
+}
+
+/** The program has closed the mirror or its client, and a background loop must not fail for that. */
+function isOrderly(end: Error | null): boolean {
+  return end === null || (end instanceof RequestError && end.code === "closed");
 }

@@ -91,8 +91,8 @@ export interface Mirror<Value = StoredRecord> extends AsyncDisposable {
   /**
    * Streams the changes from this call on, including the difference after a reload. Changes that
    * the loop has not read yet are merged, so a slow loop costs at most one old value per key. The
-   * loop ends with {@link close}, and fails with `canceled` or `closed` if a signal aborts or the
-   * client is closed.
+   * loop ends with {@link close} or when the client is closed, and fails with `canceled` if a
+   * signal aborts.
    */
   changes(options?: { readonly signal?: AbortSignal }): MirrorChangeStream<Value>;
   /**

@@ -6,6 +6,7 @@ import { LIMIT_OPTIONS } from "../known-options.ts";
 import { listenerOption } from "../listener-option.ts";
 import { PassedOptions, wholeNumber } from "../options-argument.ts";
 import type { PinnedHistory } from "../pinned-history.ts";
+import { printedAs } from "../printable.ts";
 import { historyChangedError, RequestError } from "../request-error.ts";
 import { type Keys, keysArgument, keysOf } from "../store/keys.ts";
 import type { TurnParts } from "../store/turn.ts";
@@ -32,7 +33,8 @@ export async function mirror<Value>(
   keys: Keys,
   options: MirrorOptions<Value>,
 ): Promise<Mirror<Value>> {
-  return await new LiveMirror<Value>(parts, keys, options, (record) => record).start();
+  const selected = keysOf(keysArgument(keys, options));
+  return await new LiveMirror<Value>(parts, selected, options, (record) => record).start();
 }
 
 /** Loads the keys at one revision and watches from the next. If the watch ends, it loads again. */
@@ -72,6 +74,10 @@ export class LiveMirror<Value> implements Mirror<Value> {
       failedState: "disconnected",
       signal,
       onStateChange: listenerOption(passed, "onStateChange"),
+    });
+    printedAs(this, () => {
+      const { state, revision, error, size } = this;
+      return { state, revision, error, size };
     });
   }
 

@@ -9,6 +9,7 @@ import { limitsLeft } from "../limits-left.ts";
 import { listenerOption } from "../listener-option.ts";
 import { PassedOptions } from "../options-argument.ts";
 import type { PinnedHistory } from "../pinned-history.ts";
+import { printedAs } from "../printable.ts";
 import { RequestError } from "../request-error.ts";
 import { isCompacted } from "../store/contenders.ts";
 import type { Lease } from "../store/lease.ts";
@@ -17,6 +18,7 @@ import type { TurnParts } from "../store/turn.ts";
 import type { ConditionalPutResult } from "../store/write-options.ts";
 import type { RegisterOptions, Registration, RegistrationState } from "./registration-types.ts";
 import { nameArgument, servicePrefix } from "./instance-keys.ts";
+import { ttlArgument } from "./ttl-leases.ts";
 import { Upkeep } from "./upkeep.ts";
 
 const REGISTER_OPTIONS = [...LIMIT_OPTIONS, "id", "ttlMs", "onStateChange"];
@@ -64,7 +66,7 @@ class LiveRegistration implements Registration {
     this.key = `${prefix}${this.id}`;
     keyArgument(this.key);
     this.#parts = parts;
-    this.#ttlMs = passed.count("ttlMs", 1) ?? TTL_MS;
+    this.#ttlMs = ttlArgument(passed.get("ttlMs")) ?? TTL_MS;
     this.#firstTimeoutMs = () => left().timeoutMs;
     this.#wanted = { value: valueArgument(value), version: 1 };
     this.#upkeep = new Upkeep<RegistrationState>(parts.calls, {
@@ -77,6 +79,7 @@ class LiveRegistration implements Registration {
       // After `deregister`, its caller waits for the revocation.
       if (this.#upkeep.error !== null) void this[Symbol.asyncDispose]();
     });
+    printedAs(this, () => ({ id: this.id, key: this.key, state: this.state, error: this.error }));
   }
 
   get state(): RegistrationState {

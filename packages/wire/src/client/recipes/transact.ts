@@ -17,7 +17,7 @@ export const TRANSACT_OPTIONS: readonly string[] = [...LIMIT_OPTIONS, "maxAttemp
 
 const PAUSE_MIN_MS = 4;
 const PAUSE_MAX_MS = 500;
-/** No attempt starts in this last part of the timeout: a commit that times out is `unknown`. */
+/** No attempt is meant to run in this last part of the timeout: a commit that times out is `unknown`. */
 const RESERVE_FRACTION = 0.1;
 
 export async function transact<Result>(
@@ -32,16 +32,27 @@ export async function transact<Result>(
   const limits = parts.calls.limitsOf(passed);
   const lastStartMs = stack.nowMs() + limits.timeoutMs * (1 - RESERVE_FRACTION);
   const scope = new CallScope(parts.calls, limits, "the transaction");
+  let shortestMs = Infinity;
+  let conflicted: TxAttempt | null = null;
   try {
     for (let attempt = 1; ; attempt++) {
+      const startMs = stack.nowMs();
       const tx = new TxAttempt(parts.reads, scope, attempt);
       const done = await runOnce(parts, scope, tx, run);
       if (done !== null) return done.result;
+      conflicted = tx;
       const pauseMs = random() * Math.min(PAUSE_MAX_MS, PAUSE_MIN_MS * 2 ** attempt);
       if (attempt >= maxAttempts) throw gaveUpError(tx, "maxAttempts");
-      if (stack.nowMs() + pauseMs > lastStartMs) throw gaveUpError(tx, "timeoutMs");
+      shortestMs = Math.min(shortestMs, stack.nowMs() - startMs);
+      // The first attempt alone is no measure: it may have waited for a connection or a leader.
+      const neededMs = attempt === 1 ? 0 : shortestMs;
+      if (stack.nowMs() + pauseMs + neededMs > lastStartMs) throw gaveUpError(tx, "timeoutMs");
       await scope.sleep(pauseMs);
     }
+  } catch (error) {
+    // The last attempt had only the time that the conflicts had left.
+    if (conflicted === null || stack.nowMs() < lastStartMs || !isOutOfTime(error)) throw error;
+    throw gaveUpError(conflicted, "timeoutMs", { cause: error });
   } finally {
     scope.release();
   }
@@ -74,11 +85,23 @@ async function runOnce<Result>(
   return succeeded ? { result } : null;
 }
 
-function gaveUpError(tx: TxAttempt, limit: "maxAttempts" | "timeoutMs"): RequestError {
+function isOutOfTime(error: unknown): boolean {
+  if (!(error instanceof RequestError) || error.outcome !== "notApplied") return false;
+  return error.code === "timeout" || error.code === "unreachable";
+}
+
+function gaveUpError(
+  tx: TxAttempt,
+  limit: "maxAttempts" | "timeoutMs",
+  details: { readonly cause?: unknown } = {},
+): RequestError {
   const why = tx.isCompacted
     ? "the revision that it read was compacted"
     : `other writes changed what it read (${tx.describeReads()})`;
   const attempts = tx.attempt === 1 ? "1 attempt" : `${tx.attempt} attempts`;
   const message = `the transaction gave up after ${attempts}, because ${why}: raise ${limit}, or make it shorter`;
-  return new RequestError(tx.isCompacted ? "compacted" : "conflict", "notApplied", { message });
+  return new RequestError(tx.isCompacted ? "compacted" : "conflict", "notApplied", {
+    ...details,
+    message,
+  });
 }

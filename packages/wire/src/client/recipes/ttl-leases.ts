@@ -41,16 +41,22 @@ interface Window {
   granted: LeaseId | null;
 }
 
-/** The `ttlMs` option of a put, or null. @throws RequestError `invalid`. */
-export function ttlOption(passed: PassedOptions): number | null {
-  const ttlMs = passed.get("ttlMs");
+/** Refuses a TTL that the cluster would raise: it is probably in seconds. Null: not given. */
+export function ttlArgument(ttlMs: unknown): number | null {
   if (ttlMs === null) return null;
   if (typeof ttlMs !== "number" || !(ttlMs >= TTL_MIN_MS && ttlMs <= TTL_MAX_MS)) {
     const expected = `a number of milliseconds from ${TTL_MIN_MS}, the shortest lease, to 8e12`;
     throw invalidArgument("ttlMs", ttlMs, expected);
   }
+  return Math.ceil(ttlMs);
+}
+
+/** The `ttlMs` option of a put, or null. @throws RequestError `invalid`. */
+export function ttlOption(passed: PassedOptions): number | null {
+  const ttlMs = ttlArgument(passed.get("ttlMs"));
+  if (ttlMs === null) return null;
   const rival = ["lease", "ignoreLease"].find((name) => passed.isChosen(name));
-  if (rival === undefined) return Math.ceil(ttlMs);
+  if (rival === undefined) return ttlMs;
   throw invalidArgument(rival, passed.get(rival), `no ${rival}, because ttlMs is set`);
 }
 

@@ -59,6 +59,12 @@ export function keysArgument(keys: unknown, options?: unknown): KeyRange {
   return Buffer.compare(key, rangeEnd) < 0 ? { key, rangeEnd } : EMPTY_RANGE;
 }
 
+/** The key of a call on one key. `several` is the method that takes a selection instead. */
+export function oneKeyArgument(key: unknown, several: string): Uint8Array {
+  if (!isSelection(key) || !SELECTORS.some((name) => name in key)) return keyArgument(key);
+  throw invalidArgument("key", key, `one key (for several, call ${several})`);
+}
+
 function refuseMixedUp(keys: unknown, options: unknown): void {
   if (isSelection(keys)) {
     refuseMisplaced("keys", keys, { names: OPTIONS, other: options, advice: PASS_AS_OPTION });

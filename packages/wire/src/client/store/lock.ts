@@ -4,13 +4,15 @@ import { LOCK_MISREADINGS } from "../foreign-options.ts";
 import { LIMIT_OPTIONS } from "../known-options.ts";
 import { PassedOptions } from "../options-argument.ts";
 import { printable } from "../printable.ts";
+import { ttlArgument } from "../recipes/ttl-leases.ts";
 import type { Lease } from "./lease.ts";
 import { takeTurn, tryTurn, type Turn, type TurnOptions, type TurnParts } from "./turn.ts";
 
 export interface LockOptions {
   /**
    * How long the lock stays held after its holder dies, in ms. At least 2,000; default 10,000. A
-   * live holder renews it automatically for as long as it likes.
+   * live holder renews it automatically for as long as it likes. `lock` and `campaign` raise a
+   * shorter TTL, and the other calls refuse it.
    */
   readonly ttlMs?: number;
   /**
@@ -56,7 +58,7 @@ export async function lock(
   name: ByteSource,
   options: LockOptions,
 ): Promise<Lock> {
-  return new HeldLock(await takeTurn(parts, lockArgument(name, options, Infinity)));
+  return new HeldLock(await takeTurn(parts, lockArgument(name, options, Infinity, ttlOf)));
 }
 
 /** Null if another contender holds the lock. */
@@ -74,17 +76,19 @@ export function lockArgument(
   name: ByteSource,
   options: LockOptions,
   timeoutMs: number,
+  readTtl: typeof ttlOf = (passed) => ttlArgument(passed.get("ttlMs")) ?? TTL_MS,
 ): TurnOptions {
   const passed = new PassedOptions(options, LOCK_OPTIONS, LOCK_MISREADINGS);
   return {
     kind: "lock",
     name: keyArgument(name),
     value: EMPTY_VALUE,
-    ttlMs: ttlOf(passed),
+    ttlMs: readTtl(passed),
     limits: passed.limits(timeoutMs),
   };
 }
 
+/** For `lock` and `campaign`, which have accepted a TTL below the shortest lease since 0.1. */
 export function ttlOf(passed: PassedOptions): number {
   return passed.count("ttlMs", 1) ?? TTL_MS;
 }

@@ -1,11 +1,11 @@
 import type { ClientReply } from "../../protocol/client-messages.ts";
-import { type ByteSource, keyArgument } from "../byte-argument.ts";
+import type { ByteSource } from "../byte-argument.ts";
 import type { ClientCalls } from "../client-calls.ts";
 import type { GetOptions, GetResult } from "../client-options.ts";
 import { GET_MISREADINGS, LIST_MISREADINGS, RANGE_MISREADINGS } from "../foreign-options.ts";
 import { REQUEST_OPTIONS } from "../known-options.ts";
 import { PassedOptions } from "../options-argument.ts";
-import { type Keys, keysArgument } from "./keys.ts";
+import { type Keys, keysArgument, oneKeyArgument } from "./keys.ts";
 import { list, type ListResult } from "./list.ts";
 import {
   LIST_OPTIONS,
@@ -32,7 +32,7 @@ export class Reads {
   }
 
   get(key: ByteSource, options?: GetOptions): Promise<ValueResult> {
-    const keyBytes = keyArgument(key);
+    const keyBytes = oneKeyArgument(key, "list");
     const passed = new PassedOptions(options, REQUEST_OPTIONS, GET_MISREADINGS);
     const { consistency, maxStalenessMs, pinnedTo } = readingArgument(
       passed,

@@ -1,6 +1,6 @@
 import type { KeyValue } from "../../protocol/client-messages.ts";
 import type { KeyRecord, LeaseId } from "../../protocol/store.ts";
-import { invalidArgument } from "../invalid-argument.ts";
+import { lenientJson } from "../json-text.ts";
 import { printable } from "../printable.ts";
 
 /** A key's value and revisions, with methods to decode the value. */
@@ -126,17 +126,10 @@ export function storedValue(found: KeyValue): StoredValue {
 /**
  * Serializes `value` as JSON for a put: `client.put("config", json({ port: 8080 }))`.
  *
- * @throws RequestError `invalid` if `value` cannot be serialized.
+ * @throws RequestError `invalid` if `value` cannot be serialized, or contains a promise.
  */
 export function json(value: unknown): string {
-  let text: string | undefined;
-  try {
-    text = JSON.stringify(value);
-  } catch {
-    // A bigint, or an object that contains itself.
-  }
-  if (text === undefined) throw invalidArgument("value", value, "a JSON-serializable value");
-  return text;
+  return lenientJson(value);
 }
 
 function utf8({ buffer, byteOffset, byteLength }: Uint8Array): string {

@@ -17,7 +17,7 @@ import type { RequestLimits } from "../options-argument.ts";
 import { type TtlLeases, ttlOption } from "../recipes/ttl-leases.ts";
 import { RequestError } from "../request-error.ts";
 import { compare } from "./compare.ts";
-import { type Keys, keysArgument } from "./keys.ts";
+import { type Keys, keysArgument, oneKeyArgument } from "./keys.ts";
 import { type DeleteAnswer, type PutAnswer, PUT_CHOICES } from "./operations.ts";
 import { deleteStep, list, putStep, withLease } from "./operations.ts";
 import type { Step, Steps } from "./step.ts";
@@ -89,7 +89,7 @@ export class Writes {
   };
 
   delete(key: ByteSource, options: DeleteOptions): Promise<DeleteResult> {
-    const keyBytes = keyArgument(key);
+    const keyBytes = oneKeyArgument(key, "deleteRange");
     const passed = new PassedOptions(options, DELETE_OPTIONS, DELETE_MISREADINGS);
     const ifRevision = passed.count("ifRevision", 0);
     const limits = this.#calls.limitsOf(passed);
