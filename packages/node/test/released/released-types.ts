@@ -234,7 +234,7 @@ function asUsed(declarations: string): string {
     const [, given] = /^ {4}constructor(\(.*\));$/u.exec(line) ?? [];
     if (given !== undefined) {
       const types = parameters === "" ? "" : `<${parameters}>`;
-      const names = types.replaceAll(/ extends \w+/gu, "");
+      const names = types.replaceAll(/ (?:extends|=) \w+/gu, "");
       return `${line}\n    static readonly made: ${types}${given} => ${name}${names};`;
     }
     const method = /^( +(?:static )?)(?!constructor|get |set )(\w+\??)((?:<.*?>)?\(.*\)): /u;
