@@ -359,6 +359,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
       case "leaseRevoke":
         return this.#change(command, entry);
       case "changes":
+      case "mixedChanges":
         return this.#changeAll(command.changes, entry);
       case "openSession":
         return this.#openSession(command, moment);

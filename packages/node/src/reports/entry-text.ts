@@ -36,6 +36,7 @@ function commandText(command: DecodedCommand): string {
     case "txn":
       return stepText(command);
     case "changes":
+    case "mixedChanges":
       return stepsText(command.changes);
     case "openSession":
       return "open a client session";

@@ -43,7 +43,7 @@ function mayWrite(entry: LogEntry, key: Uint8Array | null): boolean {
   if (entry.kind !== "command") return false;
   const command = decodeCommand(entry.data);
   if (command.kind === "invalid") return true;
-  const changes = command.kind === "changes" ? command.changes : [command];
+  const changes = "changes" in command ? command.changes : [command];
   return changes.some((change) =>
     change.kind === "txn"
       ? mayPut(change.transaction, key)

@@ -2,7 +2,7 @@ import type { Operation, Transaction } from "@quorate/wire";
 import type { Proposer } from "./proposer.ts";
 import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
-import type { ListedChange } from "../kv/commands/kv-command.ts";
+import { changeListOf, type ListedChange } from "../kv/commands/kv-command.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import { isOneKey } from "../kv/mvcc/key-range.ts";
 import { assert } from "../raft/index.ts";
@@ -115,7 +115,7 @@ export class WriteBatcher<Waiter> {
     }
     const done = (outcome: ProposalOutcome<KvResult>): void => this.#settleAll(waiters, outcome);
     if (changes.length === 1) this.#proposer.propose(first, first.session, done);
-    else this.#proposer.propose({ kind: "changes", changes }, null, done);
+    else this.#proposer.propose(changeListOf(changes), null, done);
   }
 
   #settleAll(waiters: readonly Waiter[], outcome: ProposalOutcome<KvResult>): void {

@@ -71,7 +71,7 @@ class Leader {
   get sizes(): number[] {
     return this.entries.map((data) => {
       const command = decodeCommand(data);
-      return command.kind === "changes" ? command.changes.length : 1;
+      return "changes" in command ? command.changes.length : 1;
     });
   }
 
@@ -216,10 +216,10 @@ test("batched transactions: their layout is fixed, and holds no other command", 
   const head = "040100000000000000000000000029";
   const session = [2, 3, 1].map((number) => String(number).padStart(16, "0")).join("");
   const golden = `${head}0301020000000000000000${session}919403000000`;
-  const data = encodeCommand({ kind: "changes", changes: [change] });
+  const data = encodeCommand({ kind: "mixedChanges", changes: [change] });
   assert.equal(Buffer.from(data).toString("hex"), golden);
   assert.deepEqual(decodeCommand(data), {
-    kind: "changes",
+    kind: "mixedChanges",
     changes: [change],
     session: null,
     clusterTimeMs: 0,

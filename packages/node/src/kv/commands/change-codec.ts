@@ -17,8 +17,9 @@ import type {
   DecodedCommand,
   KeyChange,
   ListedChange,
+  MixedChangeList,
 } from "./kv-command.ts";
-import { isKeySize, isValueSize } from "./kv-command.ts";
+import { changeListOf, isKeySize, isValueSize } from "./kv-command.ts";
 import { decodeVersion3, encodeVersion3 } from "./store-command-codec.ts";
 
 const CONDITION_BYTES = 8;
@@ -53,7 +54,7 @@ export function encodeChange(change: Change): Uint8Array {
 export function encodeChanges({
   changes,
   clusterTimeMs,
-}: ChangeList & CommandEnvelope): Uint8Array {
+}: (ChangeList | MixedChangeList) & CommandEnvelope): Uint8Array {
   const parts = changes.map((one) => (one.kind === "txn" ? encodeVersion3(one, one, pooled) : one));
   let sizeBytes = HEADER_BYTES;
   for (const part of parts) {
@@ -166,7 +167,7 @@ export function decodeChanges(data: Uint8Array): DecodedCommand {
     }
     changes.push(change);
   }
-  return { kind: "changes", changes, clusterTimeMs, session: null };
+  return Object.assign(changeListOf(changes), { clusterTimeMs, session: null });
 }
 
 function decodeListed(data: Uint8Array, from: number, end: number): DecodedCommand | null {

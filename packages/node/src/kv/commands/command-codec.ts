@@ -52,6 +52,7 @@ export function encodeCommand(
     case "delete":
       return encodeChange({ ...command, ...envelope });
     case "changes":
+    case "mixedChanges":
       return encodeChanges({ ...command, ...envelope });
     case "openSession":
     case "keepSession":

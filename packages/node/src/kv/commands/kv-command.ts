@@ -31,7 +31,23 @@ export type ListedChange = (KeyChange | TransactionChange) & CommandEnvelope;
 /** Several changes in one entry, applied in order. Each has its own session and revision. */
 export interface ChangeList {
   readonly kind: "changes";
+  readonly changes: readonly (KeyChange & CommandEnvelope)[];
+}
+
+/**
+ * A list with at least one transaction. It is encoded like a {@link ChangeList}, and has its own kind
+ * because programs written for 0.1 expect only puts and deletes in that one.
+ */
+export interface MixedChangeList {
+  readonly kind: "mixedChanges";
   readonly changes: readonly ListedChange[];
+}
+
+/** The command that applies `changes` in order. */
+export function changeListOf(changes: readonly ListedChange[]): ChangeList | MixedChangeList {
+  return changes.every((change) => change.kind !== "txn")
+    ? { kind: "changes", changes }
+    : { kind: "mixedChanges", changes };
 }
 
 /** A command that manages a client's session (Diss. §6.3). */
@@ -90,6 +106,7 @@ export type HousekeepingCommand =
 export type KvCommand =
   | KeyChange
   | ChangeList
+  | MixedChangeList
   | SessionCommand
   | StoreChange
   | HousekeepingCommand

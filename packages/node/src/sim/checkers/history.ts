@@ -2,6 +2,8 @@ import type { LogEntry, LogIndex, NodeId, SessionOperation } from "@quorate/wire
 import { decodeCommand, encodeCommand } from "../../kv/commands/command-codec.ts";
 import type {
   ChangeList,
+  ListedChange,
+  MixedChangeList,
   CommandEnvelope,
   DecodedCommand,
   KeyChange,
@@ -72,9 +74,9 @@ export class History {
   }
 
   /** Records the next committed entry. Returns its changes if it is a batch, and otherwise none. */
-  entryCommitted(entry: LogEntry): ChangeList["changes"] {
+  entryCommitted(entry: LogEntry): readonly ListedChange[] {
     const command = entry.kind === "command" ? decodeCommand(entry.data) : null;
-    if (command?.kind === "changes") {
+    if (command?.kind === "changes" || command?.kind === "mixedChanges") {
       this.#changesCommitted(entry, command);
       return command.changes;
     }
@@ -82,7 +84,10 @@ export class History {
     return [];
   }
 
-  #changesCommitted(entry: LogEntry, command: ChangeList & CommandEnvelope): void {
+  #changesCommitted(
+    entry: LogEntry,
+    command: (ChangeList | MixedChangeList) & CommandEnvelope,
+  ): void {
     this.#changeCounts.set(entry.index, command.changes.length);
     this.sessions.committed(entry, command);
     for (const [at, change] of command.changes.entries()) {

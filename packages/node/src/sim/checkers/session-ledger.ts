@@ -71,6 +71,7 @@ export class SessionLedger {
         return verdict.kind === "first";
       }
       case "changes":
+      case "mixedChanges":
       case "leaseKeepAlive":
       case "maintain":
       case "upgrade":
