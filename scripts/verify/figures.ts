@@ -41,6 +41,7 @@ export function mismatchedFigures(readme: string, performance: string): string[]
   return FIGURES.flatMap(({ words, row, column }) => {
     const claimed = new RegExp(`(${NUMBER}) ${words}`, "u").exec(prose)?.[1];
     const measured = new RegExp(NUMBER, "u").exec(cellOf(performance, row, column) ?? "")?.[0];
+    if (claimed === undefined && cellOf(performance, row, "Quorate") === "not measured") return [];
     if (claimed === undefined) return [`${README}: no figure for "${words}"`];
     if (measured === undefined) return [`${PERFORMANCE}: no figure for "${row}" in "${column}"`];
     if (claimed === measured) return [];
