@@ -85,3 +85,5 @@ export { copyShared, unclearedBytes } from "./protocol/bytes.ts";
 export { SequenceMap } from "./protocol/sequence-map.ts";
 export { encodeEventsOnce } from "./protocol/requests/watch.ts";
 export { type PackedRecords, unpackRecords } from "./protocol/codec/packed-records.ts";
+export * from "./protocol/access.ts";
+export * from "./protocol/identity.ts";
