@@ -1,6 +1,7 @@
 import fc from "fast-check";
 
 import type {
+  AccessChange,
   Compare,
   Configuration,
   EntryKind,
@@ -16,6 +17,7 @@ import type {
   NodeStatus,
   Operation,
   OperationAnswer,
+  Principal,
   RangeSelection,
   SessionOperation,
   Transaction,
@@ -472,6 +474,36 @@ function ofHistory(hello: fc.Arbitrary<MessageOf<"Hello">>): fc.Arbitrary<Messag
   }));
 }
 
+function oneOf<const T extends string>(...words: T[]): fc.Arbitrary<T> {
+  return fc.constantFrom(...words);
+}
+
+const keyPermission = record({ type: oneOf("read", "write", "readwrite"), ...keyRange });
+const userCertificate = record({ serial: name, expiresAtMs: integer, issuer: name });
+const accessChange: fc.Arbitrary<AccessChange> = fc.oneof(
+  record({ kind: oneOf("addUser", "setPassword"), user: name, password: orNull(prose) }),
+  record({ kind: oneOf("deleteUser"), user: name }),
+  record({ kind: oneOf("grantRole", "revokeRole"), user: name, role: name }),
+  record({ kind: oneOf("addRole", "deleteRole"), role: name }),
+  record({ kind: oneOf("grantPermission"), role: name, permission: keyPermission }),
+  record({ kind: oneOf("revokePermission"), role: name, range: record(keyRange) }),
+  record({ kind: oneOf("addCertificate"), user: name, certificate: userCertificate }),
+  record({ kind: oneOf("revokeCertificate"), user: name, serial: name }),
+  record({ kind: oneOf("requireTls", "enableAuth", "disableAuth") }),
+);
+const principal: fc.Arbitrary<Principal> = fc.oneof(
+  record({ kind: oneOf("admin") }),
+  record({
+    kind: oneOf("user"),
+    name,
+    credential: fc.oneof(
+      record({ kind: oneOf("certificate", "externalCertificate"), serial: name }),
+      record({ kind: oneOf("password"), version: integer }),
+    ),
+  }),
+);
+const few = { maxLength: 3 };
+
 /** One arbitrary for each message type: a new type without one does not compile. */
 export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<MessageOf<T>> } = {
   Hello: fc.oneof(
@@ -625,6 +657,32 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     eventBacklogMax: integer,
   }),
   EnableForwarding: message("EnableForwarding", { requestId: integer }),
+  ChangeAccess: message("ChangeAccess", {
+    requestId: integer,
+    changes: fc.array(accessChange, few),
+  }),
+  ChangeAccessReply: message("ChangeAccessReply", { requestId: integer, accessRevision: integer }),
+  ReadAccess: message("ReadAccess", { requestId: integer }),
+  AccessReply: message("AccessReply", {
+    requestId: integer,
+    accessRevision: integer,
+    isTlsRequired: fc.boolean(),
+    isAuthEnabled: fc.boolean(),
+    users: fc.array(
+      record({
+        name,
+        roles: fc.array(name, few),
+        hasPassword: fc.boolean(),
+        certificates: fc.array(userCertificate, few),
+        revokedSerials: fc.array(name, few),
+      }),
+      few,
+    ),
+    roles: fc.array(record({ name, permissions: fc.array(keyPermission, few) }), few),
+  }),
+  Authenticate: message("Authenticate", { requestId: integer, user: name, password: prose }),
+  AuthenticateReply: message("AuthenticateReply", { requestId: integer }),
+  ActAs: message("ActAs", { requestId: integer, principal: orNull(principal), address }),
   Cancel: message("Cancel", { requestId: integer }),
   Range: message("Range", {
     requestId: integer,

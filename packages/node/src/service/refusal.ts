@@ -60,6 +60,13 @@ const MESSAGES: Readonly<Record<Exclude<RequestErrorCode, "notLeader">, string>>
   duplicateKey: "a transaction cannot change the same key twice",
   notUpgraded:
     "this feature is not enabled yet: a member runs an older version, or has not been up yet; upgrade or start that member",
+  unauthenticated:
+    "this cluster requires authentication: connect with a credentials file, or a user and password",
+  permissionDenied: "permission denied",
+  userNotFound: "there is no such user",
+  userExists: "a user with this name already exists",
+  roleNotFound: "there is no such role",
+  roleExists: "a role with this name already exists",
   notMember: "this node was removed from the cluster; use another node",
 };
 

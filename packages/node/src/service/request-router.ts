@@ -121,6 +121,8 @@ export class RequestRouter {
     ReadLog: (request, done) => done(this.#options.lab.readLog(request)),
     ReadTrace: (request, done) => done(this.#options.lab.readTrace(request)),
     Measure: (request, done) => this.#options.lab.measure(request, done),
+    ChangeAccess: (_request, done) => done({ code: "notUpgraded" }),
+    ReadAccess: (_request, done) => done({ code: "notUpgraded" }),
     Status: ({ requestId, member = this.#options.nodeId }, done, context) => {
       const { nodeId, status, forwarder } = this.#options;
       if (member === nodeId) done({ type: "StatusReply", requestId, status: status() });

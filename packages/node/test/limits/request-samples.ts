@@ -46,4 +46,8 @@ export const SAMPLES: {
   ReadLog: { lastIndex: 1, count: 1 },
   ReadTrace: { bootId: "b", position: 1 },
   Measure: { durationMs: 0 },
+  ChangeAccess: { changes: [{ kind: "deleteRole", role: "r" }] },
+  ReadAccess: {},
+  Authenticate: { user: "u", password: "p" },
+  ActAs: { principal: { kind: "admin" }, address: "h:1" },
 };

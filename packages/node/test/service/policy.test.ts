@@ -25,6 +25,7 @@ test("policy: one that denies everything refuses every request and stream, witho
   for (const [type, { permission }] of Object.entries(CLIENT_REQUESTS)) {
     // They have no reply, and affect only the caller's own connection.
     if (type === "Cancel" || type === "EnableForwarding") continue;
+    if (type === "Authenticate" || type === "ActAs") continue;
     const reply = await client.ask({ type, ...SAMPLES[type as keyof typeof SAMPLES] } as Request);
     assert.equal(
       reply.type === "ErrorReply" && reply.message,

@@ -17,6 +17,12 @@ export const FINAL_CODES: ReadonlySet<RequestErrorCode> = new Set([
   "leaseTtlTooLarge",
   "tooManyOperations",
   "duplicateKey",
+  "unauthenticated",
+  "permissionDenied",
+  "userNotFound",
+  "userExists",
+  "roleNotFound",
+  "roleExists",
 ]);
 
 /**

@@ -91,3 +91,6 @@ export interface AccessInfo {
   /** Sorted by name, without the built-in roles. */
   readonly roles: readonly RoleInfo[];
 }
+
+/** The longest password, in bytes of UTF-8. */
+export const PASSWORD_MAX_BYTES = 1024;

@@ -49,3 +49,7 @@ export type { AimFaultReply, AimFaultRequest } from "./requests/aim-fault.ts";
 export type { Measurement, MeasureReply, MeasureRequest } from "./requests/measure.ts";
 export type { DescribedEntry, ReadLogReply, ReadLogRequest } from "./requests/read-log.ts";
 export type { ReadTraceReply, ReadTraceRequest, TracePage } from "./requests/read-trace.ts";
+export type { ActAsRequest } from "./requests/act-as.ts";
+export type { AuthenticateReply, AuthenticateRequest } from "./requests/authenticate.ts";
+export type { ChangeAccessReply, ChangeAccessRequest } from "./requests/change-access.ts";
+export type { AccessReply, ReadAccessRequest } from "./requests/read-access.ts";

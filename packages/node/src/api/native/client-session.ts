@@ -128,6 +128,10 @@ export class ClientSession implements ConnectionHandlers {
       case "EnableForwarding":
         this.#context.allowsForwarding = true;
         break;
+      case "Authenticate":
+      case "ActAs":
+        this.#refuse(message.requestId, { code: "notUpgraded" });
+        break;
       case "Cancel":
         this.#endStream(message.requestId);
         this.#watches.cancel(message.requestId);

@@ -32,6 +32,7 @@ const READ_REPLIES: ReadonlySet<ClientReply["type"]> = new Set([
   "ReadLogReply",
   "ReadTraceReply",
   "MeasureReply",
+  "AccessReply",
 ]);
 
 /**

@@ -28,7 +28,11 @@ type ClusterRequest =
   | "Apply"
   | "ReadLog"
   | "ReadTrace"
-  | "Measure";
+  | "Measure"
+  | "ChangeAccess"
+  | "ReadAccess"
+  | "Authenticate"
+  | "ActAs";
 /** A watch is a stream and not a call. namespace.ts translates its range and its events. */
 type CallType = Exclude<ClientRequest["type"], ClusterRequest | "Watch">;
 

@@ -67,7 +67,7 @@ export function asAimedFault(value: unknown, field: string): AimedFault {
 
 export const aimFaultRequest: RequestDefinition<AimFaultRequest, AimFaultReply, "anyNode"> = {
   answeredBy: "anyNode",
-  permission: "administer",
+  permission: "faults",
   effect: "read",
   capability: LAB_CAPABILITY,
   request: plainCodec("AimFault", 0x5a, {

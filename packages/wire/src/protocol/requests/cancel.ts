@@ -11,7 +11,7 @@ export interface CancelRequest {
 
 export const cancelRequest: RequestDefinition<CancelRequest, never, "session"> = {
   answeredBy: "session",
-  permission: "connect",
+  permission: "open",
   effect: "read",
   request: plainCodec("Cancel", 0x26, { requestId: asInteger }),
   replies: {},

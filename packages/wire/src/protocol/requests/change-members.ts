@@ -156,7 +156,7 @@ export const changeMembersRequest: RequestDefinition<
   "leader"
 > = {
   answeredBy: "leader",
-  permission: "administer",
+  permission: "operate",
   effect: "write",
   request: changeMembersCodec,
   replies: { ChangeMembersReply: changeMembersReplyCodec },

@@ -14,7 +14,7 @@ export interface CloseSessionRequest {
 
 export const closeSessionRequest: RequestDefinition<CloseSessionRequest, SessionReply, "leader"> = {
   answeredBy: "leader",
-  permission: "connect",
+  permission: "user",
   effect: "read",
   request: plainCodec("CloseSession", 0x29, {
     requestId: asInteger,

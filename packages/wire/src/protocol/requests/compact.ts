@@ -37,7 +37,7 @@ const compactCodec: Codec<CompactRequest> = {
 
 export const compactRequest: RequestDefinition<CompactRequest, CompactReply, "leader"> = {
   answeredBy: "leader",
-  permission: "administer",
+  permission: "operate",
   effect: "write",
   capability: STORE_CAPABILITY,
   request: compactCodec,

@@ -8,11 +8,30 @@ import type { Codec } from "../codec/codec.ts";
 export type AnsweredBy = "session" | "anyNode" | "anyMember" | "leader";
 
 /**
- * The permission that a request needs. `connect`: sessions, and ending one's own streams. `read`
- * and `write`: keys, leases and application commands. `monitor`: a node's status and events.
- * `administer`: members, compaction, faults, and the log, which exposes every key.
+ * Who may send a request while authentication is enabled. The admin and the role `root` have every
+ * permission but `member`.
+ *
+ * - `open`: anyone. The request affects only the caller's own connection.
+ * - `user`: any user.
+ * - `keys`: a user whose roles cover the keys that the request reads or writes.
+ * - `status`: any user, and any node of the cluster. Without `monitor` a user gets a reduced status.
+ * - `monitor`: the roles `monitor`, `operator` and `faults`.
+ * - `operate`, `faults`: the role `operator`, and the role `faults`.
+ * - `root`: nobody else.
+ * - `node`: a node certificate of this cluster, whether or not its holder is a member.
+ * - `member`: the certificate of a current member, even while authentication is disabled.
  */
-export type Permission = "connect" | "read" | "write" | "monitor" | "administer";
+export type Permission =
+  | "open"
+  | "user"
+  | "keys"
+  | "status"
+  | "monitor"
+  | "operate"
+  | "faults"
+  | "root"
+  | "node"
+  | "member";
 
 /** Everything that clients and nodes need to know about one request type. */
 export interface RequestDefinition<

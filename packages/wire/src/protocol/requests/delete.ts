@@ -37,7 +37,7 @@ const deleteCodec: Codec<DeleteRequest> = {
 
 export const deleteRequest: RequestDefinition<DeleteRequest, DeleteReply, "leader"> = {
   answeredBy: "leader",
-  permission: "write",
+  permission: "keys",
   effect: "write",
   request: deleteCodec,
   replies: {

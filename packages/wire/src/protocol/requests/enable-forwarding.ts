@@ -16,7 +16,7 @@ export interface EnableForwardingRequest {
 export const enableForwardingRequest: RequestDefinition<EnableForwardingRequest, never, "session"> =
   {
     answeredBy: "session",
-    permission: "connect",
+    permission: "open",
     effect: "read",
     capability: FORWARDING_CAPABILITY,
     request: plainCodec("EnableForwarding", 0x2c, { requestId: asInteger }),

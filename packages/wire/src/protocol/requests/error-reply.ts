@@ -44,6 +44,13 @@ export const REQUEST_ERROR_CODES = [
   "tooManyOperations",
   "duplicateKey",
   "notUpgraded",
+  // Sent only over TLS, or to a client with `ACCESS_CAPABILITY`.
+  "unauthenticated",
+  "permissionDenied",
+  "userNotFound",
+  "userExists",
+  "roleNotFound",
+  "roleExists",
 ] as const;
 export type RequestErrorCode = (typeof REQUEST_ERROR_CODES)[number];
 

@@ -109,7 +109,7 @@ function asKeyValue(fields: Fields): KeyValue | null {
 
 export const getRequest: RequestDefinition<GetRequest, GetReply, "anyMember"> = {
   answeredBy: "anyMember",
-  permission: "read",
+  permission: "keys",
   effect: "read",
   request: getCodec,
   replies: { GetReply: getReplyCodec },

@@ -14,7 +14,7 @@ export interface KeepSessionRequest {
 
 export const keepSessionRequest: RequestDefinition<KeepSessionRequest, SessionReply, "leader"> = {
   answeredBy: "leader",
-  permission: "connect",
+  permission: "user",
   effect: "read",
   request: plainCodec("KeepSession", 0x28, {
     requestId: asInteger,

@@ -36,7 +36,7 @@ const leaseGrantCodec: Codec<LeaseGrantRequest> = {
 
 export const leaseGrantRequest: RequestDefinition<LeaseGrantRequest, LeaseReply, "leader"> = {
   answeredBy: "leader",
-  permission: "write",
+  permission: "user",
   effect: "write",
   capability: STORE_CAPABILITY,
   request: leaseGrantCodec,

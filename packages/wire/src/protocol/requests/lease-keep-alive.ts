@@ -18,7 +18,7 @@ export interface LeaseKeepAliveRequest {
 export const leaseKeepAliveRequest: RequestDefinition<LeaseKeepAliveRequest, LeaseReply, "leader"> =
   {
     answeredBy: "leader",
-    permission: "write",
+    permission: "keys",
     effect: "read",
     capability: STORE_CAPABILITY,
     request: plainCodec("LeaseKeepAlive", 0x56, { requestId: asInteger, leaseId: asLeaseId }),

@@ -32,7 +32,7 @@ const leaseRevokeCodec: Codec<LeaseRevokeRequest> = {
 
 export const leaseRevokeRequest: RequestDefinition<LeaseRevokeRequest, LeaseReply, "leader"> = {
   answeredBy: "leader",
-  permission: "write",
+  permission: "keys",
   effect: "write",
   capability: STORE_CAPABILITY,
   request: leaseRevokeCodec,

@@ -84,7 +84,7 @@ export const leaseTimeToLiveRequest: RequestDefinition<
   "leader"
 > = {
   answeredBy: "leader",
-  permission: "read",
+  permission: "keys",
   effect: "read",
   capability: STORE_CAPABILITY,
   request: timeToLiveCodec,

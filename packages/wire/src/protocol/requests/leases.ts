@@ -75,7 +75,7 @@ function asJoinedIds(joined: unknown, field: string): LeaseId[] {
 
 export const leasesRequest: RequestDefinition<LeasesRequest, LeasesReply, "leader"> = {
   answeredBy: "leader",
-  permission: "read",
+  permission: "keys",
   effect: "read",
   capability: STORE_CAPABILITY,
   request: leasesCodec,

@@ -22,7 +22,7 @@ export interface MoveLeaderReply {
 
 export const moveLeaderRequest: RequestDefinition<MoveLeaderRequest, MoveLeaderReply, "leader"> = {
   answeredBy: "leader",
-  permission: "administer",
+  permission: "operate",
   effect: "write",
   request: plainCodec("MoveLeader", 0x24, { requestId: asInteger, target: asIdentifierOrNull }),
   replies: {

@@ -13,7 +13,7 @@ export interface OpenSessionRequest {
 
 export const openSessionRequest: RequestDefinition<OpenSessionRequest, SessionReply, "leader"> = {
   answeredBy: "leader",
-  permission: "connect",
+  permission: "user",
   // A retry may open a second session. The unused one expires.
   effect: "read",
   request: plainCodec("OpenSession", 0x27, { requestId: asInteger }),

@@ -60,7 +60,7 @@ const putReplyCodec: Codec<PutReply> = {
 
 export const putRequest: RequestDefinition<PutRequest, PutReply, "leader"> = {
   answeredBy: "leader",
-  permission: "write",
+  permission: "keys",
   effect: "write",
   request: putCodec,
   replies: {

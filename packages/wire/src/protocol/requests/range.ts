@@ -113,7 +113,7 @@ function asRest(value: unknown, field: string): KeyRange {
 
 export const rangeRequest: RequestDefinition<RangeRequest, RangeReply, "anyMember"> = {
   answeredBy: "anyMember",
-  permission: "read",
+  permission: "keys",
   effect: "read",
   capability: STORE_CAPABILITY,
   request: rangeCodec,

@@ -49,7 +49,7 @@ const ENTRY: Shape<DescribedEntry> = {
 
 export const readLogRequest: RequestDefinition<ReadLogRequest, ReadLogReply, "anyNode"> = {
   answeredBy: "anyNode",
-  permission: "administer",
+  permission: "root",
   effect: "read",
   capability: LAB_CAPABILITY,
   request: plainCodec("ReadLog", 0x5b, {

@@ -40,7 +40,7 @@ export interface ReadTraceReply extends TracePage {
 
 export const readTraceRequest: RequestDefinition<ReadTraceRequest, ReadTraceReply, "anyNode"> = {
   answeredBy: "anyNode",
-  permission: "administer",
+  permission: "root",
   effect: "read",
   capability: LAB_CAPABILITY,
   request: plainCodec("ReadTrace", 0x5c, {

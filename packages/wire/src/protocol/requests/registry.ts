@@ -26,3 +26,7 @@ export { readLogRequest as ReadLog } from "./read-log.ts";
 export { readTraceRequest as ReadTrace } from "./read-trace.ts";
 export { measureRequest as Measure } from "./measure.ts";
 export { enableForwardingRequest as EnableForwarding } from "./enable-forwarding.ts";
+export { changeAccessRequest as ChangeAccess } from "./change-access.ts";
+export { readAccessRequest as ReadAccess } from "./read-access.ts";
+export { authenticateRequest as Authenticate } from "./authenticate.ts";
+export { actAsRequest as ActAs } from "./act-as.ts";

@@ -67,7 +67,7 @@ export function asLinkFaults(value: unknown, field: string): LinkFault[] {
 
 export const setFaultsRequest: RequestDefinition<SetFaultsRequest, SetFaultsReply, "anyNode"> = {
   answeredBy: "anyNode",
-  permission: "administer",
+  permission: "faults",
   effect: "read",
   request: plainCodec("SetFaults", 0x2b, {
     requestId: asInteger,

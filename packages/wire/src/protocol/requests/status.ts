@@ -46,7 +46,7 @@ const statusCodec: Codec<StatusRequest> = {
 
 export const statusRequest: RequestDefinition<StatusRequest, StatusReply, "anyNode"> = {
   answeredBy: "anyNode",
-  permission: "monitor",
+  permission: "status",
   effect: "read",
   request: statusCodec,
   replies: {

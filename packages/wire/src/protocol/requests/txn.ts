@@ -61,7 +61,7 @@ const txnReplyCodec: Codec<TxnReply> = {
 
 export const txnRequest: RequestDefinition<TxnRequest, TxnReply, "leader"> = {
   answeredBy: "leader",
-  permission: "write",
+  permission: "keys",
   effect: "write",
   capability: STORE_CAPABILITY,
   request: txnCodec,

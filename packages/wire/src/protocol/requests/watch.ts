@@ -111,7 +111,7 @@ const watchEventsCodec: Codec<WatchEvents> = {
 export const watchRequest: RequestDefinition<WatchRequest, WatchCreated | WatchEvents, "session"> =
   {
     answeredBy: "session",
-    permission: "read",
+    permission: "keys",
     effect: "read",
     capability: STORE_CAPABILITY,
     request: watchCodec,
