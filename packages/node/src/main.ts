@@ -13,6 +13,7 @@ import { createLogger, openDestination } from "./reports/log.ts";
 import { endOnDiskFailure, endOnUnhandled, EXIT, SignalHandler } from "./server/process-end.ts";
 import { saveLastTrace } from "./server/last-trace.ts";
 import { OwnNameError } from "./server/listen-by-name.ts";
+import { NoNameYetError, withOwnName } from "./server/own-name.ts";
 import { type QuorateServer, startServer } from "./server/server.ts";
 import { StorageError } from "./storage/index.ts";
 
@@ -32,7 +33,27 @@ function readArguments(args: readonly string[]): CommandLine | null {
   }
 }
 
-async function run(config: NodeConfig): Promise<void> {
+/** Null if the node cannot tell which member it is. */
+async function findName(config: NodeConfig): Promise<NodeConfig | null> {
+  try {
+    return await withOwnName(config);
+  } catch (error) {
+    if (error instanceof ConfigError) {
+      process.stderr.write(formatConfigError(error));
+      process.exitCode = error instanceof NoNameYetError ? EXIT.temporary : EXIT.configuration;
+    } else if (error instanceof StorageError) {
+      process.stderr.write(`error: ${visibleLines(error.message)}\n`);
+      process.exitCode = exitCodeOf(error);
+    } else {
+      throw error;
+    }
+    return null;
+  }
+}
+
+async function run(given: NodeConfig): Promise<void> {
+  const config = await findName(given);
+  if (config === null) return;
   // Values are stored off-heap, so the heap is small, and V8 would run a full collection after
   // every few megabytes of entries: a fifth of a busy node's time. A process that embeds a node
   // keeps its own flags.

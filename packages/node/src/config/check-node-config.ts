@@ -48,6 +48,8 @@ const CHECKS: Readonly<Record<keyof NodeConfig, Check>> = {
   initialCluster: [isMemberList, "a list of {id, address}"],
   bootstrap: orAbsent(FLAG),
   join: orAbsent(FLAG),
+  autoJoin: orAbsent(FLAG),
+  autoReplaceMs: orAbsent([(value) => value === 0 || COUNT[0](value), "a whole number"]),
   tickIntervalMs: COUNT,
   heartbeatIntervalMs: COUNT,
   electionTimeoutMs: COUNT,
@@ -64,6 +66,12 @@ const CHECKS: Readonly<Record<keyof NodeConfig, Check>> = {
   logFile: orAbsent([(value) => value === null || PATH[0](value), "a path, or null"]),
   logMaxBytes: [(value) => (value ?? null) === null || COUNT[0](value), `${COUNT[1]}, or null`],
 };
+
+const FOUND_AT_START: ReadonlySet<string> = new Set([
+  "nodeId",
+  "listenAddress",
+  "advertiseAddress",
+]);
 
 /**
  * Validates a configuration that a program built itself, before any directory is touched.
@@ -84,6 +92,7 @@ export function checkNodeConfig(config: NodeConfig): void {
   for (const [key, [isValid, expected]] of Object.entries(CHECKS)) {
     const value = config[key as keyof NodeConfig];
     if (isValid(value)) continue;
+    if (value === "" && config.autoJoin === true && FOUND_AT_START.has(key)) continue;
     faults.push({ key, problem: `${show(value)} is not a valid value`, remedy: expected });
   }
   if (faults.length > 0) throw new ConfigError(faults);

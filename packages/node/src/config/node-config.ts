@@ -10,9 +10,14 @@ import type { Member } from "./initial-cluster.ts";
 import { show } from "./parsed.ts";
 import type { LogLevel, SettingKey, SettingValues } from "./settings.ts";
 import { isSettingKey, settingLike, SETTINGS } from "./settings.ts";
+import { ownAddressIn, startModeFaults } from "./start-mode.ts";
 
 /** The complete configuration of one node. Durations are in milliseconds. */
 export interface NodeConfig {
+  /**
+   * With `autoJoin`, this and the two addresses are empty if the settings leave them open. The node
+   * finds them when it starts.
+   */
   readonly nodeId: NodeId;
   /** An absolute path. */
   readonly dataDirectory: string;
@@ -21,7 +26,7 @@ export interface NodeConfig {
   /** The `host:port` at which peers and clients reach this node. */
   readonly advertiseAddress: string;
   readonly clusterId: ClusterId;
-  /** All members, including this node, sorted by id. */
+  /** All members, sorted by id. Only a node with `autoJoin` may be missing from its own list. */
   readonly initialCluster: readonly Member[];
   /**
    * Create the data directory. Fails if it exists: a node gets its identity only once (Raft §5.2).
@@ -29,6 +34,13 @@ export interface NodeConfig {
   readonly bootstrap: boolean;
   /** Create the data directory with no members. The node then waits to be added to a cluster. */
   readonly join: boolean;
+  /** Without data, the node waits for `quorate init`, or joins the cluster if that exists. */
+  readonly autoJoin?: boolean;
+  /**
+   * How long a member must be silent before a blank node with its name replaces it. 0: never.
+   * Default: 30 seconds.
+   */
+  readonly autoReplaceMs?: number;
   /** Both intervals below must be multiples of this. */
   readonly tickIntervalMs: number;
   readonly heartbeatIntervalMs: number;
@@ -81,9 +93,10 @@ export function parseNodeConfig(flags: RawSettings, file: RawSettings = {}): Nod
   const values = parseValues({ ...file, ...flags }, faults);
   for (const key of REQUIRED) {
     const given = Object.hasOwn(flags, key) || Object.hasOwn(file, key);
-    if (!given) faults.push({ key, problem: MISSING, remedy: missingRemedy(key) });
+    const isOptional = key === "name" && values["auto-join"] === true;
+    if (!given && !isOptional) faults.push({ key, problem: MISSING, remedy: missingRemedy(key) });
   }
-  faults.push(...timingFaults(values), ...memberFaults(values), ...startModeFaults(values));
+  faults.push(...timingFaults(values), ...startModeFaults(values));
   if (faults.length > 0) throw new ConfigError(faults);
   return assemble(values);
 }
@@ -170,52 +183,26 @@ function timingFaults(values: Values): ConfigFault[] {
   return faults;
 }
 
-/** A founder starts with all members in its configuration, and a joining node with none. */
-function startModeFaults(values: Values): ConfigFault[] {
-  if (values.bootstrap !== true || values.join !== true) return [];
-  return [
-    {
-      key: "join",
-      problem: "cannot be set together with bootstrap",
-      remedy: "bootstrap for the first members of a new cluster, join for those added later",
-    },
-  ];
-}
-
-function memberFaults(values: Values): ConfigFault[] {
-  const { name, "initial-cluster": members } = values;
-  if (name === undefined || members === undefined) return [];
-  if (members.some((member) => member.id === name)) return [];
-  return [
-    {
-      key: "initial-cluster",
-      problem: `does not include this node, ${show(name)}`,
-      remedy: `add ${name}=host:port, or set name to one of ${members.map(({ id }) => id).join(", ")}`,
-    },
-  ];
-}
-
 function assemble(values: Values): NodeConfig {
   const { name, "initial-cluster": initialCluster, "data-dir": directory } = values;
   const clusterId = values["cluster-id"];
-  const own = initialCluster?.find((member) => member.id === name);
-  if (
-    own === undefined ||
-    initialCluster === undefined ||
-    directory === undefined ||
-    clusterId === undefined
-  ) {
+  if (initialCluster === undefined || directory === undefined || clusterId === undefined) {
     throw new ConfigError([{ key: "name", problem: MISSING, remedy: "--name n1" }]);
   }
+  const own = name === undefined ? "" : (ownAddressIn(initialCluster, name) ?? values.advertise);
   return {
-    nodeId: own.id,
+    nodeId: name ?? "",
     dataDirectory: resolve(directory),
-    listenAddress: values.listen ?? own.address,
-    advertiseAddress: values.advertise ?? own.address,
+    listenAddress: values.listen ?? own ?? "",
+    advertiseAddress: values.advertise ?? own ?? "",
     clusterId,
     initialCluster,
     bootstrap: values.bootstrap ?? false,
     join: values.join ?? false,
+    ...(values["auto-join"] === true ? { autoJoin: true } : {}),
+    ...(values["auto-replace-ms"] === undefined
+      ? {}
+      : { autoReplaceMs: values["auto-replace-ms"] }),
     ...consensusSettings(values),
     storeLimits: storeLimits(values),
     allowFaults: values["allow-faults"] ?? false,

@@ -22,6 +22,8 @@ export interface SettingValues {
   readonly "initial-cluster": readonly Member[];
   readonly bootstrap: boolean;
   readonly join: boolean;
+  readonly "auto-join": boolean;
+  readonly "auto-replace-ms": number;
   readonly "tick-ms": number;
   readonly "heartbeat-ms": number;
   readonly "election-timeout-ms": number;
@@ -156,6 +158,16 @@ export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> }
     placeholder: null,
     description: "first start only: create the data directory, wait to be added",
     parse: toggle,
+  },
+  "auto-join": {
+    placeholder: null,
+    description: "every start: without data, wait for quorate init or join the cluster",
+    parse: toggle,
+  },
+  "auto-replace-ms": {
+    placeholder: "MS",
+    description: "a wiped member is replaced after this silence (default 30000, 0: never)",
+    parse: wholeNumber("milliseconds", 0, 2 ** 31),
   },
   "tick-ms": {
     placeholder: "MS",

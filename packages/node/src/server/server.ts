@@ -25,6 +25,7 @@ import { ListenByName } from "./listen-by-name.ts";
 import { NodeAssembly } from "./node-assembly.ts";
 import { identityOf, raftConfigOf } from "./node-setup.ts";
 import { openDirectory } from "./open-directory.ts";
+import { withOwnName } from "./own-name.ts";
 import { ResidentMemory } from "../reports/resident-memory.ts";
 import { StartProgress } from "../reports/start-progress.ts";
 import { StartingState } from "./starting-state.ts";
@@ -64,10 +65,11 @@ export interface ServerDependencies {
  * @throws ListenError if the address is in use.
  */
 export async function startServer(
-  config: NodeConfig,
+  given: NodeConfig,
   dependencies: ServerDependencies = {},
 ): Promise<QuorateServer> {
-  checkNodeConfig(config);
+  checkNodeConfig(given);
+  const config = await withOwnName(given);
   const onFailure = dependencies.onFailure ?? abort;
   const { application = null, clock = systemClock, log = silentLogger() } = dependencies;
   const progress = new StartProgress(config.dataDirectory, clock);

@@ -5,7 +5,7 @@ export type { LockHolder, LockState } from "./directory/directory-lock.ts";
 export { readLock } from "./directory/directory-lock.ts";
 export type { DirectoryListener } from "./directory-listener.ts";
 export type { OpenStorageOptions } from "./open-storage.ts";
-export { openStorage } from "./open-storage.ts";
+export { openStorage, readOwner } from "./open-storage.ts";
 export { SNAPSHOTS_FOLDER } from "./log/schema.ts";
 export type { FileSnapshotStore } from "./snapshot/snapshot-store.ts";
 export { shortageOf } from "./shortage.ts";

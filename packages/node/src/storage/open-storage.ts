@@ -4,9 +4,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 
 import { decodeKeptEntries, markLasting } from "@quorate/wire";
-import type { LogEntry } from "@quorate/wire";
+import type { LogEntry, NodeId } from "@quorate/wire";
 
 import type { SnapshotPoint } from "../raft/index.ts";
+import { InvariantError } from "../raft/index.ts";
 import { removeUnfinishedBootstraps } from "./directory/bootstrap-directory.ts";
 import { checkDirectory } from "./directory/check-directory.ts";
 import type { DirectoryListener } from "./directory-listener.ts";
@@ -67,6 +68,22 @@ export async function openStorage(options: OpenStorageOptions): Promise<SqliteSt
       await sleep(randomInt(LOCK_RETRY_MAX_MS));
     }
   }
+}
+
+/**
+ * The id of the node whose data is in `directory`, without reading its log or counting a start.
+ *
+ * @throws StorageError as {@link openStorage}.
+ */
+export async function readOwner(directory: string): Promise<NodeId> {
+  try {
+    // No node has an empty id, so the opening ends at the first row that it reads.
+    await openStorage({ directory, expect: { nodeId: "" }, onFailure: () => undefined });
+  } catch (error) {
+    if (error instanceof StorageError && error.owner !== undefined) return error.owner;
+    throw error;
+  }
+  throw new InvariantError(`${directory} belongs to a node with an empty id`);
 }
 
 async function openOnce(directory: string, options: OpenStorageOptions): Promise<SqliteStorage> {

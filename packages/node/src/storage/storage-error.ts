@@ -31,6 +31,8 @@ export interface StorageErrorFacts {
   readonly verb: string;
   /** What the operator can do. */
   readonly remedy: string;
+  /** For `otherNode`: the node whose data it is. */
+  readonly owner?: string | undefined;
 }
 
 /** An unusable data directory, or a failed write or sync. Never retried. */
@@ -40,6 +42,7 @@ export class StorageError extends QuorateError {
   readonly subject: string;
   readonly verb: string;
   readonly remedy: string;
+  readonly owner?: string | undefined;
 
   constructor(facts: StorageErrorFacts, options?: ErrorOptions) {
     super(`${facts.subject} ${facts.verb}. ${facts.remedy}`, options);
@@ -47,6 +50,7 @@ export class StorageError extends QuorateError {
     this.subject = facts.subject;
     this.verb = facts.verb;
     this.remedy = facts.remedy;
+    this.owner = facts.owner;
   }
 }
 
@@ -56,8 +60,9 @@ export interface StorageErrorRecord extends StorageErrorFacts {
 }
 
 export function toErrorRecord(error: StorageError): StorageErrorRecord {
-  const { code, subject, verb, remedy, cause } = error;
-  return { code, subject, verb, remedy, cause: cause === undefined ? null : describeCause(cause) };
+  const { code, subject, verb, remedy, owner, cause } = error;
+  const facts = { code, subject, verb, remedy, ...(owner === undefined ? {} : { owner }) };
+  return { ...facts, cause: cause === undefined ? null : describeCause(cause) };
 }
 
 export function fromErrorRecord(record: StorageErrorRecord): StorageError {

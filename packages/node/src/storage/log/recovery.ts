@@ -1,4 +1,4 @@
-import { configurationOf } from "@quorate/wire";
+import { configurationOf, nameOfMember } from "@quorate/wire";
 import type { Configuration, EntryId, LogIndex, NodeId } from "@quorate/wire";
 import SqliteDatabase from "better-sqlite3";
 import type { Database } from "better-sqlite3";
@@ -263,9 +263,11 @@ function checkExpected(path: string, expect: ExpectedIdentity, found: DirectoryI
       remedy: "Correct the cluster id or the data directory. Data cannot move between clusters",
     });
   }
-  if (expect.nodeId !== undefined && expect.nodeId !== found.nodeId) {
+  const names = [found.nodeId, nameOfMember(found.nodeId)];
+  if (expect.nodeId !== undefined && !names.includes(expect.nodeId)) {
     throw new StorageError({
       code: "otherNode",
+      owner: found.nodeId,
       subject: path,
       verb: `holds the data of node ${found.nodeId}, not of ${expect.nodeId}`,
       remedy:

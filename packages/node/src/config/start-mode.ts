@@ -1,0 +1,77 @@
+import { formatAddress, parseAddress } from "@quorate/wire/net";
+import type { ConfigFault } from "./config-error.ts";
+import type { Member } from "./initial-cluster.ts";
+import { show } from "./parsed.ts";
+import type { SettingValues } from "./settings.ts";
+
+/** A member id has at most 64 characters, and the suffix of a node that joins takes seven. */
+const AUTO_JOIN_NAME_MAX = 57;
+
+type Values = Partial<SettingValues>;
+
+/** Checks how a node without data starts, and that it can tell its own address. */
+export function startModeFaults(values: Values): ConfigFault[] {
+  return [...unlistedFaults(values), ...conflictFaults(values), ...longNameFaults(values)];
+}
+
+/**
+ * The address of the node `name` according to `members`, or null. A StatefulSet that was scaled up
+ * has pods beyond the list: `prod-3` is at `prod-3.DOMAIN` if `prod-0` is at `prod-0.DOMAIN`.
+ */
+export function ownAddressIn(members: readonly Member[], name: string): string | null {
+  const listed = members.find(({ id }) => id === name);
+  if (listed !== undefined) return listed.address;
+  const firstPod = name.replace(/-\d+$/u, "-0");
+  const first = parseAddress(members.find(({ id }) => id === firstPod)?.address ?? "");
+  if (first === null || !first.host.startsWith(`${firstPod}.`)) return null;
+  return formatAddress({ host: name + first.host.slice(firstPod.length), port: first.port });
+}
+
+function unlistedFaults(values: Values): ConfigFault[] {
+  const { name, advertise, "initial-cluster": members } = values;
+  if (name === undefined || members === undefined) return [];
+  if (members.some(({ id }) => id === name)) return [];
+  const isAuto = values["auto-join"] === true;
+  if (isAuto && (advertise ?? ownAddressIn(members, name)) !== null) return [];
+  const listed = `add ${name}=host:port, or set name to one of ${members.map(({ id }) => id).join(", ")}`;
+  return [
+    {
+      key: "initial-cluster",
+      problem: `does not include this node, ${show(name)}`,
+      remedy: isAuto ? `--advertise HOST:PORT for a new member; or ${listed}` : listed,
+    },
+  ];
+}
+
+function conflictFaults(values: Values): ConfigFault[] {
+  const { bootstrap = false, join = false } = values;
+  if (values["auto-join"] === true && (bootstrap || join)) {
+    const key = bootstrap ? "bootstrap" : "join";
+    const remedy = `leave out ${key}: with auto-join, quorate init creates the cluster and later nodes join by themselves`;
+    return [{ key, problem: "cannot be set together with auto-join", remedy }];
+  }
+  if (!bootstrap || !join) return [];
+  return [
+    {
+      key: "join",
+      problem: "cannot be set together with bootstrap",
+      remedy: "bootstrap for the first members of a new cluster, join for those added later",
+    },
+  ];
+}
+
+function longNameFaults(values: Values): ConfigFault[] {
+  if (values["auto-join"] !== true) return [];
+  const { name, "initial-cluster": members = [] } = values;
+  const long = [name ?? "", ...members.map(({ id }) => id)].find(
+    (one) => one.length > AUTO_JOIN_NAME_MAX,
+  );
+  if (long === undefined) return [];
+  return [
+    {
+      key: long === name ? "name" : "initial-cluster",
+      problem: `${show(long)} is too long a name for auto-join, which adds a suffix to it`,
+      remedy: `at most ${AUTO_JOIN_NAME_MAX} characters`,
+    },
+  ];
+}

@@ -1,0 +1,117 @@
+import { hostname, networkInterfaces } from "node:os";
+import { nameOfMember } from "@quorate/wire";
+import { parseAddress, resolveHost, systemStack } from "@quorate/wire/net";
+import { ConfigError } from "../config/config-error.ts";
+import type { Member } from "../config/initial-cluster.ts";
+import type { NodeConfig } from "../config/node-config.ts";
+import { ownAddressIn } from "../config/start-mode.ts";
+import { isBootstrapped, readOwner } from "../storage/index.ts";
+
+/** What a node can find out about the machine that it runs on. */
+export interface Machine {
+  readonly hostname: () => string;
+  readonly addresses: () => readonly string[];
+  readonly resolve: (host: string) => Promise<readonly string[] | Error>;
+}
+
+const THIS_MACHINE: Machine = {
+  hostname,
+  addresses: () =>
+    Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address)),
+  resolve: (host) => resolveHost(host, systemStack),
+};
+
+/** A listed host does not resolve, and may be this one. A restart may help. */
+export class NoNameYetError extends ConfigError {}
+
+/**
+ * Fills in the name and the addresses that `auto-join` lets the settings leave open: from the data
+ * directory, or else by finding this machine in `initial-cluster`.
+ *
+ * @throws ConfigError if no member is this machine, or several are.
+ * @throws StorageError if the directory has data that cannot be read.
+ */
+export async function withOwnName(
+  config: NodeConfig,
+  machine: Machine = THIS_MACHINE,
+): Promise<NodeConfig> {
+  if (config.nodeId !== "") return config;
+  const { dataDirectory, initialCluster, listenAddress, advertiseAddress } = config;
+  const name = isBootstrapped(dataDirectory)
+    ? await storedName(config)
+    : await listedName(config, machine);
+  const address = ownAddressIn(initialCluster, name) ?? advertiseAddress;
+  if (address === "") {
+    const problem = `is missing: the data belongs to ${name}, which initial-cluster does not list`;
+    throw new ConfigError([{ key: "advertise", problem, remedy: "--advertise HOST:PORT" }]);
+  }
+  return {
+    ...config,
+    nodeId: name,
+    listenAddress: listenAddress === "" ? address : listenAddress,
+    advertiseAddress: advertiseAddress === "" ? address : advertiseAddress,
+  };
+}
+
+async function storedName({ dataDirectory, initialCluster }: NodeConfig): Promise<string> {
+  const id = await readOwner(dataDirectory);
+  return initialCluster.some((member) => member.id === id) ? id : nameOfMember(id);
+}
+
+/** Tries the most specific evidence first: members on one machine differ only in their ports. */
+async function listedName(config: NodeConfig, machine: Machine): Promise<string> {
+  const { initialCluster: members, advertiseAddress, listenAddress } = config;
+  const given = members.find(({ address }) => [advertiseAddress, listenAddress].includes(address));
+  if (given !== undefined) return given.id;
+  const own = machine.hostname().toLowerCase();
+  const label = firstLabel(own);
+  const named = [
+    members.filter((member) => hostOf(member) === own),
+    members.filter((member) => isShortFormOf(hostOf(member), own)),
+    members.filter(({ id }) => [own, label].includes(id.toLowerCase())),
+  ].find((found) => found.length === 1)?.[0];
+  if (named !== undefined) return named.id;
+  if (ownAddressIn(members, label) !== null) return label;
+  return await localName(members, machine);
+}
+
+async function localName(members: readonly Member[], machine: Machine): Promise<string> {
+  const local = machine.addresses();
+  const resolved = await Promise.all(members.map((member) => machine.resolve(hostOf(member))));
+  const here = members.filter((_member, at) => {
+    const ips = resolved[at] ?? [];
+    return !(ips instanceof Error) && ips.some((ip) => local.includes(ip));
+  });
+  const [only] = here;
+  if (only !== undefined && here.length === 1) return only.id;
+  if (only !== undefined) {
+    const problem = `is missing, and ${namesOf(here)} are all on this machine`;
+    throw new ConfigError([
+      { key: "name", problem, remedy: `--name ${only.id}, or another of them` },
+    ]);
+  }
+  const unresolved = members.filter((_member, at) => resolved[at] instanceof Error);
+  const problem =
+    `is missing, and initial-cluster lists neither this machine's host name (${machine.hostname()}) nor one of its addresses` +
+    (unresolved.length === 0 ? "" : `; the hosts of ${namesOf(unresolved)} do not resolve`);
+  const remedy = `--name with one of ${namesOf(members)}; for a new member, --name NAME --advertise HOST:PORT`;
+  const faults = [{ key: "name", problem, remedy }];
+  throw unresolved.length === 0 ? new ConfigError(faults) : new NoNameYetError(faults);
+}
+
+function hostOf({ address }: Member): string {
+  return (parseAddress(address)?.host ?? "").toLowerCase().replace(/\.$/u, "");
+}
+
+function firstLabel(host: string): string {
+  return host.split(".")[0] ?? "";
+}
+
+/** `a` and `a.example` are one host, but `a.east` and `a.west` are two. */
+function isShortFormOf(one: string, other: string): boolean {
+  return one.startsWith(`${other}.`) || other.startsWith(`${one}.`);
+}
+
+function namesOf(members: readonly Member[]): string {
+  return members.map(({ id }) => id).join(", ");
+}
