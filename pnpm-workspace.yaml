@@ -5,6 +5,7 @@ packages:
 
 # One version of each shared dependency, pinned exactly.
 catalog:
+  "@peculiar/x509": 3.1.0
   "@types/better-sqlite3": 9.6.0
   "@types/node": 26.6.6
   "@types/react": 19.3.0
@@ -16,6 +17,7 @@ catalog:
   msgpackr: 2.1.3
   pino: 10.4.0
   react: 19.3.1
+  reflect-metadata: 0.2.2
   string-width: 8.3.0
   zod: 4.6.7
 

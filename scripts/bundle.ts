@@ -41,6 +41,11 @@ const LAB = { lab: "packages/node/src/lab/main.ts" };
 /** The thread of `quorate verify`: a single file. */
 const HISTORY_CHECK = { "history-check": "packages/cli/src/verify/history-check.ts" };
 
+/** The thread on which a node issues its certificate: a single file, with the X.509 library. */
+const CERTIFICATE_THREAD = {
+  "certificate-thread": "packages/node/src/security/certificate-thread.ts",
+};
+
 const sqliteBesideBundle: Plugin = {
   name: "sqlite-beside-bundle",
   resolveId: (id) =>
@@ -209,6 +214,7 @@ const bundles = [
   bundlePrograms(DAEMON),
   bundlePrograms(LAB),
   bundleAlone(HISTORY_CHECK),
+  bundleAlone(CERTIFICATE_THREAD),
   bundleLibrary(NODE_LIBRARY, COMMON, UNFINISHED),
   bundleLibrary(REPLAY_LIBRARY, COMMON, UNFINISHED),
 ];

@@ -42,8 +42,8 @@ const portable: Plugin = {
           .replaceAll(/\binstanceof Error\b/gu, "instanceof ErrorOfAnyRealm")
           .replaceAll("[Symbol.asyncDispose]", "[ASYNC_DISPOSE]")
           .replaceAll(
-            'import.meta.resolve("#storage-thread")',
-            'process.getBuiltinModule("node:url").pathToFileURL(__dirname + "/storage-thread.js").href',
+            /import\.meta\.resolve\("#(\w+-thread)"\)/gu,
+            'process.getBuiltinModule("node:url").pathToFileURL(__dirname + "/$1.js").href',
           ),
   // Node.js has `getBuiltinModule` from 20.16 on, and an application's ESM bundle has no `require`.
   renderChunk: (code) =>

@@ -1,11 +1,12 @@
 /**
- * Loaded before each test file: storage threads run as they are in the package. From its sources a
+ * Loaded before each test file: a node's threads run as they are in the package. From its sources a
  * thread loads over a hundred files each time it starts.
  */
 import { createRequire, registerHooks } from "node:module";
 import { pathToFileURL } from "node:url";
 
 const STORAGE_THREAD = new URL("../../dist/storage-thread.js", import.meta.url).href;
+const CERTIFICATE_THREAD = new URL("../../dist/certificate-thread.js", import.meta.url).href;
 
 /** What the package names so. Two copies of SQLite in one process miss each other's locks. */
 const PACKED_SQLITE = "./better-sqlite3/lib/index.js";
@@ -14,6 +15,7 @@ const SQLITE = pathToFileURL(ofNode.resolve("better-sqlite3")).href;
 
 const PLACES = new Map([
   ["#storage-thread", STORAGE_THREAD],
+  ["#certificate-thread", CERTIFICATE_THREAD],
   [PACKED_SQLITE, SQLITE],
 ]);
 

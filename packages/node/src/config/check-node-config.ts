@@ -6,6 +6,7 @@ import type { ConfigFault } from "./config-error.ts";
 import { ConfigError } from "./config-error.ts";
 import type { NodeConfig } from "./node-config.ts";
 import { show } from "./parsed.ts";
+import { isSecurityConfig } from "./security-config.ts";
 import { LOG_LEVELS } from "./settings.ts";
 
 type Check = readonly [isValid: (value: unknown) => boolean, expected: string];
@@ -58,6 +59,7 @@ const CHECKS: Readonly<Record<keyof NodeConfig, Check>> = {
   snapshotSendBytesPerSecond: SIZE,
   trailingEntries: [(value) => Number.isSafeInteger(value) && Number(value) >= 0, "a whole number"],
   storeLimits: orAbsent([isLimits, "an object of numbers"]),
+  security: orAbsent([isSecurityConfig, "what parseNodeConfig makes of the TLS settings"]),
   allowFaults: FLAG,
   logLevel: orAbsent([
     (value) => LOG_LEVELS.some((level) => level === value),

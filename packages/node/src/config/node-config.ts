@@ -8,6 +8,8 @@ import type { ConfigFault } from "./config-error.ts";
 import { ConfigError } from "./config-error.ts";
 import type { Member } from "./initial-cluster.ts";
 import { show } from "./parsed.ts";
+import type { SecurityConfig } from "./security-config.ts";
+import { securityFaults, securityOf } from "./security-config.ts";
 import type { LogLevel, SettingKey, SettingValues } from "./settings.ts";
 import { isSettingKey, settingLike, SETTINGS } from "./settings.ts";
 import { ownAddressIn, startModeFaults } from "./start-mode.ts";
@@ -61,6 +63,8 @@ export interface NodeConfig {
   readonly trailingEntries: number;
   /** Default: {@link STORE_LIMITS}. */
   readonly storeLimits?: StoreLimits;
+  /** Absent: the node has no certificate, and speaks only plaintext. */
+  readonly security?: SecurityConfig;
   /** Lets clients inject faults. For experiments only: never use it with data that matters. */
   readonly allowFaults: boolean;
   readonly logLevel: LogLevel;
@@ -97,6 +101,7 @@ export function parseNodeConfig(flags: RawSettings, file: RawSettings = {}): Nod
     if (!given && !isOptional) faults.push({ key, problem: MISSING, remedy: missingRemedy(key) });
   }
   faults.push(...timingFaults(values), ...startModeFaults(values));
+  faults.push(...securityFaults({ ...file, ...flags }));
   if (faults.length > 0) throw new ConfigError(faults);
   return assemble(values);
 }
@@ -205,6 +210,7 @@ function assemble(values: Values): NodeConfig {
       : { autoReplaceMs: values["auto-replace-ms"] }),
     ...consensusSettings(values),
     storeLimits: storeLimits(values),
+    ...securityOf(values),
     allowFaults: values["allow-faults"] ?? false,
     logLevel: values["log-level"] ?? "info",
     logFile: values["log-file"] === undefined ? null : resolve(values["log-file"]),

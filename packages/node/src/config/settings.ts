@@ -7,13 +7,15 @@ import { parseMembers } from "./initial-cluster.ts";
 import type { Member } from "./initial-cluster.ts";
 import type { Parsed } from "./parsed.ts";
 import { show } from "./parsed.ts";
+import type { SecurityValues } from "./security-config.ts";
+import { parseTlsNames } from "./security-config.ts";
 
 /** Log levels, from least to most verbose. */
 export const LOG_LEVELS = ["silent", "fatal", "error", "warn", "info", "debug", "trace"] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
 /** The validated value of each setting. */
-export interface SettingValues {
+export interface SettingValues extends SecurityValues {
   readonly name: string;
   readonly "data-dir": string;
   readonly listen: string;
@@ -117,6 +119,12 @@ const logLevel = (raw: unknown): Parsed<LogLevel> => {
     : { kind: "value", value };
 };
 
+/** A secret that was given in place of its path must not be repeated in an error or in the log. */
+const pemFile = (raw: unknown): Parsed<string> =>
+  typeof raw === "object" || (typeof raw === "string" && raw.includes("-----BEGIN"))
+    ? { kind: "fault", problem: "is not a path", remedy: "the path of the file, not its contents" }
+    : path(raw);
+
 /** All settings, in the order of the help. Both the file and the command line use this table. */
 export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> } = {
   name: {
@@ -168,6 +176,33 @@ export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> }
     placeholder: "MS",
     description: "a wiped member is replaced after this silence (default 30000, 0: never)",
     parse: wholeNumber("milliseconds", 0, 2 ** 31),
+  },
+  "cluster-key": {
+    placeholder: "FILE",
+    description: "enables TLS: the node issues its own certificate from this key",
+    parse: pemFile,
+  },
+  "tls-names": {
+    placeholder: "HOST,…",
+    description: "more host names and IP addresses for that certificate",
+    parse: parseTlsNames,
+  },
+  "tls-cert": {
+    placeholder: "FILE",
+    description: "instead of cluster-key: a certificate from your own CA",
+    parse: pemFile,
+  },
+  "tls-key": { placeholder: "FILE", description: "the private key of tls-cert", parse: pemFile },
+  "tls-ca": { placeholder: "FILE", description: "the CAs to trust with tls-cert", parse: pemFile },
+  "tls-crl": {
+    placeholder: "FILE",
+    description: "revocation lists of those CAs (default: none)",
+    parse: pemFile,
+  },
+  secure: {
+    placeholder: null,
+    description: "require TLS and authentication from the first start",
+    parse: toggle,
   },
   "tick-ms": {
     placeholder: "MS",

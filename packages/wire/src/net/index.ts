@@ -22,3 +22,11 @@ export type {
 export { systemStack } from "./system-stack.ts";
 export { listen, type Listener, type ListenOptions } from "./listen.ts";
 export { QUEUE_MAX_BYTES } from "./framed-socket.ts";
+export {
+  type Authority,
+  authorityId,
+  type ClusterKey,
+  ClusterKeyError,
+  parseClusterKey,
+  pemBlocks,
+} from "./cluster-key.ts";

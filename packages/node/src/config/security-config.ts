@@ -1,0 +1,120 @@
+import { isIP } from "node:net";
+import { resolve } from "node:path";
+import type { ConfigFault } from "./config-error.ts";
+import type { Parsed } from "./parsed.ts";
+import { show } from "./parsed.ts";
+
+/** Where a node's certificate comes from. All paths are absolute. */
+export type TlsSource =
+  | {
+      readonly kind: "clusterKey";
+      readonly path: string;
+      /** Host names and IP addresses for the certificate, besides the advertised host. */
+      readonly names: readonly string[];
+    }
+  /** From the operator's own CA. */
+  | {
+      readonly kind: "external";
+      readonly cert: string;
+      readonly key: string;
+      readonly ca: string;
+      readonly crl: string | null;
+    };
+
+/** A node's TLS settings. They hold paths, and no secrets. */
+export interface SecurityConfig {
+  readonly source: TlsSource;
+  /** The setting `secure`: TLS and authentication are required, whatever the log says. */
+  readonly isSecure: boolean;
+}
+
+/** The validated value of each TLS setting. */
+export interface SecurityValues {
+  readonly "cluster-key": string;
+  readonly "tls-cert": string;
+  readonly "tls-key": string;
+  readonly "tls-ca": string;
+  readonly "tls-crl": string;
+  readonly "tls-names": readonly string[];
+  readonly secure: boolean;
+}
+
+const EXTERNAL_REQUIRED = ["tls-cert", "tls-key", "tls-ca"] as const;
+const EXTERNAL = [...EXTERNAL_REQUIRED, "tls-crl"] as const;
+
+/** The settings that name a file. In a configuration file they are relative to that file. */
+export const TLS_FILE_SETTINGS: readonly string[] = ["cluster-key", ...EXTERNAL];
+
+/** Whether a certificate can hold `name`: an IP address, or an ASCII host name such as `*.example`. */
+export function isCertificateHost(name: string): boolean {
+  if (isIP(name) !== 0) return !name.includes("%");
+  return name.length <= 253 && /^(?:\*\.)?[\w-]{1,63}(?:\.[\w-]{1,63})*$/u.test(name);
+}
+
+/** Parses `tls-names`: a list, or a text with commas. */
+export function parseTlsNames(raw: unknown): Parsed<readonly string[]> {
+  const listed: unknown = typeof raw === "string" ? raw.split(",") : raw;
+  const names = (Array.isArray(listed) ? (listed as unknown[]) : [raw])
+    .map((name) => (typeof name === "string" ? name.trim() : name))
+    .filter((name) => name !== "");
+  const wrong = names.findIndex((name) => typeof name !== "string" || !isCertificateHost(name));
+  if (wrong === -1) return { kind: "value", value: names as string[] };
+  return {
+    kind: "fault",
+    problem: `${show(names[wrong])} is not a host name or an IP address`,
+    remedy: "names without ports, such as db.example,10.0.0.5",
+  };
+}
+
+/** Checks which TLS settings are given together. `raw` has every setting, valid or not. */
+export function securityFaults(raw: Readonly<Record<string, unknown>>): ConfigFault[] {
+  const has = (key: keyof SecurityValues): boolean => Object.hasOwn(raw, key);
+  const external = EXTERNAL.filter(has);
+  if (has("cluster-key")) {
+    const remedy = "either cluster-key, or tls-cert, tls-key and tls-ca";
+    return external.map((key) => ({ key, problem: "cannot be set with cluster-key", remedy }));
+  }
+  const faults: ConfigFault[] = [];
+  if (has("tls-names")) {
+    const remedy = "remove it; with tls-cert, the names are in your certificate";
+    faults.push({ key: "tls-names", problem: "has no effect without cluster-key", remedy });
+  }
+  if (external.length > 0) {
+    const problem = `is required with ${external.join(" and ")}`;
+    const missing = EXTERNAL_REQUIRED.filter((key) => !has(key));
+    faults.push(...missing.map((key) => ({ key, problem, remedy: `--${key} FILE` })));
+  } else if (raw["secure"] === true) {
+    faults.push({
+      key: "secure",
+      problem: "needs cluster-key, or tls-cert, tls-key and tls-ca",
+      remedy: "--cluster-key FILE; quorate key create writes one",
+    });
+  }
+  return faults;
+}
+
+/** The field `security` of a configuration, which a plaintext node does not have. */
+export function securityOf(values: Partial<SecurityValues>): { security?: SecurityConfig } {
+  const source = sourceOf(values);
+  return source === null ? {} : { security: { source, isSecure: values.secure ?? false } };
+}
+
+function sourceOf(values: Partial<SecurityValues>): TlsSource | null {
+  const { "cluster-key": path, "tls-names": names = [] } = values;
+  if (path !== undefined) return { kind: "clusterKey", path: resolve(path), names };
+  const { "tls-cert": cert, "tls-key": key, "tls-ca": ca, "tls-crl": crl } = values;
+  if (cert === undefined || key === undefined || ca === undefined) return null;
+  const paths = { cert: resolve(cert), key: resolve(key), ca: resolve(ca) };
+  return { kind: "external", ...paths, crl: crl === undefined ? null : resolve(crl) };
+}
+
+/** Whether a program has built a valid {@link SecurityConfig}. */
+export function isSecurityConfig(value: unknown): boolean {
+  const { source, isSecure } = Object(value) as Readonly<Record<string, unknown>>;
+  const { kind, path, names, cert, key, ca, crl } = Object(source) as Record<string, unknown>;
+  const isPath = (given: unknown): boolean => typeof given === "string" && given !== "";
+  if (typeof isSecure !== "boolean") return false;
+  return kind === "clusterKey"
+    ? isPath(path) && Array.isArray(names) && parseTlsNames(names).kind === "value"
+    : kind === "external" && [cert, key, ca].every(isPath) && (crl === null || isPath(crl));
+}

@@ -1,0 +1,190 @@
+/* Checks a certificate from the operator's own CA (docs/guides/certificates.md). */
+import type { KeyObject, X509Certificate } from "node:crypto";
+import crypto from "node:crypto";
+import { identityUri, nameOfMember } from "@quorate/wire";
+import { authorityId, pemBlocks } from "@quorate/wire/net";
+import { assert } from "../raft/index.ts";
+import { crlPeriod } from "./crl-period.ts";
+import type { Expiring } from "./expiry.ts";
+import { timeText } from "./expiry.ts";
+import type { Holder } from "./own-certificate.ts";
+import type { TlsFile } from "./tls-files.ts";
+import { fileError } from "./tls-files.ts";
+import type { TlsCredentials, TlsIdentity } from "./tls-identity.ts";
+import { trialHandshake } from "./trial-handshake.ts";
+
+/** OpenSSL's reasons for refusing a certificate: the file at fault, the problem and the remedy. */
+const REFUSALS: Readonly<Record<string, readonly [TlsFile["setting"], string, string]>> = {
+  INVALID_PURPOSE: [
+    "tls-cert",
+    "cannot be used by both a server and a client",
+    "a certificate with the extended key usages serverAuth and clientAuth",
+  ],
+  CERT_REVOKED: ["tls-cert", "is revoked by tls-crl", "a new certificate"],
+  UNABLE_TO_GET_CRL: [
+    "tls-crl",
+    "lacks the list of a CA in this node's chain",
+    "one list for each CA, even if it is empty",
+  ],
+  CRL_HAS_EXPIRED: ["tls-crl", "has expired", "a current list from your CA"],
+  CRL_NOT_YET_VALID: ["tls-crl", "is not valid yet", "correct the clock"],
+  CRL_SIGNATURE_FAILURE: ["tls-crl", "has an invalid signature", "a current list from your CA"],
+  ERR_CRYPTO_OPERATION_FAILED: ["tls-crl", "cannot be decoded", "a current list from your CA"],
+};
+
+/** @throws ConfigError unless peers that trust the same CAs would accept this node. */
+export async function checkExternalCertificate(
+  [certFile, keyFile, caFile, crlFile]: readonly TlsFile[],
+  holder: Holder,
+  nowMs: number,
+): Promise<TlsIdentity> {
+  assert(
+    certFile !== undefined && keyFile !== undefined && caFile !== undefined,
+    "a file is unread",
+  );
+  const presented = certificatesIn(certFile);
+  const trusted = certificatesIn(caFile);
+  const [leaf] = presented;
+  const key = privateKeyIn(keyFile);
+  if (!leaf.checkPrivateKey(key)) {
+    const problem = `is not the key of the first certificate in ${certFile.path}`;
+    throw fileError(keyFile, problem, "a certificate and the key that it was issued for");
+  }
+  checkName(certFile, leaf, holder);
+  const issuers = issuersOf(leaf, [...trusted, ...presented.slice(1)], nowMs);
+  const [signer] = issuers;
+  if (signer === undefined || !issuers.some((each) => trusted.includes(each) && isRoot(each))) {
+    const remedy = "put the root CA in tls-ca, and intermediate CAs after the node's certificate";
+    throw fileError(certFile, `does not lead to a root CA in ${caFile.path}`, remedy);
+  }
+  const fileOf = (each: X509Certificate): TlsFile => (trusted.includes(each) ? caFile : certFile);
+  for (const each of [leaf, ...issuers]) checkTimes(fileOf(each), each, nowMs);
+  const credentials: TlsCredentials = {
+    ca: trusted.map(String),
+    cert: presented.join(""),
+    key: key.export({ type: "pkcs8", format: "pem" }).toString(),
+    ...(crlFile === undefined ? {} : { crl: blocksIn(crlFile, "X509 CRL") }),
+  };
+  await checkHandshake(credentials, certFile, crlFile);
+  const own = expiryOf(certFile, leaf);
+  const cas = issuers.map((each) => expiryOf(fileOf(each), each));
+  const lists = (credentials.crl ?? []).flatMap((list): Expiring[] => {
+    const period = crlPeriod(list);
+    const subject = `a revocation list in ${crlFile?.path}`;
+    const remedy = "replace it, because an expired list refuses every certificate";
+    return period === null ? [] : [{ kind: "crl", subject, remedy, ...period }];
+  });
+  const facts = {
+    signerId: idOf(signer),
+    trustedIds: trusted.map(idOf),
+    certificateExpiresAtMs: own.expiresAtMs,
+    caExpiresAtMs: firstEnd(cas),
+    crlExpiresAtMs: lists.length === 0 ? null : firstEnd(lists),
+  };
+  return { credentials, facts, expiring: [own, ...cas, ...lists] };
+}
+
+async function checkHandshake(
+  credentials: TlsCredentials,
+  certFile: TlsFile,
+  crlFile: TlsFile = certFile,
+): Promise<void> {
+  const refusal = await trialHandshake(credentials);
+  if (refusal === null) return;
+  const [setting, problem, remedy] = REFUSALS[refusal] ?? [
+    "tls-cert",
+    `is refused in a TLS 1.3 handshake (${refusal})`,
+    "see the requirements in docs/guides/certificates.md",
+  ];
+  throw fileError(setting === "tls-crl" ? crlFile : certFile, problem, remedy);
+}
+
+function expiryOf({ path }: TlsFile, certificate: X509Certificate): Expiring {
+  return {
+    kind: certificate.ca ? "ca" : "certificate",
+    subject: `${certificate.ca ? `CA ${idOf(certificate)}` : "the certificate"} in ${path}`,
+    remedy: "replace it",
+    validFromMs: Date.parse(certificate.validFrom),
+    expiresAtMs: Date.parse(certificate.validTo),
+  };
+}
+
+function firstEnd(expiring: readonly Expiring[]): number {
+  return Math.min(...expiring.map(({ expiresAtMs }) => expiresAtMs));
+}
+
+function blocksIn(file: TlsFile, label: string): [string, ...string[]] {
+  const blocks = pemBlocks(file.text, label);
+  if (blocks === null) throw fileError(file, "is cut short", "copy it again");
+  const [first, ...rest] = blocks;
+  if (first === undefined) throw fileError(file, `has no ${label} block`, "the path of a PEM file");
+  return [first, ...rest];
+}
+
+function certificatesIn(file: TlsFile): [X509Certificate, ...X509Certificate[]] {
+  const [first, ...rest] = blocksIn(file, "CERTIFICATE");
+  const decode = (block: string): X509Certificate => new crypto.X509Certificate(block);
+  try {
+    return [decode(first), ...rest.map(decode)];
+  } catch {
+    throw fileError(file, "has a certificate that cannot be decoded", "copy it again");
+  }
+}
+
+function privateKeyIn(file: TlsFile): KeyObject {
+  const [block] = blocksIn(file, "PRIVATE KEY");
+  if (block.includes("ENCRYPTED")) {
+    throw fileError(file, "is encrypted", "remove its passphrase with openssl pkey");
+  }
+  try {
+    return crypto.createPrivateKey(block);
+  } catch {
+    throw fileError(file, "has a key that cannot be decoded", "copy it again");
+  }
+}
+
+function checkName(file: TlsFile, leaf: X509Certificate, { nodeId, clusterId }: Holder): void {
+  const uriOf = (name: string): string => identityUri({ kind: "node", clusterId, name });
+  const uris = (leaf.subjectAltName ?? "")
+    .split(", ")
+    .filter((name) => /^URI:"?quorate:/u.test(name))
+    .map((name) => name.slice("URI:".length));
+  const wanted = uriOf(nameOfMember(nodeId));
+  if (uris.length === 1 && (uris[0] === wanted || uris[0] === uriOf(nodeId))) return;
+  const problem = uris.length === 0 ? "has no quorate:// name" : `is for ${uris.join(" and ")}`;
+  const remedy = `a certificate whose only quorate:// name is URI:${wanted} (subjectAltName)`;
+  throw fileError(file, problem, remedy);
+}
+
+/** The CAs above a certificate, nearest first. Like OpenSSL, it prefers those that are valid now. */
+function issuersOf(
+  certificate: X509Certificate,
+  candidates: readonly X509Certificate[],
+  nowMs: number,
+): X509Certificate[] {
+  const issuers = candidates.filter(
+    (each) => certificate.checkIssued(each) && certificate.verify(each.publicKey),
+  );
+  const issuer = issuers.find(({ validTo }) => Date.parse(validTo) > nowMs) ?? issuers[0];
+  if (issuer === undefined) return [];
+  const others = candidates.filter((each) => each !== issuer);
+  return isRoot(issuer) ? [issuer] : [issuer, ...issuersOf(issuer, others, nowMs)];
+}
+
+function isRoot(certificate: X509Certificate): boolean {
+  return certificate.checkIssued(certificate);
+}
+
+function checkTimes(file: TlsFile, certificate: X509Certificate, nowMs: number): void {
+  const [fromMs, toMs] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];
+  if (fromMs <= nowMs && nowMs < toMs) return;
+  const what = certificate.ca ? "a CA" : "a certificate";
+  const when =
+    nowMs < fromMs ? `is valid only from ${timeText(fromMs)}` : `expired on ${timeText(toMs)}`;
+  const problem = `has ${what} that ${when}`;
+  throw fileError(file, problem, "a current certificate, or correct the clock");
+}
+
+function idOf({ publicKey }: X509Certificate): string {
+  return authorityId(publicKey.export({ type: "spki", format: "der" }));
+}

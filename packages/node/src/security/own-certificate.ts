@@ -1,0 +1,83 @@
+/* A node that has the cluster key issues its own certificate. */
+import { domainToASCII } from "node:url";
+import type { ClusterKey } from "@quorate/wire/net";
+import { ClusterKeyError, parseAddress, parseClusterKey } from "@quorate/wire/net";
+import { isCertificateHost } from "../config/security-config.ts";
+import type { Expiring } from "./expiry.ts";
+import { timeText } from "./expiry.ts";
+import { issueOnThread } from "./issue-on-thread.ts";
+import type { TlsFile } from "./tls-files.ts";
+import { fileError } from "./tls-files.ts";
+import type { TlsIdentity } from "./tls-identity.ts";
+
+/** Clocks differ, so a new certificate is valid from this long ago. */
+const BACKDATED_MS = 3_600_000;
+const LIFETIME_MS = 30 * 86_400_000;
+
+/** The node that a certificate is for. */
+export interface Holder {
+  readonly nodeId: string;
+  readonly clusterId: string;
+  readonly advertiseAddress: string;
+}
+
+/** @throws ConfigError unless `file` is an unexpired key of the cluster. */
+export function checkClusterKey(file: TlsFile, clusterId: string, nowMs: number): ClusterKey {
+  let key: ClusterKey;
+  try {
+    key = parseClusterKey(file.text);
+  } catch (error) {
+    if (!(error instanceof ClusterKeyError)) throw error;
+    throw fileError(file, error.message, "copy the cluster's key there again");
+  }
+  if (key.clusterId !== clusterId) {
+    const problem = `is the key of cluster ${key.clusterId}, but cluster-id is ${clusterId}`;
+    throw fileError(file, problem, `the key of cluster ${clusterId}, or correct cluster-id`);
+  }
+  if (key.signer.expiresAtMs <= nowMs) {
+    const problem = `expired on ${timeText(key.signer.expiresAtMs)}`;
+    throw fileError(file, problem, "correct the clock, or run quorate key rotate");
+  }
+  return key;
+}
+
+/** @throws ConfigError as {@link checkClusterKey} does. */
+export async function issueOwnCertificate(
+  file: TlsFile,
+  holder: Holder & { readonly names: readonly string[] },
+  nowMs: number,
+): Promise<TlsIdentity> {
+  const clusterKey = checkClusterKey(file, holder.clusterId, nowMs);
+  const { ca, signer, previous } = clusterKey;
+  const { cert, key, record } = await issueOnThread({
+    clusterKey: file.text,
+    options: {
+      name: holder.nodeId,
+      hosts: [...new Set([...advertisedHost(holder.advertiseAddress), ...holder.names])],
+      validFromMs: nowMs - BACKDATED_MS,
+      expiresAtMs: nowMs + LIFETIME_MS,
+    },
+  });
+  return {
+    credentials: { ca: [...ca], cert, key },
+    facts: {
+      signerId: signer.id,
+      trustedIds: previous === null ? [signer.id] : [signer.id, previous.id],
+      certificateExpiresAtMs: record.expiresAtMs,
+      caExpiresAtMs: signer.expiresAtMs,
+      crlExpiresAtMs: null,
+    },
+    expiring: [expiryOfKey(clusterKey)],
+  };
+}
+
+export function expiryOfKey({ signer: { id, validFromMs, expiresAtMs } }: ClusterKey): Expiring {
+  const subject = `CA ${id} of the cluster key`;
+  return { kind: "ca", subject, remedy: "run quorate key rotate", validFromMs, expiresAtMs };
+}
+
+/** The host as a certificate spells it: in ASCII, without a final dot or an IPv6 zone. */
+function advertisedHost(address: string): string[] {
+  const host = (parseAddress(address)?.host ?? "").replace(/%.*|\.$/u, "");
+  return [host, domainToASCII(host)].filter(isCertificateHost).slice(0, 1);
+}

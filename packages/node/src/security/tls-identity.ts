@@ -1,0 +1,31 @@
+import type { Expiring } from "./expiry.ts";
+
+/** What a node presents and trusts, in PEM. They are options of `tls.createSecureContext`. */
+export interface TlsCredentials {
+  readonly ca: string[];
+  /** The node's certificate, followed by any intermediate CAs. */
+  readonly cert: string;
+  readonly key: string;
+  /** One revocation list each, because Node.js reads only the first of a string. */
+  readonly crl?: string[];
+}
+
+/** What a node reports about its certificate. Times are in ms since 1970. */
+export interface TlsFacts {
+  /** The id of the CA that signed the node's certificate. */
+  readonly signerId: string;
+  /** The ids of the trusted CAs. */
+  readonly trustedIds: readonly string[];
+  readonly certificateExpiresAtMs: number;
+  /** When the first CA in the certificate's chain expires. */
+  readonly caExpiresAtMs: number;
+  /** When the first revocation list expires. Null without one. */
+  readonly crlExpiresAtMs: number | null;
+}
+
+/** A usable certificate. */
+export interface TlsIdentity {
+  readonly credentials: TlsCredentials;
+  readonly facts: TlsFacts;
+  readonly expiring: readonly Expiring[];
+}

@@ -1,0 +1,247 @@
+import { ConfigError } from "../config/config-error.ts";
+import type { SecurityConfig, TlsSource } from "../config/security-config.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
+import type { Log } from "../reports/log.ts";
+import { expiryWarnings } from "./expiry.ts";
+import { checkExternalCertificate } from "./external-certificate.ts";
+import type { Holder } from "./own-certificate.ts";
+import { checkClusterKey, expiryOfKey, issueOwnCertificate } from "./own-certificate.ts";
+import type { TlsFile } from "./tls-files.ts";
+import { exposureWarnings, readTlsFiles, stampOf } from "./tls-files.ts";
+import type { TlsCredentials, TlsFacts, TlsIdentity } from "./tls-identity.ts";
+
+/** The part of a node's configuration that its certificate depends on. */
+export interface TlsConfig extends Holder {
+  readonly security?: SecurityConfig;
+}
+
+export interface TlsEnvironment {
+  readonly clock: Pick<Clock, "nowMs" | "after">;
+  readonly log: Log;
+  /** Default: `Date.now`. */
+  readonly wallMs?: () => number;
+}
+
+/** Polling, unlike `fs.watch`, also notices swapped symbolic links and files on network mounts. */
+const POLL_MS = 2000;
+/** Changed files are read once they have stayed the same for this long. */
+const SETTLE_MS = 250;
+const RETRY_MS = 60_000;
+const DAY_MS = 86_400_000;
+/** A certificate is backdated by an hour. Renew it before a clock that was set back leaves that hour. */
+const SET_BACK_MAX_MS = 1_800_000;
+
+/**
+ * Reads a node's TLS files, issues its certificate if it has the cluster key, and keeps both current
+ * until {@link TlsMaterial.close}. Null for a plaintext node.
+ *
+ * @throws ConfigError if a file is missing or unusable.
+ */
+export async function openTlsMaterial(
+  config: TlsConfig,
+  { clock, log, wallMs = Date.now }: TlsEnvironment,
+): Promise<TlsMaterial | null> {
+  if (config.security === undefined) return null;
+  const { source } = config.security;
+  const loaded = await load({ ...config, source }, await readTlsFiles(source), wallMs());
+  return new TlsMaterial({ ...config, source }, { clock, log, wallMs }, loaded);
+}
+
+/**
+ * Checks the files as a start does, without issuing anything. Returns the warnings that it would log.
+ *
+ * @throws ConfigError if a file is missing or unusable.
+ */
+export async function checkTlsMaterial(
+  config: TlsConfig,
+  nowMs: number = Date.now(),
+): Promise<string[]> {
+  if (config.security === undefined) return [];
+  const files = await readTlsFiles(config.security.source);
+  const expiring =
+    config.security.source.kind === "clusterKey"
+      ? [expiryOfKey(checkClusterKey(files[0], config.clusterId, nowMs))]
+      : (await checkExternalCertificate(files, config, nowMs)).expiring;
+  return [...exposureWarnings(files), ...expiryWarnings(expiring, nowMs)];
+}
+
+interface Node extends Holder {
+  readonly source: TlsSource;
+}
+
+type Files = readonly [TlsFile, ...TlsFile[]];
+
+interface Loaded extends TlsIdentity {
+  readonly files: Files;
+  /** By the wall clock. */
+  readonly atMs: number;
+}
+
+async function load(node: Node, files: Files, atMs: number): Promise<Loaded> {
+  const { source } = node;
+  const identity =
+    source.kind === "clusterKey"
+      ? await issueOwnCertificate(files[0], { ...node, names: source.names }, atMs)
+      : await checkExternalCertificate(files, node, atMs);
+  return { ...identity, files, atMs };
+}
+
+/** A node's certificate and the CAs that it trusts. Unusable files never replace usable ones. */
+export class TlsMaterial {
+  readonly #node: Node;
+  readonly #environment: Required<TlsEnvironment>;
+  readonly #listeners = new Set<() => void>();
+  #loaded: Loaded;
+  /** The files' state at the last poll, and when they were last read. */
+  #stamps = { seen: "", read: "" };
+  readonly #failures = new Map<"reload" | "renew", { text: string; atMs: number }>();
+  /** When each current warning was last logged. */
+  #warned = new Map<string, number>();
+  #work: Promise<void> = Promise.resolve();
+  #timer: Timer;
+  #isClosed = false;
+
+  /** Only {@link openTlsMaterial} calls this. */
+  constructor(node: Node, environment: Required<TlsEnvironment>, loaded: Loaded) {
+    this.#node = node;
+    this.#environment = environment;
+    this.#loaded = loaded;
+    this.#logWarnings();
+    this.#timer = this.#pollAfter(POLL_MS);
+  }
+
+  /** A new object after each change. It holds the private key: never log it. */
+  get current(): TlsCredentials {
+    return this.#loaded.credentials;
+  }
+
+  /** Whether the certificate comes from the operator's own CA, and not from the cluster key. */
+  get isExternal(): boolean {
+    return this.#node.source.kind === "external";
+  }
+
+  get facts(): TlsFacts {
+    return this.#loaded.facts;
+  }
+
+  /** What the operator should attend to. Each is also logged once a day. */
+  get warnings(): string[] {
+    return [
+      ...[...this.#failures.values()].map(({ text }) => text),
+      ...expiryWarnings(this.#loaded.expiring, this.#environment.wallMs()),
+      ...exposureWarnings(this.#loaded.files),
+    ];
+  }
+
+  /** Calls `listener` after each change of {@link current}. Returns a function that removes it. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Reads the files now. If they are unusable, it adds to {@link warnings} and does not reject. */
+  reload(): Promise<void> {
+    return this.#enqueue(() => this.#reread());
+  }
+
+  /** Stops watching and renewing. No listener is called afterwards. */
+  close(): void {
+    this.#isClosed = true;
+    this.#timer.cancel();
+  }
+
+  /** Runs one task at a time, so that an older file never overtakes a newer one. */
+  #enqueue(task: () => Promise<void>): Promise<void> {
+    this.#work = this.#work.then(async () => {
+      if (!this.#isClosed) await task();
+      if (!this.#isClosed) this.#logWarnings();
+    });
+    return this.#work;
+  }
+
+  #pollAfter(delayMs: number): Timer {
+    return this.#environment.clock.after(delayMs, () => void this.#enqueue(() => this.#poll()));
+  }
+
+  async #poll(): Promise<void> {
+    const stamp = await stampOf(this.#node.source);
+    const isSettled = stamp === this.#stamps.seen;
+    this.#stamps.seen = stamp;
+    // A file can also become usable without changing: a certificate that was not valid yet.
+    if (isSettled && (stamp !== this.#stamps.read || this.#isRetryDue("reload"))) {
+      this.#stamps.read = stamp;
+      await this.#reread();
+    }
+    if (this.#isRenewalDue()) await this.#attempt("renew", () => this.#adopt(this.#loaded.files));
+    if (!this.#isClosed) this.#timer = this.#pollAfter(isSettled ? POLL_MS : SETTLE_MS);
+  }
+
+  #isRetryDue(task: "reload" | "renew"): boolean {
+    const { atMs = Infinity } = this.#failures.get(task) ?? {};
+    return this.#environment.clock.nowMs() - atMs >= RETRY_MS;
+  }
+
+  /** Goes by the wall clock, as peers do. A timer would be late after a suspend or a clock jump. */
+  #isRenewalDue(): boolean {
+    const ageMs = this.#environment.wallMs() - this.#loaded.atMs;
+    if (this.isExternal || (ageMs > -SET_BACK_MAX_MS && ageMs < DAY_MS)) {
+      this.#failures.delete("renew");
+      return false;
+    }
+    return !this.#failures.has("renew") || this.#isRetryDue("renew");
+  }
+
+  #reread(): Promise<void> {
+    return this.#attempt("reload", async () => {
+      const files = await readTlsFiles(this.#node.source);
+      const isSame = files.every(({ text }, index) => text === this.#loaded.files[index]?.text);
+      if (isSame) this.#loaded = { ...this.#loaded, files };
+      else await this.#adopt(files);
+    });
+  }
+
+  async #attempt(task: "reload" | "renew", action: () => Promise<void>): Promise<void> {
+    const before = this.#loaded;
+    try {
+      await action();
+      this.#failures.delete(task);
+    } catch (error) {
+      const outcome =
+        task === "reload" ? "ignored the changed TLS files" : "cannot renew the certificate";
+      const text = `${outcome}: ${reasonOf(error)}`;
+      this.#failures.set(task, { text, atMs: this.#environment.clock.nowMs() });
+    }
+    if (this.#isClosed || this.current === before.credentials) return;
+    const { facts } = this;
+    const { log } = this.#environment;
+    log.info(facts, task === "reload" ? "reloaded the TLS files" : "renewed the certificate");
+    if (!facts.trustedIds.some((id) => before.facts.trustedIds.includes(id))) {
+      log.warn(
+        facts,
+        "no CA that was trusted until now is left: only members with the new files can connect",
+      );
+    }
+    for (const listener of this.#listeners) listener();
+  }
+
+  async #adopt(files: Files): Promise<void> {
+    this.#loaded = await load(this.#node, files, this.#environment.wallMs());
+  }
+
+  #logWarnings(): void {
+    const nowMs = this.#environment.clock.nowMs();
+    const warned = new Map<string, number>();
+    for (const text of this.warnings) {
+      const lastMs = this.#warned.get(text) ?? -Infinity;
+      const isDue = nowMs - lastMs >= DAY_MS;
+      if (isDue) this.#environment.log.warn({ code: "tls" }, text);
+      warned.set(text, isDue ? nowMs : lastMs);
+    }
+    this.#warned = warned;
+  }
+}
+
+function reasonOf(error: unknown): string {
+  if (!(error instanceof ConfigError)) return error instanceof Error ? error.message : "unknown";
+  return error.faults.map(({ problem, remedy }) => `${problem} (try: ${remedy})`).join("; ");
+}

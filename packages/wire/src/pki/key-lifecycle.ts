@@ -1,0 +1,88 @@
+import type { ClusterKey } from "../net/cluster-key.ts";
+import { ClusterKeyError, parseClusterKey } from "../net/cluster-key.ts";
+import { identityUri } from "../protocol/identity.ts";
+import { isIdentifier } from "../protocol/ids.ts";
+import { authorityParty, newPrivateKey } from "./parties.ts";
+import type { Validity } from "./validity.ts";
+import { LIFETIME_DAYS, periodOf } from "./validity.ts";
+
+/** Creates a cluster key with one CA, valid for 20 years by default. */
+export async function createClusterKey(
+  clusterId: string,
+  validity: Validity = {},
+): Promise<ClusterKey> {
+  if (!isIdentifier(clusterId)) {
+    throw new RangeError(`${JSON.stringify(clusterId)} is not a cluster id`);
+  }
+  const { signCertificate } = await import("./x509.ts");
+  const authority = authorityParty(clusterId, newPrivateKey());
+  const { certificate } = await signCertificate({
+    ...periodOf(validity, LIFETIME_DAYS.authority),
+    subject: authority,
+    issuer: authority,
+    usage: "root",
+    uri: identityUri({ kind: "admin", clusterId, name: "" }),
+  });
+  return parseClusterKey(certificate + authority.privateKey);
+}
+
+/**
+ * Adds a new CA, which signs from now on. The old CA certifies it, so that whoever trusts either of
+ * them accepts its certificates. The old CA stays trusted, but its private key is dropped.
+ *
+ * @throws ClusterKeyError if the previous rotation has not been finished by {@link retireClusterKey}.
+ */
+export async function rotateClusterKey(
+  old: ClusterKey,
+  validity: Validity = {},
+): Promise<ClusterKey> {
+  if (old.previous !== null) {
+    throw new ClusterKeyError(`is already being rotated: retire CA ${old.previous.id} first`);
+  }
+  const { signCertificate } = await import("./x509.ts");
+  const { clusterId } = old;
+  const next = await createClusterKey(clusterId, validity);
+  const { validFromMs, expiresAtMs } = next.signer;
+  const authority = authorityParty(clusterId, next.key);
+  const cross = await signCertificate({
+    validFromMs,
+    expiresAtMs,
+    subject: authority,
+    issuer: authorityParty(clusterId, old.key),
+    usage: "cross",
+    uri: null,
+  });
+  // No chain continues after a self-signed certificate. To reach nodes that trust only the old CA,
+  // the admin therefore needs an ordinary one.
+  const admin = await signCertificate({
+    validFromMs,
+    expiresAtMs,
+    subject: { ...authority, commonName: "admin" },
+    issuer: authority,
+    usage: "client",
+    uri: identityUri({ kind: "admin", clusterId, name: "" }),
+  });
+  const certificates = [admin, cross, next.signer, old.signer].map((each) => each.certificate);
+  return parseClusterKey(certificates.join("") + next.key);
+}
+
+/** Drops the previous CA, if there is one. */
+export function retireClusterKey(key: ClusterKey): ClusterKey {
+  return parseClusterKey(key.signer.certificate + key.key);
+}
+
+/**
+ * The text of the file. The admin's chain comes first, where other TLS programs expect it. The
+ * private key comes last, so that a file that is cut short anywhere is invalid.
+ */
+export function serializeClusterKey(key: ClusterKey): string {
+  const { clusterId, signer, previous } = key;
+  const trusted = previous === null ? "" : ` CA ${previous.id} is trusted until it is retired.`;
+  return [
+    `# The key of Quorate cluster ${clusterId}. Keep it secret: its holder is the admin.\n`,
+    `# CA ${signer.id} signs.${trusted}\n`,
+    key.cert,
+    ...(previous === null ? [] : key.ca),
+    key.key,
+  ].join("");
+}

@@ -1,0 +1,18 @@
+import { createPublicKey, generateKeyPairSync } from "node:crypto";
+import { authorityId } from "../net/cluster-key.ts";
+import type { Party } from "./x509.ts";
+
+/** A new P-256 key, in PEM. */
+export function newPrivateKey(): string {
+  return generateKeyPairSync("ec", {
+    namedCurve: "P-256",
+    privateKeyEncoding: { type: "pkcs8", format: "pem" },
+    publicKeyEncoding: { type: "spki", format: "pem" },
+  }).privateKey;
+}
+
+/** The CA that has this key. Its name contains its id, so that two CAs never share a name. */
+export function authorityParty(clusterId: string, privateKey: string): Party {
+  const id = authorityId(createPublicKey(privateKey).export({ type: "spki", format: "der" }));
+  return { clusterId, commonName: `Quorate CA ${id}`, privateKey };
+}

@@ -1,0 +1,94 @@
+/* The only file that uses the X.509 library. Import it with `import()`: it is slow to load. */
+import "reflect-metadata";
+import { createPrivateKey, createPublicKey, randomBytes, webcrypto } from "node:crypto";
+import { isIP } from "node:net";
+import * as x509 from "@peculiar/x509";
+import type { Validity } from "./validity.ts";
+import type {} from "./web-crypto.ts";
+
+/** The holder of a certificate. */
+export interface Party {
+  readonly clusterId: string;
+  readonly commonName: string;
+  /** P-256, in PEM. */
+  readonly privateKey: string;
+}
+
+/** What a certificate may be used for. `cross` is a CA that another CA certifies. */
+export type Usage = "root" | "cross" | "server" | "client";
+
+export interface CertificateFields extends Required<Validity> {
+  readonly subject: Party;
+  readonly issuer: Party;
+  readonly usage: Usage;
+  readonly uri: string | null;
+  /** Host names and IP addresses. */
+  readonly hosts?: readonly string[];
+}
+
+const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
+
+/** Returns the certificate in PEM, and its serial number without leading zeros. */
+export async function signCertificate(
+  fields: CertificateFields,
+): Promise<{ readonly certificate: string; readonly serial: string }> {
+  const { subject, issuer, uri, hosts = [] } = fields;
+  // The first digit keeps the number positive, and its length fixed.
+  const serial = `4${randomBytes(16).toString("hex").slice(1)}`;
+  const publicKey = publicKeyOf(subject);
+  const names: x509.JsonGeneralName[] = [
+    ...(uri === null ? [] : [{ type: "url", value: uri } as const]),
+    ...hosts.map(hostName),
+  ];
+  const signingKey = createPrivateKey(issuer.privateKey).export({ type: "pkcs8", format: "der" });
+  const certificate = await x509.X509CertificateGenerator.create({
+    serialNumber: serial,
+    subject: nameOf(subject),
+    issuer: nameOf(issuer),
+    notBefore: new Date(fields.validFromMs),
+    notAfter: new Date(fields.expiresAtMs),
+    publicKey,
+    signingKey: await webcrypto.subtle.importKey("pkcs8", signingKey, ALGORITHM, false, ["sign"]),
+    signingAlgorithm: ALGORITHM,
+    extensions: [
+      ...constraintsOf(fields.usage),
+      ...(names.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(names)]),
+      await x509.SubjectKeyIdentifierExtension.create(publicKey),
+      await x509.AuthorityKeyIdentifierExtension.create(publicKeyOf(issuer)),
+    ],
+  });
+  return { certificate: `${certificate.toString("pem")}\n`, serial };
+}
+
+function hostName(host: string): x509.JsonGeneralName {
+  if (isIP(host) !== 6) return { type: isIP(host) === 4 ? "ip" : "dns", value: host };
+  // The library misreads the dots of ::ffff:10.0.0.1, which a URL turns into hexadecimal digits.
+  return { type: "ip", value: new URL(`quorate://[${host}]`).hostname.slice(1, -1) };
+}
+
+function nameOf({ clusterId, commonName }: Party): x509.JsonName {
+  return [{ O: [clusterId] }, { CN: [commonName] }];
+}
+
+function publicKeyOf({ privateKey }: Party): x509.PublicKey {
+  return new x509.PublicKey(createPublicKey(privateKey).export({ type: "spki", format: "der" }));
+}
+
+function constraintsOf(usage: Usage): x509.Extension[] {
+  const { digitalSignature, keyCertSign } = x509.KeyUsageFlags;
+  if (usage === "root" || usage === "cross") {
+    // A root leaves room for one CA below it: its successor. It also signs the admin's handshakes.
+    return [
+      new x509.BasicConstraintsExtension(true, usage === "root" ? 1 : 0, true),
+      new x509.KeyUsagesExtension(digitalSignature | keyCertSign, true),
+    ];
+  }
+  const { clientAuth, serverAuth } = x509.ExtendedKeyUsage;
+  return [
+    new x509.BasicConstraintsExtension(false, undefined, true),
+    new x509.KeyUsagesExtension(digitalSignature, true),
+    new x509.ExtendedKeyUsageExtension(
+      usage === "server" ? [serverAuth, clientAuth] : [clientAuth],
+    ),
+  ];
+}
