@@ -32,6 +32,7 @@ export {
   SHARED_ENTRIES_CAPABILITY,
   SHARED_EVENTS_CAPABILITY,
   STORE_CAPABILITY,
+  TLS_CAPABILITY,
 } from "./protocol/hello.ts";
 export { clientHello } from "./protocol/client-hello.ts";
 export type { Epoch, HistoryUpdate } from "./protocol/history-update.ts";

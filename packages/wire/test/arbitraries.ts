@@ -282,6 +282,22 @@ const NODE_STATUS: Shape<NodeStatus> = {
   storageShortage: fc.option(fc.constantFrom("the disk is full", ""), { nil: null }),
   differsFrom: orNull(identifier),
   applicationHash: orNull(identifier),
+  security: orNull(
+    record({
+      mode: fc.constantFrom("plaintext", "optional", "required"),
+      isAuthEnabled: fc.boolean(),
+      listensBeyondLoopback: fc.boolean(),
+      signer: orNull(identifier),
+      trusted: fc.array(identifier, { maxLength: 2 }),
+      certificateExpiresAtMs: orNull(integer),
+      plaintextPeers: fc.array(identifier, { maxLength: 2 }),
+      plaintextClients: fc.array(
+        record({ name: identifier, address: fc.constant("10.0.0.1:5000") }),
+        { maxLength: 2 },
+      ),
+      plaintextClientCount: integer,
+    }),
+  ),
   storeBytes: integer,
   storeMaxBytes: integer,
   compactRevision: integer,

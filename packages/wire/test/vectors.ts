@@ -61,6 +61,7 @@ const LATER_STATUS = {
   faults: [],
   aimedFaults: [],
   applicationHash: null,
+  security: null,
 } as const;
 const LATER_PEER = {
   snapshotOffset: null,

@@ -1,5 +1,6 @@
 import type { HelloRefused } from "../protocol/hello.ts";
 import { QuorateError } from "../protocol/errors.ts";
+import type { TlsFailure } from "./tls-setup.ts";
 
 export const CONNECTION_ERROR_KINDS = [
   "refused",
@@ -21,7 +22,8 @@ export const CONNECTION_ERROR_KINDS = [
  * - `reset`: the other side or the network broke the connection.
  * - `silent`: connected, but nothing was received within the keep-alive timeout.
  * - `protocol`: the other side violated the protocol.
- * - `helloRefused`: the hello was refused; `refusal` has the code and the remedy.
+ * - `helloRefused`: the hello was refused, or TLS could not be established; `refusal` has the code
+ *   and the remedy.
  * - `closed`: the other side closed the connection gracefully.
  * - `overflow`: the other side reads too slowly, or not at all.
  */
@@ -37,11 +39,19 @@ export class ConnectionError extends QuorateError {
   readonly refusal: HelloRefused | null;
   /** For kind `timeout`: whether the TCP connection was accepted, which suggests a hung process. */
   readonly accepted: boolean;
+  /** For kind `helloRefused`: why TLS could not be established. Retrying does not help. Otherwise null. */
+  readonly tlsFailure: TlsFailure | null;
 
   constructor(
     kind: ConnectionErrorKind,
     address: string,
-    details: { message: string; cause?: unknown; refusal?: HelloRefused; accepted?: boolean },
+    details: {
+      message: string;
+      cause?: unknown;
+      refusal?: HelloRefused;
+      accepted?: boolean;
+      tlsFailure?: TlsFailure | null;
+    },
   ) {
     super(
       `${address}: ${details.message}`,
@@ -51,6 +61,7 @@ export class ConnectionError extends QuorateError {
     this.address = address;
     this.refusal = details.refusal ?? null;
     this.accepted = details.accepted ?? false;
+    this.tlsFailure = details.tlsFailure ?? null;
   }
 
   /** The same as `code`. */
@@ -83,6 +94,7 @@ const MESSAGE_BY_KIND: Partial<Record<ConnectionErrorKind, string>> = {
 
 /** Converts a socket error of the operating system. */
 export function connectionErrorFrom(error: Error, address: string): ConnectionError {
+  if (error instanceof ConnectionError) return error;
   const systemCode = "code" in error && typeof error.code === "string" ? error.code : "";
   const kind = isTlsError(systemCode) ? "protocol" : (KIND_BY_SYSTEM_CODE[systemCode] ?? "reset");
   const text = MESSAGE_BY_KIND[kind] ?? error.message;

@@ -2,6 +2,7 @@ import { decodeBody, encodeFrame, encodeFrameParts } from "../protocol/codec/ind
 import { type Fragment, FRAGMENTS_CAPABILITY } from "../protocol/fragment.ts";
 import { FrameDecoder } from "../protocol/frame.ts";
 import type { Hello } from "../protocol/hello.ts";
+import type { Identity } from "../protocol/identity.ts";
 import { FRAME_BODY_MAX_BYTES } from "../protocol/limits.ts";
 import type { Ping, Pong } from "../protocol/ping.ts";
 import type { WireMessage } from "../protocol/wire-message.ts";
@@ -81,6 +82,11 @@ export interface ConnectionSettings {
  */
 export class Connection {
   readonly remoteHello: Hello;
+  readonly isEncrypted: boolean;
+  /** From the other side's verified certificate. Null if it has presented none. */
+  readonly remoteIdentity: Identity | null;
+  /** That certificate and its issuers, as DER. */
+  readonly remoteChain: readonly Uint8Array[];
   readonly #socket: FramedSocket;
   readonly #keepAlive: KeepAlive | null;
   readonly #settings: ConnectionSettings;
@@ -104,6 +110,10 @@ export class Connection {
 
   constructor(socket: FramedSocket, remoteHello: Hello, settings: ConnectionSettings) {
     this.remoteHello = remoteHello;
+    const { encrypted = false, remoteCertificate: certificate } = socket.stream;
+    this.isEncrypted = encrypted;
+    this.remoteIdentity = certificate?.identity ?? null;
+    this.remoteChain = certificate?.identity ? certificate.chain : [];
     this.#socket = socket;
     this.#settings = settings;
     socket.bodyMaxBytes = FRAME_BODY_MAX_BYTES;
@@ -291,6 +301,11 @@ export class Connection {
   close(): void {
     this.#pacer?.suspend(true);
     this.#socket.end(null);
+  }
+
+  /** Also calls `fn` when the connection has closed. Call it while the connection is open. */
+  onceClosed(fn: () => void): void {
+    this.#socket.stream.once("close", fn);
   }
 
   /** Closes immediately and discards the queue. `onClose(error)` follows. */

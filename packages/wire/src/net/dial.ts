@@ -11,8 +11,11 @@ import { deferred } from "./deferred.ts";
 import { FramedSocket, QUEUE_MAX_BYTES } from "./framed-socket.ts";
 import type { KeepAliveOptions } from "./keep-alive.ts";
 import { NamedDial } from "./named-dial.ts";
-import type { ByteStream, NetworkStack } from "./network-stack.ts";
+import type { ByteStream, NetworkStack, SecureDial } from "./network-stack.ts";
+import { dialWithFallback, objectionToPlaintext } from "./plaintext-fallback.ts";
 import { systemStack } from "./system-stack.ts";
+import { checkNode, refusedByServer, serverRejected } from "./tls-refusals.ts";
+import type { RemoteCertificate, TlsSetup } from "./tls-setup.ts";
 
 export interface DialOptions {
   /** `host:port`. */
@@ -27,8 +30,12 @@ export interface DialOptions {
   readonly keepAlive?: KeepAliveOptions;
   /** Limit of the send queue; beyond it the connection fails with `overflow`. Default: 16 MiB. */
   readonly queueMaxBytes?: number;
-  /** Enables TLS. */
+  /** Enables TLS with Node's own options. No identity is verified or reported. */
   readonly tls?: ConnectionOptions;
+  /** Instead of `tls`: enables TLS 1.3, and verifies that the server is the node that it says it is. */
+  readonly security?: TlsSetup | undefined;
+  /** Called with the connection before `connected` is fulfilled. */
+  readonly onConnected?: ((connection: Connection) => void) | undefined;
   /** Default: the operating system's. */
   readonly stack?: NetworkStack;
 }
@@ -80,13 +87,36 @@ export function dial(options: DialOptions): Dialing {
 }
 
 function dialAt(address: Address, options: DialOptions, onAccepted?: () => void): Dialing {
+  const { security } = options;
+  if (security === undefined) return attemptAt(address, options, null, onAccepted);
+  return dialWithFallback(options.address, security, (isSecure) =>
+    attemptAt(address, options, isSecure ? security : null, onAccepted),
+  );
+}
+
+function attemptAt(
+  address: Address,
+  options: DialOptions,
+  tls: TlsSetup | null,
+  onAccepted?: () => void,
+): Dialing {
   const { promise, resolve, reject } = deferred<Connection>();
   // A caller that cancels need not handle the rejection.
   promise.catch(() => undefined);
   let settled = false;
   let accepted = false;
   const stack = options.stack ?? systemStack;
-  const socket = stack.connect(address, options.tls);
+  const secure: SecureDial | undefined =
+    tls === null
+      ? undefined
+      : {
+          material: tls.material(),
+          address: options.address,
+          hostName: parseAddress(options.address)?.host ?? address.host,
+          verify: (certificate) => checkServer(certificate, options, null),
+          onFailed: (error) => reject(error),
+        };
+  const socket = stack.connect(address, options.tls, secure);
   // Recorded here, because a closing socket no longer shows whether it had connected.
   socket.once("connect", () => {
     accepted = true;
@@ -94,10 +124,11 @@ function dialAt(address: Address, options: DialOptions, onAccepted?: () => void)
   });
   const framed = handshake(
     socket,
-    { ...options, stack },
+    { ...options, stack, isSecure: tls !== null },
     {
       resolve: (connection) => {
         settled = true;
+        options.onConnected?.(connection);
         resolve(connection);
       },
       reject,
@@ -113,7 +144,7 @@ function dialAt(address: Address, options: DialOptions, onAccepted?: () => void)
   };
 }
 
-type HandshakeOptions = DialOptions & { readonly stack: NetworkStack };
+type HandshakeOptions = DialOptions & { readonly stack: NetworkStack; readonly isSecure: boolean };
 
 interface Outcome {
   resolve(connection: Connection): void;
@@ -134,7 +165,7 @@ function handshake(socket: ByteStream, options: HandshakeOptions, outcome: Outco
     stack,
     handlers: {
       onBody: (body) => {
-        const remoteHello = readHello(body, options);
+        const remoteHello = readHello(body, socket, options);
         if (remoteHello instanceof ConnectionError) {
           framed.destroy(remoteHello);
           return;
@@ -173,18 +204,35 @@ function startSoon(
   return connection;
 }
 
-function readHello(body: Uint8Array, { address, hello }: DialOptions): Hello | ConnectionError {
+function readHello(
+  body: Uint8Array,
+  socket: ByteStream,
+  options: HandshakeOptions,
+): Hello | ConnectionError {
+  const { address, hello, security } = options;
   const reply = decodeBody(body);
-  if (reply.type === "HelloRefused") {
-    const message = `${reply.message} (${reply.code}); ${reply.remedy}`;
-    return new ConnectionError("helloRefused", address, { message, refusal: reply });
-  }
+  if (reply.type === "HelloRefused") return refusedByServer(address, reply);
   if (reply.type !== "Hello") {
     const message = `its first message was ${reply.type}, not a hello`;
     return new ConnectionError("protocol", address, { message });
   }
   const message = mismatchOf(reply, hello);
-  return message === null ? reply : new ConnectionError("protocol", address, { message });
+  if (message !== null) return new ConnectionError("protocol", address, { message });
+  if (options.isSecure) return checkServer(socket.remoteCertificate, options, reply) ?? reply;
+  const objection = security && objectionToPlaintext(security, reply.capabilities);
+  return objection ? new ConnectionError("closed", address, { message: objection }) : reply;
+}
+
+/** Before its `reply`, any node of the cluster passes: a wrong one then says which node it is. */
+function checkServer(
+  certificate: RemoteCertificate | undefined,
+  { address, hello, security }: DialOptions,
+  reply: Hello | null,
+): ConnectionError | null {
+  const rejection =
+    checkNode(certificate, security?.clusterId ?? hello.clusterId, null) ??
+    (reply && checkNode(certificate, reply.clusterId ?? "", reply.from));
+  return rejection && serverRejected(address, rejection);
 }
 
 /** The other side checks this too, but counting a vote for the wrong node would be unsafe. */

@@ -2,7 +2,7 @@ import type { Hello } from "../protocol/hello.ts";
 import { dial, type Dialing, type DialOptions } from "./dial.ts";
 
 /** What all outgoing connections of a node, a client or a command have in common. */
-export type ConnectionSetup = Pick<DialOptions, "stack" | "tls">;
+export type ConnectionSetup = Pick<DialOptions, "stack" | "tls" | "security" | "onConnected">;
 
 /** Opens outgoing connections with one {@link ConnectionSetup}, so that no call site can leave it out. */
 export class Dialer {

@@ -91,6 +91,10 @@ export class FramedSocket {
     socket.on("close", () => this.#closed());
   }
 
+  get stream(): Pick<ByteStream, "encrypted" | "remoteCertificate" | "once"> {
+    return this.#socket;
+  }
+
   /** Whether frames can still be written. */
   get isOpen(): boolean {
     return this.#state === "open";

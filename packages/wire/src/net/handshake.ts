@@ -7,6 +7,8 @@ import type { ByteStream, NetworkStack, StackTimer } from "./network-stack.ts";
 
 export interface HandshakeOptions {
   readonly helloTimeoutMs: number;
+  /** The part of that time that has already passed. */
+  readonly elapsedMs: number;
   readonly queueMaxBytes: number;
   readonly stack: NetworkStack;
   accept(hello: Hello, remoteAddress: string): Hello | HelloRefused | Promise<Hello | HelloRefused>;
@@ -24,7 +26,9 @@ export class Handshake {
 
   constructor(socket: ByteStream, options: HandshakeOptions) {
     this.#options = options;
-    this.#timer = options.stack.after(options.helloTimeoutMs, () => this.#timedOut());
+    this.#timer = options.stack.after(options.helloTimeoutMs - options.elapsedMs, () =>
+      this.#timedOut(),
+    );
     this.#socket = new FramedSocket(socket, {
       address: remoteAddressOf(socket),
       queueMaxBytes: options.queueMaxBytes,

@@ -13,6 +13,7 @@ export { ListenError, type ListenErrorCode } from "./listen-error.ts";
 export type {
   ByteStream,
   NetworkStack,
+  SecureDial,
   ServerEvents,
   ServerOptions,
   StackTimer,
@@ -20,7 +21,15 @@ export type {
   StreamServer,
 } from "./network-stack.ts";
 export { systemStack } from "./system-stack.ts";
-export { listen, type Listener, type ListenOptions } from "./listen.ts";
+export { listen, type Listener, type ListenerSecurity, type ListenOptions } from "./listen.ts";
+export { TLS_REQUIRED } from "./tls-refusals.ts";
+export type {
+  CertificateFailure,
+  RemoteCertificate,
+  TlsFailure,
+  TlsMaterial,
+  TlsSetup,
+} from "./tls-setup.ts";
 export { QUEUE_MAX_BYTES } from "./framed-socket.ts";
 export {
   type Authority,

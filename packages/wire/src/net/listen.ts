@@ -1,6 +1,7 @@
 import type { TlsOptions } from "node:tls";
 
 import type { Hello, HelloRefused } from "../protocol/hello.ts";
+import type { Identity } from "../protocol/identity.ts";
 import { type ConnectionError, connectionErrorFrom } from "./connection-error.ts";
 import { Connection, type ConnectionHandlers, type ConnectionSettings } from "./connection.ts";
 import { type FramedSocket, QUEUE_MAX_BYTES } from "./framed-socket.ts";
@@ -9,6 +10,13 @@ import type { KeepAliveOptions } from "./keep-alive.ts";
 import { ListenError } from "./listen-error.ts";
 import type { ByteStream, NetworkStack, StreamServer } from "./network-stack.ts";
 import { systemStack } from "./system-stack.ts";
+import { refuseCaller, TLS_REQUIRED } from "./tls-refusals.ts";
+import type { TlsSetup } from "./tls-setup.ts";
+import {
+  UNAUTHENTICATED_LIMITS,
+  type UnauthenticatedLimits,
+  UnauthenticatedSockets,
+} from "./unauthenticated-sockets.ts";
 
 /**
  * Sockets beyond the limit that may be open at once to receive a refusal. Further ones are closed
@@ -22,19 +30,38 @@ const KEEP_ALIVE: KeepAliveOptions = { intervalMs: 5000, silenceMs: 20_000 };
 /** Backpressure: while more than this is queued for a client, its requests are not read. */
 const READ_PAUSE_BYTES: number = 1024 * 1024;
 
+/** The TLS of a port. It checks every certificate, and that a peer's names the node in its hello. */
+export interface ListenerSecurity extends TlsSetup {
+  readonly clusterId: string;
+  /** Whether a member connects from this IP address. Such sockets go first. */
+  isMemberHost?(ip: string): boolean;
+  /** Whether a client no longer counts against `limits`. Default: once its hello is accepted. */
+  isAuthenticated?(connection: Connection): boolean;
+  /** Default: 1,024 in total, and 256 per address. */
+  readonly limits?: UnauthenticatedLimits;
+}
+
 export interface ListenOptions {
   readonly host: string;
   /** 0: any free port. */
   readonly port: number;
   /**
    * Maximum number of open sockets, including those still in the handshake. Further ones are
-   * refused.
+   * refused. With `security`, only established connections count, and nodes are never refused.
    */
   readonly connectionsMax: number;
   /** A socket is closed if its handshake takes longer. */
   readonly helloTimeoutMs: number;
-  /** Validates a well-formed hello of this protocol version, and returns the reply. */
-  accept(hello: Hello, remoteAddress: string): HelloAnswer | Promise<HelloAnswer>;
+  /**
+   * Validates a well-formed hello of this protocol version, and returns the reply. `identity` and
+   * `isEncrypted` are those of the {@link Connection}.
+   */
+  accept(
+    hello: Hello,
+    remoteAddress: string,
+    identity: Identity | null,
+    isEncrypted: boolean,
+  ): HelloAnswer | Promise<HelloAnswer>;
   /** Called after the reply is queued. Messages may follow in the same turn. */
   onConnection(connection: Connection): ConnectionHandlers;
   /** Reports a socket that failed its handshake, for logging. */
@@ -43,8 +70,10 @@ export interface ListenOptions {
   readonly keepAlive?: KeepAliveOptions;
   /** Limit of a send queue; beyond it the connection fails with `overflow`. Default: 16 MiB. */
   readonly queueMaxBytes?: number;
-  /** Enables TLS. */
+  /** Enables TLS with Node's own options. No identity is verified or reported. */
   readonly tls?: TlsOptions;
+  /** Instead of `tls`: enables TLS 1.3 with identities, and limits on unauthenticated sockets. */
+  readonly security?: ListenerSecurity | undefined;
   /** Default: the operating system's. */
   readonly stack?: NetworkStack;
 }
@@ -89,6 +118,8 @@ class ListeningPort implements Listener {
   /** Every accepted socket, including those still in a handshake. */
   readonly #sockets: Set<ByteStream> = new Set();
   readonly #handshakes: Set<Handshake> = new Set();
+  /** Null without `security`. */
+  readonly #unauthenticated: UnauthenticatedSockets | null;
   #refusedCount = 0;
   #closing: Promise<void> | null = null;
   #address: { host: string; port: number };
@@ -102,6 +133,18 @@ class ListeningPort implements Listener {
       keepAlive: options.keepAlive ?? KEEP_ALIVE,
       readPauseBytes: READ_PAUSE_BYTES,
     };
+    const { security, helloTimeoutMs, connectionsMax } = options;
+    this.#unauthenticated =
+      security === undefined
+        ? null
+        : new UnauthenticatedSockets({
+            limits: security.limits ?? UNAUTHENTICATED_LIMITS,
+            helloTimeoutMs,
+            stack: this.#stack,
+            isMemberHost: (ip) => security.isMemberHost?.(ip) === true,
+            isOutOfSockets: () => this.#sockets.size > connectionsMax + REFUSED_MAX,
+            onRejected: (error) => this.#reject(error),
+          });
   }
 
   get host(): string {
@@ -154,15 +197,18 @@ class ListeningPort implements Listener {
   }
 
   #createServer(): StreamServer {
-    const { tls, helloTimeoutMs, connectionsMax } = this.#options;
+    const { tls, security, helloTimeoutMs, connectionsMax } = this.#options;
     return this.#stack.createServer(
       {
-        socketsMax: connectionsMax + REFUSED_MAX,
+        // With `security`, the newest socket may be a member's, so the stack must not drop it.
+        socketsMax: security === undefined ? connectionsMax + REFUSED_MAX : Infinity,
+        security,
         tls: tls === undefined ? undefined : { handshakeTimeout: helloTimeoutMs, ...tls },
       },
       {
         onSocket: (socket) => this.#track(socket),
-        onStream: (stream) => this.#admit(stream),
+        onTlsOffered: (socket, start) => this.#unauthenticated?.queueTls(socket, start),
+        onStream: (stream, socket = stream) => this.#admit(stream, socket),
         onHandshakeFailed: (error, socket) =>
           this.#reject(connectionErrorFrom(error, remoteAddressOf(socket))),
         onAcceptFailed: (error) => this.#reject(connectionErrorFrom(error, "accept")),
@@ -173,34 +219,63 @@ class ListeningPort implements Listener {
   #track(socket: ByteStream): void {
     this.#sockets.add(socket);
     socket.once("close", () => this.#sockets.delete(socket));
+    this.#unauthenticated?.add(socket);
   }
 
   #reject(error: ConnectionError): void {
     this.#options.onRejected?.(error);
   }
 
-  #admit(socket: ByteStream): void {
-    const handshake = new Handshake(socket, {
+  #admit(stream: ByteStream, socket: ByteStream): void {
+    const handshake = new Handshake(stream, {
       helloTimeoutMs: this.#options.helloTimeoutMs,
+      elapsedMs: this.#unauthenticated?.awaitHello(socket) ?? 0,
       queueMaxBytes: this.#options.queueMaxBytes ?? QUEUE_MAX_BYTES,
       stack: this.#stack,
-      accept: (hello, remoteAddress) => this.#options.accept(hello, remoteAddress),
+      accept: (hello, remoteAddress) =>
+        this.#refusalOf(stream, hello) ??
+        this.#options.accept(
+          hello,
+          remoteAddress,
+          stream.remoteCertificate?.identity ?? null,
+          stream.encrypted === true,
+        ),
       onRejected: (error) => this.#reject(error),
       onAccepted: (framed, hello) => {
         this.#handshakes.delete(handshake);
-        this.#connect(socket, framed, hello);
+        const connection = this.#connect(stream, framed, hello);
+        this.#unauthenticated?.established(socket, () => this.#isAuthenticated(connection));
       },
     });
     this.#handshakes.add(handshake);
-    socket.once("close", () => this.#handshakes.delete(handshake));
+    stream.once("close", () => this.#handshakes.delete(handshake));
+    if (this.#unauthenticated !== null) return;
     if (this.#sockets.size - this.#refusedCount > this.#options.connectionsMax) {
       this.#refusedCount += 1;
-      socket.once("close", () => (this.#refusedCount -= 1));
+      stream.once("close", () => (this.#refusedCount -= 1));
       handshake.refuse(TOO_MANY_CONNECTIONS);
     }
   }
 
-  #connect(socket: ByteStream, framed: FramedSocket, hello: Hello): void {
+  /** Runs before `accept`, so that nothing is remembered about a caller who is not who it says. */
+  #refusalOf({ encrypted, remoteCertificate }: ByteStream, hello: Hello): HelloRefused | null {
+    const { security, connectionsMax } = this.#options;
+    if (security === undefined) return null;
+    if (encrypted !== true && security.allowsPlaintext?.() !== true) return TLS_REQUIRED;
+    const refusal =
+      encrypted === true ? refuseCaller(remoteCertificate, security.clusterId, hello) : null;
+    if (refusal !== null) return refusal;
+    const isNode = hello.role === "peer" || remoteCertificate?.identity?.kind === "node";
+    return isNode || this.connections.size < connectionsMax ? null : TOO_MANY_CONNECTIONS;
+  }
+
+  #isAuthenticated(connection: Connection): boolean {
+    if (connection.remoteHello.role === "peer" || connection.remoteIdentity?.kind === "node")
+      return true;
+    return this.#options.security?.isAuthenticated?.(connection) ?? true;
+  }
+
+  #connect(socket: ByteStream, framed: FramedSocket, hello: Hello): Connection {
     const connection = new Connection(framed, hello, this.#settings);
     this.connections.add(connection);
     socket.once("close", () => {
@@ -208,5 +283,6 @@ class ListeningPort implements Listener {
       if (this.#closing !== null) this.#destroyRest();
     });
     connection.start(this.#options.onConnection(connection));
+    return connection;
   }
 }

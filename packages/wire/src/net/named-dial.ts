@@ -149,8 +149,19 @@ export class NamedDial {
     const message = this.#failures
       .map(({ ip, error }) => `${error.message.slice(`${address}: `.length)} at ${ip}`)
       .join("; ");
-    const { kind = "unresolved", refusal = null, accepted = false } = cause ?? {};
-    const details = { message, cause, accepted, ...(refusal === null ? {} : { refusal }) };
+    const {
+      kind = "unresolved",
+      refusal = null,
+      accepted = false,
+      tlsFailure = null,
+    } = cause ?? {};
+    const details = {
+      message,
+      cause,
+      accepted,
+      tlsFailure,
+      ...(refusal === null ? {} : { refusal }),
+    };
     return new ConnectionError(kind, address, details);
   }
 }

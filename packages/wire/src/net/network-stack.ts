@@ -1,7 +1,9 @@
 import type { ConnectionOptions, TlsOptions } from "node:tls";
 import type { Address } from "./address.ts";
+import type { ConnectionError } from "./connection-error.ts";
 import type { HostResolver } from "./host-resolver.ts";
 import type { StackTimer } from "./stack-timer.ts";
+import type { RemoteCertificate, TlsMaterial, TlsSetup } from "./tls-setup.ts";
 
 export type { StackTimer };
 
@@ -32,6 +34,10 @@ export interface ByteStream {
   readonly writableLength: number;
   readonly remoteAddress?: string | undefined;
   readonly remotePort?: number | undefined;
+  /** Whether the stream uses TLS. */
+  readonly encrypted?: boolean | undefined;
+  /** Set before the stream's first data, if the other side has presented a certificate. */
+  readonly remoteCertificate?: RemoteCertificate | undefined;
   setNoDelay(noDelay: boolean): unknown;
   /** The stream takes ownership of `chunk`. */
   write(chunk: Uint8Array): unknown;
@@ -53,16 +59,33 @@ export interface ServerOptions {
   readonly socketsMax: number;
   /** Enables TLS. */
   readonly tls: TlsOptions | undefined;
+  /** Instead of `tls`: each socket uses TLS or plaintext, as its first byte says. */
+  readonly security?: TlsSetup | undefined;
+}
+
+/** The TLS of an outgoing stream. */
+export interface SecureDial {
+  readonly material: TlsMaterial;
+  /** `host:port` as dialed, for errors. */
+  readonly address: string;
+  /** For proxies that route by name. It is not verified. */
+  readonly hostName: string;
+  /** Nothing is sent to a server for whose certificate this returns an error. */
+  verify(certificate: RemoteCertificate | undefined): ConnectionError | null;
+  /** Explains the stream's `error` event, before its other listeners get it. */
+  onFailed(error: ConnectionError): void;
 }
 
 /** Callbacks of a {@link StreamServer}. */
 export interface ServerEvents {
   /** A socket was accepted. Called first, before any TLS handshake. */
   onSocket(socket: ByteStream): void;
+  /** The socket asks for TLS, under `ServerOptions.security`. The handshake waits for `start`. */
+  onTlsOffered?(socket: ByteStream, start: () => void): void;
   /**
-   * The stream is ready, and the callee owns it. With TLS it is a different object from the socket.
+   * The stream is ready, and the callee owns it. With TLS it is a different object from `socket`.
    */
-  onStream(stream: ByteStream): void;
+  onStream(stream: ByteStream, socket?: ByteStream): void;
   /** The TLS handshake failed. */
   onHandshakeFailed(error: Error, socket: ByteStream): void;
   /** Accepting a socket failed; the port stays open. */
@@ -82,7 +105,7 @@ export interface StreamServer {
  * {@link systemStack}; the simulator provides its own.
  */
 export interface NetworkStack {
-  connect(address: Address, tls: ConnectionOptions | undefined): ByteStream;
+  connect(address: Address, tls: ConnectionOptions | undefined, secure?: SecureDial): ByteStream;
   createServer(options: ServerOptions, events: ServerEvents): StreamServer;
   /** Monotonic time in fractional milliseconds, from an arbitrary origin. */
   nowMs(): number;

@@ -1,27 +1,18 @@
-import {
-  connect as connectTcp,
-  createServer as createTcpServer,
-  isIP,
-  type Server,
-  type Socket,
-} from "node:net";
+import { connect as connectTcp, isIP, type Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 
 import type { Address } from "./address.ts";
-import { deferred } from "./deferred.ts";
 import { HostResolver } from "./host-resolver.ts";
 import type {
   NetworkStack,
+  SecureDial,
   ServerEvents,
   ServerOptions,
   StackTimer,
   StreamServer,
 } from "./network-stack.ts";
-
-const BACKLOG = 511;
-
-/** Loaded on first use, because loading it takes as long as many commands run. */
-const tlsModule = (): typeof import("node:tls") => process.getBuiltinModule("node:tls");
+import { SystemServer } from "./system-server.ts";
+import { connectSecurely, tlsModule } from "./system-tls.ts";
 
 const clock: Pick<NetworkStack, "nowMs" | "after"> = {
   nowMs: () => performance.now(),
@@ -38,7 +29,12 @@ async function lookUp(host: string): Promise<string[]> {
 
 /** The operating system's sockets, name resolution and clock, and Node's event loop. */
 export const systemStack: NetworkStack = {
-  connect: ({ host, port }: Address, tls: ConnectionOptions | undefined): Socket => {
+  connect: (
+    { host, port }: Address,
+    tls: ConnectionOptions | undefined,
+    secure?: SecureDial,
+  ): Socket => {
+    if (secure !== undefined) return connectSecurely({ host, port }, secure);
     if (tls === undefined) return connectPlain({ host, port });
     const servername = isIP(host) === 0 ? host : "";
     return tlsModule().connect({ servername, ...tls, host, port });
@@ -115,43 +111,5 @@ class Immediate implements StackTimer {
 
   unref(): void {
     this.#immediate.unref();
-  }
-}
-
-class SystemServer implements StreamServer {
-  readonly #server: Server;
-  readonly #events: ServerEvents;
-
-  constructor({ socketsMax, tls }: ServerOptions, events: ServerEvents) {
-    this.#events = events;
-    const onStream = (stream: Socket): void => events.onStream(stream);
-    if (tls === undefined) {
-      this.#server = createTcpServer(onStream);
-    } else {
-      const server = tlsModule().createServer(tls, onStream);
-      server.on("tlsClientError", (error, socket) => events.onHandshakeFailed(error, socket));
-      this.#server = server;
-    }
-    this.#server.maxConnections = socketsMax;
-    // Must run before the listener that checks the number of sockets.
-    this.#server.prependListener("connection", (socket) => events.onSocket(socket));
-  }
-
-  async listen({ host, port }: Address): Promise<number> {
-    const { promise, resolve, reject } = deferred<void>();
-    this.#server.once("error", reject);
-    this.#server.listen({ host, port, backlog: BACKLOG }, resolve);
-    await promise;
-    this.#server.off("error", reject);
-    // A failed accept (too many open files) affects only one socket: the port stays open.
-    this.#server.on("error", (error) => this.#events.onAcceptFailed(error));
-    const bound = this.#server.address();
-    return bound !== null && typeof bound !== "string" ? bound.port : port;
-  }
-
-  close(): Promise<void> {
-    const { promise, resolve } = deferred<void>();
-    this.#server.close(() => resolve());
-    return promise;
   }
 }

@@ -41,6 +41,9 @@ export const BATCHES_CAPABILITY = "batches";
 /** Capability of a node that forwards requests: it supports EnableForwarding, and `member` in Status. */
 export const FORWARDING_CAPABILITY = "forwarding";
 
+/** Capability of a node that has a certificate, and so accepts TLS. */
+export const TLS_CAPABILITY = "tls";
+
 /** The side that opens a connection: a node of the same cluster, or a client. */
 export type ConnectionRole = "peer" | "client";
 
@@ -107,6 +110,7 @@ export const HELLO_REFUSAL_CODES = [
   "tooManyConnections",
   "helloExpected",
   "otherHistory",
+  "certificate",
 ] as const;
 export type HelloRefusalCode = (typeof HELLO_REFUSAL_CODES)[number];
 

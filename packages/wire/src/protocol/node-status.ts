@@ -60,6 +60,32 @@ export interface TermRun {
   readonly count: number;
 }
 
+/** A client that is connected without TLS. */
+export interface PlaintextClient {
+  /** The name in its hello. */
+  readonly name: string;
+  readonly address: string;
+}
+
+/** How a node protects its connections. */
+export interface SecurityStatus {
+  /** `plaintext`: it has no certificate. `optional`: it accepts both TLS and plaintext. */
+  readonly mode: "plaintext" | "optional" | "required";
+  readonly isAuthEnabled: boolean;
+  readonly listensBeyondLoopback: boolean;
+  /** The id of the CA that signed the node's certificate. Null without one. */
+  readonly signer: string | null;
+  /** The ids of the CAs that the node trusts. */
+  readonly trusted: readonly string[];
+  /** In ms since 1970. Null without a certificate. */
+  readonly certificateExpiresAtMs: number | null;
+  /** The peers that are connected without TLS, in either direction. Empty in mode `plaintext`. */
+  readonly plaintextPeers: readonly NodeId[];
+  /** The first 16 of `plaintextClientCount`. Empty and 0 in mode `plaintext`. */
+  readonly plaintextClients: readonly PlaintextClient[];
+  readonly plaintextClientCount: number;
+}
+
 /** A node's status. Durations are in ms, sizes in bytes. */
 export interface NodeStatus {
   readonly clusterId: ClusterId;
@@ -151,4 +177,6 @@ export interface NodeStatus {
   readonly faults: readonly LinkFault[];
   /** Faults injected by `AimFault`. Its link faults also appear in `faults`. */
   readonly aimedFaults?: readonly AimedFault[];
+  /** Null or absent from a node that runs 0.1. */
+  readonly security?: SecurityStatus | null;
 }

@@ -9,8 +9,8 @@ const NOWHERE = "nowhere";
 /** Puts a client behind a TCP load balancer, which sends each new connection to the host that `pick` names. */
 export function behindBalancer(stack: NetworkStack, pick: () => string): NetworkStack {
   return {
-    connect: ({ host, port }, tls) =>
-      stack.connect({ host: host === BALANCER_HOST ? pick() : NOWHERE, port }, tls),
+    connect: ({ host, port }, tls, secure) =>
+      stack.connect({ host: host === BALANCER_HOST ? pick() : NOWHERE, port }, tls, secure),
     createServer: (options, events) => stack.createServer(options, events),
     nowMs: () => stack.nowMs(),
     after: (delayMs, fn) => stack.after(delayMs, fn),

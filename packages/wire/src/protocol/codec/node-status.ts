@@ -7,7 +7,9 @@ import type {
   MemberStatus,
   NodeStatus,
   PeerStatus,
+  PlaintextClient,
   Role,
+  SecurityStatus,
   StorageState,
   TermRun,
 } from "../node-status.ts";
@@ -73,6 +75,20 @@ const PEER: Shape<PeerStatus> = {
 
 const TERM_RUN: Shape<TermRun> = { term: asInteger, count: asInteger };
 
+const SECURITY_MODES = ["plaintext", "optional", "required"] as const;
+
+const SECURITY: Shape<SecurityStatus> = {
+  mode: (value, field) => asWord(value, field, SECURITY_MODES),
+  isAuthEnabled: asBoolean,
+  listensBeyondLoopback: asBoolean,
+  signer: orNull(asName),
+  trusted: (value, field) => asArray(value, field, asName),
+  certificateExpiresAtMs: asIntegerOrNull,
+  plaintextPeers: (value, field) => asArray(value, field, asIdentifier),
+  plaintextClients: arrayOf<PlaintextClient>({ name: asName, address: asAddress }),
+  plaintextClientCount: asInteger,
+};
+
 const NODE_STATUS: Shape<NodeStatus> = {
   clusterId: asIdentifier,
   nodeId: asIdentifier,
@@ -135,6 +151,10 @@ const NODE_STATUS: Shape<NodeStatus> = {
   aimedFaults: orAbsent((value, field) => asArray(value, field, asAimedFault), []),
   applicationHash: orAbsent(
     orNull((value, field) => asText(value, field, STATE_HASH_MAX_UNITS)),
+    null,
+  ),
+  security: orAbsent(
+    orNull((value, field) => asShape(value, field, SECURITY)),
     null,
   ),
 };

@@ -1,0 +1,91 @@
+import { createServer, type Server, type Socket } from "node:net";
+
+import type { Address } from "./address.ts";
+import { deferred } from "./deferred.ts";
+import type { ServerEvents, ServerOptions, StreamServer } from "./network-stack.ts";
+import { TlsAcceptor, tlsModule } from "./system-tls.ts";
+
+const BACKLOG = 511;
+
+/** The first byte of a TLS handshake. That of a hello's frame is 0. */
+const TLS_HANDSHAKE = 0x16;
+
+/** Reading pauses once a socket that waits for its TLS handshake has sent a whole record. */
+const WAITING_MAX_BYTES: number = 16 * 1024;
+
+/** A port of the operating system. */
+export class SystemServer implements StreamServer {
+  readonly #server: Server;
+  readonly #events: ServerEvents;
+
+  constructor({ socketsMax, tls, security }: ServerOptions, events: ServerEvents) {
+    this.#events = events;
+    const onStream = (stream: Socket): void => events.onStream(stream, socketOf(stream));
+    const onFailed = (error: Error, stream: Socket): void =>
+      events.onHandshakeFailed(error, socketOf(stream));
+    if (security !== undefined) {
+      const acceptor = new TlsAcceptor(security, onStream, onFailed);
+      this.#server = createServer((socket) => this.#sniff(socket, acceptor));
+    } else if (tls === undefined) {
+      this.#server = createServer(onStream);
+    } else {
+      this.#server = tlsModule().createServer(tls, onStream).on("tlsClientError", onFailed);
+    }
+    this.#server.maxConnections = socketsMax;
+    // Must run before the listener that checks the number of sockets.
+    this.#server.prependListener("connection", (socket) => events.onSocket(socket));
+  }
+
+  async listen({ host, port }: Address): Promise<number> {
+    const { promise, resolve, reject } = deferred<void>();
+    this.#server.once("error", reject);
+    this.#server.listen({ host, port, backlog: BACKLOG }, resolve);
+    await promise;
+    this.#server.off("error", reject);
+    // A failed accept (too many open files) affects only one socket: the port stays open.
+    this.#server.on("error", (error) => this.#events.onAcceptFailed(error));
+    const bound = this.#server.address();
+    return bound !== null && typeof bound !== "string" ? bound.port : port;
+  }
+
+  close(): Promise<void> {
+    const { promise, resolve } = deferred<void>();
+    this.#server.close(() => resolve());
+    return promise;
+  }
+
+  /** Tells TLS from plaintext by the first byte. A waiting socket is still read, to notice that it closes. */
+  #sniff(socket: Socket, acceptor: TlsAcceptor): void {
+    const chunks: Buffer[] = [];
+    let sizeBytes = 0;
+    const putBack = (): void => {
+      socket.off("data", onData).pause();
+      socket.unshift(Buffer.concat(chunks.splice(0)));
+    };
+    const startTls = (): void => {
+      putBack();
+      acceptor.accept(socket);
+    };
+    const onData = (chunk: Buffer): void => {
+      sizeBytes += chunk.length;
+      if (sizeBytes > WAITING_MAX_BYTES) socket.pause();
+      if (chunks.push(chunk) > 1) return;
+      if (chunk[0] === TLS_HANDSHAKE) {
+        if (this.#events.onTlsOffered === undefined) startTls();
+        else this.#events.onTlsOffered(socket, startTls);
+        return;
+      }
+      putBack();
+      this.#events.onStream(socket, socket);
+      socket.resume();
+    };
+    socket.setNoDelay(true);
+    // A socket that fails this early only closes.
+    socket.on("error", () => undefined).on("data", onData);
+  }
+}
+
+/** The accepted socket that a stream runs on. Node.js links a TLS socket to it only by this field. */
+function socketOf(stream: Socket): Socket {
+  return (stream as { _parent?: Socket | null })._parent ?? stream;
+}
