@@ -57,6 +57,12 @@ export { decodeConfiguration, encodeConfiguration } from "./protocol/codec/confi
 export { isLeaseId } from "./protocol/codec/records.ts";
 export { decodeTransaction, encodeTransaction } from "./protocol/codec/transaction.ts";
 export {
+  decodeAccessChanges,
+  decodePrincipals,
+  encodeAccessChanges,
+  encodePrincipals,
+} from "./protocol/codec/access-entries.ts";
+export {
   checksumOfEnd,
   decodeEntries,
   decodeKeptEntries,

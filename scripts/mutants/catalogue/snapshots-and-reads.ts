@@ -82,7 +82,7 @@ export const SNAPSHOT_AND_READ_MUTANTS: readonly Mutant[] = [
   {
     rule: 50,
     name: "repeats-take-effect",
-    file: "packages/node/src/kv/kv-state-machine.ts",
+    file: "packages/node/src/kv/client-commands.ts",
     find: "sessions.keep(sessionId, serial, kept);",
     replace: "",
   },

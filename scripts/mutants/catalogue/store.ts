@@ -57,7 +57,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
     name: "lease-lives-again",
-    file: "packages/node/src/kv/kv-state-machine.ts",
+    file: "packages/node/src/kv/client-commands.ts",
     find: "|| !leases.isAlive(id, clusterTimeMs)",
     replace: "",
     test: LEASES,

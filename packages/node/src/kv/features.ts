@@ -2,9 +2,9 @@
  * The store's level determines which commands it accepts. A log entry raises it once every member
  * supports the new level. It never decreases.
  */
-export type StoreLevel = 1 | 2 | 3 | 4;
+export type StoreLevel = 1 | 2 | 3 | 4 | 5;
 
-export const NEWEST_LEVEL: StoreLevel = 4;
+export const NEWEST_LEVEL: StoreLevel = 5;
 
 /** The level that introduces each feature. Level 1 has single-key operations and sessions. */
 const FEATURES = {
@@ -18,6 +18,8 @@ const FEATURES = {
   exactTransactionLimits: 3,
   /** Transactions in the entries of `batchedWrites`. */
   batchedTransactions: 4,
+  /** Users and roles, and commands that name their sender. */
+  access: 5,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

@@ -1,31 +1,21 @@
-import type {
-  EntryId,
-  Epoch,
-  KeyValue,
-  LeaseId,
-  LogEntry,
-  SessionOperation,
-  WatchEvent,
-} from "@quorate/wire";
+import type { EntryId, Epoch, KeyValue, LeaseId, LogEntry, WatchEvent } from "@quorate/wire";
 import { hasFeature, upgradedLevel } from "./features.ts";
 import type { StateMachine, StateRestorer, StateSnapshot } from "../ports/state-machine.ts";
 import { assert } from "../raft/index.ts";
+import type { AccessState } from "./access/access-state.ts";
+import { refuseAction } from "./access/judge.ts";
+import type { Action } from "./access/needs.ts";
+import type { Rights } from "./access/rights.ts";
+import { ClientCommands } from "./client-commands.ts";
 import { ApplicationError } from "./application-error.ts";
 import type { Application } from "./application.ts";
 import type { ChangeLog } from "./mvcc/change-log.ts";
 import { decodeCommand } from "./commands/command-codec.ts";
 import { noteDropped } from "./memory/dropped-memory.ts";
 import { HostedApplication, shortHash } from "./hosted-application.ts";
-import type {
-  CommandEnvelope,
-  KeyChange,
-  ListedChange,
-  SessionCommand,
-  StateCheck,
-  StoreChange,
-} from "./commands/kv-command.ts";
+import type { StateCheck } from "./commands/kv-command.ts";
 import { KvRestorer } from "./snapshot/kv-restorer.ts";
-import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.ts";
+import type { KvResult, StoreRefusal } from "./commands/kv-result.ts";
 import { KvSnapshot } from "./snapshot/kv-snapshot.ts";
 import type { StoreLevel } from "./features.ts";
 import { KvState } from "./kv-state.ts";
@@ -33,10 +23,7 @@ import type { Lease } from "./lease-table.ts";
 import type { PartSelection, SelectedPart } from "./mvcc/range-reader.ts";
 import { selectPart } from "./mvcc/range-reader.ts";
 import { refuseRevision } from "./mvcc/revision-check.ts";
-import type { Moment } from "./session-table.ts";
-import { OUTSTANDING_MAX } from "./session-table.ts";
 import { KvSnapshotError } from "./snapshot/snapshot-error.ts";
-import { changeStore, replyToDuplicate } from "./store-change.ts";
 import { NONE } from "./mvcc/version-table.ts";
 
 /** Version of the state hash algorithm. Only hashes of the same version can be compared. */
@@ -267,6 +254,19 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.level;
   }
 
+  /** Users, roles and security settings. The object is replaced whenever they change. */
+  get access(): AccessState {
+    return this.#state.access;
+  }
+
+  /**
+   * Judges an action as applying it does, but whether or not authentication is enabled. Returns null
+   * if it is allowed. `rights` must come from the current {@link access}.
+   */
+  refuseAction(rights: Rights, action: Action): StoreRefusal | null {
+    return refuseAction(this.#state, rights, action);
+  }
+
   /** The most recent epochs, oldest first. The array is replaced whenever they change. */
   get epochs(): readonly Epoch[] {
     return this.#state.epochs;
@@ -348,43 +348,13 @@ export class KvStateMachine implements StateMachine<KvResult> {
     }
     state.clusterTimeMs = Math.max(state.clusterTimeMs, command.clusterTimeMs);
     state.sessions.expire(state.clusterTimeMs);
-    const moment = { index: entry.index, clusterTimeMs: state.clusterTimeMs };
     const { revision } = state;
     switch (command.kind) {
-      case "put":
-      case "delete":
-      case "txn":
-      case "compact":
-      case "leaseGrant":
-      case "leaseRevoke":
-        return this.#change(command, entry);
       case "changes":
       case "mixedChanges":
-        return this.#changeAll(command.changes, entry);
-      case "openSession":
-        return this.#openSession(command, moment);
-      case "keepSession": {
-        const { sessionId } = command;
-        const session = state.sessions.touch(sessionId, 0, moment);
-        return session === null
-          ? { kind: "sessionExpired", revision, sessionId }
-          : { kind: "sessionKept", revision, sessionId, ttlMs: session.ttlMs };
-      }
-      case "closeSession": {
-        const { sessionId } = command;
-        const existed = state.sessions.close(sessionId);
-        return { kind: "sessionClosed", revision, sessionId, existed };
-      }
-      case "leaseKeepAlive":
-        return { kind: "leasesKept", revision, ttls: this.#keepLeases(command.leaseIds) };
+        return new ClientCommands(state, entry, this.#requireApplication).applyAll(command.changes);
       case "maintain":
         return this.#maintain(entry, command);
-      case "application": {
-        const answer = this.#requireApplication().apply(command.command);
-        return answer === null
-          ? { kind: "applicationAnswer", revision, answer: new Uint8Array(0), isMalformed: true }
-          : { kind: "applicationAnswer", revision, answer };
-      }
       case "upgrade":
         state.level = upgradedLevel(state.level, command.level);
         return { kind: "upgraded", revision };
@@ -394,89 +364,25 @@ export class KvStateMachine implements StateMachine<KvResult> {
         }
         state.beginEpoch(command.id);
         return { kind: "epochBegun", revision };
+      default:
+        return new ClientCommands(state, entry, this.#requireApplication).apply(command);
     }
-  }
-
-  #openSession(
-    { ttlMs, sessionId: proposedId }: Extract<SessionCommand, { kind: "openSession" }>,
-    moment: Moment,
-  ): KvResult {
-    const { sessions, revision } = this.#state;
-    const sessionId =
-      proposedId === undefined || sessions.has(proposedId) ? moment.index : proposedId;
-    sessions.open(sessionId, ttlMs, moment);
-    return { kind: "sessionOpened", revision, sessionId, ttlMs };
-  }
-
-  #changeAll(changes: readonly ListedChange[], entry: LogEntry): KvResult {
-    const state = this.#state;
-    const results: KvResult[] = [];
-    for (const change of changes) results.push(this.#change(change, entry));
-    return { kind: "changes", revision: state.revision, results };
-  }
-
-  #change(command: (KeyChange | StoreChange) & CommandEnvelope, entry: LogEntry): KvResult {
-    const { session } = command;
-    return session === null
-      ? changeStore(this.#state, command, entry).reply
-      : this.#changeOnce(command, session, entry);
-  }
-
-  #changeOnce(
-    command: KeyChange | StoreChange,
-    operation: SessionOperation,
-    entry: LogEntry,
-  ): KvResult {
-    const state = this.#state;
-    const { sessions, revision, clusterTimeMs } = state;
-    const { sessionId, serial, ackedBelow } = operation;
-    const session = sessions.touch(sessionId, ackedBelow, { index: entry.index, clusterTimeMs });
-    if (session === null) return { kind: "sessionExpired", revision, sessionId };
-    if (serial < session.ackedBelow) {
-      return { kind: "serialDropped", revision, serial, ackedBelow: session.ackedBelow };
-    }
-    const known = session.responses.get(serial);
-    if (known !== undefined) {
-      const reason = `serial ${serial} of session ${sessionId} was already used for a different command`;
-      const isSame = isResultOf(known, command);
-      return isSame
-        ? replyToDuplicate(state, known, command)
-        : { kind: "invalid", revision, reason };
-    }
-    const outstanding = session.responses.size;
-    if (outstanding >= OUTSTANDING_MAX) return { kind: "sessionFull", revision, outstanding };
-    const { kept, reply } = changeStore(state, command, entry);
-    sessions.keep(sessionId, serial, kept);
-    return reply;
   }
 
   /** A member that skipped the application's commands would permanently diverge from the others. */
-  #requireApplication(): HostedApplication {
+  readonly #requireApplication = (): HostedApplication => {
     if (this.#application !== null) return this.#application;
     throw new ApplicationError(
       "missing",
       "the cluster runs an application that this node was started without: start it with the application",
     );
-  }
+  };
 
   #loadApplication(state: Uint8Array): void {
     if (this.#application === null) {
       throw new KvSnapshotError("application", "it contains the state of an application");
     }
     this.#application.load(state);
-  }
-
-  /** An expired lease cannot be renewed, even if it has not been removed yet. */
-  #keepLeases(ids: readonly LeaseId[]): ReadonlyMap<LeaseId, number> {
-    const { leases, clusterTimeMs } = this.#state;
-    const ttls = new Map<LeaseId, number>();
-    for (const id of ids) {
-      const lease = leases.find(id);
-      if (lease === null || !leases.isAlive(id, clusterTimeMs)) continue;
-      leases.extend(id, clusterTimeMs + lease.ttlMs);
-      ttls.set(id, lease.ttlMs);
-    }
-    return ttls;
   }
 
   #maintain(
@@ -508,22 +414,4 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const stateHash = shortHash(storeHash + applicationHash);
     return { index, hashVersion: HASH_VERSION | WITH_APPLICATION, stateHash };
   }
-}
-
-/** The kind of result that each command produces, unless it is refused. */
-const RESULT_KINDS: Readonly<Record<(KeyChange | StoreChange)["kind"], ChangeResult["kind"]>> = {
-  put: "put",
-  delete: "deleted",
-  txn: "txn",
-  compact: "compacted",
-  leaseGrant: "leaseGranted",
-  leaseRevoke: "leaseRevoked",
-};
-
-/**
- * Guards against a client that reuses a serial: it must not get another kind of command's result.
- */
-function isResultOf(known: ChangeResult, command: KeyChange | StoreChange): boolean {
-  if (known.kind === "conditionFailed") return command.kind === "put" || command.kind === "delete";
-  return known.kind === "refused" || known.kind === RESULT_KINDS[command.kind];
 }

@@ -1,5 +1,6 @@
 import type { Epoch, LeaseId } from "@quorate/wire";
 import { EPOCHS_MAX } from "@quorate/wire";
+import { AccessState } from "./access/access-state.ts";
 import type { StoreLevel } from "./features.ts";
 import { hasFeature } from "./features.ts";
 import { leaseIdOf } from "./lease-id.ts";
@@ -29,6 +30,7 @@ export class KvState {
    * array.
    */
   epochs: readonly Epoch[] = [];
+  access: AccessState = new AccessState();
 
   digest(): string {
     const { revision, clusterTimeMs, level, versions } = this;
@@ -42,6 +44,7 @@ export class KvState {
       level,
       versions.compactRevision + 1,
       ...ofEpoch,
+      ...(hasFeature(this, "access") ? this.access.digest() : []),
     ]);
   }
 

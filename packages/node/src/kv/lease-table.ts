@@ -1,4 +1,7 @@
 import type { LeaseId } from "@quorate/wire";
+import { KeyChecks } from "./access/key-checks.ts";
+import type { OwnerId } from "./access/rights.ts";
+import { NO_OWNER } from "./access/rights.ts";
 import { leaseWords } from "./lease-id.ts";
 import type { StateHash } from "./state-hash.ts";
 
@@ -20,10 +23,15 @@ export interface Lease {
   readonly endsAtMs: number;
 }
 
-interface LiveLease extends Lease {
+export interface OwnedLease extends Lease {
+  readonly owner: OwnerId;
+}
+
+interface LiveLease extends OwnedLease {
   endsAtMs: number;
   /** Slots of the attached keys. */
   readonly keys: Set<number>;
+  checks: KeyChecks | null;
 }
 
 /**
@@ -33,7 +41,8 @@ interface LiveLease extends Lease {
 export class LeaseTable {
   readonly #leases = new Map<LeaseId, LiveLease>();
   readonly #hash: StateHash;
-  readonly #member = new Float64Array(5);
+  readonly #member = new Float64Array(6);
+  readonly #memberWithoutOwner = this.#member.subarray(0, 5);
   /** No lease expires before this time. Once it has passed, all leases are scanned. */
   #noneEndsBeforeMs = Infinity;
 
@@ -52,7 +61,7 @@ export class LeaseTable {
   }
 
   /** Returns the lease even if it has expired, or null if it does not exist. */
-  find(id: LeaseId): Lease | null {
+  find(id: LeaseId): OwnedLease | null {
     return this.#leases.get(id) ?? null;
   }
 
@@ -67,22 +76,40 @@ export class LeaseTable {
     return this.#leases.get(id)?.keys ?? new Set();
   }
 
+  /**
+   * Whether every key of a lease passes a test. Keys that passed the same `test` before may be
+   * skipped.
+   */
+  everyKey(id: LeaseId, test: object, passes: (slot: number) => boolean): boolean {
+    const lease = this.#leases.get(id);
+    if (lease === undefined) return true;
+    if (!KeyChecks.suits(lease.keys)) return [...lease.keys].every(passes);
+    lease.checks ??= new KeyChecks(lease.keys);
+    return lease.checks.every(test, passes);
+  }
+
+  /** The ids of all leases, in no particular order. */
+  ids(): LeaseId[] {
+    return [...this.#leases.keys()];
+  }
+
   /** All leases, ordered by expiry time. */
   byEnd(): Lease[] {
     return [...this.#leases.values()].toSorted(endsBefore);
   }
 
   /** Copies of all leases, in no particular order. */
-  copy(): Lease[] {
-    return Array.from(this.#leases.values(), ({ id, ttlMs, endsAtMs }) => ({
+  copy(): OwnedLease[] {
+    return Array.from(this.#leases.values(), ({ id, owner, ttlMs, endsAtMs }) => ({
       id,
+      owner,
       ttlMs,
       endsAtMs,
     }));
   }
 
-  add(lease: Lease): void {
-    this.#leases.set(lease.id, { ...lease, keys: new Set() });
+  add(lease: OwnedLease): void {
+    this.#leases.set(lease.id, { ...lease, keys: new Set(), checks: null });
     this.#hash.add(this.#memberOf(lease));
     this.#noneEndsBeforeMs = Math.min(this.#noneEndsBeforeMs, lease.endsAtMs);
   }
@@ -119,7 +146,9 @@ export class LeaseTable {
 
   /** Attaches the key in `slot` to an existing lease. */
   attach(id: LeaseId, slot: number): void {
-    this.#leases.get(id)?.keys.add(slot);
+    const lease = this.#leases.get(id);
+    lease?.keys.add(slot);
+    lease?.checks?.attached(slot);
   }
 
   detach(id: LeaseId, slot: number): void {
@@ -127,10 +156,10 @@ export class LeaseTable {
   }
 
   /** A lease's member of the state hash. The array is reused by the next call. */
-  #memberOf({ id, ttlMs, endsAtMs }: Lease): Float64Array {
+  #memberOf({ id, owner, ttlMs, endsAtMs }: OwnedLease): Float64Array {
     const { leaseHigh, leaseLow } = leaseWords(id);
-    this.#member.set([LEASE_MEMBER, leaseHigh, leaseLow, ttlMs, endsAtMs]);
-    return this.#member;
+    this.#member.set([LEASE_MEMBER, leaseHigh, leaseLow, ttlMs, endsAtMs, owner]);
+    return owner === NO_OWNER ? this.#memberWithoutOwner : this.#member;
   }
 }
 

@@ -1,5 +1,7 @@
 import type { LogIndex, RequestErrorCode, Term } from "@quorate/wire";
 import { SequenceMap } from "@quorate/wire";
+import type { OwnerId } from "./access/rights.ts";
+import { NO_OWNER } from "./access/rights.ts";
 import type { ChangeResult } from "./commands/kv-result.ts";
 import type { HashSums, StateHash } from "./state-hash.ts";
 
@@ -25,15 +27,18 @@ const REFUSALS: readonly RequestErrorCode[] = [
   "duplicateKey",
   "overloaded",
   "notUpgraded",
+  "permissionDenied",
 ];
 
 const SESSION_MEMBER = 1;
 const RESPONSE_MEMBER = 2;
+const OWNER_MEMBER = 4;
 
 /** A client's session in the replicated state. */
 export interface Session {
   /** Random from level 3 on. Below that, the index of the entry that opened the session. */
   readonly id: number;
+  readonly owner: OwnerId;
   readonly ttlMs: number;
   /** Index of the last entry that used the session. */
   readonly lastActiveIndex: number;
@@ -126,10 +131,16 @@ export class SessionTable {
     return this.#sessions.has(id);
   }
 
-  open(id: number, ttlMs: number, { index, clusterTimeMs }: Moment): void {
+  /** Null if there is no such session. */
+  ownerOf(id: number): OwnerId | null {
+    return this.#find(id)?.owner ?? null;
+  }
+
+  open(id: number, ttlMs: number, { index, clusterTimeMs }: Moment, owner: OwnerId): void {
     if (this.#sessions.size >= SESSIONS_MAX) this.#removeIdlest();
     this.#add({
       id,
+      owner,
       ttlMs,
       lastActiveIndex: index,
       lastActiveMs: clusterTimeMs,
@@ -247,6 +258,7 @@ export class SessionTable {
     member[4] = session.lastActiveIndex;
     member[5] = session.lastActiveMs;
     yield member;
+    if (session.owner !== NO_OWNER) yield Float64Array.of(OWNER_MEMBER, session.id, session.owner);
     for (const [serial, response] of session.responses.entries()) {
       yield this.#responseMemberOf(session.id, serial, response);
     }

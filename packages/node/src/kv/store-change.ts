@@ -1,4 +1,5 @@
 import type { EntryId, LogEntry, Transaction } from "@quorate/wire";
+import type { OwnerId } from "./access/rights.ts";
 import { hasFeature } from "./features.ts";
 import type { KeyChange, StoreChange } from "./commands/kv-command.ts";
 import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.ts";
@@ -15,21 +16,29 @@ export interface Changed {
   readonly reply: KvResult;
 }
 
-/** Applies a client's change. */
+/** Applies a client's change. `owner` is its sender. */
 export function changeStore(
   state: KvState,
   command: KeyChange | StoreChange,
   entry: LogEntry,
+  owner: OwnerId,
 ): Changed {
   const at = { index: entry.index, term: entry.term };
   const isKeyChange = command.kind === "put" || command.kind === "delete";
-  const outcome = isKeyChange ? changeKey(state, command, at) : doChange(state, command, at);
+  const outcome = isKeyChange ? changeKey(state, command, at) : doChange(state, command, at, owner);
   if ("reply" in outcome) return outcome;
   if ("kind" in outcome) return { kept: outcome, reply: outcome };
-  const { revision } = state;
+  return refusedChange(state, outcome, at);
+}
+
+export function refusedChange(
+  { revision }: KvState,
+  refusal: StoreRefusal,
+  { index, term }: EntryId,
+): Changed {
   return {
-    kept: { kind: "refused", revision, code: outcome.code, at },
-    reply: { kind: "refusal", revision, refusal: outcome },
+    kept: { kind: "refused", revision, code: refusal.code, at: { index, term } },
+    reply: { kind: "refusal", revision, refusal },
   };
 }
 
@@ -78,6 +87,7 @@ function doChange(
   state: KvState,
   command: StoreChange,
   at: EntryId,
+  owner: OwnerId,
 ): ChangeResult | Changed | StoreRefusal {
   if (!hasFeature(state, "mvcc")) return { code: "notUpgraded" };
   switch (command.kind) {
@@ -96,7 +106,7 @@ function doChange(
         };
       }
       const ttlMs = Math.max(command.ttlMs, LEASE_TTL_MIN_MS);
-      state.leases.add({ id, ttlMs, endsAtMs: state.clusterTimeMs + ttlMs });
+      state.leases.add({ id, owner, ttlMs, endsAtMs: state.clusterTimeMs + ttlMs });
       return { kind: "leaseGranted", revision: state.revision, ttlMs, at };
     }
     case "leaseRevoke":

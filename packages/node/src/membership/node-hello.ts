@@ -1,5 +1,6 @@
 import type { Founder, Hello, NodeId, OriginId } from "@quorate/wire";
 import {
+  ACCESS_CAPABILITY,
   BATCHES_CAPABILITY,
   FORWARDING_CAPABILITY,
   FRAGMENTS_CAPABILITY,
@@ -22,6 +23,7 @@ const CAPABILITIES: readonly string[] = [
   FRAGMENTS_CAPABILITY,
   FORWARDING_CAPABILITY,
   BATCHES_CAPABILITY,
+  ACCESS_CAPABILITY,
 ];
 
 /** The sender of a hello, and its current state. */

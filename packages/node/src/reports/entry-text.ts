@@ -1,4 +1,4 @@
-import type { DescribedEntry, LogEntry, Operation } from "@quorate/wire";
+import type { AccessChange, DescribedEntry, LogEntry, Operation } from "@quorate/wire";
 import { decodeConfiguration } from "@quorate/wire";
 import { textOfBytes, visibleText } from "@quorate/wire/text";
 import { decodeCommand } from "../kv/commands/command-codec.ts";
@@ -60,9 +60,20 @@ function commandText(command: DecodedCommand): string {
       return "begin an epoch (a random id for this leader's term)";
     case "application":
       return `apply ${shown(command.command)}`;
+    case "changeAccess":
+      return `change access: ${command.changes.slice(0, LISTED_MAX).map(accessText).join(", ")}`;
     case "invalid":
       return `invalid command: ${command.reason}`;
   }
+}
+
+/** Names only, so that no password hash is shown. */
+function accessText(change: AccessChange): string {
+  const names = [
+    ...("user" in change ? [change.user] : []),
+    ...("role" in change ? [change.role] : []),
+  ];
+  return [change.kind, ...names.map((name) => shown(Buffer.from(name)))].join(" ");
 }
 
 function stepsText(steps: readonly (ListedChange | Operation)[]): string {

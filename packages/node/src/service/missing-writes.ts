@@ -43,6 +43,7 @@ function mayWrite(entry: LogEntry, key: Uint8Array | null): boolean {
   if (entry.kind !== "command") return false;
   const command = decodeCommand(entry.data);
   if (command.kind === "invalid") return true;
+  if (command.kind === "changeAccess") return false;
   const changes = "changes" in command ? command.changes : [command];
   return changes.some((change) =>
     change.kind === "txn"

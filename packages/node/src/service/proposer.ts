@@ -1,9 +1,11 @@
-import type { SessionOperation } from "@quorate/wire";
+import type { Principal, SessionOperation } from "@quorate/wire";
 import { ENTRY_DATA_MAX_BYTES, markLasting } from "@quorate/wire";
 import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
-import { encodeCommand } from "../kv/commands/command-codec.ts";
+import { encodeAnonymous, encodeCommand } from "../kv/commands/command-codec.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
+import { hasFeature } from "../kv/features.ts";
+import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { ClusterClock } from "../maintenance/cluster-clock.ts";
 import type { Refusal } from "./refusal.ts";
 
@@ -13,23 +15,32 @@ type Command = Parameters<typeof encodeCommand>[0];
 export class Proposer {
   readonly #driver: Pick<RaftDriver<KvResult>, "propose" | "live">;
   readonly #clusterClock: ClusterClock;
+  readonly #store: Pick<KvStateMachine, "level">;
 
-  constructor(driver: Pick<RaftDriver<KvResult>, "propose" | "live">, clusterClock: ClusterClock) {
+  constructor(
+    driver: Pick<RaftDriver<KvResult>, "propose" | "live">,
+    clusterClock: ClusterClock,
+    store: Pick<KvStateMachine, "level">,
+  ) {
     this.#driver = driver;
     this.#clusterClock = clusterClock;
+    this.#store = store;
   }
 
   /**
    * Stamps the command with the cluster time, encodes it and proposes it. Returns a refusal, and never calls
    * `done`, if it does not fit into an entry: only a transaction or an application's command can be that large.
+   * Principals are left out below level 5, where a member would skip an entry that names one.
    */
   propose(
     command: Command,
     session: SessionOperation | null,
     done: (outcome: ProposalOutcome<KvResult>) => void,
+    principal: Principal | null = null,
   ): Refusal | null {
     const clusterTimeMs = this.#clusterClock.stamp(this.#driver.live.currentTerm);
-    const data = encodeCommand(command, { clusterTimeMs, session });
+    const encode = hasFeature(this.#store, "access") ? encodeCommand : encodeAnonymous;
+    const data = encode(command, { clusterTimeMs, session, principal });
     if (data.length > ENTRY_DATA_MAX_BYTES) {
       const message = `an encoded request has at most ${ENTRY_DATA_MAX_BYTES} bytes, not ${data.length}`;
       return { code: "tooLarge", message };

@@ -148,7 +148,7 @@ export class RequestRouter {
       () => store.clusterTimeMs,
       () => newestUnappliedTimeMs(options.driver),
     );
-    this.proposer = new Proposer(options.driver, this.clusterClock);
+    this.proposer = new Proposer(options.driver, this.clusterClock, options.store);
     this.#window = new WriteWindow(clock);
     this.#reads = new ReadRequests(options);
     this.#writes = new WriteRequests({

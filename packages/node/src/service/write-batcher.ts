@@ -114,7 +114,7 @@ export class WriteBatcher<Waiter> {
       return;
     }
     const done = (outcome: ProposalOutcome<KvResult>): void => this.#settleAll(waiters, outcome);
-    if (changes.length === 1) this.#proposer.propose(first, first.session, done);
+    if (changes.length === 1) this.#proposer.propose(first, first.session, done, first.principal);
     else this.#proposer.propose(changeListOf(changes), null, done);
   }
 

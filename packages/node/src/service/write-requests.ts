@@ -313,6 +313,7 @@ function replyFor(requestId: RequestId, leaseId: LeaseId, applied: Applied): Cli
       return { code: "invalid", message: result.reason };
     case "txn":
     case "changes":
+    case "accessChanged":
     case "leasesKept":
     case "maintained":
     case "upgraded":

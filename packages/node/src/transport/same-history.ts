@@ -8,7 +8,12 @@ import type {
   Origin,
   OriginId,
 } from "@quorate/wire";
-import { BATCHES_CAPABILITY, HISTORY_CAPABILITY, ORIGIN_CAPABILITY } from "@quorate/wire";
+import {
+  ACCESS_CAPABILITY,
+  BATCHES_CAPABILITY,
+  HISTORY_CAPABILITY,
+  ORIGIN_CAPABILITY,
+} from "@quorate/wire";
 
 /** What a node knows about its own log, to decide whether a peer's log has the same history. */
 export interface OwnHistory {
@@ -59,16 +64,20 @@ function refuseVersion(
   { nodeId, level = 1 }: Pick<OwnHistory, "nodeId" | "level">,
   hello: Hello,
 ): HelloRefused | null {
-  const needed = hasFeature({ level }, "batchedTransactions")
-    ? BATCHES_CAPABILITY
-    : HISTORY_CAPABILITY;
-  if (!hasFeature({ level }, "epochs") || hello.capabilities.includes(needed)) return null;
+  const needed = neededCapability(level);
+  if (needed === null || hello.capabilities.includes(needed)) return null;
   return {
     type: "HelloRefused",
     code: "protocolVersion",
     message: `${hello.from} runs an older version, which cannot apply the log of ${nodeId}`,
     remedy: `upgrade ${hello.from} to the version of the other members; it keeps its data`,
   };
+}
+
+function neededCapability(level: number): string | null {
+  if (hasFeature({ level }, "access")) return ACCESS_CAPABILITY;
+  if (hasFeature({ level }, "batchedTransactions")) return BATCHES_CAPABILITY;
+  return hasFeature({ level }, "epochs") ? HISTORY_CAPABILITY : null;
 }
 
 /** The case of {@link refuseHistory} in which one of the two nodes has no origin. */

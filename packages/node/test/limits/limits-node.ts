@@ -59,7 +59,7 @@ export class LimitsNode {
     });
     await eventually("the newest level of the store", async () => {
       const entries = await node.client.inspect(node.address).log(10);
-      const upgrade = entries.find(({ text }) => text.includes("level 4"));
+      const upgrade = entries.find(({ text }) => text.includes("level 5"));
       return upgrade !== undefined && upgrade.index <= server.status().lastApplied ? true : null;
     });
     return node;

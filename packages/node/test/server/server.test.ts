@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import type { ClientReply, NodeEvent } from "@quorate/wire";
 import {
+  ACCESS_CAPABILITY,
   BATCHES_CAPABILITY,
   HISTORY_CAPABILITY,
   KEY_MAX_BYTES,
@@ -301,7 +302,7 @@ test("server: hellos for another cluster or node, or from a stranger, get a type
   assert.ok(server !== undefined);
   const { nodeId } = server.status();
   const origin = {
-    capabilities: [ORIGIN_CAPABILITY, HISTORY_CAPABILITY, BATCHES_CAPABILITY],
+    capabilities: [ORIGIN_CAPABILITY, HISTORY_CAPABILITY, BATCHES_CAPABILITY, ACCESS_CAPABILITY],
     isEmpty: true,
   };
   const peer = {

@@ -37,6 +37,7 @@ class Leader {
           live,
         },
         new ClusterClock(nowMs, nowMs, () => null),
+        this.store,
       ),
       store: this.store,
       clock: new SimClock(),

@@ -56,6 +56,7 @@ class Leader {
           live: view,
         },
         this.#clusterClock,
+        this.store,
       ),
       store: this.store,
       clock: this.clock,
@@ -115,7 +116,7 @@ test("Housekeeper: takes the store to what all members know once there is an ori
 
 test("Housekeeper: raises a store with epochs to the next level, which its snapshots keep", () => {
   const leader = new Leader();
-  for (const level of [3, 4] as const) {
+  for (const level of [3, 4, 5] as const) {
     leader.supportedLevel = level;
     for (let step = 0; step < 3; step++) leader.step("leader");
     leader.reload();

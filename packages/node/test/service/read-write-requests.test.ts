@@ -65,6 +65,7 @@ class Node {
           live,
         },
         clusterClock,
+        this.store,
       ),
       store: this.store,
       clock: this.clock,

@@ -35,11 +35,15 @@ class Leader {
     };
     const live = viewOf({ role: "leader", currentTerm: 3 });
     const beforeNextBatch = (then: () => void): void => void this.#beforeNextBatch.push(then);
-    this.batcher = new WriteBatcher({ beforeNextBatch }, new Proposer({ propose, live }, clock), {
-      refuseByDisk: () => null,
-      refuse: () => assert.fail("the disk takes writes"),
-      settle: (told: Outcome[], outcome) => told.push(outcome),
-    });
+    this.batcher = new WriteBatcher(
+      { beforeNextBatch },
+      new Proposer({ propose, live }, clock, { level: 5 }),
+      {
+        refuseByDisk: () => null,
+        refuse: () => assert.fail("the disk takes writes"),
+        settle: (told: Outcome[], outcome) => told.push(outcome),
+      },
+    );
   }
 
   add(...changes: readonly (KeyChange & CommandEnvelope)[]): Outcome[] {

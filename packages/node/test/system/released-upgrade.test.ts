@@ -64,7 +64,7 @@ test(
     await back.end("SIGTERM");
     back.launch({ program: FIRST, mayEnd: true });
     await back.awaitEnd();
-    assert.match(back.lastWords, /has format 5.*reads up to 2/u);
+    assert.match(back.lastWords, /has format 6.*reads up to 2/u);
     back.launch({ program: QUORATED });
     await writer.stop();
     await requireOneHash(cluster);
@@ -111,7 +111,7 @@ testWith(
     await back.end("SIGTERM");
     back.launch({ program: old, mayEnd: true });
     await back.awaitEnd();
-    assert.match(back.lastWords, /has format 5.*reads up to 3/u);
+    assert.match(back.lastWords, /has format 6.*reads up to 3/u);
     back.launch({ program: QUORATED });
     await writer.stop();
     await requireOneHash(cluster);

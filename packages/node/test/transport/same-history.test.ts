@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Hello } from "@quorate/wire";
 import {
+  ACCESS_CAPABILITY,
   BATCHES_CAPABILITY,
   configurationOf,
   HISTORY_CAPABILITY,
@@ -126,4 +127,7 @@ test("history: a member that lacks the store's level is refused", () => {
   assert.deepEqual(codesAt(2), [null, null, null]);
   assert.deepEqual(codesAt(3), ["protocolVersion", null, null]);
   assert.deepEqual(codesAt(4), ["protocolVersion", "protocolVersion", null]);
+  assert.deepEqual(codesAt(5), ["protocolVersion", "protocolVersion", "protocolVersion"]);
+  const capabilities = [ORIGIN_CAPABILITY, ACCESS_CAPABILITY];
+  assert.equal(codeOf({ ...NAMED, level: 5 }, peer("n2", { origin: "ours", capabilities })), null);
 });

@@ -4,8 +4,18 @@ import type { KeyRange } from "./store.ts";
 /** Capability of a node that supports store level 5: users, roles, and commands that name their user. */
 export const ACCESS_CAPABILITY = "access";
 
-/** Roles that always exist and cannot be changed. `root` has every permission. */
-export const BUILT_IN_ROLES = ["root", "monitor", "backup", "operator", "faults"] as const;
+/**
+ * Roles that always exist and cannot be changed. `root` has every permission. `application` may send
+ * commands to the custom state machine of embedded nodes.
+ */
+export const BUILT_IN_ROLES = [
+  "root",
+  "monitor",
+  "backup",
+  "operator",
+  "faults",
+  "application",
+] as const;
 export type BuiltInRole = (typeof BUILT_IN_ROLES)[number];
 
 /** Whether `name` is valid for a user or a role: 1 to 64 of A-Z a-z 0-9 . _ - @, starting with a letter or digit. */

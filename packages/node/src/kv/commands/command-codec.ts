@@ -9,6 +9,7 @@ import { HEADER_BYTES, invalid, writeHeader } from "./command-parts.ts";
 import { integerIn, setSafeInteger } from "./integers.ts";
 import type { CommandEnvelope, DecodedCommand, KvCommand, SessionCommand } from "./kv-command.ts";
 import { isSessionTtl } from "./kv-command.ts";
+import { decodeNamed, NAMED_VERSION, withPrincipals } from "./principal-codec.ts";
 import { isRandomId } from "../random-id.ts";
 import { decodeVersion3, encodeVersion3 } from "./store-command-codec.ts";
 
@@ -26,6 +27,7 @@ import { decodeVersion3, encodeVersion3 } from "./store-command-codec.ts";
  *   version 4  u8 4 | u8 1 | u8 0 | u64 cluster time in ms
  *              | for each change: u32 length | a put or delete of version 2, or (from level 4 on)
  *                a txn of version 3
+ *   version 5  a command with its senders: see principal-codec.ts
  *
  * These layouts must never change, because existing logs contain them. A new kind of command
  * needs a new number, and may be proposed only once every member supports it.
@@ -39,7 +41,7 @@ const NO_ENVELOPE: CommandEnvelope = { clusterTimeMs: 0, session: null };
 /**
  * Encodes a command whose fields have all been validated (`isKeySize`, `isValueSize`,
  * `isSessionTtl`, `isSessionOperation`). The envelope's session is ignored for session commands and
- * change lists.
+ * change lists, and its principal for change lists.
  *
  * @throws TypeError if the key or value is not a Uint8Array.
  */
@@ -47,6 +49,12 @@ export function encodeCommand(
   command: KvCommand,
   envelope: CommandEnvelope = NO_ENVELOPE,
 ): Uint8Array {
+  const isList = command.kind === "changes" || command.kind === "mixedChanges";
+  return withPrincipals(encodeAnonymous(command, envelope), isList ? command.changes : [envelope]);
+}
+
+/** Like {@link encodeCommand}, but without any principal, as a store below level 5 needs it. */
+export function encodeAnonymous(command: KvCommand, envelope: CommandEnvelope): Uint8Array {
   switch (command.kind) {
     case "put":
     case "delete":
@@ -79,6 +87,10 @@ function encodeSessionCommand(
 
 /** Decodes a command, and never throws. The key and value are views of `data`. */
 export function decodeCommand(data: Uint8Array): DecodedCommand {
+  return data[0] === NAMED_VERSION ? decodeNamed(data, decodeAnonymous) : decodeAnonymous(data);
+}
+
+function decodeAnonymous(data: Uint8Array): DecodedCommand {
   // No array destructuring, which would call an iterator for every command.
   const version = data[0];
   const kindNumber = data[1];

@@ -1,4 +1,11 @@
-import type { LeaseId, LogIndex, SessionOperation, Transaction } from "@quorate/wire";
+import type {
+  AccessChange,
+  LeaseId,
+  LogIndex,
+  Principal,
+  SessionOperation,
+  Transaction,
+} from "@quorate/wire";
 import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
 
 /** A put or delete of one key. */
@@ -75,6 +82,33 @@ export interface ApplicationCommand {
   readonly command: Uint8Array;
 }
 
+/** Level 5: changes users, roles and security settings, all or nothing. */
+export interface AccessCommand {
+  readonly kind: "changeAccess";
+  /** Their passwords are hashes. */
+  readonly changes: readonly AccessChange[];
+  /**
+   * The proposer's time, in whole ms since 1970. A user who gets a new certificate loses the records
+   * of those that had expired by then. Default: 0.
+   */
+  readonly wallClockMs?: number;
+}
+
+/** Renews leases for their full TTL. All of them are judged for the envelope's principal. */
+interface LeaseKeepAlive {
+  readonly kind: "leaseKeepAlive";
+  readonly leaseIds: readonly LeaseId[];
+}
+
+/** A command that a client asked for. While authentication is enabled, it needs a principal. */
+export type ClientCommand =
+  | KeyChange
+  | StoreChange
+  | SessionCommand
+  | LeaseKeepAlive
+  | ApplicationCommand
+  | AccessCommand;
+
 /** A node's state hash at a log index. It must be equal on all nodes. */
 export interface StateCheck {
   readonly index: LogIndex;
@@ -84,10 +118,8 @@ export interface StateCheck {
   readonly stateHash: string;
 }
 
-/** Commands that a leader generates itself. */
+/** Commands that a leader generates itself. They need no principal. */
 export type HousekeepingCommand =
-  /** Renews leases for their full TTL. */
-  | { readonly kind: "leaseKeepAlive"; readonly leaseIds: readonly LeaseId[] }
   /**
    * Removes the leases that have expired by the command's cluster time, compacts the history before
    * `compactRevision` (0 for no compaction), and compares all members' states at an earlier index.
@@ -103,14 +135,7 @@ export type HousekeepingCommand =
   | { readonly kind: "beginEpoch"; readonly id: number };
 
 /** A store command, as carried by a log entry. */
-export type KvCommand =
-  | KeyChange
-  | ChangeList
-  | MixedChangeList
-  | SessionCommand
-  | StoreChange
-  | HousekeepingCommand
-  | ApplicationCommand;
+export type KvCommand = ClientCommand | ChangeList | MixedChangeList | HousekeepingCommand;
 
 /** A command's metadata. */
 export interface CommandEnvelope {
@@ -124,6 +149,8 @@ export interface CommandEnvelope {
    * in the log.
    */
   readonly session: SessionOperation | null;
+  /** From level 5 on: who sent the command. In a list, each change has its own. */
+  readonly principal?: Principal | null;
 }
 
 /**

@@ -63,6 +63,7 @@ export type ReplyResult =
       /** The application returned something other than bytes. */
       readonly isMalformed?: true;
     }
+  | { readonly kind: "accessChanged"; readonly revision: number; readonly accessRevision: number }
   | { readonly kind: "refusal"; readonly revision: number; readonly refusal: StoreRefusal };
 
 /** The result of a leader's housekeeping command. */
@@ -72,6 +73,8 @@ export type HousekeepingResult =
       readonly revision: number;
       /** The TTL of each lease that was renewed. */
       readonly ttls: ReadonlyMap<LeaseId, number>;
+      /** The leases that the sender may not renew, if there are any. */
+      readonly refusals?: ReadonlyMap<LeaseId, StoreRefusal>;
     }
   | {
       readonly kind: "maintained";

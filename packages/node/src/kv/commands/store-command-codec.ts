@@ -1,4 +1,10 @@
-import { DecodeError, decodeTransaction, encodeTransaction } from "@quorate/wire";
+import {
+  DecodeError,
+  decodeAccessChanges,
+  decodeTransaction,
+  encodeAccessChanges,
+  encodeTransaction,
+} from "@quorate/wire";
 import type { LeaseId } from "@quorate/wire";
 import {
   FLAG_SESSION,
@@ -11,12 +17,13 @@ import {
 } from "./command-parts.ts";
 import { getInteger, integerIn, setSafeInteger } from "./integers.ts";
 import type {
-  ApplicationCommand,
+  ClientCommand,
   CommandEnvelope,
   DecodedCommand,
   HousekeepingCommand,
+  KeyChange,
+  SessionCommand,
   StateCheck,
-  StoreChange,
 } from "./kv-command.ts";
 import { leaseIdOf, leaseWords } from "../lease-id.ts";
 
@@ -33,6 +40,7 @@ import { leaseIdOf, leaseWords } from "../lease-id.ts";
  *   upgrade          u8 level
  *   application      the application's own bytes
  *   beginEpoch       u64 id
+ *   changeAccess     u64 wall clock in ms | MessagePack of its changes (docs/reference/protocol.md)
  */
 const STORE_KINDS = [
   "txn",
@@ -44,12 +52,13 @@ const STORE_KINDS = [
   "upgrade",
   "application",
   "beginEpoch",
+  "changeAccess",
 ] as const;
 const ID_BYTES = 8;
 const HASH_CHARACTERS = 16;
 const CHECK_BYTES: number = 9 + HASH_CHARACTERS;
 
-type StoreCommand = StoreChange | HousekeepingCommand | ApplicationCommand;
+type StoreCommand = Exclude<ClientCommand, KeyChange | SessionCommand> | HousekeepingCommand;
 
 /** Writes every byte that `allocate` returns. */
 export function encodeVersion3(
@@ -106,6 +115,11 @@ function encodeStoreCommand(command: StoreCommand): Uint8Array {
       return command.command;
     case "beginEpoch":
       return integers(command.id);
+    case "changeAccess":
+      return Buffer.concat([
+        integers(command.wallClockMs ?? 0),
+        encodeAccessChanges(command.changes),
+      ]);
   }
 }
 
@@ -117,7 +131,9 @@ function decodeStoreCommand(kind: StoreCommand["kind"], body: Uint8Array): Store
   const view = new DataView(body.buffer, body.byteOffset, body.byteLength);
   switch (kind) {
     case "txn":
-      return readTransaction(body);
+      return readPacked(() => ({ kind, transaction: decodeTransaction(body) }));
+    case "changeAccess":
+      return readAccessCommand(body);
     case "compact": {
       const revision = body.length === 8 ? getInteger(view, 0) : Number.NaN;
       return Number.isSafeInteger(revision) ? { kind, revision } : null;
@@ -150,9 +166,20 @@ function decodeStoreCommand(kind: StoreCommand["kind"], body: Uint8Array): Store
   }
 }
 
-function readTransaction(body: Uint8Array): StoreCommand | null {
+function readAccessCommand(body: Uint8Array): StoreCommand | null {
+  const wallClockMs = integerIn(body, 0);
+  if (!Number.isSafeInteger(wallClockMs)) return null;
+  const packed = body.subarray(8);
+  return readPacked(() => ({
+    kind: "changeAccess",
+    changes: decodeAccessChanges(packed),
+    wallClockMs,
+  }));
+}
+
+function readPacked(decode: () => StoreCommand): StoreCommand | null {
   try {
-    return { kind: "txn", transaction: decodeTransaction(body) };
+    return decode();
   } catch (error) {
     if (error instanceof DecodeError) return null;
     throw error;

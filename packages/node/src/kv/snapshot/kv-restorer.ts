@@ -2,6 +2,10 @@ import { crc32 } from "node:zlib";
 import { EPOCHS_MAX, SequenceMap } from "@quorate/wire";
 import { hasFeature } from "../features.ts";
 import type { StateRestorer } from "../../ports/state-machine.ts";
+import { readRecords } from "../access/access-codec.ts";
+import { AccessState } from "../access/access-state.ts";
+import type { OwnerId } from "../access/rights.ts";
+import { NO_OWNER } from "../access/rights.ts";
 import { isKeySize, isValueSize } from "../commands/kv-command.ts";
 import type { ChangeResult } from "../commands/kv-result.ts";
 import type { StoreLevel } from "../features.ts";
@@ -17,8 +21,10 @@ import {
   FORMAT_LEVEL_2,
   FORMAT_LEVEL_3,
   FORMAT_LEVEL_4,
+  FORMAT_LEVEL_5,
   MAGIC,
   PREAMBLE_BYTES,
+  TAG_ACCESS,
   TAG_APPLICATION,
   TAG_EPOCH,
   TAG_HEADER,
@@ -153,6 +159,9 @@ export class KvRestorer implements StateRestorer {
         case TAG_EPOCH:
           this.#readEpoch(reader);
           break;
+        case TAG_ACCESS:
+          this.#readAccess(reader);
+          break;
         case TAG_SESSION:
           this.#readSession(reader);
           break;
@@ -201,13 +210,23 @@ export class KvRestorer implements StateRestorer {
     this.#state.epochs = [...epochs, epoch];
   }
 
+  #readAccess(reader: RecordReader): void {
+    // Below level 5 the state hash would not cover it.
+    if (!hasFeature(this.#state, "access")) throw damaged("its format has no users");
+    this.#state.access = new AccessState(readRecords(reader));
+  }
+
+  #readOwner(reader: RecordReader): OwnerId {
+    return hasFeature(this.#state, "access") ? reader.safeInteger() : NO_OWNER;
+  }
+
   #readLease(reader: RecordReader): void {
     const id = leaseIdOf({ leaseHigh: reader.u32(), leaseLow: reader.u32() });
     const [ttlMs, endsAtMs] = [reader.safeInteger(), reader.safeInteger()];
     if (id === null || this.#state.leases.find(id) !== null) {
       throw damaged("a lease id is zero or appears twice");
     }
-    this.#state.leases.add({ id, ttlMs, endsAtMs });
+    this.#state.leases.add({ id, ttlMs, endsAtMs, owner: this.#readOwner(reader) });
   }
 
   #readSession(reader: RecordReader): void {
@@ -237,7 +256,9 @@ export class KvRestorer implements StateRestorer {
     if (session.lastActiveIndex > this.#state.appliedIndex) {
       throw damaged("a session was active after the last applied command");
     }
-    if (!this.#state.sessions.restore(session)) throw damaged("a session appears twice");
+    const owner = this.#readOwner(reader);
+    if (!this.#state.sessions.restore({ ...session, owner }))
+      throw damaged("a session appears twice");
   }
 
   #readTrailer(reader: RecordReader, restorer: VersionRestorer): void {
@@ -283,6 +304,7 @@ function levelOf(view: DataView): StoreLevel {
   if (version === FORMAT_LEVEL_2) return 2;
   if (version === FORMAT_LEVEL_3) return 3;
   if (version === FORMAT_LEVEL_4) return 4;
+  if (version === FORMAT_LEVEL_5) return 5;
   throw new KvSnapshotError("unsupportedVersion", `snapshot format ${version} is unknown`);
 }
 

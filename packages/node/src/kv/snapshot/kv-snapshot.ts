@@ -1,12 +1,14 @@
 import type { Epoch } from "@quorate/wire";
 import { hasFeature } from "../features.ts";
 import type { StateSnapshot } from "../../ports/state-machine.ts";
+import type { AccessState } from "../access/access-state.ts";
+import type { OwnerId } from "../access/rights.ts";
 import { BlockBuilder } from "./block-builder.ts";
 import { setSafeInteger } from "../commands/integers.ts";
 import { keyAfter } from "../mvcc/key-range.ts";
 import type { KvState } from "../kv-state.ts";
 import { leaseWords } from "../lease-id.ts";
-import type { Lease } from "../lease-table.ts";
+import type { Lease, OwnedLease } from "../lease-table.ts";
 import type { Session } from "../session-table.ts";
 import { responseFields } from "../session-table.ts";
 import {
@@ -17,12 +19,15 @@ import {
   FORMAT_LEVEL_2,
   FORMAT_LEVEL_3,
   FORMAT_LEVEL_4,
+  FORMAT_LEVEL_5,
   KEY_RECORD_BYTES,
   LEASE_RECORD_BYTES,
   MAGIC,
+  OWNER_BYTES,
   PREAMBLE_BYTES,
   RESPONSE_BYTES,
   SESSION_RECORD_BYTES,
+  TAG_ACCESS,
   TAG_APPLICATION,
   TAG_EPOCH,
   TAG_HEADER,
@@ -47,6 +52,14 @@ const FIRST_BLOCK_BYTES = 4 * 1024;
 /** The smallest possible key. */
 const FIRST_KEY: Uint8Array = new Uint8Array(1);
 
+const FORMATS = {
+  1: FORMAT_LEVEL_1,
+  2: FORMAT_LEVEL_2,
+  3: FORMAT_LEVEL_3,
+  4: FORMAT_LEVEL_4,
+  5: FORMAT_LEVEL_5,
+};
+
 /**
  * A snapshot of the store at one revision, written while newer entries are applied. Versions are
  * immutable, and none is compacted until the snapshot ends, so it scans the keys in order and skips
@@ -59,13 +72,15 @@ export class KvSnapshot implements StateSnapshot {
   readonly #isLevel1: boolean;
   readonly #format: number;
   readonly #epochs: readonly Epoch[];
+  /** Null below level 5. */
+  readonly #access: AccessState | null;
   readonly #header: readonly number[];
   readonly #appliedIndex: number;
   readonly #keyCount: number;
   readonly #digest: string;
   readonly #sessionCount: number;
   readonly #sessions: Iterator<Session>;
-  readonly #leases: readonly Lease[];
+  readonly #leases: readonly OwnedLease[];
   #nextLease = 0;
   /** Sessions that were last active before this index are already written. */
   #sessionsDoneBelow = 0;
@@ -99,9 +114,8 @@ export class KvSnapshot implements StateSnapshot {
     this.#moment = { revision, sub: Infinity };
     this.#compactRevision = compactRevision;
     this.#isLevel1 = !hasFeature(state, "mvcc");
-    this.#format = { 1: FORMAT_LEVEL_1, 2: FORMAT_LEVEL_2, 3: FORMAT_LEVEL_3, 4: FORMAT_LEVEL_4 }[
-      level
-    ];
+    this.#format = FORMATS[level];
+    this.#access = hasFeature(state, "access") ? state.access : null;
     this.#epochs = state.epochs;
     const header = [revision, clusterTimeMs, appliedIndex];
     this.#keyCount = versions.keyCount;
@@ -157,6 +171,10 @@ export class KvSnapshot implements StateSnapshot {
       setSafeInteger(block.view, at + 1 + field * 8, value);
     }
     for (const epoch of this.#epochs) writeEpoch(block, epoch);
+    if (this.#access !== null) {
+      block.append(Uint8Array.of(TAG_ACCESS));
+      block.append(this.#access.encode());
+    }
     this.#stage = "leases";
     return block.takeBlock();
   }
@@ -176,7 +194,9 @@ export class KvSnapshot implements StateSnapshot {
     for (; this.#nextLease < this.#leases.length; this.#nextLease++) {
       if (block.bodyBytes >= target) return;
       const lease = this.#leases[this.#nextLease];
-      if (lease !== undefined) writeLease(block, lease);
+      if (lease === undefined) continue;
+      writeLease(block, lease);
+      this.#writeOwner(block, lease.owner);
     }
     this.#stage = "sessions";
   }
@@ -197,7 +217,14 @@ export class KvSnapshot implements StateSnapshot {
       this.#sessionsDoneBelow = lastActiveIndex;
       this.#written.add(id);
       writeSession(block, next.value);
+      this.#writeOwner(block, next.value.owner);
     }
+  }
+
+  #writeOwner(block: BlockBuilder, owner: OwnerId): void {
+    if (this.#access === null) return;
+    const at = block.reserve(OWNER_BYTES);
+    setSafeInteger(block.view, at, owner);
   }
 
   #writeKeys(block: BlockBuilder, target: number): void {
@@ -332,8 +359,11 @@ export class KvSnapshot implements StateSnapshot {
     const { id, lastActiveIndex, responses } = session;
     const isWritten = lastActiveIndex < this.#sessionsDoneBelow || this.#written.has(id);
     if (isWritten || lastActiveIndex > this.#appliedIndex) return;
-    const body = new BlockBuilder(SESSION_RECORD_BYTES + responses.size * RESPONSE_BYTES);
+    const body = new BlockBuilder(
+      SESSION_RECORD_BYTES + responses.size * RESPONSE_BYTES + OWNER_BYTES,
+    );
     writeSession(body, session);
+    this.#writeOwner(body, session.owner);
     this.#preimages.push(body.takeBody());
   }
 

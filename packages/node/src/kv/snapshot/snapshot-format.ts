@@ -19,6 +19,8 @@ export const FORMAT_LEVEL_2 = 3;
 export const FORMAT_LEVEL_3 = 4;
 /** The same records as format 4. The number alone records the store's level. */
 export const FORMAT_LEVEL_4 = 5;
+/** Format 5 with users and roles, and the owners of sessions and leases. */
+export const FORMAT_LEVEL_5 = 6;
 export const PREAMBLE_BYTES = 8;
 export const BLOCK_HEAD_BYTES = 8;
 /** Maximum size of a block: the target size, plus one record of the maximum size. */
@@ -61,6 +63,10 @@ export const APPLICATION_RECORD_BYTES = 5;
 /** Epoch, in format 4, the oldest first: u64 number, id, revision. */
 export const TAG_EPOCH = 9;
 export const EPOCH_RECORD_BYTES = 25;
+/** Users, roles and security settings, once in format 6: see access/access-codec.ts. */
+export const TAG_ACCESS = 10;
+/** In format 6, a session record and a lease record end with their owner, a u64. */
+export const OWNER_BYTES = 8;
 /** Trailer: u64 keys, u64 sessions, 16 characters of the state's hash. */
 export const TAG_TRAILER = 4;
 export const TRAILER_RECORD_BYTES = 33;

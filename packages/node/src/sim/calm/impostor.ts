@@ -1,5 +1,6 @@
 import type { Hello, WireMessage } from "@quorate/wire";
 import {
+  ACCESS_CAPABILITY,
   BATCHES_CAPABILITY,
   HISTORY_CAPABILITY,
   ORIGIN_CAPABILITY,
@@ -105,7 +106,7 @@ const HELLO: Hello = {
   bootId: STRANGER,
   advertiseAddress: `${STRANGER}:${SIM_PORT}`,
   softwareVersion: "simulated",
-  capabilities: [ORIGIN_CAPABILITY, HISTORY_CAPABILITY, BATCHES_CAPABILITY],
+  capabilities: [ORIGIN_CAPABILITY, HISTORY_CAPABILITY, BATCHES_CAPABILITY, ACCESS_CAPABILITY],
   bootNumber: 1,
   configurationIndex: 0,
   origin: "another",

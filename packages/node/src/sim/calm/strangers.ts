@@ -1,5 +1,6 @@
 import type { Hello, HelloRefused, NodeId, WireMessage } from "@quorate/wire";
 import {
+  ACCESS_CAPABILITY,
   BATCHES_CAPABILITY,
   decodeBody,
   encodeFrame,
@@ -282,7 +283,7 @@ function peerHello(
     bootId,
     advertiseAddress: simAddress(from),
     softwareVersion: "simulated",
-    capabilities: [ORIGIN_CAPABILITY, HISTORY_CAPABILITY, BATCHES_CAPABILITY],
+    capabilities: [ORIGIN_CAPABILITY, HISTORY_CAPABILITY, BATCHES_CAPABILITY, ACCESS_CAPABILITY],
     bootNumber,
     configurationIndex,
     ...(origin === null ? {} : { origin: origin.id }),

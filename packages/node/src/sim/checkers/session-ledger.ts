@@ -77,6 +77,7 @@ export class SessionLedger {
       case "upgrade":
       case "beginEpoch":
       case "application":
+      case "changeAccess":
         return false;
     }
   }

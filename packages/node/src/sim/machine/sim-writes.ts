@@ -35,7 +35,7 @@ export class SimWrites {
       },
     };
     this.#life = life;
-    this.#proposer = new Proposer(observed, fabric.clusterClock);
+    this.#proposer = new Proposer(observed, fabric.clusterClock, life.machine);
     this.#batcher = new WriteBatcher(driver, this.#proposer, {
       refuseByDisk: () => null,
       refuse: () => assert(false, "a batch was refused by a disk that accepts everything"),

@@ -135,7 +135,7 @@ export function messageFabric(ingredients: NodeIngredients, network: SimNetwork)
     storeLimits === null
       ? null
       : new Housekeeper({
-          proposer: new Proposer(driver, clusterClock),
+          proposer: new Proposer(driver, clusterClock, machine),
           store: machine,
           clock,
           clusterClock,

@@ -1,0 +1,209 @@
+import type { AccessChange, KeyPermission, KeyRange, UserCertificate } from "@quorate/wire";
+import { BUILT_IN_ROLES } from "@quorate/wire";
+import type { StoreRefusal } from "../commands/kv-result.ts";
+import { compareBytes } from "../mvcc/compare-bytes.ts";
+import { copyRange } from "../mvcc/key-range.ts";
+import { PASSWORD_HASH_MAX_BYTES, refuseSize, USER_CERTIFICATES_MAX } from "./access-limits.ts";
+import type { AccessRecords, StoredPassword, UserRecord } from "./access-records.ts";
+import { refuseChanges } from "./change-check.ts";
+import { ADMIN_OWNER } from "./rights.ts";
+
+type UserChange = Extract<AccessChange, { readonly user: string }>;
+type RoleChange = Exclude<Extract<AccessChange, { readonly role: string }>, UserChange>;
+type SettingChange = Exclude<AccessChange, UserChange | RoleChange>;
+
+/** Applies `changes` in order to a copy of `records`. Passwords in them are hashes. */
+export function changeRecords(
+  records: AccessRecords,
+  changes: readonly AccessChange[],
+  wallClockMs: number,
+): AccessRecords | StoreRefusal {
+  const draft = new AccessDraft(records, wallClockMs);
+  let refusal = refuseChanges(changes);
+  for (const change of changes) refusal ??= draft.apply(change);
+  return refusal ?? refuseSize(draft) ?? draft;
+}
+
+/** Copies the maps, and replaces their values instead of modifying them. */
+class AccessDraft implements AccessRecords {
+  revision: number;
+  isTlsRequired: boolean;
+  isAuthEnabled: boolean;
+  readonly users: Map<string, UserRecord>;
+  readonly roles: Map<string, readonly KeyPermission[]>;
+  readonly revoked: Map<string, readonly string[]>;
+  readonly #wallClockMs: number;
+
+  constructor(records: AccessRecords, wallClockMs: number) {
+    this.revision = records.revision;
+    this.isTlsRequired = records.isTlsRequired;
+    this.isAuthEnabled = records.isAuthEnabled;
+    this.users = new Map(records.users);
+    this.roles = new Map(records.roles);
+    this.revoked = new Map(records.revoked);
+    this.#wallClockMs = wallClockMs;
+  }
+
+  /** After a refusal, the draft must be discarded. */
+  apply(change: AccessChange): StoreRefusal | null {
+    if (!("user" in change) && !("role" in change)) return this.#changeSetting(change);
+    this.revision += 1;
+    return "user" in change ? this.#changeUser(change) : this.#changeRole(change);
+  }
+
+  #changeSetting({ kind }: SettingChange): StoreRefusal | null {
+    if (kind === "enableAuth" && !this.isTlsRequired) {
+      return invalid("authentication needs TLS on every connection: run `quorate secure` first");
+    }
+    const setting = kind === "requireTls" ? "isTlsRequired" : "isAuthEnabled";
+    const value = kind !== "disableAuth";
+    if (this[setting] !== value) this.revision += 1;
+    this[setting] = value;
+    return null;
+  }
+
+  #changeUser(change: UserChange): StoreRefusal | null {
+    const { user: name } = change;
+    if (
+      "password" in change &&
+      Buffer.byteLength(change.password ?? "") > PASSWORD_HASH_MAX_BYTES
+    ) {
+      return invalid(`a password's hash has at most ${PASSWORD_HASH_MAX_BYTES} bytes`);
+    }
+    const user = this.users.get(name);
+    if (change.kind === "addUser") {
+      if (user !== undefined) return { code: "userExists", message: `user ${name} already exists` };
+      const password = this.#password(change.password);
+      const id = ADMIN_OWNER + this.revision;
+      return this.#set(name, { id, roles: [], password, certificates: [] });
+    }
+    if (user === undefined) return { code: "userNotFound", message: `there is no user ${name}` };
+    switch (change.kind) {
+      case "deleteUser":
+        if (this.#isProtected(name, user)) return ROOT_IS_PROTECTED;
+        this.users.delete(name);
+        return null;
+      case "setPassword":
+        return this.#set(name, { ...user, password: this.#password(change.password) });
+      case "grantRole":
+        return this.#grantRole(name, user, change.role);
+      case "revokeRole":
+        return this.#revokeRole(name, user, change.role);
+      case "addCertificate":
+        return this.#addCertificate(name, user, change.certificate);
+      case "revokeCertificate":
+        return this.#revokeCertificate(name, user, change.serial);
+    }
+  }
+
+  #set(name: string, user: UserRecord): null {
+    this.users.set(name, user);
+    return null;
+  }
+
+  #password(hash: string | null): StoredPassword | null {
+    return hash === null ? null : { hash, version: this.revision };
+  }
+
+  #isProtected(name: string, { roles }: UserRecord): boolean {
+    return this.isAuthEnabled && name === "root" && roles.includes("root");
+  }
+
+  #grantRole(name: string, user: UserRecord, role: string): StoreRefusal | null {
+    if (!isBuiltIn(role) && !this.roles.has(role)) return noSuchRole(role);
+    return this.#set(name, { ...user, roles: [...without(user.roles, role), role].sort() });
+  }
+
+  #revokeRole(name: string, user: UserRecord, role: string): StoreRefusal | null {
+    if (role === "root" && this.#isProtected(name, user)) return ROOT_IS_PROTECTED;
+    if (!user.roles.includes(role)) return invalid(`role ${role} is not granted to user ${name}`);
+    return this.#set(name, { ...user, roles: without(user.roles, role) });
+  }
+
+  /**
+   * Only a new certificate displaces expired records, and only those of its own user. A leader whose
+   * clock is far ahead thus cannot lock everybody out.
+   */
+  #addCertificate(name: string, user: UserRecord, added: UserCertificate): StoreRefusal | null {
+    const kept = user.certificates.filter(
+      ({ serial, expiresAtMs }) => serial !== added.serial && expiresAtMs >= this.#wallClockMs,
+    );
+    if (kept.length >= USER_CERTIFICATES_MAX) {
+      const message = `a user can have at most ${USER_CERTIFICATES_MAX} certificates: revoke some of user ${name}`;
+      return { code: "tooLarge", message };
+    }
+    return this.#set(name, { ...user, certificates: [...kept, added] });
+  }
+
+  /** A serial that is not recorded can only be one of the operator's own CA. */
+  #revokeCertificate(name: string, user: UserRecord, serial: string): null {
+    const certificates = user.certificates.filter((one) => one.serial !== serial);
+    if (certificates.length === user.certificates.length) {
+      this.revoked.set(name, [...without(this.revoked.get(name) ?? [], serial), serial]);
+    }
+    return this.#set(name, { ...user, certificates });
+  }
+
+  #changeRole(change: RoleChange): StoreRefusal | null {
+    const { role } = change;
+    const permissions = this.roles.get(role);
+    if (isBuiltIn(role)) {
+      return change.kind === "addRole"
+        ? { code: "roleExists", message: `role ${role} is built in: grant it without adding it` }
+        : invalid(`role ${role} is built in, and cannot be changed`);
+    }
+    if (change.kind === "addRole") {
+      if (permissions !== undefined) {
+        return { code: "roleExists", message: `role ${role} already exists` };
+      }
+      this.roles.set(role, []);
+      return null;
+    }
+    if (permissions === undefined) return noSuchRole(role);
+    if (change.kind === "grantPermission") {
+      const granted = { type: change.permission.type, ...copyRange(change.permission) };
+      const others = permissions.filter((one) => compareRanges(one, granted) !== 0);
+      this.roles.set(role, [...others, granted].sort(compareRanges));
+    } else if (change.kind === "revokePermission") {
+      const others = permissions.filter((one) => compareRanges(one, change.range) !== 0);
+      if (others.length === permissions.length) {
+        return invalid(`role ${role} has no permission on exactly this range`);
+      }
+      this.roles.set(role, others);
+    } else {
+      this.#deleteRole(role);
+    }
+    return null;
+  }
+
+  #deleteRole(role: string): void {
+    this.roles.delete(role);
+    for (const [name, user] of this.users) {
+      if (user.roles.includes(role)) this.#set(name, { ...user, roles: without(user.roles, role) });
+    }
+  }
+}
+
+const ROOT_IS_PROTECTED = invalid(
+  "while authentication is enabled, user root cannot be deleted or lose its role root",
+);
+
+function isBuiltIn(role: string): boolean {
+  return BUILT_IN_ROLES.some((one) => one === role);
+}
+
+function compareRanges(a: KeyRange, b: KeyRange): number {
+  return compareBytes(a.key, b.key) || compareBytes(a.rangeEnd, b.rangeEnd);
+}
+
+function without(names: readonly string[], name: string): string[] {
+  return names.filter((one) => one !== name);
+}
+
+function noSuchRole(role: string): StoreRefusal {
+  return { code: "roleNotFound", message: `there is no role ${role}` };
+}
+
+function invalid(message: string): StoreRefusal {
+  return { code: "invalid", message };
+}

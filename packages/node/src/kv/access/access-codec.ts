@@ -1,0 +1,128 @@
+import type { KeyPermission, PermissionType, UserCertificate } from "@quorate/wire";
+import { setSafeInteger } from "../commands/integers.ts";
+import { BlockBuilder } from "../snapshot/block-builder.ts";
+import type { RecordReader } from "../snapshot/record-reader.ts";
+import { KvSnapshotError } from "../snapshot/snapshot-error.ts";
+import type { AccessRecords, UserRecord } from "./access-records.ts";
+
+/*
+ * The access record of a snapshot. A list is a u16 count and its items; a name, text or key is a
+ * u16 length and its bytes:
+ *
+ *   u64 revision | u8 isTlsRequired | u8 isAuthEnabled
+ *   users    name | u64 id | list of role names | u64 password version (0: none) | hash (if any)
+ *            | list of certificates: serial, u64 expiresAtMs, issuer
+ *   roles    name | list of permissions: u8 type (read 0, write 1, readwrite 2), key, rangeEnd
+ *   revoked  user name | list of serials
+ */
+const TYPES: readonly PermissionType[] = ["read", "write", "readwrite"];
+
+export function encodeRecords(records: AccessRecords): Uint8Array {
+  const out = new FieldWriter();
+  const text = (one: string): void => out.bytes(Buffer.from(one));
+  out.integer(records.revision);
+  out.u8(Number(records.isTlsRequired));
+  out.u8(Number(records.isAuthEnabled));
+  out.list([...records.users], ([name, { id, roles, password, certificates }]) => {
+    text(name);
+    out.integer(id);
+    out.list(roles, text);
+    out.integer(password?.version ?? 0);
+    if (password !== null) text(password.hash);
+    out.list(certificates, ({ serial, expiresAtMs, issuer }) => {
+      text(serial);
+      out.integer(expiresAtMs);
+      text(issuer);
+    });
+  });
+  out.list([...records.roles], ([name, permissions]) => {
+    text(name);
+    out.list(permissions, ({ type, key, rangeEnd }) => {
+      out.u8(TYPES.indexOf(type));
+      out.bytes(key);
+      out.bytes(rangeEnd);
+    });
+  });
+  out.list([...records.revoked], ([name, serials]) => {
+    text(name);
+    out.list(serials, text);
+  });
+  return out.finish();
+}
+
+/** @throws KvSnapshotError if the record is malformed. */
+export function readRecords(reader: RecordReader): AccessRecords {
+  const named = <Value>(read: (from: RecordReader) => Value): Map<string, Value> =>
+    new Map(readList(reader, () => [readText(reader), read(reader)]));
+  return {
+    revision: reader.safeInteger(),
+    isTlsRequired: reader.u8() !== 0,
+    isAuthEnabled: reader.u8() !== 0,
+    users: named(readUser),
+    roles: named(() => readList(reader, readPermission)),
+    revoked: named(() => readList(reader, readText)),
+  };
+}
+
+function readUser(reader: RecordReader): UserRecord {
+  const id = reader.safeInteger();
+  const roles = readList(reader, readText);
+  const version = reader.safeInteger();
+  const password = version === 0 ? null : { hash: readText(reader), version };
+  return { id, roles, password, certificates: readList(reader, readCertificate) };
+}
+
+function readCertificate(reader: RecordReader): UserCertificate {
+  return { serial: readText(reader), expiresAtMs: reader.safeInteger(), issuer: readText(reader) };
+}
+
+function readPermission(reader: RecordReader): KeyPermission {
+  const type = TYPES[reader.u8()];
+  if (type === undefined) {
+    throw new KvSnapshotError("damaged", "the snapshot is damaged: a permission has no valid type");
+  }
+  const key = new Uint8Array(reader.bytes(reader.u16()));
+  return { type, key, rangeEnd: new Uint8Array(reader.bytes(reader.u16())) };
+}
+
+function readText(reader: RecordReader): string {
+  return Buffer.from(reader.bytes(reader.u16())).toString();
+}
+
+function readList<Item>(reader: RecordReader, read: (from: RecordReader) => Item): Item[] {
+  return Array.from({ length: reader.u16() }, () => read(reader));
+}
+
+/** Each method reserves first, because that may replace the block's view. */
+class FieldWriter {
+  readonly #block = new BlockBuilder(64);
+
+  u8(value: number): void {
+    const at = this.#block.reserve(1);
+    this.#block.view.setUint8(at, value);
+  }
+
+  integer(value: number): void {
+    const at = this.#block.reserve(8);
+    setSafeInteger(this.#block.view, at, value);
+  }
+
+  bytes(bytes: Uint8Array): void {
+    this.#u16(bytes.length);
+    this.#block.append(bytes);
+  }
+
+  list<Item>(items: readonly Item[], write: (item: Item) => void): void {
+    this.#u16(items.length);
+    for (const item of items) write(item);
+  }
+
+  finish(): Uint8Array {
+    return this.#block.takeBody();
+  }
+
+  #u16(value: number): void {
+    const at = this.#block.reserve(2);
+    this.#block.view.setUint16(at, value);
+  }
+}

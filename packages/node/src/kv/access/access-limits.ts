@@ -1,0 +1,58 @@
+import type { StoreRefusal } from "../commands/kv-result.ts";
+import type { AccessRecords } from "./access-records.ts";
+
+/** Maximum number of changes in one list. */
+export const ACCESS_CHANGES_MAX = 1000;
+/** Maximum length of a password's hash. */
+export const PASSWORD_HASH_MAX_BYTES = 256;
+/** Every request of a user searches its certificates. */
+export const USER_CERTIFICATES_MAX = 100;
+
+/**
+ * The limits on the whole state (docs/reference/store.md). At all of them together, it still fits
+ * into one reply and one snapshot record.
+ */
+export const ACCESS_LIMITS = {
+  users: 1000,
+  roles: 1000,
+  grants: 8000,
+  permissions: 4000,
+  permissionBytes: 1_048_576,
+  certificates: 4000,
+  revoked: 2000,
+} as const;
+
+type Limit = keyof typeof ACCESS_LIMITS;
+
+const EXCESS: Readonly<Record<Limit, string>> = {
+  users: "users: delete some",
+  roles: "roles: delete some",
+  grants: "grants of roles to users: revoke some",
+  permissions: "permissions: grant prefixes instead of single keys",
+  permissionBytes: "bytes of keys in permissions: grant shorter prefixes",
+  certificates: "certificates: revoke those that are no longer used",
+  revoked: "revoked certificates of your own CA: list further ones in the tls-crl file",
+};
+
+export function refuseSize({ users, roles, revoked }: AccessRecords): StoreRefusal | null {
+  const permissions = [...roles.values()].flat();
+  const sizes: Record<Limit, number> = {
+    users: users.size,
+    roles: roles.size,
+    grants: sum(users.values(), (user) => user.roles.length),
+    permissions: permissions.length,
+    permissionBytes: sum(permissions, ({ key, rangeEnd }) => key.length + rangeEnd.length),
+    certificates: sum(users.values(), (user) => user.certificates.length),
+    revoked: sum(revoked.values(), (serials) => serials.length),
+  };
+  const limit = (Object.keys(sizes) as Limit[]).find((one) => sizes[one] > ACCESS_LIMITS[one]);
+  if (limit === undefined) return null;
+  const message = `a cluster can have at most ${ACCESS_LIMITS[limit]} ${EXCESS[limit]}`;
+  return { code: "tooLarge", message };
+}
+
+function sum<Item>(items: Iterable<Item>, sizeOf: (item: Item) => number): number {
+  let total = 0;
+  for (const item of items) total += sizeOf(item);
+  return total;
+}

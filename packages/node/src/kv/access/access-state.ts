@@ -1,0 +1,107 @@
+import { hash } from "node:crypto";
+import type { AccessChange, AccessInfo, Credential, Principal, UserInfo } from "@quorate/wire";
+import type { StoreRefusal } from "../commands/kv-result.ts";
+import { changeRecords } from "./access-changes.ts";
+import { encodeRecords } from "./access-codec.ts";
+import type { AccessRecords, StoredPassword, UserRecord } from "./access-records.ts";
+import { NO_RECORDS } from "./access-records.ts";
+import { ADMIN_RIGHTS, Rights } from "./rights.ts";
+
+/**
+ * Users, roles and security settings at one point of the log. It is immutable: a change makes a new
+ * one, so comparing two references tells whether anything changed.
+ */
+export class AccessState {
+  readonly revision: number;
+  readonly isTlsRequired: boolean;
+  readonly isAuthEnabled: boolean;
+  /** Private, so that neither JSON nor `inspect` shows a password hash. */
+  readonly #records: AccessRecords;
+  readonly #rights = new Map<string, Rights>();
+  #digest: readonly number[] | null = null;
+
+  constructor(records: AccessRecords = NO_RECORDS) {
+    this.#records = records;
+    this.revision = records.revision;
+    this.isTlsRequired = records.isTlsRequired;
+    this.isAuthEnabled = records.isAuthEnabled;
+  }
+
+  /**
+   * Validates a principal, whether or not authentication is enabled. Returns null if there is none,
+   * its user does not exist, or its credential is no longer valid.
+   */
+  rightsOf(principal: Principal | null | undefined): Rights | null {
+    if (principal === null || principal === undefined) return null;
+    if (principal.kind === "admin") return ADMIN_RIGHTS;
+    const { name, credential } = principal;
+    const user = this.#records.users.get(name);
+    if (user === undefined || !this.#accepts(name, user, credential)) return null;
+    let rights = this.#rights.get(name);
+    if (rights === undefined) {
+      const permissions = user.roles.flatMap((role) => this.#records.roles.get(role) ?? []);
+      rights = new Rights(user.id, name, user.roles, permissions);
+      this.#rights.set(name, rights);
+    }
+    return rights;
+  }
+
+  /** Null if there is no such user, or it has no password. */
+  passwordOf(name: string): StoredPassword | null {
+    return this.#records.users.get(name)?.password ?? null;
+  }
+
+  /** What `viewer` may see: root everything, and any other user itself and its roles. */
+  infoFor(viewer: Rights): AccessInfo {
+    const { revision: accessRevision, isTlsRequired, isAuthEnabled } = this;
+    const users = [...this.#records.users]
+      .filter(([name]) => viewer.isRoot || name === viewer.name)
+      .map(([name, user]) => this.#infoOf(name, user))
+      .sort(byName);
+    const roles = [...this.#records.roles]
+      .filter(([name]) => viewer.isRoot || users[0]?.roles.includes(name) === true)
+      .map(([name, permissions]) => ({ name, permissions }))
+      .sort(byName);
+    return { accessRevision, isTlsRequired, isAuthEnabled, users, roles };
+  }
+
+  /** The state after all of `changes`, or the reason why none of them takes effect. */
+  changed(changes: readonly AccessChange[], wallClockMs: number): AccessState | StoreRefusal {
+    const records = changeRecords(this.#records, changes, wallClockMs);
+    if ("code" in records) return records;
+    return records.revision === this.revision ? this : new AccessState(records);
+  }
+
+  /** The state's record in a snapshot. */
+  encode(): Uint8Array {
+    return encodeRecords(this.#records);
+  }
+
+  /** Its part of the state hash. */
+  digest(): readonly number[] {
+    if (this.#digest !== null) return this.#digest;
+    const sum = hash("sha256", this.encode(), "buffer");
+    this.#digest = [sum.readUInt32BE(0), sum.readUInt32BE(4)];
+    return this.#digest;
+  }
+
+  #accepts(name: string, user: UserRecord, credential: Credential): boolean {
+    switch (credential.kind) {
+      case "certificate":
+        return user.certificates.some(({ serial }) => serial === credential.serial);
+      case "externalCertificate":
+        return this.#records.revoked.get(name)?.includes(credential.serial) !== true;
+      case "password":
+        return user.password?.version === credential.version;
+    }
+  }
+
+  #infoOf(name: string, { roles, password, certificates }: UserRecord): UserInfo {
+    const revokedSerials = this.#records.revoked.get(name) ?? [];
+    return { name, roles, hasPassword: password !== null, certificates, revokedSerials };
+  }
+}
+
+function byName(a: { readonly name: string }, b: { readonly name: string }): number {
+  return a.name < b.name ? -1 : 1;
+}

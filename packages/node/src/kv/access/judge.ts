@@ -1,0 +1,109 @@
+import type { KeyRange, LeaseId } from "@quorate/wire";
+import { textOfBytes, visibleText } from "@quorate/wire/text";
+import type { StoreRefusal } from "../commands/kv-result.ts";
+import type { KvState } from "../kv-state.ts";
+import { endOf, isOneKey } from "../mvcc/key-range.ts";
+import { TRANSACTION_KEYS_MAX } from "../transaction-limits.ts";
+import type { Action, Need } from "./needs.ts";
+import { needsOf } from "./needs.ts";
+import type { RangeSet } from "./range-set.ts";
+import type { Rights } from "./rights.ts";
+import { NO_OWNER } from "./rights.ts";
+
+type Leases = Pick<KvState, "leases" | "versions">;
+
+const SHOWN_MAX_BYTES = 80;
+
+/** Returns null if `rights` allow `action`. A refusal names no key that the action does not name. */
+export function refuseAction(state: Leases, rights: Rights, action: Action): StoreRefusal | null {
+  if (rights.isRoot) return null;
+  const needs = needsOf(action);
+  if (action.kind === "txn" && !rights.writable.coversAll) {
+    const refusal = refuseLeaseScan(state, needs);
+    if (refusal !== null) return refusal;
+  }
+  for (const need of needs) {
+    if (isMet(state, rights, need)) continue;
+    return { code: "permissionDenied", message: `user ${rights.name} ${lackText(need)}` };
+  }
+  return null;
+}
+
+/** Every member checks these keys without a pause. */
+function refuseLeaseScan({ leases }: Leases, needs: readonly Need[]): StoreRefusal | null {
+  const named = new Set<LeaseId>();
+  let keys = 0;
+  for (const need of needs) {
+    if (need.kind !== "writeLease" || named.has(need.leaseId)) continue;
+    named.add(need.leaseId);
+    keys += leases.keysOf(need.leaseId).size;
+  }
+  if (keys <= TRANSACTION_KEYS_MAX) return null;
+  const message = `the leases of one request can have at most ${TRANSACTION_KEYS_MAX} keys: split the request`;
+  return { code: "tooLarge", message };
+}
+
+function isMet(state: Leases, rights: Rights, need: Need): boolean {
+  const { readable, writable } = rights;
+  switch (need.kind) {
+    case "read":
+      return readable.covers(need.range);
+    case "write":
+      return writable.covers(need.range);
+    case "role":
+      return rights.hasRole(need.role);
+    case "readLease":
+      return coversLease(state, readable, need.leaseId);
+    case "readAllLeases":
+      return (
+        readable.coversAll || state.leases.ids().every((id) => coversLease(state, readable, id))
+      );
+    case "renewLease":
+      // Otherwise a stranger's key on the lease would lock its owner out.
+      if (state.leases.find(need.leaseId)?.owner === rights.owner) return true;
+      return mayWriteLease(state, rights, need.leaseId);
+    case "writeLease":
+      return mayWriteLease(state, rights, need.leaseId);
+  }
+}
+
+/** A lease that does not exist needs no right: the action then fails with `leaseNotFound`. */
+function mayWriteLease(state: Leases, rights: Rights, id: LeaseId): boolean {
+  const { leases } = state;
+  if (leases.keysOf(id).size > 0) return coversLease(state, rights.writable, id);
+  const owner = leases.find(id)?.owner ?? NO_OWNER;
+  return owner === NO_OWNER || owner === rights.owner;
+}
+
+function coversLease({ leases, versions }: Leases, keys: RangeSet, id: LeaseId): boolean {
+  if (keys.coversAll) return true;
+  return leases.everyKey(id, keys, (slot) => keys.has(versions.keyOf(versions.newestOf(slot))));
+}
+
+function lackText(need: Need): string {
+  switch (need.kind) {
+    case "read":
+    case "write":
+      return `has no permission to ${need.kind} ${rangeText(need.range)}`;
+    case "role":
+      return `does not have the role ${need.role}`;
+    case "readLease":
+      return `has no permission to read the keys of lease ${need.leaseId}`;
+    case "readAllLeases":
+      return "has no permission to read the keys of every lease";
+    case "renewLease":
+    case "writeLease":
+      return `has no permission to use lease ${need.leaseId}: it is another user's, or has keys that this user may not write`;
+  }
+}
+
+function rangeText(range: KeyRange): string {
+  if (isOneKey(range)) return shown(range.key);
+  const end = endOf(range);
+  return `every key from ${shown(range.key)} ${end === null ? "on" : `up to ${shown(end)}`}`;
+}
+
+function shown(key: Uint8Array): string {
+  const text = visibleText(textOfBytes(key.subarray(0, SHOWN_MAX_BYTES)));
+  return `"${text}${key.length > SHOWN_MAX_BYTES ? "…" : ""}"`;
+}

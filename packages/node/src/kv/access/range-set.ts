@@ -1,0 +1,63 @@
+import type { KeyRange } from "@quorate/wire";
+import { compareBytes } from "../mvcc/compare-bytes.ts";
+import { endOf, isOneKey, keyAfter } from "../mvcc/key-range.ts";
+
+/** The keys from `start` up to, but not including, `end`. A null `end` is no upper bound. */
+interface Interval {
+  readonly start: Uint8Array;
+  end: Uint8Array | null;
+}
+
+/** No key is empty, so this is the smallest. */
+const FIRST_KEY: Uint8Array = Uint8Array.of(0);
+
+/** The union of some key ranges. Ranges that overlap or adjoin are merged. */
+export class RangeSet {
+  /** Sorted, with a gap between any two. */
+  readonly #intervals: Interval[] = [];
+  readonly coversAll: boolean;
+
+  /** Each range must contain a key. Its bytes are kept, not copied. */
+  constructor(ranges: readonly KeyRange[]) {
+    for (const range of ranges.toSorted((a, b) => compareBytes(a.key, b.key))) {
+      const end = isOneKey(range) ? keyAfter(range.key) : endOf(range);
+      const last = this.#intervals.at(-1);
+      if (last === undefined || !reaches(last.end, range.key)) {
+        this.#intervals.push({ start: range.key, end });
+      } else if (!reaches(last.end, end)) {
+        last.end = end;
+      }
+    }
+    this.coversAll = this.#intervalOf(FIRST_KEY)?.end === null;
+  }
+
+  has(key: Uint8Array): boolean {
+    return this.coversAll || this.#intervalOf(key) !== null;
+  }
+
+  /** Whether the set has every key of `range`. A reversed range counts as its first key. */
+  covers(range: KeyRange): boolean {
+    if (this.coversAll) return true;
+    const interval = this.#intervalOf(range.key.length === 0 ? FIRST_KEY : range.key);
+    return interval !== null && (isOneKey(range) || reaches(interval.end, endOf(range)));
+  }
+
+  #intervalOf(key: Uint8Array): Interval | null {
+    let [low, high] = [0, this.#intervals.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const interval = this.#intervals[middle];
+      if (interval === undefined || compareBytes(key, interval.start) < 0) high = middle;
+      else if (interval.end !== null && compareBytes(key, interval.end) >= 0) low = middle + 1;
+      else return interval;
+    }
+    return null;
+  }
+}
+
+/** Whether the bound `end` is at or after `other`. */
+function reaches(end: Uint8Array | null, other: Uint8Array | null): boolean {
+  return end === null || (other !== null && compareBytes(end, other) >= 0);
+}
+
+export const ALL_KEYS: KeyRange = { key: FIRST_KEY, rangeEnd: FIRST_KEY };

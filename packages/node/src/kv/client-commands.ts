@@ -1,0 +1,244 @@
+import type { LeaseId, LogEntry, Principal, SessionOperation } from "@quorate/wire";
+import { refuseAction } from "./access/judge.ts";
+import type { Action } from "./access/needs.ts";
+import type { OwnerId, Rights } from "./access/rights.ts";
+import { NO_OWNER } from "./access/rights.ts";
+import type {
+  AccessCommand,
+  ClientCommand,
+  CommandEnvelope,
+  KeyChange,
+  ListedChange,
+  SessionCommand,
+  StoreChange,
+} from "./commands/kv-command.ts";
+import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.ts";
+import { hasFeature } from "./features.ts";
+import type { HostedApplication } from "./hosted-application.ts";
+import type { KvState } from "./kv-state.ts";
+import { OUTSTANDING_MAX } from "./session-table.ts";
+import type { Changed } from "./store-change.ts";
+import { changeStore, refusedChange, replyToDuplicate } from "./store-change.ts";
+
+type Change = KeyChange | StoreChange;
+
+/** The commands that clients sent in one entry. Each is judged before it has any effect. */
+export class ClientCommands {
+  readonly #state: KvState;
+  readonly #entry: LogEntry;
+  readonly #application: () => HostedApplication;
+  /** Of the current command. Null if it has no valid principal. */
+  #rights: Rights | null = null;
+
+  constructor(state: KvState, entry: LogEntry, application: () => HostedApplication) {
+    this.#state = state;
+    this.#entry = entry;
+    this.#application = application;
+  }
+
+  apply(command: ClientCommand & CommandEnvelope): KvResult {
+    this.#rights = this.#resolve(command.principal ?? null);
+    return this.#apply(command);
+  }
+
+  /** No listed change alters the access state, so each principal is resolved once. */
+  applyAll(changes: readonly ListedChange[]): KvResult {
+    const resolved = new Map<Principal | null, Rights | null>();
+    const results: KvResult[] = [];
+    let last: Principal | null = null;
+    for (const change of changes) {
+      const { principal = null } = change;
+      if (principal !== last) {
+        if (!resolved.has(principal)) resolved.set(principal, this.#resolve(principal));
+        this.#rights = resolved.get(principal) ?? null;
+        last = principal;
+      }
+      results.push(this.#apply(change));
+    }
+    return { kind: "changes", revision: this.#state.revision, results };
+  }
+
+  /** Below level 5 a snapshot has no place for owners. */
+  #resolve(principal: Principal | null): Rights | null {
+    return hasFeature(this.#state, "access") ? this.#state.access.rightsOf(principal) : null;
+  }
+
+  /** Recorded even while authentication is disabled, so that enabling it keeps a user's sessions. */
+  get #owner(): OwnerId {
+    return this.#rights?.owner ?? NO_OWNER;
+  }
+
+  #apply(command: ClientCommand & CommandEnvelope): KvResult {
+    if (this.#rights === null && this.#state.access.isAuthEnabled) {
+      return this.#refusal(unauthenticated(command));
+    }
+    switch (command.kind) {
+      case "put":
+      case "delete":
+      case "txn":
+      case "compact":
+      case "leaseGrant":
+      case "leaseRevoke":
+        return command.session === null
+          ? this.#change(command).reply
+          : this.#changeOnce(command, command.session);
+      case "openSession":
+      case "keepSession":
+      case "closeSession":
+        return this.#applySessionCommand(command);
+      case "leaseKeepAlive":
+        return this.#keepLeases(command.leaseIds);
+      case "application":
+      case "changeAccess": {
+        const refusal = this.#refuse(command);
+        if (refusal !== null) return this.#refusal(refusal);
+        return command.kind === "application"
+          ? this.#applyToApplication(command.command)
+          : this.#changeAccess(command);
+      }
+    }
+  }
+
+  #refuse(action: Action): StoreRefusal | null {
+    if (!this.#state.access.isAuthEnabled) return null;
+    const rights = this.#rights;
+    return rights === null
+      ? { code: "unauthenticated" }
+      : refuseAction(this.#state, rights, action);
+  }
+
+  #refusal(refusal: StoreRefusal): KvResult {
+    return { kind: "refusal", revision: this.#state.revision, refusal };
+  }
+
+  /** To everybody else, root included, a session looks as if it did not exist. */
+  #isForeign(sessionId: number): boolean {
+    const { access, sessions } = this.#state;
+    return access.isAuthEnabled && sessions.ownerOf(sessionId) !== this.#owner;
+  }
+
+  #applySessionCommand(command: SessionCommand): KvResult {
+    const { sessions, revision, clusterTimeMs } = this.#state;
+    const moment = { index: this.#entry.index, clusterTimeMs };
+    if (command.kind === "openSession") {
+      const { ttlMs, sessionId: proposedId } = command;
+      const id = proposedId === undefined || sessions.has(proposedId) ? moment.index : proposedId;
+      sessions.open(id, ttlMs, moment, this.#owner);
+      return { kind: "sessionOpened", revision, sessionId: id, ttlMs };
+    }
+    const { sessionId } = command;
+    const isOwn = !this.#isForeign(sessionId);
+    if (command.kind === "closeSession") {
+      const existed = isOwn && sessions.close(sessionId);
+      return { kind: "sessionClosed", revision, sessionId, existed };
+    }
+    const session = isOwn ? sessions.touch(sessionId, 0, moment) : null;
+    return session === null
+      ? { kind: "sessionExpired", revision, sessionId }
+      : { kind: "sessionKept", revision, sessionId, ttlMs: session.ttlMs };
+  }
+
+  #change(command: Change): Changed {
+    const refusal = this.#refuse(command);
+    return refusal === null
+      ? changeStore(this.#state, command, this.#entry, this.#owner)
+      : refusedChange(this.#state, refusal, this.#entry);
+  }
+
+  /** The session keeps a refusal too, or a delayed copy could take effect after a later grant. */
+  #changeOnce(command: Change, operation: SessionOperation): KvResult {
+    const { sessions, revision, clusterTimeMs } = this.#state;
+    const { sessionId, serial, ackedBelow } = operation;
+    const session = this.#isForeign(sessionId)
+      ? null
+      : sessions.touch(sessionId, ackedBelow, { index: this.#entry.index, clusterTimeMs });
+    if (session === null) return { kind: "sessionExpired", revision, sessionId };
+    if (serial < session.ackedBelow) {
+      return { kind: "serialDropped", revision, serial, ackedBelow: session.ackedBelow };
+    }
+    const known = session.responses.get(serial);
+    if (known !== undefined) {
+      if (isResultOf(known, command)) return this.#repeat(known, command);
+      const reason = `serial ${serial} of session ${sessionId} was already used for a different command`;
+      return { kind: "invalid", revision, reason };
+    }
+    const outstanding = session.responses.size;
+    if (outstanding >= OUTSTANDING_MAX) return { kind: "sessionFull", revision, outstanding };
+    const { kept, reply } = this.#change(command);
+    sessions.keep(sessionId, serial, kept);
+    return reply;
+  }
+
+  /**
+   * A transaction's reply is rebuilt by reading the keys that the retry names, which need not be
+   * those of the original. The retry is therefore judged, but cannot be called `notApplied`.
+   */
+  #repeat(known: ChangeResult, command: Change): KvResult {
+    const refusal = known.kind === "txn" ? this.#refuse(command) : null;
+    if (refusal === null) return replyToDuplicate(this.#state, known, command);
+    const message = `the request took effect at revision ${known.revision}, but its reply is withheld: ${refusal.message}`;
+    return this.#refusal({ code: refusal.code, outcome: "unknown", message });
+  }
+
+  /** An expired lease cannot be renewed, even if it has not been removed yet. */
+  #keepLeases(ids: readonly LeaseId[]): KvResult {
+    const { leases, clusterTimeMs, revision } = this.#state;
+    const ttls = new Map<LeaseId, number>();
+    const refusals = new Map<LeaseId, StoreRefusal>();
+    for (const id of ids) {
+      const lease = leases.find(id);
+      if (lease === null || !leases.isAlive(id, clusterTimeMs)) continue;
+      const refusal = this.#refuse({ kind: "leaseKeepAlive", leaseIds: [id] });
+      if (refusal !== null) {
+        refusals.set(id, refusal);
+        continue;
+      }
+      leases.extend(id, clusterTimeMs + lease.ttlMs);
+      ttls.set(id, lease.ttlMs);
+    }
+    return { kind: "leasesKept", revision, ttls, ...(refusals.size > 0 ? { refusals } : {}) };
+  }
+
+  #applyToApplication(command: Uint8Array): KvResult {
+    const { revision } = this.#state;
+    const answer = this.#application().apply(command);
+    return answer === null
+      ? { kind: "applicationAnswer", revision, answer: new Uint8Array(0), isMalformed: true }
+      : { kind: "applicationAnswer", revision, answer };
+  }
+
+  #changeAccess({ changes, wallClockMs = 0 }: AccessCommand): KvResult {
+    const state = this.#state;
+    if (!hasFeature(state, "access")) return this.#refusal({ code: "notUpgraded" });
+    const access = state.access.changed(changes, wallClockMs);
+    if ("code" in access) return this.#refusal(access);
+    state.access = access;
+    return { kind: "accessChanged", revision: state.revision, accessRevision: access.revision };
+  }
+}
+
+/** The sender may not consult its session, so whether another copy takes effect is not known. */
+function unauthenticated({ principal = null, session }: CommandEnvelope): StoreRefusal {
+  const outcome = session === null ? "notApplied" : "unknown";
+  if (principal?.kind !== "user") return { code: "unauthenticated", outcome };
+  const message = `the credentials of user ${principal.name} are no longer valid: the user was deleted, the certificate revoked or the password changed`;
+  return { code: "unauthenticated", outcome, message };
+}
+
+/** The kind of result that each command produces, unless it is refused. */
+const RESULT_KINDS: Readonly<Record<Change["kind"], ChangeResult["kind"]>> = {
+  put: "put",
+  delete: "deleted",
+  txn: "txn",
+  compact: "compacted",
+  leaseGrant: "leaseGranted",
+  leaseRevoke: "leaseRevoked",
+};
+
+/**
+ * Guards against a client that reuses a serial: it must not get another kind of command's result.
+ */
+function isResultOf(known: ChangeResult, command: Change): boolean {
+  if (known.kind === "conditionFailed") return command.kind === "put" || command.kind === "delete";
+  return known.kind === "refused" || known.kind === RESULT_KINDS[command.kind];
+}
