@@ -1,11 +1,24 @@
 import type { QuorateClientOptions } from "@quorate/wire/client";
 import { QuorateClient } from "@quorate/wire/client";
+import { dialerFor } from "@quorate/wire/credentials";
 import { Dialer } from "@quorate/wire/net";
 
-/** Creates every client of this process, so that connection settings have one place. */
+import { connectionSettings } from "./connection-settings.ts";
+
+/**
+ * Creates every client of this process. It has the credentials of the command's target, unless
+ * `options` has `credentials` of its own.
+ */
 export function connect(options: QuorateClientOptions): QuorateClient {
-  return new QuorateClient({ clientName: "quorate", ...options });
+  const settings = options.credentials === undefined ? connectionSettings() : {};
+  return new QuorateClient({ clientName: "quorate", ...settings, ...options });
 }
 
-/** For connections that need no client. */
-export const dialer: Dialer = new Dialer();
+class TargetDialer extends Dialer {
+  override dial(...[options]: Parameters<Dialer["dial"]>): ReturnType<Dialer["dial"]> {
+    return dialerFor(connectionSettings()).dial(options);
+  }
+}
+
+/** For connections that need no client. They have the credentials of the command's target. */
+export const dialer: Dialer = new TargetDialer();

@@ -6,6 +6,8 @@ import { openAllClusters } from "../local-cluster/all-clusters.ts";
 import { addressOf } from "../local-cluster/cluster-file.ts";
 import { LocalCluster } from "../local-cluster/local-cluster.ts";
 import { listClusterNames } from "../local-cluster/state-directory.ts";
+import { connectWith } from "../connection-settings.ts";
+import { AccessFiles } from "./access-files.ts";
 import { DEFAULT_RULE } from "./unreachable.ts";
 
 /** The name of the cluster that `quorate up` creates by default. */
@@ -93,7 +95,13 @@ export function findClusterFolder(context: CommandContext): LocalCluster | null 
 function findLocalCluster(context: CommandContext): LocalCluster | null {
   const cluster = findClusterFolder(context);
   cluster?.refuseCopy();
+  if (cluster !== null) connectAsOwner(cluster);
   return cluster;
+}
+
+/** Whoever controls a local cluster's processes is its admin, whatever credentials are given. */
+export function connectAsOwner({ keyPath }: LocalCluster): void {
+  connectWith({ credentials: keyPath ?? false });
 }
 
 /** The local cluster, for commands that need one. */
@@ -118,26 +126,27 @@ function localTarget(cluster: LocalCluster): Target {
 }
 
 /**
- * Chooses the nodes to contact. In order of precedence: `--endpoints`, the cluster of `--name`,
- * QUORATE_ENDPOINTS, the local cluster, 127.0.0.1:7001.
+ * Chooses the nodes to contact, and makes the command's connections use the matching credentials.
+ * Flags come first: `--endpoints`, `--name`, `--config`, `--credentials`. Then QUORATE_ENDPOINTS,
+ * QUORATE_CONFIG, QUORATE_CREDENTIALS, the local cluster and 127.0.0.1:7001.
  */
 export function resolveTarget(context: CommandContext): Target {
-  const target = chooseTarget(context);
+  const files = new AccessFiles(context);
+  const target = chooseTarget(context, files);
   context.printer.trace(`endpoints ${target.endpoints.join(",")}: ${target.rule}`);
-  return target;
+  const { settings, rule, known } = files.accessTo(target.cluster);
+  if (rule !== null) context.printer.trace(`credentials: ${rule}`);
+  connectWith(settings);
+  return { ...target, ...known };
 }
 
-function chooseTarget(context: CommandContext): Target {
+function chooseTarget(context: CommandContext, files: AccessFiles): Target {
   const { endpoints, clusterNameFlagged } = context.options;
   if (endpoints !== null) return { endpoints, rule: "from --endpoints", cluster: null };
-  const fromEnvironment = context.environment["QUORATE_ENDPOINTS"] ?? "";
-  if (fromEnvironment.trim() !== "" && !clusterNameFlagged) {
-    return {
-      endpoints: parseEndpoints(fromEnvironment, "QUORATE_ENDPOINTS"),
-      rule: "from QUORATE_ENDPOINTS",
-      cluster: null,
-    };
-  }
+  const named = clusterNameFlagged
+    ? null
+    : (files.endpoints("flags") ?? endpointsInEnvironment(context) ?? files.endpoints("variables"));
+  if (named !== null) return { ...named, cluster: null };
   const cluster = findLocalCluster(context);
   if (cluster !== null) return localTarget(cluster);
   return {
@@ -145,4 +154,12 @@ function chooseTarget(context: CommandContext): Target {
     rule: DEFAULT_RULE,
     cluster: null,
   };
+}
+
+function endpointsInEnvironment({
+  environment,
+}: CommandContext): Pick<Target, "endpoints" | "rule"> | null {
+  const text = environment["QUORATE_ENDPOINTS"] ?? "";
+  if (text.trim() === "") return null;
+  return { endpoints: parseEndpoints(text, "QUORATE_ENDPOINTS"), rule: "from QUORATE_ENDPOINTS" };
 }

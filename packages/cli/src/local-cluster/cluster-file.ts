@@ -8,7 +8,7 @@ import { findPlace, markOf } from "./cluster-place.ts";
 import { readDescription } from "./rebuild-description.ts";
 import { makePrivateDirectory, replaceFile } from "./state-directory.ts";
 import type { ClusterFile, LocalNode } from "./stored-cluster.ts";
-import { FORMAT_VERSION } from "./stored-cluster.ts";
+import { FORMAT_VERSION, SECURE_FORMAT } from "./stored-cluster.ts";
 
 export type { ClusterFile, LocalNode };
 
@@ -41,9 +41,10 @@ export function writeClusterFile(stateRoot: string, cluster: ClusterFile): void 
   makePrivateDirectory(folder);
   const { name: _name, ...fields } = cluster;
   const home = { path: folder, mark: markOf(folder) ?? "" };
+  const formatVersion = cluster.secure === true ? SECURE_FORMAT : FORMAT_VERSION;
   replaceFile(
     join(folder, "cluster.json"),
-    `${JSON.stringify({ formatVersion: FORMAT_VERSION, ...fields, home }, null, 2)}\n`,
+    `${JSON.stringify({ formatVersion, ...fields, home }, null, 2)}\n`,
   );
 }
 

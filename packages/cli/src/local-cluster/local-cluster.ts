@@ -21,6 +21,7 @@ import { awaitReady } from "./readiness.ts";
 import type { RunFile } from "./run-file.ts";
 import { readRunFile, writeRunFile } from "./run-file.ts";
 import { realPathOf } from "./state-directory.ts";
+import { keyPathOf } from "./stored-cluster.ts";
 
 export type { LocalNodeReport, LocalNodeState };
 
@@ -65,6 +66,11 @@ export class LocalCluster {
 
   get name(): string {
     return this.file.name;
+  }
+
+  /** Null for a plaintext cluster. */
+  get keyPath(): string | null {
+    return keyPathOf(this.#file);
   }
 
   get stateRoot(): string {

@@ -8,6 +8,16 @@ import { readJsonFields } from "./json-file.ts";
 
 export const FORMAT_VERSION = 2;
 
+/** Earlier releases refuse this format. They would start the nodes without their key. */
+export const SECURE_FORMAT = 3;
+
+export const KEY_NAME = "cluster.key";
+
+/** The path of a local cluster's key. Null for a plaintext cluster. */
+export function keyPathOf({ secure, directory }: ClusterFile): string | null {
+  return secure === true ? join(directory, KEY_NAME) : null;
+}
+
 /** Clusters in this format cannot add or remove nodes. */
 const FIXED_NODES_FORMAT = 1;
 
@@ -36,6 +46,8 @@ export interface ClusterFile {
    * bootstrapped again: under its old id it could vote twice in one term (Raft §5.2).
    */
   readonly bootstrapped: boolean;
+  /** Its nodes require TLS and authentication, with the key in `directory`. Absent: plaintext. */
+  readonly secure?: true;
 }
 
 /** `cluster.json` as stored. Its paths may be out of date if the folder was moved. */
@@ -63,9 +75,9 @@ export function readStoredCluster(folder: string, name: string): StoredCluster |
   const fields = readJsonFields(path);
   if (fields === null) return null;
   const formatVersion = fields.integer("formatVersion");
-  if (formatVersion !== FORMAT_VERSION && formatVersion !== FIXED_NODES_FORMAT) {
+  if (![FIXED_NODES_FORMAT, FORMAT_VERSION, SECURE_FORMAT].includes(formatVersion)) {
     throw new CommandError("failed", `${path} has format ${formatVersion}`, {
-      why: [`this version of quorate reads formats ${FIXED_NODES_FORMAT} and ${FORMAT_VERSION}`],
+      why: [`this version of quorate reads formats ${FIXED_NODES_FORMAT} to ${SECURE_FORMAT}`],
       try: ["use the version of quorate that created the cluster"],
     });
   }
@@ -75,6 +87,7 @@ export function readStoredCluster(folder: string, name: string): StoredCluster |
     createdAt: fields.string("createdAt"),
     directory: fields.path("directory"),
     bootstrapped: fields.boolean("bootstrapped"),
+    ...(formatVersion === SECURE_FORMAT ? { secure: true } : {}),
     removedIds: formatVersion === FIXED_NODES_FORMAT ? [] : fields.identifiers("removedIds"),
     home: homeOf(fields),
     nodes: fields.objects("nodes").map((node) => ({

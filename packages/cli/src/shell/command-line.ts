@@ -2,7 +2,8 @@ import { SOFTWARE_VERSION } from "@quorate/wire";
 import { parseWholeNumber } from "@quorate/wire/text";
 import { Command, CommanderError, Help, Option } from "commander";
 
-import type { CommandContext, GlobalOptions, Surroundings } from "./context.ts";
+import { accessFlags, fileArgument } from "./access-flags.ts";
+import type { CommandContext, FileOption, GlobalOptions, Surroundings } from "./context.ts";
 import { parseDuration } from "./durations.ts";
 import { CommandError } from "./errors.ts";
 import { printError } from "../output/error-report.ts";
@@ -10,6 +11,8 @@ import { sameAsInEtcdctl } from "./etcdctl-words.ts";
 import { environmentValue } from "./environment-value.ts";
 import { exitCodeOf } from "./exit-codes.ts";
 import { Hints } from "./hints.ts";
+import { passwordOf } from "./password.ts";
+import { withOwnConnections } from "../connection-settings.ts";
 import { checkClusterName } from "../local-cluster/cluster-file.ts";
 import type { Environment } from "./environment.ts";
 import { stateRootOf } from "../local-cluster/state-directory.ts";
@@ -30,6 +33,9 @@ export interface CommandLine {
 interface RawGlobalOptions {
   readonly endpoints?: readonly string[];
   readonly name?: string;
+  readonly credentials?: string;
+  readonly config?: string;
+  readonly user?: string;
   readonly timeout: number;
   readonly output: OutputFormat;
   readonly hex: boolean;
@@ -100,6 +106,17 @@ function addGlobalOptions(program: Command): void {
         checkClusterName,
       ),
     )
+    .option(
+      "--credentials <file>",
+      "credentials file or cluster key (env QUORATE_CREDENTIALS)",
+      fileArgument,
+    )
+    .option(
+      "--config <file>",
+      "use the nodes and key of this configuration (env QUORATE_CONFIG)",
+      fileArgument,
+    )
+    .option("--user <name>", "log in with a password, from a prompt or env QUORATE_PASSWORD")
     .addOption(
       new Option(
         "--timeout <duration>",
@@ -138,8 +155,16 @@ function globalOptionsOf(program: Command, environment: Environment): GlobalOpti
     variable: string,
     parse: (text: string) => T,
   ): T => (isFlagged(name) ? flag : (environmentValue(environment, variable, parse) ?? flag));
+  const file = (name: "credentials" | "config", variable: string): FileOption | null => {
+    const path = orFromEnvironment(name, raw[name] ?? null, variable, (text) => text);
+    if (path === null) return null;
+    return { path, source: isFlagged(name) ? `--${name}` : variable, isFlagged: isFlagged(name) };
+  };
   return {
     endpoints: raw.endpoints ?? null,
+    credentials: file("credentials", "QUORATE_CREDENTIALS"),
+    config: file("config", "QUORATE_CONFIG"),
+    user: raw.user?.split(":", 1)[0] ?? null,
     clusterName: orFromEnvironment("name", raw.name ?? null, "QUORATE_CLUSTER", checkClusterName),
     clusterNameFlagged: isFlagged("name"),
     timeoutMs: orFromEnvironment("timeout", raw.timeout, "QUORATE_TIMEOUT", timeoutArgument),
@@ -155,6 +180,7 @@ function printerFor(surroundings: Surroundings, options: GlobalOptions, hints: H
   const { stdout, stderr, environment } = surroundings;
   const { color, quiet, verbose } = options;
   if (options.endpoints !== null) hints.aboutEndpoints(options.endpoints);
+  hints.aboutAccess(accessFlags(options));
   const { clusterName } = options;
   if (clusterName !== null && clusterName !== CLUSTER_NAME_DEFAULT) hints.aboutCluster(clusterName);
   return new Printer({
@@ -221,9 +247,13 @@ function helpFormat(): Partial<Help> {
   };
 }
 
+/** Global flags whose value may be the name of a command. */
+const NAMING_FLAGS = ["--name", "--user", "--credentials", "--config"];
+
 /** With `record`, `-o` may name the file as well as the format. */
 function withRecordFile(args: readonly string[], isCommand: (name: string) => boolean): string[] {
-  const command = args.findIndex((word, at) => isCommand(word) && args[at - 1] !== "--name");
+  const isValue = (at: number): boolean => NAMING_FLAGS.includes(args[at - 1] ?? "");
+  const command = args.findIndex((word, at) => isCommand(word) && !isValue(at));
   if (args[command] !== "record") return [...args];
   return args.flatMap((word, at) => {
     const joined = /^(?:-o|--output=|--output$)(.*)$/su.exec(word)?.[1];
@@ -253,7 +283,9 @@ export async function runCommandLine(
       const options = globalOptionsOf(program, surroundings.environment);
       const printer = printerFor(surroundings, options, hints);
       const stateRoot = stateRootOf(surroundings.environment);
-      exitCode = (await body({ ...surroundings, options, printer, stateRoot })) ?? exitCode;
+      const password = await passwordOf(program.opts<RawGlobalOptions>().user, surroundings);
+      const context = { ...surroundings, options, printer, stateRoot, password };
+      exitCode = (await withOwnConnections(() => body(context))) ?? exitCode;
     },
   };
   program

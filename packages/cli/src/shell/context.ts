@@ -2,6 +2,15 @@ import type { LocalCluster } from "../local-cluster/local-cluster.ts";
 import type { Environment } from "./environment.ts";
 import type { OutputFormat, Printer, TextSink } from "../output/printer.ts";
 
+/** A file that a flag or an environment variable names. */
+export interface FileOption {
+  readonly path: string;
+  /** The flag or the variable, for messages. */
+  readonly source: string;
+  /** Flags take precedence over all variables. */
+  readonly isFlagged: boolean;
+}
+
 /** The validated flags that every command accepts. */
 export interface GlobalOptions {
   /** From `--endpoints`; null: not given. */
@@ -10,6 +19,12 @@ export interface GlobalOptions {
   readonly clusterName: string | null;
   /** Whether the name came from `--name`, which takes precedence over QUORATE_ENDPOINTS. */
   readonly clusterNameFlagged: boolean;
+  /** From `--credentials` or QUORATE_CREDENTIALS; null: not given. */
+  readonly credentials: FileOption | null;
+  /** From `--config` or QUORATE_CONFIG; null: not given. */
+  readonly config: FileOption | null;
+  /** From `--user`, without any password; null: not given. */
+  readonly user: string | null;
   readonly timeoutMs: number;
   readonly output: OutputFormat;
   readonly hex: boolean;
@@ -44,6 +59,8 @@ export interface CommandContext extends Surroundings {
   readonly options: GlobalOptions;
   readonly printer: Printer;
   readonly stateRoot: string;
+  /** The password of `--user`; null without that flag. */
+  readonly password: (() => string) | null;
 }
 
 /** The nodes that a command talks to, and which rule chose them. */
@@ -53,4 +70,20 @@ export interface Target {
   readonly rule: string;
   /** Null if the endpoints do not come from a local cluster. */
   readonly cluster: LocalCluster | null;
+  /**
+   * The path of the cluster key, if it is known: from `--config`, `--credentials cluster.key` or a
+   * secure local cluster.
+   */
+  readonly clusterKey?: string;
+  /** The cluster's id, if `--config`, the credentials or the local cluster give it. */
+  readonly clusterId?: string;
+  /** The `initial-cluster` of `--config`, sorted by name. */
+  readonly members?: readonly ConfiguredMember[];
+}
+
+/** A host in a daemon's configuration. */
+export interface ConfiguredMember {
+  /** Its id too, unless it joined by itself: see `nameOfMember`. */
+  readonly name: string;
+  readonly address: string;
 }

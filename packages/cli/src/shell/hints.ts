@@ -22,6 +22,8 @@ export class Hints {
   readonly #isCommand: (name: string) => boolean;
   #endpoints: readonly string[] | null = null;
   #clusterName: string | null = null;
+  /** The flags that chose the credentials, each followed by a space. */
+  #access = "";
 
   constructor(commandPrefix: string, isCommand: (name: string) => boolean) {
     this.#commandPrefix = commandPrefix;
@@ -31,6 +33,11 @@ export class Hints {
   /** Makes later hints target these endpoints. */
   aboutEndpoints(endpoints: readonly string[]): void {
     this.#endpoints = endpoints;
+  }
+
+  /** Makes later hints use the same credentials. Environment variables carry over by themselves. */
+  aboutAccess(flags: readonly string[]): void {
+    this.#access = flags.map((word) => `${quoteForShell(word)} `).join("");
   }
 
   /** Makes later hints target this local cluster. */
@@ -56,6 +63,11 @@ export class Hints {
 
   #selectionFor(command: string): string {
     if (WITHOUT_CLUSTER.test(command) || /\s--(?:name|endpoints)\b/u.test(command)) return "";
+    const hasOwn = LOCAL_ONLY.test(command) || /\s--(?:config|credentials|user)\b/u.test(command);
+    return `${this.#placeFor(command)}${hasOwn ? "" : this.#access}`;
+  }
+
+  #placeFor(command: string): string {
     if (this.#endpoints !== null && !LOCAL_ONLY.test(command)) {
       return `--endpoints ${quoteForShell(this.#endpoints.join(","))} `;
     }

@@ -2,14 +2,11 @@ import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, resolve } from "node:path";
 
-import { decodeFile, expandHome } from "@quorate/wire/text";
+import { decodeFile, expandHome, parseLenientJson } from "@quorate/wire/text";
 
 import type { ConfigFault } from "./config-error.ts";
 import type { RawSettings } from "./node-config.ts";
 import { TLS_FILE_SETTINGS } from "./security-config.ts";
-
-/** Matches a JSON string, or a trailing comma in an array or object. */
-const STRING_OR_TRAILING_COMMA = /"(?:[^"\\]|\\.)*"|,(?=\s*[\]}])/gsu;
 
 /** The settings in a file. If it cannot be read, they are empty and `fault` gives the reason. */
 interface ReadSettings {
@@ -25,7 +22,7 @@ export function readConfigFile(path: unknown): ReadSettings {
   try {
     const text = decodeFile(readFileSync(file));
     if (text === null) return refuse(`${path} is not UTF-8`, "save it as UTF-8");
-    content = parseJson(text);
+    content = parseLenientJson(text);
   } catch (error) {
     const why = error instanceof Error ? error.message : "unknown";
     return refuse(`${path} cannot be read: ${why}`, "the path of a file with one JSON object");
@@ -47,19 +44,4 @@ function withFilesIn(folder: string, settings: RawSettings): RawSettings {
 
 function refuse(problem: string, remedy: string): ReadSettings {
   return { settings: {}, fault: { key: "config", problem, remedy } };
-}
-
-/** Parses hand-edited JSON, which may have trailing commas. */
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch (error) {
-    try {
-      return JSON.parse(
-        text.replace(STRING_OR_TRAILING_COMMA, (found) => (found === "," ? "" : found)),
-      );
-    } catch {
-      throw error;
-    }
-  }
 }

@@ -19,6 +19,7 @@ import {
   RequestError,
 } from "./request-error.ts";
 import { retryPauseMs } from "./retry-pause.ts";
+import { denialOf } from "./security/denial.ts";
 
 /** Fraction of a read's timeout that one node gets before the read moves to another. */
 const READ_ATTEMPT_FRACTION = 0.25;
@@ -216,6 +217,10 @@ export class Call<Result> implements TimedCall, AttemptOwner {
         this.#stopWaiting = null;
         this.#send(found);
       },
+      onDenied: ({ code, message, cause, attempts }) => {
+        this.#log.merge(attempts);
+        this.#fail(code, this.#currentOutcome(), message, cause);
+      },
     });
   }
 
@@ -328,7 +333,7 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     } else if (this.#request.pinnedTo === null || mayBeReachable) {
       this.#retry();
     } else {
-      this.#fail("unreachable", "notApplied", describe(this.#log), error);
+      this.#fail(denialOf(error) ?? "unreachable", "notApplied", describe(this.#log), error);
     }
   }
 
@@ -410,6 +415,8 @@ export class Call<Result> implements TimedCall, AttemptOwner {
     return this.#context.search.wait({
       need: "leader",
       avoid: endpoint,
+      // The attempt in flight decides.
+      onDenied: () => undefined,
       onFound: (found) => {
         attempt.stopProbing = null;
         if (found === endpoint) {

@@ -10,6 +10,8 @@ export interface ClientPlatform {
   readonly newBootId: () => string;
   /** Time since the machine started, in ms. Unlike the stack's clock, it includes suspensions. */
   readonly uptimeMs?: () => number;
+  /** The value of QUORATE_CREDENTIALS. */
+  readonly defaultCredentials?: () => string | undefined;
 }
 
 /** The real network, clock and random source. */
@@ -26,7 +28,23 @@ export const systemPlatform: ClientPlatform = {
       return performance.now();
     }
   },
+  defaultCredentials: () => environmentVariable("QUORATE_CREDENTIALS"),
 };
+
+interface DenoGlobal {
+  readonly Deno?: { readonly permissions: { querySync(what: object): { readonly state: string } } };
+}
+
+/** Deno would prompt or throw for a variable that the program was not allowed to read. */
+function environmentVariable(variable: string): string | undefined {
+  const permission = (globalThis as DenoGlobal).Deno?.permissions.querySync({
+    name: "env",
+    variable,
+  });
+  return permission === undefined || permission.state === "granted"
+    ? process.env[variable]
+    : undefined;
+}
 
 /** About 52 bits. */
 function randomDigits(): string {

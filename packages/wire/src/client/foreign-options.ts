@@ -56,11 +56,9 @@ export const CLIENT_MISREADINGS: readonly Misreading[] = [
   unsupported("namespace", "call client.namespace(prefix)", {
     when: (value) => typeof value === "string" && /.[/:]$/u.test(value),
   }),
-  unsupported("tls ssl", "the client does not encrypt its connections"),
-  unsupported("credentials", "the client does not encrypt its connections", {
-    when: has("rootCertificate"),
-  }),
-  unsupported("auth", "the cluster has no users or passwords", { when: has("username") }),
+  spelled("tls", "ssl"),
+  spelled("credentials", "creds credentialsFile credentialsPath"),
+  unsupported("auth", "pass user and password", { when: has("username") }),
   unsupported("defaultCallOptions", "set timeoutMs, or pass options to each call"),
 ];
 

@@ -11,7 +11,9 @@ export type {
   PutResult,
   QuorateClientOptions,
   RequestOptions,
+  SecurityOptions,
   StatusOptions,
+  TlsOptions,
   WriteOptions,
 } from "./client-options.ts";
 export type { LeaseId, Compare, SortOrder, SortTarget } from "../protocol/store.ts";
@@ -34,6 +36,8 @@ export {
   describeAttempt,
   RequestError,
 } from "./request-error.ts";
+export { type Credentials, serializeCredentials } from "./security/credentials.ts";
+export { parseCredentials, readCredentials } from "./security/credentials-file.ts";
 export type {
   ResumePoint,
   SubscribeOptions,

@@ -64,6 +64,16 @@ export class KnownNodes {
     return this.#links.has(endpoint);
   }
 
+  /** False for an advertised address that has never worked from here. */
+  mayBeReachable(endpoint: string): boolean {
+    return this.#options.endpoints.includes(endpoint) || this.link(endpoint).wasEverConnected;
+  }
+
+  /** False until the voters are known. */
+  isMajority(count: number): boolean {
+    return this.#voters.length > 0 && count > this.#voters.length / 2;
+  }
+
   nodeIdAt(endpoint: string): NodeId | null {
     return this.#links.get(endpoint)?.nodeHello?.from ?? this.#nodeIds.get(endpoint) ?? null;
   }

@@ -8,17 +8,16 @@ import type { RequestId } from "../protocol/ids.ts";
 import {
   type Connection,
   ConnectionError,
-  type Dialer,
   type Dialing,
   type KeepAliveOptions,
   type NetworkStack,
 } from "../net/index.ts";
 import { CONNECTION_REQUEST_ID } from "../protocol/requests/error-reply.ts";
-import { CLIENT_REQUESTS } from "../protocol/requests/index.ts";
 import { SequenceMap } from "../protocol/sequence-map.ts";
-import type { Transaction } from "../protocol/store.ts";
 import type { WireMessage } from "../protocol/wire-message.ts";
 import type { Mismatch } from "./pinned-history.ts";
+import { isForStore, isSupportedBy, writtenBytesOf } from "./request-traits.ts";
+import type { ClientDialer } from "./security/client-dialer.ts";
 
 /**
  * Backpressure: while the connection has more than this queued, large requests are held back and
@@ -64,7 +63,7 @@ export interface LinkOptions {
   readonly connectTimeoutMs: number;
   readonly keepAlive: KeepAliveOptions;
   readonly stack: NetworkStack;
-  readonly dialer: Dialer;
+  readonly dialer: ClientDialer;
   holdsLeases(): boolean;
   /** The node has sent its hello, or updated it. Called before any request is transmitted. */
   onHello(): void;
@@ -116,6 +115,11 @@ export class NodeLink {
   #closed = false;
   /** Whether the peer had accepted the socket in the last failed connection attempt. */
   #wasAccepted = false;
+  /** The dial that made the current connection. */
+  #dialed: Dialing | null = null;
+  #wasServed = false;
+  /** The node no longer accepts the connection's credentials, but may accept a new connection's. */
+  #isRenewing = false;
 
   constructor(options: LinkOptions) {
     this.endpoint = options.endpoint;
@@ -238,7 +242,8 @@ export class NodeLink {
         onMessage: (message) => this.#receive(message),
         onBatchEnd: () => {
           this.#notedType = null;
-          if (this.#unsent.size > 0) this.#sendUnsent();
+          if (this.#isRenewing) this.#renewIfIdle();
+          else if (this.#unsent.size > 0) this.#sendUnsent();
         },
         onDrain: () => this.#drained(),
         onClose: (error) => this.#lost(error),
@@ -270,6 +275,8 @@ export class NodeLink {
   }
 
   #connected(connection: Connection): void {
+    this.#dialed = this.#dialing;
+    this.#wasServed = false;
     this.#dialing = null;
     if (this.#closed) {
       connection.close();
@@ -300,6 +307,7 @@ export class NodeLink {
     this.#connection = null;
     this.#nodeHello = null;
     this.#mismatch = null;
+    this.#isRenewing = false;
     if (this.#closed) return;
     this.#options.onLost(error);
     const message = "the connection was closed";
@@ -314,6 +322,7 @@ export class NodeLink {
   }
 
   #transmit(connection: Connection, request: LinkRequest): void {
+    if (this.#isRenewing) return;
     const mismatch = this.#mismatch;
     if (mismatch !== null && isForStore(request.message)) {
       this.#options.stack.soon(() => this.#reject(request, mismatch));
@@ -429,6 +438,13 @@ export class NodeLink {
     const request = this.#requests.get(requestId);
     if (request === undefined) return;
     const { type } = request.message;
+    if (message.type !== "ErrorReply") this.#wasServed = true;
+    else if (message.code === "unauthenticated" && this.#startRenewing()) {
+      // It fails with the connection, and is then sent again.
+      if (message.outcome === "notApplied") request.sent = false;
+      else this.reconnect();
+      return;
+    }
     if (message.type === "ErrorReply" || !STREAMS.has(type)) {
       this.#requests.delete(requestId);
       if (type !== this.#notedType) this.#answeredAtMs.set(type, this.#options.stack.nowMs());
@@ -436,32 +452,18 @@ export class NodeLink {
     }
     request.handlers.onReply(message);
   }
-}
 
-/** The other requests are about one node, which may belong to any cluster. */
-function isForStore({ type }: ClientRequest): boolean {
-  return type !== "Subscribe" && CLIENT_REQUESTS[type].answeredBy !== "anyNode";
-}
-
-function isSupportedBy({ remoteHello }: Connection, request: ClientRequest): boolean {
-  const isForwarded = request.type === "Status" && request.member !== undefined;
-  const capability = isForwarded ? FORWARDING_CAPABILITY : CLIENT_REQUESTS[request.type].capability;
-  return capability === undefined || remoteHello.capabilities.includes(capability);
-}
-
-function writtenBytesOf(message: ClientRequest): number {
-  if (message.type === "Put") return message.value.byteLength;
-  return message.type === "Txn" ? valueBytesOf(message.transaction) : 0;
-}
-
-/** Total size of the values that a transaction may put. */
-function valueBytesOf({ success, failure }: Transaction): number {
-  let bytes = 0;
-  for (const operation of [...success, ...failure]) {
-    if (operation.kind === "put") bytes += operation.value.byteLength;
-    else if (operation.kind === "txn") bytes += valueBytesOf(operation);
+  #startRenewing(): boolean {
+    const dialed = this.#dialed;
+    this.#isRenewing ||= dialed !== null && this.#options.dialer.mayRenew(dialed, this.#wasServed);
+    return this.#isRenewing;
   }
-  return bytes;
+
+  /** Waits for the replies in flight, so that closing makes no write's outcome unknown. */
+  #renewIfIdle(): void {
+    const requests = this.#requests.values();
+    if (!requests.some(({ sent, message }) => sent && !STREAMS.has(message.type))) this.reconnect();
+  }
 }
 
 /** After a false result, the connection calls `onDrain` once it has drained. */

@@ -4,7 +4,8 @@ import { AttemptLog } from "./attempt-log.ts";
 import type { ClientPlatform } from "./client-platform.ts";
 import type { KnownNodes } from "./known-nodes.ts";
 import type { LinkRequest } from "./node-link.ts";
-import { AnswerError, type Attempt } from "./request-error.ts";
+import { AnswerError, type Attempt, type RequestError } from "./request-error.ts";
+import { deniedError, denialOf } from "./security/denial.ts";
 
 /**
  * Which node a request needs: the leader, a node that knows the leader, or any node that answers.
@@ -38,12 +39,19 @@ const CONNECT_GRACE_MS = 100;
 /** Longer than an election. */
 const RECONNECT_AFTER_MS = 1000;
 
+/** After a refused login, which costs the node a password hash, or a refused certificate. */
+const DENIED_PAUSE_MS = 500;
+/** A single endpoint may be a load balancer, whose next connection leads to a sound node. */
+const BALANCER_TRIES = 3;
+
 /** A request that waits for a node. */
 export interface Waiter {
   readonly need: NodeNeed;
   /** This node has just failed the request, so it is used only if it leads, or no other is reachable. */
   readonly avoid: string | null;
   onFound(endpoint: string): void;
+  /** Called instead of `onFound` if the nodes refuse this client, or it refuses them. */
+  onDenied(error: RequestError): void;
 }
 
 type PollOptions = Pick<StatusRequest, "leadWaitMs">;
@@ -51,6 +59,8 @@ type PollOptions = Pick<StatusRequest, "leadWaitMs">;
 interface Probe {
   request: LinkRequest | null;
   pause: StackTimer | null;
+  /** Consecutive denials. */
+  denials: number;
 }
 
 /**
@@ -72,7 +82,7 @@ export class NodeSearch {
     this.#platform = platform;
   }
 
-  /** Calls `waiter.onFound` once, later. The returned function cancels that. */
+  /** Calls one method of `waiter` once, later. The returned function cancels that. */
   wait(waiter: Waiter): () => void {
     this.#waiters.add(waiter);
     if (this.#waiters.size === 1) this.#start();
@@ -116,7 +126,7 @@ export class NodeSearch {
   #probeNew(): void {
     for (const endpoint of this.#nodes.endpoints) {
       if (this.#probes.has(endpoint)) continue;
-      const probe: Probe = { request: null, pause: null };
+      const probe: Probe = { request: null, pause: null, denials: 0 };
       this.#probes.set(endpoint, probe);
       this.#ask(endpoint, probe);
     }
@@ -134,6 +144,11 @@ export class NodeSearch {
       .link(endpoint)
       .request((requestId) => ({ type: "Status", requestId, ...poll }), {
         onReply: (reply) => {
+          if (reply.type === "ErrorReply" && denialOf(new AnswerError(reply)) !== null) {
+            this.#notReached(endpoint, probe, new AnswerError(reply));
+            return;
+          }
+          probe.denials = 0;
           if (reply.type === "StatusReply") {
             this.#learn(endpoint, reply.status);
             this.#leaveIfUseless(endpoint, reply.status);
@@ -144,12 +159,40 @@ export class NodeSearch {
           const pauseMs = isFirst ? 0 : this.#pauseMs(BURST_PAUSE_MS) - (stack.nowMs() - askedMs);
           this.#askAgain(endpoint, probe, pauseMs, { leadWaitMs: LEAD_WAIT_MS });
         },
-        onFailure: (error) => {
-          this.#failed(endpoint, error);
-          // A node that is down will not lead soon, and redialing costs more than polling another.
-          this.#askAgain(endpoint, probe, this.#pauseMs(FAST_PAUSE_MS), {});
-        },
+        onFailure: (error) => this.#notReached(endpoint, probe, error),
       });
+  }
+
+  #notReached(endpoint: string, probe: Probe, error: ConnectionError | AnswerError): void {
+    this.#failed(endpoint, error);
+    const isTls = error instanceof ConnectionError && error.tlsFailure !== null;
+    probe.denials = denialOf(error) === null ? 0 : probe.denials + 1;
+    const mayDiffer = isTls && this.#probes.size === 1 && probe.denials < BALANCER_TRIES;
+    const isCostly = !mayDiffer && (probe.denials > 0 || error.cause instanceof AnswerError);
+    // A node that is down will not lead soon, and redialing costs more than polling another.
+    this.#askAgain(endpoint, probe, this.#pauseMs(isCostly ? DENIED_PAUSE_MS : FAST_PAUSE_MS), {});
+    const denied = !mayDiffer && this.#isDenied() ? deniedError(this.answers()) : null;
+    if (denied === null) return;
+    const waiters = [...this.#waiters];
+    this.#waiters.clear();
+    this.#stop();
+    for (const waiter of waiters) waiter.onDenied(denied);
+  }
+
+  /**
+   * Whether no node serves this client, and most deny it. A minority may just be misconfigured,
+   * while the sound nodes restart.
+   */
+  #isDenied(): boolean {
+    const { endpoints } = this.#nodes;
+    const denials = (endpoint: string): number => this.#probes.get(endpoint)?.denials ?? 0;
+    const others = endpoints.filter((endpoint) => denials(endpoint) === 0);
+    const mayServe = (endpoint: string): boolean =>
+      this.#nodes.link(endpoint).isConnected || !this.#log.has(endpoint);
+    if (others.length === endpoints.length || others.some(mayServe)) return false;
+    const down = others.filter((endpoint) => this.#nodes.mayBeReachable(endpoint));
+    const denying = endpoints.length - others.length;
+    return denying > down.length || this.#nodes.isMajority(denying);
   }
 
   /** The interval between polls, with jitter. */

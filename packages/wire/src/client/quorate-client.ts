@@ -4,7 +4,7 @@ import type {
   MemberStatus,
   NodeStatus,
 } from "../protocol/client-messages.ts";
-import { Dialer } from "../net/index.ts";
+import { ACCESS_CAPABILITY } from "../protocol/access.ts";
 import { clientHello } from "../protocol/client-hello.ts";
 import { FRAGMENTS_CAPABILITY } from "../protocol/fragment.ts";
 import {
@@ -45,6 +45,8 @@ import { NodeInspector } from "./node-inspector.ts";
 import { NodeSearch } from "./node-search.ts";
 import { PassedOptions } from "./options-argument.ts";
 import { TtlLeases } from "./recipes/ttl-leases.ts";
+import { ClientDialer } from "./security/client-dialer.ts";
+import { securityOf } from "./security/client-security.ts";
 import { LeaseCalls } from "./store/lease-calls.ts";
 import { Reads } from "./store/reads.ts";
 import type { TurnParts } from "./store/turn.ts";
@@ -65,6 +67,7 @@ const CONNECT_TIMEOUT_MS = 1000;
 const KEEP_ALIVE = { intervalMs: 500, silenceMs: 2000 } as const;
 
 const CAPABILITIES = [
+  ACCESS_CAPABILITY,
   FRAGMENTS_CAPABILITY,
   HISTORY_CAPABILITY,
   SHARED_ENTRIES_CAPABILITY,
@@ -72,7 +75,16 @@ const CAPABILITIES = [
 ];
 
 const STATUS_OPTIONS = [...REQUEST_OPTIONS, "member", "reconnect"];
-const CLIENT_OPTIONS = ["endpoints", "clusterId", "timeoutMs", "clientName", "sessions"];
+/** Without `user`, or an application's own `users` would be refused as a typo. */
+const SECURITY_OPTIONS = ["credentials", "tls", "password"];
+const CLIENT_OPTIONS = [
+  "endpoints",
+  "clusterId",
+  "timeoutMs",
+  "clientName",
+  "sessions",
+  ...SECURITY_OPTIONS,
+];
 const CHANGE_OPTIONS = [...LIMIT_OPTIONS, "expectedConfigurationIndex", "force", "dryRun"];
 
 /**
@@ -95,19 +107,23 @@ export class QuorateClient extends KeySpace {
   readonly #parts: TurnParts;
 
   /** @param platform the network, clock and random source. Only a simulator needs to pass it. */
-  constructor(options: QuorateClientOptions, platform: ClientPlatform = systemPlatform) {
+  constructor(options: QuorateClientOptions = {}, platform: ClientPlatform = systemPlatform) {
     const passed = new PassedOptions(options, CLIENT_OPTIONS, CLIENT_MISREADINGS);
-    const endpoints = endpointsArgument(passed.get("endpoints"));
+    const security = securityOf(passed, platform);
+    const credentials = security?.();
+    const listed = credentials?.endpoints.length === 0 ? null : credentials?.endpoints;
+    const endpoints = endpointsArgument(passed.get("endpoints") ?? listed ?? null);
     const clientName = passed.get("clientName") ?? "";
     if (typeof clientName !== "string") throw invalidArgument("clientName", clientName, "text");
     const timeoutMs = passed.timeoutMs(TIMEOUT_MS);
-    const clusterId = passed.get("clusterId");
+    const wantedId = passed.get("clusterId") ?? credentials?.clusterId ?? null;
+    const clusterId = wantedId === null ? null : clusterIdArgument(wantedId);
     const nodes = new KnownNodes({
       endpoints,
-      clusterId: clusterId === null ? null : clusterIdArgument(clusterId),
+      clusterId,
       link: {
         hello: clientHello(clientName, platform.newBootId(), CAPABILITIES),
-        dialer: new Dialer({ stack: platform.stack }),
+        dialer: new ClientDialer(platform.stack, security, clusterId),
         connectTimeoutMs: Math.min(CONNECT_TIMEOUT_MS, timeoutMs),
         keepAlive: KEEP_ALIVE,
         stack: platform.stack,

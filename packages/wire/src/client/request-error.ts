@@ -51,6 +51,7 @@ export interface Attempt {
  * - `historyChanged`: the cluster was rebuilt or restored from a backup. Earlier revisions, leases
  *   and locks are invalid. The client uses the new history from now on.
  * - `invalidValue`: a stored value is not JSON, or its validator rejected it.
+ * - `untrustedNode`: the credentials do not verify the nodes' certificates, or the nodes have none.
  */
 export type ClientErrorCode =
   | RequestErrorCode
@@ -61,7 +62,8 @@ export type ClientErrorCode =
   | "closed"
   | "tooManyOutstanding"
   | "historyChanged"
-  | "invalidValue";
+  | "invalidValue"
+  | "untrustedNode";
 
 /** A request failed, after all retries that were safe. */
 export class RequestError extends QuorateError {

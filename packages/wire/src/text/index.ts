@@ -4,5 +4,6 @@ export { decodeFile, decodeLines, EncodingError } from "./decode-file.ts";
 export type { ByteNotation } from "./format-bytes.ts";
 export { formatBytes } from "./format-bytes.ts";
 export { expandHome } from "./home-path.ts";
+export { parseLenientJson } from "./lenient-json.ts";
 export { parseWholeNumber, plainSpelling } from "./typed-number.ts";
 export { visibleLines, visibleText } from "./visible-text.ts";

@@ -98,8 +98,12 @@ test("an option that the call lacks is refused with the call that has it", () =>
     ["tryLock", "lock", "l", { wait: false }],
     ["namespace(prefix)", "new", { endpoints: ENDPOINTS, keyPrefix: "app:" }],
     ["namespace(prefix)", "new", { endpoints: ENDPOINTS, namespace: "app/" }],
-    ["not encrypt", "new", { endpoints: ENDPOINTS, tls: {} }],
-    ["not encrypt", "new", { endpoints: ENDPOINTS, credentials: { rootCertificate: "" } }],
+    ["ca is missing", "new", { endpoints: ENDPOINTS, tls: {} }],
+    [
+      "pass tls: { ca, cert, key }",
+      "new",
+      { endpoints: ENDPOINTS, credentials: { rootCertificate: "" } },
+    ],
   ]));
 
 test("an option in the wrong argument is refused with its place", () =>

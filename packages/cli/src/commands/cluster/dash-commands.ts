@@ -1,6 +1,7 @@
 import { execFile, spawnSync } from "node:child_process";
 import { once } from "node:events";
 
+import { accessFlags } from "../../shell/access-flags.ts";
 import type { CommandContext, Target } from "../../shell/context.ts";
 import type { StatusMessage } from "../../dash/ui-state.ts";
 
@@ -9,7 +10,7 @@ import type { StatusMessage } from "../../dash/ui-state.ts";
  * locks and messages as when typed.
  */
 export function runForKey(
-  { script, environment, options }: CommandContext,
+  { script, environment, options, password }: CommandContext,
   { cluster, endpoints }: Target,
   words: readonly string[],
 ): Promise<StatusMessage> {
@@ -18,14 +19,16 @@ export function runForKey(
     ...process.execArgv,
     script,
     ...where,
+    ...accessFlags(options),
     "-o",
     "simple",
     "--timeout",
     `${options.timeoutMs}ms`,
     ...words,
   ];
+  const env = password === null ? environment : { ...environment, QUORATE_PASSWORD: password() };
   return new Promise((resolve) => {
-    execFile(process.execPath, args, { env: environment }, (error, stdout, stderr) => {
+    execFile(process.execPath, args, { env }, (error, stdout, stderr) => {
       const output = error === null ? stdout : stderr === "" ? error.message : stderr;
       const text = output
         .replaceAll(/^(?:✓|error:) |Undo: .*/gmu, "")

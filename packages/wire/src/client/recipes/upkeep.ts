@@ -2,6 +2,7 @@ import type { ClientCalls, ClientPart } from "../client-calls.ts";
 import { atDeadline } from "../long-timer.ts";
 import type { RequestLimits } from "../options-argument.ts";
 import { RequestError } from "../request-error.ts";
+import { denialOf } from "../security/denial.ts";
 import type { Outcome } from "../../protocol/client-messages.ts";
 
 const BACKOFF_MIN_MS = 20;
@@ -29,8 +30,8 @@ export interface Wait {
 }
 
 /**
- * The background work of a mirror or a registration. It starts the work again after each failure,
- * reports its state, and ends with the caller's signal or with the client.
+ * The background work of a mirror or a registration. It starts the work again after each failure
+ * but a denial, reports its state, and ends with the caller's signal or with the client.
  */
 export class Upkeep<State extends string> implements ClientPart {
   readonly #calls: ClientCalls;
@@ -149,7 +150,7 @@ export class Upkeep<State extends string> implements ClientPart {
       } catch (error) {
         const canRetry =
           error instanceof RequestError && (this.#hasStarted || START_OVER.has(error.code));
-        if (canRetry) this.failed(error);
+        if (canRetry && denialOf(error) === null) this.failed(error);
         else this.end(error as Error);
         await this.#backOff();
       }

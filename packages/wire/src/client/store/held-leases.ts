@@ -2,6 +2,7 @@ import type { StackTimer } from "../../net/index.ts";
 import type { LeaseId } from "../../protocol/store.ts";
 import { callRequest } from "../call-request.ts";
 import type { ClientCalls } from "../client-calls.ts";
+import { isDenied } from "../security/denial.ts";
 import { type ClientLease, leaseLost } from "./lease.ts";
 
 const CHECK_INTERVAL_MS = 1000;
@@ -80,7 +81,8 @@ export class HeldLeases {
         request,
       );
       if (isOver) this.end(id, "was revoked or has expired");
-    } catch {
+    } catch (error) {
+      if (isDenied(error)) this.#leases.get(id)?.end(error);
       // Without a leader, the lease's own timer decides.
     } finally {
       this.#inFlight.delete(id);

@@ -6,6 +6,7 @@ import type { RequestOptions } from "../client-options.ts";
 import type { ClientPlatform } from "../client-platform.ts";
 import { afterLong } from "../long-timer.ts";
 import { RequestError } from "../request-error.ts";
+import { isDenied } from "../security/denial.ts";
 
 /** The fraction of the TTL after which a keep-alive is sent. */
 const KEEP_ALIVE_FRACTION = 1 / 3;
@@ -38,7 +39,8 @@ export interface Lease extends AsyncDisposable {
   /**
    * Aborts when the lease has ended or may have: at the latest `ttlMs` after the last acknowledged
    * keep-alive was sent. The reason is a RequestError `leaseNotFound`, whose `cause` is
-   * `historyChanged` after a rebuild or a restore. Check `lease.signal.aborted` before any work
+   * `historyChanged` after a rebuild or a restore. If the cluster no longer lets this client
+   * renew it, the reason is that error, such as `unauthenticated`. Check `lease.signal.aborted` before any work
    * that needs the lease: it is accurate even after this process was paused.
    */
   readonly signal: AbortSignal;
@@ -190,8 +192,9 @@ export class ClientLease implements Lease, ClientPart {
       );
       if (ttlMs === 0) this.end(leaseLost(`lease ${this.id} was revoked or has expired`));
       else if (!this.#controller.signal.aborted) this.#renew({ ...sent, ttlMs });
-    } catch {
-      // The expiry timer reports the loss, unless a later keep-alive succeeds first.
+    } catch (error) {
+      if (isDenied(error)) this.end(error);
+      // Otherwise the expiry timer reports the loss, unless a later keep-alive succeeds first.
       sent = { ...sent, sinceMs: this.#nowMs() };
     }
     this.#isKeeping = false;

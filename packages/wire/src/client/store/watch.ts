@@ -21,7 +21,13 @@ const ALL_UNREAD_MAX_BYTES: number = 64 * 1024 * 1024;
 const AVOID_MS = 1000;
 
 /** Refusals that every node would repeat. */
-const FINAL_CODES: ReadonlySet<RequestErrorCode> = new Set(["compacted", "invalid", "tooLarge"]);
+const FINAL_CODES: ReadonlySet<RequestErrorCode> = new Set([
+  "compacted",
+  "invalid",
+  "tooLarge",
+  "unauthenticated",
+  "permissionDenied",
+]);
 
 /** State shared by all watches of a client. */
 export interface SharedWatching {
@@ -89,6 +95,10 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
     if (unreported !== null) this.end(unreported);
     else if (options.signal?.aborted === true) this.#onAbort();
     else this.#findNode();
+  }
+
+  get firstKey(): Uint8Array {
+    return this.#options.key;
   }
 
   get revision(): number {
@@ -166,7 +176,12 @@ export class ClientWatch implements Watch, ClientPart, ServedWatch {
       return;
     }
     const find = (avoid: string | null): (() => void) =>
-      search.wait({ need: "led", avoid, onFound: (endpoint) => this.#open(endpoint) });
+      search.wait({
+        need: "led",
+        avoid,
+        onFound: (endpoint) => this.#open(endpoint),
+        onDenied: (error) => this.#close(error),
+      });
     let stopSearch = find(this.#failedAt);
     // The lost node may have restarted, and be the only one that this client can reach.
     const widening = platform.stack.after(AVOID_MS, () => {

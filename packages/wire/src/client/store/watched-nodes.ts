@@ -1,4 +1,5 @@
 import { ConnectionError, type StackTimer } from "../../net/index.ts";
+import type { RangeRequest } from "../../protocol/requests/range.ts";
 import type { CallContext } from "../call.ts";
 import type { LinkRequest } from "../node-link.ts";
 import { AnswerError } from "../request-error.ts";
@@ -6,11 +7,28 @@ import { AnswerError } from "../request-error.ts";
 const PROBE_INTERVAL_MS = 2000;
 /** An election takes less than one interval, and a program that blocks its event loop misses one reply. */
 const MISSES_MAX = 2;
-/** Any key will do. This one is unlikely to hold a value. */
-const PROBE_KEY: Uint8Array = Uint8Array.of(0);
+/** Counts, because the key may hold a large value. */
+const COUNT_ONE_KEY: Omit<RangeRequest, "type" | "requestId" | "key"> = {
+  rangeEnd: new Uint8Array(0),
+  revision: 0,
+  limit: 0,
+  sortOrder: "none",
+  sortTarget: "key",
+  keysOnly: false,
+  countOnly: true,
+  minModRevision: 0,
+  maxModRevision: 0,
+  minCreateRevision: 0,
+  maxCreateRevision: 0,
+  consistency: "linearizable",
+  maxStalenessMs: null,
+  minRevision: 0,
+};
 
 /** A watch that a node is serving. */
 export interface ServedWatch {
+  /** The start of its range: a key that the client is permitted to read. */
+  readonly firstKey: Uint8Array;
   /** The node no longer applies the cluster's changes. */
   leave(endpoint: string, why: AnswerError | ConnectionError): void;
 }
@@ -81,15 +99,11 @@ export class WatchedNodes {
   }
 
   #probe(endpoint: string, node: WatchedNode): LinkRequest {
-    const read = {
-      key: PROBE_KEY,
-      consistency: "linearizable",
-      maxStalenessMs: null,
-      minRevision: 0,
-    } as const;
+    const [watch] = node.watches;
+    const read = { ...COUNT_ONE_KEY, key: watch?.firstKey ?? Uint8Array.of(0) };
     return this.#context.nodes
       .link(endpoint)
-      .request((requestId) => ({ type: "Get", requestId, ...read }), {
+      .request((requestId) => ({ type: "Range", requestId, ...read }), {
         onReply: (reply) => {
           node.probe = null;
           node.refusal = reply.type === "ErrorReply" ? new AnswerError(reply) : null;

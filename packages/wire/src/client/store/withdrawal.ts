@@ -1,5 +1,6 @@
 /* Watches on single contenders. A contender withdraws when its key is deleted or loses its lease. */
 import type { RequestError } from "../request-error.ts";
+import { isDenied } from "../security/denial.ts";
 import { isCompacted } from "./contenders.ts";
 import { type ClientLease, leaseLost } from "./lease.ts";
 import type { Ticket } from "./lineup.ts";
@@ -22,8 +23,13 @@ export async function guard(
       if (found?.createRevision !== token || found.lease !== lease.id) break;
       ({ revision } = now);
     }
-  } catch {
-    // The lease has ended, or the client is overloaded. The lease's own checks continue.
+  } catch (error) {
+    // A holder that may no longer see its key would not notice losing it.
+    if (isDenied(error)) {
+      lease.end(error);
+      await lease[Symbol.asyncDispose]();
+    }
+    // Otherwise the lease has ended, or the client is overloaded. The lease's own checks continue.
     return;
   }
   if (signal.aborted) return;

@@ -1,0 +1,33 @@
+import { AsyncLocalStorage } from "node:async_hooks";
+
+import type { SecurityOptions } from "@quorate/wire/client";
+
+/** The credentials of a command's connections. `credentials` is always set, or QUORATE_CREDENTIALS would apply. */
+export type ConnectionSettings = SecurityOptions & Required<Pick<SecurityOptions, "credentials">>;
+
+interface Slot {
+  settings: ConnectionSettings;
+}
+
+const PLAINTEXT: ConnectionSettings = { credentials: false };
+
+/** Tests run several commands in one process at the same time. */
+const ofCommand = new AsyncLocalStorage<Slot>();
+
+/** For callbacks that have lost their command's context, such as the terminal's. */
+let latest: Slot = { settings: PLAINTEXT };
+
+/** Runs a command, whose connections are plaintext until it calls {@link connectWith}. */
+export function withOwnConnections<T>(command: () => T): T {
+  latest = { settings: PLAINTEXT };
+  return ofCommand.run(latest, command);
+}
+
+/** Sets the credentials of the running command's later connections. Choosing a target does this. */
+export function connectWith(settings: ConnectionSettings): void {
+  (ofCommand.getStore() ?? latest).settings = settings;
+}
+
+export function connectionSettings(): ConnectionSettings {
+  return (ofCommand.getStore() ?? latest).settings;
+}

@@ -1,0 +1,5 @@
+/** What the command needs of the client's credentials beyond the public library. */
+export { dialerFor } from "./client-dialer.ts";
+export { isContents } from "./credentials-file.ts";
+export { type DenialCode, denialOf, deniedError } from "./denial.ts";
+export { isClusterKey } from "./pem-credentials.ts";

@@ -1,0 +1,17 @@
+/** Matches a JSON string, or a trailing comma in an array or object. */
+const STRING_OR_TRAILING_COMMA = /"(?:[^"\\]|\\.)*"|,(?=\s*[\]}])/gsu;
+
+/** Parses hand-edited JSON, which may have trailing commas. @throws SyntaxError. */
+export function parseLenientJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    try {
+      return JSON.parse(
+        text.replace(STRING_OR_TRAILING_COMMA, (found) => (found === "," ? "" : found)),
+      );
+    } catch {
+      throw error;
+    }
+  }
+}
