@@ -8,6 +8,8 @@ import { type CredentialsSource, sourceOfCredentials, sourceOfTls } from "./cred
 /** Returns the credentials for the next connection: the same object until they change. */
 export type CurrentCredentials = () => Credentials;
 
+const CREDENTIALS_FIELDS = ["format", "ca", "cert", "certificate", "rootCertificate"];
+
 interface Login {
   readonly user: string;
   readonly password: string;
@@ -46,12 +48,12 @@ function sourceOf(
   passed: PassedOptions,
   { defaultCredentials }: Pick<ClientPlatform, "defaultCredentials">,
 ): CredentialsSource | null {
+  const given = isUnrelated(passed.get("credentials")) ? null : passed.get("credentials");
   if (passed.isChosen("tls")) {
-    if (passed.isChosen("credentials"))
+    if (given !== null && given !== false)
       throw unusable("options", "pass credentials or tls, not both");
     return sourceOfTls(passed.get("tls"));
   }
-  const given = passed.get("credentials");
   if (given !== null) return given === false ? null : sourceOfCredentials(given);
   const path = defaultCredentials?.()?.trim() ?? "";
   try {
@@ -59,6 +61,13 @@ function sourceOf(
   } catch (error) {
     throw error instanceof RequestError ? unusable("QUORATE_CREDENTIALS", error.message) : error;
   }
+}
+
+/** An application may pass its whole configuration, with the `credentials` of CORS or of a cloud. */
+function isUnrelated(given: unknown): boolean {
+  if (typeof given !== "object" || given === null) return given === true;
+  const isPlain = !ArrayBuffer.isView(given) && !("then" in given) && !("href" in given);
+  return isPlain && !CREDENTIALS_FIELDS.some((name) => name in given);
 }
 
 /** Null: the credentials alone identify the client. */
