@@ -70,9 +70,13 @@ and lists.
 
 ## The daemon
 
-Each setting can be given as a flag (\`--log-level warn\`) or as a key (\`"log-level": "warn"\`) in the
-JSON file named by \`--config FILE\`. Flags override the file. In the file, switches are \`true\` or
-\`false\`, and \`initial-cluster\` may be an object: \`{"n1": "10.0.0.1:7001"}\`.
+Each setting can be given as a flag (\`--log-level warn\`), as a variable (\`QUORATED_LOG_LEVEL=warn\`)
+or as a key (\`"log-level": "warn"\`) in the JSON file named by \`--config FILE\` or \`QUORATED_CONFIG\`.
+Flags override variables, which override the file. Switches are \`true\` or \`false\`, and in variables
+also \`1\` or \`0\`. In the file, \`initial-cluster\` may be an object: \`{"n1": "10.0.0.1:7001"}\`.
+
+An unknown variable that begins like these is an error, unless Kubernetes has set it for a service.
+Local clusters and embedded nodes ignore these variables.
 
 ${table(["setting", "value", "default", "meaning"], settingRows())}
 
@@ -84,7 +88,9 @@ same timing settings on all members. A node takes a snapshot when its log has gr
 \`lease-reads\` is safe only while no member's clock runs more than 10% faster than another's and no
 machine is suspended.
 
-\`--config FILE\`, \`--version\` and \`--help\` are flags only, and cannot be set in the file.
+\`quorated --check-config\` validates the settings and the key files, and prints each setting with its
+source. It exits with 0 or 2, and opens neither the data directory nor the port, so it is safe next
+to a running node.
 
 ## The command
 

@@ -1,5 +1,6 @@
 /** Checks that every command, flag, setting and environment variable in the manual exists. */
 import { readFileSync } from "node:fs";
+import { variableOf } from "../../packages/node/src/config/environment.ts";
 import { SETTINGS } from "../../packages/node/src/config/settings.ts";
 import { type Command, commandProgram } from "./command-program.ts";
 import { listSources } from "./sources.ts";
@@ -17,9 +18,11 @@ const PAGE = /^(?:README\.md|CONTRIBUTING\.md|docs\/.*\.md)$/u;
 /** Excludes this check and its test, which mentions names that do not exist. */
 const CODE = /^(?:bin|packages|scripts)\/(?!verify\/manual-names).*\.(?:ts|mjs|js)$/u;
 
-const DAEMON_FLAGS = [...Object.keys(SETTINGS), "config", "version", "help"].map(
+const DAEMON_FLAGS = [...Object.keys(SETTINGS), "config", "check-config", "version", "help"].map(
   (key) => `--${key}`,
 );
+
+const DAEMON_VARIABLES = [...Object.keys(SETTINGS), "config"].map(variableOf);
 
 /** Names of other programs that the manual mentions. */
 const FOREIGN = {
@@ -78,7 +81,7 @@ export function unknownNames(markdown: string, names: Names): string[] {
     [foreign, DAEMON_FLAGS, ...commands.map(flagsOfCommand), ...names.scripts.values()].flat(),
   );
   const isVariable = (name: string): boolean =>
-    foreign.includes(name) || new RegExp(String.raw`\b${name}\b`, "u").test(names.code);
+    foreign.includes(name) || DAEMON_VARIABLES.includes(name) || new RegExp(String.raw`\b${name}\b`, "u").test(names.code);
   const isName = (name: string): boolean =>
     name in SETTINGS ||
     commands.some((command) => command.name() === name) ||

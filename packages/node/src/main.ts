@@ -10,6 +10,7 @@ import type { NodeConfig } from "./config/node-config.ts";
 import { takeOverCollections } from "./kv/memory/dropped-memory.ts";
 import type { LogFile, StandardOutput } from "./reports/log-file.ts";
 import { createLogger, openDestination } from "./reports/log.ts";
+import { checkConfig } from "./server/check-config.ts";
 import { endOnDiskFailure, endOnUnhandled, EXIT, SignalHandler } from "./server/process-end.ts";
 import { saveLastTrace } from "./server/last-trace.ts";
 import { OwnNameError } from "./server/listen-by-name.ts";
@@ -21,10 +22,16 @@ const commandLine = readArguments(process.argv.slice(2));
 if (commandLine?.kind === "help") process.stdout.write(helpText());
 if (commandLine?.kind === "version") process.stdout.write(`${SOFTWARE_VERSION}\n`);
 if (commandLine?.kind === "run") await run(commandLine.config);
+if (commandLine?.kind === "check") {
+  const { stdout, stderr, exitCode } = await checkConfig(commandLine.config, commandLine.sources);
+  process.stdout.write(stdout);
+  process.stderr.write(stderr);
+  process.exitCode = exitCode;
+}
 
 function readArguments(args: readonly string[]): CommandLine | null {
   try {
-    return readCommandLine(args);
+    return readCommandLine(args, process.env);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     process.stderr.write(formatConfigError(error));

@@ -75,6 +75,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
   {
     title: "Cluster:",
     files: [
+      { names: ["new"], load: async () => (await import("./cluster/new.ts")).addNewCommand },
       {
         names: ["status"],
         load: async () => (await import("./cluster/status.ts")).addStatusCommand,

@@ -9,7 +9,7 @@ import type { LogIndex, NodeId, Term } from "@quorate/wire";
 
 import { CommandError } from "../shell/errors.ts";
 import { onFile } from "../local-cluster/file-failure.ts";
-import { daemonProgram } from "../local-cluster/node-process.ts";
+import { daemonEnvironment, daemonProgram } from "../local-cluster/node-process.ts";
 import { firstTakenPort } from "../local-cluster/ports.ts";
 import { runLabProgram } from "./lab-program.ts";
 
@@ -136,6 +136,7 @@ export class Daemons {
     ].flat();
     // Detached, so that Ctrl-C reaches only the lab, which then kills the nodes.
     const child = spawn(process.execPath, args, {
+      env: daemonEnvironment(),
       detached: true,
       stdio: ["ignore", "ignore", "pipe", "ipc"],
     });

@@ -47,6 +47,12 @@ export function daemonProgram(): string[] {
   return [...NODE_FLAGS, fileURLToPath(import.meta.resolve("#quorated"))];
 }
 
+/** The daemon's environment, without settings that this shell has for some other daemon. */
+export function daemonEnvironment(): NodeJS.ProcessEnv {
+  const variables = Object.entries(process.env);
+  return Object.fromEntries(variables.filter(([name]) => !name.startsWith("QUORATED_")));
+}
+
 function daemonArguments(cluster: ClusterFile, node: LocalNode, dataDirectory: string): string[] {
   const members = cluster.nodes.map((member) => `${member.id}=${addressOf(member)}`);
   const flags = [
@@ -81,6 +87,7 @@ export function spawnNode(
     const flags = daemonArguments(cluster, node, dataDirectory);
     child = spawn(process.execPath, [...daemonProgram(), ...flags], {
       cwd: nodeDirectory,
+      env: daemonEnvironment(),
       detached: true,
       // The daemon opens the log file itself. Only what the runtime prints in a crash goes here.
       stdio: ["ignore", "ignore", log],

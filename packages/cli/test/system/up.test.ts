@@ -233,3 +233,11 @@ test("targets: --name goes before QUORATE_ENDPOINTS, which goes before the local
   assert.equal(await endOf("status", "--name", "demo"), 0);
   assert.equal(await endOf("status", "--endpoints", `127.0.0.1:${quorate.basePort}`), 0);
 });
+
+test("up: its nodes ignore the variables that the shell has for a daemon", async (context) => {
+  const quorate = await LocalQuorate.prepare(context, 1);
+  const variables = { QUORATED_CONFIG: "/nonexistent/quorate.json", QUORATED_SECURE: "true" };
+  const up = quorate.spawn(["up", "-n", "1", "--base-port", String(quorate.basePort)], variables);
+  assert.deepEqual(await once(up, "exit"), [0, null]);
+  await quorate.succeed("put", "a", "1");
+});

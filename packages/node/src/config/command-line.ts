@@ -1,6 +1,8 @@
 import { parseArgs } from "node:util";
 import type { ConfigFault } from "./config-error.ts";
 import { ConfigError } from "./config-error.ts";
+import type { Environment } from "./environment.ts";
+import { readEnvironment, variableOf } from "./environment.ts";
 import type { NodeConfig, RawSettings } from "./node-config.ts";
 import { MISSING, parseNodeConfig } from "./node-config.ts";
 import { readConfigFile } from "./read-config-file.ts";
@@ -9,10 +11,15 @@ import { SETTINGS } from "./settings.ts";
 /** The daemon's parsed command line. */
 export type CommandLine =
   | { readonly kind: "help" | "version" }
-  | { readonly kind: "run"; readonly config: NodeConfig };
+  | { readonly kind: "run"; readonly config: NodeConfig }
+  | { readonly kind: "check"; readonly config: NodeConfig; readonly sources: SettingSources };
+
+/** Where each given setting came from: its flag, its variable, or the file's path. */
+export type SettingSources = ReadonlyMap<string, string>;
 
 const OPTIONS = {
   config: { type: "string" },
+  "check-config": { type: "boolean" },
   help: { type: "boolean", short: "h" },
   version: { type: "boolean" },
   ...Object.fromEntries(
@@ -24,11 +31,15 @@ const OPTIONS = {
 } as const;
 
 /**
- * Reads the daemon's arguments and the configuration file that they name.
+ * Reads the daemon's arguments, its variables and the configuration file that they name. Flags
+ * override variables, which override the file.
  *
- * @throws ConfigError that lists every error in both.
+ * @throws ConfigError that lists every error in all three.
  */
-export function readCommandLine(args: readonly string[]): CommandLine {
+export function readCommandLine(
+  args: readonly string[],
+  environment: Environment = {},
+): CommandLine {
   const { values, positionals } = parseArgs({
     args: [...args],
     options: OPTIONS,
@@ -36,39 +47,42 @@ export function readCommandLine(args: readonly string[]): CommandLine {
     strict: false,
     allowPositionals: true,
   });
-  const { config: path, help, version, ...flags } = values as RawSettings;
+  const { help, version, "check-config": check, ...flags } = values as RawSettings;
   if (help === true) return { kind: "help" };
   if (version === true) return { kind: "version" };
-  const faults: ConfigFault[] = positionals.map((argument) => ({
-    key: argument,
-    problem: "is not a flag",
-    remedy: "flags start with --; see quorated --help",
-  }));
-  const { settings, fault } =
-    path === undefined ? { settings: {}, fault: null } : readConfigFile(path);
-  if (fault === null) {
-    return { kind: "run", config: parseWith(faults, () => parseNodeConfig(flags, settings)) };
-  }
-  // Settings that seem to be missing may be in the unreadable file.
-  const others = faultsOf(flags).filter(({ problem }) => problem !== MISSING);
-  throw new ConfigError([...faults, fault, ...others]);
-}
-
-function parseWith(faults: readonly ConfigFault[], parse: () => NodeConfig): NodeConfig {
-  let config: NodeConfig;
-  try {
-    config = parse();
-  } catch (error) {
-    if (!(error instanceof ConfigError)) throw error;
-    throw new ConfigError([...faults, ...error.faults]);
-  }
+  const variables = readEnvironment(environment);
+  const { config: path, ...given } = { ...variables.settings, ...flags };
+  const file = path === undefined ? { settings: {}, fault: null } : readConfigFile(path);
+  const isVariable = (key: string): boolean =>
+    Object.hasOwn(variables.settings, key) && !Object.hasOwn(flags, key);
+  const faults: ConfigFault[] = [
+    ...positionals.map((key) => ({
+      key,
+      problem: "is not a flag",
+      remedy: "flags start with --; see quorated --help",
+    })),
+    ...variables.faults,
+    ...(file.fault === null ? [] : [file.fault]),
+    // Settings that seem to be missing may be in the unreadable file.
+    ...faultsOf(given, file.settings).filter(
+      ({ problem }) => file.fault === null || problem !== MISSING,
+    ),
+  ].map((fault) => (isVariable(fault.key) ? { ...fault, key: variableOf(fault.key) } : fault));
   if (faults.length > 0) throw new ConfigError(faults);
-  return config;
+  const config = parseNodeConfig(given, file.settings);
+  if (check === undefined) return { kind: "run", config };
+  const sources = new Map([
+    ...Object.keys(file.settings).map((key) => [key, String(path)] as const),
+    ...Object.keys(given).map(
+      (key) => [key, isVariable(key) ? variableOf(key) : `--${key}`] as const,
+    ),
+  ]);
+  return { kind: "check", config, sources };
 }
 
-function faultsOf(flags: RawSettings): readonly ConfigFault[] {
+function faultsOf(given: RawSettings, file: RawSettings): readonly ConfigFault[] {
   try {
-    parseNodeConfig(flags);
+    parseNodeConfig(given, file);
     return [];
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;

@@ -8,6 +8,7 @@ export function helpText(): string {
   ]);
   rows.push(
     ["--config FILE", "read these settings from a JSON file; flags override it"],
+    ["--check-config", "check the settings and key files, print the settings, and exit"],
     ["--version", "print the version"],
     ["--help", "print this help"],
   );
@@ -18,7 +19,13 @@ Usage: quorated --name ID --data-dir DIR --cluster-id ID --initial-cluster n1=HO
 
 ${rows.map(([flag, description]) => `  ${flag.padEnd(width)}  ${description}`).join("\n")}
 
+Each setting, and --config, can also be a variable: QUORATED_DATA_DIR, QUORATED_SECURE=true.
+Flags override variables, which override the file.
+
 Examples:
+  Start or restart a node with the configuration that "quorate new" wrote:
+    quorated --config /etc/quorate/quorate.json
+
   Start a single-node cluster on this machine:
     quorated --name n1 --data-dir ./n1 --cluster-id demo --bootstrap \\
       --initial-cluster n1=127.0.0.1:7001

@@ -34,12 +34,14 @@ export class NoNameYetError extends ConfigError {}
 export async function withOwnName(
   config: NodeConfig,
   machine: Machine = THIS_MACHINE,
+  readsData = true,
 ): Promise<NodeConfig> {
   if (config.nodeId !== "") return config;
   const { dataDirectory, initialCluster, listenAddress, advertiseAddress } = config;
-  const name = isBootstrapped(dataDirectory)
-    ? await storedName(config)
-    : await listedName(config, machine);
+  const name =
+    readsData && isBootstrapped(dataDirectory)
+      ? await storedName(config)
+      : await listedName(config, machine);
   const address = ownAddressIn(initialCluster, name) ?? advertiseAddress;
   if (address === "") {
     const problem = `is missing: the data belongs to ${name}, which initial-cluster does not list`;

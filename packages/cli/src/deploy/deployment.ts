@@ -1,0 +1,56 @@
+import type { NodeId } from "@quorate/wire";
+
+export const DEFAULT_PORT = 7001;
+export const KEY_FILE = "cluster.key";
+export const CONFIG_FILE = "quorate.json";
+
+/** Where the configuration and the key are, on a host and in a container. */
+export const CONFIG_FOLDER = "/etc/quorate";
+export const STATE_FOLDER = "/var/lib/quorate";
+
+export interface PlannedNode {
+  readonly name: NodeId;
+  /** `host:port`. */
+  readonly address: string;
+}
+
+/** A cluster that `quorate new` writes the files for. */
+export interface Deployment {
+  readonly clusterId: string;
+  readonly nodes: readonly PlannedNode[];
+}
+
+export interface GeneratedFile {
+  /** Relative to the deployment's folder. */
+  readonly path: string;
+  readonly text: string;
+  /** Whether it depends on the list of nodes, so that `--update` must write it again. */
+  readonly listsNodes: boolean;
+}
+
+/** The daemon's settings, which are the same on every node. */
+export function settingsOf(
+  { clusterId, nodes }: Deployment,
+  dataDirectory: string,
+): Record<string, unknown> {
+  return {
+    "cluster-id": clusterId,
+    "initial-cluster": Object.fromEntries(nodes.map(({ name, address }) => [name, address])),
+    "data-dir": dataDirectory,
+    "cluster-key": KEY_FILE,
+    secure: true,
+    "auto-join": true,
+  };
+}
+
+export const GITIGNORE: GeneratedFile = {
+  path: ".gitignore",
+  text: `# Whoever has the key has the cluster. Credentials hold private keys too.
+${KEY_FILE}*
+.${KEY_FILE}*
+*.creds
+*.tgz
+*.old
+`,
+  listsNodes: false,
+};

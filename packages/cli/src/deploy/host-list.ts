@@ -1,0 +1,138 @@
+import { isIP } from "node:net";
+
+import { isIdentifier, nameOfMember } from "@quorate/wire";
+import type { Address } from "@quorate/wire/net";
+import { formatAddress, parseAddress } from "@quorate/wire/net";
+
+import { CommandError } from "../shell/errors.ts";
+import type { PlannedNode } from "./deployment.ts";
+import { DEFAULT_PORT } from "./deployment.ts";
+
+const HOST_NAME = /^(?!-)[\w-]{1,63}(?:\.(?!-)[\w-]{1,63})*\.?$/u;
+const FORMS = ["db1.example", "10.0.0.1:7001", "n1=[2001:db8::1]:7001"];
+
+/**
+ * Parses `[NODE=]HOST[:PORT]` arguments. A node without a name keeps the one that its address has in
+ * `before`, or else gets the next of n1, n2, …
+ *
+ * @throws CommandError `usage`.
+ */
+export function parseHosts(
+  words: readonly string[],
+  before: readonly PlannedNode[] = [],
+): PlannedNode[] {
+  const given = words.flatMap((word) => word.split(",")).map(parseHost);
+  const taken = new Set([...given, ...before].map(({ name }) => name));
+  // A removed node's name is not handed out again while a higher number is in use.
+  let number = Math.max(0, ...before.map(({ name }) => Number(/^n(\d+)$/u.exec(name)?.[1] ?? 0)));
+  const unusedName = (): string => {
+    do number += 1;
+    while (taken.has(`n${number}`));
+    return `n${number}`;
+  };
+  const nodes = given.map(({ name, address }) => ({
+    name: name ?? before.find((node) => node.address === address)?.name ?? unusedName(),
+    address,
+  }));
+  refuseDuplicates(nodes);
+  refuseMixedLoopback(nodes);
+  return nodes;
+}
+
+export function hostOf({ address }: PlannedNode): string {
+  return parseAddress(address)?.host ?? address;
+}
+
+/** Identifies a node's machine. All loopback addresses are the same one. */
+export function machineOf(node: PlannedNode): string {
+  return isLoopback(node) ? "localhost" : hostOf(node);
+}
+
+export function isLoopback(node: PlannedNode): boolean {
+  return /^(?:127\.[\d.]+|::1|localhost)$/u.test(hostOf(node));
+}
+
+function parseHost(word: string): { name: string | null; address: string } {
+  const at = word.indexOf("=");
+  const name = at === -1 ? null : word.slice(0, at);
+  if (name !== null && (!isIdentifier(`${name}.abcdef`) || nameOfMember(name) !== name)) {
+    throw new CommandError("usage", `"${name}" is not a valid node name`, {
+      why: [
+        "a name has 1 to 57 characters (A-Z a-z 0-9 . _ -), and starts with a letter or digit",
+        "it cannot end in a dot and six hexadecimal digits, which mark a node that joined later",
+      ],
+      try: [`n1=${word.slice(at + 1)}`],
+    });
+  }
+  const address = addressIn(word.slice(at + 1));
+  if (address === null || address.port === 0) {
+    throw new CommandError("usage", `"${word}" is not [NODE=]HOST[:PORT]`, { try: FORMS });
+  }
+  if (["0.0.0.0", "::"].includes(address.host)) {
+    throw new CommandError("usage", `other nodes cannot connect to ${address.host}`, {
+      why: ["give the address at which peers and clients reach the node"],
+      try: FORMS,
+    });
+  }
+  return { name, address: formatAddress(address) };
+}
+
+/** Spells each host in one way, so that duplicates are found. */
+function addressIn(text: string): Address | null {
+  const address =
+    isIP(text) === 6
+      ? { host: text, port: DEFAULT_PORT }
+      : (parseAddress(text) ?? parseAddress(`${text}:${DEFAULT_PORT}`));
+  if (address === null) return null;
+  const { host, port } = address;
+  if (isIP(host) === 6) {
+    // A zone names an interface of one machine, and means nothing on the others.
+    const short = URL.parse(`tcp://[${host}]`)?.hostname.slice(1, -1);
+    return short === undefined ? null : { host: short, port };
+  }
+  const isValid = /^[\d.]+$/u.test(host) ? isIP(host) === 4 : HOST_NAME.test(host);
+  return isValid ? { host: host.toLowerCase(), port } : null;
+}
+
+function refuseDuplicates(nodes: readonly PlannedNode[]): void {
+  for (const [at, node] of nodes.entries()) {
+    const earlier = nodes.slice(0, at);
+    if (earlier.some(({ address }) => address === node.address)) {
+      const [host, port] = [hostOf(node), parseAddress(node.address)?.port ?? DEFAULT_PORT];
+      throw new CommandError("usage", `${node.address} is listed twice`, {
+        why: ["nodes on the same host need different ports"],
+        try: [`${node.address} ${formatAddress({ host, port: port + 1 })}`],
+      });
+    }
+    if (earlier.some(({ name }) => name === node.name)) {
+      throw new CommandError("usage", `two nodes are named ${node.name}`);
+    }
+  }
+}
+
+function refuseMixedLoopback(nodes: readonly PlannedNode[]): void {
+  const [local, remote] = [nodes.find(isLoopback), nodes.find((node) => !isLoopback(node))];
+  if (local === undefined || remote === undefined) return;
+  throw new CommandError("usage", `${remote.address} cannot connect to ${local.address}`, {
+    why: ["a loopback address works only if all nodes have one"],
+  });
+}
+
+/** What makes this layout less safe than its size suggests. */
+export function layoutWarnings(nodes: readonly PlannedNode[]): string[] {
+  const count = nodes.length;
+  const warnings: string[] = [];
+  if (count <= 2) {
+    warnings.push(`a cluster of ${count} stops when any node fails; 3 nodes tolerate one failure`);
+  } else if (count % 2 === 0) {
+    warnings.push(`${count} nodes tolerate no more failures than ${count - 1}`);
+  }
+  for (const [machine, together] of Map.groupBy(nodes, machineOf)) {
+    if (together.length === 1) continue;
+    const isFatal = together.length * 2 >= count;
+    const names = together.map(({ name }) => name).join(", ");
+    const effect = isFatal ? "the cluster stops when it fails" : "they fail together";
+    warnings.push(`${names} share the host ${machine}: ${effect}`);
+  }
+  return warnings;
+}

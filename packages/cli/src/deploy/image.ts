@@ -1,0 +1,70 @@
+import { execFile } from "node:child_process";
+import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { promisify } from "node:util";
+
+import { onFile } from "../local-cluster/file-failure.ts";
+import { CommandError } from "../shell/errors.ts";
+import type { GeneratedFile } from "./deployment.ts";
+import { CONFIG_FILE, CONFIG_FOLDER, DEFAULT_PORT, STATE_FOLDER } from "./deployment.ts";
+
+/** The build context. It is a folder of its own, so that the key never reaches a builder. */
+export const IMAGE_FOLDER = "image";
+export const TARBALL: string = `${IMAGE_FOLDER}/quorate.tgz`;
+
+/** Below the volume's root, which may belong to another user or hold lost+found. */
+export const CONTAINER_DATA_DIRECTORY: string = `${STATE_FOLDER}/data`;
+
+/** The user `node` of the base image. */
+export const IMAGE_USER = 1000;
+
+export const DOCKERFILE: GeneratedFile = {
+  path: `${IMAGE_FOLDER}/Dockerfile`,
+  text: `FROM node:24-slim
+COPY quorate.tgz /tmp/quorate.tgz
+RUN npm install -g /tmp/quorate.tgz && rm /tmp/quorate.tgz
+# A new volume takes these permissions, so that the node can run as any user.
+RUN install -d -m 1777 ${STATE_FOLDER}
+# The configuration and the cluster key are mounted here. They are never part of the image.
+ENV QUORATED_CONFIG=${CONFIG_FOLDER}/${CONFIG_FILE}
+ENV QUORATE_CONFIG=${CONFIG_FOLDER}/${CONFIG_FILE}
+ENV QUORATED_LISTEN=0.0.0.0:${DEFAULT_PORT}
+USER ${IMAGE_USER}:${IMAGE_USER}
+EXPOSE ${DEFAULT_PORT}
+ENTRYPOINT ["quorated"]
+`,
+  listsNodes: false,
+};
+
+/**
+ * Packs the package that this command runs from, so that the image has the same version and its
+ * build needs no registry but that of the base image.
+ *
+ * @throws CommandError `failed`.
+ */
+export async function packThisPackage(folder: string): Promise<void> {
+  const target = join(folder, TARBALL);
+  const work = onFile(target, "written", () => mkdtempSync(join(dirname(target), ".pack-")));
+  try {
+    const flags = ["--ignore-scripts", "--loglevel=error", "--update-notifier=false"];
+    const places = [`--pack-destination=${work}`, `--cache=${join(work, "cache")}`];
+    await promisify(execFile)("npm", ["pack", packageRoot(), ...flags, ...places]);
+    const packed = readdirSync(work).find((name) => name.endsWith(".tgz")) ?? "quorate.tgz";
+    renameSync(join(work, packed), target);
+  } catch (error) {
+    throw new CommandError("failed", `${target} cannot be written; the other files are complete`, {
+      why: [`npm pack failed: ${error instanceof Error ? error.message : "unknown"}`],
+      try: [`install npm and run the command again, or copy the package's tarball to ${target}`],
+      cause: error,
+    });
+  } finally {
+    rmSync(work, { recursive: true, force: true });
+  }
+}
+
+function packageRoot(): string {
+  for (let folder = import.meta.dirname; folder !== dirname(folder); folder = dirname(folder)) {
+    if (existsSync(join(folder, "bin", "choose-node.sh"))) return folder;
+  }
+  throw new Error("this command is not part of an installed package");
+}

@@ -1,0 +1,171 @@
+import { CommandError } from "../shell/errors.ts";
+import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
+import { CONFIG_FILE, CONFIG_FOLDER, DEFAULT_PORT, STATE_FOLDER } from "./deployment.ts";
+import { IMAGE_USER } from "./image.ts";
+
+export const KUBERNETES_FILE = "kubernetes.yaml";
+
+/** A StatefulSet's name gets a suffix of 11 characters in a label, which holds 63. */
+const SET_NAME = /^[a-z](?:[a-z\d-]{0,50}[a-z\d])?$/u;
+const NAMESPACE = /^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/u;
+
+export interface KubernetesPlace {
+  readonly namespace: string;
+  readonly image: string;
+}
+
+/** The pods of the StatefulSet, at names that resolve in every namespace. @throws CommandError `usage`. */
+export function podsOf(clusterId: string, namespace: string, count: number): PlannedNode[] {
+  if (!SET_NAME.test(clusterId)) {
+    throw new CommandError("usage", `Kubernetes does not accept the name "${clusterId}"`, {
+      why: [
+        "it needs 1 to 52 lower-case letters, digits and inner hyphens, starting with a letter",
+      ],
+    });
+  }
+  if (!NAMESPACE.test(namespace)) {
+    throw new CommandError("usage", `"${namespace}" is not a Kubernetes namespace`, {
+      why: ["a namespace has 1 to 63 lower-case letters, digits and inner hyphens"],
+    });
+  }
+  return Array.from({ length: count }, (_, at) => ({
+    name: `${clusterId}-${at}`,
+    address: `${clusterId}-${at}.${clusterId}.${namespace}.svc:${DEFAULT_PORT}`,
+  }));
+}
+
+/** The namespace and the image in manifests that {@link kubernetesFile} wrote. */
+export function placeIn(manifests: string): Record<keyof KubernetesPlace, string | undefined> {
+  const namespace = /^ +namespace: "?([^"\s]+)/mu.exec(manifests)?.[1];
+  const image = /^ +image: "?([^"\s]+)/mu.exec(manifests)?.[1];
+  return { namespace, image };
+}
+
+/** Everything but the Secret, so that the file can be committed. */
+export function kubernetesFile(
+  { clusterId, nodes }: Deployment,
+  { namespace, image }: KubernetesPlace,
+  configuration: string,
+): GeneratedFile {
+  // Quoted, because YAML reads names such as "on" and "123" as other types.
+  const name = JSON.stringify(clusterId);
+  const labels = `{ app.kubernetes.io/name: quorate, app.kubernetes.io/instance: ${name} }`;
+  const metadata = `metadata:
+  name: ${name}
+  namespace: ${JSON.stringify(namespace)}
+  labels: ${labels}`;
+  const text = `apiVersion: v1
+kind: ConfigMap
+${metadata}
+data:
+  ${CONFIG_FILE}: |
+${configuration.trimEnd().replaceAll(/^/gmu, "    ")}
+---
+apiVersion: v1
+kind: Service
+${metadata}
+spec:
+  clusterIP: None
+  # The nodes must find each other before any of them is ready.
+  publishNotReadyAddresses: true
+  selector: ${labels}
+  ports:
+    - { name: quorate, port: ${DEFAULT_PORT} }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+${metadata}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: ${labels}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+${metadata}
+spec:
+  serviceName: ${name}
+  replicas: ${nodes.length}
+  # A quorum needs several pods, so none may wait for another to be ready.
+  podManagementPolicy: Parallel
+  # Time for a restarted node to catch up before the next one stops.
+  minReadySeconds: 20
+  selector:
+    matchLabels: ${labels}
+  template:
+    metadata:
+      labels: ${labels}
+    spec:
+${podSpec(name, labels)}
+${containers(image)}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 10Gi }
+`;
+  return { path: KUBERNETES_FILE, text, listsNodes: true };
+}
+
+function podSpec(name: string, labels: string): string {
+  return `      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: ${IMAGE_USER}
+        runAsGroup: ${IMAGE_USER}
+        fsGroup: ${IMAGE_USER}
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      affinity:
+        podAntiAffinity:
+          # Preferred, so that the pods also start on a cluster with fewer machines.
+          preferredDuringSchedulingIgnoredDuringExecution:
+${spreadOver("kubernetes.io/hostname", 100, labels)}
+${spreadOver("topology.kubernetes.io/zone", 50, labels)}
+      volumes:
+        - name: configuration
+          projected:
+            defaultMode: 0440
+            sources:
+              - configMap: { name: ${name} }
+              - secret: { name: ${name} }
+        - name: tmp
+          emptyDir: {}`;
+}
+
+function spreadOver(topologyKey: string, weight: number, labels: string): string {
+  return `            - weight: ${weight}
+              podAffinityTerm:
+                topologyKey: ${topologyKey}
+                labelSelector:
+                  matchLabels: ${labels}`;
+}
+
+function containers(image: string): string {
+  return `      containers:
+        - name: quorate
+          image: ${JSON.stringify(image)}
+          env:
+            - name: QUORATED_NAME
+              valueFrom:
+                fieldRef: { fieldPath: metadata.name }
+          ports:
+            - { name: quorate, containerPort: ${DEFAULT_PORT} }
+          # A node listens once it has loaded its data.
+          readinessProbe:
+            tcpSocket: { port: quorate }
+            periodSeconds: 5
+          resources:
+            requests: { cpu: 250m, memory: 512Mi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: configuration, mountPath: ${CONFIG_FOLDER}, readOnly: true }
+            - { name: data, mountPath: ${STATE_FOLDER} }
+            - { name: tmp, mountPath: /tmp }`;
+}

@@ -1,0 +1,126 @@
+import { SOFTWARE_VERSION } from "@quorate/wire";
+
+import { quoteForShell } from "../shell/shell-word.ts";
+import { COMPOSE_FILE, composeFile } from "./compose.ts";
+import type { DeploymentFolder } from "./deployment-folder.ts";
+import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
+import { CONFIG_FILE, DEFAULT_PORT, KEY_FILE, STATE_FOLDER } from "./deployment.ts";
+import { parseHosts } from "./host-list.ts";
+import { CONTAINER_DATA_DIRECTORY, DOCKERFILE, IMAGE_FOLDER } from "./image.ts";
+import { KUBERNETES_FILE, kubernetesFile, placeIn, podsOf } from "./kubernetes.ts";
+import { hostCommands, unitFiles } from "./systemd.ts";
+
+export type PlatformName = "hosts" | "compose" | "kubernetes";
+
+export interface Request {
+  readonly clusterId: string;
+  readonly hosts: readonly string[];
+  readonly nodes?: number;
+  readonly namespace?: string;
+  readonly image?: string;
+}
+
+/** What differs between hosts, Compose and Kubernetes. */
+export interface Platform {
+  readonly deployment: Deployment;
+  readonly dataDirectory: string;
+  /** Its files, besides the key and `configuration`. */
+  readonly files: (configuration: string) => GeneratedFile[];
+  /** Commands that start the nodes which are not in `running`, and restart those that moved. */
+  readonly start: (running: readonly PlannedNode[]) => string[];
+  /** Runs the command `quorate` as the admin. */
+  readonly admin: string;
+}
+
+const NODES_DEFAULT = 3;
+
+/** The platform that an earlier run wrote the folder for. */
+export function platformIn(folder: DeploymentFolder): PlatformName | null {
+  if (folder.read(KUBERNETES_FILE) !== null) return "kubernetes";
+  if (folder.read(COMPOSE_FILE) !== null) return "compose";
+  return folder.settings === null ? null : "hosts";
+}
+
+/** `program` is how the user starts this command. */
+export const PLATFORMS: Readonly<
+  Record<PlatformName, (request: Request, folder: DeploymentFolder, program: string) => Platform>
+> = { hosts, compose, kubernetes };
+
+function hosts(request: Request, folder: DeploymentFolder, program: string): Platform {
+  const deployment = {
+    clusterId: request.clusterId,
+    nodes: parseHosts(request.hosts, folder.nodes),
+  };
+  return {
+    deployment,
+    dataDirectory: STATE_FOLDER,
+    files: () => unitFiles(deployment),
+    start: (running) => {
+      const before = new Map(running.map(({ name, address }) => [name, address]));
+      const changed = deployment.nodes.filter(({ name, address }) => before.get(name) !== address);
+      const moved = changed.filter(({ name }) => before.has(name));
+      const added = changed.filter(({ name }) => !before.has(name));
+      return [
+        ...hostCommands(deployment, moved, folder.path, "restart"),
+        ...hostCommands(deployment, added, folder.path, "enable --now"),
+      ];
+    },
+    admin: `${program} --config ${inFolder(folder, CONFIG_FILE)}`,
+  };
+}
+
+function compose(request: Request, folder: DeploymentFolder): Platform {
+  const nodes = Array.from({ length: countOf(request, folder) }, (_, at) => ({
+    name: `n${at + 1}`,
+    address: `n${at + 1}:${DEFAULT_PORT}`,
+  }));
+  const deployment = { clusterId: request.clusterId, nodes };
+  const docker = `docker compose -f ${inFolder(folder, COMPOSE_FILE)}`;
+  return {
+    deployment,
+    dataDirectory: CONTAINER_DATA_DIRECTORY,
+    files: () => [DOCKERFILE, composeFile(deployment, folder.keyOwner)],
+    // Otherwise a new image would restart all nodes at once.
+    start: (running) => [`${docker} up -d${running.length === 0 ? "" : " --no-recreate"}`],
+    admin: `${docker} exec n1 quorate`,
+  };
+}
+
+function kubernetes(request: Request, folder: DeploymentFolder): Platform {
+  const { clusterId } = request;
+  const before = placeIn(folder.read(KUBERNETES_FILE) ?? "");
+  const namespace = request.namespace ?? before.namespace ?? "default";
+  const image = request.image ?? before.image ?? `quorate:${SOFTWARE_VERSION}`;
+  const deployment = { clusterId, nodes: podsOf(clusterId, namespace, countOf(request, folder)) };
+  const kubectl = `kubectl -n ${namespace}`;
+  const build = [
+    `docker build -t ${quoteForShell(image)} ${inFolder(folder, IMAGE_FOLDER)}`,
+    image.includes("/")
+      ? `docker push ${quoteForShell(image)}`
+      : `# load ${image} into the cluster, or name a registry: --update --image REGISTRY/${image}`,
+  ];
+  const secret = `${kubectl} create secret generic ${clusterId} --from-file=${inFolder(folder, KEY_FILE)}`;
+  return {
+    deployment,
+    dataDirectory: CONTAINER_DATA_DIRECTORY,
+    files: (configuration) => [
+      DOCKERFILE,
+      kubernetesFile(deployment, { namespace, image }, configuration),
+    ],
+    start: (running) => [
+      ...(running.length === 0 || image !== before.image ? build : []),
+      ...(running.length === 0 ? [secret] : []),
+      `kubectl apply -f ${inFolder(folder, KUBERNETES_FILE)}`,
+      `${kubectl} rollout status statefulset/${clusterId}`,
+    ],
+    admin: `${kubectl} exec ${clusterId}-0 -- quorate`,
+  };
+}
+
+function countOf({ nodes }: Request, folder: DeploymentFolder): number {
+  return nodes ?? (folder.settings === null ? NODES_DEFAULT : folder.nodes.length);
+}
+
+function inFolder({ path }: DeploymentFolder, name: string): string {
+  return quoteForShell(`${path}/${name}`);
+}

@@ -1,0 +1,104 @@
+import { quoteForShell } from "../shell/shell-word.ts";
+import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
+import { CONFIG_FILE, CONFIG_FOLDER, KEY_FILE } from "./deployment.ts";
+import { hostOf, isLoopback, machineOf } from "./host-list.ts";
+
+const SHARED_UNIT = "quorate";
+
+/** A node finds its name from its host's addresses, unless it shares the host. */
+function unitOf(node: PlannedNode, { nodes }: Deployment): string {
+  const isAlone = nodes.every((other) => other === node || machineOf(other) !== machineOf(node));
+  return isAlone ? SHARED_UNIT : `quorate-${node.name}`;
+}
+
+export function unitFiles(deployment: Deployment): GeneratedFile[] {
+  const units = new Map(deployment.nodes.map((node) => [unitOf(node, deployment), node.name]));
+  return [...units].map(([unit, name]) => ({
+    path: `${unit}.service`,
+    text: unitText(unit, unit === SHARED_UNIT ? "" : ` --name ${name} --data-dir /var/lib/${unit}`),
+    listsNodes: false,
+  }));
+}
+
+function unitText(unit: string, flags: string): string {
+  return `[Unit]
+Description=Quorate node
+After=network-online.target
+Wants=network-online.target
+StartLimitIntervalSec=0
+
+[Service]
+Type=exec
+# The node gets private copies of these files at each start. Restart it after changing one.
+LoadCredential=${CONFIG_FILE}:${CONFIG_FOLDER}/${CONFIG_FILE}
+LoadCredential=${KEY_FILE}:${CONFIG_FOLDER}/${KEY_FILE}
+# Settings for this host only, such as QUORATED_NAME or QUORATED_LISTEN.
+EnvironmentFile=-/etc/default/${unit}
+ExecStart=/usr/bin/env quorated --config \${CREDENTIALS_DIRECTORY}/${CONFIG_FILE}${flags}
+SyslogIdentifier=${unit}
+StateDirectory=${unit}
+StateDirectoryMode=0700
+# Holds a downloaded Node.js if the host's is older than 24.
+CacheDirectory=${unit}
+Environment=XDG_CACHE_HOME=/var/cache/${unit}
+
+Restart=on-failure
+RestartSec=1
+# These need an operator: the configuration, a conflict, the data directory, a missing program.
+RestartPreventExitStatus=2 9 74 127
+LimitNOFILE=65536
+# A core dump would contain the cluster key.
+LimitCORE=0
+
+DynamicUser=yes
+UMask=0077
+CapabilityBoundingSet=
+LockPersonality=yes
+NoNewPrivileges=yes
+PrivateDevices=yes
+ProtectClock=yes
+ProtectControlGroups=yes
+ProtectHome=yes
+ProtectHostname=yes
+ProtectKernelLogs=yes
+ProtectKernelModules=yes
+ProtectKernelTunables=yes
+ProtectProc=invisible
+RestrictAddressFamilies=AF_INET AF_INET6 AF_NETLINK AF_UNIX
+RestrictNamespaces=yes
+RestrictRealtime=yes
+SystemCallArchitectures=native
+SystemCallErrorNumber=EPERM
+SystemCallFilter=@system-service
+
+[Install]
+WantedBy=multi-user.target
+`;
+}
+
+/** The commands that install the folder's files on the hosts of `nodes`, and start those nodes. */
+export function hostCommands(
+  deployment: Deployment,
+  nodes: readonly PlannedNode[],
+  folder: string,
+  verb: "enable --now" | "restart",
+): string[] {
+  const inFolder = (name: string): string => quoteForShell(`${folder}/${name}`);
+  if (nodes.some(isLoopback)) {
+    return nodes.map(
+      ({ name }) =>
+        `quorated --config ${inFolder(CONFIG_FILE)} --name ${name} --data-dir ${quoteForShell(`${folder}-data/${name}`)} &`,
+    );
+  }
+  return [...Map.groupBy(nodes, hostOf)].flatMap(([host, together]) => {
+    const units = together.map((node) => `${unitOf(node, deployment)}.service`);
+    const files = [KEY_FILE, CONFIG_FILE, ...units].map(inFolder);
+    const target = `root@${host.includes(":") ? `[${host}]` : host}:${CONFIG_FOLDER}/`;
+    const named = verb === "restart" ? units : units.map((unit) => `${CONFIG_FOLDER}/${unit}`);
+    return [
+      `ssh root@${host} mkdir -p ${CONFIG_FOLDER}`,
+      `scp -p ${files.join(" ")} ${quoteForShell(target)}`,
+      `ssh root@${host} systemctl ${verb} ${named.join(" ")}`,
+    ];
+  });
+}

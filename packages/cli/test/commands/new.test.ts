@@ -1,0 +1,189 @@
+import assert from "node:assert/strict";
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { test } from "node:test";
+
+import { parseClusterKey } from "@quorate/wire/pki";
+
+import { readCommandLine } from "../../../node/src/config/command-line.ts";
+import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
+import { layoutWarnings, parseHosts } from "../../src/deploy/host-list.ts";
+import type { Ended } from "../system/run-here.ts";
+import { runHere, TODAY } from "../system/run-here.ts";
+
+const THREE = ["10.0.0.1", "10.0.0.2", "10.0.0.3"];
+
+interface NewResult {
+  readonly files: readonly { readonly path: string; readonly outcome: string }[];
+  readonly warnings: readonly string[];
+  readonly next: readonly string[];
+}
+
+/** The folder of cluster "prod", which does not exist yet. */
+class Folder {
+  readonly path: string;
+
+  constructor(t: TestContext) {
+    this.path = join(temporaryFolder(t), "prod");
+  }
+
+  run(...args: string[]): Promise<Ended> {
+    const around = { environment: {}, commandPrefix: "quorate", script: "quorate" };
+    return runHere(TODAY, ["new", "--dir", this.path, ...args], around);
+  }
+
+  async write(...args: string[]): Promise<NewResult> {
+    const { code, stdout, stderr } = await this.run("prod", "-o", "json", ...args);
+    assert.equal(code, 0, stdout + stderr);
+    assert.doesNotMatch(stdout, /BEGIN/u);
+    return JSON.parse(stdout.replaceAll(this.path, "prod")) as NewResult;
+  }
+
+  read(name: string): string {
+    return readFileSync(join(this.path, name), "utf8");
+  }
+}
+
+test("new: writes a private key, and a configuration with which a daemon is secure", async (t) => {
+  const folder = new Folder(t);
+  const { code, stdout, stderr } = await folder.run("prod", ...THREE);
+  assert.deepEqual([code, stderr], [0, ""]);
+  assert.match(stdout, /systemctl enable --now \/etc\/quorate\/quorate\.service\n.* init /u);
+  const names = [".gitignore", "cluster.key", "quorate.json", "quorate.service"];
+  assert.deepEqual(readdirSync(folder.path).toSorted(), names);
+  const key = join(folder.path, "cluster.key");
+  assert.equal(statSync(key).mode & 0o777, 0o600);
+  assert.equal(parseClusterKey(folder.read("cluster.key")).clusterId, "prod");
+  assert.match(folder.read(".gitignore"), /^cluster\.key\*$/mu);
+  const line = readCommandLine(["--config", join(folder.path, "quorate.json"), "--name", "n2"]);
+  assert.ok(line.kind === "run");
+  const { security, autoJoin, advertiseAddress } = line.config;
+  const source = { kind: "clusterKey", path: key, names: [] };
+  assert.deepEqual(security, { source, isSecure: true });
+  assert.deepEqual([autoJoin, advertiseAddress], [true, "10.0.0.2:7001"]);
+});
+
+test("new: a second run completes the folder, and keeps the key and edited files", async (t) => {
+  const folder = new Folder(t);
+  await folder.write(...THREE);
+  const key = folder.read("cluster.key");
+  writeFileSync(join(folder.path, "quorate.service"), "edited");
+  rmSync(join(folder.path, "quorate.json"));
+  const { files } = await folder.write(...THREE);
+  const written = files.filter(({ outcome }) => outcome !== "kept");
+  assert.deepEqual(written, [{ path: "quorate.json", outcome: "created" }]);
+  assert.deepEqual([folder.read("cluster.key"), folder.read("quorate.service")], [key, "edited"]);
+});
+
+test("new: refuses a folder with other nodes, another cluster, or a missing or damaged key", async (t) => {
+  const folder = new Folder(t);
+  await folder.write(...THREE);
+  const before = [folder.read("cluster.key"), folder.read("quorate.json")];
+  const refuses = async (why: RegExp, ...args: string[]): Promise<void> => {
+    const { code, stderr } = await folder.run(...args);
+    assert.equal(code, 9, stderr);
+    assert.match(stderr, why);
+  };
+  await refuses(/already lists other nodes.*--update/su, "prod", "10.0.0.9");
+  await refuses(/belongs to "prod"/u, "test", "--update", ...THREE);
+  await refuses(/was written for hosts/u, "prod", "--compose", "--update");
+  assert.deepEqual([folder.read("cluster.key"), folder.read("quorate.json")], before);
+  writeFileSync(join(folder.path, "cluster.key"), "precious");
+  await refuses(/never overwritten/u, "prod", ...THREE);
+  assert.equal(folder.read("cluster.key"), "precious");
+  rmSync(join(folder.path, "cluster.key"));
+  await refuses(/but no cluster\.key/u, "prod", "--update", ...THREE);
+  assert.ok(!existsSync(join(folder.path, "cluster.key")));
+});
+
+test("new --update: changes only the list of nodes, and names the steps for the change", async (t) => {
+  const folder = new Folder(t);
+  await folder.write(...THREE);
+  const key = folder.read("cluster.key");
+  const edited = { ...(JSON.parse(folder.read("quorate.json")) as object), "log-level": "warn" };
+  writeFileSync(join(folder.path, "quorate.json"), JSON.stringify(edited));
+  const { next } = await folder.write("--update", "10.0.0.4", "n2=10.0.0.12", "10.0.0.1");
+  assert.deepEqual(JSON.parse(folder.read("quorate.json")), {
+    ...edited,
+    "initial-cluster": { n1: "10.0.0.1:7001", n2: "10.0.0.12:7001", n4: "10.0.0.4:7001" },
+  });
+  assert.deepEqual(JSON.parse(folder.read("quorate.json.old")), edited);
+  assert.equal(folder.read("cluster.key"), key);
+  assert.deepEqual(
+    next.filter((step) => !/mkdir|^scp|status/u.test(step)),
+    [
+      "ssh root@10.0.0.12 systemctl restart quorate.service",
+      "ssh root@10.0.0.4 systemctl enable --now /etc/quorate/quorate.service",
+      "quorate --config prod/quorate.json member remove n3",
+    ],
+  );
+});
+
+test("new: nodes that share a host get their own units and data directories", async (t) => {
+  const folder = new Folder(t);
+  const { next, warnings } = await folder.write("2001:db8::1", "[2001:db8::1]:7002", "c.example");
+  assert.match(
+    folder.read("quorate-n2.service"),
+    / --name n2 --data-dir \/var\/lib\/quorate-n2$/mu,
+  );
+  assert.match(folder.read("quorate-n2.service"), /^StateDirectory=quorate-n2$/mu);
+  assert.doesNotMatch(folder.read("quorate.service"), /--name/u);
+  assert.match(next[1] ?? "", /n1\.service prod\/quorate-n2\.service 'root@\[2001:db8::1\]:/u);
+  assert.deepEqual(warnings, [
+    "n1, n2 share the host 2001:db8::1: the cluster stops when it fails",
+  ]);
+});
+
+test("new: invalid arguments are refused before anything is written", async (t) => {
+  const folder = new Folder(t);
+  for (const [why, ...args] of [
+    [/name the hosts/u, "prod"],
+    [/not a cluster name/u, "../prod", "a"],
+    [/listed twice/u, "prod", "A.example", "a.example:7001"],
+    [/listed twice/u, "prod", "2001:db8:0::1", "[2001:DB8::1]"],
+    [/two nodes are named x/u, "prod", "x=a", "x=b"],
+    [/not a valid node name/u, "prod", "x.abc123=a"],
+    [/cannot connect to 0\.0\.0\.0/u, "prod", "0.0.0.0"],
+    [/cannot connect to localhost/u, "prod", "localhost", "b"],
+    ...["a:0", "a:70000", "10.0.0.256", "http://a", "a$b", "fe80::1%eth0", "n1="].map(
+      (host) => [/is not \[NODE=\]HOST/u, "prod", host] as const,
+    ),
+    [/takes no hosts/u, "prod", "--compose", "a"],
+    [/choose --compose or/u, "prod", "--compose", "--kubernetes"],
+    [/need --kubernetes/u, "prod", "--compose", "--image", "x"],
+    [/does not accept the name/u, "Prod", "--kubernetes"],
+    [/not a Kubernetes namespace/u, "prod", "--kubernetes", "--namespace", "a.b"],
+  ] as const) {
+    const { code, stderr } = await folder.run(...args);
+    assert.equal(code, 2, args.join(" "));
+    assert.match(stderr, why);
+  }
+  assert.equal((await folder.run("prod", "--update", "a")).code, 3);
+  assert.ok(!existsSync(folder.path));
+});
+
+test("new: generated names avoid the given ones, and a weak layout gets a warning", () => {
+  const nodes = parseHosts(["a,n1=b", "c", "d"]);
+  assert.deepEqual(
+    nodes.map(({ name }) => name),
+    ["n2", "n1", "n3", "n4"],
+  );
+  assert.deepEqual(layoutWarnings(nodes), ["4 nodes tolerate no more failures than 3"]);
+  assert.deepEqual(layoutWarnings(nodes.slice(1)), []);
+  assert.match(layoutWarnings(nodes.slice(2)).join(), /stops when any node fails/u);
+});
+
+// npm run prove -- deploy gives the container files to Compose and to a Kubernetes API server.
+test("new --kubernetes: the build context has this package, and only one file has the key", async (t) => {
+  const folder = new Folder(t);
+  await folder.write("--kubernetes", "--namespace", "shop", "-n", "5");
+  const context = readdirSync(join(folder.path, "image")).toSorted();
+  assert.deepEqual(context, ["Dockerfile", "quorate.tgz"]);
+  const manifests = folder.read("kubernetes.yaml");
+  assert.doesNotMatch(manifests + folder.read("image/Dockerfile"), /BEGIN/u);
+  const configuration = /quorate\.json: \|\n(.*?)^---/msu.exec(manifests)?.[1] ?? "";
+  assert.deepEqual(JSON.parse(configuration), JSON.parse(folder.read("quorate.json")));
+  assert.match(configuration, /"prod-4": "prod-4\.prod\.shop\.svc:7001"/u);
+  assert.match(manifests, /^ {2}replicas: 5$/mu);
+});

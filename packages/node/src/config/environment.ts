@@ -1,0 +1,70 @@
+import type { ConfigFault } from "./config-error.ts";
+import type { RawSettings } from "./node-config.ts";
+import { isSettingKey, settingLike, SETTINGS } from "./settings.ts";
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+const PREFIX = "QUORATED_";
+const SWITCH_WORDS = new Map([
+  ["true", true],
+  ["1", true],
+  ["false", false],
+  ["0", false],
+]);
+
+/** What Kubernetes appends to the name of a service, for the variables that it gives every pod. */
+const SERVICE_LINK = /^(?<service>.+?)_(?:SERVICE_(?:HOST|PORT(?:_.+)?)|PORT(?:_\d+_[A-Z_]+)?)$/u;
+
+/** The variable for a setting, or for `config`. */
+export function variableOf(key: string): string {
+  return PREFIX + key.toUpperCase().replaceAll("-", "_");
+}
+
+/**
+ * Reads the `QUORATED_*` variables as settings, including `config`. A blank variable counts as not
+ * set. An unknown one is a fault, because a misspelt `secure` must not pass silently.
+ */
+export function readEnvironment(environment: Environment): {
+  readonly settings: RawSettings;
+  readonly faults: readonly ConfigFault[];
+} {
+  const settings: Record<string, unknown> = {};
+  const faults: ConfigFault[] = [];
+  for (const [variable, text = ""] of Object.entries(environment)) {
+    if (!variable.startsWith(PREFIX) || text.trim() === "") continue;
+    const key = variable.slice(PREFIX.length).toLowerCase().replaceAll("_", "-");
+    if (variableOf(key) === variable && (key === "config" || isSettingKey(key))) {
+      const isSwitch = key !== "config" && SETTINGS[key].placeholder === null;
+      settings[key] = isSwitch ? (SWITCH_WORDS.get(text.trim().toLowerCase()) ?? text) : text;
+    } else if (!isServiceLink(variable, environment)) {
+      faults.push(unknownVariable(variable, key));
+    }
+  }
+  return { settings, faults };
+}
+
+function isServiceLink(variable: string, environment: Environment): boolean {
+  const service = SERVICE_LINK.exec(variable)?.groups?.["service"];
+  return service !== undefined && environment[`${service}_SERVICE_HOST`] !== undefined;
+}
+
+function unknownVariable(variable: string, key: string): ConfigFault {
+  const meant = key.startsWith("config") ? "config" : (settingLike(key) ?? nearestSetting(key));
+  return {
+    key: variable,
+    problem: `is not a known setting${meant === undefined ? "" : `; write ${variableOf(meant)}`}`,
+    remedy:
+      meant === undefined ? "unset it; quorated --help lists the settings" : variableOf(meant),
+  };
+}
+
+/** The setting that differs from `key` only in a run of up to two letters. */
+function nearestSetting(key: string): string | undefined {
+  return Object.keys(SETTINGS).find((setting) => {
+    const shorter = Math.min(key.length, setting.length);
+    let same = 0;
+    while (same < shorter && key[same] === setting[same]) same += 1;
+    for (let back = 1; same < shorter && key.at(-back) === setting.at(-back); back += 1) same += 1;
+    return Math.max(key.length, setting.length) - same <= 2;
+  });
+}

@@ -1,0 +1,47 @@
+import { visibleText } from "@quorate/wire/text";
+import type { SettingSources } from "../config/command-line.ts";
+import { ConfigError, formatConfigError } from "../config/config-error.ts";
+import { describeSettings } from "../config/effective-settings.ts";
+import type { NodeConfig } from "../config/node-config.ts";
+import { checkTlsMaterial } from "../security/tls-material.ts";
+import { isBootstrapped } from "../storage/index.ts";
+import { withOwnName } from "./own-name.ts";
+import { EXIT } from "./process-end.ts";
+
+interface CheckResult {
+  readonly stdout: string;
+  readonly stderr: string;
+  readonly exitCode: number;
+}
+
+/** `quorated --check-config`. It only reads, and never the data: a node may be using that. */
+export async function checkConfig(
+  given: NodeConfig,
+  sources: SettingSources,
+): Promise<CheckResult> {
+  const errors: ConfigError[] = [];
+  const collect = (error: unknown): null => {
+    if (!(error instanceof ConfigError)) throw error;
+    errors.push(error);
+    return null;
+  };
+  const warnings: string[] = [];
+  const named = await withOwnName(given, undefined, false).catch((error: unknown) => {
+    if (!isBootstrapped(given.dataDirectory)) return collect(error);
+    warnings.push("this machine is not in initial-cluster; the data directory has the node's name");
+    return null;
+  });
+  const config = named ?? given;
+  if (named === null && config.security?.source.kind === "external") {
+    warnings.push("tls-cert cannot be checked without the node's name: pass --name");
+  } else {
+    warnings.push(...((await checkTlsMaterial(config).catch(collect)) ?? []));
+  }
+  const stdout = describeSettings(config, sources);
+  const stderr = warnings.map((warning) => `warning: ${visibleText(warning)}\n`).join("");
+  if (errors.length === 0) {
+    return { stdout: `${stdout}\nThe configuration is valid.\n`, stderr, exitCode: 0 };
+  }
+  const all = new ConfigError(errors.flatMap(({ faults }) => faults));
+  return { stdout, stderr: stderr + formatConfigError(all), exitCode: EXIT.configuration };
+}
