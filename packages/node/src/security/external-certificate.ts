@@ -20,7 +20,6 @@ const REFUSALS: Readonly<Record<string, readonly [TlsFile["setting"], string, st
     "cannot be used by both a server and a client",
     "a certificate with the extended key usages serverAuth and clientAuth",
   ],
-  CERT_REVOKED: ["tls-cert", "is revoked by tls-crl", "a new certificate"],
   UNABLE_TO_GET_CRL: [
     "tls-crl",
     "lacks the list of a CA in this node's chain",
@@ -32,7 +31,7 @@ const REFUSALS: Readonly<Record<string, readonly [TlsFile["setting"], string, st
   ERR_CRYPTO_OPERATION_FAILED: ["tls-crl", "cannot be decoded", "a current list from your CA"],
 };
 
-/** @throws ConfigError unless peers that trust the same CAs would accept this node. */
+/** @throws ConfigError unless peers that trust the same CAs would accept this node, if not revoked. */
 export async function checkExternalCertificate(
   [certFile, keyFile, caFile, crlFile]: readonly TlsFile[],
   holder: Holder,
@@ -65,7 +64,7 @@ export async function checkExternalCertificate(
     key: key.export({ type: "pkcs8", format: "pem" }).toString(),
     ...(crlFile === undefined ? {} : { crl: blocksIn(crlFile, "X509 CRL") }),
   };
-  await checkHandshake(credentials, certFile, crlFile);
+  const revocation = await checkHandshake(credentials, certFile, crlFile);
   const own = expiryOf(certFile, leaf);
   const cas = issuers.map((each) => expiryOf(fileOf(each), each));
   const lists = (credentials.crl ?? []).flatMap((list): Expiring[] => {
@@ -81,16 +80,19 @@ export async function checkExternalCertificate(
     caExpiresAtMs: firstEnd(cas),
     crlExpiresAtMs: lists.length === 0 ? null : firstEnd(lists),
   };
-  return { credentials, facts, expiring: [own, ...cas, ...lists] };
+  return { credentials, facts, expiring: [own, ...cas, ...lists], ...revocation };
 }
 
 async function checkHandshake(
   credentials: TlsCredentials,
   certFile: TlsFile,
   crlFile: TlsFile = certFile,
-): Promise<void> {
+): Promise<Pick<TlsIdentity, "revoked">> {
   const refusal = await trialHandshake(credentials);
-  if (refusal === null) return;
+  if (refusal === null) return {};
+  if (refusal === "CERT_REVOKED") {
+    return { revoked: fileError(certFile, "is revoked by tls-crl", "a new certificate") };
+  }
   const [setting, problem, remedy] = REFUSALS[refusal] ?? [
     "tls-cert",
     `is refused in a TLS 1.3 handshake (${refusal})`,

@@ -11,18 +11,14 @@ export interface CertificateOrder {
  * Issues a node's certificate on a short-lived thread. Loading the X.509 library would block the
  * event loop for longer than a heartbeat, and change the globals of a program that embeds the node.
  */
-export async function issueOnThread(order: CertificateOrder): Promise<IssuedCertificate> {
+export function issueOnThread(order: CertificateOrder): Promise<IssuedCertificate> {
   // A worker inherits its process's options, and with --input-type Node.js refuses to run a file.
   const program = `import ${JSON.stringify(import.meta.resolve("#certificate-thread"))}`;
   const entryPoint = new URL(`data:text/javascript,${encodeURIComponent(program)}`);
   const worker = new Worker(entryPoint, { name: "certificate", workerData: order });
-  try {
-    return await new Promise((resolve, reject) => {
-      worker.once("message", resolve);
-      worker.on("error", reject);
-      worker.once("exit", (code) => reject(new Error(`the thread exited with code ${code}`)));
-    });
-  } finally {
-    await worker.terminate();
-  }
+  return new Promise((resolve, reject) => {
+    worker.once("message", resolve);
+    worker.on("error", reject);
+    worker.once("exit", (code) => reject(new Error(`the thread exited with code ${code}`)));
+  });
 }

@@ -1,3 +1,4 @@
+import type { ConfigError } from "../config/config-error.ts";
 import type { Expiring } from "./expiry.ts";
 
 /** What a node presents and trusts, in PEM. They are options of `tls.createSecureContext`. */
@@ -28,4 +29,6 @@ export interface TlsIdentity {
   readonly credentials: TlsCredentials;
   readonly facts: TlsFacts;
   readonly expiring: readonly Expiring[];
+  /** Set if the node's own revocation lists name its certificate. */
+  readonly revoked?: ConfigError;
 }

@@ -44,6 +44,8 @@ export async function openTlsMaterial(
   if (config.security === undefined) return null;
   const { source } = config.security;
   const loaded = await load({ ...config, source }, await readTlsFiles(source), wallMs());
+  // A running node takes such a list all the same, or it would go on accepting the others on it.
+  if (loaded.revoked !== undefined) throw loaded.revoked;
   return new TlsMaterial({ ...config, source }, { clock, log, wallMs }, loaded);
 }
 
@@ -58,10 +60,11 @@ export async function checkTlsMaterial(
 ): Promise<string[]> {
   if (config.security === undefined) return [];
   const files = await readTlsFiles(config.security.source);
-  const expiring =
+  const { expiring, revoked }: Pick<TlsIdentity, "expiring" | "revoked"> =
     config.security.source.kind === "clusterKey"
-      ? [expiryOfKey(checkClusterKey(files[0], config.clusterId, nowMs))]
-      : (await checkExternalCertificate(files, config, nowMs)).expiring;
+      ? { expiring: [expiryOfKey(checkClusterKey(files[0], config.clusterId, nowMs))] }
+      : await checkExternalCertificate(files, config, nowMs);
+  if (revoked !== undefined) throw revoked;
   return [...exposureWarnings(files), ...expiryWarnings(expiring, nowMs)];
 }
 
@@ -128,6 +131,7 @@ export class TlsMaterial {
   get warnings(): string[] {
     return [
       ...[...this.#failures.values()].map(({ text }) => text),
+      ...(this.#loaded.revoked === undefined ? [] : [reasonOf(this.#loaded.revoked)]),
       ...expiryWarnings(this.#loaded.expiring, this.#environment.wallMs()),
       ...exposureWarnings(this.#loaded.files),
     ];

@@ -22,13 +22,24 @@ export function writeSecretFile(path: string, text: string, mode: "create" | "re
     if (old !== undefined && process.getuid?.() === 0) fs.fchownSync(descriptor, old.uid, old.gid);
     fs.writeFileSync(descriptor, text);
     fs.fsyncSync(descriptor);
-    if (mode === "create") fs.linkSync(temporary, target);
+    if (mode === "create") moveUnlessTaken(temporary, target);
     else fs.renameSync(temporary, target);
   } finally {
     fs.closeSync(descriptor);
     fs.rmSync(temporary, { force: true });
   }
   syncFolder(dirname(target));
+}
+
+function moveUnlessTaken(temporary: string, target: string): void {
+  try {
+    fs.linkSync(temporary, target);
+  } catch (error) {
+    // Some file systems, such as a USB stick's, have no hard links.
+    const { code = "" } = error as NodeJS.ErrnoException;
+    if (!["EPERM", "ENOTSUP"].includes(code) || fs.existsSync(target)) throw error;
+    fs.renameSync(temporary, target);
+  }
 }
 
 function syncFolder(folder: string): void {
