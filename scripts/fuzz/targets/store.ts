@@ -1,3 +1,4 @@
+import type { AccessChange, Principal } from "@quorate/wire";
 import { configurationOf, encodeConfiguration } from "@quorate/wire";
 import { SeededRandom } from "@quorate/node/testing";
 import { isDeepStrictEqual } from "node:util";
@@ -8,9 +9,11 @@ import {
 } from "../../../packages/node/src/kv/commands/command-codec.ts";
 import type { Application } from "../../../packages/node/src/kv/application.ts";
 import type {
+  CommandEnvelope,
   DecodedCommand,
   KvCommand,
 } from "../../../packages/node/src/kv/commands/kv-command.ts";
+import { NAMED_VERSION } from "../../../packages/node/src/kv/commands/principal-codec.ts";
 import { KvStateMachine } from "../../../packages/node/src/kv/kv-state-machine.ts";
 import { KvSnapshotError } from "../../../packages/node/src/kv/snapshot/snapshot-error.ts";
 import { joined, replaced } from "../mutations.ts";
@@ -58,9 +61,63 @@ function sampleCommands(): Uint8Array[] {
     encodeCommand({ kind: "keepSession", sessionId: 2 }, envelope),
     encodeCommand({ kind: "closeSession", sessionId: 2 }, envelope),
     ...sampleStoreCommands(key).map((command) => encodeCommand(command, envelope)),
+    ...sampleAccessCommands(key),
     // version 1, of a log from before there were sessions
     Uint8Array.of(1, 1, 0, 1, 97, 98),
     Uint8Array.of(1, 2, 0, 1, 97),
+  ];
+}
+
+/** The first two enable authentication; the rest name their senders. */
+function sampleAccessCommands(key: Uint8Array): Uint8Array[] {
+  const range = { key, rangeEnd: Uint8Array.of(0) };
+  const certificate = { serial: "1f", expiresAtMs: 5, issuer: "ca" };
+  const changes: AccessChange[] = [
+    { kind: "addUser", user: "ann", password: "hash" },
+    { kind: "addCertificate", user: "ann", certificate },
+    { kind: "revokeCertificate", user: "ann", serial: "e" },
+    { kind: "addRole", role: "r" },
+    { kind: "grantPermission", role: "r", permission: { type: "readwrite", ...range } },
+    { kind: "grantRole", user: "ann", role: "r" },
+    { kind: "requireTls" },
+    { kind: "enableAuth" },
+  ];
+  const removals: AccessChange[] = [
+    { kind: "setPassword", user: "ann", password: null },
+    { kind: "revokePermission", role: "r", range },
+    { kind: "revokeRole", user: "ann", role: "r" },
+    { kind: "deleteRole", role: "r" },
+    { kind: "deleteUser", user: "ann" },
+    { kind: "disableAuth" },
+  ];
+  const ann: Principal = {
+    kind: "user",
+    name: "ann",
+    credential: { kind: "certificate", serial: "1f" },
+  };
+  const of = (principal: Principal | null): CommandEnvelope => ({
+    clusterTimeMs: 1_000_000,
+    session: null,
+    principal,
+  });
+  const senders = [
+    ann,
+    null,
+    { ...ann, credential: { kind: "password", version: 1 } },
+    ann,
+  ] as const;
+  const list = senders.map((one) => ({ kind: "put", key, value: key, ...of(one) }) as const);
+  const commands: KvCommand[] = [
+    { kind: "openSession", ttlMs: 60_000 },
+    { kind: "leaseGrant", leaseId: "2f", ttlMs: 2000 },
+    { kind: "changes", changes: list },
+    ...sampleStoreCommands(key),
+  ];
+  return [
+    encodeCommand({ kind: "upgrade", level: 5 }),
+    encodeCommand({ kind: "changeAccess", changes, wallClockMs: 1 }),
+    ...commands.map((command) => encodeCommand(command, of(ann))),
+    encodeCommand({ kind: "changeAccess", changes: removals }, of({ kind: "admin" })),
   ];
 }
 
@@ -91,6 +148,10 @@ function sampleStoreCommands(key: Uint8Array): KvCommand[] {
   ];
 }
 
+const FIRST_COMMANDS = sampleCommands().slice(0, 3);
+/** Then a user owns a session and a lease. */
+const SECURING_COMMANDS = sampleAccessCommands(Uint8Array.of(97)).slice(0, 4);
+
 /** Commands of the log: an entry that is none changes nothing; every server does the same. */
 export function commandsTarget(): Target {
   const witness = newStore();
@@ -116,24 +177,25 @@ function checkCommand(
   command: Exclude<DecodedCommand, { kind: "invalid" }>,
   data: Uint8Array,
 ): string {
+  const needsUsers = data[0] === NAMED_VERSION || command.kind === "changeAccess";
   const machines = [newStore(), newStore()];
   const results = machines.map((machine) => {
-    const index = applyFirst(machine) + 1;
+    const index = applyFirst(machine, needsUsers) + 1;
     return machine.apply({ index, term: 1, kind: "command", data: data.slice() });
   });
   const [hash, otherHash] = machines.map((machine) => machine.stateHash());
   hold(isDeepStrictEqual(results[0], results[1]), () => "two servers answer differently");
   hold(hash === otherHash, () => "two servers have different states");
-  const { session, clusterTimeMs } = command;
-  const again = decodeCommand(encodeCommand(command, { session, clusterTimeMs }));
+  const { session } = command;
+  const again = decodeCommand(encodeCommand(command, command));
   hold(isDeepStrictEqual(again, command), () => `${command.kind} is another after a trip`);
   const isConditional = "ifRevision" in command && command.ifRevision !== null;
   return `${command.kind} ${session === null} ${isConditional} ${results[0]?.kind}`;
 }
 
 /** Then there are a session and a key, and the whole store is known; tells the last index. */
-function applyFirst(machine: KvStateMachine): number {
-  const first = sampleCommands().slice(0, 3);
+function applyFirst(machine: KvStateMachine, needsUsers = false): number {
+  const first = [...FIRST_COMMANDS, ...(needsUsers ? SECURING_COMMANDS : [])];
   for (const [offset, data] of first.entries()) {
     machine.apply({ index: offset + 1, term: 1, kind: "command", data });
   }
@@ -164,7 +226,14 @@ function sampleSnapshots(): Uint8Array[] {
   for (const key of KEYS) {
     apply(encodeCommand({ kind: "put", key, value: new Uint8Array(50).fill(index) }));
   }
-  return [snapshotOf(empty, 100), snapshotOf(full, 60), snapshotOf(full, 10_000)];
+  const secured = newStore();
+  applyFirst(secured, true);
+  return [
+    snapshotOf(empty, 100),
+    snapshotOf(full, 60),
+    snapshotOf(full, 10_000),
+    snapshotOf(secured, 100),
+  ];
 }
 
 /** Snapshots of the store, in any pieces: whole and sound, or refused and the state as before. */

@@ -193,7 +193,8 @@ function isBuiltIn(role: string): boolean {
 }
 
 function compareRanges(a: KeyRange, b: KeyRange): number {
-  return compareBytes(a.key, b.key) || compareBytes(a.rangeEnd, b.rangeEnd);
+  const byKey = compareBytes(a.key, b.key);
+  return byKey === 0 ? compareBytes(a.rangeEnd, b.rangeEnd) : byKey;
 }
 
 function without(names: readonly string[], name: string): string[] {

@@ -36,8 +36,9 @@ function argumentFault(change: AccessChange): string | null {
 
 function rangeFault(range: KeyRange): string | null {
   const { key, rangeEnd } = range;
-  if (key.length === 0)
+  if (key.length === 0) {
     return "a permission's key must not be empty; all keys start at a zero byte";
+  }
   if (key.length > KEY_MAX_BYTES || rangeEnd.length > KEY_MAX_BYTES + 1) {
     return `a permission's key has at most ${KEY_MAX_BYTES} bytes`;
   }

@@ -257,8 +257,9 @@ export class KvRestorer implements StateRestorer {
       throw damaged("a session was active after the last applied command");
     }
     const owner = this.#readOwner(reader);
-    if (!this.#state.sessions.restore({ ...session, owner }))
+    if (!this.#state.sessions.restore({ ...session, owner })) {
       throw damaged("a session appears twice");
+    }
   }
 
   #readTrailer(reader: RecordReader, restorer: VersionRestorer): void {

@@ -1,0 +1,254 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { AccessChange, Principal } from "@quorate/wire";
+import { decodeCommand, encodeCommand } from "../../src/kv/commands/command-codec.ts";
+import type { ClientCommand, KvCommand } from "../../src/kv/commands/kv-command.ts";
+import { changeListOf } from "../../src/kv/commands/kv-command.ts";
+import type { KvResult } from "../../src/kv/commands/kv-result.ts";
+import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
+import { ClusterClock } from "../../src/maintenance/cluster-clock.ts";
+import { Proposer } from "../../src/service/proposer.ts";
+import { bytes, readAll, restoreInto } from "../kv/store-under-test.ts";
+import {
+  ADMIN,
+  certificate,
+  grant,
+  put,
+  putStep,
+  rangeOf,
+  SecuredStore,
+  txn,
+  user,
+  verdictOf,
+} from "./secured-store.ts";
+
+const SAMPLES: Readonly<Record<ClientCommand["kind"], ClientCommand>> = {
+  put: put("a"),
+  delete: { kind: "delete", key: bytes("a") },
+  txn: txn(putStep("a")),
+  compact: { kind: "compact", revision: 1 },
+  leaseGrant: { kind: "leaseGrant", leaseId: "a", ttlMs: 5000 },
+  leaseKeepAlive: { kind: "leaseKeepAlive", leaseIds: ["a"] },
+  leaseRevoke: { kind: "leaseRevoke", leaseId: "a" },
+  openSession: { kind: "openSession", ttlMs: 5000 },
+  keepSession: { kind: "keepSession", sessionId: 1 },
+  closeSession: { kind: "closeSession", sessionId: 1 },
+  application: { kind: "application", command: bytes("add") },
+  changeAccess: { kind: "changeAccess", changes: [{ kind: "disableAuth" }] },
+};
+
+function outcomeOf(result: KvResult): string {
+  return result.kind === "refusal" ? (result.refusal.outcome ?? "notApplied") : result.kind;
+}
+
+test("Rule 7: every client command without a valid principal is refused, and changes nothing", () => {
+  const store = new SecuredStore();
+  store.addUser("ann", ["readwrite", "\0.."]);
+  for (const principal of [null, user("nobody"), user("ann", "2")]) {
+    for (const command of Object.values(SAMPLES)) {
+      assert.equal(store.verdict(principal, command), "unauthenticated", command.kind);
+    }
+  }
+  store.change({ kind: "disableAuth" });
+  assert.equal(store.verdict(null, put("a")), "put");
+});
+
+test("Rule 7: compaction, application commands and access changes each need their role", () => {
+  const applied: Uint8Array[] = [];
+  const apply = (command: Uint8Array): Uint8Array => command.slice(0, applied.push(command));
+  const store = new SecuredStore(
+    new KvStateMachine({ apply, save: () => bytes(""), load: () => undefined }),
+  );
+  const ann = store.addUser("ann", ["readwrite", "\0.."]);
+  store.apply(ann, put("a"));
+  const allowedBy = (role: string): string[] => {
+    store.change({ kind: "grantRole", user: "ann", role });
+    const commands = [
+      SAMPLES.compact,
+      SAMPLES.application,
+      { kind: "changeAccess", changes: [] } as const,
+    ];
+    const allowed = commands.filter(
+      (command) => store.verdict(ann, command) !== "permissionDenied",
+    );
+    store.change({ kind: "revokeRole", user: "ann", role });
+    return allowed.map(({ kind }) => kind);
+  };
+  assert.deepEqual(["monitor", "backup", "faults"].flatMap(allowedBy), []);
+  assert.deepEqual(allowedBy("operator"), ["compact"]);
+  assert.equal(applied.length, 0);
+  assert.deepEqual(allowedBy("application"), ["application"]);
+  assert.deepEqual(allowedBy("root"), ["compact", "application", "changeAccess"]);
+  assert.equal(applied.length, 2);
+});
+
+test("Rule 7: each change of a shared entry is judged for its own user, who is encoded once", () => {
+  const store = new SecuredStore();
+  store.addUser("ann", ["write", "a"]);
+  store.addUser("bob", ["write", "b"]);
+  const senders = [null, user("ann"), user("bob"), user("ann"), null, user("eve"), ADMIN];
+  const list = changeListOf(
+    senders.map((principal) => ({ ...put("a"), clusterTimeMs: 0, session: null, principal })),
+  );
+  const result = store.apply(ADMIN, list);
+  assert.ok(result.kind === "changes");
+  const [none, denied] = ["unauthenticated", "permissionDenied"];
+  assert.deepEqual(result.results.map(verdictOf), [none, "put", denied, "put", none, none, "put"]);
+  assert.equal(Buffer.from(encodeCommand(list)).toString("latin1").split("ann").length, 2);
+});
+
+test("Rule 7: leases expire and the leader's housekeeping goes on without a user", () => {
+  const store = new SecuredStore();
+  const ann = store.addUser("ann", ["write", "a"]);
+  store.apply(ann, SAMPLES.leaseGrant);
+  store.apply(ann, txn(putStep("a", { lease: "a" })));
+  store.change({ kind: "deleteUser", user: "ann" });
+  store.clusterTimeMs = 5000;
+  assert.equal(store.verdict(null, { kind: "beginEpoch", id: 7 }), "epochBegun");
+  store.apply(null, { kind: "maintain", compactRevision: 1, check: null });
+  const { leaseCount, keyCount, compactRevision } = store.machine;
+  assert.deepEqual([leaseCount, keyCount, compactRevision], [0, 0, 1]);
+});
+
+test("Rule 7: a session is its user's: nobody else can use, renew or close it, or get its replies", () => {
+  const store = new SecuredStore();
+  const ann = store.addUser("ann", ["write", "a"]);
+  const bob = store.addUser("bob", ["write", "a"]);
+  const session = store.openSession(ann);
+  const { sessionId } = session;
+  const first = store.apply(ann, put("a"), session);
+  store.reload();
+  const before = store.machine.stateHash();
+  for (const other of [bob, ADMIN]) {
+    assert.equal(store.apply(other, put("a"), session).kind, "sessionExpired");
+    assert.equal(
+      store.apply(other, put("a"), { sessionId, serial: 9, ackedBelow: 9 }).kind,
+      "sessionExpired",
+    );
+    assert.equal(store.apply(other, { kind: "keepSession", sessionId }).kind, "sessionExpired");
+    store.apply(other, { kind: "closeSession", sessionId });
+  }
+  assert.equal(store.machine.stateHash(), before);
+  assert.deepEqual(store.apply(ann, put("a"), session), first);
+  store.change({ kind: "deleteUser", user: "ann" });
+  store.change({ kind: "addUser", user: "ann", password: null }, certificate("ann", "2"));
+  assert.equal(store.apply(user("ann", "2"), put("a"), session).kind, "sessionExpired");
+});
+
+test("Rule 7: enabling authentication keeps a user's sessions, and ends anonymous ones", () => {
+  const store = new SecuredStore();
+  const ann = store.addUser("ann", ["write", "a"]);
+  store.change({ kind: "disableAuth" });
+  const sessions = [store.openSession(ann), store.openSession(null)];
+  store.change({ kind: "enableAuth" });
+  const results = sessions.map((session) => store.apply(ann, put("a"), session).kind);
+  assert.deepEqual(results, ["put", "sessionExpired"]);
+});
+
+test("Rule 7: a retry of a write that was applied before a revocation is never notApplied", () => {
+  const revocations: readonly (readonly [AccessChange, string, string])[] = [
+    [{ kind: "revokePermission", role: "ann", range: rangeOf("a") }, "put", "unknown"],
+    [{ kind: "revokeCertificate", user: "ann", serial: "1" }, "unknown", "unknown"],
+    [{ kind: "deleteUser", user: "ann" }, "unknown", "unknown"],
+  ];
+  for (const [revocation, ...expected] of revocations) {
+    const store = new SecuredStore();
+    const ann = store.addUser("ann", ["write", "a"]);
+    const session = store.openSession(ann);
+    const send = (): string[] =>
+      [put("a"), txn(putStep("a"))].map((command, at) =>
+        outcomeOf(store.apply(ann, command, { ...session, serial: at + 1 })),
+      );
+    assert.deepEqual(send(), ["put", "txnAnswer"]);
+    store.change(revocation);
+    assert.deepEqual(send(), expected);
+    assert.equal(store.machine.revision, 2);
+  }
+});
+
+test("Rule 7: a write that was refused stays refused when its copy arrives after a grant", () => {
+  const store = new SecuredStore();
+  const ann = store.addUser("ann");
+  const session = store.openSession(ann);
+  assert.equal(outcomeOf(store.apply(ann, put("a"), session)), "notApplied");
+  store.change(grant("ann", "write", "a"));
+  store.reload();
+  assert.equal(verdictOf(store.apply(ann, put("a"), session)), "permissionDenied");
+  assert.equal(verdictOf(store.apply(ann, put("a"), { ...session, serial: 2 })), "put");
+});
+
+test("Rule 7: the state hash covers users, roles, passwords, and the owners of sessions and leases", () => {
+  const change = (one: AccessChange): [Principal, KvCommand] => [
+    ADMIN,
+    { kind: "changeAccess", changes: [one] },
+  ];
+  const last: [Principal, KvCommand][] = [
+    change({ kind: "setPassword", user: "ann", password: "one" }),
+    change({ kind: "setPassword", user: "ann", password: "two" }),
+    change(grant("ann", "read", "a")),
+    change(grant("ann", "write", "a")),
+    change(certificate("ann", "2")),
+    change({ kind: "revokeCertificate", user: "ann", serial: "2" }),
+    change({ kind: "revokeCertificate", user: "ann", serial: "3" }),
+    change({ kind: "grantRole", user: "ann", role: "root" }),
+    change({ kind: "disableAuth" }),
+    [ADMIN, SAMPLES.openSession],
+    [user("ann"), SAMPLES.openSession],
+    [ADMIN, SAMPLES.leaseGrant],
+    [user("ann"), SAMPLES.leaseGrant],
+  ];
+  const hashes = last.map(([principal, command]) => {
+    const store = new SecuredStore();
+    store.addUser("ann");
+    store.apply(principal, command);
+    store.reload();
+    return store.machine.stateHash();
+  });
+  assert.equal(new Set(hashes).size, last.length);
+});
+
+test("Rule 7: a snapshot has the users and owners of its beginning, whatever is applied meanwhile", () => {
+  const store = new SecuredStore();
+  const ann = store.addUser("ann", ["write", "a"]);
+  const session = store.openSession(ann);
+  const hash = store.machine.stateHash();
+  const snapshot = store.machine.snapshot();
+  store.apply(ann, put("a"), session);
+  store.change({ kind: "deleteUser", user: "ann" });
+  restoreInto(store.machine, readAll(snapshot, 10));
+  assert.equal(store.machine.stateHash(), hash);
+  assert.equal(store.apply(ann, put("a"), session).kind, "put");
+});
+
+test("Rule 7: below level 5 no entry names a principal, since an older member would skip it", () => {
+  const versions = ([4, 5] as const).map((level) => {
+    const entries: Uint8Array[] = [];
+    const driver = {
+      propose: (data: Uint8Array) => void entries.push(data),
+      live: { currentTerm: 1 } as ConstructorParameters<typeof Proposer>[0]["live"],
+    };
+    const proposer = new Proposer(
+      driver,
+      new ClusterClock(
+        () => 0,
+        () => 0,
+        () => null,
+      ),
+      { level },
+    );
+    const change = { ...put("a"), clusterTimeMs: 0, session: null, principal: ADMIN };
+    proposer.propose(put("a"), null, () => undefined, ADMIN);
+    proposer.propose(changeListOf([change, change]), null, () => undefined);
+    return entries.map((data) => [data[0], JSON.stringify(decodeCommand(data)).includes("admin")]);
+  });
+  assert.deepEqual(versions, [
+    [
+      [2, false],
+      [4, false],
+    ],
+    [
+      [5, true],
+      [5, true],
+    ],
+  ]);
+});
