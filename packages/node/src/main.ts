@@ -72,7 +72,10 @@ async function run(given: NodeConfig): Promise<void> {
   const log = createLogger(config, destination);
   let server: QuorateServer | null = null;
   endOnUnhandled(log, () => (server === null ? null : saveLastTrace(server)));
-  const signals = new SignalHandler(log, () => destination.reopen());
+  const signals = new SignalHandler(log, () => {
+    void server?.reloadTls();
+    return destination.reopen();
+  });
   log.info({ config }, "starting");
   try {
     server = await startServer(config, {
@@ -88,6 +91,12 @@ async function run(given: NodeConfig): Promise<void> {
     log.info(ready, "ready");
     if (config.logFile !== null) createLogger({ ...config, logFile: null }).info(ready, "ready");
   } catch (error) {
+    if (error instanceof ConfigError) {
+      log.fatal({ code: error.code, exitCode: EXIT.configuration }, error.message);
+      process.stderr.write(formatConfigError(error));
+      process.exitCode = EXIT.configuration;
+      return;
+    }
     if (!(error instanceof StorageError || error instanceof ListenError)) throw error;
     const exitCode = exitCodeOf(error);
     log.fatal({ code: error.code, exitCode }, error.message);

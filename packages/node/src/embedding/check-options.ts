@@ -21,6 +21,7 @@ const NODE: Spellings = {
   clusterId: "clusterName initialClusterToken",
   bootstrap: "",
   join: "joining retryJoin",
+  credentials: "",
 };
 
 const CLUSTER: Spellings = {

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import type { NodeId } from "@quorate/wire";
-import { systemStack } from "@quorate/wire/net";
+import type { Dialer } from "@quorate/wire/net";
 import { MemberProbe } from "../membership/member-probe.ts";
 import type { NodeConfig } from "../config/node-config.ts";
 import type { PeerRefusal } from "../server/assembly-options.ts";
@@ -17,8 +17,8 @@ const PROBE_TIMEOUT_MS = 1000;
  * @throws StorageError `notBootstrapped` if a reachable member shows that the cluster already
  *   exists.
  */
-export async function refuseSecondFounding(config: NodeConfig): Promise<void> {
-  const [witness] = await foundedMembers(config);
+export async function refuseSecondFounding(config: NodeConfig, dialer: Dialer): Promise<void> {
+  const [witness] = await foundedMembers(config, dialer);
   if (witness === undefined) return;
   throw lostData(config, `holds no data, but ${witness} reports that the cluster already exists`);
 }
@@ -31,22 +31,25 @@ export async function refuseSecondFounding(config: NodeConfig): Promise<void> {
 export async function explainRefusal(
   config: NodeConfig,
   { peer, refusal, hasOrigin }: PeerRefusal,
+  dialer: Dialer,
 ): Promise<StorageError | null> {
   // Nodes of two histories refuse each other. The side without an origin is the newer one.
   const isOutsider =
-    refusal.code === "otherHistory" && !hasOrigin && (await foundedMembers(config)).includes(peer);
+    refusal.code === "otherHistory" &&
+    !hasOrigin &&
+    (await foundedMembers(config, dialer)).includes(peer);
   if (refusal.code !== "wrongIncarnation" && !isOutsider) return null;
   return lostData(config, `is not the data directory that ${peer} has on record for this member`);
 }
 
 /** The other members that are reachable and whose history has an origin. */
-async function foundedMembers(config: NodeConfig): Promise<NodeId[]> {
+async function foundedMembers(config: NodeConfig, dialer: Dialer): Promise<NodeId[]> {
   const { clusterId, nodeId, initialCluster } = config;
   const probe = new MemberProbe({
     clusterId,
     nodeId,
     bootId: randomUUID(),
-    stack: systemStack,
+    dialer,
     timeoutMs: PROBE_TIMEOUT_MS,
   });
   const others = initialCluster.filter(({ id }) => id !== nodeId);

@@ -1,3 +1,4 @@
+import type { Credentials } from "@quorate/wire/client";
 import type { Application } from "../kv/application.ts";
 
 export interface NodeOptions {
@@ -24,6 +25,11 @@ export interface NodeOptions {
   readonly application?: Application;
   /** Any other setting of the daemon, as in docs/reference/configuration.md: `{ "election-timeout-ms": 600 }`. */
   readonly settings?: Readonly<Record<string, unknown>>;
+  /**
+   * The credentials of the built-in client, or the path of their file. Default: the setting
+   * `cluster-key`, which makes it the admin. With your own CA it has none by default.
+   */
+  readonly credentials?: string | Credentials;
   /**
    * Called once when the node has stopped serving by itself: its application failed, it hit a bug, or
    * the other members report that it has lost its data. Default: the error is thrown as an uncaught

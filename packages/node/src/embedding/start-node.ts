@@ -1,14 +1,18 @@
 import { writeSync } from "node:fs";
-import type { QuorateClient } from "@quorate/wire/client";
+import type { QuorateClient, SecurityOptions } from "@quorate/wire/client";
+import { type Dialer, systemStack } from "@quorate/wire/net";
 import { createClient } from "../transport/connect.ts";
 import type { NodeStatus } from "@quorate/wire/client";
 import type { Logger } from "pino";
 import type { NodeConfig } from "../config/node-config.ts";
 import { parseNodeConfig } from "../config/node-config.ts";
 import { createLogger, openDestination } from "../reports/log.ts";
+import { PortSecurity } from "../security/port-security.ts";
+import { openTlsMaterial, type TlsMaterial } from "../security/tls-material.ts";
 import { endOnDiskFailure } from "../server/process-end.ts";
 import type { QuorateServer } from "../server/server.ts";
 import { startServer } from "../server/server.ts";
+import { systemClock } from "../server/system-clock.ts";
 import { isBootstrapped, StorageError } from "../storage/index.ts";
 import { claimApplication } from "./application-claim.ts";
 import { checkNodeOptions } from "./check-options.ts";
@@ -54,12 +58,23 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const config = configOf(options);
   await using resources = new AsyncDisposableStack();
   if (application !== undefined) resources.defer(claimApplication(application));
-  if (config.bootstrap) await refuseSecondFounding(config);
   const destination = openDestination(config);
   resources.defer(() => destination.close());
-  const server = await launch(config, options, createLogger(config, destination));
+  const log = createLogger(config, destination);
+  const tls = await openTlsMaterial(config, { clock: systemClock, log });
+  resources.defer(() => tls?.close());
+  const { clusterId, security } = config;
+  const isSecure = security?.isSecure ?? false;
+  const probes = new PortSecurity({ clusterId, tls, isSecure, stack: systemStack, log });
+  resources.defer(() => probes.close());
+  if (config.bootstrap) await refuseSecondFounding(config, probes.dialer);
+  const server = await launch(config, options, { log, tls, dialer: probes.dialer });
   resources.defer(() => server.stop());
-  const client = createClient({ endpoints: endpointsOf(config, server), clientName: id });
+  const client = createClient({
+    endpoints: endpointsOf(config, server),
+    clientName: id,
+    ...credentialsOf(config, options),
+  });
   resources.defer(() => client.close());
   const running = resources.move();
   let stopped: Promise<void> | null = null;
@@ -100,11 +115,12 @@ function configOf(options: NodeOptions): NodeConfig {
 async function launch(
   config: NodeConfig,
   { application, onFailure = reportUnhandled }: NodeOptions,
-  log: Logger,
+  { log, tls, dialer }: { log: Logger; tls: TlsMaterial | null; dialer: Dialer },
 ): Promise<QuorateServer> {
   const server: QuorateServer = await startServer(config, {
     ...(application === undefined ? {} : { application }),
     log,
+    tls,
     onFailure: (error) => {
       // The log is off by default, and an abort leaves no other trace.
       try {
@@ -116,10 +132,20 @@ async function launch(
     // Deferred, so that an exception in the host's handler does not unwind through the node.
     onHalted: (error) => setImmediate(onFailure, error),
     onRefused: (refused) => {
-      void explainRefusal(config, refused).then((error) => error !== null && server.halt(error));
+      void explainRefusal(config, refused, dialer).then(
+        (error) => error !== null && server.halt(error),
+      );
     },
   });
   return server;
+}
+
+/** With the cluster key, the built-in client is the admin. An own CA gives it no certificate. */
+function credentialsOf({ security }: NodeConfig, { credentials }: NodeOptions): SecurityOptions {
+  if (credentials !== undefined) return { credentials };
+  if (security === undefined) return {};
+  const { source } = security;
+  return source.kind === "clusterKey" ? { credentials: source.path } : { tls: { ca: source.ca } };
 }
 
 function reportUnhandled(error: Error): void {

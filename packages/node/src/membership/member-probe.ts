@@ -1,8 +1,7 @@
 import type { ClusterId, Hello, NodeId } from "@quorate/wire";
 import { clientHello } from "@quorate/wire";
-import type { ConnectionErrorKind, NetworkStack } from "@quorate/wire/net";
+import type { ConnectionErrorKind, Dialer } from "@quorate/wire/net";
 import { ConnectionError } from "@quorate/wire/net";
-import { createDialer } from "../transport/connect.ts";
 
 /**
  * The result of probing an address. Only `otherNode` proves that the expected node is not there.
@@ -34,7 +33,7 @@ export interface MemberProbeOptions {
   /** The probing node. */
   readonly nodeId: NodeId;
   readonly bootId: string;
-  readonly stack: NetworkStack;
+  readonly dialer: Dialer;
   /** Whether an injected fault cuts the link to a node. Default: never. */
   readonly isCutOff?: (id: NodeId) => boolean;
   /**
@@ -83,8 +82,8 @@ export class MemberProbe {
   }
 
   async #handshake(address: string): Promise<Hello> {
-    const { nodeId, bootId, stack, timeoutMs = TIMEOUT_MS } = this.#options;
-    return await createDialer(stack).handshake(address, clientHello(nodeId, bootId), timeoutMs);
+    const { nodeId, bootId, dialer, timeoutMs = TIMEOUT_MS } = this.#options;
+    return await dialer.handshake(address, clientHello(nodeId, bootId), timeoutMs);
   }
 
   #classify(id: NodeId, hello: Hello): ProbeAnswer {
@@ -99,7 +98,16 @@ export class MemberProbe {
   }
 }
 
-function withoutHello({ kind, refusal, accepted, message }: ConnectionError): ProbeAnswer {
+function withoutHello({
+  kind,
+  refusal,
+  accepted,
+  message,
+  tlsFailure,
+}: ConnectionError): ProbeAnswer {
+  if (tlsFailure !== null) {
+    return { kind: "unfit", reason: `cannot be reached securely: ${message}` };
+  }
   // The reply is not a hello of this protocol. A node at its connection limit refuses, but may be
   // the right one.
   const isForeign = kind === "protocol" || refusal?.code === "protocolVersion";

@@ -29,7 +29,10 @@ export async function askWithOrigin(
   return reason === null ? answer : { kind: "unfit", reason };
 }
 
-/** Early 0.1 nodes report an empty log only in their status, not in their hello. */
+/**
+ * Early 0.1 nodes report an empty log only in their status, not in their hello. They have no TLS, so a
+ * probe reaches one only while plaintext is allowed.
+ */
 async function withEmptiness(hello: Hello, address: string): Promise<Hello> {
   if (hello.capabilities.includes(ORIGIN_CAPABILITY)) return hello;
   const client = createClient({ endpoints: [address], timeoutMs: STATUS_TIMEOUT_MS });

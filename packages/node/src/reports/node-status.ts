@@ -7,6 +7,7 @@ import type {
   NodeId,
   NodeStatus,
   PeerStatus,
+  SecurityStatus,
   StorageState,
   TermRun,
 } from "@quorate/wire";
@@ -76,6 +77,7 @@ export interface StatusSources {
   readonly faultsAllowed: boolean;
   readonly faults: readonly LinkFault[];
   readonly aimedFaults: readonly AimedFault[];
+  readonly security: SecurityStatus;
   readonly addressOf: (id: NodeId) => string | null;
   readonly contactOf: (id: NodeId) => PeerContact;
   readonly isLagging: (id: NodeId) => boolean;
@@ -121,6 +123,7 @@ export function assembleStatus(sources: StatusSources): NodeStatus {
     faultsAllowed: sources.faultsAllowed,
     faults: sources.faults,
     aimedFaults: sources.aimedFaults,
+    security: sources.security,
   };
 }
 

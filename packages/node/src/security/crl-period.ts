@@ -1,10 +1,11 @@
-/* Node.js can use a revocation list, but cannot say when it expires. */
+/* Node.js can use a revocation list, but cannot say when it expires or what it lists. */
 
 interface Element {
   readonly tag: number;
   readonly content: Buffer;
 }
 
+const SEQUENCE = 0x30;
 const UTC_TIME = 0x17;
 const GENERALIZED_TIME = 0x18;
 
@@ -13,12 +14,24 @@ const GENERALIZED_TIME = 0x18;
  * `thisUpdate` and `nextUpdate` are the only times among the list's own fields (RFC 5280 §5.1).
  */
 export function crlPeriod(pem: string): { validFromMs: number; expiresAtMs: number } | null {
-  const [list] = elementsOf(Buffer.from(pem.replaceAll(/-----.*-----/gu, ""), "base64"));
-  const [signedPart] = elementsOf(list?.content);
-  const [validFromMs = NaN, expiresAtMs = NaN] = elementsOf(signedPart?.content)
+  const [validFromMs = NaN, expiresAtMs = NaN] = fieldsOf(pem)
     .filter(({ tag }) => tag === UTC_TIME || tag === GENERALIZED_TIME)
     .map(timeOf);
   return Number.isNaN(validFromMs + expiresAtMs) ? null : { validFromMs, expiresAtMs };
+}
+
+/** The revoked serial numbers. They are in the third sequence, after the algorithm and the issuer. */
+export function crlSerials(pem: string): bigint[] {
+  const entries = fieldsOf(pem).filter(({ tag }) => tag === SEQUENCE)[2];
+  return elementsOf(entries?.content).map(({ content }) =>
+    BigInt(`0x0${elementsOf(content)[0]?.content.toString("hex") ?? ""}`),
+  );
+}
+
+function fieldsOf(pem: string): Element[] {
+  const [list] = elementsOf(Buffer.from(pem.replaceAll(/-----.*-----/gu, ""), "base64"));
+  const [signedPart] = elementsOf(list?.content);
+  return elementsOf(signedPart?.content);
 }
 
 function timeOf({ tag, content }: Element): number {

@@ -14,6 +14,7 @@ import type { Storage } from "../ports/storage.ts";
 import type { RaftConfig } from "../raft/index.ts";
 import type { Log } from "../reports/log.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
+import type { NodeTls } from "../security/port-security.ts";
 import type { Shortage } from "../storage/index.ts";
 import type { NodeTrace } from "../trace/node-trace.ts";
 import type { PeerStart } from "../transport/peer-admission.ts";
@@ -81,6 +82,10 @@ export interface NodeAssemblyOptions {
   /** Default: {@link STORE_LIMITS}. */
   readonly storeLimits?: StoreLimits;
   readonly port: PortLimits;
+  /** The node's certificate. Default: none, so it speaks plaintext, and to nobody once TLS is required. */
+  readonly tls?: NodeTls | null;
+  /** The setting `secure`. Default: false. */
+  readonly isSecure?: boolean;
   readonly links: PeerLinkLimits;
   /** Lets clients inject faults. */
   readonly allowFaults: boolean;
@@ -98,7 +103,7 @@ export interface NodeAssemblyOptions {
   readonly random: Random;
   readonly stack: NetworkStack;
   readonly log: Log;
-  /** Wall clock in ms since 1970. Used only for display, never for decisions. */
+  /** Wall clock in ms since 1970. Used for display and for certificates' expiry, never for consensus. */
   readonly wallMs: () => number;
   readonly residentBytes: () => number;
   /** Additional observers of the driver, notified after the node's own. */

@@ -3,6 +3,7 @@ import { isIP } from "node:net";
 import type { Address, Listener, NetworkStack, StackTimer } from "@quorate/wire/net";
 import { formatAddress, ListenError, parseAddress, resolveHost } from "@quorate/wire/net";
 import type { Log } from "../reports/log.ts";
+import { isLoopback } from "../security/member-hosts.ts";
 
 /** How long a starting node waits for its own host name to resolve to this machine. */
 const WAIT_MS = 30_000;
@@ -154,10 +155,6 @@ export class ListenByName {
     this.#warnings.add(text);
     this.#options.log.warn({}, text);
   }
-}
-
-function isLoopback(ip: string): boolean {
-  return ip === "::1" || ip.startsWith("127.");
 }
 
 function isUnavailable(error: unknown): boolean {

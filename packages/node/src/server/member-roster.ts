@@ -6,6 +6,7 @@ import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { RaftView } from "../raft/index.ts";
 import { LagWatch } from "../reports/lag-watch.ts";
 import type { Telemetry } from "../reports/telemetry.ts";
+import type { PortSecurity } from "../security/port-security.ts";
 import type { PeerStart } from "../transport/peer-admission.ts";
 import type { TcpTransport } from "../transport/tcp-transport.ts";
 import { AddressKeeper } from "../membership/address-keeper.ts";
@@ -19,6 +20,7 @@ interface NodeParts {
   readonly driver: RaftDriver<KvResult>;
   readonly transport: TcpTransport;
   readonly telemetry: Telemetry;
+  readonly security: PortSecurity;
 }
 
 /** Tracks the members' addresses and replication lag, and carries out membership changes. */
@@ -31,12 +33,12 @@ export class MemberRoster {
   readonly #addresses: AddressKeeper;
 
   constructor(options: NodeAssemblyOptions, node: NodeParts) {
-    const { identity, stack, clock, tickIntervalMs } = options;
+    const { identity, clock, tickIntervalMs } = options;
     const nowMs = (): number => clock.nowMs();
     const isCutOff = (id: NodeId): boolean => node.transport.isCutOff(id);
     this.#options = options;
     this.#node = node;
-    this.#probe = new MemberProbe({ ...identity, stack, isCutOff });
+    this.#probe = new MemberProbe({ ...identity, dialer: node.security.dialer, isCutOff });
     this.lag = new LagWatch({
       electionTimeoutMs: identity.electionTimeoutMs,
       tickIntervalMs,

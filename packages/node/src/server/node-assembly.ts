@@ -1,14 +1,15 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Hello, HelloRefused, NodeStatus, StorageState } from "@quorate/wire";
-import type { Connection, ConnectionError, ConnectionHandlers, Listener } from "@quorate/wire/net";
-import { listen } from "@quorate/wire/net";
+import type { Hello, HelloRefused, NodeId, NodeStatus, StorageState } from "@quorate/wire";
+import type { Connection, ConnectionHandlers, Listener } from "@quorate/wire/net";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import { STORE_LIMITS } from "../kv/store-limits.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
 import { StoreWatch } from "../reports/store-watch.ts";
+import { KEY_MISSING, type PortSecurity } from "../security/port-security.ts";
+import { assembleSecurity } from "./security-assembly.ts";
 import type { Shortage } from "../storage/index.ts";
-import { TcpTransport } from "../transport/tcp-transport.ts";
+import { type PeerAddress, TcpTransport } from "../transport/tcp-transport.ts";
 import { FaultSwitch } from "../faults/fault-switch.ts";
 import { LabRequests } from "../service/lab-requests.ts";
 import { AimedFaults } from "../faults/aimed-faults.ts";
@@ -24,6 +25,7 @@ import type { NodeGauges } from "../reports/node-status.ts";
 import { dueBytes } from "../driver/snapshot-taker.ts";
 import { noteDropped } from "../kv/memory/dropped-memory.ts";
 import { Observers } from "../reports/observers.ts";
+import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import { RaftDriver } from "../driver/raft-driver.ts";
 import { OriginKeeper } from "../membership/origin-keeper.ts";
 import { ReadFreshness } from "../service/read-freshness.ts";
@@ -41,6 +43,7 @@ const LOG_TAIL_ENTRIES = 256;
  */
 export class NodeAssembly {
   readonly store: KvStateMachine;
+  readonly security: PortSecurity;
   readonly transport: TcpTransport;
   readonly telemetry: Telemetry;
   readonly driver: RaftDriver<KvResult>;
@@ -71,6 +74,11 @@ export class NodeAssembly {
       nowMs: () => clock.nowMs(),
       confirm: (done) => this.driver.readIndex(({ kind }) => done(kind === "ready")),
     });
+    const security = assembleSecurity(options, {
+      proposer: () => this.router.proposer,
+      acceptsWrites: () => this.#storageState() === "ok",
+    });
+    this.security = security.port;
     this.transport = this.#createTransport();
     this.#faults = new FaultSwitch({
       nodeId: identity.nodeId,
@@ -100,7 +108,7 @@ export class NodeAssembly {
       faults: this.#aimed,
     });
     this.#roster = new MemberRoster(options, this);
-    this.driver = this.#createDriver();
+    this.driver = this.#createDriver(security.observers);
     this.#serving = this.#createServing();
     this.router = this.#serving.router;
     this.#storeWatch = new StoreWatch({
@@ -123,14 +131,12 @@ export class NodeAssembly {
    * @throws ListenError if the address is in use.
    */
   async listen(host: string, port: number): Promise<Listener> {
-    this.#listener = await listen({
+    this.#listener = await this.security.listen({
       host,
       port,
-      stack: this.#options.stack,
       ...this.#options.port,
       accept: (hello) => this.#replyToHello(hello),
       onConnection: (connection) => this.#onConnection(connection),
-      onRejected: (error) => this.#rejected(error),
     });
     return this.#listener;
   }
@@ -151,7 +157,7 @@ export class NodeAssembly {
     const peers = peersOf(configuration, identity.nodeId, (id) =>
       this.#roster.startupAddressOf(id),
     );
-    this.transport.setPeers(peers, []);
+    this.#setPeers(peers, []);
     this.driver.start();
   }
 
@@ -182,6 +188,7 @@ export class NodeAssembly {
       faultsAllowed: this.#options.allowFaults,
       faults: this.transport.faults,
       aimedFaults: this.#aimed?.all ?? [],
+      security: this.security.status(),
     });
   }
 
@@ -208,6 +215,7 @@ export class NodeAssembly {
     // Watchers are sent their last progress notifications in a turn of their own.
     await nextTurn();
     this.#serving.watches.stop();
+    this.security.close();
     await this.#listener?.close();
   }
 
@@ -217,7 +225,9 @@ export class NodeAssembly {
       // `begin` sets the peers from the core's configuration before the transport starts.
       peers: [],
       helloTo: (peer, bulk) => this.#handshakes.hello(peer, bulk),
-      judge: (hello) => this.#handshakes.validateOutbound(hello),
+      judge: (hello) =>
+        this.security.isKeyMissing ? KEY_MISSING : this.#handshakes.validateOutbound(hello),
+      dialer: this.security.dialer,
       limits: links,
       clock,
       random,
@@ -252,7 +262,7 @@ export class NodeAssembly {
     });
   }
 
-  #createDriver(): RaftDriver<KvResult> {
+  #createDriver(security: readonly DriverObserver<KvResult>[]): RaftDriver<KvResult> {
     const { directory, observers = [], createCore, snapshotChunkMaxBytes } = this.#options;
     const ports = {
       storage: this.#aimed?.disk ?? directory,
@@ -270,6 +280,7 @@ export class NodeAssembly {
       snapshotLogBytes: this.#options.snapshotLogBytes,
       snapshotSendBytesPerSecond: this.#options.snapshotSendBytesPerSecond,
       observer: new Observers<KvResult>([
+        ...security,
         this.telemetry.source,
         this.telemetry.rates,
         this.telemetry,
@@ -305,6 +316,7 @@ export class NodeAssembly {
     return new ServingAssembly(this.#options, {
       driver: this.driver,
       transport: this.transport,
+      security: this.security,
       telemetry: this.telemetry,
       roster: this.#roster,
       freshness: this.#freshness,
@@ -340,9 +352,9 @@ export class NodeAssembly {
     this.#handshakes.updateClients(this.#listener?.connections ?? []);
   }
 
-  #rejected(error: ConnectionError): void {
-    const { address, kind, message } = error;
-    this.#options.log.debug({ address, kind }, `rejected a connection: ${message}`);
+  #setPeers(peers: readonly PeerAddress[], retired: readonly NodeId[]): void {
+    this.security.setMembers(peers.map(({ address }) => address));
+    this.transport.setPeers(peers, retired);
   }
 
   #applicationHash(): string | null {
@@ -385,7 +397,7 @@ export class NodeAssembly {
     return new MemberWatch({
       nodeId: this.#options.identity.nodeId,
       startupAddressOf: (id) => this.#roster.startupAddressOf(id),
-      setPeers: (peers, retired) => this.transport.setPeers(peers, retired),
+      setPeers: (peers, retired) => this.#setPeers(peers, retired),
       freshness: this.#freshness,
       view: () => this.driver.live,
       lastApplied: () => this.driver.lastApplied,

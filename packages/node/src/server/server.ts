@@ -6,12 +6,15 @@ import type { NodeStatus } from "@quorate/wire";
 import { formatAddress, parseAddress, systemStack } from "@quorate/wire/net";
 import type { Logger } from "pino";
 import { checkNodeConfig } from "../config/check-node-config.ts";
+import { ConfigError } from "../config/config-error.ts";
 import type { NodeConfig } from "../config/node-config.ts";
 import type { Application } from "../kv/application.ts";
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import { assert } from "../raft/index.ts";
+import { KEY_MISSING } from "../security/port-security.ts";
+import { openTlsMaterial, type TlsMaterial } from "../security/tls-material.ts";
 import type { SqliteStorage } from "../storage/index.ts";
 import { NodeTrace } from "../trace/node-trace.ts";
 import { PEER_LINK_DEFAULTS } from "../transport/tcp-transport.ts";
@@ -40,6 +43,8 @@ export interface ServerDependencies {
   readonly policy?: Policy;
   /** Default: no log. */
   readonly log?: Logger;
+  /** The node's certificate, if the caller has opened it. The server closes it. Default: from `config`. */
+  readonly tls?: TlsMaterial | null;
   readonly clock?: Clock;
   readonly random?: Random;
   /**
@@ -60,7 +65,8 @@ export interface ServerDependencies {
  * Starts one server: opens its data directory, listens, connects to its peers and takes part in the
  * cluster. On return it accepts requests, but may not know a leader yet.
  *
- * @throws ConfigError if a field of `config` is missing or has the wrong type.
+ * @throws ConfigError if a field of `config` is missing or has the wrong type, if a TLS file is
+ *   unusable, or if the cluster requires TLS and `config` has none.
  * @throws StorageError if the data directory is unusable, or belongs to another cluster or node.
  * @throws ListenError if the address is in use.
  */
@@ -70,6 +76,21 @@ export async function startServer(
 ): Promise<QuorateServer> {
   checkNodeConfig(given);
   const config = await withOwnName(given);
+  const { clock = systemClock, log = silentLogger() } = dependencies;
+  // First, so that a bad key leaves no new data directory behind.
+  const { tls = await openTlsMaterial(config, { clock, log }) } = dependencies;
+  try {
+    return await openAndServe(config, { ...dependencies, tls });
+  } catch (error) {
+    tls?.close();
+    throw error;
+  }
+}
+
+async function openAndServe(
+  config: NodeConfig,
+  dependencies: ServerDependencies,
+): Promise<QuorateServer> {
   const onFailure = dependencies.onFailure ?? abort;
   const { application = null, clock = systemClock, log = silentLogger() } = dependencies;
   const progress = new StartProgress(config.dataDirectory, clock);
@@ -125,6 +146,7 @@ export class QuorateServer {
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #node: NodeAssembly;
+  readonly #tls: TlsMaterial | null;
   readonly #bootId: string;
   readonly #trace: NodeTrace;
   readonly #boundary: FailureBoundary | undefined;
@@ -149,6 +171,7 @@ export class QuorateServer {
       onHalted === undefined ? undefined : new FailureBoundary(clock, (error) => this.halt(error));
     this.#clock = this.#boundary?.clock ?? clock;
     this.#log = dependencies.log ?? silentLogger();
+    this.#tls = dependencies.tls ?? null;
     const identity = identityOf(config, storage);
     this.#bootId = identity.bootId;
     const memory = new ResidentMemory(this.#clock);
@@ -163,6 +186,8 @@ export class QuorateServer {
       snapshotLogBytes: config.snapshotLogBytes,
       snapshotSendBytesPerSecond: config.snapshotSendBytesPerSecond,
       port: { ...PORT_LIMITS, connectionsMax: connectionsWithin(PORT_LIMITS.connectionsMax) },
+      tls: this.#tls,
+      isSecure: config.security?.isSecure ?? false,
       links: PEER_LINK_DEFAULTS,
       storeLimits: config.storeLimits ?? STORE_LIMITS,
       allowFaults: config.allowFaults,
@@ -208,6 +233,10 @@ export class QuorateServer {
 
   /** Listens, then starts the node. Only {@link startServer} calls this. */
   async open(): Promise<void> {
+    if (this.#node.security.isKeyMissing) {
+      const { message: problem, remedy } = KEY_MISSING;
+      throw new ConfigError([{ key: "cluster-key", problem, remedy }]);
+    }
     const address = parseAddress(this.#config.listenAddress);
     assert(
       address !== null,
@@ -235,6 +264,11 @@ export class QuorateServer {
    */
   trace(): { readonly incarnation: string; readonly lines: Uint8Array } {
     return { incarnation: this.#storage.identity.incarnation, lines: this.#trace.whole() };
+  }
+
+  /** Reads the TLS files now. If they are unusable, it logs a warning and keeps the old ones. */
+  async reloadTls(): Promise<void> {
+    await this.#tls?.reload();
   }
 
   /** The server's current status. */
@@ -304,6 +338,7 @@ export class QuorateServer {
       handOver({ driver, clock: this.#clock, electionTimeoutMs, log: this.#log }),
     ]);
     await this.#node.stop();
+    this.#tls?.close();
     await this.#storage.close();
     this.#boundary?.close();
   }

@@ -14,6 +14,7 @@ import { supportedLevel } from "../membership/supported-level.ts";
 import type { RaftView } from "../raft/index.ts";
 import { shareStatus } from "../reports/shared-status.ts";
 import type { Telemetry } from "../reports/telemetry.ts";
+import type { PortSecurity } from "../security/port-security.ts";
 import { Forwarder } from "../service/forwarding/forwarder.ts";
 import type { LabRequests } from "../service/lab-requests.ts";
 import { LeadershipWaits } from "../service/leadership-waits.ts";
@@ -26,7 +27,6 @@ import { StoreQuota } from "../service/store-quota.ts";
 import { WatchHub } from "../service/watch/watch-hub.ts";
 import { WatchRequests } from "../service/watch/watch-requests.ts";
 import type { Shortage } from "../storage/index.ts";
-import { createDialer } from "../transport/connect.ts";
 import type { TcpTransport } from "../transport/tcp-transport.ts";
 import type { NodeAssemblyOptions } from "./assembly-options.ts";
 import type { MemberRoster } from "./member-roster.ts";
@@ -35,6 +35,7 @@ import type { MemberRoster } from "./member-roster.ts";
 export interface ReplicaParts {
   readonly driver: RaftDriver<KvResult>;
   readonly transport: TcpTransport;
+  readonly security: PortSecurity;
   readonly telemetry: Telemetry;
   readonly roster: MemberRoster;
   readonly freshness: ReadFreshness;
@@ -108,12 +109,12 @@ export class ServingAssembly {
   }
 
   #createForwarder(): Forwarder {
-    const { identity, clock, stack } = this.#options;
-    const { driver, transport } = this.#replica;
+    const { identity, clock } = this.#options;
+    const { driver, transport, security } = this.#replica;
     return new Forwarder({
       clusterId: identity.clusterId,
       bootId: identity.bootId,
-      dialer: createDialer(stack),
+      dialer: security.dialer,
       clock,
       leaderId: () => driver.view().leaderId,
       routeTo: (id) => {

@@ -1,13 +1,13 @@
 /* The connection setup of a node's process. Every outgoing connection starts from one of these. */
 import { QuorateClient, type QuorateClientOptions } from "@quorate/wire/client";
-import { Dialer, type NetworkStack, systemStack } from "@quorate/wire/net";
+import { type ConnectionSetup, Dialer } from "@quorate/wire/net";
 
-/** For peer links, probes and forwarded requests. */
-export function createDialer(stack: NetworkStack = systemStack): Dialer {
-  return new Dialer({ stack });
+/** For `PortSecurity`, whose dialer serves peer links, probes and forwarded requests. */
+export function createDialer(setup: Required<Omit<ConnectionSetup, "tls">>): Dialer {
+  return new Dialer(setup);
 }
 
-/** For the requests that a node makes as a client. */
+/** For the requests that a node makes as a client. It never takes credentials from the environment. */
 export function createClient(options: QuorateClientOptions): QuorateClient {
-  return new QuorateClient(options);
+  return new QuorateClient({ credentials: false, ...options });
 }

@@ -323,6 +323,7 @@ export class PeerLink {
       return;
     }
     this.#report(error);
+    if (isOwnTlsRefusal(error)) this.#ownRefusal = error.refusal;
     this.#rounds.failed(error.refusal);
     if (!candidates.markFailed(address)) {
       this.#dial();
@@ -371,6 +372,13 @@ export class PeerLink {
       this.#options.events.onRefused(refusal, refusal !== this.#ownRefusal);
     }
   }
+}
+
+/** Whether this node has rejected the dialed node's certificate, or its lack of one. */
+function isOwnTlsRefusal({ tlsFailure }: ConnectionError): boolean {
+  return (
+    tlsFailure !== null && tlsFailure !== "tlsRequired" && tlsFailure !== "ownCertificateRejected"
+  );
 }
 
 /** The error for a dialed node that this node rejects. */

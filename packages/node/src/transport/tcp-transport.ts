@@ -7,13 +7,12 @@ import type {
   WireMessage,
 } from "@quorate/wire";
 import { isRaftMessage } from "@quorate/wire";
-import type { Connection, ConnectionHandlers, NetworkStack } from "@quorate/wire/net";
+import type { Connection, ConnectionHandlers, Dialer, NetworkStack } from "@quorate/wire/net";
 import { ConnectionError, systemStack } from "@quorate/wire/net";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { Transport, TransportHandlers } from "../ports/transport.ts";
 import { assert } from "../raft/index.ts";
-import { createDialer } from "./connect.ts";
 import { mayStall } from "./congestion.ts";
 import { Inbound } from "./inbound.ts";
 import { LinkFaultInjector } from "./link-fault-injector.ts";
@@ -35,6 +34,7 @@ export interface TcpTransportOptions {
   readonly peers: readonly PeerAddress[];
   /** Builds the Hello for each new connection. `bulk`: the connection carries snapshots. */
   readonly helloTo: (peer: NodeId, bulk: boolean) => Hello;
+  readonly dialer: Dialer;
   readonly limits: PeerLinkLimits;
   readonly clock: Clock;
   readonly random: Random;
@@ -314,7 +314,7 @@ export class TcpTransport implements Transport {
         onUnreachable: (error) => this.#options.onUnreachable?.(id, error),
         onRefused: (refusal, byPeer) => onRefused(id, refusal, byPeer),
       },
-      dialer: createDialer(this.#options.stack),
+      dialer: this.#options.dialer,
     });
     this.#peers.set(id, peer);
     return peer;

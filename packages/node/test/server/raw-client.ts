@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { EventEmitter } from "node:events";
 import type { ClientReply, ClientRequest, Hello, WireMessage } from "@quorate/wire";
 import { PROTOCOL_VERSION } from "@quorate/wire";
-import type { Connection, ConnectionError } from "@quorate/wire/net";
+import type { Connection, ConnectionError, TlsSetup } from "@quorate/wire/net";
 import { dial } from "@quorate/wire/net";
 import { GENEROUS_MS } from "../harness/eventually.ts";
 
@@ -50,11 +50,16 @@ export class RawClient {
   #connection: Connection | null = null;
   #lastRequestId = 0;
 
-  static async connect(address: string, hello: Hello = clientHello()): Promise<RawClient> {
+  static async connect(
+    address: string,
+    hello: Hello = clientHello(),
+    security?: TlsSetup,
+  ): Promise<RawClient> {
     const client = new RawClient();
     const dialing = dial({
       address,
       hello,
+      security,
       connectTimeoutMs: GENEROUS_MS,
       handlers: {
         onMessage: (message) => {

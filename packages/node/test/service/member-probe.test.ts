@@ -3,7 +3,7 @@ import { createServer } from "node:net";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 import type { Hello, HelloRefused } from "@quorate/wire";
-import { listen, systemStack } from "@quorate/wire/net";
+import { Dialer, listen } from "@quorate/wire/net";
 import { MemberProbe } from "../../src/membership/member-probe.ts";
 import { freePorts } from "../harness/free-ports.ts";
 import { clientHello } from "../server/raw-client.ts";
@@ -13,7 +13,7 @@ const N2: Hello = clientHello({ role: "peer", clusterId: "test", from: "n2", inc
 
 function newProbe(timeoutMs = GENEROUS_MS): MemberProbe {
   const identity = { clusterId: "test", nodeId: "n1", bootId: "boot" };
-  return new MemberProbe({ ...identity, stack: systemStack, timeoutMs });
+  return new MemberProbe({ ...identity, dialer: new Dialer(), timeoutMs });
 }
 
 /** Somebody who answers every hello with `answer`; null: never. */

@@ -113,7 +113,7 @@ export class Connection {
     const { encrypted = false, remoteCertificate: certificate } = socket.stream;
     this.isEncrypted = encrypted;
     this.remoteIdentity = certificate?.identity ?? null;
-    this.remoteChain = certificate?.identity ? certificate.chain : [];
+    this.remoteChain = certificate !== undefined && "chain" in certificate ? certificate.chain : [];
     this.#socket = socket;
     this.#settings = settings;
     socket.bodyMaxBytes = FRAME_BODY_MAX_BYTES;

@@ -219,8 +219,11 @@ function readHello(
   const message = mismatchOf(reply, hello);
   if (message !== null) return new ConnectionError("protocol", address, { message });
   if (options.isSecure) return checkServer(socket.remoteCertificate, options, reply) ?? reply;
-  const objection = security && objectionToPlaintext(security, reply.capabilities);
-  return objection ? new ConnectionError("closed", address, { message: objection }) : reply;
+  const objection =
+    security === undefined ? null : objectionToPlaintext(security, reply.capabilities);
+  return objection === null
+    ? reply
+    : new ConnectionError("closed", address, { message: objection });
 }
 
 /** Before its `reply`, any node of the cluster passes: a wrong one then says which node it is. */
@@ -231,8 +234,8 @@ function checkServer(
 ): ConnectionError | null {
   const rejection =
     checkNode(certificate, security?.clusterId ?? hello.clusterId, null) ??
-    (reply && checkNode(certificate, reply.clusterId ?? "", reply.from));
-  return rejection && serverRejected(address, rejection);
+    (reply === null ? null : checkNode(certificate, reply.clusterId ?? "", reply.from));
+  return rejection === null ? null : serverRejected(address, rejection);
 }
 
 /** The other side checks this too, but counting a vote for the wrong node would be unsafe. */

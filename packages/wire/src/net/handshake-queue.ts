@@ -1,4 +1,4 @@
-import type { NetworkStack, StackTimer } from "./network-stack.ts";
+import type { NetworkStack } from "./network-stack.ts";
 
 /** A TLS handshake costs the server about 3 ms, so a hundred in one turn would outlast an election timeout. */
 const STARTS_PER_TURN = 2;
@@ -26,7 +26,7 @@ export class HandshakeQueue {
   /** The address that was served last comes last. */
   readonly #hosts = new Map<string, Host>();
   #strangersRunning = 0;
-  #turn: StackTimer | null = null;
+  #isScheduled = false;
 
   constructor(stack: NetworkStack) {
     this.#stack = stack;
@@ -50,11 +50,13 @@ export class HandshakeQueue {
   }
 
   #schedule(): void {
-    if (this.#hosts.size > 0) this.#turn ??= this.#stack.soon(() => this.#startSome());
+    if (this.#isScheduled || this.#hosts.size === 0) return;
+    this.#isScheduled = true;
+    this.#stack.soon(() => this.#startSome());
   }
 
   #startSome(): void {
-    this.#turn = null;
+    this.#isScheduled = false;
     for (let count = 0; count < STARTS_PER_TURN; count += 1) if (!this.#startNext()) return;
     this.#schedule();
   }

@@ -1,5 +1,10 @@
 import { decodeBody, encodeFrame } from "../protocol/codec/index.ts";
-import { type Hello, type HelloRefused, PROTOCOL_VERSION } from "../protocol/hello.ts";
+import {
+  type Hello,
+  type HelloRefused,
+  PROTOCOL_VERSION,
+  TLS_CAPABILITY,
+} from "../protocol/hello.ts";
 import { formatAddress } from "./address.ts";
 import { ConnectionError } from "./connection-error.ts";
 import { FramedSocket } from "./framed-socket.ts";
@@ -11,6 +16,8 @@ export interface HandshakeOptions {
   readonly elapsedMs: number;
   readonly queueMaxBytes: number;
   readonly stack: NetworkStack;
+  /** Whether the port speaks TLS. Its reply then says so. */
+  readonly hasTls: boolean;
   accept(hello: Hello, remoteAddress: string): Hello | HelloRefused | Promise<Hello | HelloRefused>;
   /** The reply has been queued, and the callee now owns the socket. */
   onAccepted(socket: FramedSocket, remoteHello: Hello): void;
@@ -86,7 +93,8 @@ export class Handshake {
     }
     this.#state = "over";
     this.#timer.cancel();
-    this.#socket.write(encodeFrame(reply));
+    const capabilities = [...reply.capabilities, ...(this.#options.hasTls ? [TLS_CAPABILITY] : [])];
+    this.#socket.write(encodeFrame({ ...reply, capabilities }));
     this.#options.onAccepted(this.#socket, hello);
   }
 

@@ -232,6 +232,7 @@ class ListeningPort implements Listener {
       elapsedMs: this.#unauthenticated?.awaitHello(socket) ?? 0,
       queueMaxBytes: this.#options.queueMaxBytes ?? QUEUE_MAX_BYTES,
       stack: this.#stack,
+      hasTls: this.#options.security !== undefined,
       accept: (hello, remoteAddress) =>
         this.#refusalOf(stream, hello) ??
         this.#options.accept(
@@ -270,8 +271,9 @@ class ListeningPort implements Listener {
   }
 
   #isAuthenticated(connection: Connection): boolean {
-    if (connection.remoteHello.role === "peer" || connection.remoteIdentity?.kind === "node")
+    if (connection.remoteHello.role === "peer" || connection.remoteIdentity?.kind === "node") {
       return true;
+    }
     return this.#options.security?.isAuthenticated?.(connection) ?? true;
   }
 

@@ -50,11 +50,10 @@ export function refuseCaller(
   clusterId: string | null,
   hello: Hello,
 ): HelloRefused | null {
-  const rejection =
-    hello.role === "peer"
-      ? checkNode(certificate, clusterId, hello.from)
-      : certificate && checkCluster(certificate, clusterId);
-  return rejection ? refusalOf(`the certificate of ${hello.from}`, rejection) : null;
+  let rejection: Rejection | null = null;
+  if (hello.role === "peer") rejection = checkNode(certificate, clusterId, hello.from);
+  else if (certificate !== undefined) rejection = checkCluster(certificate, clusterId);
+  return rejection === null ? null : refusalOf(`the certificate of ${hello.from}`, rejection);
 }
 
 /** Checks that a certificate is a node's: of any node if `id` is null, and of any cluster if `clusterId` is. */

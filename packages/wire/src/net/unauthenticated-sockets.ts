@@ -124,8 +124,9 @@ export class UnauthenticatedSockets {
       const [oldest] = this.#strangers;
       victim = this.#idlest(this.#strangers) ?? oldest;
     }
-    if (victim !== undefined)
+    if (victim !== undefined) {
       this.#close(victim, "overflow", "too many unauthenticated connections");
+    }
   }
 
   #exceeds(group: Set<Arrival>, max: number): boolean {

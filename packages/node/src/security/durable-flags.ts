@@ -1,0 +1,59 @@
+import type { NodeId } from "@quorate/wire";
+import type { PeerStart } from "../transport/peer-admission.ts";
+import type { SecurityFlags } from "./port-security.ts";
+
+/** The flags' row in the table of peers. No node can have this id (docs/reference/data-directory.md). */
+const ROW = "(security)";
+
+/** The flags at one access revision. */
+export interface RevisedFlags extends SecurityFlags {
+  readonly revision: number;
+}
+
+/** The part of a data directory that holds the flags. */
+export interface FlagStorage {
+  peerIdentity(id: NodeId): PeerStart | null;
+  rememberPeer(id: NodeId, start: PeerStart, done: () => void): void;
+}
+
+/**
+ * The cluster's security flags, which a restarted node enforces before it has applied its log again.
+ *
+ * They are written just after their entry is applied. A node that dies in between is like one that
+ * was down when the entry was committed: it serves only older state, until it applies the entry again.
+ */
+export class DurableFlags implements SecurityFlags {
+  readonly #storage: FlagStorage;
+  readonly #applied: () => RevisedFlags;
+  #stored: RevisedFlags;
+
+  constructor(storage: FlagStorage, applied: () => RevisedFlags) {
+    const row = storage.peerIdentity(ROW);
+    this.#storage = storage;
+    this.#applied = applied;
+    this.#stored = {
+      revision: row?.bootNumber ?? 0,
+      isTlsRequired: row !== null,
+      isAuthEnabled: row !== null && row.incarnation !== "tls",
+    };
+  }
+
+  get isTlsRequired(): boolean {
+    return this.#stored.isTlsRequired || this.#applied().isTlsRequired;
+  }
+
+  get isAuthEnabled(): boolean {
+    return this.#stored.isAuthEnabled || this.#applied().isAuthEnabled;
+  }
+
+  /** Stores the applied flags if they have changed. Replaying older entries changes nothing. */
+  update(): void {
+    const { revision, isTlsRequired, isAuthEnabled } = this.#applied();
+    const stored = this.#stored;
+    if (!isTlsRequired || revision <= stored.revision) return;
+    if (stored.isTlsRequired && stored.isAuthEnabled === isAuthEnabled) return;
+    this.#stored = { revision, isTlsRequired, isAuthEnabled };
+    const row = { incarnation: isAuthEnabled ? "auth" : "tls", bootNumber: revision, bootId: "-" };
+    this.#storage.rememberPeer(ROW, row, () => undefined);
+  }
+}

@@ -1,0 +1,59 @@
+import type { NetworkStack } from "@quorate/wire/net";
+import { parseAddress, resolveHost } from "@quorate/wire/net";
+
+/** Members' host names are resolved again after this long, when a socket arrives. */
+const RESOLVED_MS = 10_000;
+const LEARNED_MAX = 32;
+
+/** The IP addresses that members connect from. They earn a socket priority, and never trust. */
+export class MemberHosts {
+  readonly #stack: NetworkStack;
+  /** The IP addresses of each configured host. */
+  #configured = new Map<string, readonly string[]>();
+  /** Where node certificates came from, which differs behind NAT. The latest is last. */
+  readonly #learned = new Set<string>();
+  #resolvedAtMs = -Infinity;
+
+  constructor(stack: NetworkStack) {
+    this.#stack = stack;
+  }
+
+  /** Sets the members' `host:port`. */
+  set(addresses: readonly string[]): void {
+    const hosts = addresses.flatMap((address) => parseAddress(address)?.host ?? []);
+    this.#configured = new Map(hosts.map((host) => [host, this.#configured.get(host) ?? [host]]));
+    this.#resolve();
+  }
+
+  /** A node has connected from this `host:port`. */
+  learn(address: string): void {
+    const ip = unmapped(parseAddress(address)?.host ?? "");
+    this.#learned.delete(ip);
+    this.#learned.add(ip);
+    const [oldest = ip] = this.#learned;
+    if (this.#learned.size > LEARNED_MAX) this.#learned.delete(oldest);
+  }
+
+  has(ip: string): boolean {
+    if (this.#stack.nowMs() - this.#resolvedAtMs > RESOLVED_MS) this.#resolve();
+    return this.#learned.has(ip) || [...this.#configured.values()].some((ips) => ips.includes(ip));
+  }
+
+  #resolve(): void {
+    this.#resolvedAtMs = this.#stack.nowMs();
+    for (const host of this.#configured.keys()) {
+      void resolveHost(host, this.#stack).then((ips) => {
+        if (!(ips instanceof Error) && this.#configured.has(host)) this.#configured.set(host, ips);
+      });
+    }
+  }
+}
+
+export function isLoopback(ip: string): boolean {
+  return ip === "::1" || unmapped(ip).startsWith("127.");
+}
+
+/** A port on `::` reports an IPv4 address as `::ffff:10.0.0.1`. */
+function unmapped(ip: string): string {
+  return ip.replace(/^::ffff:(?=\d+\.)/u, "");
+}

@@ -1,0 +1,154 @@
+import type { SecurityStatus } from "@quorate/wire";
+import { identityUri, isIdentifier } from "@quorate/wire";
+import type { Connection, NetworkStack, StackTimer } from "@quorate/wire/net";
+import type { Log } from "../reports/log.ts";
+import type { TlsCredentials } from "./tls-identity.ts";
+import type { TlsMaterial } from "./tls-material.ts";
+import { losesTrust, TrustCheck } from "./trust-check.ts";
+
+/** Expiry goes by the wall clock, which may jump, so it is polled. */
+const EXPIRY_CHECK_MS = 1000;
+/** Verifying a chain takes up to a millisecond. */
+const CHAINS_PER_TURN = 8;
+/** Well beyond the deadline of any handshake. */
+const HANDSHAKE_MAX_MS = 60_000;
+const LISTED_CLIENTS_MAX = 16;
+
+export interface OpenConnectionsOptions {
+  readonly tls: Pick<TlsMaterial, "current" | "onChange"> | null;
+  readonly stack: NetworkStack;
+  readonly log: Log;
+  readonly wallMs: () => number;
+}
+
+type PlaintextStatus = Pick<
+  SecurityStatus,
+  "plaintextPeers" | "plaintextClients" | "plaintextClientCount"
+>;
+
+/**
+ * A node's connections in both directions. TLS checks a certificate only once, so this closes a
+ * connection whose certificate has since expired or lost its trust.
+ */
+export class OpenConnections {
+  readonly #options: OpenConnectionsOptions;
+  readonly #plaintext = new Set<Connection>();
+  readonly #certified = new Set<Connection>();
+  /** Those that `#trust` has yet to check. */
+  #unchecked = new Set<Connection>();
+  /** Null until the node first withdraws some trust. */
+  #trust: { readonly check: TrustCheck; readonly sinceMs: number } | null = null;
+  readonly #unsubscribe: (() => void) | undefined;
+  #expiryTimer: StackTimer | null = null;
+  #trustTimer: StackTimer | null = null;
+
+  constructor(options: OpenConnectionsOptions) {
+    const { tls } = options;
+    this.#options = options;
+    if (tls === null) return;
+    let before = tls.current;
+    this.#unsubscribe = tls.onChange(() => {
+      this.#changed(before, tls.current);
+      before = tls.current;
+    });
+  }
+
+  add(connection: Connection): void {
+    if (connection.isEncrypted && connection.remoteIdentity === null) return;
+    const group = connection.isEncrypted ? this.#certified : this.#plaintext;
+    group.add(connection);
+    connection.onceClosed(() => {
+      group.delete(connection);
+      this.#unchecked.delete(connection);
+    });
+    if (!connection.isEncrypted) return;
+    this.#checkExpirySoon();
+    // Its handshake may have begun before the change.
+    const sinceMs = this.#trust?.sinceMs ?? -Infinity;
+    if (this.#options.stack.nowMs() - sinceMs < HANDSHAKE_MAX_MS) this.#checkTrust(connection);
+  }
+
+  /** Returns how many it has closed. */
+  closePlaintext(): number {
+    const { size } = this.#plaintext;
+    for (const connection of this.#plaintext) connection.close();
+    this.#plaintext.clear();
+    return size;
+  }
+
+  /** Empty unless `isListed`. */
+  plaintextStatus(isListed: boolean): PlaintextStatus {
+    const all = isListed ? [...this.#plaintext] : [];
+    const peers = all.filter(({ remoteHello }) => remoteHello.role === "peer");
+    const clients = all.filter(({ remoteHello }) => remoteHello.role === "client");
+    const ids = new Set(peers.map(({ remoteHello }) => remoteHello.from));
+    return {
+      plaintextPeers: [...ids].filter((id) => isIdentifier(id)).sort(),
+      plaintextClients: clients
+        .slice(0, LISTED_CLIENTS_MAX)
+        .map(({ remoteHello, remoteAddress }) => ({
+          name: remoteHello.from,
+          address: remoteAddress,
+        })),
+      plaintextClientCount: clients.length,
+    };
+  }
+
+  stop(): void {
+    this.#unsubscribe?.();
+    this.#certified.clear();
+    this.#expiryTimer?.cancel();
+    this.#trustTimer?.cancel();
+  }
+
+  #checkExpirySoon(): void {
+    if (this.#expiryTimer !== null || this.#certified.size === 0) return;
+    this.#expiryTimer = this.#options.stack.after(EXPIRY_CHECK_MS, () => {
+      const nowMs = this.#options.wallMs();
+      for (const connection of this.#certified) {
+        if (nowMs > (connection.remoteIdentity?.expiresAtMs ?? 0)) {
+          this.#close(connection, "has expired");
+        }
+      }
+      this.#expiryTimer = null;
+      this.#checkExpirySoon();
+    });
+    this.#expiryTimer.unref();
+  }
+
+  #changed(before: TlsCredentials, after: TlsCredentials): void {
+    if (this.#trust === null && !losesTrust(before, after)) return;
+    // Even if only a CA was added: new connections are checked for a while, and may depend on it.
+    this.#trust = { check: new TrustCheck(after), sinceMs: this.#options.stack.nowMs() };
+    if (!losesTrust(before, after)) return;
+    this.#unchecked = new Set(this.#certified);
+    this.#trustTimer?.cancel();
+    this.#checkSome();
+  }
+
+  #checkSome(): void {
+    for (const connection of [...this.#unchecked].slice(0, CHAINS_PER_TURN)) {
+      this.#unchecked.delete(connection);
+      this.#checkTrust(connection);
+    }
+    if (this.#unchecked.size > 0) {
+      this.#trustTimer = this.#options.stack.soon(() => this.#checkSome());
+    }
+  }
+
+  #checkTrust(connection: Connection): void {
+    if (this.#trust?.check.accepts(connection.remoteChain) === false) {
+      this.#close(connection, "is no longer trusted");
+    }
+  }
+
+  #close(connection: Connection, why: string): void {
+    const { remoteIdentity: identity, remoteAddress: address } = connection;
+    if (identity === null || !this.#certified.delete(connection)) return;
+    connection.close();
+    this.#options.log.info(
+      { address, serial: identity.serial },
+      `closed a connection: the certificate of ${identityUri(identity)} ${why}`,
+    );
+  }
+}

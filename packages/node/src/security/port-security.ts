@@ -1,0 +1,227 @@
+import type { HelloRefused, SecurityStatus } from "@quorate/wire";
+import type {
+  Connection,
+  Dialer,
+  Listener,
+  ListenerSecurity,
+  ListenOptions,
+  NetworkStack,
+  TlsMaterial as Material,
+} from "@quorate/wire/net";
+import { listen } from "@quorate/wire/net";
+import type { Log } from "../reports/log.ts";
+import { createDialer } from "../transport/connect.ts";
+import { isLoopback, MemberHosts } from "./member-hosts.ts";
+import { OpenConnections } from "./open-connections.ts";
+import { RejectionLog } from "./rejection-log.ts";
+import type { TlsCredentials } from "./tls-identity.ts";
+import type { TlsMaterial } from "./tls-material.ts";
+
+/** A node's certificate and the CAs that it trusts. Whoever opened them closes them. */
+export type NodeTls = Pick<TlsMaterial, "current" | "facts" | "isExternal" | "onChange">;
+
+/** What a cluster demands of connections. Authentication implies TLS. */
+export interface SecurityFlags {
+  readonly isTlsRequired: boolean;
+  readonly isAuthEnabled: boolean;
+}
+
+export interface PortSecurityOptions {
+  readonly clusterId: string;
+  /** Null for a plaintext node. */
+  readonly tls: NodeTls | null;
+  /** The setting `secure`. */
+  readonly isSecure: boolean;
+  /** The cluster's flags, as far as this node knows them. Default: neither is set. */
+  readonly flags?: SecurityFlags;
+  readonly stack: NetworkStack;
+  readonly log: Log;
+  /** In ms since 1970. Default: `Date.now`. */
+  readonly wallMs?: () => number;
+}
+
+/** Why a node without a certificate refuses everyone once its cluster requires TLS. */
+export const KEY_MISSING: HelloRefused = {
+  type: "HelloRefused",
+  code: "protocolVersion",
+  message: "the cluster requires TLS, but this node was started without a certificate",
+  remedy: "restart it with --cluster-key FILE, or with --tls-cert, --tls-key and --tls-ca",
+};
+
+/**
+ * The one way into and out of a node: it opens the port, dials, and closes the connections that are
+ * no longer acceptable. It needs no data directory, so a node that waits for its cluster has one too.
+ */
+export class PortSecurity implements SecurityFlags {
+  /** For every outgoing connection. It presents the node's certificate. */
+  readonly dialer: Dialer;
+  readonly #options: PortSecurityOptions;
+  readonly #setup: ListenerSecurity | undefined;
+  readonly #connections: OpenConnections;
+  readonly #members: MemberHosts;
+  readonly #rejections: RejectionLog;
+  readonly #loggedIn = new WeakSet<Connection>();
+  readonly #materials = new WeakMap<TlsCredentials, Material>();
+  #listensBeyondLoopback = false;
+  #wasTlsRequired: boolean;
+
+  constructor(options: PortSecurityOptions) {
+    const { clusterId, tls, stack, log, wallMs = Date.now } = options;
+    this.#options = options;
+    this.#wasTlsRequired = this.isTlsRequired;
+    this.#connections = new OpenConnections({ tls, stack, log, wallMs });
+    this.#members = new MemberHosts(stack);
+    this.#rejections = new RejectionLog(log, stack);
+    this.#setup =
+      tls === null
+        ? undefined
+        : {
+            clusterId,
+            material: () => this.#materialOf(tls),
+            allowsPlaintext: () => !this.isTlsRequired,
+            isMemberHost: (ip) => this.#members.has(ip),
+            isAuthenticated: (connection) =>
+              !this.isAuthEnabled ||
+              connection.remoteIdentity !== null ||
+              this.#loggedIn.has(connection),
+          };
+    this.dialer = createDialer({
+      stack,
+      security: this.#setup,
+      onConnected: (connection) => this.#track(connection),
+    });
+  }
+
+  /** By the setting `secure`, the data directory or the applied log. */
+  get isTlsRequired(): boolean {
+    return this.#options.isSecure || this.#options.flags?.isTlsRequired === true;
+  }
+
+  /** By the setting `secure`, the data directory or the applied log. */
+  get isAuthEnabled(): boolean {
+    return this.#options.isSecure || this.#options.flags?.isAuthEnabled === true;
+  }
+
+  /** The setting `secure`. */
+  get isSecure(): boolean {
+    return this.#options.isSecure;
+  }
+
+  get hasCertificate(): boolean {
+    return this.#options.tls !== null;
+  }
+
+  /** Whether certificates come from the operator's own CA, and not from the cluster key. */
+  get isExternal(): boolean {
+    return this.#options.tls?.isExternal === true;
+  }
+
+  /** Whether the node can have no connections at all: see {@link KEY_MISSING}. */
+  get isKeyMissing(): boolean {
+    return this.isTlsRequired && !this.hasCertificate;
+  }
+
+  /**
+   * Opens a port. `accept` sees only callers whose certificate fits their hello, and plaintext ones
+   * only while TLS is not required.
+   *
+   * @throws ListenError if the address cannot be bound.
+   */
+  async listen(options: Omit<ListenOptions, "stack" | "tls" | "security">): Promise<Listener> {
+    const listener = await listen({
+      ...options,
+      stack: this.#options.stack,
+      security: this.#setup,
+      accept: (...caller) => (this.isKeyMissing ? KEY_MISSING : options.accept(...caller)),
+      onConnection: (connection) => {
+        if (connection.remoteIdentity?.kind === "node") {
+          this.#members.learn(connection.remoteAddress);
+        }
+        this.#track(connection);
+        return options.onConnection(connection);
+      },
+      onRejected: (error) => {
+        this.#rejections.add(error);
+        options.onRejected?.(error);
+      },
+    });
+    this.#bound(listener.host);
+    const { host, port, connections } = listener;
+    const addHost = async (added: string): Promise<void> => {
+      await listener.addHost(added);
+      this.#bound(added);
+    };
+    return { host, port, connections, addHost, close: () => listener.close() };
+  }
+
+  /** Sets the other members' `host:port`. Sockets from their hosts are admitted first. */
+  setMembers(addresses: readonly string[]): void {
+    if (this.hasCertificate) this.#members.set(addresses);
+  }
+
+  /** A client has logged in with a password, and no longer counts as an unauthenticated connection. */
+  noteLogin(connection: Connection): void {
+    this.#loggedIn.add(connection);
+  }
+
+  /** Call when the flags may have changed. */
+  enforce(): void {
+    if (this.#wasTlsRequired || !this.isTlsRequired) return;
+    this.#wasTlsRequired = true;
+    const { log } = this.#options;
+    const closed = this.#connections.closePlaintext();
+    if (this.isKeyMissing) {
+      log.warn({ code: "tls" }, `${KEY_MISSING.message}; ${KEY_MISSING.remedy}`);
+    } else {
+      log.info({ closed }, "TLS is required from now on");
+    }
+  }
+
+  status(): SecurityStatus {
+    const facts = this.#options.tls?.facts;
+    const mode = this.isTlsRequired ? "required" : facts === undefined ? "plaintext" : "optional";
+    return {
+      mode,
+      isAuthEnabled: this.isAuthEnabled,
+      listensBeyondLoopback: this.#listensBeyondLoopback,
+      signer: facts?.signerId ?? null,
+      trusted: facts?.trustedIds ?? [],
+      certificateExpiresAtMs: facts?.certificateExpiresAtMs ?? null,
+      ...this.#connections.plaintextStatus(mode === "optional"),
+    };
+  }
+
+  /** Stops checking connections. Their owners close them. */
+  close(): void {
+    this.#connections.stop();
+  }
+
+  #track(connection: Connection): void {
+    // TLS may have become required while the hello waited for its reply.
+    if (this.isTlsRequired && !connection.isEncrypted) connection.close();
+    else this.#connections.add(connection);
+  }
+
+  #materialOf({ current, isExternal }: NodeTls): Material {
+    let material = this.#materials.get(current);
+    if (material === undefined) {
+      const { ca, cert, key, crl } = current;
+      material = { ca: ca.join("\n"), cert, key, crl: crl?.join("\n"), isExternal };
+      this.#materials.set(current, material);
+    }
+    return material;
+  }
+
+  #bound(host: string): void {
+    if (this.#listensBeyondLoopback || isLoopback(host)) return;
+    this.#listensBeyondLoopback = true;
+    if (this.isTlsRequired) return;
+    const remedy = this.hasCertificate
+      ? "once every member and client has a certificate, run quorate secure"
+      : "give every member a cluster key (quorate key create), then run quorate secure";
+    this.#options.log.warn(
+      { code: "plaintext" },
+      `accepts plaintext at ${host}: whoever can reach it can read and change all data; ${remedy}`,
+    );
+  }
+}

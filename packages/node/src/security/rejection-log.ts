@@ -1,0 +1,55 @@
+import type { ConnectionError, NetworkStack } from "@quorate/wire/net";
+import { parseAddress, TLS_REQUIRED } from "@quorate/wire/net";
+import type { Log } from "../reports/log.ts";
+
+/** In each period, a reason is logged once per host, and this many are logged in all. */
+const PERIOD_MS = 60_000;
+const WARNINGS_MAX = 10;
+
+/** Logs rejected connections. Anyone can cause those, so they must not fill the disk. */
+export class RejectionLog {
+  readonly #log: Log;
+  readonly #clock: Pick<NetworkStack, "nowMs">;
+  readonly #warned = new Set<string>();
+  #sinceMs = -Infinity;
+  #omitted = 0;
+
+  constructor(log: Log, clock: Pick<NetworkStack, "nowMs">) {
+    this.#log = log;
+    this.#clock = clock;
+  }
+
+  add(error: ConnectionError): void {
+    const { address, kind, message, refusal } = error;
+    const reason = reasonOf(error);
+    if (reason === null || !this.#mayWarn(`${reason} ${parseAddress(address)?.host}`)) {
+      this.#log.debug({ address, kind }, `rejected a connection: ${message}`);
+      return;
+    }
+    const remedy = refusal === null ? "" : `; ${refusal.remedy}`;
+    const facts = { address, code: reason, omitted: this.#omitted };
+    this.#omitted = 0;
+    this.#log.warn(facts, `rejected a connection: ${message}${remedy}`);
+  }
+
+  #mayWarn(key: string): boolean {
+    const nowMs = this.#clock.nowMs();
+    if (nowMs - this.#sinceMs >= PERIOD_MS) {
+      this.#sinceMs = nowMs;
+      this.#warned.clear();
+    }
+    const isAllowed = !this.#warned.has(key) && this.#warned.size < WARNINGS_MAX;
+    if (isAllowed) this.#warned.add(key);
+    else this.#omitted += 1;
+    return isAllowed;
+  }
+}
+
+/** Null for what needs no operator: port scans, health checks and ordinary refusals. */
+function reasonOf({ kind, refusal, cause }: ConnectionError): string | null {
+  if (refusal?.code === "certificate") return "certificate";
+  if (refusal === TLS_REQUIRED) return "plaintext";
+  if (kind === "overflow") return "tooManyUnauthenticated";
+  const { code = "" } = (cause ?? {}) as NodeJS.ErrnoException;
+  return code.startsWith("ERR_SSL") ? "tlsHandshake" : null;
+}

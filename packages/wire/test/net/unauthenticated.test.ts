@@ -1,0 +1,187 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect, type Socket } from "node:net";
+import { test, type TestContext } from "node:test";
+import { connect as connectTls } from "node:tls";
+
+import { type Connection, type NetworkStack, systemStack } from "@quorate/wire/net";
+import { HandshakeQueue, type QueuedHandshake } from "../../src/net/handshake-queue.ts";
+import { ManualTime, until } from "../time.ts";
+import { failureOf, N2, NO_CERTIFICATE, peerHello, secureHost, setupOf } from "./certificates.ts";
+import { connectTo, type Host } from "./peers.ts";
+
+/** Only Linux has more than one loopback address by default. */
+const MANY_ADDRESSES = { skip: process.platform !== "linux" };
+
+/** The start of a TLS record that never ends. */
+const STALLED = Uint8Array.of(0x16, 3, 1, 2, 0);
+
+const AS_MEMBER = { security: setupOf(N2), hello: peerHello("n2") };
+const isMemberHost = (ip: string): boolean => ip === "127.0.0.1";
+
+/** Opens sockets one after another, which send `bytes` and nothing more. */
+async function occupy(
+  t: TestContext,
+  { listener }: Host,
+  count: number,
+  localAddress: string,
+  bytes?: Uint8Array,
+): Promise<Socket[]> {
+  const sockets: Socket[] = [];
+  while (sockets.length < count) {
+    const socket = connect({ host: "127.0.0.1", port: listener.port, localAddress });
+    t.after(() => socket.destroy());
+    sockets.push(socket.on("error", () => undefined).resume());
+    await once(socket, "connect");
+    if (bytes !== undefined) socket.write(bytes);
+  }
+  return sockets;
+}
+
+test("unauthenticated: one deadline covers the first byte, TLS and the hello", async (t) => {
+  const time = new ManualTime();
+  const server = await secureHost(t, {}, { stack: time.stack, helloTimeoutMs: 5000 });
+  await occupy(t, server, 1, "127.0.0.1");
+  await occupy(t, server, 1, "127.0.0.1", STALLED);
+  await occupy(t, server, 1, "127.0.0.1", Uint8Array.of(0));
+  const [late] = await occupy(t, server, 1, "127.0.0.1");
+  // Sockets are accepted in order, so all of them have been once this one has.
+  await connectTo(t, server.address, AS_MEMBER);
+  time.pass(4000);
+  const secured = connectTls({ ...N2, socket: late, checkServerIdentity: () => undefined });
+  await once(secured.on("error", () => undefined).resume(), "session");
+  time.pass(999);
+  assert.deepEqual(await server.rejected(0), []);
+  time.pass(1);
+  await until("four timeouts", () => secured.destroyed);
+  const rejected = await server.rejected(4);
+  await until(
+    "four timeouts",
+    () => rejected.filter(({ kind }) => kind === "timeout").length === 4,
+  );
+});
+
+test("unauthenticated: at an address's limit the oldest silent socket goes, and a member at that address gets in", async (t) => {
+  const limits = { totalMax: 100, perAddressMax: 4 };
+  const server = await secureHost(t, { limits, isMemberHost }, { connectionsMax: 100 });
+  const sockets = await occupy(t, server, 10, "127.0.0.1");
+  await connectTo(t, server.address, AS_MEMBER);
+  await until("seven closed", () => sockets.slice(0, 7).every(({ closed }) => closed));
+  assert.deepEqual(
+    sockets.slice(7).map(({ closed }) => closed),
+    [false, false, false],
+  );
+});
+
+test(
+  "unauthenticated: strangers share one limit, and their stalled handshakes do not delay a member",
+  MANY_ADDRESSES,
+  async (t) => {
+    const limits = { totalMax: 64, perAddressMax: 32 };
+    const server = await secureHost(
+      t,
+      { limits, isMemberHost },
+      { connectionsMax: 100, stack: new ManualTime().stack },
+    );
+    const sockets: Socket[] = [];
+    for (const last of [2, 3, 4, 5])
+      sockets.push(...(await occupy(t, server, 20, `127.0.0.${last}`, STALLED)));
+    await connectTo(t, server.address, AS_MEMBER);
+    await until("64 left", () => sockets.filter(({ closed }) => !closed).length === 64);
+  },
+);
+
+test("unauthenticated: a port that is full of clients and silent sockets admits a member", async (t) => {
+  const server = await secureHost(t, {}, { connectionsMax: 2 });
+  const client = { security: setupOf(NO_CERTIFICATE) };
+  await connectTo(t, server.address, client);
+  await connectTo(t, server.address, client);
+  const sockets = await occupy(t, server, 60, "127.0.0.1");
+  await until(
+    "at most 32 spare sockets",
+    () => sockets.filter(({ closed }) => !closed).length <= 32,
+  );
+  assert.equal((await failureOf(t, server.address, client)).refusal?.code, "tooManyConnections");
+  await connectTo(t, server.address, AS_MEMBER);
+});
+
+test("unauthenticated: a client counts until it has logged in, and then stays", async (t) => {
+  const time = new ManualTime();
+  const loggedIn = new Set<Connection>();
+  const limits = { totalMax: 100, perAddressMax: 2 };
+  const server = await secureHost(
+    t,
+    { limits, isAuthenticated: (each) => loggedIn.has(each) },
+    { stack: time.stack },
+  );
+  const open = (): ReturnType<typeof connectTo> =>
+    connectTo(t, server.address, { security: setupOf(NO_CERTIFICATE) });
+  const [user, idle] = [await open(), await open()];
+  loggedIn.add(server.first().connection);
+  await open();
+  // The others may be about to log in, so the newest one goes.
+  await assert.rejects(open());
+  time.pass(1001);
+  await open();
+  await idle.recorder.closed;
+  assert.equal(user.connection.isOpen, true);
+});
+
+/** A queue whose turns the test runs. */
+function handDriven(): {
+  add(host: string, count: number): void;
+  turn(): string[];
+  endOne(): void;
+} {
+  const due: (() => void)[] = [];
+  const timer = { cancel: () => undefined, unref: () => undefined };
+  const stack: NetworkStack = { ...systemStack, soon: (fn) => (due.push(fn), timer) };
+  const queue = new HandshakeQueue(stack);
+  const started: QueuedHandshake[] = [];
+  return {
+    add: (host, count) => {
+      for (let added = 0; added < count; added += 1) {
+        const handshake: QueuedHandshake = {
+          host,
+          isMember: host === "member",
+          start: () => void started.push(handshake),
+        };
+        queue.add(handshake);
+      }
+    },
+    turn: () => {
+      const before = started.length;
+      for (const fn of due.splice(0)) fn();
+      return started.slice(before).map(({ host }) => host);
+    },
+    endOne: () => queue.remove(started[0] as QueuedHandshake),
+  };
+}
+
+test("handshakes: two start in a turn, a member's first, and addresses take turns", () => {
+  const queue = handDriven();
+  queue.add("a", 100);
+  queue.add("b", 1);
+  queue.add("member", 1);
+  assert.deepEqual(
+    [queue.turn(), queue.turn(), queue.turn()],
+    [
+      ["member", "a"],
+      ["b", "a"],
+      ["a", "a"],
+    ],
+  );
+});
+
+test("handshakes: 16 run per address and 48 for all strangers, which leaves members their own", () => {
+  const queue = handDriven();
+  const drain = (): string[] => Array.from({ length: 100 }, () => queue.turn()).flat();
+  queue.add("a", 100);
+  assert.equal(drain().length, 16);
+  for (const host of ["b", "c", "d"]) queue.add(host, 100);
+  assert.equal(drain().length, 32);
+  queue.add("member", 1);
+  assert.deepEqual(drain(), ["member"]);
+  queue.endOne();
+  assert.equal(drain().length, 1);
+});
