@@ -27,8 +27,12 @@ const VARIABLES: Readonly<Record<string, string>> = {
   NO_COLOR: "if set, the same as `--no-color`",
   PATH: "determines whether hints start with `quorate` or with `npx quorate`",
   QUORATE_CLUSTER: "the same as `--name`",
+  QUORATE_CONFIG: "the same as `--config`",
+  QUORATE_CREDENTIALS:
+    "the same as `--credentials`, and the client library's default; it may also hold the file's contents",
   QUORATE_ENDPOINTS: "the same as `--endpoints`; the flag `--name` overrides it",
   QUORATE_OUTPUT: "the same as `--output`",
+  QUORATE_PASSWORD: "the password for `--user`, instead of a prompt",
   QUORATE_TIMEOUT: "the same as `--timeout`",
   TERM: "`dumb` turns colours off; if the name contains `256`, the dashboard uses 256 colours",
   XDG_RUNTIME_DIR:
@@ -97,6 +101,18 @@ to a running node.
 Every command accepts these flags:
 
 ${table(["flag", "default", "meaning"], flagRows(program))}
+
+The command takes its nodes from the first of these that names any: \`--endpoints\`, \`--name\`,
+\`--config\`, \`--credentials\`, \`QUORATE_ENDPOINTS\`, \`QUORATE_CONFIG\`, \`QUORATE_CREDENTIALS\`, the
+local cluster, \`127.0.0.1:7001\`.
+
+It takes its [credentials](client.md#credentials) from the first of these: \`--credentials\`, the
+\`cluster-key\` of \`--config\`, \`QUORATE_CREDENTIALS\`, the \`cluster-key\` of \`QUORATE_CONFIG\`, the key
+of a local cluster from \`quorate up --secure\`. A cluster key makes it the admin. \`QUORATE_CREDENTIALS\`
+is ignored if \`--name\` or \`--config\` names another cluster, and by commands that start and stop local
+processes. With \`--user\`, the credentials or the \`tls-ca\` of \`--config\` only verify the nodes, and the
+password identifies the user. \`--verbose\` shows both choices. Exit code 10 means that the nodes denied
+the command, or could not be verified.
 
 These flags apply only to the commands listed:
 

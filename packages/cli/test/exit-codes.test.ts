@@ -19,6 +19,7 @@ const PROMISED: Readonly<Record<ExitReason, number>> = {
   conditionFalse: 7,
   checkFailed: 8,
   localConflict: 9,
+  denied: 10,
   interrupted: 130,
   terminated: 143,
 };

@@ -14,9 +14,7 @@ import { type DaemonConfig, readDaemonConfig } from "./daemon-config.ts";
 /** How a command connects to its target. */
 interface Access {
   readonly settings: ConnectionSettings;
-  /** Where the credentials come from, for `--verbose`. Null: plaintext. */
-  readonly rule: string | null;
-  readonly known: Pick<Target, "clusterKey" | "clusterId" | "members">;
+  readonly known: Pick<Target, "clusterKey" | "clusterId" | "members" | "credentialsRule">;
 }
 
 type Origin = Pick<FileOption, "path" | "source">;
@@ -47,6 +45,20 @@ function lastingPathOf({ path }: Origin): string | null {
   return !isContents(path) && statSync(withHome(path)).isFile() ? resolve(withHome(path)) : null;
 }
 
+function knownOf(cluster: LocalCluster | null, config: DaemonConfig | null): Access["known"] {
+  const clusterKey = config?.clusterKey ?? cluster?.keyPath ?? null;
+  const clusterId = cluster?.file.clusterId ?? config?.clusterId ?? null;
+  return {
+    ...(clusterKey === null ? {} : { clusterKey }),
+    ...(clusterId === null ? {} : { clusterId }),
+    ...(config === null ? {} : { members: config.members }),
+  };
+}
+
+function originAt(path: string | null | undefined, source: string): Origin | null {
+  return typeof path === "string" ? { path, source } : null;
+}
+
 /** The files of `--config` and `--credentials`, or of their variables. Each is read only if needed. */
 export class AccessFiles {
   readonly #context: CommandContext;
@@ -71,18 +83,17 @@ export class AccessFiles {
   accessTo(cluster: LocalCluster | null): Access {
     const config = this.#configFor(cluster);
     const origin = this.#originFor(cluster, config);
-    const read = origin === null ? null : credentialsIn(origin);
-    const path = origin === null ? null : lastingPathOf(origin);
-    const givenKey = read !== null && isClusterKey(read) ? path : null;
-    const clusterKey = givenKey ?? config?.clusterKey ?? cluster?.keyPath ?? null;
-    const clusterId = cluster?.file.clusterId ?? config?.clusterId ?? read?.clusterId ?? null;
+    const about = knownOf(cluster, config);
+    if (origin === null) return { settings: this.#withLogin(false), known: about };
+    const read = credentialsIn(origin);
+    const path = lastingPathOf(origin);
     const known = {
-      ...(clusterKey === null ? {} : { clusterKey }),
-      ...(clusterId === null ? {} : { clusterId }),
-      ...(config === null ? {} : { members: config.members }),
+      ...(read.clusterId === null ? {} : { clusterId: read.clusterId }),
+      ...about,
+      ...(path !== null && isClusterKey(read) ? { clusterKey: path } : {}),
+      credentialsRule: `from ${origin.source}`,
     };
-    const rule = origin === null ? null : `from ${origin.source}`;
-    return { settings: this.#withLogin(path ?? read ?? false), rule, known };
+    return { settings: this.#withLogin(path ?? read), known };
   }
 
   #read(file: FileOption): DaemonConfig {
@@ -92,7 +103,8 @@ export class AccessFiles {
   /** QUORATE_CONFIG is about another cluster if the command line names one. */
   #configFor(cluster: LocalCluster | null): DaemonConfig | null {
     const { config, credentials } = this.#context.options;
-    if (config === null || config.isFlagged) return config && this.#read(config);
+    if (config === null) return null;
+    if (config.isFlagged) return this.#read(config);
     if (cluster !== null) return null;
     const read = this.#read(config);
     const named = credentials?.isFlagged === true ? credentialsIn(credentials).clusterId : null;
@@ -103,23 +115,24 @@ export class AccessFiles {
   #originFor(cluster: LocalCluster | null, config: DaemonConfig | null): Origin | null {
     const { credentials, config: configFile } = this.#context.options;
     if (credentials?.isFlagged === true) return credentials;
-    const source = configFile?.source ?? "";
-    const inConfig = (path: string | null | undefined, key: string): Origin | null =>
-      typeof path === "string" ? { path, source: `the ${key} of ${source}` } : null;
-    const key = inConfig(config?.clusterKey, "cluster-key");
-    if (configFile?.isFlagged === true && key !== null) return key;
-    const clusterId = cluster?.file.clusterId ?? (configFile?.isFlagged ? config?.clusterId : null);
-    if (credentials !== null && this.#mayBeFor(credentials, clusterId ?? null)) return credentials;
-    const local = cluster?.keyPath ?? null;
-    if (local !== null) return { path: local, source: "the local cluster's key" };
-    return key ?? inConfig(config?.tlsCa, "tls-ca");
+    const { source = "", isFlagged = false } = configFile ?? {};
+    const key = originAt(config?.clusterKey, `the cluster-key of ${source}`);
+    if (isFlagged && key !== null) return key;
+    return (
+      this.#variableFor(cluster, config) ??
+      originAt(cluster?.keyPath, "the local cluster's key") ??
+      key ??
+      originAt(config?.tlsCa, `the tls-ca of ${source}`)
+    );
   }
 
-  /** QUORATE_CREDENTIALS yields to a flag that names another cluster. */
-  #mayBeFor(credentials: FileOption, clusterId: string | null): boolean {
-    const { clusterNameFlagged, config } = this.#context.options;
-    if (clusterId === null || !(clusterNameFlagged || config?.isFlagged === true)) return true;
-    return (credentialsIn(credentials).clusterId ?? clusterId) === clusterId;
+  /** QUORATE_CREDENTIALS, unless a flag names another cluster. */
+  #variableFor(cluster: LocalCluster | null, config: DaemonConfig | null): Origin | null {
+    const { credentials, clusterNameFlagged, config: configFile } = this.#context.options;
+    const { clusterId } = knownOf(cluster, config);
+    const isNamed = clusterNameFlagged || configFile?.isFlagged === true;
+    if (credentials === null || clusterId === undefined || !isNamed) return credentials;
+    return (credentialsIn(credentials).clusterId ?? clusterId) === clusterId ? credentials : null;
   }
 
   #withLogin(credentials: ConnectionSettings["credentials"]): ConnectionSettings {
@@ -128,7 +141,7 @@ export class AccessFiles {
     if (credentials === false) {
       throw new CommandError("usage", "a password is sent only to nodes that TLS has verified", {
         why: ["--user needs the cluster's CA certificate, which every credentials file contains"],
-        try: ["add --credentials <file>   (a credentials file, or the CA's PEM file)"],
+        try: ["add --credentials ca.pem   (the admin gets it from `auth ca`)"],
       });
     }
     const settings = { credentials, user: options.user, password: password() };

@@ -2,18 +2,16 @@ import type { LogIndex, NodeId, NodeStatus } from "@quorate/wire";
 
 import type { ClusterReport, NodeReport } from "./report-types.ts";
 import { isChangeComplete, leaderStatus } from "./member-progress.ts";
-import { statusOf } from "./node-health.ts";
+import { isReduced, statusOf } from "./node-health.ts";
 
 /**
  * Whether the leader has committed an entry of its own term. Until it has, its commit index may be
  * behind the cluster's (Raft §5.4.2).
  */
-function hasCommittedInItsTerm({
-  currentTerm,
-  commitIndex,
-  lastLogIndex,
-  logTail,
-}: NodeStatus): boolean {
+function hasCommittedInItsTerm(status: NodeStatus): boolean {
+  // This user cannot tell, and would otherwise wait forever.
+  if (isReduced(status)) return true;
+  const { currentTerm, commitIndex, lastLogIndex, logTail } = status;
   const newestRun = logTail.at(-1);
   if (newestRun?.term !== currentTerm) return false;
   return commitIndex > lastLogIndex - newestRun.count;

@@ -1,6 +1,7 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
 import type { Subscription } from "@quorate/wire/client";
 import type { QuorateClient } from "@quorate/wire/client";
+import { denialOf } from "@quorate/wire/credentials";
 
 import { connect } from "../connect.ts";
 import type { ClusterReport } from "./report-types.ts";
@@ -16,6 +17,9 @@ import type { ProgressLimits, ProgressState } from "./progress-timeout.ts";
 import { ProgressTimeout } from "./progress-timeout.ts";
 
 const RECONNECT_MS = 50;
+/** A refused login costs the node a password hash. */
+const DENIED_RECONNECT_MS = 1_000;
+const POLL_MS = 200;
 const CONNECT_TIMEOUT_MS = 1_000;
 const STATE_RATE_HZ = 50;
 const PROGRESS_CHECK_INTERVAL_MS = 250;
@@ -172,10 +176,28 @@ export class ClusterWatch {
 
   #onDisconnect(address: string, member: NodeId | null, error: unknown): void {
     if (this.#isClosed) return;
+    const denial = denialOf(error);
+    if (denial === "permissionDenied") {
+      void this.#poll(address);
+      return;
+    }
     this.#record(address, answerOfFailure(error));
-    this.#reconnects.set(
-      address,
-      setTimeout(() => this.#subscribe(address, member), RECONNECT_MS),
+    this.#later(address, denial === null ? RECONNECT_MS : DENIED_RECONNECT_MS, () =>
+      this.#subscribe(address, member),
     );
+  }
+
+  /** A stream needs the role monitor, but every user may ask for a status. */
+  async #poll(address: string): Promise<void> {
+    const answer = await this.#client
+      .status(address)
+      .then((status): NodeAnswer => ({ kind: "answered", status }), answerOfFailure);
+    if (this.#isClosed) return;
+    this.#record(address, answer);
+    this.#later(address, POLL_MS, () => void this.#poll(address));
+  }
+
+  #later(address: string, delayMs: number, next: () => void): void {
+    this.#reconnects.set(address, setTimeout(next, delayMs));
   }
 }

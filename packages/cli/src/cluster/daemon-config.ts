@@ -7,6 +7,7 @@ import { decodeFile, parseLenientJson } from "@quorate/wire/text";
 
 import type { ConfiguredMember, FileOption } from "../shell/context.ts";
 import type { Environment } from "../shell/environment.ts";
+import { environmentValue } from "../shell/environment-value.ts";
 import { CommandError } from "../shell/errors.ts";
 import { withHome } from "../shell/input-file.ts";
 
@@ -69,8 +70,9 @@ function membersIn(file: FileOption, value: unknown): ConfiguredMember[] {
     ? Object.entries(value)
     : parts.map((part) => String(part).trim().split("=")).filter(([name]) => name !== "");
   const members = pairs.map(([name = "", address]) => {
-    if (!isIdentifier(name.trim()))
+    if (!isIdentifier(name.trim())) {
       throw unusable(file, "initial-cluster is not a list of members");
+    }
     return { name: name.trim(), address: addressIn(file, "initial-cluster", address) };
   });
   return members.toSorted((left, right) => (left.name < right.name ? -1 : 1));
@@ -85,7 +87,7 @@ function membersIn(file: FileOption, value: unknown): ConfiguredMember[] {
 export function readDaemonConfig(file: FileOption, environment: Environment): DaemonConfig {
   const settings = readSettings(file);
   const variable = (key: string): string | null =>
-    environment[`QUORATED_${key.toUpperCase().replaceAll("-", "_")}`]?.trim() || null;
+    environmentValue(environment, `QUORATED_${key.toUpperCase().replaceAll("-", "_")}`, String);
   const text = (key: string): string | null => {
     const value = variable(key) ?? settings[key] ?? null;
     if (value === null || typeof value === "string") return value?.trim() ?? null;

@@ -1,5 +1,6 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
 import { RequestError } from "@quorate/wire/client";
+import { denialOf } from "@quorate/wire/credentials";
 import { ConnectionError } from "@quorate/wire/net";
 
 import type { LocalNodeState } from "../local-cluster/local-cluster.ts";
@@ -35,9 +36,20 @@ function connectionErrorIn(error: unknown): ConnectionError | null {
   return error.cause instanceof ConnectionError ? error.cause : null;
 }
 
+function denialIn(error: unknown): RequestError | null {
+  const code = denialOf(error);
+  if (code === null || !(error instanceof Error)) return null;
+  if (error instanceof RequestError) return error;
+  return new RequestError(code, "notApplied", { message: error.message, cause: error });
+}
+
 /** Classifies a failed status request, or the error that ended a stream. */
 export function answerOfFailure(error: unknown): Exclude<NodeAnswer, { kind: "answered" }> {
   const failure = connectionErrorIn(error);
+  const denial = denialIn(error);
+  if (denial !== null) {
+    return { kind: "unreachable", detail: failure?.refusal?.message ?? denial.message, denial };
+  }
   if (failure === null) {
     const isTimeout = error instanceof RequestError && error.code === "timeout";
     if (isTimeout) return { kind: "silent" };

@@ -1,4 +1,5 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
+import type { RequestError } from "@quorate/wire/client";
 
 import { describeCatchUp, describeLag } from "./catch-up.ts";
 import type { LocalNodeState } from "../local-cluster/local-cluster.ts";
@@ -15,7 +16,12 @@ export type NodeAnswer =
   /** A connection may be open, but no reply arrives. */
   | { readonly kind: "silent" }
   /** Something else is listening there, or the network failed; `detail` says which. */
-  | { readonly kind: "unreachable"; readonly detail: string };
+  | {
+      readonly kind: "unreachable";
+      readonly detail: string;
+      /** Present if the node refuses the command's credentials, or they do not verify the node. */
+      readonly denial?: RequestError;
+    };
 
 /** A node's reply and, for a local node, the state of its process. */
 export interface NodeObservation {
@@ -66,6 +72,14 @@ export function isStuck({ health }: { readonly health: NodeHealth }): boolean {
 /** The node's status; null if it did not reply. */
 export function statusOf(node: NodeObservation): NodeStatus | null {
   return node.answer.kind === "answered" ? node.answer.status : null;
+}
+
+/**
+ * Whether the node has left out all but its role, term, applied index and members, because the user
+ * lacks the role monitor. The other fields are then empty or zero.
+ */
+export function isReduced({ dataDirectory, pid }: NodeStatus): boolean {
+  return dataDirectory === "" && pid === 0;
 }
 
 /** The endpoint through which the node was queried; null if it was queried directly. */

@@ -8,6 +8,7 @@ import type { Target } from "../shell/context.ts";
 import { formatDuration } from "../shell/durations.ts";
 import { CommandError } from "../shell/errors.ts";
 import type { ExitReason } from "../shell/exit-codes.ts";
+import { explainDenial } from "./denial.ts";
 import { observeCluster } from "./observe.ts";
 import { firstSteps } from "./unreachable.ts";
 
@@ -147,6 +148,8 @@ function whatHappened(reason: ExitReason, failed: FailedRequest, report: Cluster
  */
 export async function explainFailure(failed: FailedRequest): Promise<CommandError> {
   const { error, target } = failed;
+  const denied = explainDenial(error, target);
+  if (denied !== null) return denied;
   const reason = exitReasonOf(error, failed.isWrite);
   if (isCausedByRequest(error)) {
     return new CommandError(reason, error.message, { try: remediesOf(error), cause: error });

@@ -134,8 +134,10 @@ export function resolveTarget(context: CommandContext): Target {
   const files = new AccessFiles(context);
   const target = chooseTarget(context, files);
   context.printer.trace(`endpoints ${target.endpoints.join(",")}: ${target.rule}`);
-  const { settings, rule, known } = files.accessTo(target.cluster);
-  if (rule !== null) context.printer.trace(`credentials: ${rule}`);
+  const { settings, known } = files.accessTo(target.cluster);
+  if (known.credentialsRule !== undefined) {
+    context.printer.trace(`credentials: ${known.credentialsRule}`);
+  }
   connectWith(settings);
   return { ...target, ...known };
 }

@@ -1,5 +1,6 @@
-import type { ClusterReport } from "./report-types.ts";
+import type { ClusterReport, NodeReport } from "./report-types.ts";
 import { repairCommands } from "./cluster-wording.ts";
+import { explainDenial } from "./denial.ts";
 import type { Target } from "../shell/context.ts";
 import { CommandError } from "../shell/errors.ts";
 
@@ -11,8 +12,29 @@ export function firstSteps({ rule }: Target): string[] {
   return rule === DEFAULT_RULE ? ["quorate up"] : [];
 }
 
+/** The error if no node answers and at least one denies the command. Otherwise null. */
+function deniedBy(target: Target, { nodes, health }: ClusterReport): CommandError | null {
+  const [denial] = nodes.flatMap(({ answer }) =>
+    answer.kind === "unreachable" ? (answer.denial ?? []) : [],
+  );
+  return health === "unreachable" && denial !== undefined ? explainDenial(denial, target) : null;
+}
+
+/** @throws CommandError `denied` if no node answers and at least one denies the command. */
+export function refuseIfDenied(target: Target, report: ClusterReport): void {
+  const denied = deniedBy(target, report);
+  if (denied !== null) throw denied;
+}
+
+export function hasDenied({ answer }: NodeReport): boolean {
+  return answer.kind === "unreachable" && answer.denial !== undefined;
+}
+
 /** The error for a command that needs a reply from at least one node. */
-export function noNodeAnswers(target: Target, { nodes }: ClusterReport): CommandError {
+export function noNodeAnswers(target: Target, report: ClusterReport): CommandError {
+  const { nodes } = report;
+  const denied = deniedBy(target, report);
+  if (denied !== null) return denied;
   const isLocal = target.cluster !== null || target.rule === DEFAULT_RULE;
   const check = isLocal ? "quorate ps -a" : "check the addresses, and that the nodes are running";
   return new CommandError("unreachable", "no node answers", {

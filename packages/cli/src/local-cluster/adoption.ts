@@ -28,10 +28,15 @@ async function findUnrecorded(
   node: LocalNodeReport,
 ): Promise<RunFile | null> {
   const { clusterId } = cluster.file;
-  const target = { address: node.address, clusterId, nodeId: node.id };
+  const { keyPath } = cluster;
+  const target = { address: node.address, clusterId, nodeId: node.id, keyPath };
   const hello = await handshake(target, HANDSHAKE_TIMEOUT_MS).catch(() => null);
   if (hello === null || hello.from !== node.id || hello.clusterId !== clusterId) return null;
-  const client = connect({ endpoints: [node.address], timeoutMs: HANDSHAKE_TIMEOUT_MS });
+  const client = connect({
+    endpoints: [node.address],
+    credentials: keyPath ?? false,
+    timeoutMs: HANDSHAKE_TIMEOUT_MS,
+  });
   const status = await client.status(node.address).catch(() => null);
   await client.close();
   const observed = status === null ? null : observeProcess(status.pid);

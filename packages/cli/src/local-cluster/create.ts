@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 
 import type { ClusterId } from "@quorate/wire";
+import { ConnectionError } from "@quorate/wire/net";
 
 import { CommandError } from "../shell/errors.ts";
 import { openAllClusters } from "./all-clusters.ts";
@@ -11,6 +12,7 @@ import { firstNameOf, isSameFolder, NEW_PLACE } from "./cluster-place.ts";
 import { handshake } from "./handshake.ts";
 import { DamagedFileError } from "./json-file.ts";
 import { LocalCluster } from "./local-cluster.ts";
+import { refuseOtherKey } from "./local-key.ts";
 import { directoryArgument, makeNodesFolder } from "./new-directory.ts";
 import { ownershipOf, nodeFolder } from "./node-folder.ts";
 import { findFreeBasePort, findPortOwner, firstTakenPort } from "./ports.ts";
@@ -23,6 +25,7 @@ export interface RequestedShape {
   readonly nodeCount: number | null;
   readonly basePort: number | null;
   readonly directory: string | null;
+  readonly secure?: boolean;
 }
 
 export const LOCAL_HOST = "127.0.0.1";
@@ -36,16 +39,26 @@ interface Occupant {
   readonly description: string;
   /** Null if it is not a Quorate node, or does not report a cluster id. */
   readonly clusterId: ClusterId | null;
+  readonly pid: number | undefined;
 }
 
 async function occupantOf(port: number): Promise<Occupant> {
   const owner = findPortOwner(port);
   const target = { address: `${LOCAL_HOST}:${port}`, clusterId: null, nodeId: null };
-  const hello = await handshake(target, HANDSHAKE_TIMEOUT_MS).catch(() => null);
+  const hello = await handshake(target, HANDSHAKE_TIMEOUT_MS).catch((error: unknown) =>
+    error instanceof ConnectionError && error.tlsFailure === "tlsRequired" ? "secure" : null,
+  );
   const program = owner === null ? "another program" : `${owner.program} (pid ${owner.pid})`;
+  if (hello === "secure") {
+    return {
+      description: `${program}: a node of a secure Quorate cluster`,
+      clusterId: null,
+      pid: owner?.pid,
+    };
+  }
   const clusterId = hello?.clusterId ?? null;
   const node = hello === null ? "" : `: node ${hello.from} of Quorate cluster ${clusterId ?? "-"}`;
-  return { description: `${program}${node}`, clusterId };
+  return { description: `${program}${node}`, clusterId, pid: owner?.pid };
 }
 
 /**
@@ -61,7 +74,13 @@ async function portConflictRemedies(
   const elsewhere = free === null ? [] : [`--base-port ${free}`];
   if (existing === null) return [...elsewhere.map((port) => `quorate up ${port}`), "quorate ps -a"];
   const { clusters } = openAllClusters(existing.stateRoot);
-  const other = clusters.find(({ file }) => file.clusterId === occupant.clusterId);
+  const other = clusters.find(
+    (cluster) =>
+      cluster.file.clusterId === occupant.clusterId ||
+      // A secure node does not name its cluster to a stranger.
+      (cluster.keyPath !== null &&
+        cluster.nodes().some(({ pid }) => pid !== null && pid === occupant.pid)),
+  );
   return [
     other === undefined
       ? "stop that program, then repeat this command"
@@ -132,8 +151,10 @@ export async function createCluster(
     nodes,
     removedIds: [],
     bootstrapped: false,
+    ...(shape.secure === true ? { secure: true } : {}),
   };
   try {
+    refuseOtherKey(file);
     writeClusterFile(stateRoot, file);
   } catch (error) {
     undo();
@@ -197,7 +218,7 @@ export function checkShape(cluster: LocalCluster, shape: RequestedShape): void {
         ...(nodeCount > file.nodes.length
           ? [`quorate add-node --name ${name}   (add a node)`]
           : []),
-        `quorate up --name ${name}2 -n ${nodeCount} --base-port ${(file.nodes[0]?.port ?? 0) + 100}`,
+        `quorate up --name ${name}2 -n ${nodeCount} --base-port ${(file.nodes[0]?.port ?? 0) + 100}${shape.secure === true ? " --secure" : ""}`,
       ],
     },
   );
@@ -226,5 +247,6 @@ function shapeDifferences(
   if (directory !== null && !isSameFolder(directory, file.directory)) {
     differences.push(`its data is in ${file.directory}`);
   }
+  if (shape.secure === true && file.secure !== true) differences.push("it is not secure");
   return differences;
 }

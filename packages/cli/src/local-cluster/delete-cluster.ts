@@ -7,6 +7,7 @@ import type { ClusterPlace } from "./cluster-place.ts";
 import { onFile, onFileIfThere } from "./file-failure.ts";
 import type { Ownership } from "./node-folder.ts";
 import { DamagedFileError } from "./json-file.ts";
+import { deleteKey } from "./local-key.ts";
 import { isDataEmpty } from "./node-data.ts";
 import { ownershipOf, namesIn, nodeFolder } from "./node-folder.ts";
 import { readDescription } from "./rebuild-description.ts";
@@ -109,8 +110,11 @@ export function deleteCluster(folder: string, cluster: ClusterFile, place: Clust
   const kept = ids.flatMap((id) => deleteNode(cluster, place, id));
   const hasKeptNodes = kept.length > 0;
   if (!hasData && place.kind === "own") kept.push(nodes);
-  if (hasData) removeFolder(nodes);
-  if (hasData && !place.hasDataInside) removeFolder(directory);
+  if (hasData) {
+    removeFolder(nodes);
+    deleteKey(cluster);
+    if (!place.hasDataInside) removeFolder(directory);
+  }
   for (const name of namesIn(folder)) {
     if (OWN_NAMES.test(name)) remove(join(folder, name));
   }

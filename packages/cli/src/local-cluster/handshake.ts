@@ -2,15 +2,16 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 import type { ClusterId, Hello, NodeId } from "@quorate/wire";
 import { clientHello } from "@quorate/wire";
+import { dialerFor } from "@quorate/wire/credentials";
 import { ConnectionError } from "@quorate/wire/net";
-
-import { dialer } from "../connect.ts";
 
 /** The node to handshake with. Null ids match any cluster or node. */
 export interface HandshakeTarget {
   readonly address: string;
   readonly clusterId: ClusterId | null;
   readonly nodeId: NodeId | null;
+  /** The key of a secure cluster. Null or absent: plaintext. */
+  readonly keyPath?: string | null;
 }
 
 /** A paused process keeps its port and accepts connections, but never replies. */
@@ -27,9 +28,9 @@ const RETRY_GROWTH = 1.05;
  * @throws ConnectionError if nothing listens, another node replies, or the handshake times out.
  */
 export async function handshake(target: HandshakeTarget, timeoutMs: number): Promise<Hello> {
-  const { address, clusterId, nodeId } = target;
+  const { address, clusterId, nodeId, keyPath } = target;
   const hello = { ...clientHello("quorate", `cli-${process.pid}`), clusterId, to: nodeId };
-  return await dialer.handshake(address, hello, timeoutMs);
+  return await dialerFor({ credentials: keyPath ?? false }).handshake(address, hello, timeoutMs);
 }
 
 /**

@@ -142,7 +142,12 @@ export class LocalCluster {
     const node = this.#nodeOf(id);
     const directory = this.#directoryOf(id);
     const { run, exited, stopWatching } = spawnNode(this.file, node, directory);
-    const target = { address: addressOf(node), clusterId: this.file.clusterId, nodeId: id };
+    const target = {
+      address: addressOf(node),
+      clusterId: this.file.clusterId,
+      nodeId: id,
+      keyPath: this.keyPath,
+    };
     const starting = { target, exited, observe: () => this.node(id) };
     const hello = await awaitReady(starting, wait).finally(stopWatching);
     if (hello === null) return run;

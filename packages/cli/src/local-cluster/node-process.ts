@@ -7,6 +7,7 @@ import { fileURLToPath } from "node:url";
 import { CommandError } from "../shell/errors.ts";
 import type { ClusterFile, LocalNode } from "./cluster-file.ts";
 import { addressOf } from "./cluster-file.ts";
+import { checkKeyIsThere } from "./local-key.ts";
 import { checkDataIsThere, isDataEmpty } from "./node-data.ts";
 import {
   failuresIn,
@@ -19,6 +20,7 @@ import { observeProcess } from "./process-identity.ts";
 import type { RunFile } from "./run-file.ts";
 import { writeRunFile } from "./run-file.ts";
 import { makePrivateDirectory } from "./state-directory.ts";
+import { keyPathOf } from "./stored-cluster.ts";
 
 /** A node's process that this command has just started. */
 export interface SpawnedNode {
@@ -55,6 +57,7 @@ export function daemonEnvironment(): NodeJS.ProcessEnv {
 
 function daemonArguments(cluster: ClusterFile, node: LocalNode, dataDirectory: string): string[] {
   const members = cluster.nodes.map((member) => `${member.id}=${addressOf(member)}`);
+  const keyPath = keyPathOf(cluster);
   const flags = [
     ["--name", node.id],
     ["--data-dir", dataDirectory],
@@ -64,6 +67,7 @@ function daemonArguments(cluster: ClusterFile, node: LocalNode, dataDirectory: s
     ["--log-max-bytes", String(LOG_PART_MAX_BYTES)],
     // A local cluster is for experiments, so fault injection is enabled.
     ["--allow-faults"],
+    keyPath === null ? [] : ["--cluster-key", keyPath, "--secure"],
   ].flat();
   if (!isDataEmpty(dataDirectory)) return flags;
   return [...flags, node.joining ? "--join" : "--bootstrap"];
@@ -80,6 +84,7 @@ export function spawnNode(
 ): SpawnedNode {
   const dataDirectory = join(nodeDirectory, "data");
   checkDataIsThere(cluster, node, dataDirectory);
+  checkKeyIsThere(cluster);
   makePrivateDirectory(nodeDirectory);
   const log = openNodeLog(nodeDirectory);
   let child: ChildProcess;

@@ -19,6 +19,7 @@ interface LoggedStart {
   readonly time: string;
   readonly clusterId: string;
   readonly dataDirectory: string;
+  readonly isSecure: boolean;
   readonly members: readonly Omit<LocalNode, "joining">[];
 }
 
@@ -54,6 +55,7 @@ function startIn(path: string, line: string): LoggedStart | null {
       time: record.string("time"),
       clusterId: config.identifier("clusterId"),
       dataDirectory: config.path("dataDirectory"),
+      isSecure: line.includes('"isSecure":true'),
       members: config.objects("initialCluster").map((fields) => memberFrom(path, fields)),
     };
   } catch (error) {
@@ -98,6 +100,7 @@ function rebuildDescription(folder: string, name: string): StoredCluster | null 
     removedIds,
     // If any node has data, the cluster has run, and no node may start with an empty log.
     bootstrapped: ids.some((id) => namesIn(join(nodes, id, "data")).length > 0),
+    ...(newest.isSecure ? { secure: true } : {}),
     home: null,
   };
 }

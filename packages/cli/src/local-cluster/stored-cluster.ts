@@ -11,11 +11,9 @@ export const FORMAT_VERSION = 2;
 /** Earlier releases refuse this format. They would start the nodes without their key. */
 export const SECURE_FORMAT = 3;
 
-export const KEY_NAME = "cluster.key";
-
 /** The path of a local cluster's key. Null for a plaintext cluster. */
 export function keyPathOf({ secure, directory }: ClusterFile): string | null {
-  return secure === true ? join(directory, KEY_NAME) : null;
+  return secure === true ? join(directory, "cluster.key") : null;
 }
 
 /** Clusters in this format cannot add or remove nodes. */

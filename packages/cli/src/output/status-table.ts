@@ -1,5 +1,5 @@
 import type { ClusterReport, NodeReport } from "../cluster/report-types.ts";
-import { viaOf } from "../cluster/node-health.ts";
+import { isReduced, viaOf } from "../cluster/node-health.ts";
 import type { NodeHealth } from "../cluster/node-health.ts";
 import { describeHealth, repairCommands } from "../cluster/cluster-wording.ts";
 import type { Hints } from "../shell/hints.ts";
@@ -50,15 +50,16 @@ function roleCell({ role, memberRole }: NodeReport): string {
 }
 
 function statusRow(node: NodeReport, { paint, hints }: Printer): string[] {
+  const isHidden = node.answer.kind === "answered" && isReduced(node.answer.status);
   return [
     node.id,
     paint(HEALTH_TONES[node.health], node.health),
     node.role === "leader" ? paint("strong", "leader") : roleCell(node),
     numberCell(node.term),
     numberCell(node.commitIndex),
-    numberCell(node.lastLogIndex),
+    numberCell(isHidden ? null : node.lastLogIndex),
     numberCell(node.behind),
-    numberCell(node.snapshotIndex),
+    numberCell(isHidden ? null : node.snapshotIndex),
     node.leaderId ?? "-",
     hints.in(node.note),
   ];

@@ -28,6 +28,8 @@ export class Recorder {
   readonly #path: string;
   readonly #file: number;
   readonly #addresses = new Map<string, string>();
+  /** Nodes that do not show this user their traces. Asking again would only fill the audit log. */
+  readonly #denied = new Set<string>();
   readonly #failed = new AbortController();
 
   /** Replaces the file at `path`. */
@@ -78,7 +80,7 @@ export class Recorder {
       last = page ?? last;
       if (hadEnded) pagesAfterEnd += 1;
       if (page?.hasMore === true) continue;
-      if (hadEnded) return;
+      if (hadEnded || this.#denied.has(id)) return;
       await sleep(POLL_MS);
     }
   }
@@ -92,7 +94,10 @@ export class Recorder {
       return page;
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
-      if (error.code === "invalid") this.refusals.set(id, error.message);
+      if (error.code === "invalid" || error.code === "permissionDenied") {
+        this.refusals.set(id, error.message);
+      }
+      if (error.code === "permissionDenied") this.#denied.add(id);
       return null;
     }
   }

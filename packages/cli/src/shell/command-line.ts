@@ -1,4 +1,5 @@
 import { SOFTWARE_VERSION } from "@quorate/wire";
+import { RequestError } from "@quorate/wire/client";
 import { parseWholeNumber } from "@quorate/wire/text";
 import { Command, CommanderError, Help, Option } from "commander";
 
@@ -18,6 +19,7 @@ import type { Environment } from "./environment.ts";
 import { stateRootOf } from "../local-cluster/state-directory.ts";
 import type { OutputFormat } from "../output/printer.ts";
 import { OUTPUT_FORMATS, Printer } from "../output/printer.ts";
+import { explainDenial } from "../cluster/denial.ts";
 import { CLUSTER_NAME_DEFAULT, parseEndpoints } from "../cluster/target.ts";
 
 /** What a command needs to register itself. */
@@ -226,6 +228,8 @@ function describeSuggestion(name: string, command: string | undefined): string {
 function toCommandError(error: unknown, program: Command, args: readonly string[]): CommandError {
   if (error instanceof CommandError) return error;
   if (error instanceof CommanderError) return usageError(error, program, args);
+  const denied = error instanceof RequestError ? explainDenial(error, null) : null;
+  if (denied !== null) return denied;
   const what = error instanceof Error ? error.message : String(error);
   return new CommandError("failed", what, { cause: error });
 }

@@ -77,6 +77,8 @@ export interface Target {
   readonly clusterKey?: string;
   /** The cluster's id, if `--config`, the credentials or the local cluster give it. */
   readonly clusterId?: string;
+  /** For error messages: `from --credentials`, … Absent without credentials. */
+  readonly credentialsRule?: string;
   /** The `initial-cluster` of `--config`, sorted by name. */
   readonly members?: readonly ConfiguredMember[];
 }

@@ -10,6 +10,7 @@ export type ExitReason =
   | "conditionFalse"
   | "checkFailed"
   | "localConflict"
+  | "denied"
   | "interrupted"
   | "terminated";
 
@@ -42,6 +43,10 @@ export const EXIT_CODES: Readonly<Record<ExitReason, ExitCode>> = {
   localConflict: {
     code: 9,
     meaning: "local conflict: a port is in use, the cluster has other nodes, or a lock is held",
+  },
+  denied: {
+    code: 10,
+    meaning: "denied: the credentials are missing or not accepted, or lack a permission",
   },
   interrupted: { code: 130, meaning: "interrupted (SIGINT)" },
   terminated: { code: 143, meaning: "terminated (SIGTERM)" },

@@ -27,6 +27,7 @@ const NODE: Spellings = {
 const CLUSTER: Spellings = {
   ...SHARED,
   size: "nodes nodeCount count members replicas clusterSize",
+  secure: "",
 };
 
 /** A program that passes its whole configuration may mean its own log or server with these. */

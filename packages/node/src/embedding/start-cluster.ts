@@ -1,11 +1,13 @@
 import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import type { AddressInfo } from "node:net";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { isIdentifier } from "@quorate/wire";
 import type { QuorateClient } from "@quorate/wire/client";
 import type { Application } from "../kv/application.ts";
+import { createKeyOnThread } from "../security/issue-on-thread.ts";
 import { checkClusterOptions } from "./check-options.ts";
 import type { RunningNode } from "./start-node.ts";
 import { startNode } from "./start-node.ts";
@@ -13,6 +15,8 @@ import { startNode } from "./start-node.ts";
 export interface ClusterOptions {
   /** Number of nodes. Default: 3. */
   readonly size?: number;
+  /** Whether the nodes require TLS and authentication, with a new cluster key. Default: false. */
+  readonly secure?: boolean;
   /** Creates the application for each node. */
   readonly application?: () => Application;
   /** Called when a node has stopped serving by itself, as for `startNode`. */
@@ -26,6 +30,12 @@ export interface TestCluster extends AsyncDisposable {
   readonly nodes: readonly RunningNode[];
   /** Addresses of the nodes, for creating your own clients. */
   readonly endpoints: readonly string[];
+  /**
+   * For the option `credentials` of your own clients: the path of the cluster key, or false without
+   * `secure`. Add `user` and `password` to connect as somebody other than the admin.
+   */
+  readonly credentials?: string | false;
+  /** With `secure`, it is the admin. */
   readonly client: QuorateClient;
   /** Stops the nodes, and deletes their data. */
   stop(): Promise<void>;
@@ -40,9 +50,14 @@ export interface TestCluster extends AsyncDisposable {
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
   checkClusterOptions(options);
-  const { size = 3, application, settings, onFailure } = options;
-  const clusterId = settings?.["cluster-id"];
+  const { size = 3, application, onFailure } = options;
+  const clusterId = options.settings?.["cluster-id"];
   const folder = await mkdtemp(join(tmpdir(), "quorate-cluster-"));
+  const credentials = options.secure === true && (await createKey(folder, clusterId));
+  const settings =
+    credentials === false
+      ? options.settings
+      : { ...options.settings, "cluster-key": credentials, secure: true };
   const ports = await freePorts(size);
   const members = Object.fromEntries(
     ports.map((port, offset) => [`n${offset + 1}`, `127.0.0.1:${port}`]),
@@ -79,7 +94,16 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
     throw error;
   }
   const endpoints = Object.values(members);
-  return { nodes, endpoints, client: first.client, stop, [Symbol.asyncDispose]: stop };
+  return { nodes, endpoints, credentials, client: first.client, stop, [Symbol.asyncDispose]: stop };
+}
+
+/** Returns the key's path. An invalid cluster id is left for `startNode` to report. */
+async function createKey(folder: string, clusterId: unknown): Promise<string> {
+  const isValid = typeof clusterId === "string" && isIdentifier(clusterId);
+  const key = await createKeyOnThread(isValid ? clusterId : "quorate");
+  const path = join(folder, "cluster.key");
+  await writeFile(path, key, { mode: 0o600 });
+  return path;
 }
 
 /** Ports that were free a moment ago. */

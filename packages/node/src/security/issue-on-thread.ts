@@ -12,6 +12,15 @@ export interface CertificateOrder {
  * event loop for longer than a heartbeat, and change the globals of a program that embeds the node.
  */
 export function issueOnThread(order: CertificateOrder): Promise<IssuedCertificate> {
+  return runThread(order);
+}
+
+/** Likewise creates a cluster key. Resolves with the text of its file. */
+export function createKeyOnThread(clusterId: string): Promise<string> {
+  return runThread(clusterId);
+}
+
+function runThread<Result>(order: CertificateOrder | string): Promise<Result> {
   // A worker inherits its process's options, and with --input-type Node.js refuses to run a file.
   const program = `import ${JSON.stringify(import.meta.resolve("#certificate-thread"))}`;
   const entryPoint = new URL(`data:text/javascript,${encodeURIComponent(program)}`);

@@ -152,7 +152,10 @@ export class KnownNodes {
   unreachedLeader({ role, leaderId, currentTerm, members, peers }: NodeStatus): NodeLink | null {
     const leader = members.find(({ id }) => id === leaderId);
     if (role !== "follower" || leader === undefined || currentTerm < this.#leaderTerm) return null;
-    if (!peers.some(({ id, connected }) => id === leaderId && connected)) return null;
+    // A user without the role monitor may see no peers.
+    if (peers.length > 0 && !peers.some(({ id, connected }) => id === leaderId && connected)) {
+      return null;
+    }
     const link = this.link(this.#endpointOf(leader.id, leader.address));
     return link.nodeHello?.from === leaderId && link.mismatch === null ? null : link;
   }

@@ -15,6 +15,7 @@ import { lockCluster } from "../../local-cluster/cluster-lock.ts";
 import type { LocalCluster, LocalNodeReport } from "../../local-cluster/local-cluster.ts";
 import { startProgressOf } from "../../local-cluster/start-progress.ts";
 import { loadReplay } from "../../recording/load-replay.ts";
+import { requireMonitor } from "../../cluster/require-monitor.ts";
 import { resolveTarget } from "../../cluster/target.ts";
 import { runForKey, takeTour } from "./dash-commands.ts";
 import { dashDefaults } from "./dash-defaults.ts";
@@ -149,8 +150,9 @@ export function localActionsOf(
   };
 }
 
-function liveOptions(context: CommandContext, base: DashOptions): DashOptions {
+async function liveOptions(context: CommandContext, base: DashOptions): Promise<DashOptions> {
   const target = resolveTarget(context);
+  await requireMonitor(target, "dash");
   const { cluster } = target;
   const showsGreeting = cluster !== null && !base.once && !base.readOnly && base.stdin.isTTY;
   return {
@@ -190,7 +192,7 @@ async function optionsOf(
     };
   }
   if (file === undefined) {
-    if (at === undefined) return liveOptions(context, base);
+    if (at === undefined) return await liveOptions(context, base);
     throw new CommandError("usage", "--at requires --replay", {
       try: ["quorate dash --replay run.jsonl --at 40s"],
     });

@@ -10,9 +10,11 @@ import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { printPlan } from "../../cluster/loss-plan.ts";
 import { observeCluster } from "../../cluster/observe.ts";
+import type { Painter } from "../../output/colors.ts";
+import { securityFields, securityLines, securityNow } from "../../output/security-lines.ts";
 import { healthLine, reportFields, statusTable } from "../../output/status-table.ts";
 import { resolveTarget } from "../../cluster/target.ts";
-import { noNodeAnswers } from "../../cluster/unreachable.ts";
+import { hasDenied, noNodeAnswers, refuseIfDenied } from "../../cluster/unreachable.ts";
 
 const EXAMPLES = `
 Examples:
@@ -21,7 +23,8 @@ Examples:
   quorate status --wait leader
   quorate status -o json | jq -r .leader
 
-Needs no quorum: one reachable node is enough. Exits 4 if no node is reachable.
+Needs no quorum: one reachable node is enough. Exits 4 if no node is reachable, and 10 if the
+nodes do not accept the credentials.
 `;
 
 type Awaited = "healthy" | "leader";
@@ -46,9 +49,12 @@ async function waitFor(context: CommandContext, target: Target, wait: Awaited): 
   const isMet = CONDITIONS[wait];
   const watch = new ClusterWatch(target);
   try {
-    const met = await watch.until((report) => (isMet(report) ? report : null), timeoutMs, null);
-    if (met !== null) return;
-    const report = watch.report();
+    // One misconfigured node must not end the wait for the others.
+    const isOver = (now: ClusterReport): boolean => isMet(now) || now.nodes.every(hasDenied);
+    const ended = await watch.until((now) => (isOver(now) ? now : null), timeoutMs, null);
+    if (ended !== null && isMet(ended)) return;
+    const report = ended ?? watch.report();
+    refuseIfDenied(target, report);
     printReport(context, report);
     throw new CommandError("checkFailed", `${UNMET[wait]} after ${formatDuration(timeoutMs)}`, {
       why: [describeHealth(report).text],
@@ -62,19 +68,29 @@ async function waitFor(context: CommandContext, target: Target, wait: Awaited): 
 function printReport(context: CommandContext, report: ClusterReport, hasPlan = false): void {
   const { printer } = context;
   printer.table(statusTable(report, printer));
+  const security = securityNow(report);
+  const summary = (paint: Painter): string[] => [
+    healthLine(report, paint, printer.hints),
+    ...securityLines(security, paint, printer.hints),
+  ];
   if (printer.isTerminal || printer.format === "table") {
-    printer.line(healthLine(report, printer.paint, printer.hints));
+    for (const line of summary(printer.paint)) printer.line(line);
   } else if (printer.format === "simple") {
-    printer.note(healthLine(report, printer.paintError, printer.hints));
+    for (const line of summary(printer.paintError)) printer.note(line);
   }
   const plan = hasPlan && report.members.length > 0 ? { plan: printPlan(printer, report) } : {};
-  printer.document("ClusterStatus", { ...reportFields(report), ...plan });
+  printer.document("ClusterStatus", {
+    ...reportFields(report),
+    security: securityFields(security, printer.hints),
+    ...plan,
+  });
 }
 
 async function status(context: CommandContext, options: StatusOptions): Promise<void> {
   const target = resolveTarget(context);
   if (options.wait !== undefined) await waitFor(context, target, options.wait);
   const report = reportCluster(await observeCluster(target, context.options.timeoutMs));
+  refuseIfDenied(target, report);
   printReport(context, report, options.plan);
   if (report.health !== "unreachable") return;
   const isStarting = report.nodes.some(({ health }) => health === "starting");

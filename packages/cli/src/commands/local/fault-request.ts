@@ -3,6 +3,7 @@ import { describeFault } from "@quorate/wire";
 import { RequestError } from "@quorate/wire/client";
 import { Option } from "commander";
 
+import { explainDenial } from "../../cluster/denial.ts";
 import { durationArgument } from "../../shell/command-line.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
@@ -56,16 +57,19 @@ export async function injectFaults(
           .slice(0, error.code === "invalid" ? at : at + 1)
           .map((injected) => inject(injected, 0)),
       );
-      throw new CommandError(
-        error.code === "invalid" ? "usage" : "failed",
-        `${injection.id} did not confirm the fault`,
-        {
-          why: [error.message],
-          try:
-            error.code === "faultsNotAllowed"
-              ? [`restart ${injection.id} with --allow-faults`]
-              : ["quorate status", "quorate heal"],
-        },
+      throw (
+        explainDenial(error, observed.target) ??
+        new CommandError(
+          error.code === "invalid" ? "usage" : "failed",
+          `${injection.id} did not confirm the fault`,
+          {
+            why: [error.message],
+            try:
+              error.code === "faultsNotAllowed"
+                ? [`restart ${injection.id} with --allow-faults`]
+                : ["quorate status", "quorate heal"],
+          },
+        )
       );
     }
   }

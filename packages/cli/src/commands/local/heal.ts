@@ -8,7 +8,7 @@ import { askEach, type NodeAddress } from "../../cluster/link-cuts.ts";
 import { hasInjectedFaults, type NodeHealth } from "../../cluster/node-health.ts";
 import { observeCluster } from "../../cluster/observe.ts";
 import type { ObservedCluster } from "./observed-cluster.ts";
-import { clientOf, failureOf, observeTarget } from "./observed-cluster.ts";
+import { clientOf, failureOf, observeTarget, refuseDenied } from "./observed-cluster.ts";
 
 const HEAL_EXAMPLES = `
 Examples:
@@ -47,6 +47,7 @@ async function heal(context: CommandContext): Promise<void> {
     const { aimedFaults = [] } = await client.status(address);
     if (aimedFaults.length > 0) await client.inspect(address).aim(null, 0);
   });
+  refuseDenied(observed, outcomes);
   const healed = outcomes.filter(({ error }) => error === null).map(({ id }) => id);
   // A node that does not allow faults has none.
   const failed = outcomes.filter(

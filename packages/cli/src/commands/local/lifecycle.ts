@@ -50,6 +50,7 @@ export function targetOf(cluster: LocalCluster): Target {
     endpoints: cluster.nodes().map((node) => node.address),
     rule: `the local cluster "${cluster.name}"`,
     cluster,
+    ...(cluster.keyPath === null ? {} : { credentialsRule: "from the local cluster's key" }),
   };
 }
 

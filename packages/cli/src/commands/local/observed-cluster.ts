@@ -1,11 +1,12 @@
 import { randomInt } from "node:crypto";
-import type { NodeId } from "@quorate/wire";
+import { nameOfMember, type NodeId } from "@quorate/wire";
 import type { QuorateClient } from "@quorate/wire/client";
 
 import { connect } from "../../connect.ts";
 import type { ClusterReport, NodeReport } from "../../cluster/report-types.ts";
 import { connectToObserved } from "../../cluster/balanced-endpoint.ts";
 import { reportCluster } from "../../cluster/cluster-report.ts";
+import { explainDenial } from "../../cluster/denial.ts";
 import type { CommandContext, Target } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { ExitReason } from "../../shell/exit-codes.ts";
@@ -47,8 +48,8 @@ export function resolveMembers(
 ): NodeId[] {
   const { report, nodes } = observed;
   const ids = nodes.map(({ id }) => id);
-  const fixed = names.map((name) =>
-    ids.includes(name) ? name : name === "leader" ? report.leader?.id : undefined,
+  const fixed = names.map(
+    (name) => idOfName(name, ids) ?? (name === "leader" ? report.leader?.id : undefined),
   );
   const taken = new Set(fixed);
   return names.map((name, at) => {
@@ -58,6 +59,16 @@ export function resolveMembers(
     const id = fixed[at] ?? pickMember(name, free, ids);
     taken.add(id);
     return id;
+  });
+}
+
+/** A member that joined by itself has an id such as `n3.4fa21c`, and can be named as `n3`. */
+function idOfName(name: string, ids: readonly NodeId[]): NodeId | undefined {
+  if (ids.includes(name)) return name;
+  const named = ids.filter((id) => nameOfMember(id) === name);
+  if (named.length <= 1) return named[0];
+  throw new CommandError("usage", `"${name}" names several members: ${named.join(", ")}`, {
+    try: ["use the full id", "quorate member list"],
   });
 }
 
@@ -80,13 +91,24 @@ function pickMember(name: string, free: readonly NodeReport[], ids: readonly Nod
   });
 }
 
-/** Resolves one node name or selector. A name is passed on unchecked, for the leader to validate. */
+/** Resolves one node name or selector. An unknown name is passed on, for the leader to validate. */
 export async function resolveMember(
   context: CommandContext,
   name: string,
   isEligible: (node: NodeReport) => boolean = () => true,
 ): Promise<NodeId> {
-  if (!MEMBER_WORDS.includes(name)) return name;
+  if (!MEMBER_WORDS.includes(name)) {
+    const target = resolveTarget(context);
+    // The nodes of a local cluster never join by themselves.
+    if (target.cluster !== null) return name;
+    const { members } = reportCluster(await observeCluster(target, context.options.timeoutMs));
+    return (
+      idOfName(
+        name,
+        members.map(({ id }) => id),
+      ) ?? name
+    );
+  }
   const { report, nodes } = await observeTarget(context);
   const eligible = { ...report, nodes: report.nodes.filter(isEligible) };
   return resolveMembers([name], { nodes, report: eligible })[0] ?? name;
@@ -126,6 +148,13 @@ export async function sendCuts(
 export function reachable({ nodes, report }: ObservedCluster): NodeAddress[] {
   const answering = report.nodes.filter(({ answer }) => answer.kind === "answered");
   return nodes.filter(({ id }) => answering.some((node) => node.id === id));
+}
+
+/** @throws CommandError `denied` if every node that replied has denied the request. */
+export function refuseDenied({ target }: ObservedCluster, outcomes: readonly CutOutcome[]): void {
+  const errors = outcomes.flatMap(({ error }) => error ?? []);
+  const [denied] = errors.flatMap((error) => explainDenial(error, target) ?? []);
+  if (denied !== undefined && failureOf(outcomes) === "notApplied") throw denied;
 }
 
 /** The exit reason when some nodes did not confirm. */

@@ -20,6 +20,7 @@ import {
   failureOf,
   observeTarget,
   reachable,
+  refuseDenied,
   resolveMembers,
   sendCuts,
 } from "./observed-cluster.ts";
@@ -78,6 +79,7 @@ async function cutLinks(
   ttlMs: number,
 ): Promise<CutOutcome[]> {
   const outcomes = await sendCuts(observed, reachable(observed), cuts, ttlMs);
+  refuseDenied(observed, outcomes);
   const refused = outcomes.find(({ error }) => error !== null && isRefusal(error.code));
   const uncut = uncutLinks(cuts, outcomes);
   if (refused === undefined && uncut.length === 0) return outcomes;

@@ -16,10 +16,11 @@ import { createCluster, openForUp } from "../../local-cluster/create.ts";
 import type { LaunchedNode } from "../../local-cluster/launch.ts";
 import { launchNodes, rollBack, withOthers } from "../../local-cluster/launch.ts";
 import { LocalCluster } from "../../local-cluster/local-cluster.ts";
+import { createKeyIfNew } from "../../local-cluster/local-key.ts";
 import { describeStarts } from "../../local-cluster/start-progress.ts";
 import { reportFields } from "../../output/status-table.ts";
 import { processFields, startedTable } from "../../output/nodes-table.ts";
-import { CLUSTER_NAME_DEFAULT, nameInHints } from "../../cluster/target.ts";
+import { CLUSTER_NAME_DEFAULT, connectAsOwner, nameInHints } from "../../cluster/target.ts";
 import { lock, printKept, targetOf } from "./lifecycle.ts";
 import { stopAll } from "./down.ts";
 import { showingStarts } from "./while-starting.ts";
@@ -28,6 +29,7 @@ const EXAMPLES = `
 Examples:
   quorate up                                  three nodes on 127.0.0.1:7001 to 7003
   quorate up -n 5 --name five --base-port 7101
+  quorate up --secure                         with TLS and users, as in production
   quorate up --fresh -y                       delete the existing data and start over
 
 The nodes run in the background, even after the terminal closes. Stop them with quorate down.
@@ -45,6 +47,7 @@ interface UpOptions {
   readonly nodes?: number;
   readonly basePort?: number;
   readonly dir?: string;
+  readonly secure: boolean;
   readonly fresh: boolean;
   readonly yes: boolean;
   /** False with `--no-wait`, true if neither flag is given. */
@@ -194,12 +197,20 @@ function printRunning(
   const starts = describeStarts(nodes);
   if (starts !== "") printer.line(`${printer.paint("warning", "!")} ${starts}`);
   printer.table(startedTable(nodes, report?.nodes ?? []), "readable");
+  if (cluster.keyPath !== null) {
+    printer.line(
+      `TLS and authentication are on. Commands here are the admin, with ${cluster.keyPath}`,
+    );
+    const add = printer.hints.in("quorate user add app --readwrite app/ --out app.creds");
+    printer.line(`Credentials for an application:  ${add}`);
+  }
   const next = ["put hello world", "get hello", "kill leader --wait", "dash", "tour", "down"];
   const commands = next.map((words) => printer.hints.in(`quorate ${words}`));
   printer.line(`Next:  ${commands.join("  ·  ")}`);
   printer.document("UpResult", {
     name: cluster.name,
     directory: cluster.file.directory,
+    ...(cluster.keyPath === null ? {} : { clusterKey: cluster.keyPath }),
     alreadyRunning: launched.length === 0,
     started: launched.map(({ id }) => id),
     processes: nodes.map(processFields),
@@ -231,6 +242,7 @@ async function up(context: CommandContext, options: UpOptions): Promise<void> {
     nodeCount: options.nodes ?? null,
     basePort: options.basePort ?? null,
     directory: options.dir ?? null,
+    secure: options.secure,
   };
   if (options.fresh && LocalCluster.open(context.stateRoot, name) !== null) {
     await confirm(context, `Delete all data of cluster "${name}"?`, options.yes);
@@ -240,6 +252,8 @@ async function up(context: CommandContext, options: UpOptions): Promise<void> {
   try {
     if (options.fresh) await removeOld(context, name);
     const opened = await openOrCreate(context, name, shape);
+    await createKeyIfNew(opened.cluster.file);
+    connectAsOwner(opened.cluster);
     const waitMs = options.wait === true ? null : options.wait;
     await startCluster(context, { ...opened, held, signal, began: performance.now(), waitMs });
   } finally {
@@ -263,6 +277,7 @@ export function addUpCommand({ program, act }: CommandLine): void {
       wholeNumberArgument("--base-port", 1, 65_535),
     )
     .option("--dir <folder>", "folder for data and logs (default: the user's state folder)")
+    .option("--secure", "create a cluster key, and require TLS and authentication", false)
     .option("--fresh", "delete the cluster's existing data first", false)
     .option("-y, --yes", "do not ask before deleting", false)
     .option(

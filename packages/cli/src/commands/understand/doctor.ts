@@ -10,7 +10,11 @@ import { formatDuration } from "../../shell/durations.ts";
 import { exitCodeOf } from "../../shell/exit-codes.ts";
 import { statusOf } from "../../cluster/node-health.ts";
 import { pastEvents } from "../../cluster/past-events.ts";
+import { requireMonitor } from "../../cluster/require-monitor.ts";
 import { roundTripBetween } from "../../cluster/round-trip.ts";
+import type { ClusterReport } from "../../cluster/report-types.ts";
+import { describeSecurity } from "../../cluster/security-report.ts";
+import { securityNow } from "../../output/security-lines.ts";
 import { obstacles, statusesIn } from "../../why/causes.ts";
 import { electionsIn } from "../../why/elections.ts";
 import { checkTiming, type NodeTiming } from "../../why/timing.ts";
@@ -26,15 +30,13 @@ Exit code 8: a check found a problem, and printed advice.
 `;
 
 const MEASURE_MS = 2000;
+const PROBE_KEY = "quorate-doctor";
 const PROBE_INTERVAL_MS = 50;
 const CLOCK_READINGS = 5;
 const CLOCK_RESOLUTION_MS = 1;
 const HEADINGS = ["NODE", "SYNC p50", "SYNC max", "ROUND TRIP", "LOOP DELAY", "CLOCK"];
 
-/**
- * Tolerates failed requests: a 0.1 node cannot measure, and a cluster without a leader cannot
- * write.
- */
+/** Tolerates failed requests: a 0.1 node cannot measure. */
 function orNull<T>(request: Promise<T>): Promise<T | null> {
   return request.catch((error: unknown) => {
     if (error instanceof RequestError) return null;
@@ -45,10 +47,20 @@ function orNull<T>(request: Promise<T>): Promise<T | null> {
 /**
  * Sends deletes whose condition is always false. Every node syncs them, but they change nothing.
  */
-async function causeSyncs(client: QuorateClient): Promise<void> {
+async function causeSyncs({ printer }: CommandContext, client: QuorateClient): Promise<void> {
   const signal = AbortSignal.timeout(MEASURE_MS);
   while (!signal.aborted) {
-    await orNull(client.delete("quorate-doctor", { ifRevision: Number.MAX_SAFE_INTEGER, signal }));
+    try {
+      await client.delete(PROBE_KEY, { ifRevision: Number.MAX_SAFE_INTEGER, signal });
+    } catch (error) {
+      if (!(error instanceof RequestError)) throw error;
+      if (error.code === "permissionDenied") {
+        printer.note(
+          `This user may not write the key ${PROBE_KEY}, so only other clients' syncs are measured.`,
+        );
+        return;
+      }
+    }
     await sleep(PROBE_INTERVAL_MS);
   }
 }
@@ -112,9 +124,25 @@ function rowOf({
   return [status.nodeId, ...times, ahead];
 }
 
+/** None for plaintext on loopback, as in `status`. */
+function checkSecurity(
+  report: ClusterReport,
+): { name: string; text: string; advice: string | null }[] {
+  const security = securityNow(report);
+  if (security === null) return [];
+  const warnings = security.warnings.map(({ code, text, remedy }) => ({
+    name: code,
+    text,
+    advice: remedy,
+  }));
+  const mode = { name: "security", text: describeSecurity(security), advice: null };
+  return security.mode === "required" && security.isAuthEnabled ? [mode, ...warnings] : warnings;
+}
+
 async function doctor(context: CommandContext): Promise<number> {
   const { printer, options } = context;
   const { report, target } = await observeTarget(context);
+  await requireMonitor(target, "doctor");
   await using client = connect({
     endpoints: [...target.endpoints],
     timeoutMs: MEASURE_MS + options.timeoutMs,
@@ -127,13 +155,13 @@ async function doctor(context: CommandContext): Promise<number> {
     const status = statusOf(node);
     return status === null ? [] : measure(client, node.address, status, statusesIn(report));
   });
-  const [nodes] = await Promise.all([Promise.all(measuring), causeSyncs(client)]);
+  const [nodes] = await Promise.all([Promise.all(measuring), causeSyncs(context, client)]);
   const faults = obstacles(report).map(({ code, text, remedy }) => ({
     name: code,
     text,
     advice: remedy,
   }));
-  const checks = [...faults, ...checkTiming(nodes)];
+  const checks = [...faults, ...checkTiming(nodes), ...checkSecurity(report)];
   printer.table(
     { columns: HEADINGS.map((heading) => ({ heading })), rows: nodes.map(rowOf) },
     "readable",

@@ -11,6 +11,7 @@ import { pathOf, withHome } from "../../shell/input-file.ts";
 import { onFile } from "../../local-cluster/file-failure.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 import { viaOf } from "../../cluster/node-health.ts";
+import { requireMonitor } from "../../cluster/require-monitor.ts";
 import { Recorder } from "../../recording/recorder.ts";
 import { observeTarget } from "../local/observed-cluster.ts";
 
@@ -21,6 +22,7 @@ export async function recordTo(
   durationMs: number | null,
 ): Promise<Record<"tookMs" | "bytes" | "events" | "gaps", number>> {
   const { target, report } = await observeTarget(context);
+  await requireMonitor(target, "record");
   await using client = watchingClient(target.endpoints);
   using recorder = new Recorder(client, path);
   const beganMs = performance.now();

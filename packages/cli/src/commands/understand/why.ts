@@ -4,6 +4,7 @@ import type { CommandContext } from "../../shell/context.ts";
 import { statusOf } from "../../cluster/node-health.ts";
 import { observeCluster } from "../../cluster/observe.ts";
 import { pastEvents } from "../../cluster/past-events.ts";
+import { requireMonitor } from "../../cluster/require-monitor.ts";
 import { resolveTarget } from "../../cluster/target.ts";
 import { noNodeAnswers } from "../../cluster/unreachable.ts";
 import {
@@ -32,6 +33,7 @@ async function collectEvidence(context: CommandContext): Promise<Evidence> {
   const target = resolveTarget(context);
   const report = reportCluster(await observeCluster(target, context.options.timeoutMs));
   if (report.health === "unreachable") throw noNodeAnswers(target, report);
+  await requireMonitor(target, "why");
   await using client = await clientOf({ context, target, report });
   const answering = report.nodes.filter((node) => statusOf(node) !== null);
   const events = answering.map(

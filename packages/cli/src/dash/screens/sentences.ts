@@ -1,3 +1,4 @@
+import { reportSecurity } from "../../cluster/security-report.ts";
 import { printable, truncate, widthOf } from "../format.ts";
 import type { ClusterView, NodeRow } from "../select.ts";
 
@@ -14,7 +15,9 @@ export function sentences({
   if (view.health === "connecting") return ["connecting."];
   if (view.health === "unreachable") return ["no node is reachable."];
   const reasons = view.report.reasons.map((reason) => hint(`${printable(reason)}.`));
-  return [summary(view), ...reasons, ...view.rows.flatMap((row) => changeOf(row, hint))];
+  const changes = view.rows.flatMap((row) => changeOf(row, hint));
+  const warnings = reportSecurity(view.report, view.nowMs)?.warnings ?? [];
+  return [summary(view), ...reasons, ...changes, ...warnings.map(({ text }) => `${text}.`)];
 }
 
 function summary({ report, rows, health, noLeaderForMs }: ClusterView): string {

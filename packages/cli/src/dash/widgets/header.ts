@@ -1,3 +1,4 @@
+import { reportSecurity, type SecurityWarning } from "../../cluster/security-report.ts";
 import { span, timeOfDay, widthOf, fit } from "../format.ts";
 import type { ClusterView } from "../select.ts";
 import type { Paint, Tone } from "./paint.ts";
@@ -30,12 +31,18 @@ export function headerLine(
       tone: text.startsWith("leader ") ? "leader" : "plain",
     })),
   ];
+  const security = securityParts(view);
   const clock = clockWord(view, facts);
   const short = facts.frozenAtMs === null ? "● LIVE" : `${stillWord(facts)} ${facts.position}`;
   const shortest = facts.frozenAtMs === null ? "" : short;
   // Use the first variant that fits. Each drops less important parts.
   const variants: readonly (readonly [readonly Part[], string])[] = [
-    [[{ text: "quorate", tone: "accent" }, ...names, ...state], clock],
+    [[{ text: "quorate", tone: "accent" }, ...names, ...state, ...security], clock],
+    [[...names, ...state, ...security], clock],
+    [[...names, ...state, ...security], short],
+    ...(security.some((part) => part.tone === "warning")
+      ? [[[...state, ...security], shortest] as const]
+      : []),
     [[...names, ...state], clock],
     [[...names, ...state], short],
     [state, clock],
@@ -51,6 +58,22 @@ export function headerLine(
 interface Part {
   readonly text: string;
   readonly tone: Tone;
+}
+
+const WARNING_WORDS: Readonly<Record<SecurityWarning["code"], string>> = {
+  plaintext: "! PLAINTEXT",
+  noAuthentication: "! NO AUTH",
+  certificateExpiry: "! CERT EXPIRES",
+};
+
+/** Nothing for plaintext on loopback. `quorate status` explains the warnings. */
+function securityParts({ report, nowMs }: ClusterView): Part[] {
+  const security = reportSecurity(report, nowMs);
+  const [warning] = security?.warnings ?? [];
+  if (warning !== undefined) return [{ text: WARNING_WORDS[warning.code], tone: "warning" }];
+  if (security === null || security.mode === "plaintext") return [];
+  const required = security.isAuthEnabled ? "TLS+auth" : "TLS";
+  return [{ text: security.mode === "required" ? required : "TLS optional", tone: "dim" }];
 }
 
 function joinParts(

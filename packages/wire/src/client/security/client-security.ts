@@ -50,8 +50,9 @@ function sourceOf(
 ): CredentialsSource | null {
   const given = isUnrelated(passed.get("credentials")) ? null : passed.get("credentials");
   if (passed.isChosen("tls")) {
-    if (given !== null && given !== false)
+    if (given !== null && given !== false) {
       throw unusable("options", "pass credentials or tls, not both");
+    }
     return sourceOfTls(passed.get("tls"));
   }
   if (given !== null) return given === false ? null : sourceOfCredentials(given);

@@ -93,16 +93,19 @@ export function sourceOfTls(given: unknown): CredentialsSource {
     throw unusable("tls", `only ca, cert and key have an effect, not ${nameOfFile(other)}; ${why}`);
   }
   const paths: string[] = [];
-  const [ca, certificate, key] = TLS_FIELDS.map((name) => {
+  const [ca = null, certificate = null, key = null] = TLS_FIELDS.map((name) => {
     const parts = [fields[name] ?? []].flat().map((part) => readerOf(part, `tls.${name}`, paths));
     return parts.length === 0 ? null : (): string => parts.map((read) => read()).join("\n");
   });
-  if (!ca) {
+  if (ca === null) {
     throw unusable("tls", "ca is missing, so no node could be verified; pass { ca, cert, key }");
   }
-  if (!certificate !== !key) throw unusable("tls", "cert and key belong together");
+  if ((certificate === null) !== (key === null)) {
+    throw unusable("tls", "cert and key belong together");
+  }
   return new CredentialsSource(() => {
-    const own = certificate && key ? { certificate: certificate(), key: key() } : {};
+    const own =
+      certificate !== null && key !== null ? { certificate: certificate(), key: key() } : {};
     const credentials = credentialsOf({ clusterId: null, endpoints: [], ca: ca(), ...own });
     checkPem(credentials, "tls");
     return credentials;

@@ -63,26 +63,31 @@ export function checkCredentials(value: unknown, source: string): Credentials {
     throw unusable(source, `"${name}" must be text that is not empty`);
   };
   const [clusterId = null, ca] = [text("clusterId"), text("ca")];
-  const [user, password] = [text("user"), text("password")];
-  const [certificate, key] = [text("certificate"), text("key")];
   if (clusterId !== null && !isIdentifier(clusterId)) {
     throw unusable(source, '"clusterId" is not a cluster id');
   }
   if (ca === undefined) throw unusable(source, '"ca" is missing, so no node could be verified');
+  const endpoints = endpointsOf(fields["endpoints"] ?? [], source);
+  return credentialsOf({ clusterId, endpoints, ca, ...identityIn(text, source) });
+}
+
+function identityIn(
+  text: (name: string) => string | undefined,
+  source: string,
+): Pick<Credentials, "user" | "certificate" | "key" | "password"> {
+  const [user, password] = [text("user"), text("password")];
+  const [certificate, key] = [text("certificate"), text("key")];
   if ((certificate === undefined) !== (key === undefined)) {
     throw unusable(source, '"certificate" and "key" belong together, and one is missing');
   }
   if (password !== undefined && user === undefined) {
     throw unusable(source, '"password" needs a "user"');
   }
-  return credentialsOf({
-    clusterId,
-    endpoints: endpointsOf(fields["endpoints"] ?? [], source),
-    ca,
+  return {
     ...(user === undefined ? {} : { user }),
     ...(certificate === undefined || key === undefined ? {} : { certificate, key }),
     ...(password === undefined ? {} : { password }),
-  });
+  };
 }
 
 function whatItIsNot(fields: Record<string, unknown>): string {

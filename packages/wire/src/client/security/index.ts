@@ -1,5 +1,5 @@
 /** What the command needs of the client's credentials beyond the public library. */
 export { dialerFor } from "./client-dialer.ts";
 export { isContents } from "./credentials-file.ts";
-export { type DenialCode, denialOf, deniedError } from "./denial.ts";
-export { isClusterKey } from "./pem-credentials.ts";
+export { denialOf } from "./denial.ts";
+export { certificatesIn, isClusterKey } from "./pem-credentials.ts";

@@ -14,7 +14,7 @@ function blocksOf(text: string, label: string, source: string): string[] {
 }
 
 /** @throws RequestError `invalid` unless `text` has at least one certificate, and all are intact. */
-function certificatesIn(text: string, source: string): X509Certificate[] {
+export function certificatesIn(text: string, source: string): X509Certificate[] {
   const blocks = blocksOf(text, "CERTIFICATE", source);
   if (blocks.length === 0) throw unusable(source, "it contains no PEM certificate");
   try {

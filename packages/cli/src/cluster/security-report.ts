@@ -1,0 +1,83 @@
+import type { NodeId, SecurityStatus } from "@quorate/wire";
+
+import { isReduced, statusOf } from "./node-health.ts";
+import type { ClusterReport } from "./report-types.ts";
+
+/** Nodes renew their own certificates daily for 30 days, so this one was not renewed in time. */
+const NOTICE_MS: number = 7 * 86_400_000;
+
+/** Something that an operator should act on, although the cluster works. */
+export interface SecurityWarning {
+  readonly code: "plaintext" | "noAuthentication" | "certificateExpiry";
+  readonly text: string;
+  readonly remedy: string;
+}
+
+/** How well the cluster is protected, which is as well as its weakest node. */
+export interface SecurityReport {
+  readonly mode: SecurityStatus["mode"];
+  readonly isAuthEnabled: boolean;
+  /** Whether the nodes hide most of their status from this user. */
+  readonly isReduced: boolean;
+  readonly warnings: readonly SecurityWarning[];
+}
+
+interface NodeSecurity extends SecurityStatus {
+  readonly id: NodeId;
+}
+
+/** Null if no node reports its security: none answers, or all run 0.1. */
+export function reportSecurity({ nodes }: ClusterReport, nowMs: number): SecurityReport | null {
+  const statuses = nodes.flatMap((node) => statusOf(node) ?? []);
+  const known = statuses.flatMap(({ nodeId: id, security }) =>
+    security === null || security === undefined ? [] : { ...security, id },
+  );
+  // Only authentication hides anything, and it requires TLS.
+  if (statuses.some(isReduced)) {
+    return { mode: "required", isAuthEnabled: true, isReduced: true, warnings: [] };
+  }
+  if (known.length === 0) return null;
+  const modes = new Set(statuses.map(({ security }) => security?.mode ?? "plaintext"));
+  const [only = "plaintext"] = modes;
+  return {
+    mode: modes.size === 1 ? only : "optional",
+    isAuthEnabled: statuses.every(({ security }) => security?.isAuthEnabled === true),
+    isReduced: false,
+    warnings: [...exposureOf(known), ...known.flatMap((node) => expiryOf(node, nowMs))],
+  };
+}
+
+function exposureOf(nodes: readonly NodeSecurity[]): SecurityWarning[] {
+  const exposed = nodes.filter(({ listensBeyondLoopback }) => listensBeyondLoopback);
+  const plain = exposed.filter(({ mode }) => mode !== "required");
+  if (plain.length > 0) {
+    const who = `${plain.map(({ id }) => id).join(", ")} ${plain.length === 1 ? "accepts" : "accept"}`;
+    const text = `${who} plaintext beyond loopback: anyone on the network can read and change everything`;
+    const haveKeys = nodes.every(({ mode }) => mode !== "plaintext");
+    const remedy = haveKeys ? "quorate secure" : "quorate key create --help";
+    return [{ code: "plaintext", text, remedy }];
+  }
+  if (exposed.every(({ isAuthEnabled }) => isAuthEnabled)) return [];
+  const text = "authentication is off: anyone who can connect can read and change everything";
+  return [{ code: "noAuthentication", text, remedy: "quorate auth enable" }];
+}
+
+function expiryOf({ id, certificateExpiresAtMs }: NodeSecurity, nowMs: number): SecurityWarning[] {
+  if (certificateExpiresAtMs === null || certificateExpiresAtMs - nowMs > NOTICE_MS) return [];
+  const text = describeExpiry(`the certificate of ${id}`, certificateExpiresAtMs, nowMs);
+  const remedy = `renew its tls-cert, or see in its log why it does not renew its own`;
+  return [{ code: "certificateExpiry", text, remedy }];
+}
+
+/** `SUBJECT expires on 2027-01-31 12:00 UTC`. */
+export function describeExpiry(subject: string, expiresAtMs: number, nowMs: number): string {
+  const time = new Date(expiresAtMs).toISOString().slice(0, 16).replace("T", " ");
+  return `${subject} ${expiresAtMs > nowMs ? "expires" : "expired"} on ${time} UTC`;
+}
+
+/** `TLS required, authentication on`. */
+export function describeSecurity({ mode, isAuthEnabled }: SecurityReport): string {
+  if (mode === "plaintext") return "plaintext, no authentication";
+  if (mode === "optional") return "TLS optional, no authentication";
+  return `TLS required, authentication ${isAuthEnabled ? "on" : "off"}`;
+}
