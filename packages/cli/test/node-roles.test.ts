@@ -24,6 +24,19 @@ test("follower picks a node that is not otherwise named, and leader the leader",
   assert.throws(() => resolve("leader"), /no eligible node is currently a leader/u);
 });
 
+test("a member that joined by itself can be named without its suffix, unless that is ambiguous", () => {
+  const cluster = new SyntheticCluster(["n1", "n2", "n3"]);
+  cluster.report();
+  const resolve = (name: string, ...ids: string[]): string => {
+    const nodes = ids.map((id) => ({ id, address: "" }));
+    return resolveMembers([name], { report: cluster.state.report, nodes }).join();
+  };
+  assert.equal(resolve("n3", "n1", "n3.4fa21c"), "n3.4fa21c");
+  assert.equal(resolve("n3", "n3.4fa21c", "n3"), "n3");
+  assert.throws(() => resolve("n3", "n3.4fa21c", "n3.0b77e1"), /names several members/u);
+  assert.throws(() => resolve("n3", "n3.old"), /there is no node "n3"/u);
+});
+
 test("a node that is down has the last role in its log, not counting a handover", (context) => {
   const folder = temporaryFolder(context);
   const won = { event: "electionWon", term: 2 };

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { TestContext } from "node:test";
 
@@ -12,6 +13,7 @@ import {
   RELEASES,
   testWith,
 } from "../../../node/test/released/released-programs.ts";
+import { writeClusterFile } from "../../src/local-cluster/cluster-file.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 import { type Program, runHere, TODAY } from "./run-here.ts";
 
@@ -232,3 +234,29 @@ testWith(
   "its local cluster and its export work with today's command",
   takeOverLocalCluster,
 );
+
+for (const release of RELEASES) {
+  testWith(
+    release,
+    "the command refuses a secure local cluster, and leaves it alone",
+    async (t, programs) => {
+      const stateHome = temporaryFolder(t);
+      const directory = join(stateHome, "quorate", "demo");
+      const nodes = [{ id: "n1", host: "127.0.0.1", port: 1, joining: false }];
+      const fields = { name: "demo", clusterId: "demo-1", createdAt: "", directory, nodes };
+      writeClusterFile(dirname(directory), {
+        ...fields,
+        removedIds: [],
+        bootstrapped: true,
+        secure: true,
+      });
+      const released = await commandOf(programs);
+      for (const args of [["start", "n1"], ["status"], ["down", "--purge", "-y"]]) {
+        const { code, printed } = await run(released, stateHome, [...args, "--name", "demo"]);
+        assert.equal(code, 1, printed);
+        assert.match(printed, /has format 3/u);
+      }
+      assert.deepEqual(readdirSync(directory), ["cluster.json"]);
+    },
+  );
+}

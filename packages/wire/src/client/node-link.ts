@@ -117,7 +117,8 @@ export class NodeLink {
   #wasAccepted = false;
   /** The dial that made the current connection. */
   #dialed: Dialing | null = null;
-  #wasServed = false;
+  /** Types of request that have caused a renewal, and have not succeeded since. */
+  readonly #renewedFor: Set<ClientRequest["type"]> = new Set();
   /** The node no longer accepts the connection's credentials, but may accept a new connection's. */
   #isRenewing = false;
 
@@ -276,7 +277,6 @@ export class NodeLink {
 
   #connected(connection: Connection): void {
     this.#dialed = this.#dialing;
-    this.#wasServed = false;
     this.#dialing = null;
     if (this.#closed) {
       connection.close();
@@ -438,8 +438,9 @@ export class NodeLink {
     const request = this.#requests.get(requestId);
     if (request === undefined) return;
     const { type } = request.message;
-    if (message.type !== "ErrorReply") this.#wasServed = true;
-    else if (message.code === "unauthenticated" && this.#startRenewing()) {
+    if (message.type !== "ErrorReply") {
+      if (this.#renewedFor.size > 0) this.#renewedFor.delete(type);
+    } else if (message.code === "unauthenticated" && this.#startRenewing(type)) {
       // It fails with the connection, and is then sent again.
       if (message.outcome === "notApplied") request.sent = false;
       else this.reconnect();
@@ -453,9 +454,11 @@ export class NodeLink {
     request.handlers.onReply(message);
   }
 
-  #startRenewing(): boolean {
+  #startRenewing(type: ClientRequest["type"]): boolean {
     const dialed = this.#dialed;
-    this.#isRenewing ||= dialed !== null && this.#options.dialer.mayRenew(dialed, this.#wasServed);
+    const isRepeated = this.#renewedFor.has(type);
+    this.#renewedFor.add(type);
+    this.#isRenewing ||= dialed !== null && this.#options.dialer.mayRenew(dialed, isRepeated);
     return this.#isRenewing;
   }
 

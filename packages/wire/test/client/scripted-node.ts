@@ -23,6 +23,8 @@ export class ScriptedNode {
   /** What its hello lists: those of a node of today. */
   capabilities: readonly string[] = [STORE_CAPABILITY];
   clusterId = "c1";
+  /** Takes effect at the next start. Absent: plaintext. */
+  security: Parameters<typeof listen>[0]["security"];
   react: (request: ClientRequest, connection: Connection) => Reaction = () => "silence";
   #listener: Listener | null = null;
   #port = 0;
@@ -42,6 +44,7 @@ export class ScriptedNode {
       host: "127.0.0.1",
       port: this.#port,
       connectionsMax: 64,
+      ...(this.security === undefined ? {} : { security: this.security }),
       helloTimeoutMs: GENEROUS_MS,
       accept: () =>
         helloFrom(this.id, {

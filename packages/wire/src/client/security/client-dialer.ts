@@ -59,12 +59,12 @@ export class ClientDialer extends Dialer {
    * Whether a new connection may be accepted although the node no longer accepts this one: the
    * credentials were replaced since, or the password may have been set again.
    *
-   * @param wasServed whether the node has served a request on it, so that renewing cannot loop.
+   * @param isRepeated whether a new login has already failed to help, so that renewing cannot loop.
    */
-  mayRenew(dialing: Dialing, wasServed: boolean): boolean {
+  mayRenew(dialing: Dialing, isRepeated: boolean): boolean {
     const used = this.#dialedWith.get(dialing);
     if (used === undefined) return false;
-    return used !== this.#current?.() || (wasServed && used.password !== undefined);
+    return used !== this.#current?.() || (!isRepeated && used.password !== undefined);
   }
 }
 
