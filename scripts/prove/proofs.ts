@@ -18,6 +18,7 @@ export interface Proof {
 /** Tests that have a long form (`npm test -- --long`), as parts of their paths. */
 const LONG = [
   "power-cut",
+  "founding/runs",
   "big-store",
   "catch-up",
   "large-start",

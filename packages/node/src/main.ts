@@ -77,11 +77,18 @@ async function run(given: NodeConfig): Promise<void> {
     return destination.reopen();
   });
   log.info({ config }, "starting");
+  const waiting = new AbortController();
   try {
-    server = await startServer(config, {
+    const starting: Promise<QuorateServer> = startServer(config, {
       log,
       onFailure: (error) => endOnDiskFailure(log, error),
+      signal: waiting.signal,
+      onWaiting: (address) => {
+        log.info({ pid: process.pid, address }, "listening, without data");
+        signals.serves({ stop: () => stopWaiting(waiting, starting) });
+      },
     });
+    server = await starting;
     // The daemon is compiled eagerly, and V8 would discard bytecode that rarely runs, such as an
     // election's.
     setFlagsFromString("--no-flush-bytecode");
@@ -97,12 +104,20 @@ async function run(given: NodeConfig): Promise<void> {
       process.exitCode = EXIT.configuration;
       return;
     }
+    if (error === waiting.signal.reason) return;
     if (!(error instanceof StorageError || error instanceof ListenError)) throw error;
     const exitCode = exitCodeOf(error);
     log.fatal({ code: error.code, exitCode }, error.message);
     process.stderr.write(`error: ${visibleLines(error.message)}\n`);
     process.exitCode = exitCode;
   }
+}
+
+/** The node may have become a member in the meantime. */
+async function stopWaiting(wait: AbortController, starting: Promise<QuorateServer>): Promise<void> {
+  wait.abort();
+  const server = await starting.catch(() => null);
+  await server?.stop();
 }
 
 function openLog(config: NodeConfig): LogFile | StandardOutput | null {

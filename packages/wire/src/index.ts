@@ -94,3 +94,5 @@ export { encodeEventsOnce } from "./protocol/requests/watch.ts";
 export { type PackedRecords, unpackRecords } from "./protocol/codec/packed-records.ts";
 export * from "./protocol/access.ts";
 export * from "./protocol/identity.ts";
+export * from "./protocol/founding.ts";
+export { TEXT_MAX_UNITS } from "./protocol/codec/checks.ts";

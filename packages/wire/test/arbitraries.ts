@@ -31,78 +31,22 @@ import { HELLO_REFUSAL_CODES, NODE_EVENT_KINDS, REQUEST_ERROR_CODES } from "../s
  * Every message that may stand on the wire, for properties: values are drawn from the whole of
  * each field's range, its ends more often.
  */
-
-type Shape<T> = { [K in keyof T]: fc.Arbitrary<T[K]> };
-
-/** A record with the prototype of an object literal, as decoders build them. */
-function record<T>(shape: Shape<T>): fc.Arbitrary<T> {
-  return fc.record(shape, { noNullPrototype: true }) as fc.Arbitrary<T>;
-}
-
-/** Messages with and without fields that are absent unless they are used. */
-function sometimesWith<M extends object>(
-  plain: fc.Arbitrary<M>,
-  more: fc.Arbitrary<object>,
-): fc.Arbitrary<M> {
-  return fc.oneof(
-    plain,
-    fc.tuple(plain, more).map(([one, fields]) => ({ ...one, ...fields })),
-  );
-}
-
-function message<T extends MessageType>(
-  type: T,
-  shape: Shape<Omit<MessageOf<T>, "type">>,
-): fc.Arbitrary<MessageOf<T>> {
-  return record({ type: fc.constant(type), ...shape }) as unknown as fc.Arbitrary<MessageOf<T>>;
-}
-
-function orNull<T>(arbitrary: fc.Arbitrary<T>): fc.Arbitrary<T | null> {
-  return fc.option(arbitrary, { nil: null });
-}
-
-const integer = fc.oneof(
-  fc.maxSafeNat(),
-  fc.nat(300),
-  fc.constantFrom(0, 127, 128, 255, 256, 65_535, 65_536, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1),
-);
-const identifier = fc.stringMatching(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/u);
-const measure = fc.double({ min: 0, max: 1e15, noNaN: true });
-
-const SURROGATES_START = 0xd8_00;
-const SURROGATES = 0x8_00;
-
-/** As `unit: "binary"`, which first makes a table of all code points: 3 s for each process. */
-const codePoint = fc.nat(0x10_ff_ff - SURROGATES).map(
-  (place) => String.fromCodePoint(place < SURROGATES_START ? place : place + SURROGATES),
-  (character) => {
-    const [only, ...others] = typeof character === "string" ? character : [];
-    const value = only?.codePointAt(0);
-    if (value === undefined || others.length > 0) throw new Error("not one code point");
-    return value < SURROGATES_START ? value : value - SURROGATES;
-  },
-);
-
-/** A code point has at most two UTF-16 units. Text may lose a leading U+FEFF on its way. */
-function text(unitsMax: number, codePointsMin = 0): fc.Arbitrary<string> {
-  return fc
-    .string({ unit: codePoint, minLength: codePointsMin, maxLength: unitsMax / 2 })
-    .filter((candidate) => !candidate.startsWith("\uFEFF"));
-}
-
-const prose = text(512);
-const name = text(64, 1);
-const address = fc.stringMatching(/^[a-z0-9.-]{1,60}:[1-9][0-9]{0,4}$/u);
-
-/** Bytes up to `maxLength`, around the sizes where their encoding changes. */
-function bytes(maxLength = 600): fc.Arbitrary<Uint8Array> {
-  return fc.oneof(
-    fc.uint8Array({ maxLength: Math.min(maxLength, 24) }),
-    fc
-      .constantFrom(...[0, 1, 255, 256, 257, maxLength].filter((size) => size <= maxLength))
-      .chain((size) => fc.uint8Array({ minLength: size, maxLength: size })),
-  );
-}
+import type { Shape } from "./arbitrary-values.ts";
+import {
+  address,
+  bytes,
+  identifier,
+  integer,
+  measure,
+  message,
+  name,
+  orNull,
+  prose,
+  record,
+  sometimesWith,
+  text,
+  waitingStatus,
+} from "./arbitrary-values.ts";
 
 const entryKind: fc.Arbitrary<EntryKind> = fc.constantFrom("noop", "command", "configuration");
 
@@ -207,6 +151,7 @@ const MEMBER = {
 };
 
 const NODE_STATUS: Shape<NodeStatus> = {
+  waiting: orNull(waitingStatus),
   clusterId: identifier,
   nodeId: identifier,
   incarnation: identifier,
@@ -678,6 +623,26 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     changes: fc.array(accessChange, few),
   }),
   ChangeAccessReply: message("ChangeAccessReply", { requestId: integer, accessRevision: integer }),
+  Found: message("Found", {
+    requestId: integer,
+    step: oneOf("reserve", "create"),
+    ballot: integer,
+    founders: fc.array(record({ id: identifier, incarnation: identifier }), { maxLength: 1 }),
+  }),
+  FoundReply: message("FoundReply", { requestId: integer }),
+  Join: message("Join", {
+    requestId: integer,
+    id: identifier,
+    address,
+    mayReplace: fc.boolean(),
+    staysLearner: fc.boolean(),
+  }),
+  JoinReply: message("JoinReply", {
+    requestId: integer,
+    state: oneOf("waiting", "admitted", "done", "retired"),
+    staysLearner: fc.boolean(),
+    obstacle: prose,
+  }),
   ReadAccess: message("ReadAccess", { requestId: integer }),
   AccessReply: message("AccessReply", {
     requestId: integer,

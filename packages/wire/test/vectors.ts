@@ -62,6 +62,7 @@ const LATER_STATUS = {
   aimedFaults: [],
   applicationHash: null,
   security: null,
+  waiting: null,
 } as const;
 const LATER_PEER = {
   snapshotOffset: null,

@@ -1,5 +1,6 @@
 import type { Mutant } from "../mutant.ts";
 import { APPLICATION_MUTANTS } from "./applications.ts";
+import { AUTO_JOIN_MUTANTS } from "./auto-join.ts";
 import { ELECTION_MUTANTS } from "./elections.ts";
 import { rowMutants } from "./founding-rows.ts";
 import { MEMBER_MUTANTS } from "./members.ts";
@@ -26,6 +27,7 @@ const OF_RULES: readonly Mutant[] = [
   ...MIRROR_MUTANTS,
   ...MISSED_BUG_MUTANTS,
   ...THIN_LINK_MUTANTS,
+  ...AUTO_JOIN_MUTANTS,
 ];
 
 /** One break of each rule and row of docs/internals/raft-rules.md, and some of what judges the others. */

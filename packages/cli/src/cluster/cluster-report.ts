@@ -112,7 +112,9 @@ function clusterHealth({
   leader,
   reasons,
 }: Omit<ClusterReport, "health">): ClusterHealth {
-  if (members.length === 0) return "unreachable";
+  if (members.length === 0) {
+    return nodes.some(({ health }) => health === "waiting") ? "waiting" : "unreachable";
+  }
   const answering = nodes.filter(({ role }) => role !== null).map(({ id }) => id);
   if (safeLosses(votingGroups(members), answering, cuts) < 0) return "noQuorum";
   if (leader === null) return "noLeader";

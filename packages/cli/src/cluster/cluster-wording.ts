@@ -42,11 +42,25 @@ export function describeHealth(report: ClusterReport): { sign: "✓" | "!" | "�
       return { sign: "!", text: `${describeNoLeader(report)}. ${margin}` };
     case "noQuorum":
       return { sign: "✗", text: `nothing can be committed: ${margin}` };
+    case "waiting":
+      return { sign: "!", text: describeWaiting(report) };
     case "unreachable":
       return report.nodes.some(({ health }) => health === "starting")
         ? { sign: "!", text: "no node answers yet: the nodes are starting." }
         : { sign: "✗", text: "no node answers." };
   }
+}
+
+/** Whether only nodes without data reply, and none of them knows of a cluster. */
+export function isUninitialized({ health, nodes }: ClusterReport): boolean {
+  return (
+    health === "waiting" && nodes.every(({ waiting }) => (waiting?.reason ?? "init") === "init")
+  );
+}
+
+function describeWaiting(report: ClusterReport): string {
+  const what = isUninitialized(report) ? "waiting for quorate init" : "no member answers";
+  return `${what}: ${report.reasons.join("; ")}.`;
 }
 
 /** Commands that restore down or paused nodes, and remove injected faults. */

@@ -12,6 +12,7 @@ type Facts = Omit<ClusterReport, "health" | "reasons">;
 /** How to describe nodes that do not reply, by health. */
 export const MISSING_DESCRIPTIONS: readonly (readonly [NodeHealth, string])[] = [
   ["starting", "starting"],
+  ["waiting", "waiting without data"],
   ["down", "down (connection refused)"],
   ["lost data", "down (data deleted)"],
   ["paused", "paused"],

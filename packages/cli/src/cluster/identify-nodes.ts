@@ -34,10 +34,23 @@ export function identifyNodes(observations: readonly NodeObservation[]): Identif
   for (const member of members) {
     if (!found.has(member.id)) found.set(member.id, missingMember(member, own));
   }
-  const nodes = [...found.values()].toSorted((left, right) =>
-    left.id.localeCompare(right.id, "en", { numeric: true }),
+  const blank = [...found.values()].flatMap(({ id, waiting }) =>
+    waiting === undefined ? [] : [id],
   );
+  const nodes = [...found.values()]
+    .map((node) => withoutRefusalsBy(blank, node))
+    .toSorted((left, right) => left.id.localeCompare(right.id, "en", { numeric: true }));
   return { members, nodes };
+}
+
+/** A node without data refuses every peer, which says nothing about that peer. */
+function withoutRefusalsBy(blank: readonly NodeId[], node: NodeObservation): NodeObservation {
+  if (blank.length === 0 || node.answer.kind !== "answered") return node;
+  const { status } = node.answer;
+  const peers = status.peers.map((peer) =>
+    blank.includes(peer.id) ? { ...peer, refusal: null } : peer,
+  );
+  return { ...node, answer: { ...node.answer, status: { ...status, peers } } };
 }
 
 /** The cluster that most of the replying nodes belong to. */

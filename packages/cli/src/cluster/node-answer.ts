@@ -85,6 +85,8 @@ export function observeNode(
   received: NodeAnswer,
   progress: StartProgress | null,
 ): NodeObservation {
+  const blank = observeBlank(address, received);
+  if (blank !== null) return blank;
   // An earlier reply is out of date if the process has since been killed or paused.
   const isStopped = local?.state === "down" || local?.state === "paused";
   const answer =
@@ -101,6 +103,15 @@ export function observeNode(
     dataLost: local?.dataLost === true,
     starting: isRefusing ? startOfRefusing(local, progress) : progress,
   };
+}
+
+/** Null unless a node without data has replied. It must not count as a member that is up. */
+function observeBlank(address: string, received: NodeAnswer): NodeObservation | null {
+  if (received.kind !== "answered") return null;
+  const { nodeId: id, waiting = null } = received.status;
+  if (waiting === null) return null;
+  const answer = { kind: "unreachable", detail: "it has no data" } as const;
+  return { id, address, answer, localState: null, dataLost: false, waiting };
 }
 
 /**

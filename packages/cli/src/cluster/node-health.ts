@@ -1,4 +1,4 @@
-import type { NodeId, NodeStatus } from "@quorate/wire";
+import type { NodeId, NodeStatus, WaitingStatus } from "@quorate/wire";
 import type { RequestError } from "@quorate/wire/client";
 
 import { describeCatchUp, describeLag } from "./catch-up.ts";
@@ -34,12 +34,15 @@ export interface NodeObservation {
   readonly dataLost: boolean;
   /** Its startup progress until it listens; null or absent if it has reported none. */
   readonly starting?: StartProgress | null;
+  /** Present if it replies, but has no data. It is no member then, so `answer` has no status. */
+  readonly waiting?: WaitingStatus;
 }
 
 /**
  * The values that are not self-explanatory:
  *
  * - `starting`: its process is running, but still loading its data.
+ * - `waiting`: it has no data, and waits for `quorate init` or to be admitted.
  * - `minority`: cut links leave it on a side without a majority.
  * - `stale leader`: it acts as leader, but a leader of a higher term exists.
  * - `retired`: it knows that it was removed from the cluster.
@@ -54,6 +57,7 @@ export type NodeHealth =
   | "stale leader"
   | "minority"
   | "starting"
+  | "waiting"
   | "down"
   | "paused"
   | "silent"
@@ -118,7 +122,7 @@ export function healthOf(node: NodeObservation, leader: NodeStatus | null): Node
     if (status.role === "leader") return leader?.nodeId === status.nodeId ? "ok" : "stale leader";
     return status.leaderId === null ? "no leader" : "ok";
   }
-  return healthWithoutReply(node);
+  return node.waiting === undefined ? healthWithoutReply(node) : "waiting";
 }
 
 /** The health of a node that did not reply, from its process state and its files. */
@@ -156,6 +160,7 @@ export function noteOf(
       return `cannot write: ${statusOf(node)?.storageShortage ?? "its disk is full"}; reads continue`;
     case "down":
       return node.localState === null ? "connection refused" : `start it: quorate start ${node.id}`;
+    case "waiting":
     case "starting":
       return describeStart(node);
     case "paused":
@@ -172,15 +177,19 @@ export function noteOf(
       return statusOf(node)?.role === "leader" ? "cannot commit" : "";
     case "no leader":
       return statusOf(node)?.role === "follower" ? "waiting for a leader" : "campaigning";
-    case "ok": {
-      const shortage = statusOf(node)?.storageShortage ?? null;
-      return shortage === null ? noteOfMember(node.id, leader) : `snapshot postponed: ${shortage}`;
-    }
+    case "ok":
+      return noteOfWorking(node, leader);
   }
 }
 
-/** `43 %: loading its snapshot`. */
-function describeStart({ starting = null }: NodeObservation): string {
+function noteOfWorking(node: NodeObservation, leader: NodeStatus | null): string {
+  const shortage = statusOf(node)?.storageShortage ?? null;
+  return shortage === null ? noteOfMember(node.id, leader) : `snapshot postponed: ${shortage}`;
+}
+
+/** `43 %: loading its snapshot`, or what a node without data waits for. */
+function describeStart({ starting = null, waiting }: NodeObservation): string {
+  if (waiting !== undefined) return waiting.text.replace(/^is /u, "");
   return starting === null ? "" : `${starting.percent} %: ${starting.doing}`;
 }
 

@@ -32,7 +32,14 @@ export interface NodeReport extends NodeObservation {
   readonly cutFrom: readonly NodeId[];
 }
 
-export type ClusterHealth = "healthy" | "degraded" | "noLeader" | "noQuorum" | "unreachable";
+/** `waiting`: only nodes without data reply. */
+export type ClusterHealth =
+  | "healthy"
+  | "degraded"
+  | "noLeader"
+  | "noQuorum"
+  | "waiting"
+  | "unreachable";
 
 /** The cluster as its nodes report it at one moment. */
 export interface ClusterReport {

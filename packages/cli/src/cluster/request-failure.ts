@@ -3,7 +3,7 @@ import { ConnectionError } from "@quorate/wire/net";
 
 import type { ClusterReport } from "./report-types.ts";
 import { reportCluster } from "./cluster-report.ts";
-import { describeMissing, repairCommands } from "./cluster-wording.ts";
+import { describeMissing, isUninitialized, repairCommands } from "./cluster-wording.ts";
 import type { Target } from "../shell/context.ts";
 import { formatDuration } from "../shell/durations.ts";
 import { CommandError } from "../shell/errors.ts";
@@ -134,6 +134,7 @@ function whatHappened(reason: ExitReason, failed: FailedRequest, report: Cluster
     case "notApplied":
       // A stale read needs no leader, so the node's own message explains it best.
       if (failed.error.code === "behind") return failed.error.message;
+      if (report.health === "waiting") return `the nodes have no data yet (${waited})`;
       return up < quorum
         ? `no leader: ${up} of ${size} nodes answer, ${quorum} are needed to commit (${waited})`
         : `no leader accepted the request (${waited}): ${failed.error.message}`;
@@ -171,6 +172,7 @@ export async function explainFailure(failed: FailedRequest): Promise<CommandErro
   const repairs = [
     ...remediesOf(error),
     ...repairCommands(report.nodes),
+    ...(isUninitialized(report) ? ["quorate init"] : []),
     ...(isUnreachable ? firstSteps(target) : []),
   ];
   const waits = reason === "notApplied" ? ["quorate status --wait healthy"] : ["quorate status"];

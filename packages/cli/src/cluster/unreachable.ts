@@ -35,6 +35,11 @@ export function noNodeAnswers(target: Target, report: ClusterReport): CommandErr
   const { nodes } = report;
   const denied = deniedBy(target, report);
   if (denied !== null) return denied;
+  const blank = nodes.flatMap(({ waiting }) => (waiting === undefined ? [] : [waiting]));
+  if (blank.length > 0) {
+    const why = blank.map(({ name, text }) => `${name} ${text}`);
+    return new CommandError("unreachable", "no member answers", { why, try: ["quorate status"] });
+  }
   const isLocal = target.cluster !== null || target.rule === DEFAULT_RULE;
   const check = isLocal ? "quorate ps -a" : "check the addresses, and that the nodes are running";
   return new CommandError("unreachable", "no node answers", {

@@ -76,6 +76,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
     title: "Cluster:",
     files: [
       { names: ["new"], load: async () => (await import("./cluster/new.ts")).addNewCommand },
+      { names: ["init"], load: async () => (await import("./cluster/init.ts")).addInitCommand },
       {
         names: ["status"],
         load: async () => (await import("./cluster/status.ts")).addStatusCommand,

@@ -229,6 +229,8 @@ function conditionOf(
       return node.health;
     case "lost data":
       return "down";
+    case "waiting":
+      return "starting";
     case "stale leader":
       return "staleLeader";
     case "unreachable":

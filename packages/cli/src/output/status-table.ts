@@ -30,6 +30,7 @@ export const HEALTH_TONES: Readonly<Record<NodeHealth, Tone>> = {
   "stale leader": "warning",
   minority: "warning",
   starting: "warning",
+  waiting: "warning",
   down: "bad",
   paused: "warning",
   silent: "bad",
@@ -98,6 +99,7 @@ function nodeFields(node: NodeReport): JsonValue {
     process: node.localState,
     status: node.answer.kind === "answered" ? statusFields(node) : null,
     starting: startFields(node.starting ?? null),
+    waitingFor: node.waiting?.reason ?? null,
   };
 }
 

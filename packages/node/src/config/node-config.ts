@@ -191,17 +191,15 @@ function timingFaults(values: Values): ConfigFault[] {
 }
 
 function assemble(values: Values): NodeConfig {
-  const { name, "initial-cluster": initialCluster, "data-dir": directory } = values;
+  const { "initial-cluster": initialCluster, "data-dir": directory } = values;
   const clusterId = values["cluster-id"];
   if (initialCluster === undefined || directory === undefined || clusterId === undefined) {
     throw new ConfigError([{ key: "name", problem: MISSING, remedy: "--name n1" }]);
   }
-  const own = name === undefined ? "" : (ownAddressIn(initialCluster, name) ?? values.advertise);
   return {
-    nodeId: name ?? "",
+    nodeId: values.name ?? "",
     dataDirectory: resolve(directory),
-    listenAddress: values.listen ?? own ?? "",
-    advertiseAddress: values.advertise ?? own ?? "",
+    ...ownAddresses(values, initialCluster),
     clusterId,
     initialCluster,
     bootstrap: values.bootstrap ?? false,
@@ -218,6 +216,14 @@ function assemble(values: Values): NodeConfig {
     logFile: values["log-file"] === undefined ? null : resolve(values["log-file"]),
     logMaxBytes: values["log-max-bytes"] ?? null,
   };
+}
+
+function ownAddresses(
+  { name = "", listen, advertise }: Values,
+  members: readonly Member[],
+): Pick<NodeConfig, "listenAddress" | "advertiseAddress"> {
+  const own = name === "" ? "" : (ownAddressIn(members, name) ?? advertise ?? "");
+  return { listenAddress: listen ?? own, advertiseAddress: advertise ?? own };
 }
 
 function storeLimits(values: Values): StoreLimits {

@@ -169,12 +169,12 @@ export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> }
   },
   "auto-join": {
     placeholder: null,
-    description: "every start: without data, wait for quorate init or join the cluster",
+    description: "without data, wait for quorate init or join the cluster",
     parse: toggle,
   },
   "auto-replace-ms": {
     placeholder: "MS",
-    description: "a wiped member is replaced after this silence (default 30000, 0: never)",
+    description: "silence before a wiped member is replaced (default 30000; 0: no)",
     parse: wholeNumber("milliseconds", 0, 2 ** 31),
   },
   "cluster-key": {

@@ -80,7 +80,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   let stopped: Promise<void> | null = null;
   const stop = (): Promise<void> => (stopped ??= running.disposeAsync());
   return {
-    id,
+    id: server.status().nodeId,
     address: config.advertiseAddress,
     client,
     get failure() {
@@ -96,6 +96,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
 function configOf(options: NodeOptions): NodeConfig {
   const { id, members, dataDirectory, clusterId = "quorate", settings } = options;
   const join = options.join ?? settings?.["join"] ?? false;
+  const isAuto = settings?.["auto-join"] === true;
   const config = parseNodeConfig({
     "log-level": settings?.["log-file"] === undefined ? "silent" : "info",
     ...settings,
@@ -103,7 +104,7 @@ function configOf(options: NodeOptions): NodeConfig {
     "data-dir": dataDirectory,
     "cluster-id": clusterId,
     "initial-cluster": members,
-    bootstrap: options.bootstrap ?? settings?.["bootstrap"] ?? join === false,
+    bootstrap: options.bootstrap ?? settings?.["bootstrap"] ?? (join === false && !isAuto),
     join,
   });
   // A service passes the same options at every start.

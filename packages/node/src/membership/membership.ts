@@ -27,6 +27,10 @@ export type MembersOutcome =
       readonly message: string | null;
     };
 
+interface Condition {
+  readonly isLost: () => boolean;
+}
+
 export interface MembershipOptions {
   readonly nodeId: NodeId;
   readonly view: () => RaftView;
@@ -60,15 +64,23 @@ export interface MembershipOptions {
  */
 export class Membership {
   readonly #options: MembershipOptions;
-  #pending: Replacement | null = null;
+  #pending: (Replacement & Condition) | null = null;
   #isTrying = false;
 
   constructor(options: MembershipOptions) {
     this.#options = options;
   }
 
-  /** Calls `done` once, now or later. */
-  change(request: ChangeMembersRequest, done: (outcome: MembersOutcome) => void): void {
+  /**
+   * Calls `done` once, now or later. A replacement ends before its second step unless the old member
+   * still `isLost` then.
+   */
+  change(
+    asked: ChangeMembersRequest,
+    done: (outcome: MembersOutcome) => void,
+    isLost: () => boolean = () => true,
+  ): void {
+    const request = { ...asked, isLost };
     const plan = this.#plan(request);
     if (!isPlan(plan)) {
       done(plan);
@@ -80,6 +92,11 @@ export class Membership {
     }
     const { id, address } = plan.newAddress;
     void this.#options.ask(id, address).then((answer) => this.#answered(request, id, answer, done));
+  }
+
+  /** Whether this node is waiting for `id` to catch up, and then makes it replace another member. */
+  isReplacingWith(id: NodeId): boolean {
+    return this.#pending?.withId === id;
   }
 
   /** Call after each step of the core. Continues a replacement that this node began. */
@@ -107,7 +124,7 @@ export class Membership {
 
   /** Plans again: the membership or the leader may have changed during the probe. */
   #answered(
-    request: ChangeMembersRequest,
+    request: ChangeMembersRequest & Condition,
     id: NodeId,
     answer: ProbeAnswer,
     done: (outcome: MembersOutcome) => void,
@@ -124,12 +141,12 @@ export class Membership {
     else this.#carryOut(request, { ...plan, steps: [...plan.steps, ...verdict.steps] }, done);
   }
 
-  #begin(replaces: Replacement | null): void {
+  #begin(replaces: Replacement | null, isLost: () => boolean): void {
     if (replaces === null) return;
     const { id, withId } = this.#pending ?? replaces;
     const isOther = id !== replaces.id || withId !== replaces.withId;
     if (isOther) this.#end(`${replaces.id} is being replaced with ${replaces.withId} instead`);
-    this.#pending = replaces;
+    this.#pending = { ...replaces, isLost };
   }
 
   /** Ends the pending replacement. `failure` is null on success. */
@@ -151,7 +168,9 @@ export class Membership {
       this.#isTrying = false;
       return;
     }
-    const plan = planReplace(view, pending, { known: this.#known(), hasCaughtUp: true });
+    const plan = pending.isLost()
+      ? planReplace(view, pending, { known: this.#known(), hasCaughtUp: true })
+      : `${pending.id} is responding again`;
     // A plan that starts over at the first step means that the new member was removed meanwhile.
     if (typeof plan === "string" || plan.replaces !== null) {
       this.#isTrying = false;
@@ -186,7 +205,12 @@ export class Membership {
 
   /** A dry run gets only these checks. The core validates a real change again, more strictly. */
   #carryOut(
-    { dryRun, force, expectedConfigurationIndex: expectedIndex }: ChangeMembersRequest,
+    {
+      dryRun,
+      force,
+      expectedConfigurationIndex: expectedIndex,
+      isLost,
+    }: ChangeMembersRequest & Condition,
     { target, finalVoters, steps, replaces }: MemberPlan,
     done: (outcome: MembersOutcome) => void,
   ): void {
@@ -203,7 +227,7 @@ export class Membership {
       return;
     }
     this.#options.changeMembers(target, { expectedIndex, force }, (outcome) => {
-      if (outcome.kind === "applied") this.#begin(replaces);
+      if (outcome.kind === "applied") this.#begin(replaces, isLost);
       done(outcomeOf(outcome, lines));
     });
   }

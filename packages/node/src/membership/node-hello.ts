@@ -3,6 +3,7 @@ import {
   ACCESS_CAPABILITY,
   BATCHES_CAPABILITY,
   FORWARDING_CAPABILITY,
+  FOUNDING_CAPABILITY,
   FRAGMENTS_CAPABILITY,
   HISTORY_CAPABILITY,
   LAB_CAPABILITY,
@@ -24,6 +25,7 @@ const CAPABILITIES: readonly string[] = [
   FORWARDING_CAPABILITY,
   BATCHES_CAPABILITY,
   ACCESS_CAPABILITY,
+  FOUNDING_CAPABILITY,
 ];
 
 /** The sender of a hello, and its current state. */
@@ -44,26 +46,42 @@ export interface HelloSender {
  */
 export function helloOf(sender: HelloSender, to: NodeId | null, bulk: boolean): Hello {
   const { identity, bootNumber, view, acquaintances } = sender;
-  const { clusterId, nodeId, incarnation, bootId, address, softwareVersion } = identity;
   const known = knownMembersOf(view);
   const origin = known.origin?.id ?? sender.joined;
   return {
-    type: "Hello",
-    protocolVersion: PROTOCOL_VERSION,
-    clusterId,
-    from: nodeId,
+    ...introductionOf(identity),
     to,
-    role: "peer",
-    incarnation,
-    bootId,
-    advertiseAddress: address,
-    softwareVersion,
     capabilities: bulk ? [...CAPABILITIES, BULK_CAPABILITY] : CAPABILITIES,
     bootNumber,
     configurationIndex: view.configurationIndex,
     ...(origin === null ? {} : { origin }),
     ...(known.isEmpty ? { isEmpty: true } : {}),
     ...(acquaintances === null ? {} : { acquaintances }),
+  };
+}
+
+/** The hello of a node that has no data directory yet. */
+export function blankHello(identity: NodeIdentity): Hello {
+  return { ...introductionOf(identity), isEmpty: true };
+}
+
+function introductionOf(identity: NodeIdentity): Hello {
+  const { clusterId, nodeId, incarnation, bootId, address, softwareVersion } = identity;
+  return {
+    type: "Hello",
+    protocolVersion: PROTOCOL_VERSION,
+    clusterId,
+    from: nodeId,
+    to: null,
+    role: "peer",
+    incarnation,
+    bootId,
+    advertiseAddress: address,
+    softwareVersion,
+    capabilities: CAPABILITIES,
+    // Starts are counted only once there is data, or a client would take a restart for a restore.
+    bootNumber: null,
+    configurationIndex: 0,
   };
 }
 

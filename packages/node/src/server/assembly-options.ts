@@ -81,6 +81,8 @@ export interface NodeAssemblyOptions {
   readonly sessionTtlMs?: number;
   /** Default: {@link STORE_LIMITS}. */
   readonly storeLimits?: StoreLimits;
+  /** How long a member must be silent before a blank node replaces it. Default: 30 seconds. */
+  readonly autoReplaceMs?: number | undefined;
   readonly port: PortLimits;
   /** The node's certificate. Default: none, so it speaks plaintext, and to nobody once TLS is required. */
   readonly tls?: NodeTls | null;

@@ -1,4 +1,6 @@
 import type { NodeId } from "@quorate/wire";
+import { nameOfMember } from "@quorate/wire";
+import { AUTO_REPLACE_DEFAULT_MS, JoinDesk } from "../membership/join-desk.ts";
 import { MemberProbe } from "../membership/member-probe.ts";
 import { Membership } from "../membership/membership.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
@@ -26,6 +28,7 @@ interface NodeParts {
 /** Tracks the members' addresses and replication lag, and carries out membership changes. */
 export class MemberRoster {
   readonly membership: Membership;
+  readonly joins: JoinDesk;
   readonly lag: LagWatch;
   readonly #options: NodeAssemblyOptions;
   readonly #node: NodeParts;
@@ -45,6 +48,15 @@ export class MemberRoster {
       nowMs,
     });
     this.membership = this.#createMembership();
+    this.joins = new JoinDesk({
+      nodeId: identity.nodeId,
+      autoReplaceMs: options.autoReplaceMs ?? AUTO_REPLACE_DEFAULT_MS,
+      nowMs,
+      view: () => node.driver.view(),
+      lastContactMs: (id) => node.transport.contact(id).lastContactMs,
+      probe: (id, address) => this.#probe.ask(id, address),
+      membership: this.membership,
+    });
     const own = { bootId: identity.bootId, advertiseAddress: identity.address };
     this.#addresses = new AddressKeeper({
       nowMs,
@@ -58,6 +70,7 @@ export class MemberRoster {
 
   onStep(before: RaftView, after: RaftView): void {
     this.lag.onStep(before, after);
+    this.joins.onStep(before, after);
     this.#addresses.onStep(before, after);
   }
 
@@ -68,7 +81,8 @@ export class MemberRoster {
 
   /** The address that this node was given for the member at startup. */
   startupAddressOf(id: NodeId): string | null {
-    return this.#options.directory.addresses.get(id) ?? null;
+    const { addresses } = this.#options.directory;
+    return addresses.get(id) ?? addresses.get(nameOfMember(id)) ?? null;
   }
 
   #startOf(id: NodeId): PeerStart | null {

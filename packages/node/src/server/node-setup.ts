@@ -10,10 +10,10 @@ import type { NodeIdentity } from "../reports/node-status.ts";
 
 /** The identity of this process for its lifetime. Each call generates a new `bootId`. */
 export function identityOf(config: NodeConfig, storage: SqliteStorage): NodeIdentity {
-  const { clusterId, nodeId, advertiseAddress, dataDirectory } = config;
+  const { clusterId, advertiseAddress, dataDirectory } = config;
   return {
     clusterId,
-    nodeId,
+    nodeId: storage.identity.nodeId,
     incarnation: storage.identity.incarnation,
     bootId: randomUUID(),
     softwareVersion: SOFTWARE_VERSION,

@@ -1,7 +1,12 @@
 import type { NodeId } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import type { NodeConfig } from "../config/node-config.ts";
-import { bootstrapDirectory, openStorage } from "../storage/index.ts";
+import {
+  bootstrapDirectory,
+  isBootstrapped,
+  openStorage,
+  removeWaitingRecord,
+} from "../storage/index.ts";
 import type { DirectoryListener, SqliteStorage } from "../storage/index.ts";
 
 /**
@@ -16,14 +21,14 @@ export async function openDirectory(
   listener?: DirectoryListener,
 ): Promise<SqliteStorage> {
   const { dataDirectory: directory, clusterId, nodeId, initialCluster } = config;
-  const addresses = new Map<NodeId, string>(initialCluster.map(({ id, address }) => [id, address]));
-  addresses.set(nodeId, config.advertiseAddress);
+  const addresses = startupAddresses(config);
   if (config.bootstrap || config.join) {
     // A joining server starts with no members and learns them from the leader (Diss. §4.2.1).
     const voters = config.join ? [] : initialCluster.map(({ id }) => id);
     const configuration = configurationOf({ voters });
     bootstrapDirectory({ directory, clusterId, nodeId, configuration, addresses });
   }
+  if (isBootstrapped(directory)) removeWaitingRecord(directory);
   const storage = await openStorage({
     directory,
     expect: { clusterId, nodeId },
@@ -33,4 +38,10 @@ export async function openDirectory(
   const moved = [...addresses].filter(([id, address]) => storage.addresses.get(id) !== address);
   await Promise.all(moved.map(([id, address]) => storage.persistAddress(id, address)));
   return storage;
+}
+
+/** The address of each listed name. A member id with a suffix has the address of its name. */
+export function startupAddresses(config: NodeConfig): Map<NodeId, string> {
+  const addresses = new Map(config.initialCluster.map(({ id, address }) => [id, address]));
+  return addresses.set(config.nodeId, config.advertiseAddress);
 }

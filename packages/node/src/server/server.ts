@@ -8,6 +8,8 @@ import type { Logger } from "pino";
 import { checkNodeConfig } from "../config/check-node-config.ts";
 import { ConfigError } from "../config/config-error.ts";
 import type { NodeConfig } from "../config/node-config.ts";
+import { assembleJoiner } from "../founding/founding-assembly.ts";
+import type { Joiner } from "../founding/joiner.ts";
 import type { Application } from "../kv/application.ts";
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -16,6 +18,7 @@ import { assert } from "../raft/index.ts";
 import { KEY_MISSING } from "../security/port-security.ts";
 import { openTlsMaterial, type TlsMaterial } from "../security/tls-material.ts";
 import type { SqliteStorage } from "../storage/index.ts";
+import { staysLearner } from "../storage/index.ts";
 import { NodeTrace } from "../trace/node-trace.ts";
 import { PEER_LINK_DEFAULTS } from "../transport/tcp-transport.ts";
 import { connectionsWithin } from "./descriptor-limit.ts";
@@ -24,6 +27,7 @@ import { silentLogger } from "../reports/log.ts";
 import type { PeerRefusal } from "./assembly-options.ts";
 import { FailureBoundary } from "./failure-boundary.ts";
 import { PORT_LIMITS } from "./assembly-options.ts";
+import { awaitMembership } from "./await-membership.ts";
 import { ListenByName } from "./listen-by-name.ts";
 import { NodeAssembly } from "./node-assembly.ts";
 import { identityOf, raftConfigOf } from "./node-setup.ts";
@@ -59,11 +63,16 @@ export interface ServerDependencies {
   readonly onHalted?: (error: Error) => void;
   /** Called when a peer refuses a connection from this server. */
   readonly onRefused?: (refused: PeerRefusal) => void;
+  /** Called when a node with `autoJoin` and without data is listening, and begins to wait. */
+  readonly onWaiting?: (listenAddress: string) => void;
+  /** Ends that wait. {@link startServer} then rejects with the signal's reason. */
+  readonly signal?: AbortSignal;
 }
 
 /**
  * Starts one server: opens its data directory, listens, connects to its peers and takes part in the
- * cluster. On return it accepts requests, but may not know a leader yet.
+ * cluster. On return it accepts requests, but may not know a leader yet. With `autoJoin`, a node
+ * without data first waits for `quorate init`, or to be admitted to the cluster.
  *
  * @throws ConfigError if a field of `config` is missing or has the wrong type, if a TLS file is
  *   unusable, or if the cluster requires TLS and `config` has none.
@@ -93,6 +102,9 @@ async function openAndServe(
 ): Promise<QuorateServer> {
   const onFailure = dependencies.onFailure ?? abort;
   const { application = null, clock = systemClock, log = silentLogger() } = dependencies;
+  if (config.autoJoin === true) {
+    await awaitMembership(config, { random: systemRandom, ...dependencies, clock, log });
+  }
   const progress = new StartProgress(config.dataDirectory, clock);
   const store = new KvStateMachine(application);
   const state = new StartingState(store, clock, log);
@@ -152,6 +164,7 @@ export class QuorateServer {
   readonly #boundary: FailureBoundary | undefined;
   readonly #onHalted: ((error: Error) => void) | undefined;
   readonly #halted = Promise.withResolvers<void>();
+  #joiner: Joiner | null = null;
   #failure: Error | null = null;
   #port: ListenByName | null = null;
   #stopped: Promise<void> | null = null;
@@ -181,7 +194,8 @@ export class QuorateServer {
       directory: storage,
       store,
       isRestored: true,
-      raft: raftConfigOf(config),
+      raft: { ...raftConfigOf(config), nodeId: identity.nodeId },
+      autoReplaceMs: config.autoReplaceMs,
       tickIntervalMs: config.tickIntervalMs,
       snapshotLogBytes: config.snapshotLogBytes,
       snapshotSendBytesPerSecond: config.snapshotSendBytesPerSecond,
@@ -256,6 +270,21 @@ export class QuorateServer {
     });
     await this.#port.open();
     this.#node.begin();
+    if (this.#config.autoJoin === true) this.#finishJoining();
+  }
+
+  #finishJoining(): void {
+    this.#joiner = assembleJoiner({
+      ...this.#config,
+      identity: this.status(),
+      security: this.#node.security,
+      staysLearner: staysLearner(this.#config.dataDirectory),
+      status: () => this.status(),
+      stack: systemStack,
+      clock: this.#clock,
+      log: this.#log,
+    });
+    this.#joiner.start();
   }
 
   /**
@@ -332,6 +361,7 @@ export class QuorateServer {
     });
     router.beginStop();
     this.#port?.stop();
+    this.#joiner?.stop();
     const { electionTimeoutMs } = this.#config;
     await Promise.race([
       this.#halted.promise,

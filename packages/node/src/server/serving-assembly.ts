@@ -136,6 +136,7 @@ export class ServingAssembly {
       driver,
       store,
       membership: roster.membership,
+      joins: roster.joins,
       telemetry: replica.telemetry,
       clock,
       sessionTtlMs,

@@ -26,6 +26,7 @@ import type { FaultsOutcome } from "../faults/fault-switch.ts";
 import type { Gates } from "../faults/gates.ts";
 import type { LabRequests } from "./lab-requests.ts";
 import { LeaseRequests } from "./lease-requests.ts";
+import type { JoinDesk } from "../membership/join-desk.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import { ReadRequests } from "./read-requests.ts";
@@ -58,6 +59,7 @@ export interface RouterOptions extends Pick<WriteRequestsOptions, "random" | "su
   readonly forwarder: Pick<Forwarder, "forward">;
   readonly store: KvStateMachine;
   readonly membership: Pick<Membership, "change">;
+  readonly joins: Pick<JoinDesk, "join">;
   readonly telemetry: Pick<Telemetry, "noteCommit" | "noteRead" | "noteFailure">;
   readonly clock: Clock;
   /** How long an idle client session lasts. */
@@ -105,6 +107,9 @@ export class RequestRouter {
     CloseSession: (request, done) => this.#write(request, done),
     MoveLeader: (request, done) => this.#moveLeader(request, done),
     ChangeMembers: (request, done) => this.#changeMembers(request, done),
+    Found: (_request, done) =>
+      done({ code: "conflict", message: `${this.#options.nodeId} already has a data directory` }),
+    Join: (request, reply) => void this.#options.joins.join(request).then(reply),
     SetFaults: (request, done) => this.#setFaults(request, done),
     Range: (request, done, context) => this.#read(request, done, backpressureFor(request, context)),
     Txn: (request, done, { sharesEntries }) => this.#write(request, done, sharesEntries),

@@ -1,3 +1,4 @@
+export { BlankDirectory, removeWaitingRecord, staysLearner } from "./directory/blank-directory.ts";
 export type { BootstrapOptions } from "./directory/bootstrap-directory.ts";
 export { bootstrapDirectory } from "./directory/bootstrap-directory.ts";
 export { isBootstrapped } from "./directory/check-directory.ts";

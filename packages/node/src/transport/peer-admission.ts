@@ -1,5 +1,5 @@
 import type { ClusterId, Hello, HelloRefused, LogIndex, NodeId, OriginId } from "@quorate/wire";
-import { PROTOCOL_VERSION } from "@quorate/wire";
+import { nameOfMember, PROTOCOL_VERSION } from "@quorate/wire";
 import type { BootstrapPeers } from "./bootstrap-peers.ts";
 import type { OwnHistory } from "./same-history.ts";
 import { refuseHistory } from "./same-history.ts";
@@ -98,6 +98,10 @@ export class Admission {
       );
     }
     if (hello.to !== nodeId && (hello.to !== null || hello.role === "peer")) {
+      if (hello.to !== null && nameOfMember(hello.to) === nameOfMember(nodeId)) {
+        const message = `${nodeId} has taken the address of ${hello.to}`;
+        return refuse("wrongNode", message, "this is normal while it replaces that member");
+      }
       return refuse(
         "wrongNode",
         `this is ${nodeId}, not ${hello.to ?? "anyone"}`,
@@ -134,8 +138,16 @@ export class Admission {
       );
     }
     const known = this.#rules.members();
-    const { retired } = known.configuration;
+    const { voters, retired } = known.configuration;
     if (known.isCommitted && retired.includes(from)) {
+      const successor = voters.find((id) => nameOfMember(id) === nameOfMember(from));
+      if (successor !== undefined) {
+        return refuse(
+          "retired",
+          `${from} was replaced by ${successor} in cluster ${clusterId}, so its data is out of date`,
+          `stop it; if ${successor} is gone too, start it again with an empty data directory`,
+        );
+      }
       return refuse(
         "retired",
         `${from} was removed from cluster ${clusterId}, and its id cannot be reused`,

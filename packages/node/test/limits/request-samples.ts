@@ -48,6 +48,8 @@ export const SAMPLES: {
   Measure: { durationMs: 0 },
   ChangeAccess: { changes: [{ kind: "deleteRole", role: "r" }] },
   ReadAccess: {},
+  Found: { step: "reserve", ballot: 1, founders: [{ id: "n1", incarnation: "i" }] },
+  Join: { id: "n9", address: "127.0.0.1:1", mayReplace: false, staysLearner: false },
   Authenticate: { user: "u", password: "p" },
   ActAs: { principal: { kind: "admin" }, address: "h:1" },
 };

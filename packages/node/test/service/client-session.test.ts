@@ -41,6 +41,7 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
   const store = new KvStateMachine();
   const router = new RequestRouter({
     nodeId: "n1",
+    joins: { join: () => assert.fail("no node joins") },
     forwarder: { forward: () => assert.fail("nothing is forwarded") },
     lab: UNASKED_LAB,
     random: { below: () => 7 },

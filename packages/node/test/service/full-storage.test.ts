@@ -44,6 +44,7 @@ function routerOf(
   store.apply({ index: 1, term: 1, kind: "command", data });
   return new RequestRouter({
     nodeId: "n1",
+    joins: { join: () => assert.fail("no node joins") },
     forwarder: { forward: () => assert.fail("nothing is forwarded") },
     lab: UNASKED_LAB,
     random: { below: () => 7 },

@@ -18,6 +18,7 @@ function routerOf(outcome: ProposalOutcome<KvResult>): RequestRouter {
   const unused = (): never => assert.fail("nobody asked for that");
   return new RequestRouter({
     nodeId: "n1",
+    joins: { join: () => assert.fail("no node joins") },
     forwarder: { forward: () => assert.fail("nothing is forwarded") },
     lab: UNASKED_LAB,
     random: { below: () => 7 },

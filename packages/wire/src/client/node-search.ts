@@ -217,7 +217,10 @@ export class NodeSearch {
     const refusal = this.#nodes.learn(endpoint, status)?.refusal;
     if (refusal !== undefined) {
       const message = `${refusal.message}; ${refusal.remedy}`;
-      this.#failed(endpoint, new ConnectionError("helloRefused", endpoint, { message, refusal }));
+      const error = new ConnectionError("helloRefused", endpoint, { message, refusal });
+      // A node without data cannot show any history, and its status says why.
+      const isBlank = (status.waiting ?? null) !== null && refusal.code === "otherHistory";
+      this.#failed(endpoint, isBlank ? notLeading(status) : error);
       return;
     }
     if (this.#shouldForward(status)) this.#nodes.forwardThrough(endpoint, status.leaderId);
@@ -297,7 +300,8 @@ function meets(need: NodeNeed, { leaderId, nodeId }: NodeStatus): boolean {
 }
 
 /** Explains why a node cannot serve a request that needs the leader. */
-function notLeading({ leaderId, members, role, nodeId, currentTerm }: NodeStatus): AnswerError {
+function notLeading(status: NodeStatus): AnswerError {
+  const { leaderId, members, role, nodeId, currentTerm, waiting } = status;
   const leaderAddress = members.find(({ id }) => id === leaderId)?.address ?? null;
   const knowsOther = leaderId !== null && leaderId !== nodeId;
   const message =
@@ -305,7 +309,7 @@ function notLeading({ leaderId, members, role, nodeId, currentTerm }: NodeStatus
       ? `is a stale leader of term ${currentTerm}`
       : knowsOther
         ? `follows ${leaderId} in term ${currentTerm}`
-        : `knows no leader in term ${currentTerm}`;
+        : (waiting?.text ?? `knows no leader in term ${currentTerm}`);
   return new AnswerError({
     type: "ErrorReply",
     requestId: 0,

@@ -53,3 +53,5 @@ export type { ActAsRequest } from "./requests/act-as.ts";
 export type { AuthenticateReply, AuthenticateRequest } from "./requests/authenticate.ts";
 export type { ChangeAccessReply, ChangeAccessRequest } from "./requests/change-access.ts";
 export type { AccessReply, ReadAccessRequest } from "./requests/read-access.ts";
+export type { FoundReply, FoundRequest } from "./requests/found.ts";
+export type { JoinReply, JoinRequest, JoinState } from "./requests/join.ts";

@@ -1,4 +1,5 @@
 import type { AimedFault } from "./aimed-fault.ts";
+import type { WaitingStatus } from "./founding.ts";
 import type { ClusterId, Incarnation, LogIndex, NodeId, Term } from "./ids.ts";
 import type { LinkFault } from "./requests/set-faults.ts";
 
@@ -146,6 +147,8 @@ export interface NodeStatus {
   readonly storageShortage?: string | null;
   /** Whether the node has been permanently removed from the cluster, and can be stopped. */
   readonly retired: boolean;
+  /** Present while the node has no data and is not a member. It then reports an empty log. */
+  readonly waiting?: WaitingStatus | null;
   /** Number of open client sessions. */
   readonly sessions: number;
   /**

@@ -30,7 +30,7 @@ export interface ObservedCluster {
 export async function observeTarget(context: CommandContext): Promise<ObservedCluster> {
   const target = resolveTarget(context);
   const report = reportCluster(await observeCluster(target, context.options.timeoutMs));
-  if (report.health === "unreachable") throw noNodeAnswers(target, report);
+  if (report.members.length === 0) throw noNodeAnswers(target, report);
   const members = report.nodes.filter((node) => node.health !== "retired");
   return { context, target, report, nodes: members.map(({ id, address }) => ({ id, address })) };
 }

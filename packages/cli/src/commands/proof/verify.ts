@@ -109,7 +109,7 @@ interface Opened {
 /** Finds all members and waits until they have caught up, so that the run starts without faults. */
 async function openTarget(context: CommandContext, selected: Target): Promise<Opened> {
   const report = reportCluster(await observeCluster(selected, context.options.timeoutMs));
-  if (report.health === "unreachable") throw noNodeAnswers(selected, report);
+  if (report.members.length === 0) throw noNodeAnswers(selected, report);
   const members = report.nodes.filter((node) => node.health !== "retired");
   const nodes = members.map(({ id, address }) => ({ id, address }));
   const endpoints = nodes.map(({ address }) => address);

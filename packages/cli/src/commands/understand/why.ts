@@ -32,7 +32,7 @@ Changes nothing, and works without a quorum. Fix the causes in the order listed.
 async function collectEvidence(context: CommandContext): Promise<Evidence> {
   const target = resolveTarget(context);
   const report = reportCluster(await observeCluster(target, context.options.timeoutMs));
-  if (report.health === "unreachable") throw noNodeAnswers(target, report);
+  if (report.members.length === 0) throw noNodeAnswers(target, report);
   await requireMonitor(target, "why");
   await using client = await clientOf({ context, target, report });
   const answering = report.nodes.filter((node) => statusOf(node) !== null);

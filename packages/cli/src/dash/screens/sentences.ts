@@ -13,6 +13,7 @@ export function sentences({
   readonly hint: Hint;
 }): readonly string[] {
   if (view.health === "connecting") return ["connecting."];
+  if (view.health === "waiting") return ["the nodes have no data, and are waiting."];
   if (view.health === "unreachable") return ["no node is reachable."];
   const reasons = view.report.reasons.map((reason) => hint(`${printable(reason)}.`));
   const changes = view.rows.flatMap((row) => changeOf(row, hint));

@@ -95,6 +95,8 @@ function healthWord(view: ClusterView): readonly [Tone, string] {
       return ["dim", "… CONNECTING"];
     case "unreachable":
       return ["bad", "✗ UNREACHABLE"];
+    case "waiting":
+      return ["warning", "! WAITING"];
     case "healthy":
       return ["good", "✓ HEALTHY"];
     case "degraded":
@@ -107,7 +109,7 @@ function healthWord(view: ClusterView): readonly [Tone, string] {
 }
 
 function countParts(view: ClusterView, columns: number): readonly string[] {
-  if (view.health === "connecting" || view.health === "unreachable") return [];
+  if (["connecting", "unreachable", "waiting"].includes(view.health)) return [];
   const { report } = view;
   const up = `${report.up}/${report.size} up`;
   if (view.health === "noQuorum") return [up, `${report.quorum} needed`, ...leaderless(view)];

@@ -34,6 +34,10 @@ export interface BootstrapOptions {
   readonly configuration: Configuration;
   /** Each member's address, as `host:port`. */
   readonly addresses: ReadonlyMap<NodeId, string>;
+  /** Default: a new one. */
+  readonly incarnation?: string;
+  /** Files that the directory may already hold. */
+  readonly besides?: readonly string[];
 }
 
 /**
@@ -51,14 +55,14 @@ export function bootstrapDirectory(options: BootstrapOptions): DirectoryIdentity
   const identity: DirectoryIdentity = {
     clusterId: options.clusterId,
     nodeId: options.nodeId,
-    incarnation: randomBytes(16).toString("hex"),
+    incarnation: options.incarnation ?? randomBytes(16).toString("hex"),
     formatVersion: FORMAT_FIRST_RELEASE,
     createdAt: new Date().toISOString(),
     bootNumber: 0,
   };
   try {
     makeDirectory(directory);
-    refuseOccupied(directory);
+    refuseOccupied(directory, options.besides);
     const { configuration } = options;
     const contents = {
       identity,
@@ -122,7 +126,7 @@ function assertOptions(options: BootstrapOptions): void {
 }
 
 /** Creates `directory` and its missing parents, and syncs the parent of each. */
-function makeDirectory(directory: string): void {
+export function makeDirectory(directory: string): void {
   const made = makeFolders(directory, 0o700);
   if (made === null) return;
   for (let path = directory; path.length >= made.length; path = dirname(path)) {
@@ -130,11 +134,12 @@ function makeDirectory(directory: string): void {
   }
 }
 
-function refuseOccupied(directory: string): void {
+/** @throws StorageError `alreadyBootstrapped`, or `notEmpty` for files other than `besides`. */
+export function refuseOccupied(directory: string, besides: readonly string[] = []): void {
   const names = fs.readdirSync(directory);
   if (names.includes(DATABASE_FILE)) throw alreadyBootstrapped(directory);
   const foreign = names.filter(
-    (name) => !name.startsWith(UNFINISHED_PREFIX) && !IGNORED_NAMES.includes(name),
+    (name) => !name.startsWith(UNFINISHED_PREFIX) && ![...IGNORED_NAMES, ...besides].includes(name),
   );
   const [first] = foreign;
   if (first === undefined) return;

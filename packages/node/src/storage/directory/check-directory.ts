@@ -39,6 +39,13 @@ export function isBootstrapped(directory: string): boolean {
   return namesIn(directory)?.includes(DATABASE_FILE) === true;
 }
 
+/** @throws StorageError `damaged` if `directory` has a node's files, but has lost its database. */
+export function refuseRemains(directory: string): void {
+  const names = namesIn(directory) ?? [];
+  const error = names.includes(DATABASE_FILE) ? null : withoutDatabase(directory, names);
+  if (error?.code === "damaged") throw error;
+}
+
 /** Returns null if the directory does not exist. */
 function namesIn(directory: string): string[] | null {
   try {

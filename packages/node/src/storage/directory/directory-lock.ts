@@ -6,7 +6,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 import { errorCode, fromSystemError, StorageError } from "../storage-error.ts";
-import type { DirectoryIdentity } from "../thread/thread-messages.ts";
 
 /** Kernels truncate the path of a unix socket at 104 to 108 bytes. */
 const SOCKET_PATH_MAX_BYTES = 100;
@@ -52,7 +51,10 @@ export class DirectoryLock {
    *
    * @throws StorageError `io` if the socket cannot be created.
    */
-  static async announce(directory: string, identity: DirectoryIdentity): Promise<DirectoryLock> {
+  static async announce(
+    directory: string,
+    identity: Omit<LockHolder, "pid">,
+  ): Promise<DirectoryLock> {
     const path = lockSocketPath(directory);
     const { clusterId, nodeId } = identity;
     const holder: LockHolder = { clusterId, nodeId, pid: process.pid };

@@ -29,6 +29,8 @@ type ClusterRequest =
   | "ReadLog"
   | "ReadTrace"
   | "Measure"
+  | "Found"
+  | "Join"
   | "ChangeAccess"
   | "ReadAccess"
   | "Authenticate"

@@ -35,6 +35,7 @@ import {
 } from "./checks.ts";
 import type { Shape } from "./shape.ts";
 import { asMap, asPartOfShape, asShape } from "./shape.ts";
+import { asWaitingStatus } from "./waiting-status.ts";
 
 /** Longest path of a data directory, in UTF-16 code units (Linux: PATH_MAX). */
 const PATH_MAX_UNITS = 4096;
@@ -138,6 +139,7 @@ const NODE_STATUS: Shape<NodeStatus> = {
     null,
   ),
   retired: orAbsent(asBoolean, false),
+  waiting: orAbsent(orNull(asWaitingStatus), null),
   sessions: orAbsent(asInteger, 0),
   stateHash: orAbsent((value, field) => asText(value, field, STATE_HASH_MAX_UNITS), ""),
   differsFrom: orAbsent(asIdentifierOrNull, null),

@@ -30,3 +30,5 @@ export { changeAccessRequest as ChangeAccess } from "./change-access.ts";
 export { readAccessRequest as ReadAccess } from "./read-access.ts";
 export { authenticateRequest as Authenticate } from "./authenticate.ts";
 export { actAsRequest as ActAs } from "./act-as.ts";
+export { foundRequest as Found } from "./found.ts";
+export { joinRequest as Join } from "./join.ts";

@@ -1,0 +1,67 @@
+import assert from "node:assert/strict";
+import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { createClusterKey, serializeClusterKey } from "@quorate/wire/pki";
+import { Daemon } from "../../../node/test/harness/daemon.ts";
+import { eventually } from "../../../node/test/harness/eventually.ts";
+import { freePorts } from "../../../node/test/harness/free-ports.ts";
+import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
+import type { Ended } from "./run-here.ts";
+import { runHere, TODAY } from "./run-here.ts";
+
+test("init: one command line founds, restarts and heals a secure cluster of real processes", async (t) => {
+  const nodes: Daemon[] = [];
+  t.after(async () => {
+    if (!t.passed) for (const node of nodes) t.diagnostic(node.lastWords);
+    await Promise.all(nodes.map((node) => node.end()));
+  });
+  const folder = temporaryFolder(t);
+  const config = join(folder, "quorate.json");
+  for (const [at, port] of (await freePorts(3)).entries()) {
+    const id = `n${at + 1}`;
+    const files = { dataDirectory: join(folder, id), logFile: join(folder, `${id}.log`) };
+    const flags = [`--config=${config}`, "--auto-replace-ms=500"];
+    nodes.push(new Daemon({ id, address: `127.0.0.1:${port}`, ...files, flags }));
+  }
+  const members = nodes.map(({ id, address }) => `${id}=${address}`).join(",");
+  const settings = { "cluster-id": "prod", "initial-cluster": members, "cluster-key": "key" };
+  writeFileSync(config, JSON.stringify({ ...settings, secure: true, "auto-join": true }));
+  const key = serializeClusterKey(await createClusterKey("prod"));
+  writeFileSync(join(folder, "key"), key, { mode: 0o600 });
+  const around = { environment: { XDG_STATE_HOME: folder }, commandPrefix: "quorate", script: "" };
+  const quorate = (...args: string[]): Promise<Ended> =>
+    runHere(TODAY, ["--config", config, "--timeout", "2m", ...args], around);
+  const succeeds = async (...args: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await quorate(...args);
+    assert.equal(code, 0, stderr);
+    return stdout;
+  };
+  const [n1, , n3] = nodes;
+  assert.ok(n1 !== undefined && n3 !== undefined);
+  mkdirSync(join(n1.dataDirectory, "lost+found"), { recursive: true });
+
+  for (const node of nodes) {
+    node.members = members;
+    node.launch();
+  }
+  await Promise.all(nodes.map((node) => node.logged(({ waitingFor }) => waitingFor === "init")));
+  await eventually("the status of a waiting node", async () => {
+    const { stdout } = await quorate("status", "-o", "json");
+    return stdout.includes('"waitingFor": "init"') ? stdout : null;
+  });
+  assert.equal(await n1.end("SIGTERM"), 0);
+  n1.launch();
+
+  assert.match(await succeeds("init"), /prod is initialized: members n1, n2, n3/u);
+  await succeeds("put", "a", "1");
+  assert.ok(!existsSync(join(n1.dataDirectory, "waiting.db")));
+
+  await Promise.all(nodes.map((node) => node.end()));
+  rmSync(n3.dataDirectory, { recursive: true });
+  for (const node of nodes) node.launch();
+  assert.match(await succeeds("init"), /was already initialized/u);
+  const status = await succeeds("status", "--wait", "healthy");
+  assert.match(status, /^n3\.[\da-f]{6}\t/mu);
+  assert.equal((await succeeds("get", "a")).trim(), "1");
+});

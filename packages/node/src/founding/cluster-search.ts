@@ -1,0 +1,73 @@
+import type { JoinReply, JoinRequest } from "@quorate/wire";
+import type { NodeCaller, SurveyedNode } from "@quorate/wire/founding";
+import { askNode, surveyNode } from "@quorate/wire/founding";
+import { ConnectionError, parseAddress } from "@quorate/wire/net";
+
+/** Bounds what peers and replies can make this node dial. */
+const LEARNED_MAX = 32;
+
+/** What a node that is not a member yet has found out about its cluster. */
+export interface Findings {
+  /** The nodes that have the cluster's data. */
+  readonly members: readonly SurveyedNode[];
+  /** Why nodes did not reply. */
+  readonly failures: readonly string[];
+}
+
+/** Looks for the cluster at the configured addresses, and at those that it learns from others. */
+export class ClusterSearch {
+  readonly #caller: NodeCaller;
+  readonly #seeds: readonly string[];
+  readonly #ownAddress: string;
+  readonly #learned = new Set<string>();
+
+  constructor(caller: NodeCaller, seeds: readonly string[], ownAddress: string) {
+    this.#caller = caller;
+    this.#seeds = seeds;
+    this.#ownAddress = ownAddress;
+  }
+
+  /** The list may be out of date: members that it lacks still prove that the cluster exists. */
+  learn(address: string): void {
+    if (parseAddress(address) === null) return;
+    this.#learned.delete(address);
+    this.#learned.add(address);
+    const [oldest = ""] = this.#learned;
+    if (this.#learned.size > LEARNED_MAX) this.#learned.delete(oldest);
+  }
+
+  async survey(): Promise<Findings> {
+    const addresses = new Set([...this.#seeds, ...this.#learned]);
+    addresses.delete(this.#ownAddress);
+    const answers = await Promise.all(
+      [...addresses].map((address) => surveyNode(this.#caller, address)),
+    );
+    const members = answers
+      .filter((answer) => "status" in answer)
+      .filter(({ status }) => status.members.length > 0);
+    for (const { status } of members) {
+      for (const { address } of status.members) this.learn(address);
+    }
+    const failures = answers.flatMap((answer) => ("status" in answer ? [] : [answer.message]));
+    return { members, failures };
+  }
+
+  /** Returns the leader's reply, why there is none, or null if no leader was found. */
+  async askToJoin(
+    { members }: Findings,
+    request: Omit<JoinRequest, "type" | "requestId" | "address">,
+  ): Promise<JoinReply | string | null> {
+    const [leader] = members
+      .filter(({ status }) => status.role === "leader")
+      .toSorted((a, b) => b.status.currentTerm - a.status.currentTerm);
+    if (leader === undefined) return null;
+    const answer = await askNode(this.#caller, leader.address, {
+      type: "Join",
+      requestId: 1,
+      address: this.#ownAddress,
+      ...request,
+    });
+    if (answer instanceof ConnectionError) return answer.message;
+    return answer.reply.type === "ErrorReply" ? answer.reply.message : answer.reply;
+  }
+}

@@ -1,0 +1,75 @@
+import type { MemberAddress, NodeId, NodeStatus } from "@quorate/wire";
+import { clientHello } from "@quorate/wire";
+import type { Listener, ListenOptions, NetworkStack } from "@quorate/wire/net";
+import type { Clock } from "../ports/clock.ts";
+import type { Random } from "../ports/random.ts";
+import type { Log } from "../reports/log.ts";
+import type { PortSecurity } from "../security/port-security.ts";
+import { ClusterSearch } from "./cluster-search.ts";
+import { Joiner } from "./joiner.ts";
+import type { WaitingDirectory } from "./waiting-directory.ts";
+import { WaitingNode } from "./waiting-node.ts";
+import type { WaitingPortOptions } from "./waiting-port.ts";
+import { WaitingPort } from "./waiting-port.ts";
+
+/** Covers the leader's two probes of a node that asks to join. */
+const ASK_TIMEOUT_MS = 5000;
+
+/** The settings and the environment, real or simulated, of a node with `auto-join`. */
+interface AutoJoinOptions {
+  readonly nodeId: NodeId;
+  readonly identity: WaitingPortOptions["identity"];
+  readonly initialCluster: readonly MemberAddress[];
+  readonly autoReplaceMs?: number | undefined;
+  readonly security: PortSecurity;
+  readonly stack: NetworkStack;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+export interface WaitingOptions extends AutoJoinOptions {
+  readonly directory: WaitingDirectory;
+  readonly port: Pick<ListenOptions, "connectionsMax" | "helloTimeoutMs" | "keepAlive">;
+  readonly random: Random;
+}
+
+export interface WaitingAssembly {
+  readonly node: WaitingNode;
+  /** @throws ListenError if the address is in use. */
+  listen(host: string, port: number): Promise<Listener>;
+}
+
+/** Wires up a blank node. The owner runs it, and closes its port before it starts the member. */
+export function assembleWaiting(options: WaitingOptions): WaitingAssembly {
+  const { identity, clock, security, initialCluster } = options;
+  const node = new WaitingNode({ ...options, ...joiningOf(options), name: options.nodeId });
+  const served = new WaitingPort({ node, identity, clock, security });
+  security.setMembers(initialCluster.map(({ address }) => address));
+  return {
+    node,
+    listen: (host, port) =>
+      security.listen({
+        host,
+        port,
+        ...options.port,
+        accept: (hello) => served.replyTo(hello),
+        onConnection: (connection) => served.accept(connection),
+      }),
+  };
+}
+
+/** Wires up the part of a member that finishes its join. */
+export function assembleJoiner(
+  options: AutoJoinOptions & { readonly staysLearner: boolean; readonly status: () => NodeStatus },
+): Joiner {
+  return new Joiner({ ...options, ...joiningOf(options) });
+}
+
+function joiningOf(options: AutoJoinOptions): { search: ClusterSearch; mayReplace: boolean } {
+  const { nodeId, identity, initialCluster, security, stack, autoReplaceMs } = options;
+  const hello = { ...clientHello(nodeId, identity.bootId), clusterId: identity.clusterId };
+  const caller = { dialer: security.dialer, stack, hello, timeoutMs: ASK_TIMEOUT_MS };
+  const seeds = initialCluster.map(({ address }) => address);
+  const search = new ClusterSearch(caller, seeds, identity.address);
+  return { search, mayReplace: autoReplaceMs !== 0 };
+}

@@ -1,0 +1,69 @@
+import type { NodeStatus } from "@quorate/wire";
+import { nameOfMember } from "@quorate/wire";
+import type { Clock } from "../ports/clock.ts";
+import type { Log } from "../reports/log.ts";
+import type { ClusterSearch } from "./cluster-search.ts";
+import { Rounds } from "./rounds.ts";
+
+export interface JoinerOptions {
+  readonly status: () => NodeStatus;
+  readonly mayReplace: boolean;
+  readonly staysLearner: boolean;
+  readonly search: ClusterSearch;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/**
+ * Finishes the join of a node that was admitted as a learner. A leader forgets a replacement when it
+ * steps down, and gives up on a learner that is down for a while, so the node keeps asking. It runs
+ * at every start, and ends at once on a founder or a voter.
+ */
+export class Joiner {
+  readonly #options: JoinerOptions;
+  readonly #rounds: Rounds;
+
+  constructor(options: JoinerOptions) {
+    this.#options = options;
+    this.#rounds = new Rounds(options.clock, () => this.#round());
+  }
+
+  start(): void {
+    this.#rounds.start();
+  }
+
+  stop(): void {
+    this.#rounds.stop();
+  }
+
+  async #round(): Promise<void> {
+    const { search, mayReplace, staysLearner, log } = this.#options;
+    const status = this.#options.status();
+    const id = status.nodeId;
+    if (nameOfMember(id) === id || status.retired || isCommittedVoter(status)) {
+      this.stop();
+      return;
+    }
+    for (const { address } of status.members) search.learn(address);
+    const findings = await search.survey();
+    if (this.#rounds.isStopped) return;
+    const reply = await search.askToJoin(findings, { id, mayReplace, staysLearner });
+    if (reply === null || this.#rounds.isStopped) return;
+    const { state, obstacle } =
+      typeof reply === "string" ? { state: null, obstacle: reply } : reply;
+    if (state === "done" || state === "retired") this.stop();
+    if (obstacle === "" || !this.#rounds.isNews(obstacle)) return;
+    log[state === "retired" ? "warn" : "info"]({ id }, `has not finished joining: ${obstacle}`);
+  }
+}
+
+function isCommittedVoter({
+  nodeId,
+  members,
+  configurationIndex,
+  commitIndex,
+}: NodeStatus): boolean {
+  return (
+    configurationIndex <= commitIndex && members.some(({ id, voter }) => voter && id === nodeId)
+  );
+}

@@ -1,0 +1,160 @@
+import type {
+  ClientRequest,
+  ErrorReply,
+  Hello,
+  HelloRefused,
+  NodeStatus,
+  RequestId,
+  SubscribeRequest,
+} from "@quorate/wire";
+import { isClientRequest } from "@quorate/wire";
+import type { Connection, ConnectionHandlers } from "@quorate/wire/net";
+import { blankHello } from "../membership/node-hello.ts";
+import type { Clock } from "../ports/clock.ts";
+import { EventRing } from "../reports/event-ring.ts";
+import type { NodeIdentity } from "../reports/node-status.ts";
+import { Subscription } from "../reports/subscription.ts";
+import type { PortSecurity } from "../security/port-security.ts";
+import { BLANK_STATUS } from "./blank-status.ts";
+import type { WaitingNode } from "./waiting-node.ts";
+
+const SUBSCRIPTIONS_MAX = 16;
+
+type Refusal = Pick<ErrorReply, "code" | "message">;
+
+export interface WaitingPortOptions {
+  readonly node: WaitingNode;
+  readonly identity: Omit<NodeIdentity, "nodeId" | "incarnation">;
+  readonly clock: Clock;
+  readonly security: Pick<PortSecurity, "isAuthEnabled" | "status">;
+}
+
+/** What a blank node says on its port: its status and the steps of `init`. It refuses the rest. */
+export class WaitingPort {
+  readonly #options: WaitingPortOptions;
+  readonly #startedMs: number;
+
+  constructor(options: WaitingPortOptions) {
+    this.#options = options;
+    this.#startedMs = options.clock.nowMs();
+  }
+
+  replyTo(hello: Hello): Hello | HelloRefused {
+    const { node, identity } = this.#options;
+    const { name } = node.status;
+    if (hello.clusterId !== null && hello.clusterId !== identity.clusterId) {
+      const message = `${name} belongs to cluster ${identity.clusterId}, not ${hello.clusterId}`;
+      const remedy = `use an address of the other cluster, or the cluster id ${identity.clusterId}`;
+      return { type: "HelloRefused", code: "wrongCluster", message, remedy };
+    }
+    if (hello.role === "client") return blankHello(this.#identity());
+    if (hello.advertiseAddress !== null) node.calledFrom(hello.advertiseAddress);
+    return {
+      type: "HelloRefused",
+      // The one code after which every release dials again soon, instead of pausing for seconds.
+      code: "tooManyConnections",
+      message: `the node ${name} at this address has no data yet`,
+      remedy: "it joins by itself; quorate status shows what it is waiting for",
+    };
+  }
+
+  accept(connection: Connection): ConnectionHandlers {
+    const streams = new Map<RequestId, Subscription>();
+    return {
+      onMessage: (message) => {
+        if (!isClientRequest(message)) {
+          connection.close();
+          return;
+        }
+        const refusal =
+          this.#refuse(connection, message) ?? this.#serve(connection, message, streams);
+        if (refusal === null) return;
+        const { requestId } = message;
+        const rest = { outcome: "notApplied", leaderId: null, leaderAddress: null } as const;
+        connection.send({ type: "ErrorReply", requestId, ...refusal, ...rest });
+      },
+      onBatchEnd: () => connection.flush(),
+      onClose: () => {
+        for (const stream of streams.values()) stream.end();
+      },
+    };
+  }
+
+  /** Users are state that this node does not have, so only certificates of the cluster itself count. */
+  #refuse({ remoteIdentity }: Connection, { type }: ClientRequest): Refusal | null {
+    const { node, security } = this.#options;
+    const kind = remoteIdentity?.kind;
+    if (!security.isAuthEnabled || kind === "admin") return null;
+    if (type === "Cancel" || type === "EnableForwarding") return null;
+    if (type === "Status" && kind === "node") return null;
+    if (type === "Found") {
+      const code = kind === undefined ? "unauthenticated" : "permissionDenied";
+      return { code, message: "only the admin, who holds the cluster key, may run quorate init" };
+    }
+    const message = `${node.status.name} has no data yet: it is waiting for the admin to run quorate init, or to join its cluster`;
+    return { code: "noLeader", message };
+  }
+
+  #serve(
+    connection: Connection,
+    request: ClientRequest,
+    streams: Map<RequestId, Subscription>,
+  ): Refusal | null {
+    const { node } = this.#options;
+    const { name, text } = node.status;
+    const { requestId } = request;
+    if (request.type === "Status" && (request.member ?? node.id) === node.id) {
+      connection.send({ type: "StatusReply", requestId, status: this.#status() });
+    } else if (request.type === "Found") {
+      const refusal = node.found(request);
+      if (refusal !== null) return { code: "conflict", message: `${name} ${refusal}` };
+      connection.send({ type: "FoundReply", requestId });
+    } else if (request.type === "Subscribe" && streams.size < SUBSCRIPTIONS_MAX) {
+      streams.get(requestId)?.end();
+      streams.set(requestId, this.#subscribe(connection, request));
+    } else if (request.type === "Cancel") {
+      streams.get(requestId)?.end();
+      streams.delete(requestId);
+    } else if (request.type !== "EnableForwarding") {
+      // Every client retries this code, and tries other nodes.
+      return { code: "noLeader", message: `${name} ${text}` };
+    }
+    return null;
+  }
+
+  #subscribe(connection: Connection, request: SubscribeRequest): Subscription {
+    const { identity, clock } = this.#options;
+    const subscription: Subscription = new Subscription({
+      request,
+      bootId: identity.bootId,
+      clock,
+      events: new EventRing(1),
+      status: () => this.#status(),
+      sink: {
+        send: (message) => {
+          connection.send(message);
+          connection.flush();
+          // Nothing else announces changes here, so the status is compared again after each tick.
+          if (message.type === "StreamTick") subscription.onStateChanged();
+        },
+        get queuedBytes() {
+          return connection.queuedBytes;
+        },
+      },
+    });
+    subscription.start();
+    return subscription;
+  }
+
+  #identity(): NodeIdentity {
+    const { node, identity } = this.#options;
+    return { ...identity, nodeId: node.id, incarnation: node.incarnation };
+  }
+
+  #status(): NodeStatus {
+    const { node, clock, security } = this.#options;
+    const uptimeMs = Math.round(clock.nowMs() - this.#startedMs);
+    const own = { uptimeMs, security: security.status(), waiting: node.status };
+    return { ...BLANK_STATUS, ...this.#identity(), ...own };
+  }
+}

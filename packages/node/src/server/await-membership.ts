@@ -1,0 +1,91 @@
+import { randomUUID } from "node:crypto";
+import { SOFTWARE_VERSION } from "@quorate/wire";
+import type { Listener } from "@quorate/wire/net";
+import { formatAddress, parseAddress, systemStack } from "@quorate/wire/net";
+import type { NodeConfig } from "../config/node-config.ts";
+import { assembleWaiting } from "../founding/founding-assembly.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { Random } from "../ports/random.ts";
+import { assert } from "../raft/index.ts";
+import type { Log } from "../reports/log.ts";
+import type { NodeTls } from "../security/port-security.ts";
+import { PortSecurity } from "../security/port-security.ts";
+import { BlankDirectory } from "../storage/index.ts";
+import { PORT_LIMITS } from "./assembly-options.ts";
+import { connectionsWithin } from "./descriptor-limit.ts";
+import { ListenByName } from "./listen-by-name.ts";
+import { startupAddresses } from "./open-directory.ts";
+
+export interface WaitingDependencies {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+  readonly tls?: NodeTls | null;
+  readonly signal?: AbortSignal | undefined;
+  readonly onWaiting?: ((listenAddress: string) => void) | undefined;
+}
+
+/**
+ * Returns once the data directory is a member's. Until then the node holds the directory's lock and
+ * its port as a waiting node.
+ *
+ * @throws StorageError, ListenError, or the reason of `signal`.
+ */
+export async function awaitMembership(
+  config: NodeConfig,
+  { clock, random, log, tls = null, signal, onWaiting }: WaitingDependencies,
+): Promise<void> {
+  const { dataDirectory: path, clusterId, nodeId, advertiseAddress, initialCluster } = config;
+  const addresses = startupAddresses(config);
+  const directory = await BlankDirectory.open({ directory: path, clusterId, nodeId, addresses });
+  if (directory === null) return;
+  await using resources = new AsyncDisposableStack();
+  resources.defer(() => directory.close());
+  const isSecure = config.security?.isSecure ?? false;
+  const security = new PortSecurity({ clusterId, tls, isSecure, stack: systemStack, log });
+  resources.defer(() => security.close());
+  const waiting = assembleWaiting({
+    ...config,
+    security,
+    identity: {
+      clusterId,
+      bootId: randomUUID(),
+      softwareVersion: SOFTWARE_VERSION,
+      pid: process.pid,
+      address: advertiseAddress,
+      dataDirectory: path,
+      electionTimeoutMs: config.electionTimeoutMs,
+      heartbeatIntervalMs: config.heartbeatIntervalMs,
+    },
+    port: { ...PORT_LIMITS, connectionsMax: connectionsWithin(PORT_LIMITS.connectionsMax) },
+    stack: systemStack,
+    directory,
+    clock,
+    random,
+    log,
+  });
+  const address = parseAddress(config.listenAddress);
+  assert(address !== null, `${config.listenAddress} passed validation but is not an address`);
+  const port = new ListenByName({
+    address,
+    advertiseAddress,
+    peerAddresses: () => initialCluster.filter(({ id }) => id !== nodeId).map((one) => one.address),
+    listen: async (ip, number): Promise<Listener> => {
+      const listener = await waiting.listen(ip, number);
+      resources.defer(() => listener.close());
+      onWaiting?.(formatAddress(listener));
+      return listener;
+    },
+    stack: systemStack,
+    log,
+  });
+  await port.open();
+  resources.defer(() => port.stop());
+  resources.defer(() => waiting.node.stop());
+  signal?.throwIfAborted();
+  const aborted = Promise.withResolvers<never>();
+  const onAbort = (): void => aborted.reject(signal?.reason);
+  signal?.addEventListener("abort", onAbort);
+  resources.defer(() => signal?.removeEventListener("abort", onAbort));
+  await Promise.race([waiting.node.run(), aborted.promise]);
+}

@@ -1,0 +1,236 @@
+import type { MemberAddress, NodeId, NodeStatus, WaitingStatus } from "@quorate/wire";
+import type { SeededRandom } from "@quorate/wire/random";
+import { assembleJoiner, assembleWaiting } from "../../founding/founding-assembly.ts";
+import type { WaitingNode } from "../../founding/waiting-node.ts";
+import { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type { RaftView } from "../../raft/index.ts";
+import { RAFT_DEFAULTS } from "../../raft/index.ts";
+import { PortSecurity } from "../../security/port-security.ts";
+import { PORT_LIMITS } from "../../server/assembly-options.ts";
+import { NodeAssembly } from "../../server/node-assembly.ts";
+import { PEER_LINK_DEFAULTS } from "../../transport/tcp-transport.ts";
+import type { Stage } from "../applications/stage.ts";
+import { SimDirectory } from "../disk/sim-directory.ts";
+import { SimSnapshotStore } from "../disk/sim-snapshot-store.ts";
+import { CALM_DISK, SimStorage } from "../disk/sim-storage.ts";
+import { SimProcess } from "../machine/sim-process.ts";
+import { SIM_CLUSTER_ID, SIM_PORT, simAddress } from "../network/sim-fabric.ts";
+import { SimStack } from "../network/sim-stack.ts";
+import type { MemberData } from "./sim-volume.ts";
+import { SimVolume } from "./sim-volume.ts";
+
+/** Coarser than the daemon's, because these runs last for simulated minutes. */
+const TICK_MS = 50;
+const HEARTBEAT_TICKS = 2;
+const ELECTION_TICKS = 10;
+const SYNC_MS = 1;
+
+/** The configuration of a node with `auto-join`, and the machine that it runs on. */
+export interface HostSettings {
+  readonly name: NodeId;
+  readonly machine: string;
+  readonly initialCluster: readonly MemberAddress[];
+  readonly autoReplaceMs: number;
+}
+
+export interface HostEvents {
+  /** The blank node has made a step durable, and has not replied yet. */
+  readonly onWritten: (host: SimHost) => void;
+  readonly onStep: (host: SimHost, before: RaftView, after: RaftView) => void;
+}
+
+/** One process: first a waiting node, unless the disk has data, and then a member. */
+interface Life {
+  readonly process: SimProcess;
+  readonly random: SeededRandom;
+  readonly bootId: string;
+  waiting?: WaitingNode;
+  member?: { readonly node: NodeAssembly; readonly storage: SimStorage; readonly data: MemberData };
+}
+
+/** A machine that runs the real waiting node and the real member, with one command for every start. */
+export class SimHost {
+  settings: HostSettings;
+  volume: SimVolume;
+  readonly #stage: Stage;
+  readonly #events: HostEvents;
+  #life: Life | null = null;
+  #lives = 0;
+
+  constructor(stage: Stage, settings: HostSettings, events: HostEvents) {
+    this.#stage = stage;
+    this.settings = settings;
+    this.#events = events;
+    this.volume = this.#blankVolume();
+  }
+
+  get address(): string {
+    return simAddress(this.settings.machine);
+  }
+
+  get isRunning(): boolean {
+    return this.#life !== null;
+  }
+
+  /** Null unless it runs as a member. */
+  status(): NodeStatus | null {
+    return this.#life?.member?.node.status() ?? null;
+  }
+
+  /** Null unless it runs without data. */
+  waiting(): WaitingStatus | null {
+    return this.volume.member === null ? (this.#life?.waiting?.status ?? null) : null;
+  }
+
+  start(): void {
+    if (this.#life !== null) return;
+    const { scheduler, streams, trace, random, promises } = this.#stage;
+    const { machine } = this.settings;
+    this.#lives += 1;
+    const bootId = `${machine}-${this.#lives}`;
+    trace.record("start", machine, this.#lives);
+    streams.up(machine);
+    const process = new SimProcess(scheduler, 1, () => undefined);
+    const life: Life = { process, random: random.fork(bootId), bootId };
+    this.#life = life;
+    process.after(0, () => void this.#run(life).catch((error) => promises.failed(error)));
+  }
+
+  /** With power, its connections are reset. Otherwise they stay half open. */
+  crash(hasPower = true): void {
+    const life = this.#life;
+    if (life === null) return;
+    this.#life = null;
+    this.#stage.trace.record("crash", this.settings.machine, 0);
+    life.process.kill();
+    life.waiting?.stop();
+    this.#stage.streams.down(this.settings.machine, hasPower);
+    if (life.member === undefined) return;
+    const { disk, snapshots } = life.member.data;
+    life.member.storage.cut();
+    disk.crash(life.random.below(disk.unsyncedBatches + 1));
+    snapshots.crash();
+  }
+
+  /** Kills it and swaps its disk, by default for a blank one. Returns the previous disk. */
+  swapDisk(volume: SimVolume = this.#blankVolume()): SimVolume {
+    this.crash();
+    this.#stage.trace.record("swap disk", this.settings.machine, volume.member?.id ?? "blank");
+    const previous = this.volume;
+    this.volume = volume;
+    return previous;
+  }
+
+  #blankVolume(): SimVolume {
+    return new SimVolume(() => this.#events.onWritten(this));
+  }
+
+  async #run(life: Life): Promise<void> {
+    const { volume } = this;
+    if (volume.member === null) {
+      const around = this.#surroundings(life);
+      const plaintext = { clusterId: SIM_CLUSTER_ID, tls: null, isSecure: false };
+      const security = new PortSecurity({ ...around, ...plaintext });
+      const waiting = assembleWaiting({ ...around, security, directory: volume });
+      life.waiting = waiting.node;
+      if (this.#life !== life) return;
+      const listener = await waiting.listen(this.settings.machine, SIM_PORT);
+      await waiting.node.run();
+      if (this.#life !== life) return;
+      await listener.close();
+    }
+    if (this.#life === life && volume.member !== null) await this.#serve(life, volume.member);
+  }
+
+  async #serve(life: Life, data: MemberData): Promise<void> {
+    const { id, identity, plan } = data;
+    const around = this.#surroundings(life);
+    identity.started();
+    const { directory, storage } = this.#open(life, data);
+    const node = new NodeAssembly({
+      ...around,
+      identity: { ...around.identity, nodeId: id, incarnation: identity.incarnation },
+      directory,
+      store: new KvStateMachine(),
+      raft: {
+        ...RAFT_DEFAULTS,
+        nodeId: id,
+        heartbeatTicks: HEARTBEAT_TICKS,
+        electionTicks: ELECTION_TICKS,
+        trailingEntries: 5,
+      },
+      tickIntervalMs: TICK_MS,
+      // Small enough that most joins need a snapshot.
+      snapshotLogBytes: 4096,
+      snapshotSendBytesPerSecond: Infinity,
+      links: PEER_LINK_DEFAULTS,
+      allowFaults: false,
+      wallMs: () => Math.round(life.process.nowMs()),
+      residentBytes: () => 0,
+      observers: [{ onStep: (before, after) => this.#events.onStep(this, before, after) }],
+    });
+    life.member = { node, storage, data };
+    await new Promise<void>((resolve) => node.driver.restore(resolve));
+    await node.listen(this.settings.machine, SIM_PORT);
+    node.begin();
+    assembleJoiner({
+      ...around,
+      ...plan,
+      security: node.security,
+      status: () => node.status(),
+    }).start();
+  }
+
+  #open({ process, random }: Life, { disk, identity, snapshots: files }: MemberData) {
+    const { scheduler, coverage } = this.#stage;
+    const { name, initialCluster } = this.settings;
+    const later = (done: () => void): void => void process.after(SYNC_MS, done);
+    files.keepOnly(disk.snapshot.lastIncludedIndex, disk.snapshot.lastIncludedTerm);
+    const storage = new SimStorage({
+      disk,
+      process,
+      scheduler,
+      coverage,
+      random: random.fork("disk"),
+      speed: () => CALM_DISK,
+      onSyncStarted: () => undefined,
+      onFailure: () => undefined,
+    });
+    const listed = new Map(initialCluster.map(({ id, address }) => [id, address]));
+    const directory = new SimDirectory({
+      storage,
+      snapshots: new SimSnapshotStore({ files, current: () => disk.snapshot, later }),
+      identity,
+      addresses: listed.set(name, this.address),
+      isFull: () => false,
+      afterSync: later,
+    });
+    return { directory, storage };
+  }
+
+  #surroundings({ process, random, bootId }: Life) {
+    const { name, machine, initialCluster, autoReplaceMs } = this.settings;
+    const record = (_fields: unknown, text = ""): void =>
+      this.#stage.trace.record("log", machine, text);
+    return {
+      nodeId: name,
+      initialCluster,
+      autoReplaceMs,
+      identity: {
+        clusterId: SIM_CLUSTER_ID,
+        bootId,
+        softwareVersion: "simulated",
+        pid: this.#lives,
+        address: this.address,
+        dataDirectory: `/${machine}`,
+        electionTimeoutMs: ELECTION_TICKS * TICK_MS,
+        heartbeatIntervalMs: HEARTBEAT_TICKS * TICK_MS,
+      },
+      port: PORT_LIMITS,
+      stack: new SimStack(this.#stage.streams, machine, process),
+      clock: process,
+      random,
+      log: { debug: () => undefined, info: record, warn: record },
+    };
+  }
+}

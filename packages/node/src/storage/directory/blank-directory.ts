@@ -1,0 +1,161 @@
+import * as fs from "node:fs";
+import { join } from "node:path";
+
+import type { ClusterId, NodeId } from "@quorate/wire";
+import SqliteDatabase from "better-sqlite3";
+import type { Database } from "better-sqlite3";
+
+import type {
+  DirectoryPlan,
+  WaitingDirectory,
+  WaitingRecord,
+} from "../../founding/waiting-directory.ts";
+import { rowChecksum } from "../log/checksum.ts";
+import { syncDirectory } from "../log/wal-file.ts";
+import { damaged, fromSystemError, isLocked, StorageError } from "../storage-error.ts";
+import { bootstrapDirectory, makeDirectory, refuseOccupied } from "./bootstrap-directory.ts";
+import { isBootstrapped, refuseRemains } from "./check-directory.ts";
+import { DirectoryLock, lockedError } from "./directory-lock.ts";
+
+const WAITING_FILE = "waiting.db";
+const WAITING_FILES = [WAITING_FILE, `${WAITING_FILE}-journal`];
+
+/** An empty file: this node replaced a learner, and does not ask for a vote. */
+const LEARNER_FILE = "learner";
+
+/** What a waiting node may have left behind. `lock` and `starting.json` say nothing about data. */
+const OWN_FILES = [...WAITING_FILES, LEARNER_FILE, "lock", "starting.json"];
+
+const SCHEMA = `CREATE TABLE IF NOT EXISTS waiting (
+  id       INTEGER PRIMARY KEY CHECK (id = 1),
+  record   TEXT NOT NULL,
+  checksum INTEGER NOT NULL
+) STRICT`;
+
+export interface BlankDirectoryOptions {
+  readonly directory: string;
+  readonly clusterId: ClusterId;
+  /** The node's configured name. */
+  readonly nodeId: NodeId;
+  readonly addresses: ReadonlyMap<NodeId, string>;
+}
+
+type StoredRecord = WaitingRecord & Pick<BlankDirectoryOptions, "clusterId" | "nodeId">;
+
+/**
+ * The directory of a node that has no data yet. Its record is in a SQLite file of its own, whose
+ * lock keeps other processes out, as that of `raft.db` does later.
+ */
+export class BlankDirectory implements WaitingDirectory {
+  readonly record: WaitingRecord | null;
+  readonly #options: BlankDirectoryOptions;
+  readonly #database: Database;
+  #lock: DirectoryLock | null = null;
+
+  private constructor(options: BlankDirectoryOptions, database: Database) {
+    this.#options = options;
+    this.#database = database;
+    this.record = readRecord(database, options);
+  }
+
+  /**
+   * Creates the directory if necessary, and locks it. Null if it has a member's data.
+   *
+   * @throws StorageError `notEmpty`, `locked`, `otherNode`, `damaged`, `full` or `io`.
+   */
+  static async open(options: BlankDirectoryOptions): Promise<BlankDirectory | null> {
+    const { directory } = options;
+    if (isBootstrapped(directory)) return null;
+    let database: Database | null = null;
+    try {
+      makeDirectory(directory);
+      refuseRemains(directory);
+      refuseOccupied(directory, OWN_FILES);
+      database = new SqliteDatabase(join(directory, WAITING_FILE), { timeout: 0 });
+      database.pragma("locking_mode = EXCLUSIVE");
+      database.pragma("synchronous = FULL");
+      database.pragma("fullfsync = ON");
+      database.exec(`BEGIN EXCLUSIVE; ${SCHEMA}; COMMIT`);
+      syncDirectory(directory);
+      // The previous holder of the lock may have become a member since the first check.
+      refuseOccupied(directory, OWN_FILES);
+      const blank = new BlankDirectory(options, database);
+      blank.#lock = await DirectoryLock.announce(directory, options);
+      return blank;
+    } catch (error) {
+      database?.close();
+      if (isLocked(error)) throw await lockedError(directory);
+      if (error instanceof StorageError && error.code === "alreadyBootstrapped") return null;
+      throw fromSystemError(directory, "opening it", error);
+    }
+  }
+
+  save(record: WaitingRecord): void {
+    const { directory, clusterId, nodeId } = this.#options;
+    const text = JSON.stringify({ ...record, clusterId, nodeId } satisfies StoredRecord);
+    try {
+      this.#database.prepare("REPLACE INTO waiting VALUES (1, ?, ?)").run(text, rowChecksum(text));
+    } catch (error) {
+      throw fromSystemError(directory, `writing ${WAITING_FILE}`, error);
+    }
+  }
+
+  create(plan: DirectoryPlan): void {
+    const { directory } = this.#options;
+    const marker = join(directory, LEARNER_FILE);
+    try {
+      if (plan.staysLearner) fs.writeFileSync(marker, "");
+      else fs.rmSync(marker, { force: true });
+      syncDirectory(directory);
+    } catch (error) {
+      throw fromSystemError(directory, "preparing it", error);
+    }
+    bootstrapDirectory({ ...this.#options, ...plan, besides: OWN_FILES });
+  }
+
+  async close(): Promise<void> {
+    await this.#lock?.release();
+    this.#database.close();
+  }
+}
+
+/**
+ * Call before a member acts. If the record outlived `raft.db`, the node could create an empty log
+ * under the same incarnation, and vote twice in a term.
+ *
+ * @throws StorageError `io`.
+ */
+export function removeWaitingRecord(directory: string): void {
+  try {
+    const found = WAITING_FILES.map((name) => join(directory, name)).filter(fs.existsSync);
+    for (const path of found) fs.rmSync(path, { force: true });
+    if (found.length > 0) syncDirectory(directory);
+  } catch (error) {
+    throw fromSystemError(directory, `removing ${WAITING_FILE}`, error);
+  }
+}
+
+/** Whether the node in `directory` took the place of a learner. */
+export function staysLearner(directory: string): boolean {
+  return fs.existsSync(join(directory, LEARNER_FILE));
+}
+
+function readRecord(database: Database, options: BlankDirectoryOptions): WaitingRecord | null {
+  const row = database
+    .prepare<[], { record: string; checksum: number }>("SELECT record, checksum FROM waiting")
+    .get();
+  if (row === undefined) return null;
+  if (row.checksum !== rowChecksum(row.record)) {
+    throw damaged(join(options.directory, WAITING_FILE), "its checksum does not match");
+  }
+  const { clusterId, nodeId, ...record } = JSON.parse(row.record) as StoredRecord;
+  if (clusterId === options.clusterId && nodeId === options.nodeId) return record;
+  // A node that has promised nothing may be renamed.
+  if (record.reservations.length === 0) return null;
+  throw new StorageError({
+    code: "otherNode",
+    subject: options.directory,
+    verb: `was reserved by quorate init for node ${nodeId} of cluster ${clusterId}`,
+    remedy: "Correct the name, the cluster id or the data directory",
+  });
+}

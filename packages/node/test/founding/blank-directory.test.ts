@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { configurationOf } from "@quorate/wire";
+import type { WaitingRecord } from "../../src/founding/waiting-directory.ts";
+import { BlankDirectory, removeWaitingRecord, staysLearner } from "../../src/storage/index.ts";
+import { temporaryFolder } from "../harness/temporary-folder.ts";
+
+const RESERVED: WaitingRecord = {
+  incarnation: "first",
+  suffix: "0a1b2c",
+  reservations: [{ ballot: 1, founders: [{ id: "n1", incarnation: "first" }] }],
+};
+
+function open(directory: string, nodeId = "n1"): Promise<BlankDirectory | null> {
+  return BlankDirectory.open({ directory, clusterId: "test", nodeId, addresses: new Map() });
+}
+
+async function openBlank(directory: string, nodeId?: string): Promise<BlankDirectory> {
+  const blank = await open(directory, nodeId);
+  assert.ok(blank !== null);
+  return blank;
+}
+
+test("blank directory: it is locked, and keeps its reservation for the same node", async (t) => {
+  const directory = temporaryFolder(t);
+  mkdirSync(join(directory, "lost+found"));
+  const first = await openBlank(directory);
+  first.save(RESERVED);
+  await assert.rejects(open(directory), { code: "locked" });
+  await first.close();
+  await assert.rejects(open(directory, "n2"), { code: "otherNode" });
+  const second = await openBlank(directory);
+  assert.deepEqual(second.record, RESERVED);
+  await second.close();
+});
+
+test("blank directory: once it is a member's, no record of the wait remains", async (t) => {
+  const directory = join(temporaryFolder(t), "new");
+  const blank = await openBlank(directory);
+  blank.save(RESERVED);
+  const configuration = configurationOf({ voters: [] });
+  blank.create({ nodeId: "n1.0a1b2c", incarnation: "first", configuration, staysLearner: true });
+  await blank.close();
+  assert.equal(await open(directory), null);
+  removeWaitingRecord(directory);
+  assert.deepEqual(readdirSync(directory).toSorted(), ["learner", "raft.db"]);
+  assert.ok(staysLearner(directory));
+});
+
+test("blank directory: one with other files, or with part of a node's data, is refused", async (t) => {
+  const directory = temporaryFolder(t);
+  writeFileSync(join(directory, "notes.txt"), "");
+  await assert.rejects(open(directory), { code: "notEmpty" });
+  mkdirSync(join(directory, "snapshots"));
+  await assert.rejects(open(directory), { code: "damaged" });
+  assert.deepEqual(readdirSync(directory).toSorted(), ["notes.txt", "snapshots"]);
+});

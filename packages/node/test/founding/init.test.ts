@@ -1,0 +1,174 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { RequestError } from "@quorate/wire/client";
+import type { SimHost } from "../../src/sim/founding/sim-host.ts";
+import type { SimInit, SimSite } from "../../src/sim/founding/sim-site.ts";
+import { SIM_REPLACE_MS } from "../../src/sim/founding/sim-site.ts";
+import { failed, founded, memberIds, succeeded, threeHosts, wipe } from "./sites.ts";
+
+const isReserved = ({ volume }: SimHost): boolean => (volume.record?.reservations.length ?? 0) > 0;
+
+/** Runs an `init` that is cut off from `hosts` once all nodes have accepted their reservations. */
+async function initCutFrom(site: SimSite, hosts: readonly SimHost[]): Promise<SimInit> {
+  site.startAll();
+  await site.stage.runFor(100);
+  const run = site.init(30_000);
+  site.onWritten = () => {
+    if (!site.hosts.every((host) => isReserved(host))) return;
+    site.onWritten = () => undefined;
+    for (const { settings } of hosts) site.stage.streams.block(run.machine, settings.machine);
+  };
+  await site.until("all are reserved", () => site.hosts.every((host) => isReserved(host)));
+  return run;
+}
+
+test("init: blank nodes wait for it, and refuse clients with the next step", async (t) => {
+  const { site, n1 } = threeHosts(t);
+  site.startAll();
+  const refusals: unknown[] = [];
+  site.program.run(() => site.program.client.put("a", "1").catch((error) => refusals.push(error)));
+  await site.stage.runFor(3 * SIM_REPLACE_MS);
+  assert.ok(site.hosts.every(({ volume }) => volume.member === null));
+  assert.equal(n1.waiting()?.reason, "init");
+  const [refusal] = refusals;
+  assert.ok(refusal instanceof RequestError);
+  assert.equal(refusal.outcome, "notApplied");
+  assert.match(String(refusal), /is waiting for quorate init/u);
+});
+
+test("init: a second call changes nothing", async (t) => {
+  const { site } = await founded(t);
+  const volumes = site.hosts.map(({ volume }) => volume.member);
+  assert.equal(succeeded(await site.initialize()).isNew, false);
+  assert.ok(site.hosts.every(({ volume }, at) => volume.member === volumes[at]));
+  assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
+  await site.checkWrites();
+});
+
+test("init: two calls at once both succeed, with one history", async (t) => {
+  for (let seed = 0; seed < 6; seed++) {
+    const { site, n3 } = threeHosts(t, seed);
+    site.startAll();
+    await site.stage.runFor(100);
+    const runs = [site.init(10_000)];
+    site.stage.after(seed * 0.7, () => runs.push(site.init(10_000, n3.address)));
+    await site.until("both end", () => runs.filter(({ outcome }) => outcome !== null).length === 2);
+    for (const { outcome } of runs) succeeded(outcome);
+    await site.untilVoters();
+    assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
+  }
+});
+
+test("init: it reserves nothing while a listed node is down", async (t) => {
+  const { site, n1, n2 } = threeHosts(t);
+  n1.start();
+  n2.start();
+  const error = failed(await site.initialize(2000));
+  assert.equal(error.code, "unreachable");
+  assert.match(error.why.join(), /^n3:7001: connection refused/u);
+  assert.ok(!site.hosts.some((host) => isReserved(host)));
+});
+
+test("init: it refuses nodes whose lists differ", async (t) => {
+  const { site, n3 } = threeHosts(t);
+  n3.settings = { ...n3.settings, initialCluster: n3.settings.initialCluster.slice(1) };
+  site.startAll();
+  const error = failed(await site.initialize());
+  assert.equal(error.code, "mismatch");
+  assert.match(error.why.join(), /^n3 has initial-cluster n2=n2:7001,n3=n3:7001, not n1=/u);
+  assert.ok(!site.hosts.some((host) => isReserved(host)));
+});
+
+for (const fault of ["crash", "wipe"] as const) {
+  test(`init: it recovers from its own death and a node's ${fault} after any step`, async (t) => {
+    // Three reservations, then three directories.
+    for (let step = 1; step <= 6; step++) {
+      const { site } = threeHosts(t, step);
+      site.startAll();
+      await site.stage.runFor(100);
+      const run = site.init(10_000);
+      let steps = 0;
+      site.onWritten = (host) => {
+        if (++steps !== step) return;
+        run.process.kill();
+        site.stage.after(0, () => (fault === "crash" ? host.crash() : host.swapDisk()));
+      };
+      await site.until("the step", () => steps >= step);
+      site.startAll();
+      succeeded(await site.initialize());
+      await site.untilVoters();
+    }
+  });
+}
+
+test("init: once one node has its directory, the others follow without it", async (t) => {
+  const { site, n1, n2, n3 } = threeHosts(t);
+  const run = await initCutFrom(site, [n2, n3]);
+  await site.until("n1 has founded", () => n1.volume.member !== null);
+  run.process.kill();
+  await site.untilVoters();
+  assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
+});
+
+test("init: a late message of an earlier call cannot found a second history", async (t) => {
+  const { site, n1, n2, n3 } = threeHosts(t);
+  const { streams } = site.stage;
+  const early = await initCutFrom(site, [n1, n2, n3]);
+  wipe(n3);
+  const late = site.init(30_000);
+  const isReservedAgain = ({ volume }: SimHost): boolean =>
+    volume.record?.reservations[0]?.ballot === 2;
+  site.onWritten = () => {
+    if (!site.hosts.every((host) => isReservedAgain(host))) return;
+    site.onWritten = () => undefined;
+    for (const { settings } of site.hosts) streams.block(late.machine, settings.machine);
+    streams.unblock(early.machine, "n1");
+  };
+  await site.until("all are reserved again", () => site.hosts.every((one) => isReservedAgain(one)));
+  await site.stage.runFor(1500);
+  assert.equal(n1.volume.member, null);
+  streams.unblockAll();
+  await site.untilVoters();
+  assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
+});
+
+test("init: two wiped disks of three never yield an empty cluster", async (t) => {
+  const { site, n1, n2, n3 } = await founded(t);
+  wipe(n1, n2);
+  await site.stage.runFor(3 * SIM_REPLACE_MS);
+  const error = failed(await site.initialize(2000));
+  assert.match(error.message, /already exists \(its data is on n3\), but has no leader/u);
+  assert.match(n1.waiting()?.text ?? "", /waiting for a quorum: .*data is on n3/u);
+  n3.crash();
+  await site.stage.runFor(2000);
+  assert.equal(failed(await site.initialize(2000)).code, "unreachable");
+  assert.ok([n1, n2].every((host) => host.volume.member === null && !isReserved(host)));
+});
+
+test("init: a node that was only reserved still remembers a cluster that ran without it", async (t) => {
+  const { site, n1, n2, n3 } = threeHosts(t);
+  const run = await initCutFrom(site, [n3]);
+  n3.crash();
+  await site.request((client) => client.put("a", "1"));
+  run.process.kill();
+  wipe(n1, n2);
+  n3.start();
+  const error = failed(await site.initialize(2000));
+  assert.match(
+    error.why.join(),
+    /n3 was reserved for a cluster with n1 and n2, which may have run/u,
+  );
+  assert.ok(site.hosts.every(({ volume }) => volume.member === null));
+});
+
+test("init: members that are not listed keep it from founding again", async (t) => {
+  const { site, n1, n2, n3 } = await founded(t);
+  site.addHost({ name: "n4", machine: "n4" }).start();
+  await site.untilVoters();
+  wipe(n1, n2, n3);
+  await site.until("all have heard of n4", () =>
+    [n1, n2, n3].every((host) => host.waiting()?.reason === "quorum"),
+  );
+  assert.match(failed(await site.initialize(2000)).why.join(), /its data is on n4\./u);
+  assert.ok([n1, n2, n3].every((host) => !isReserved(host)));
+});

@@ -1,0 +1,198 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { SimHost } from "../../src/sim/founding/sim-host.ts";
+import type { SimSite } from "../../src/sim/founding/sim-site.ts";
+import { SIM_REPLACE_MS } from "../../src/sim/founding/sim-site.ts";
+import { founded, memberIds, threeHosts, wipe } from "./sites.ts";
+
+const LONG_MS = 3 * SIM_REPLACE_MS;
+
+function idOf({ volume }: SimHost): string {
+  return volume.member?.id ?? "";
+}
+
+/** Kills `host` as soon as the leader has admitted it, so that it cannot catch up. */
+async function killWhenAdmitted(site: SimSite, host: SimHost): Promise<void> {
+  site.onWritten = (written) => {
+    if (written === host && host.volume.member !== null) site.stage.after(0, () => host.crash());
+  };
+  host.start();
+  await site.until("it is admitted", () => !host.isRunning);
+  site.onWritten = () => undefined;
+}
+
+function hostOfLeader(site: SimSite): SimHost {
+  const host = site.hosts.find((one) => idOf(one) === site.leader()?.nodeId);
+  assert.ok(host !== undefined);
+  return host;
+}
+
+test("joining: a wiped node replaces its member after the silence, and not before", async (t) => {
+  const { site, n3 } = await founded(t);
+  wipe(n3);
+  await site.stage.runFor(SIM_REPLACE_MS - 500);
+  assert.match(
+    n3.waiting()?.text ?? "",
+    /replaces the member n3 once that has been silent for 3 s/u,
+  );
+  await site.untilVoters();
+  assert.match(idOf(n3), /^n3\.[\da-f]{6}$/u);
+  await site.checkWrites();
+});
+
+test("joining: every node can be wiped in turn, and then all can move", async (t) => {
+  const { site } = await founded(t);
+  for (const host of site.hosts) {
+    wipe(host);
+    await site.untilVoters();
+  }
+  const initialCluster = ["n1", "n2", "n3"].map((id) => ({ id, address: `new-${id}:7001` }));
+  for (const host of site.hosts) {
+    host.crash();
+    host.settings = { ...host.settings, machine: `new-${host.settings.name}`, initialCluster };
+  }
+  site.startAll();
+  await site.until("the addresses follow", () =>
+    (site.committedMembers() ?? [{ address: "" }]).every(({ address }) =>
+      address.startsWith("new-"),
+    ),
+  );
+  await site.untilVoters();
+});
+
+test("joining: a disk that is wiped again during its replacement leaves nothing behind", async (t) => {
+  const { site, n3 } = await founded(t);
+  n3.swapDisk();
+  await killWhenAdmitted(site, n3);
+  assert.equal(memberIds(site).length, 4);
+  wipe(n3);
+  await site.untilVoters();
+});
+
+test("joining: a replacement resumes under another leader", async (t) => {
+  const { site, n3 } = await founded(t);
+  n3.swapDisk();
+  await killWhenAdmitted(site, n3);
+  hostOfLeader(site).crash();
+  site.startAll();
+  await site.untilVoters();
+});
+
+test("joining: a new host becomes a voter, even if it is down until the leader gives up", async (t) => {
+  const { site } = await founded(t);
+  const n4 = site.addHost({ name: "n4", machine: "n4" });
+  await killWhenAdmitted(site, n4);
+  await site.until("the leader gives up", () => site.committedMembers()?.[3]?.role === "learner");
+  n4.start();
+  await site.untilVoters();
+});
+
+test("joining: a second machine with the name of a healthy member waits", async (t) => {
+  const { site } = await founded(t);
+  const twins = ["n1", "n2", "n3"].map((name) => site.addHost({ name, machine: `twin-${name}` }));
+  site.startAll();
+  await site.stage.runFor(LONG_MS);
+  assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
+  for (const twin of twins) {
+    assert.match(twin.waiting()?.text ?? "", /give this node another name/u);
+  }
+});
+
+test("joining: of two blank machines with one name, one gets in and stays", async (t) => {
+  const { site, n3 } = await founded(t);
+  const twin = site.addHost({ name: "n3", machine: "twin" });
+  wipe(n3, twin);
+  await site.until("one votes", () => site.isVoter(n3) || site.isVoter(twin));
+  const members = memberIds(site);
+  await site.stage.runFor(LONG_MS);
+  assert.deepEqual(memberIds(site), members);
+  assert.equal([n3, twin].filter(({ volume }) => volume.member !== null).length, 1);
+});
+
+test("joining: a member that responds again during its replacement stays", async (t) => {
+  const { site, n3 } = await founded(t);
+  const twin = site.addHost({ name: "n3", machine: "twin" });
+  n3.crash();
+  await killWhenAdmitted(site, twin);
+  n3.start();
+  await site.until("n3 follows", () => (n3.status()?.leaderId ?? null) !== null);
+  twin.start();
+  await site.stage.runFor(LONG_MS);
+  assert.deepEqual([site.isVoter(n3), site.isVoter(twin)], [true, false]);
+});
+
+test("joining: a new leader does not count the silence before its term", async (t) => {
+  const { site, n1, n2, n3 } = await founded(t);
+  site.addHost({ name: "n3", machine: "twin" });
+  for (const host of [n1, n2, n3]) host.crash();
+  await site.stage.runFor(LONG_MS);
+  for (const host of site.hosts) if (host !== n3) host.start();
+  await site.stage.runFor(SIM_REPLACE_MS);
+  assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
+});
+
+test("joining: an old disk that comes back is refused, and is told who replaced it", async (t) => {
+  const { site, n1, n2, n3 } = await founded(t);
+  const old = n3.swapDisk();
+  n3.start();
+  await site.untilVoters();
+  const ghost = site.addHost({ name: "n3", machine: "ghost" });
+  ghost.swapDisk(old);
+  ghost.start();
+  await site.until("it knows", () => ghost.status()?.retired === true);
+  const refusals = ghost.status()?.peers.map(({ refusal }) => refusal) ?? [];
+  assert.ok(refusals.join().includes(`n3 was replaced by ${idOf(n3)}`), refusals.join());
+  await site.untilVoters([n1, n2, n3]);
+});
+
+test("joining: a removed member stays out with its data, and joins as a new one without", async (t) => {
+  const { site, n1, n2, n3 } = await founded(t);
+  const n4 = site.addHost({ name: "n4", machine: "n4" });
+  n4.start();
+  await site.untilVoters();
+  await site.request((client) => client.changeMembers({ kind: "remove", id: idOf(n4) }));
+  await site.untilVoters([n1, n2, n3]);
+  n4.crash();
+  n4.start();
+  await site.stage.runFor(LONG_MS);
+  assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
+  wipe(n4);
+  await site.untilVoters();
+});
+
+test("joining: the successor of a learner gets no vote", async (t) => {
+  const { site } = await founded(t);
+  const n4 = site.addHost({ name: "n4", machine: "n4" });
+  const change = { kind: "add", id: "n4", address: n4.address, asLearner: true } as const;
+  await site.request((client) => client.changeMembers(change));
+  for (let round = 0; round < 2; round++) {
+    wipe(n4);
+    await site.until("it has replaced the learner", () => memberIds(site)[3] === idOf(n4));
+    await site.stage.runFor(SIM_REPLACE_MS);
+    assert.deepEqual(
+      site.committedMembers()?.map(({ role }) => role),
+      ["voter", "voter", "voter", "learner"],
+    );
+  }
+});
+
+for (const side of ["leader", "joiner"] as const) {
+  test(`joining: with replacement off on the ${side}, the node names the command for it`, async (t) => {
+    const three = threeHosts(t);
+    const { site, n1, n2, n3 } = three;
+    for (const host of side === "leader" ? [n1, n2] : [n3]) {
+      host.settings = { ...host.settings, autoReplaceMs: 0 };
+    }
+    await founded(t, three);
+    wipe(n3);
+    await site.stage.runFor(LONG_MS);
+    const text = n3.waiting()?.text ?? "";
+    const [, withId = "", address = ""] =
+      /quorate member replace n3 (\S+) (\S+)$/u.exec(text) ?? [];
+    assert.equal(address, n3.address, text);
+    await site.request((client) =>
+      client.changeMembers({ kind: "replace", id: "n3", withId, address }),
+    );
+    await site.untilVoters();
+  });
+}

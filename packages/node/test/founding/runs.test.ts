@@ -1,0 +1,23 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { FoundingReport } from "../../src/sim/founding/founding-run.ts";
+import { simulateFounding } from "../../src/sim/founding/founding-run.ts";
+
+const LAST_SEED = process.env["QUORATE_LONG_TESTS"] === "1" ? 300 : 3;
+
+test("founding: seeded runs keep one history and every acknowledged write, and heal", async () => {
+  const reports: FoundingReport[] = [];
+  for (let seed = 1; seed <= LAST_SEED; seed++) {
+    const report = await simulateFounding(seed).catch((cause: unknown) => {
+      throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
+    });
+    reports.push(report);
+  }
+  for (const what of ["earlyWipes", "lateWipes", "replacements", "writes"] as const) {
+    assert.ok(
+      reports.some((report) => report[what] > 0),
+      `no run has ${what}`,
+    );
+  }
+  assert.equal((await simulateFounding(2)).digest, reports[1]?.digest, "a seed does not repeat");
+});

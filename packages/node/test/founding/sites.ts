@@ -1,0 +1,55 @@
+import assert from "node:assert/strict";
+import type { TestContext } from "node:test";
+import type { InitResult } from "@quorate/wire/founding";
+import { InitError } from "@quorate/wire/founding";
+import type { SimHost } from "../../src/sim/founding/sim-host.ts";
+import { SimSite } from "../../src/sim/founding/sim-site.ts";
+
+export interface Three {
+  readonly site: SimSite;
+  readonly n1: SimHost;
+  readonly n2: SimHost;
+  readonly n3: SimHost;
+}
+
+/** Three simulated hosts with blank disks, not started yet. */
+export function threeHosts(t: TestContext, seed = 1): Three {
+  const site = new SimSite(seed, 3);
+  site.stage.promises.start();
+  t.after(() => site.stage.promises.stop());
+  const [n1, n2, n3] = site.hosts;
+  assert.ok(n1 !== undefined && n2 !== undefined && n3 !== undefined);
+  return { site, n1, n2, n3 };
+}
+
+/** The same as a cluster, under a client that keeps writing. */
+export async function founded(t: TestContext, three: Three = threeHosts(t)): Promise<Three> {
+  const { site } = three;
+  site.startAll();
+  succeeded(await site.initialize());
+  site.keepWriting();
+  await site.until("some writes", () => site.acknowledgedCount >= 3);
+  return three;
+}
+
+export function succeeded(outcome: InitResult | InitError | null): InitResult {
+  assert.ok(outcome !== null);
+  if (outcome instanceof InitError) assert.fail([outcome.message, ...outcome.why].join("\n"));
+  return outcome;
+}
+
+export function failed(outcome: InitResult | InitError): InitError {
+  assert.ok(outcome instanceof InitError, "init succeeds");
+  return outcome;
+}
+
+export function wipe(...hosts: readonly SimHost[]): void {
+  for (const host of hosts) {
+    host.swapDisk();
+    host.start();
+  }
+}
+
+export function memberIds(site: SimSite): string[] {
+  return site.leader()?.members.map(({ id }) => id) ?? [];
+}

@@ -1,0 +1,101 @@
+import { ConnectionError } from "../net/connection-error.ts";
+import { deferred } from "../net/deferred.ts";
+import type { Dialer } from "../net/dialer.ts";
+import type { NetworkStack } from "../net/network-stack.ts";
+import type {
+  ClientReply,
+  ErrorReply,
+  FoundRequest,
+  JoinRequest,
+  ReadAccessRequest,
+  StatusRequest,
+} from "../protocol/client-messages.ts";
+import { isClientReply } from "../protocol/codec/index.ts";
+import type { Hello } from "../protocol/hello.ts";
+import type { NodeStatus } from "../protocol/node-status.ts";
+import type { ReplyTo } from "../protocol/requests/index.ts";
+import { CLIENT_REQUESTS } from "../protocol/requests/index.ts";
+
+type Question = StatusRequest | ReadAccessRequest | FoundRequest | JoinRequest;
+
+/** Who asks, and how it connects. */
+export interface NodeCaller {
+  readonly dialer: Pick<Dialer, "dial">;
+  readonly stack: Pick<NetworkStack, "after" | "nowMs">;
+  /** A client's hello. */
+  readonly hello: Hello;
+  /** For the connection, and again for the reply. */
+  readonly timeoutMs: number;
+}
+
+export interface NodeReply<Reply> {
+  readonly hello: Hello;
+  readonly reply: Reply | ErrorReply;
+}
+
+/**
+ * Sends one request to one node, on a connection of its own. Unlike the client library it neither
+ * retries nor follows the leader: founding must know exactly which node said what. Never rejects.
+ */
+export async function askNode<Q extends Question>(
+  { dialer, stack, hello: own, timeoutMs }: NodeCaller,
+  address: string,
+  request: Q,
+): Promise<NodeReply<ReplyTo<Q["type"]>> | ConnectionError> {
+  const { replies, capability } = CLIENT_REQUESTS[request.type];
+  const failure = (kind: "closed" | "timeout" | "protocol", message: string): ConnectionError =>
+    new ConnectionError(kind, address, { message, accepted: true });
+  const outcome = deferred<ClientReply | ConnectionError>();
+  const dialing = dialer.dial({
+    address,
+    hello: own,
+    connectTimeoutMs: timeoutMs,
+    handlers: {
+      onMessage: (message) => {
+        const isReply = message.type === "ErrorReply" || Object.hasOwn(replies, message.type);
+        if (isReply && isClientReply(message)) outcome.resolve(message);
+      },
+      onBatchEnd: () => undefined,
+      onClose: (error) => outcome.resolve(error ?? failure("closed", "closed before the reply")),
+    },
+  });
+  const connection = await dialing.connected.catch((error: unknown) => {
+    if (error instanceof ConnectionError) return error;
+    throw error;
+  });
+  if (connection instanceof ConnectionError) return connection;
+  const hello = connection.remoteHello;
+  if (capability !== undefined && !hello.capabilities.includes(capability)) {
+    connection.close();
+    return failure("protocol", `${hello.from} runs an older version: upgrade it`);
+  }
+  const timer = stack.after(timeoutMs, () =>
+    outcome.resolve(failure("timeout", `no reply within ${timeoutMs} ms`)),
+  );
+  connection.send(request);
+  connection.flush();
+  const reply = await outcome.promise;
+  timer.cancel();
+  connection.close();
+  if (reply instanceof ConnectionError) return reply;
+  // The handler lets only this request's replies through.
+  return { hello, reply: reply as unknown as ReplyTo<Q["type"]> };
+}
+
+/** A node that has reported its status. */
+export interface SurveyedNode {
+  readonly address: string;
+  readonly hello: Hello;
+  readonly status: NodeStatus;
+}
+
+/** Asks for a node's status. Never rejects. */
+export async function surveyNode(
+  caller: NodeCaller,
+  address: string,
+): Promise<SurveyedNode | ErrorReply | ConnectionError> {
+  const answer = await askNode(caller, address, { type: "Status", requestId: 1 });
+  if (answer instanceof ConnectionError) return answer;
+  const { hello, reply } = answer;
+  return reply.type === "ErrorReply" ? reply : { address, hello, status: reply.status };
+}

@@ -1,0 +1,126 @@
+import type { Reservation, WaitingStatus } from "../protocol/founding.ts";
+import { sameFounders } from "../protocol/founding.ts";
+import type { MemberAddress } from "../protocol/log-entry.ts";
+import type { SurveyedNode } from "./ask-node.ts";
+
+/** What the nodes said in one round of `init`. */
+export interface Survey {
+  /** The nodes that must found the cluster. Null until a blank node has shown its list. */
+  readonly members: readonly MemberAddress[] | null;
+  readonly nodes: readonly SurveyedNode[];
+  /** Why the others did not reply, by address. */
+  readonly silent: ReadonlyMap<string, string>;
+}
+
+/**
+ * - `unreachable`: nodes do not reply.
+ * - `noLeader`: the cluster exists, but cannot serve.
+ * - `refused`: a node cannot be a founder.
+ * - `denied`: a node does not accept the caller.
+ * - `mismatch`: the nodes do not belong together.
+ */
+export interface Obstacle {
+  readonly code: "unreachable" | "noLeader" | "refused" | "denied" | "mismatch";
+  readonly what: string;
+  readonly why: readonly string[];
+}
+
+export type InitStep =
+  | { readonly kind: "done"; readonly leader: SurveyedNode }
+  | { readonly kind: "found"; readonly reservation: Reservation }
+  /** `wait`: the obstacle may pass. `fail`: only the operator can remove it. */
+  | ({ readonly kind: "wait" | "fail" } & Obstacle);
+
+/** Decides what `init` does next. It founds only if every listed node is reachable and blank. */
+export function nextStep(survey: Survey): InitStep {
+  const { members, nodes, silent } = survey;
+  const mixed = mixedClusters(nodes);
+  if (mixed !== null) return { kind: "fail", code: "mismatch", ...mixed };
+  const owners = nodes.filter((node) => waitingOf(node) === null);
+  if (owners.length > 0) return withHistory(owners, survey);
+  const differing = members === null ? [] : nodes.flatMap((node) => differenceOf(node, members));
+  if (differing.length > 0) {
+    const what = "the nodes are not configured alike, so nothing was initialized";
+    return { kind: "fail", code: "mismatch", what, why: differing };
+  }
+  const witnesses = nodes.filter((node) => waitingOf(node)?.reason !== "init");
+  if (witnesses.length > 0) {
+    const what = "the cluster already exists, so nothing was changed";
+    return { kind: "wait", code: "noLeader", what, why: witnesses.map(describeWaiting) };
+  }
+  const founders = (members ?? []).flatMap(({ address }) =>
+    nodes.filter((node) => node.address === address),
+  );
+  if (members === null || founders.length < members.length) {
+    const what = "not every node is reachable, so nothing was initialized";
+    return { kind: "wait", code: "unreachable", what, why: [...silent.values()] };
+  }
+  return { kind: "found", reservation: reservationFor(founders) };
+}
+
+export function waitingOf({ status }: SurveyedNode): WaitingStatus | null {
+  return status.waiting ?? null;
+}
+
+/** Calls that race for the same founders choose the same ballot, and so help each other. */
+function reservationFor(nodes: readonly SurveyedNode[]): Reservation {
+  const founders = nodes.map(({ status }) => ({
+    id: status.nodeId,
+    incarnation: status.incarnation,
+  }));
+  const ballots = nodes.map((node) => {
+    const held = waitingOf(node)?.reservation ?? null;
+    if (held === null) return 1;
+    return sameFounders(held.founders, founders) ? held.ballot : held.ballot + 1;
+  });
+  return { ballot: Math.max(...ballots), founders };
+}
+
+function withHistory(owners: readonly SurveyedNode[], { nodes, silent }: Survey): InitStep {
+  const leader = owners.find(({ status }) => status.role === "leader" && status.commitIndex > 0);
+  if (leader !== undefined) return { kind: "done", leader };
+  const names = owners.map(({ status }) => status.nodeId).join(", ");
+  if (owners.every(({ status }) => status.members.length === 0)) {
+    const what = `nothing was initialized: ${names} must be added to an existing cluster`;
+    const why = ["a founder needs auto-join and an empty data directory"];
+    return { kind: "wait", code: "refused", what, why };
+  }
+  const blank = nodes.filter((node) => waitingOf(node) !== null);
+  return {
+    kind: "wait",
+    code: "noLeader",
+    what: `the cluster already exists (its data is on ${names}), but has no leader`,
+    why: [...blank.map(describeWaiting), ...silent.values()],
+  };
+}
+
+function mixedClusters(nodes: readonly SurveyedNode[]): Omit<Obstacle, "code"> | null {
+  if (new Set(nodes.map(({ status }) => status.clusterId)).size > 1) {
+    const why = nodes.map(({ address, status }) => `${address} belongs to ${status.clusterId}`);
+    return { what: "the nodes have different cluster ids, so nothing was changed", why };
+  }
+  const founded = nodes.filter(({ hello }) => hello.origin !== undefined);
+  if (new Set(founded.map(({ hello }) => hello.origin)).size <= 1) return null;
+  return {
+    what: "the nodes hold the data of separately created clusters, so nothing was changed",
+    why: founded.map(({ hello }) => `${hello.from} has the history ${hello.origin}`),
+  };
+}
+
+function differenceOf(node: SurveyedNode, members: readonly MemberAddress[]): string[] {
+  const { name = "", initialCluster = [] } = waitingOf(node) ?? {};
+  const listed = members.find(({ address }) => address === node.address);
+  if (listed === undefined) return [];
+  if (listed.id !== name) return [`${node.address} is ${name}, but is listed as ${listed.id}`];
+  const [own, expected] = [formatList(initialCluster), formatList(members)];
+  return own === expected ? [] : [`${name} has initial-cluster ${own}, not ${expected}`];
+}
+
+function formatList(members: readonly MemberAddress[]): string {
+  return members.map(({ id, address }) => `${id}=${address}`).join(",");
+}
+
+function describeWaiting(node: SurveyedNode): string {
+  const { name, text } = waitingOf(node) ?? {};
+  return `${name} ${text}`;
+}

@@ -1,0 +1,43 @@
+import type { NodeId } from "./ids.ts";
+import type { Founder, MemberAddress } from "./log-entry.ts";
+
+/** Capability of a node that supports Found and Join. */
+export const FOUNDING_CAPABILITY = "founding";
+
+/** A blank node's promise to found a cluster with exactly these data directories. */
+export interface Reservation {
+  /** A reservation is superseded only by one with a higher ballot. */
+  readonly ballot: number;
+  /** Sorted by id. */
+  readonly founders: readonly Founder[];
+}
+
+/**
+ * What a blank node waits for.
+ *
+ * - `init`: it knows of no cluster.
+ * - `quorum`: the cluster exists, but has no leader that this node can reach.
+ * - `admission`: the leader has not added it yet.
+ */
+export type WaitingReason = "init" | "quorum" | "admission";
+
+/** The state of a node that has no data, and is not a member. */
+export interface WaitingStatus {
+  readonly reason: WaitingReason;
+  /** Why it waits, and the next step. Completes a sentence that starts with its name. */
+  readonly text: string;
+  /** Its configured name, without the suffix under which it would join. */
+  readonly name: NodeId;
+  /** Its `initial-cluster`, sorted by id. */
+  readonly initialCluster: readonly MemberAddress[];
+  /** The latest reservation that it has accepted, or null. */
+  readonly reservation: Reservation | null;
+}
+
+/** Whether both sorted lists name the same data directories. */
+export function sameFounders(a: readonly Founder[], b: readonly Founder[]): boolean {
+  return (
+    a.length === b.length &&
+    a.every(({ id, incarnation }, at) => id === b[at]?.id && incarnation === b[at].incarnation)
+  );
+}

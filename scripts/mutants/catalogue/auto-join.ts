@@ -1,0 +1,115 @@
+import type { Mutant } from "../mutant.ts";
+
+const NODE = "packages/node/src/founding";
+const WIRE = "packages/wire/src/founding";
+const MEMBERS = "packages/node/src/membership";
+const INIT = "packages/node/test/founding/init.test.ts";
+const JOINING = "packages/node/test/founding/joining.test.ts";
+
+/** Breaks of `quorate init` and of automatic joining. Simulated hosts must notice each. */
+export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
+  {
+    rule: "store",
+    name: "create-ignores-the-reservation",
+    file: `${NODE}/waiting-node.ts`,
+    find: "!isSameReservation(this.#record.reservations[0], request)",
+    replace: "false",
+    test: INIT,
+  },
+  {
+    rule: "store",
+    name: "reservation-is-not-stored",
+    file: `${NODE}/waiting-node.ts`,
+    find: "this.#options.directory.save(record);",
+    replace: "",
+    test: INIT,
+  },
+  {
+    rule: "store",
+    name: "lost-majority-is-founded-again",
+    file: `${NODE}/reservations.ts`,
+    find: "lost.length < majorityOf(founders.length)",
+    replace: "true",
+    test: INIT,
+  },
+  {
+    rule: "store",
+    name: "reserved-node-never-follows",
+    file: `${NODE}/waiting-node.ts`,
+    find: "if (founders !== null) this.#found(founders);",
+    replace: "if (founders !== null) return;",
+    test: INIT,
+  },
+  {
+    rule: "store",
+    name: "blank-node-ignores-callers",
+    file: `${NODE}/waiting-node.ts`,
+    find: "this.#options.search.learn(address);",
+    replace: "",
+    test: INIT,
+  },
+  {
+    rule: "store",
+    name: "init-founds-without-all-nodes",
+    file: `${WIRE}/init-plan.ts`,
+    find: "founders.length < members.length",
+    replace: "false",
+    test: INIT,
+  },
+  {
+    rule: "store",
+    name: "init-never-raises-its-ballot",
+    file: `${WIRE}/init-plan.ts`,
+    find: "held.ballot + 1",
+    replace: "held.ballot",
+    test: INIT,
+  },
+  {
+    rule: "store",
+    name: "live-member-is-replaced",
+    file: `${MEMBERS}/join-desk.ts`,
+    find: "lastContactMs(id) ?? Infinity",
+    replace: "Infinity",
+    test: JOINING,
+  },
+  {
+    rule: "store",
+    name: "silence-before-the-term-counts",
+    file: `${MEMBERS}/join-desk.ts`,
+    find: "Math.min(calledMs, ",
+    replace: "Math.min(Infinity, ",
+    test: JOINING,
+  },
+  {
+    rule: "store",
+    name: "returning-member-is-replaced",
+    file: `${MEMBERS}/join-desk.ts`,
+    find: "() => this.#isSilent(change.id)",
+    replace: "() => true",
+    test: JOINING,
+  },
+  {
+    rule: "store",
+    name: "leftover-learner-stays",
+    file: `${MEMBERS}/join-desk.ts`,
+    find: "leftover !== undefined",
+    replace: "false",
+    test: JOINING,
+  },
+  {
+    rule: "store",
+    name: "join-is-not-resumed",
+    file: `${NODE}/joiner.ts`,
+    find: "this.#rounds.start();",
+    replace: "",
+    test: JOINING,
+  },
+  {
+    rule: "store",
+    name: "learner-successor-is-promoted",
+    file: `${MEMBERS}/join-desk.ts`,
+    find: "staysLearner || staging.includes(id)",
+    replace: "staging.includes(id)",
+    test: JOINING,
+  },
+];
