@@ -1,6 +1,5 @@
 import type { HelloRefused, NodeId } from "@quorate/wire";
 import type { NetworkStack } from "@quorate/wire/net";
-import type { Policy } from "../service/request-context.ts";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 import type { CreateCore } from "../driver/raft-driver.ts";
 import type { ExitHandlers } from "../faults/aimed-faults.ts";
@@ -64,8 +63,6 @@ export const PORT_LIMITS: PortLimits = {
 };
 
 export interface NodeAssemblyOptions {
-  /** Default: every caller may do everything. */
-  readonly policy?: Policy | undefined;
   readonly identity: NodeIdentity;
   readonly directory: NodeDirectory;
   readonly store: KvStateMachine;

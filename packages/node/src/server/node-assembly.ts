@@ -217,6 +217,7 @@ export class NodeAssembly {
     this.#serving.watches.stop();
     this.security.close();
     await this.#listener?.close();
+    this.#serving.access.control.audit.stop();
   }
 
   #createTransport(): TcpTransport {
@@ -293,6 +294,7 @@ export class NodeAssembly {
           onStep: (before, after) => this.#serving.housekeeper.onStep(before, after),
           onApplied: (entry, result) => {
             this.#serving.housekeeper.onApplied(entry, result);
+            this.#serving.access.onApplied(entry, result);
             this.#storeWatch.onApplied(entry, result);
             if (result?.kind === "upgraded") this.#enforceLevel();
             else if (result?.kind === "epochBegun") this.#updateClients();

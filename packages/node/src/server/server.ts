@@ -1,5 +1,4 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { Policy } from "../service/request-context.ts";
 import type { ReadOutcome } from "../driver/driver-outcomes.ts";
 import { STORE_LIMITS } from "../kv/store-limits.ts";
 import type { NodeStatus } from "@quorate/wire";
@@ -43,8 +42,6 @@ import { systemRandom } from "./system-random.ts";
 export interface ServerDependencies {
   /** A state machine that all members run alongside the key-value store. Default: none. */
   readonly application?: Application;
-  /** Authorizes every client request and stream. Default: all are allowed. */
-  readonly policy?: Policy;
   /** Default: no log. */
   readonly log?: Logger;
   /** The node's certificate, if the caller has opened it. The server closes it. Default: from `config`. */
@@ -205,7 +202,6 @@ export class QuorateServer {
       links: PEER_LINK_DEFAULTS,
       storeLimits: config.storeLimits ?? STORE_LIMITS,
       allowFaults: config.allowFaults,
-      policy: dependencies.policy,
       exits: {
         crash: () => process.kill(process.pid, "SIGKILL"),
         failDisk: dependencies.onFailure ?? abort,

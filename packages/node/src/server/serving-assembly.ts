@@ -21,13 +21,13 @@ import { LeadershipWaits } from "../service/leadership-waits.ts";
 import { describeMissingWrite } from "../service/missing-writes.ts";
 import { NodeService } from "../service/node-service.ts";
 import type { ReadFreshness } from "../service/read-freshness.ts";
-import { ALLOW_ALL } from "../service/request-context.ts";
 import { RequestRouter } from "../service/request-router.ts";
 import { StoreQuota } from "../service/store-quota.ts";
 import { WatchHub } from "../service/watch/watch-hub.ts";
 import { WatchRequests } from "../service/watch/watch-requests.ts";
 import type { Shortage } from "../storage/index.ts";
 import type { TcpTransport } from "../transport/tcp-transport.ts";
+import { type AssembledAccess, assembleAccess } from "./access-assembly.ts";
 import type { NodeAssemblyOptions } from "./assembly-options.ts";
 import type { MemberRoster } from "./member-roster.ts";
 
@@ -56,6 +56,7 @@ export class ServingAssembly {
   readonly housekeeper: Housekeeper;
   readonly watches: WatchHub;
   readonly forwarder: Forwarder;
+  readonly access: AssembledAccess;
   readonly #options: NodeAssemblyOptions;
   readonly #replica: ReplicaParts;
   readonly #service: NodeService;
@@ -71,6 +72,7 @@ export class ServingAssembly {
     this.#leadershipWaits = new LeadershipWaits(clock);
     this.watches = new WatchHub(store, clock);
     this.forwarder = this.#createForwarder();
+    this.access = assembleAccess(options, replica);
     this.router = this.#createRouter();
     this.#service = this.#createService();
     this.housekeeper = new Housekeeper({
@@ -91,6 +93,8 @@ export class ServingAssembly {
       connection,
       service: this.#service,
       log: this.#options.log,
+      clock: this.#options.clock,
+      onLogin: () => this.#replica.security.noteLogin(connection),
       scheduler: this.#replyScheduler,
       unread: this.#unread,
       leadershipWaits: this.#leadershipWaits,
@@ -100,10 +104,12 @@ export class ServingAssembly {
   /** Call after each step of the core. */
   observe(view: RaftView): void {
     this.#leadershipWaits.observe(view.role === "leader");
+    this.access.control.observe(view.configuration);
   }
 
   /** Call after entries or a snapshot have changed the store. */
   applied(): void {
+    this.access.control.applied();
     this.router.applied();
     this.watches.applied();
   }
@@ -133,6 +139,7 @@ export class ServingAssembly {
     return new RequestRouter({
       nodeId: this.#options.identity.nodeId,
       forwarder: this.forwarder,
+      access: this.access,
       driver,
       store,
       membership: roster.membership,
@@ -165,10 +172,10 @@ export class ServingAssembly {
   }
 
   #createService(): NodeService {
-    const { policy, store, identity, clock } = this.#options;
+    const { store, identity, clock } = this.#options;
     const { telemetry, status } = this.#replica;
     return new NodeService({
-      policy: policy ?? ALLOW_ALL,
+      access: this.access.control,
       router: this.router,
       forwarder: this.forwarder,
       watches: new WatchRequests(this.watches, store),

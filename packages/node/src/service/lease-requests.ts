@@ -1,9 +1,9 @@
 import type {
   ClientReply,
-  LeaseId,
   LeaseKeepAliveRequest,
   LeasesRequest,
   LeaseTimeToLiveRequest,
+  Principal,
 } from "@quorate/wire";
 import { FRAME_BODY_MAX_BYTES } from "@quorate/wire";
 import type { Proposer } from "./proposer.ts";
@@ -33,6 +33,7 @@ type Done = (result: ClientReply | Refusal) => void;
 interface KeepAlive {
   readonly request: LeaseKeepAliveRequest;
   readonly done: Done;
+  readonly principal: Principal | null;
 }
 
 /** Maximum number of keep-alives in one log entry. */
@@ -54,14 +55,14 @@ export class LeaseRequests {
     this.#options = options;
   }
 
-  /** Resets a lease to its full TTL. Concurrent keep-alives share a log entry. */
-  keepAlive(request: LeaseKeepAliveRequest, done: Done): void {
+  /** Resets a lease to its full TTL. Concurrent keep-alives of one principal share a log entry. */
+  keepAlive(request: LeaseKeepAliveRequest, done: Done, principal: Principal | null): void {
     const refusal = this.#refuse() ?? this.#options.refuseByDisk();
     if (refusal !== null) {
       done(refusal);
       return;
     }
-    this.#waiting.push({ request, done });
+    this.#waiting.push({ request, done, principal });
     if (!this.#isScheduled) this.#schedule(0);
   }
 
@@ -131,10 +132,14 @@ export class LeaseRequests {
       this.#schedule(BATCH_MS);
       return;
     }
-    const leaseIds = [...new Set(batch.map(({ request }) => request.leaseId))];
-    this.#options.proposer.propose({ kind: "leaseKeepAlive", leaseIds }, null, (outcome) => {
-      for (const { request, done } of batch) done(replyFor(request, outcome));
-    });
+    for (const group of Map.groupBy(batch, ({ principal }) => JSON.stringify(principal)).values()) {
+      const leaseIds = [...new Set(group.map(({ request }) => request.leaseId))];
+      const settle = (outcome: ProposalOutcome<KvResult>): void => {
+        for (const { request, done } of group) done(replyFor(request, outcome));
+      };
+      const principal = group[0]?.principal ?? null;
+      this.#options.proposer.propose({ kind: "leaseKeepAlive", leaseIds }, null, settle, principal);
+    }
     this.#schedule(BATCH_MS);
   }
 }
@@ -155,8 +160,10 @@ function replyFor(
     return { code, leaderId, outcome: kind };
   }
   const { result } = outcome;
-  const ttls: ReadonlyMap<LeaseId, number> =
-    result.kind === "leasesKept" ? result.ttls : new Map<LeaseId, number>();
-  const ttlMs = ttls.get(leaseId) ?? 0;
+  if (result.kind === "refusal") return result.refusal;
+  const kept = result.kind === "leasesKept" ? result : null;
+  const refusal = kept?.refusals?.get(leaseId);
+  if (refusal !== undefined) return refusal;
+  const ttlMs = kept?.ttls.get(leaseId) ?? 0;
   return { type: "LeaseReply", requestId, revision: result.revision, leaseId, ttlMs };
 }

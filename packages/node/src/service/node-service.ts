@@ -6,63 +6,89 @@ import type {
   SubscribeRequest,
   WatchRequest,
 } from "@quorate/wire";
-import { CLIENT_REQUESTS } from "@quorate/wire";
 import type { StreamSink, SubscriptionOptions } from "../reports/subscription.ts";
 import { Subscription } from "../reports/subscription.ts";
 import type { Telemetry } from "../reports/telemetry.ts";
+import type { AccessControl } from "./access/access-control.ts";
+import { reducedStatus } from "./access/reduced-status.ts";
 import type { Forwarder } from "./forwarding/forwarder.ts";
 import type { Refusal } from "./refusal.ts";
-import type { Policy, RequestContext } from "./request-context.ts";
+import type { Caller, RequestContext } from "./request-context.ts";
 import type { UnaryRequest, RequestRouter } from "./request-router.ts";
 import type { WatchSink } from "./watch/watch-hub.ts";
 import type { OpenWatch, WatchRequests } from "./watch/watch-requests.ts";
 
 export interface NodeServiceOptions {
-  readonly policy: Policy;
-  readonly router: Pick<RequestRouter, "handle" | "refuse">;
+  readonly access: AccessControl;
+  readonly router: Pick<RequestRouter, "handle" | "refuse" | "servesHere">;
   readonly forwarder: Pick<Forwarder, "release">;
   readonly watches: WatchRequests;
   readonly telemetry: Pick<Telemetry, "addListener" | "removeListener">;
   readonly subscriptions: Omit<SubscriptionOptions, "request" | "sink">;
 }
 
+/** A stream that lasts only as long as the rights of whoever opened it. */
+interface Revocable {
+  /** Call from a listener of {@link AccessControl}. After a refusal, the stream must be ended at once. */
+  recheck(): Refusal | null;
+}
+
+export type GuardedWatch = OpenWatch & Revocable;
+
 /** A stream of a node's status and events. It sends nothing before `start`. */
-export type OpenSubscription = Pick<Subscription, "start" | "onDrain" | "end">;
+export type OpenSubscription = Pick<Subscription, "start" | "onDrain" | "end"> & Revocable;
+
+type Reply = (reply: ClientReply) => void;
 
 /** The node's API for front ends. Every request and stream is checked against the policy here. */
 export class NodeService {
+  readonly access: AccessControl;
   readonly #options: NodeServiceOptions;
 
   constructor(options: NodeServiceOptions) {
     this.#options = options;
+    this.access = options.access;
   }
 
   /** Calls `reply` once, now or later. */
-  handle(
-    request: UnaryRequest,
-    context: RequestContext,
-    reply: (reply: ClientReply) => void,
-  ): void {
-    const refusal = this.#authorize(request, context);
-    if (refusal === null) this.#options.router.handle(request, reply, context);
-    else reply(this.refuse(request.requestId, refusal));
+  handle(request: UnaryRequest, context: RequestContext, reply: Reply): void {
+    const { router, access } = this.#options;
+    const { caller } = context;
+    const refusal = this.#authorize(request, caller);
+    if (refusal !== null) {
+      reply(this.refuse(request.requestId, refusal));
+    } else if (
+      caller.isEncrypted ||
+      access.policy.isAuthEnabled ||
+      request.type === "ChangeAccess"
+    ) {
+      if (router.servesHere(request.type)) access.audit.accepted(request, caller);
+      router.handle(request, this.#guarded(request.type, caller, reply), context);
+    } else {
+      router.handle(request, reply, context);
+    }
   }
 
-  watch(request: WatchRequest, context: RequestContext, sink: WatchSink): OpenWatch | Refusal {
-    return this.#authorize(request, context) ?? this.#options.watches.open(request, sink);
+  watch(
+    request: WatchRequest,
+    { caller }: RequestContext,
+    sink: WatchSink,
+  ): GuardedWatch | Refusal {
+    const watch = this.#authorize(request, caller) ?? this.#options.watches.open(request, sink);
+    return "code" in watch ? watch : this.#revocable(watch, watch.request, caller);
   }
 
   subscribe(
     request: SubscribeRequest,
-    context: RequestContext,
+    { caller }: RequestContext,
     sink: StreamSink,
   ): OpenSubscription | Refusal {
-    const refusal = this.#authorize(request, context);
+    const refusal = this.#authorize(request, caller);
     if (refusal !== null) return refusal;
     const { telemetry, subscriptions } = this.#options;
     const subscription = new Subscription({ ...subscriptions, request, sink });
     telemetry.addListener(subscription);
-    return {
+    const stream = {
       start: () => subscription.start(),
       onDrain: () => subscription.onDrain(),
       end: () => {
@@ -70,6 +96,7 @@ export class NodeService {
         subscription.end();
       },
     };
+    return this.#revocable(stream, request, caller);
   }
 
   /** Call when the caller has disconnected. */
@@ -82,7 +109,26 @@ export class NodeService {
     return this.#options.router.refuse(requestId, refusal);
   }
 
-  #authorize(request: ClientRequest, { caller }: RequestContext): Refusal | null {
-    return this.#options.policy(caller, CLIENT_REQUESTS[request.type].permission, request);
+  #authorize(request: ClientRequest, caller: Caller): Refusal | null {
+    const refusal = this.access.policy.judge(request, caller);
+    return refusal === null ? null : this.access.deny(request, caller, refusal, false);
+  }
+
+  #revocable<Stream extends object>(
+    stream: Stream,
+    request: ClientRequest,
+    caller: Caller,
+  ): Stream & Revocable {
+    return Object.assign(stream, { recheck: () => this.#authorize(request, caller) });
+  }
+
+  /** Separate from `handle`, so that the closure does not retain the request. */
+  #guarded(type: UnaryRequest["type"], caller: Caller, reply: Reply): Reply {
+    return (outgoing) => {
+      const { policy, audit } = this.access;
+      if (outgoing.type === "ErrorReply") audit.refused(type, caller, outgoing);
+      const isReduced = outgoing.type === "StatusReply" && !policy.seesFullStatus(caller);
+      reply(isReduced ? { ...outgoing, status: reducedStatus(outgoing.status) } : outgoing);
+    };
   }
 }

@@ -1,16 +1,23 @@
-import type { ClientRequest, HistoryUpdate, Permission, RequestId } from "@quorate/wire";
-import type { Refusal } from "./refusal.ts";
+import type { HistoryUpdate, Principal, RequestId } from "@quorate/wire";
 
-/** The sender of a request, as far as its front end knows. */
+/** The sender of a request. It is immutable: a login replaces it, and open streams keep theirs. */
 export interface Caller {
   /** The name that the client gives itself. It is not authenticated. */
   readonly name: string;
   /** `host:port` of its connection. */
   readonly address: string;
+  readonly isEncrypted: boolean;
+  /** Whom it has proved to be. Whether that is still valid is checked for every request. */
+  readonly principal: Principal | null;
+  /** The name in its certificate, if it is a node that asks for itself. */
+  readonly node: string | null;
+  /** The name of the member that vouches for `principal` and `address`, if the request is forwarded. */
+  readonly via: string | null;
 }
 
 /** What a front end passes to the service with every request. There is one per connection. */
 export interface RequestContext {
+  /** The sender of the request that is being handled. */
   readonly caller: Caller;
   /** Whether its writes may share a log entry, and so an index, with other writes. */
   readonly sharesEntries: boolean;
@@ -23,13 +30,6 @@ export interface RequestContext {
   onHistory(update: HistoryUpdate): void;
   /** Backpressure: calls `build` once the caller can accept a reply that may be large. */
   whenWritable(requestId: RequestId, build: () => void): void;
+  /** Holds back the caller's later requests until the returned function is called, to keep their order. */
+  hold(): () => void;
 }
-
-/** Decides whether a caller may make a request. Returns null to allow it. */
-export type Policy = (
-  caller: Caller,
-  permission: Permission,
-  request: ClientRequest,
-) => Refusal | null;
-
-export const ALLOW_ALL: Policy = () => null;

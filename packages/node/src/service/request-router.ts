@@ -7,6 +7,7 @@ import type {
   MoveLeaderRequest,
   NodeId,
   NodeStatus,
+  Principal,
   RangeRequest,
   RequestAnsweredBy,
   RequestId,
@@ -14,6 +15,7 @@ import type {
   StorageState,
 } from "@quorate/wire";
 import { CLIENT_REQUESTS } from "@quorate/wire";
+import { type AccessParts, AccessRequests } from "./access/access-requests.ts";
 import type { Forwarder } from "./forwarding/forwarder.ts";
 import type { RequestContext } from "./request-context.ts";
 import { Proposer } from "./proposer.ts";
@@ -58,6 +60,7 @@ export interface RouterOptions extends Pick<WriteRequestsOptions, "random" | "su
   readonly nodeId: NodeId;
   readonly forwarder: Pick<Forwarder, "forward">;
   readonly store: KvStateMachine;
+  readonly access: AccessParts;
   readonly membership: Pick<Membership, "change">;
   readonly joins: Pick<JoinDesk, "join">;
   readonly telemetry: Pick<Telemetry, "noteCommit" | "noteRead" | "noteFailure">;
@@ -98,36 +101,42 @@ export class RequestRouter {
   readonly #reads: ReadRequests;
   readonly #writes: WriteRequests;
   readonly #leases: LeaseRequests;
+  readonly #access: AccessRequests;
   readonly #window: WriteWindow;
   /** The type makes a missing handler a compile error. */
   readonly #handlers: { readonly [R in HandledRequest as R["type"]]: Handler<R> } = {
-    Get: (request, done, context) => this.#read(request, done, backpressureFor(request, context)),
-    OpenSession: (request, done) => this.#write(request, done),
-    KeepSession: (request, done) => this.#write(request, done),
-    CloseSession: (request, done) => this.#write(request, done),
+    Get: (request, done, context) => this.#read(request, done, context),
+    OpenSession: (request, done, context) => this.#write(request, done, context),
+    KeepSession: (request, done, context) => this.#write(request, done, context),
+    CloseSession: (request, done, context) => this.#write(request, done, context),
     MoveLeader: (request, done) => this.#moveLeader(request, done),
     ChangeMembers: (request, done) => this.#changeMembers(request, done),
     Found: (_request, done) =>
       done({ code: "conflict", message: `${this.#options.nodeId} already has a data directory` }),
     Join: (request, reply) => void this.#options.joins.join(request).then(reply),
     SetFaults: (request, done) => this.#setFaults(request, done),
-    Range: (request, done, context) => this.#read(request, done, backpressureFor(request, context)),
-    Txn: (request, done, { sharesEntries }) => this.#write(request, done, sharesEntries),
-    Apply: (request, done) => this.#write(request, done),
-    Compact: (request, done) => this.#write(request, done),
-    LeaseGrant: (request, done) => this.#write(request, done),
-    LeaseRevoke: (request, done) => this.#write(request, done),
-    LeaseKeepAlive: (request, done) => this.#leases.keepAlive(request, done),
+    Range: (request, done, context) => this.#read(request, done, context),
+    Txn: (request, done, context) => this.#write(request, done, context),
+    Apply: (request, done, context) => this.#write(request, done, context),
+    Compact: (request, done, context) => this.#write(request, done, context),
+    LeaseGrant: (request, done, context) => this.#write(request, done, context),
+    LeaseRevoke: (request, done, context) => this.#write(request, done, context),
+    LeaseKeepAlive: (request, done, { caller }) =>
+      this.#leases.keepAlive(request, done, caller.principal),
     LeaseTimeToLive: (request, done, context) =>
-      this.#leases.timeToLive(request, done, backpressureFor(request, context)),
+      this.#leases.timeToLive(request, done, this.#whenReadable(request, done, context)),
     Leases: (request, done, context) =>
-      this.#leases.list(request, done, backpressureFor(request, context)),
+      this.#leases.list(request, done, this.#whenReadable(request, done, context)),
     AimFault: (request, done) => done(this.#options.lab.aimFault(request)),
     ReadLog: (request, done) => done(this.#options.lab.readLog(request)),
     ReadTrace: (request, done) => done(this.#options.lab.readTrace(request)),
     Measure: (request, done) => this.#options.lab.measure(request, done),
-    ChangeAccess: (_request, done) => done({ code: "notUpgraded" }),
-    ReadAccess: (_request, done) => done({ code: "notUpgraded" }),
+    ChangeAccess: (request, done, context) => this.#access.change(request, done, context),
+    ReadAccess: (request, done, context) => {
+      const { caller } = context;
+      const read = (): void => done(this.#access.read(request, caller));
+      this.#reads.whenFresh(done, read, this.#whenReadable(request, done, context));
+    },
     Status: ({ requestId, member = this.#options.nodeId }, done, context) => {
       const { nodeId, status, forwarder } = this.#options;
       if (member === nodeId) done({ type: "StatusReply", requestId, status: status() });
@@ -170,6 +179,22 @@ export class RequestRouter {
       reads: this.#reads,
       refuseByDisk: () => this.#refuseByDisk(),
     });
+    this.#access = new AccessRequests({
+      ...options,
+      ...options.access,
+      propose: (...proposal) => {
+        this.#writes.flush();
+        return this.proposer.propose(...proposal);
+      },
+      refuseByDisk: () => this.#refuseByDisk(),
+    });
+  }
+
+  /** False if the request is for the leader, and this node will redirect or forward it. */
+  servesHere(type: UnaryRequest["type"]): boolean {
+    return (
+      this.#options.driver.live.role === "leader" || CLIENT_REQUESTS[type].answeredBy !== "leader"
+    );
   }
 
   /**
@@ -207,7 +232,7 @@ export class RequestRouter {
     } else if (leaderId !== null) {
       this.#options.forwarder.forward(leaderId, request, context, this.#doneOf(requestId, reply));
     } else if (request.type === "Put" || request.type === "Delete") {
-      this.#write(request, reply, context.sharesEntries);
+      this.#write(request, reply, context);
     } else {
       this.#callHandler(request, reply, context);
     }
@@ -215,9 +240,7 @@ export class RequestRouter {
 
   /** Null if this node serves the request itself, or knows of no leader to forward it to. */
   #leaderToForwardTo(type: UnaryRequest["type"]): NodeId | null {
-    const { driver } = this.#options;
-    if (driver.live.role === "leader" || CLIENT_REQUESTS[type].answeredBy !== "leader") return null;
-    return driver.view().leaderId;
+    return this.servesHere(type) ? null : this.#options.driver.view().leaderId;
   }
 
   #doneOf(requestId: RequestId, reply: Reply): Done {
@@ -271,33 +294,55 @@ export class RequestRouter {
     return { code: "overloaded", message: "the leader's disk is stalled; retry later" };
   }
 
-  #read(request: GetRequest | RangeRequest, done: Done, whenWritable: WhenWritable): void {
+  #read(request: GetRequest | RangeRequest, done: Done, context: RequestContext): void {
     const counted: Done = (result) => {
       if ("type" in result) this.#options.telemetry.noteRead();
       done(result);
     };
-    this.#reads.read(request, counted, whenWritable);
+    this.#reads.read(request, counted, this.#whenReadable(request, done, context));
   }
 
-  #write(request: WriteRequest, reply: Reply, sharesEntries = false): void {
-    if (this.#window.passes(request)) this.#propose(request, reply, sharesEntries);
-    else this.#writeThroughWindow(request, reply, sharesEntries);
+  /** Adds to the backpressure of a read: it is judged again, by the very state that it reads. */
+  #whenReadable(request: UnaryRequest, done: Done, context: RequestContext): WhenWritable {
+    const { caller } = context;
+    return (build) =>
+      context.whenWritable(request.requestId, () => {
+        const refusal = this.#options.access.policy.judge(request, caller);
+        if (refusal === null) build();
+        else done(refusal);
+      });
   }
 
-  #writeThroughWindow(request: WriteRequest, reply: Reply, sharesEntries: boolean): void {
+  #write(request: WriteRequest, reply: Reply, { sharesEntries, caller }: RequestContext): void {
+    const { principal } = caller;
+    if (this.#window.passes(request)) this.#propose(request, reply, sharesEntries, principal);
+    else this.#writeThroughWindow(request, reply, sharesEntries, principal);
+  }
+
+  #writeThroughWindow(
+    request: WriteRequest,
+    reply: Reply,
+    sharesEntries: boolean,
+    principal: Principal | null,
+  ): void {
     const isAccepted = this.#window.add(request, reply, (admitted, counted) => {
       const refusal = this.#refuseByState(admitted.type);
-      if (refusal === null) this.#propose(admitted, counted, sharesEntries);
+      if (refusal === null) this.#propose(admitted, counted, sharesEntries, principal);
       else counted(this.refuse(admitted.requestId, refusal));
     });
     if (!isAccepted) reply(this.refuse(request.requestId, { code: "overloaded" }));
   }
 
-  #propose(request: WriteRequest, reply: Reply, sharesEntries: boolean): void {
+  #propose(
+    request: WriteRequest,
+    reply: Reply,
+    sharesEntries: boolean,
+    principal: Principal | null,
+  ): void {
     const { quota, driver } = this.#options;
     const isLeader = driver.live.role === "leader";
     const refusal = this.#refuseByDisk() ?? (isLeader ? (quota?.refuse(request) ?? null) : null);
-    if (refusal === null) this.#writes.write(request, reply, sharesEntries);
+    if (refusal === null) this.#writes.write(request, reply, sharesEntries, principal);
     else reply(this.refuse(request.requestId, refusal));
   }
 
@@ -345,10 +390,6 @@ export class RequestRouter {
     });
     begun = true;
   }
-}
-
-function backpressureFor({ requestId }: UnaryRequest, context: RequestContext): WhenWritable {
-  return (build) => context.whenWritable(requestId, build);
 }
 
 /** A node that waits to be added knows no members, and so cannot tell. */

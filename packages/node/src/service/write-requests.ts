@@ -12,6 +12,7 @@ import type {
   LeaseGrantRequest,
   LeaseRevokeRequest,
   OpenSessionRequest,
+  Principal,
   PutRequest,
   SessionOperation,
   TxnRequest,
@@ -99,28 +100,41 @@ export class WriteRequests {
   }
 
   /** Calls `reply` once, now or later. `sharesEntries` allows batching with other writes. */
-  write(request: WriteRequest, reply: Reply, sharesEntries = false): void {
+  write(
+    request: WriteRequest,
+    reply: Reply,
+    sharesEntries = false,
+    principal: Principal | null = null,
+  ): void {
     const refusal = validate(request) ?? this.#refuseUnsupported(request);
     if (refusal !== null) reply(this.#options.refuse(request.requestId, refusal));
-    else if (sharesEntries && this.#canBatch(request)) this.#addToBatch(request, reply);
-    else this.#proposeAlone(request, reply);
+    else if (sharesEntries && this.#canBatch(request)) this.#addToBatch(request, reply, principal);
+    else this.#proposeAlone(request, reply, principal);
   }
 
-  #addToBatch(request: BatchableRequest, reply: Reply): void {
+  /** Proposes the pending batch now, so that it precedes a command that takes another path. */
+  flush(): void {
+    this.#batcher.propose();
+  }
+
+  #addToBatch(request: BatchableRequest, reply: Reply, principal: Principal | null): void {
     const { requestId } = request;
     const proposedMs = this.#batcher.isEmpty ? this.#options.clock.nowMs() : null;
-    this.#batcher.add(changeOf(request), { reply, requestId, leaseId: "", proposedMs });
+    this.#batcher.add(changeOf(request, principal), { reply, requestId, leaseId: "", proposedMs });
   }
 
-  #proposeAlone(request: WriteRequest, reply: Reply): void {
+  #proposeAlone(request: WriteRequest, reply: Reply, principal: Principal | null): void {
     const { proposer, clock, refuse } = this.#options;
     const { requestId } = request;
     const leaseId = "leaseId" in request ? request.leaseId : "";
     const waiter = { reply, requestId, leaseId, proposedMs: clock.nowMs() };
     // Propose the pending batch first, to keep each connection's requests in order.
-    this.#batcher.propose();
-    const refusal = proposer.propose(this.#commandOf(request), sessionOf(request), (outcome) =>
-      this.#settle(waiter, outcome),
+    this.flush();
+    const refusal = proposer.propose(
+      this.#commandOf(request),
+      sessionOf(request),
+      (outcome) => this.#settle(waiter, outcome),
+      principal,
     );
     if (refusal !== null) reply(refuse(requestId, refusal));
   }
@@ -181,7 +195,7 @@ export class WriteRequests {
       case "Put":
       case "Delete":
       case "Txn":
-        return changeOf(request);
+        return changeOf(request, null);
       case "Apply":
         return { kind: "application", command: request.command };
       case "Compact":
@@ -230,15 +244,15 @@ function validate(request: WriteRequest): Refusal | null {
 }
 
 /** The cluster time is 0 here, because the entry carries the timestamp. */
-function changeOf(request: BatchableRequest): ListedChange {
+function changeOf(request: BatchableRequest, principal: Principal | null): ListedChange {
   if (request.type === "Txn") {
     const { transaction, session } = request;
-    return { kind: "txn", transaction, session, clusterTimeMs: 0 };
+    return { kind: "txn", transaction, session, clusterTimeMs: 0, principal };
   }
   const { key, ifRevision, session } = request;
   return request.type === "Put"
-    ? { kind: "put", key, value: request.value, ifRevision, session, clusterTimeMs: 0 }
-    : { kind: "delete", key, ifRevision, session, clusterTimeMs: 0 };
+    ? { kind: "put", key, value: request.value, ifRevision, session, clusterTimeMs: 0, principal }
+    : { kind: "delete", key, ifRevision, session, clusterTimeMs: 0, principal };
 }
 
 function sessionOf(request: WriteRequest): SessionOperation | null {
@@ -251,6 +265,14 @@ const MALFORMED_REPLY: Refusal = {
   outcome: "unknown",
   message: "the command was applied, but the application's apply() did not return a Uint8Array",
 };
+
+function conditionRefusal(found: number): Refusal {
+  const state =
+    found === 0
+      ? "there is no such key"
+      : `the key exists, and was last changed at revision ${found}`;
+  return { code: "conditionFailed", message: `the condition is false: ${state}` };
+}
 
 function replyFor(requestId: RequestId, leaseId: LeaseId, applied: Applied): ClientReply | Refusal {
   const { result } = applied;
@@ -271,14 +293,8 @@ function replyFor(requestId: RequestId, leaseId: LeaseId, applied: Applied): Cli
     }
     case "sessionClosed":
       return { type: "SessionReply", requestId, sessionId: result.sessionId, ttlMs: 0 };
-    case "conditionFailed": {
-      const { currentRevision: found } = result;
-      const state =
-        found === 0
-          ? "there is no such key"
-          : `the key exists, and was last changed at revision ${found}`;
-      return { code: "conditionFailed", message: `the condition is false: ${state}` };
-    }
+    case "conditionFailed":
+      return conditionRefusal(result.currentRevision);
     case "sessionExpired":
       return { code: "sessionExpired" };
     case "sessionFull": {

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listen } from "@quorate/wire/net";
 import { WatchRequests } from "../../src/service/watch/watch-requests.ts";
-import { ALLOW_ALL } from "../../src/service/request-context.ts";
 import { NodeService } from "../../src/service/node-service.ts";
 import type { KvResult } from "../../src/kv/commands/kv-result.ts";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
@@ -20,6 +19,7 @@ import { Telemetry } from "../../src/reports/telemetry.ts";
 import { viewOf } from "../testing/checkers/view-of.ts";
 import { bytes, clientHello, RawClient } from "../server/raw-client.ts";
 import { GENEROUS_MS } from "../harness/eventually.ts";
+import { openAccess } from "./open-access.ts";
 import { UNASKED_LAB } from "./unasked-lab.ts";
 
 type Done = (outcome: ProposalOutcome<KvResult>) => void;
@@ -44,6 +44,7 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
     joins: { join: () => assert.fail("no node joins") },
     forwarder: { forward: () => assert.fail("nothing is forwarded") },
     lab: UNASKED_LAB,
+    access: openAccess(),
     random: { below: () => 7 },
     supportedLevel: () => 1,
     driver: {
@@ -82,7 +83,7 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
   };
   const service = new NodeService({
     forwarder: { release: () => undefined },
-    policy: ALLOW_ALL,
+    access: openAccess().control,
     router,
     telemetry,
     watches: new WatchRequests(new WatchHub(store, systemClock), store),
@@ -99,6 +100,8 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
         connection,
         service,
         log: silentLogger(),
+        clock: systemClock,
+        onLogin: unused,
         scheduler: new ReplyScheduler(systemClock),
         unread: new UnreadReplies(),
         leadershipWaits: new LeadershipWaits(systemClock),

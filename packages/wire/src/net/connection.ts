@@ -157,6 +157,11 @@ export class Connection {
     return this.#socket.queuedBytes + this.backlogBytes;
   }
 
+  /** Bytes that were received of messages that are not complete yet. */
+  get unfinishedBytes(): number {
+    return this.#socket.unfinishedBytes + this.#fragments.bufferedBytes;
+  }
+
   /** The part of {@link queuedBytes} that pacing holds back: {@link sendUrgent} overtakes it. */
   get backlogBytes(): number {
     return this.isOpen ? (this.#pacer?.backlogBytes ?? 0) : 0;

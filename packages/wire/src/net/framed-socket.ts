@@ -119,6 +119,11 @@ export class FramedSocket {
     return this.#decoder.isWithinBody;
   }
 
+  /** How much of that frame's body has arrived. */
+  get unfinishedBytes(): number {
+    return this.#decoder.bufferedBytes;
+  }
+
   /** Limits the size of a body, starting with the next frame. */
   set bodyMaxBytes(bytes: number) {
     this.#decoder.bodyMaxBytes = bytes;

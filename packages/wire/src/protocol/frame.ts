@@ -47,6 +47,11 @@ export class FrameDecoder {
     return this.#bodyBytes > 0;
   }
 
+  /** How much of that body has arrived. */
+  get bufferedBytes(): number {
+    return this.#buffered;
+  }
+
   /**
    * Consumes the next bytes of the stream, and synchronously calls `onBody` for each body that they
    * complete. A body is read-only, and valid until the chunk is modified. An exception from

@@ -26,6 +26,12 @@ export const NODE_EVENT_KINDS = [
   "membersChanged",
   "promoted",
   "retired",
+  // Audit events, sent only over TLS or to a client with `ACCESS_CAPABILITY`.
+  "accessChanged",
+  "accessDenied",
+  "adminRequest",
+  "login",
+  "loginFailed",
 ] as const;
 export type NodeEventKind = (typeof NODE_EVENT_KINDS)[number];
 

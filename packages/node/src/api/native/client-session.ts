@@ -1,14 +1,14 @@
 import type {
   ClientReply,
   ErrorReply,
+  HistoryUpdate,
   PutRequest,
   RequestId,
   StatusRequest,
-  StreamMessage,
-  SubscribeRequest,
   WireMessage,
 } from "@quorate/wire";
 import {
+  ACCESS_CAPABILITY,
   HISTORY_CAPABILITY,
   isClientRequest,
   SHARED_ENTRIES_CAPABILITY,
@@ -17,7 +17,7 @@ import {
 import type { Connection, ConnectionHandlers } from "@quorate/wire/net";
 import { ConnectionError } from "@quorate/wire/net";
 import type { RequestContext } from "../../service/request-context.ts";
-import type { NodeService, OpenSubscription } from "../../service/node-service.ts";
+import type { NodeService } from "../../service/node-service.ts";
 import { ReplyQueue } from "./reply-queue.ts";
 import type { ReplyScheduler } from "./reply-scheduler.ts";
 import { ClientWatches } from "./client-watches.ts";
@@ -28,13 +28,19 @@ import { refuseMalformed } from "./malformed-request.ts";
 import type { Refusal } from "../../service/refusal.ts";
 import { refuseOverflowingReply, refuseFailedReply } from "./reply-failure.ts";
 import type { UnaryRequest } from "../../service/request-router.ts";
-import type { StreamSink } from "../../reports/subscription.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { ClientSubscriptions } from "./client-subscriptions.ts";
+import { withOlderCode } from "./older-clients.ts";
+import { type AdmittedRequest, RequestGate } from "./request-gate.ts";
 import type { UnreadReplies } from "./unread-replies.ts";
 
 export interface ClientSessionOptions {
   readonly connection: Connection;
   readonly service: NodeService;
   readonly log: Log;
+  readonly clock: Clock;
+  /** The client has logged in with a password. */
+  readonly onLogin: () => void;
   /** Shared by all clients of the node. */
   readonly scheduler: ReplyScheduler;
   /** Shared by all clients of the node. */
@@ -63,85 +69,114 @@ const UNPACED_REPLIES: ReadonlySet<ClientReply["type"]> = new Set([
   "LeaseTimeToLiveReply",
 ]);
 
-/** Maximum number of subscriptions per connection. */
-const STREAMS_MAX = 16;
-
 /** One client's connection. Replies may be sent in any order, and streams run until cancelled. */
 export class ClientSession implements ConnectionHandlers {
   readonly #options: ClientSessionOptions;
-  readonly #streams = new Map<RequestId, OpenSubscription>();
+  readonly #gate: RequestGate;
   readonly #replies: ReplyQueue;
   readonly #watches: ClientWatches;
+  readonly #subscriptions: ClientSubscriptions;
   readonly #reply = (reply: ClientReply): void => this.#sendReply(reply);
   readonly #context: RequestContext & { allowsForwarding: boolean };
+  /** Whether the client can decode the error codes and events of access control. */
+  readonly #knowsAccess: boolean;
   #pendingCount = 0;
   #pendingBytes = 0;
-  #paused = false;
+  #isFull = false;
+  #isPaused = false;
 
   constructor(options: ClientSessionOptions) {
     this.#options = options;
     const { connection, service, scheduler, unread } = options;
-    const { capabilities, from } = connection.remoteHello;
+    const { capabilities } = connection.remoteHello;
+    const refuse = (requestId: RequestId, refusal: Refusal): void =>
+      this.#refuse(requestId, refusal);
+    const knowsAccess = connection.isEncrypted || capabilities.includes(ACCESS_CAPABILITY);
+    this.#knowsAccess = knowsAccess;
     this.#replies = new ReplyQueue(connection, scheduler, unread);
-    this.#context = {
-      caller: { name: from, address: connection.remoteAddress },
+    const gate = new RequestGate({
+      ...options,
+      access: service.access,
+      dispatch: (request) => this.#dispatch(request),
+      refuse,
+      onHolding: () => this.#updatePause(),
+    });
+    this.#gate = gate;
+    const context = {
+      get caller() {
+        return gate.caller;
+      },
       sharesEntries: capabilities.includes(SHARED_ENTRIES_CAPABILITY),
       allowsForwarding: false,
-      onHistory: (update) => {
+      onHistory: (update: HistoryUpdate) => {
         if (capabilities.includes(HISTORY_CAPABILITY)) connection.send(update);
       },
-      whenWritable: (requestId, build) =>
+      whenWritable: (requestId: RequestId, build: () => void) =>
         this.#replies.whenWritable(requestId, () => this.#read(requestId, build)),
+      hold: () => gate.hold(),
     };
+    this.#context = context;
     this.#watches = new ClientWatches({
       service,
-      context: this.#context,
+      context,
       replies: this.#replies,
       scheduler,
       sharesEvents: capabilities.includes(SHARED_EVENTS_CAPABILITY),
-      refuse: (requestId, refusal) => this.#refuse(requestId, refusal),
+      refuse,
     });
+    this.#subscriptions = new ClientSubscriptions({
+      ...options,
+      context,
+      knowsAccess,
+      refuse,
+      fail: (requestId, error) => this.#fail(requestId, error, null),
+    });
+    service.access.addListener(this.#recheck);
   }
 
   onMessage(message: WireMessage): void {
-    if (message.type === "Put") this.#put(message);
-    else this.#receiveOther(message);
-  }
-
-  #receiveOther(message: WireMessage): void {
-    const { connection } = this.#options;
-    if (!isClientRequest(message)) {
-      connection.reject(
-        new ConnectionError("protocol", connection.remoteAddress, {
-          message: `a client sent ${message.type}`,
-        }),
-      );
+    if (message.type === "Put" || isClientRequest(message)) {
+      this.#gate.receive(message);
       return;
     }
-    switch (message.type) {
+    const { connection } = this.#options;
+    connection.reject(
+      new ConnectionError("protocol", connection.remoteAddress, {
+        message: `a client sent ${message.type}`,
+      }),
+    );
+  }
+
+  #dispatch(request: AdmittedRequest): void {
+    switch (request.type) {
+      case "Put":
+        this.#put(request);
+        break;
       case "Subscribe":
-        this.#subscribe(message);
+        this.#subscriptions.open(request);
         break;
       case "Watch":
-        this.#watches.open(message);
+        this.#watches.open(request);
         break;
       case "EnableForwarding":
         this.#context.allowsForwarding = true;
         break;
-      case "Authenticate":
-      case "ActAs":
-        this.#refuse(message.requestId, { code: "notUpgraded" });
-        break;
       case "Cancel":
-        this.#endStream(message.requestId);
-        this.#watches.cancel(message.requestId);
-        if (this.#replies.cancel(message.requestId)) this.#end();
+        this.#subscriptions.cancel(request.requestId);
+        this.#watches.cancel(request.requestId);
+        if (this.#replies.cancel(request.requestId)) this.#end();
         break;
       default:
         this.#begin(0);
-        this.#handle(message);
+        this.#handle(request);
     }
   }
+
+  readonly #recheck = (): void => {
+    this.#watches.recheck();
+    this.#subscriptions.recheck();
+    this.#gate.checkDeadline();
+  };
 
   onViolation(error: ConnectionError): ErrorReply {
     const { requestId, refusal } = refuseMalformed(error);
@@ -150,11 +185,12 @@ export class ClientSession implements ConnectionHandlers {
 
   onBatchEnd(): void {
     // Each request is handled on arrival. The driver and the read path do their own batching.
+    this.#gate.checkBuffers();
   }
 
   onDrain(): void {
     // Subscriptions go first, or a steady flow of large replies would starve them.
-    for (const subscription of this.#streams.values()) subscription.onDrain();
+    this.#subscriptions.drained();
     this.#replies.drained();
     this.#watches.drained();
   }
@@ -164,16 +200,27 @@ export class ClientSession implements ConnectionHandlers {
     this.#watches.close();
     this.#options.service.release(this.#context);
     this.#options.leadershipWaits.cancel(this);
-    for (const requestId of this.#streams.keys()) this.#endStream(requestId);
+    this.#subscriptions.close();
+    this.#gate.close();
+    this.#options.service.access.removeListener(this.#recheck);
   }
 
   #begin(bytes: number): void {
     this.#pendingCount += 1;
     this.#pendingBytes += bytes;
     const isOver = this.#pendingCount >= PENDING_MAX || this.#pendingBytes >= PENDING_MAX_BYTES;
-    if (!isOver || this.#paused) return;
-    this.#paused = true;
-    this.#options.connection.pauseReading();
+    if (!isOver || this.#isFull) return;
+    this.#isFull = true;
+    this.#updatePause();
+  }
+
+  #updatePause(): void {
+    const { connection } = this.#options;
+    const isPaused = this.#isFull || this.#gate.isHolding;
+    if (isPaused === this.#isPaused) return;
+    this.#isPaused = isPaused;
+    if (isPaused) connection.pauseReading();
+    else connection.resumeReading();
   }
 
   /** Separate from `#handle`, whose closures would retain the value's frame until the reply. */
@@ -252,7 +299,8 @@ export class ClientSession implements ConnectionHandlers {
   #sendReply(reply: ClientReply, requestBytes = 0): void {
     if (reply.type === "LeaseReply") this.#tolerateHolder(reply);
     try {
-      if (!UNPACED_REPLIES.has(reply.type) || this.#replies.fits(reply)) this.#replies.send(reply);
+      const fits = !UNPACED_REPLIES.has(reply.type) || this.#replies.fits(reply);
+      if (fits) this.#replies.send(reply.type === "ErrorReply" ? this.#decodable(reply) : reply);
       else this.#refuse(reply.requestId, refuseOverflowingReply(reply));
     } catch (error) {
       this.#fail(reply.requestId, error, reply);
@@ -269,58 +317,21 @@ export class ClientSession implements ConnectionHandlers {
   }
 
   #refuse(requestId: RequestId, refusal: Refusal): void {
-    this.#options.connection.send(this.#options.service.refuse(requestId, refusal));
+    const { connection, service } = this.#options;
+    connection.send(this.#decodable(service.refuse(requestId, refusal)));
+  }
+
+  #decodable(reply: ErrorReply): ErrorReply {
+    return this.#knowsAccess ? reply : withOlderCode(reply);
   }
 
   /** Call when a request has been replied to or cancelled. */
   #end(bytes = 0): void {
     this.#pendingCount -= 1;
     this.#pendingBytes -= bytes;
-    if (!this.#paused || this.#pendingCount > PENDING_MAX / 2) return;
+    if (!this.#isFull || this.#pendingCount > PENDING_MAX / 2) return;
     if (this.#pendingBytes > PENDING_MAX_BYTES / 2) return;
-    this.#paused = false;
-    this.#options.connection.resumeReading();
-  }
-
-  #subscribe(request: SubscribeRequest): void {
-    const { connection, service } = this.#options;
-    const { requestId } = request;
-    if (this.#streams.has(requestId) || this.#streams.size >= STREAMS_MAX) {
-      const message = this.#streams.has(requestId)
-        ? `stream ${requestId} is already open`
-        : `a connection can have at most ${STREAMS_MAX} streams`;
-      this.#refuse(requestId, { code: "invalid", message });
-      return;
-    }
-    const sink: StreamSink = {
-      send: (message) => this.#sendToStream(message),
-      get queuedBytes() {
-        return connection.queuedBytes;
-      },
-    };
-    const subscription = service.subscribe(request, this.#context, sink);
-    if ("code" in subscription) {
-      this.#refuse(requestId, subscription);
-      return;
-    }
-    this.#streams.set(requestId, subscription);
-    subscription.start();
-  }
-
-  #sendToStream(message: StreamMessage): void {
-    if (!this.#streams.has(message.requestId)) return;
-    try {
-      this.#options.connection.send(message);
-    } catch (error) {
-      this.#endStream(message.requestId);
-      this.#fail(message.requestId, error, null);
-    }
-  }
-
-  #endStream(requestId: RequestId): void {
-    const subscription = this.#streams.get(requestId);
-    if (subscription === undefined) return;
-    this.#streams.delete(requestId);
-    subscription.end();
+    this.#isFull = false;
+    this.#updatePause();
   }
 }

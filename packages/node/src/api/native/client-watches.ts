@@ -1,9 +1,8 @@
 import type { RequestId, WatchEvents, WatchRequest } from "@quorate/wire";
-import type { NodeService } from "../../service/node-service.ts";
+import type { GuardedWatch, NodeService } from "../../service/node-service.ts";
 import type { Refusal } from "../../service/refusal.ts";
 import type { RequestContext } from "../../service/request-context.ts";
 import type { Watcher, WatchSink } from "../../service/watch/watch-hub.ts";
-import type { OpenWatch } from "../../service/watch/watch-requests.ts";
 import type { ReplyQueue } from "./reply-queue.ts";
 import type { ReplySource, ReplyScheduler } from "./reply-scheduler.ts";
 
@@ -34,7 +33,7 @@ export interface ClientWatchesOptions {
  */
 export class ClientWatches implements WatchSink, ReplySource {
   readonly #options: ClientWatchesOptions;
-  readonly #watches = new Map<RequestId, OpenWatch>();
+  readonly #watches = new Map<RequestId, GuardedWatch>();
   /** Watches that may have events, in round-robin order. */
   readonly #ready = new Set<RequestId>();
   /** Reused between calls: a new iterator would scan all deleted entries again. */
@@ -62,6 +61,16 @@ export class ClientWatches implements WatchSink, ReplySource {
     this.#watches.get(requestId)?.close();
     this.#watches.delete(requestId);
     this.#dequeue(requestId);
+  }
+
+  /** Ends the watches whose caller has lost the right to them. Events that are still due are not sent. */
+  recheck(): void {
+    for (const [requestId, watch] of this.#watches) {
+      const refusal = watch.recheck();
+      if (refusal === null) continue;
+      this.cancel(requestId);
+      this.#options.refuse(requestId, refusal);
+    }
   }
 
   close(): void {

@@ -41,7 +41,8 @@ interface Upstream {
 /**
  * Forwards requests to other members. Every caller has its own connections, so its requests keep their
  * order and meet the same limits and backpressure as if it had connected itself. These connections
- * do not enable forwarding, so a request travels one hop at most.
+ * do not enable forwarding, so a request travels one hop at most. With TLS they carry this node's
+ * certificate, and name the caller with `ActAs`.
  */
 export class Forwarder {
   readonly #options: ForwarderOptions;
@@ -62,7 +63,7 @@ export class Forwarder {
       return;
     }
     const upstream = this.#upstreamOf(context, route, request.type !== "Status");
-    const encoded = upstream.link.encode(request);
+    const encoded = upstream.link.encode(request, context.caller);
     const { length } = encoded.frame;
     const isFull =
       upstream.inFlightBytes + length > CALLER_MAX_BYTES ||

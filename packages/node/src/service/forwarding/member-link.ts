@@ -10,7 +10,10 @@ import type {
 import { CLIENT_REQUESTS, CONNECTION_REQUEST_ID, encodeFrame, isClientReply } from "@quorate/wire";
 import type { Connection, Dialer, Dialing } from "@quorate/wire/net";
 import { ConnectionError } from "@quorate/wire/net";
+import { PASSWORD_NEEDS_TLS } from "../access/policy.ts";
+import { carriesPassword } from "../access/request-action.ts";
 import type { Refusal } from "../refusal.ts";
+import type { Caller } from "../request-context.ts";
 
 const CONNECT_TIMEOUT_MS = 2000;
 const KEEP_ALIVE = { intervalMs: 500, silenceMs: 2000 } as const;
@@ -37,6 +40,8 @@ export type Forwarded = (reply: ClientReply | Refusal) => void;
 
 interface Pending {
   readonly type: ClientRequest["type"];
+  readonly caller: Caller;
+  readonly needsTls: boolean;
   readonly callerRequestId: RequestId;
   readonly done: Forwarded;
   /** Null once it was sent: from then on the member may have the request. */
@@ -46,6 +51,7 @@ interface Pending {
 /** A request that is encoded for one link. */
 export interface EncodedRequest {
   readonly request: ClientRequest;
+  readonly caller: Caller;
   readonly linkRequestId: RequestId;
   readonly frame: Uint8Array;
 }
@@ -61,6 +67,10 @@ export class MemberLink {
   readonly #pending = new Map<RequestId, Pending>();
   #connection: Connection | null = null;
   #lastRequestId = 0;
+  /** The caller that the last ActAs named. */
+  #actingAs: Caller | null = null;
+  /** The ids of the ActAs requests that have no reply yet. */
+  readonly #unconfirmed = new Set<RequestId>();
   #isClosed = false;
 
   constructor(options: MemberLinkOptions) {
@@ -93,17 +103,23 @@ export class MemberLink {
   }
 
   /** The frame is a copy, so the caller's read buffer is not retained. */
-  encode(request: ClientRequest): EncodedRequest {
+  encode(request: ClientRequest, caller: Caller): EncodedRequest {
     const linkRequestId = ++this.#lastRequestId;
-    return { request, linkRequestId, frame: encodeFrame({ ...request, requestId: linkRequestId }) };
+    const frame = encodeFrame({ ...request, requestId: linkRequestId });
+    return { request, caller, linkRequestId, frame };
   }
 
-  send({ request, linkRequestId, frame }: EncodedRequest, done: Forwarded): void {
-    const pending = { type: request.type, callerRequestId: request.requestId, done, frame };
+  send({ request, caller, linkRequestId, frame }: EncodedRequest, done: Forwarded): void {
+    const { type, requestId: callerRequestId } = request;
+    const needsTls = carriesPassword(request);
+    const pending = { type, caller, needsTls, callerRequestId, done, frame };
     this.#pending.set(linkRequestId, pending);
     const connection = this.#connection;
     if (connection === null) return;
-    if (request.type === "LeaseKeepAlive" && supports(connection, request.type)) {
+    // A request must not overtake the ActAs that names its caller.
+    const isNamed =
+      !connection.isEncrypted || (caller === this.#actingAs && this.#unconfirmed.size === 0);
+    if (request.type === "LeaseKeepAlive" && isNamed && supports(connection, type)) {
       // On a slow link the lease would expire behind the caller's large writes.
       this.#pending.set(linkRequestId, { ...pending, frame: null });
       connection.sendUrgent({ ...request, requestId: linkRequestId });
@@ -146,15 +162,28 @@ export class MemberLink {
   }
 
   #transmit(connection: Connection, linkRequestId: RequestId, pending: Pending): void {
-    const { type, frame, done } = pending;
+    const { type, caller, needsTls, frame, done } = pending;
     if (!supports(connection, type)) {
       this.#pending.delete(linkRequestId);
       const message = `${this.route.id} runs an older version that does not support ${type}: upgrade it`;
       done({ code: "notUpgraded", message });
+    } else if (needsTls && !connection.isEncrypted) {
+      this.#pending.delete(linkRequestId);
+      done(PASSWORD_NEEDS_TLS);
     } else if (frame !== null && connection.isOpen) {
+      if (connection.isEncrypted && caller !== this.#actingAs) this.#actAs(connection, caller);
       pending.frame = null;
       connection.sendFrame(frame);
     }
+  }
+
+  /** Also for an anonymous caller, whose requests would otherwise have the rights of this node. */
+  #actAs(connection: Connection, caller: Caller): void {
+    const requestId = ++this.#lastRequestId;
+    const { principal, address } = caller;
+    this.#actingAs = caller;
+    this.#unconfirmed.add(requestId);
+    connection.send({ type: "ActAs", requestId, principal, address });
   }
 
   #receive(message: WireMessage): void {
@@ -165,6 +194,8 @@ export class MemberLink {
       this.close(`it sent an unexpected ${message.type}`);
     } else if (message.type === "ErrorReply" && message.requestId === CONNECTION_REQUEST_ID) {
       this.close(message.message);
+    } else if (this.#unconfirmed.delete(message.requestId)) {
+      if (message.type === "ErrorReply") this.close(message.message);
     } else {
       const pending = this.#pending.get(message.requestId);
       this.#pending.delete(message.requestId);

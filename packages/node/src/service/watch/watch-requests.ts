@@ -11,6 +11,8 @@ type WatchedStore = Pick<KvStateMachine, "revision" | "compactRevision" | "level
 
 /** A watch that a front end pulls events from, whenever its sink is notified and has capacity. */
 export interface OpenWatch {
+  /** The copy whose range the events are selected by. */
+  readonly request: WatchRequest;
   /** The first reply to send. */
   readonly created: WatchCreated;
   /** Returns null if there is nothing to send. After a refusal the watch must be closed. */
@@ -43,6 +45,7 @@ export class WatchRequests {
     if (watcher === null) return compactedRefusal(startRevision, store.compactRevision);
     const { revision } = store;
     return {
+      request: watcher.request,
       created: { type: "WatchCreated", requestId, revision, startRevision: watcher.revision },
       next: () => {
         const message = hub.next(watcher);

@@ -21,7 +21,7 @@ export interface ApplyReply {
 
 export const applyRequest: RequestDefinition<ApplyRequest, ApplyReply, "leader"> = {
   answeredBy: "leader",
-  permission: "root",
+  permission: "application",
   effect: "write",
   capability: STORE_CAPABILITY,
   request: plainCodec("Apply", 0x59, { requestId: asInteger, command: asBytes }),

@@ -16,7 +16,8 @@ export type AnsweredBy = "session" | "anyNode" | "anyMember" | "leader";
  * - `keys`: a user whose roles cover the keys that the request reads or writes.
  * - `status`: any user, and any node of the cluster. Without `monitor` a user gets a reduced status.
  * - `monitor`: the roles `monitor`, `operator` and `faults`.
- * - `operate`, `faults`: the role `operator`, and the role `faults`.
+ * - `operate`: the role `operator`.
+ * - `faults`, `application`: the role of that name.
  * - `root`: nobody else.
  * - `node`: a node certificate of this cluster, whether or not its holder is a member.
  * - `member`: the certificate of a current member, even while authentication is disabled.
@@ -29,6 +30,7 @@ export type Permission =
   | "monitor"
   | "operate"
   | "faults"
+  | "application"
   | "root"
   | "node"
   | "member";

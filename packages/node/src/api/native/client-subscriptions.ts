@@ -1,0 +1,93 @@
+import type { RequestId, StreamMessage, SubscribeRequest } from "@quorate/wire";
+import type { Connection } from "@quorate/wire/net";
+import type { StreamSink } from "../../reports/subscription.ts";
+import type { NodeService, OpenSubscription } from "../../service/node-service.ts";
+import type { Refusal } from "../../service/refusal.ts";
+import type { RequestContext } from "../../service/request-context.ts";
+import { withoutAuditEvents } from "./older-clients.ts";
+
+/** Maximum number of subscriptions per connection. */
+const STREAMS_MAX = 16;
+
+export interface ClientSubscriptionsOptions {
+  readonly connection: Connection;
+  readonly service: Pick<NodeService, "subscribe">;
+  readonly context: RequestContext;
+  /** Whether the client can decode audit events. */
+  readonly knowsAccess: boolean;
+  readonly refuse: (requestId: RequestId, refusal: Refusal) => void;
+  /** A message of the stream could not be encoded. */
+  readonly fail: (requestId: RequestId, error: unknown) => void;
+}
+
+/** The subscriptions of one connection. */
+export class ClientSubscriptions implements StreamSink {
+  readonly #options: ClientSubscriptionsOptions;
+  readonly #streams = new Map<RequestId, OpenSubscription>();
+
+  constructor(options: ClientSubscriptionsOptions) {
+    this.#options = options;
+  }
+
+  get queuedBytes(): number {
+    return this.#options.connection.queuedBytes;
+  }
+
+  open(request: SubscribeRequest): void {
+    const { service, context, refuse } = this.#options;
+    const { requestId } = request;
+    const subscription =
+      this.#refuseByConnection(requestId) ?? service.subscribe(request, context, this);
+    if ("code" in subscription) {
+      refuse(requestId, subscription);
+      return;
+    }
+    this.#streams.set(requestId, subscription);
+    subscription.start();
+  }
+
+  send(message: StreamMessage): void {
+    const { connection, knowsAccess, fail } = this.#options;
+    const known = knowsAccess ? message : withoutAuditEvents(message);
+    if (known === null || !this.#streams.has(message.requestId)) return;
+    try {
+      connection.send(known);
+    } catch (error) {
+      this.cancel(message.requestId);
+      fail(message.requestId, error);
+    }
+  }
+
+  /** Ends the subscriptions whose caller has lost the right to them. */
+  recheck(): void {
+    for (const [requestId, subscription] of this.#streams) {
+      const refusal = subscription.recheck();
+      if (refusal === null) continue;
+      this.cancel(requestId);
+      this.#options.refuse(requestId, refusal);
+    }
+  }
+
+  /** Call when the connection has drained. */
+  drained(): void {
+    for (const subscription of this.#streams.values()) subscription.onDrain();
+  }
+
+  cancel(requestId: RequestId): void {
+    const subscription = this.#streams.get(requestId);
+    this.#streams.delete(requestId);
+    subscription?.end();
+  }
+
+  close(): void {
+    for (const requestId of this.#streams.keys()) this.cancel(requestId);
+  }
+
+  #refuseByConnection(requestId: RequestId): Refusal | null {
+    if (this.#streams.has(requestId)) {
+      return { code: "invalid", message: `stream ${requestId} is already open` };
+    }
+    if (this.#streams.size < STREAMS_MAX) return null;
+    return { code: "invalid", message: `a connection can have at most ${STREAMS_MAX} streams` };
+  }
+}

@@ -1,0 +1,27 @@
+/* A client rejects words that it does not know, so one without the capability `access` is sent none of these. */
+import type { ErrorReply, NodeEventKind, RequestErrorCode, StreamMessage } from "@quorate/wire";
+
+const ACCESS_CODES: ReadonlySet<RequestErrorCode> = new Set([
+  "unauthenticated",
+  "permissionDenied",
+]);
+
+const AUDIT_KINDS: ReadonlySet<NodeEventKind> = new Set([
+  "accessChanged",
+  "accessDenied",
+  "adminRequest",
+  "login",
+  "loginFailed",
+]);
+
+/** Every release treats `invalid` as final. The other new codes answer only requests about users. */
+export function withOlderCode(reply: ErrorReply): ErrorReply {
+  return ACCESS_CODES.has(reply.code) ? { ...reply, code: "invalid" } : reply;
+}
+
+/** Null if nothing is left to send. */
+export function withoutAuditEvents(message: StreamMessage): StreamMessage | null {
+  if (message.type !== "StreamEvents") return message;
+  const events = message.events.filter(({ kind }) => !AUDIT_KINDS.has(kind));
+  return events.length === 0 ? null : { ...message, events };
+}

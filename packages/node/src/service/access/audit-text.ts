@@ -1,0 +1,88 @@
+/* The words of audit events. They never include a password, a hash, or a key from the store. */
+import type { AccessChange, ClientRequest, KeyRange, Principal } from "@quorate/wire";
+import { textOfBytes, visibleText } from "@quorate/wire/text";
+import { refuseChanges } from "../../kv/access/change-check.ts";
+import { endOf, isOneKey } from "../../kv/mvcc/key-range.ts";
+
+const SHOWN_MAX_BYTES = 80;
+const LISTED_MAX = 4;
+
+export function principalText(principal: Principal | null): string {
+  if (principal === null) return "an anonymous client";
+  return principal.kind === "admin" ? "the admin" : `user ${visibleText(principal.name)}`;
+}
+
+/** `change` must be valid. */
+export function changeText(change: AccessChange): string {
+  switch (change.kind) {
+    case "addUser":
+      return `add user ${change.user}${change.password === null ? "" : " with a password"}`;
+    case "deleteUser":
+      return `delete user ${change.user}`;
+    case "setPassword":
+      return `${change.password === null ? "remove" : "set"} the password of user ${change.user}`;
+    case "grantRole":
+      return `grant role ${change.role} to user ${change.user}`;
+    case "revokeRole":
+      return `revoke role ${change.role} from user ${change.user}`;
+    case "addRole":
+      return `add role ${change.role}`;
+    case "deleteRole":
+      return `delete role ${change.role}`;
+    case "grantPermission":
+      return `grant ${change.permission.type} on ${rangeText(change.permission)} to role ${change.role}`;
+    case "revokePermission":
+      return `revoke the permission on ${rangeText(change.range)} from role ${change.role}`;
+    case "addCertificate":
+      return `add certificate ${change.certificate.serial} to user ${change.user}`;
+    case "revokeCertificate":
+      return `revoke certificate ${change.serial} of user ${change.user}`;
+    case "requireTls":
+      return "require TLS";
+    case "enableAuth":
+      return "enable authentication";
+    case "disableAuth":
+      return "disable authentication";
+  }
+}
+
+/** The request's type, and for an administrative one what it asks. */
+export function requestText(request: ClientRequest): string {
+  switch (request.type) {
+    case "ChangeAccess":
+      return `ChangeAccess (${changesText(request.changes)})`;
+    case "ChangeMembers": {
+      const { change, dryRun, force } = request;
+      const withId = "withId" in change ? ` with ${change.withId}` : "";
+      const address = "address" in change ? ` at ${visibleText(change.address)}` : "";
+      const flags = `${force ? ", forced" : ""}${dryRun ? ", dry run" : ""}`;
+      return `ChangeMembers (${change.kind} ${change.id}${withId}${address}${flags})`;
+    }
+    case "MoveLeader":
+      return `MoveLeader (to ${request.target ?? "any voter"})`;
+    case "Compact":
+      return `Compact (before revision ${request.compactRevision})`;
+    case "AimFault":
+      return `AimFault (${request.fault?.kind ?? "remove all"})`;
+    default:
+      return request.type;
+  }
+}
+
+function changesText(changes: readonly AccessChange[]): string {
+  // An invalid name may be a password that was typed in the wrong place.
+  if (refuseChanges(changes) !== null) return "invalid";
+  const listed = changes.slice(0, LISTED_MAX).map(changeText).join(", ");
+  return changes.length > LISTED_MAX ? `${listed} and ${changes.length - LISTED_MAX} more` : listed;
+}
+
+function rangeText(range: KeyRange): string {
+  if (isOneKey(range)) return shown(range.key);
+  const end = endOf(range);
+  return `keys from ${shown(range.key)}${end === null ? "" : ` up to ${shown(end)}`}`;
+}
+
+function shown(key: Uint8Array): string {
+  const text = visibleText(textOfBytes(key.subarray(0, SHOWN_MAX_BYTES)));
+  return `"${text}${key.length > SHOWN_MAX_BYTES ? "…" : ""}"`;
+}

@@ -1,0 +1,140 @@
+import type { ClientRequest, LogEntry, Permission, Principal } from "@quorate/wire";
+import { CLIENT_REQUESTS } from "@quorate/wire";
+import { parseAddress } from "@quorate/wire/net";
+import { decodeCommand } from "../../kv/commands/command-codec.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { EventDraft } from "../../reports/event-text.ts";
+import { FoldedEvents } from "../../reports/folded-events.ts";
+import type { Refusal } from "../refusal.ts";
+import type { Caller } from "../request-context.ts";
+import { changeText, principalText, requestText } from "./audit-text.ts";
+
+const ADMINISTRATIVE: ReadonlySet<Permission> = new Set(["operate", "faults", "root", "node"]);
+
+/** Administrative requests that programs repeat as a matter of course. */
+const POLLED: ReadonlySet<string> = new Set(["ReadLog", "ReadTrace", "Join", "Found"]);
+
+type Emit = (draft: EventDraft) => void;
+
+/**
+ * Writes audit events (docs/reference/protocol.md, "Audit events"). Each kind has its own rate limit, so a
+ * flood of one hides no other. Changes are never left out.
+ */
+export class Audit {
+  readonly #emit: Emit;
+  readonly #folded: Readonly<
+    Record<"login" | "loginFailed" | "accessDenied" | "adminRequest", FoldedEvents>
+  >;
+
+  constructor(clock: Clock, emit: Emit) {
+    const folded = (kind: EventDraft["kind"], isWarning: boolean, text: string): FoldedEvents =>
+      new FoldedEvents(clock, emit, {
+        kind,
+        severity: isWarning ? "warning" : "info",
+        text,
+        details: {},
+      });
+    this.#emit = emit;
+    this.#folded = {
+      login: folded("login", false, "accepted other logins"),
+      loginFailed: folded("loginFailed", true, "refused other logins"),
+      accessDenied: folded("accessDenied", true, "refused other requests"),
+      adminRequest: folded("adminRequest", false, "accepted other administrative requests"),
+    };
+  }
+
+  /** `entry` has changed users, roles or settings. */
+  changed(entry: LogEntry, accessRevision: number): void {
+    const command = decodeCommand(entry.data);
+    if (command.kind !== "changeAccess") return;
+    const principal = command.principal ?? null;
+    for (const change of command.changes) {
+      this.#emit({
+        kind: "accessChanged",
+        severity: "info",
+        text: `changed access for ${principalText(principal)}: ${changeText(change)}`,
+        details: {
+          by: subjectOf(principal),
+          change: change.kind,
+          user: "user" in change ? change.user : null,
+          role: "role" in change ? change.role : null,
+          accessRevision,
+          index: entry.index,
+        },
+      });
+    }
+  }
+
+  /** This node is about to serve `request`. Only administrative ones are reported. */
+  accepted(request: ClientRequest, caller: Caller): void {
+    if (!ADMINISTRATIVE.has(CLIENT_REQUESTS[request.type].permission)) return;
+    const draft: EventDraft = {
+      kind: "adminRequest",
+      severity: "info",
+      text: `accepted ${requestText(request)} from ${callerText(caller)}`,
+      details: { ...detailsOf(caller), request: request.type },
+    };
+    if (POLLED.has(request.type)) this.#folded.adminRequest.add(draft);
+    else this.#emit(draft);
+  }
+
+  /** Reports only refusals for lack of rights. Their messages may name keys, and are left out. */
+  refused(type: ClientRequest["type"], caller: Caller, { code }: Pick<Refusal, "code">): void {
+    if (code !== "unauthenticated" && code !== "permissionDenied") return;
+    this.#folded.accessDenied.add({
+      kind: "accessDenied",
+      severity: "warning",
+      text: `refused ${type} from ${callerText(caller)}: ${code}`,
+      details: { ...detailsOf(caller), request: type, code },
+    });
+  }
+
+  /** A password was accepted, or a connection has presented a user's or the admin's certificate. */
+  loggedIn(caller: Caller): void {
+    const { principal } = caller;
+    const credential = principal?.kind === "user" ? principal.credential : null;
+    const serial = credential !== null && "serial" in credential ? credential.serial : null;
+    const method = credential?.kind === "password" ? "password" : "certificate";
+    this.#folded.login.add({
+      kind: "login",
+      severity: "info",
+      text: `accepted the ${method} of ${callerText(caller)}`,
+      details: { ...detailsOf(caller), method, serial },
+    });
+  }
+
+  /** `user` is null unless it exists: an unknown name may be a password typed in the wrong place. */
+  loginFailed(user: string | null, { address }: Caller, { code }: Refusal): void {
+    const whom = user === null ? "an unknown user" : `user ${user}`;
+    this.#folded.loginFailed.add({
+      kind: "loginFailed",
+      severity: "warning",
+      text: `refused a login as ${whom} from ${hostOf(address)}: ${code}`,
+      details: { user, address, code },
+    });
+  }
+
+  /** Emits the counts that are pending. */
+  stop(): void {
+    for (const events of Object.values(this.#folded)) events.stop();
+  }
+}
+
+function subjectOf(principal: Principal | null): string {
+  if (principal === null) return "anonymous";
+  return principal.kind === "admin" ? "admin" : `user/${principal.name}`;
+}
+
+function detailsOf({ principal, node, address, via }: Caller): EventDraft["details"] {
+  return { by: node === null ? subjectOf(principal) : `node/${node}`, address, via };
+}
+
+/** Without the port, so that a client that reconnects is still counted as the same. */
+function callerText({ principal, node, address, via }: Caller): string {
+  const who = node === null ? principalText(principal) : `node ${node}`;
+  return `${who} at ${hostOf(address)}${via === null ? "" : ` through ${via}`}`;
+}
+
+function hostOf(address: string): string {
+  return parseAddress(address)?.host ?? "an unknown address";
+}

@@ -1,0 +1,32 @@
+import type { Clock } from "../../ports/clock.ts";
+
+/** A source may fail this many logins at once, and then one in each interval. */
+export const FAILURES_BURST = 10;
+export const FAILURE_INTERVAL_MS = 1000;
+/** Beyond this many sources, the one that failed longest ago is forgotten. */
+const SOURCES_MAX = 4096;
+
+/** Limits failed logins by source, and so both password guessing and the processor time that it takes. */
+export class FailureBudget {
+  readonly #clock: Pick<Clock, "nowMs">;
+  /** When each source has its whole budget again, in the order of their last failures. */
+  readonly #restoredAtMs = new Map<string, number>();
+
+  constructor(clock: Pick<Clock, "nowMs">) {
+    this.#clock = clock;
+  }
+
+  isSpent(source: string): boolean {
+    const owedMs = (this.#restoredAtMs.get(source) ?? -Infinity) - this.#clock.nowMs();
+    return owedMs > (FAILURES_BURST - 1) * FAILURE_INTERVAL_MS;
+  }
+
+  noteFailure(source: string): void {
+    const restoredAtMs = this.#restoredAtMs;
+    const fromMs = Math.max(restoredAtMs.get(source) ?? -Infinity, this.#clock.nowMs());
+    restoredAtMs.delete(source);
+    restoredAtMs.set(source, fromMs + FAILURE_INTERVAL_MS);
+    const [oldest] = restoredAtMs.keys();
+    if (oldest !== undefined && restoredAtMs.size > SOURCES_MAX) restoredAtMs.delete(oldest);
+  }
+}

@@ -1,0 +1,59 @@
+import * as crypto from "node:crypto";
+
+/** The cost of one hash. It is stored with the hash, so that a later version can raise it. */
+interface Cost {
+  readonly memoryKiB: number;
+  readonly passes: number;
+  readonly parallelism: number;
+}
+
+/** OWASP's recommendation for argon2id. One hash takes about 60 ms. */
+const COST: Cost = { memoryKiB: 19 * 1024, passes: 2, parallelism: 1 };
+const SALT_BYTES = 16;
+const TAG_BYTES = 32;
+
+/** The PHC string format. The lengths of the numbers bound what a stored hash can cost. */
+const FORMAT = /^\$argon2id\$v=19\$m=(\d{2,6}),t=([1-9]),p=([1-9])\$([\w+/]{22})\$([\w+/]{43})$/u;
+
+/** Checked in place of a missing hash, so that the time taken does not show which users exist. */
+const DUMMY_HASH = format(COST, Buffer.alloc(SALT_BYTES), Buffer.alloc(TAG_BYTES));
+
+/** Why this process cannot hash passwords, or null if it can. */
+export function whyNoPasswords(): string | null {
+  return "argon2" in crypto
+    ? null
+    : `passwords need Node.js 24.7 or later, and this node runs on ${process.version}: upgrade it, or use certificates`;
+}
+
+/** Hashes with a random salt, on a thread of libuv's pool. */
+export async function hashPassword(password: string): Promise<string> {
+  const salt = crypto.randomBytes(SALT_BYTES);
+  return format(COST, salt, await derive(password, salt, COST));
+}
+
+/** Takes as long without a hash as with one. */
+export async function verifyPassword(password: string, hash: string | null): Promise<boolean> {
+  const [, memoryKiB, passes, parallelism, salt, tag] = FORMAT.exec(hash ?? DUMMY_HASH) ?? [];
+  if (salt === undefined || tag === undefined) return false;
+  const derived = await derive(password, Buffer.from(salt, "base64"), {
+    memoryKiB: Number(memoryKiB),
+    passes: Number(passes),
+    parallelism: Number(parallelism),
+  });
+  return crypto.timingSafeEqual(derived, Buffer.from(tag, "base64")) && hash !== null;
+}
+
+function derive(message: string, nonce: Buffer, cost: Cost): Promise<Buffer> {
+  const { memoryKiB: memory, passes, parallelism } = cost;
+  const parameters = { message, nonce, memory, passes, parallelism, tagLength: TAG_BYTES };
+  return new Promise((resolve, reject) => {
+    crypto.argon2("argon2id", parameters, (error, tag) =>
+      error === null ? resolve(tag) : reject(error),
+    );
+  });
+}
+
+function format({ memoryKiB, passes, parallelism }: Cost, salt: Buffer, tag: Buffer): string {
+  const encoded = [salt, tag].map((bytes) => bytes.toString("base64").replaceAll("=", ""));
+  return `$argon2id$v=19$m=${memoryKiB},t=${passes},p=${parallelism}$${encoded.join("$")}`;
+}

@@ -1,0 +1,140 @@
+import type { BuiltInRole, ClientRequest, NodeId, Permission } from "@quorate/wire";
+import { CLIENT_REQUESTS, nameOfMember } from "@quorate/wire";
+import type { Rights } from "../../kv/access/rights.ts";
+import { ADMIN_RIGHTS } from "../../kv/access/rights.ts";
+import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type { Refusal } from "../refusal.ts";
+import type { Caller } from "../request-context.ts";
+import { actionOf, carriesPassword } from "./request-action.ts";
+
+export interface PolicyOptions {
+  readonly store: Pick<KvStateMachine, "access" | "refuseAction">;
+  /** In effect on this node, which may be before its store says so. */
+  readonly security: { readonly isAuthEnabled: boolean };
+  readonly members: () => readonly NodeId[];
+  /** Whether the node has restarted, and has not yet applied all that it knew to be committed. */
+  readonly isReplaying: () => boolean;
+}
+
+type RolePermission = Exclude<Permission, "open" | "user" | "status" | "member">;
+
+/** The roles that have each permission, besides `root`. The first is the one to suggest. */
+const ROLES: Readonly<Record<RolePermission, readonly BuiltInRole[]>> = {
+  monitor: ["monitor", "operator", "faults"],
+  operate: ["operator"],
+  faults: ["faults"],
+  application: ["application"],
+  root: ["root"],
+  node: ["root"],
+  // For a request whose keys `actionOf` does not know.
+  keys: ["root"],
+};
+
+const FULL_STATUS_ROLES: readonly BuiltInRole[] = [...ROLES.monitor, "backup"];
+
+export const PASSWORD_NEEDS_TLS: Refusal = {
+  code: "invalid",
+  message:
+    "passwords are accepted only over TLS: connect with a credentials file or the cluster key",
+};
+
+/**
+ * Decides whether a caller may make a request, by the state that this node has applied. Commands are
+ * judged again when they are applied, and reads when the store is read.
+ */
+export class Policy {
+  readonly #options: PolicyOptions;
+
+  constructor(options: PolicyOptions) {
+    this.#options = options;
+  }
+
+  get isAuthEnabled(): boolean {
+    return this.#options.security.isAuthEnabled;
+  }
+
+  /** Returns null to allow the request. */
+  judge(request: ClientRequest, caller: Caller): Refusal | null {
+    if (!caller.isEncrypted && carriesPassword(request)) return PASSWORD_NEEDS_TLS;
+    if (request.type !== "ActAs" && caller.via === null && !this.isAuthEnabled) return null;
+    const { permission } = CLIENT_REQUESTS[request.type];
+    if (permission === "open") return null;
+    if (permission === "member") return this.#refuseStranger(caller);
+    if (caller.via !== null && !this.#isMember(caller.via)) return { code: "notMember" };
+    if (!this.isAuthEnabled) return null;
+    return caller.node === null
+      ? this.#refuseUser(request, permission, caller)
+      : refuseNode(request, permission, caller.node);
+  }
+
+  /** Null if the caller is no valid user. While authentication is disabled, everybody is root. */
+  rightsOf({ principal }: Caller): Rights | null {
+    return this.isAuthEnabled ? this.#options.store.access.rightsOf(principal) : ADMIN_RIGHTS;
+  }
+
+  seesFullStatus(caller: Caller): boolean {
+    const rights = this.rightsOf(caller);
+    return caller.node !== null || FULL_STATUS_ROLES.some((role) => rights?.hasRole(role) === true);
+  }
+
+  #refuseUser(
+    request: ClientRequest,
+    permission: Exclude<Permission, "open" | "member">,
+    caller: Caller,
+  ): Refusal | null {
+    if (caller.principal?.kind === "user" && this.#options.isReplaying()) return REPLAYING;
+    const rights = this.rightsOf(caller);
+    if (rights === null) return unauthenticated(caller);
+    if (rights.isRoot || permission === "user" || permission === "status") return null;
+    const action = permission === "keys" ? actionOf(request) : null;
+    if (action !== null) return this.#options.store.refuseAction(rights, action);
+    const roles = ROLES[permission];
+    if (roles.some((role) => rights.hasRole(role))) return null;
+    return denied(`user ${rights.name} does not have the role ${roles[0]}`);
+  }
+
+  #refuseStranger({ node, via }: Caller): Refusal | null {
+    const name = node ?? via;
+    if (name !== null && this.#isMember(name)) return null;
+    return denied("only a current member of the cluster may forward requests");
+  }
+
+  #isMember(name: string): boolean {
+    return this.#options.members().some((id) => isNameOf(id, name));
+  }
+}
+
+const REPLAYING: Refusal = {
+  code: "behind",
+  message:
+    "this node has just started, and has not loaded its users yet; retry, or use another node",
+};
+
+function refuseNode(request: ClientRequest, permission: Permission, name: string): Refusal | null {
+  if (permission === "status") return null;
+  if (permission !== "node") {
+    return denied(
+      `the certificate of node ${name} is not a user's: connect with a credentials file`,
+    );
+  }
+  const isOwn = "id" in request && typeof request.id === "string" && isNameOf(request.id, name);
+  return isOwn ? null : denied(`node ${name} may join only under its own name`);
+}
+
+function isNameOf(id: NodeId, name: string): boolean {
+  return id === name || nameOfMember(id) === name;
+}
+
+function unauthenticated({ principal }: Caller): Refusal {
+  if (principal?.kind !== "user") return { code: "unauthenticated" };
+  const why =
+    principal.credential.kind === "password"
+      ? "the user was deleted, or its password was changed; log in again"
+      : "the user does not exist, or this certificate was revoked; ask for a new credentials file";
+  const message = `the credentials of user ${principal.name} are not valid: ${why}`;
+  return { code: "unauthenticated", message };
+}
+
+function denied(message: string): Refusal {
+  return { code: "permissionDenied", message };
+}

@@ -1,0 +1,67 @@
+import type { NodeStatus } from "@quorate/wire";
+
+/**
+ * What any user may know: enough to find the leader and the members, and to avoid a node that cannot
+ * serve. Counts and sizes describe other users' data, so they are zero. The kept fields are listed, so
+ * that a new one is hidden by default.
+ */
+export function reducedStatus(status: NodeStatus): NodeStatus {
+  const { clusterId, nodeId, incarnation, bootId, softwareVersion, address, retired } = status;
+  const { role, currentTerm, leaderId, members, configurationIndex, storageState } = status;
+  // Every read returns the revision and the applied index too.
+  const { revision, lastApplied, electionTimeoutMs, heartbeatIntervalMs } = status;
+  return {
+    ...HIDDEN,
+    clusterId,
+    nodeId,
+    incarnation,
+    bootId,
+    softwareVersion,
+    address,
+    retired,
+    role,
+    currentTerm,
+    leaderId,
+    members,
+    configurationIndex,
+    storageState,
+    revision,
+    lastApplied,
+    commitIndex: lastApplied,
+    lastLogIndex: lastApplied,
+    durableIndex: lastApplied,
+    electionTimeoutMs,
+    heartbeatIntervalMs,
+  };
+}
+
+const HIDDEN = {
+  pid: 0,
+  uptimeMs: 0,
+  dataDirectory: "",
+  votedFor: null,
+  votesGranted: null,
+  firstLogIndex: 0,
+  lastLogTerm: 0,
+  logTail: [],
+  keyCount: 0,
+  peers: [],
+  electionTimerLeft: null,
+  clientConnections: 0,
+  subscribers: 0,
+  writesApplied: 0,
+  readsServed: 0,
+  requestsFailed: 0,
+  residentBytes: 0,
+  storageBytes: 0,
+  persistP50Ms: null,
+  persistP99Ms: null,
+  commitP50Ms: null,
+  commitP99Ms: null,
+  snapshotIndex: 0,
+  snapshotBytes: 0,
+  sessions: 0,
+  stateHash: "",
+  faultsAllowed: false,
+  faults: [],
+} as const;

@@ -1,0 +1,150 @@
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import type { Gate } from "@quorate/wire";
+import { issueNodeCertificate } from "@quorate/wire/pki";
+import type { QuorateServer } from "../../src/server/server.ts";
+import { until } from "../harness/eventually.ts";
+import { leaderOf } from "../server/local-servers.ts";
+import { bytes } from "../server/raw-client.ts";
+import { KEY } from "./secure-servers.ts";
+import {
+  ADMIN,
+  ANONYMOUS,
+  answer,
+  getOf,
+  putOf,
+  replyTo,
+  UsersCluster,
+  verdict,
+  verdictOf,
+} from "./users-cluster.ts";
+
+const AS_ADMIN = { type: "ActAs", principal: { kind: "admin" }, address: "10.0.0.1:1" } as const;
+
+/** Keeps new entries from `server` until the returned function is called. */
+async function delayEntries(
+  cluster: UsersCluster,
+  server: QuorateServer,
+): Promise<() => Promise<unknown>> {
+  const admin = await cluster.connect(ADMIN, server);
+  const anything = { peer: null, index: null, commit: null, term: null };
+  const fault: Gate = {
+    kind: "gate",
+    action: "hold",
+    direction: "from",
+    message: "AppendEntries",
+    ...anything,
+  };
+  assert.equal(await verdict(admin, { type: "AimFault", fault, ttlMs: 600_000 }), "AimFaultReply");
+  return () => answer(admin, { type: "AimFault", fault: null, ttlMs: 0 });
+}
+
+async function forwardsForItsCaller(cluster: UsersCluster): Promise<void> {
+  await cluster.addUser("ann", { prefixes: ["a/"], password: "secret of ann" });
+  const follower = await cluster.follower();
+  const client = await cluster.connect(
+    await cluster.addUser("bob", { prefixes: ["b/"] }),
+    follower,
+  );
+  client.send({ type: "EnableForwarding" });
+  assert.equal(await verdict(client, putOf("b/1")), "PutReply");
+  await answer(client, { type: "LeaseGrant", leaseId: "b", session: null, ttlMs: 3_600_000 });
+  assert.equal(await verdict(client, { type: "LeaseKeepAlive", leaseId: "b" }), "LeaseReply");
+
+  await answer(client, { type: "Authenticate", user: "ann", password: "secret of ann" });
+  assert.equal(await verdict(client, putOf("a/1")), "PutReply");
+  assert.equal(await verdict(client, putOf("b/1")), "permissionDenied");
+
+  const member = (await leaderOf(cluster.servers)).status().nodeId;
+  const reply = await answer(client, { type: "Status", member });
+  assert.ok(reply.type === "StatusReply");
+  assert.deepEqual([reply.status.nodeId, reply.status.keyCount], [member, 0]);
+  const admin = await cluster.connect(ADMIN, follower);
+  const full = await answer(admin, { type: "Status", member });
+  assert.ok(full.type === "StatusReply" && full.status.keyCount > 0);
+
+  admin.send({ type: "EnableForwarding" });
+  await answer(admin, { type: "Compact", session: null, compactRevision: 1 });
+  const audited = /accepted Compact .* from the admin at 127\.0\.0\.1 through n\d/u;
+  assert.ok(cluster.log.some((line) => audited.test(line)));
+}
+
+async function lendsNoRights(cluster: UsersCluster): Promise<void> {
+  const follower = await cluster.follower();
+  const member = (await leaderOf(cluster.servers)).status().nodeId;
+  const anonymous = await cluster.connect(ANONYMOUS, follower);
+  anonymous.send({ type: "EnableForwarding" });
+  assert.equal(await verdict(anonymous, putOf("a/1")), "unauthenticated");
+  assert.equal(await verdict(anonymous, { type: "Status", member }), "unauthenticated");
+  // A user who has the name of a member is still no member, and the other way round.
+  const user = await cluster.connect(await cluster.addUser(member, { roles: ["root"] }), follower);
+  assert.equal(await verdict(user, AS_ADMIN), "permissionDenied");
+  const node = await cluster.connect(await issueNodeCertificate(KEY, { name: member }), follower);
+  assert.equal(await verdict(node, getOf("a/1")), "permissionDenied");
+}
+
+async function catchesUpInOrder(cluster: UsersCluster): Promise<void> {
+  const follower = await cluster.follower();
+  const resume = await delayEntries(cluster, follower);
+  const issued = await cluster.addUser("new", { prefixes: ["n/"] });
+  const client = await cluster.connect(issued, follower);
+  client.send({ type: "EnableForwarding" });
+  const ids = ["1", "2", "3"].map((value) => client.send(putOf("n/1", value)));
+  await resume();
+  // If the machine is slow, the catch-up or the leader may time out. A final refusal is never right.
+  const replies = await Promise.all(ids.map((id) => replyTo(client, id)));
+  assert.doesNotMatch(replies.map(verdictOf).join(" "), /unauthenticated|permissionDenied/u);
+  const revisions = replies.flatMap((reply) => (reply.type === "PutReply" ? [reply.revision] : []));
+  assert.deepEqual(
+    revisions,
+    revisions.toSorted((a, b) => a - b),
+  );
+  assert.equal(await verdict(client, putOf("n/1")), "PutReply");
+}
+
+async function judgesReadsAfterTheBarrier(cluster: UsersCluster): Promise<void> {
+  const issued = await cluster.addUser("old", { prefixes: ["o/"] });
+  await cluster.settled();
+  const follower = await cluster.follower();
+  const client = await cluster.connect(issued, follower);
+  const resume = await delayEntries(cluster, follower);
+  await cluster.change({ kind: "revokeRole", user: "old", role: "old-0" });
+  await cluster.asAdmin(putOf("o/1"));
+  const read = client.send({ type: "Get", key: bytes("o/1"), consistency: "linearizable" });
+  assert.equal(await verdict(client, { type: "Status" }), "StatusReply");
+  await resume();
+  assert.notEqual(verdictOf(await replyTo(client, read)), "GetReply");
+  assert.equal(await verdict(client, getOf("o/1")), "permissionDenied");
+}
+
+async function endsWithMembership(cluster: UsersCluster): Promise<void> {
+  const { nodeId: id } = (await cluster.follower()).status();
+  const leader = await leaderOf(cluster.servers);
+  const node = await cluster.connect(await issueNodeCertificate(KEY, { name: id }), leader);
+  assert.equal(await verdict(node, AS_ADMIN), "AuthenticateReply");
+  assert.equal(await verdict(node, getOf("a/1")), "GetReply");
+  const options = { expectedConfigurationIndex: null, force: true, dryRun: false };
+  await cluster.asAdmin({ type: "ChangeMembers", change: { kind: "remove", id }, ...options });
+  await until("the removal", () => leader.status().members.length === 2);
+  assert.equal(await verdict(node, getOf("a/1")), "notMember");
+  assert.equal(await verdict(node, AS_ADMIN), "permissionDenied");
+}
+
+test("followers: requests are judged for their caller, wherever they are served", async (t: TestContext) => {
+  const cluster = await UsersCluster.start(t, 3, { allowFaults: true });
+  await t.test("Rule 9: a follower forwards as its caller, also after a later login", () =>
+    forwardsForItsCaller(cluster),
+  );
+  await t.test("Rule 9: a node's certificate is no user, and lends its rights to nobody", () =>
+    lendsNoRights(cluster),
+  );
+  await t.test("a user who was just added works on a follower that lags, in order", () =>
+    catchesUpInOrder(cluster),
+  );
+  await t.test("Rule 5: a linearizable read is judged by the state after its barrier", () =>
+    judgesReadsAfterTheBarrier(cluster),
+  );
+  await t.test("Rule 9: a removed member can no longer act for anybody", () =>
+    endsWithMembership(cluster),
+  );
+});

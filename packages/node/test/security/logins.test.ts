@@ -1,0 +1,140 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { CONNECTION_REQUEST_ID, encodeFrame, FRAGMENTS_CAPABILITY } from "@quorate/wire";
+import { ANONYMOUS_INBOUND_MAX_BYTES } from "../../src/api/native/request-gate.ts";
+import { leaderOf, localConfigs, startOne, untilFirstEpoch } from "../server/local-servers.ts";
+import { clientHello, numbered, RawClient } from "../server/raw-client.ts";
+import { connectWith, KEY, untilConnected, withCertificate, withKey } from "./secure-servers.ts";
+import {
+  ADMIN,
+  ANONYMOUS,
+  answer,
+  getOf,
+  putOf,
+  replyTo,
+  UsersCluster,
+  verdict,
+  verdictOf,
+} from "./users-cluster.ts";
+
+const LOGIN = { type: "Authenticate", user: "ann", password: "right" } as const;
+
+async function assertExpelled(client: RawClient): Promise<void> {
+  assert.equal(verdictOf(await replyTo(client, CONNECTION_REQUEST_ID)), "unauthenticated");
+  await client.until(() => client.closed ?? undefined);
+}
+
+test("logins: later requests wait for the result, and a failure leaves the connection anonymous", async (t) => {
+  const cluster = await UsersCluster.start(t, 1);
+  const admin = await cluster.connect(ADMIN);
+  // The second change would fail if it overtook the first, whose password is being hashed.
+  admin.send({
+    type: "ChangeAccess",
+    changes: [{ kind: "addUser", user: "ann", password: "right" }],
+  });
+  const grant = await admin.ask({
+    type: "ChangeAccess",
+    changes: [{ kind: "grantRole", user: "ann", role: "root" }],
+  });
+  assert.equal(verdictOf(grant), "ChangeAccessReply");
+
+  const client = await cluster.connect(ANONYMOUS);
+  const requests = [
+    getOf("a"),
+    LOGIN,
+    putOf("a", "x".repeat(100_000)),
+    { ...LOGIN, password: "wrong" },
+    getOf("a"),
+  ];
+  const ids = requests.map((request) => client.send(request));
+  const replies = await Promise.all(ids.map((id) => replyTo(client, id)));
+  assert.deepEqual(replies.map(verdictOf), [
+    "unauthenticated",
+    "AuthenticateReply",
+    "PutReply",
+    "unauthenticated",
+    "unauthenticated",
+  ]);
+
+  await answer(admin, { ...LOGIN, password: "wrong" });
+  assert.equal(await verdict(admin, getOf("a")), "unauthenticated");
+});
+
+test("Rule 11: a connection without valid credentials is closed at its deadline, or once it takes memory", async (t) => {
+  const cluster = await UsersCluster.start(t, 1);
+  const ann = await cluster.addUser("ann", { password: "right" });
+  const [idle, loggedIn, revoked] = [
+    await cluster.connect(ANONYMOUS),
+    await cluster.connect(ANONYMOUS),
+    await cluster.connect(ann),
+  ];
+  await answer(loggedIn, LOGIN);
+  await answer(idle, { ...LOGIN, password: "wrong" });
+  await cluster.change({ kind: "revokeCertificate", user: "ann", serial: ann.record.serial });
+  cluster.passLoginDeadlines();
+  await assertExpelled(idle);
+  await assertExpelled(revoked);
+  assert.equal(await verdict(loggedIn, { type: "Status" }), "StatusReply");
+
+  const frame = encodeFrame(numbered(putOf("a", "x".repeat(1_000_000)), 1));
+  const data = frame.subarray(0, ANONYMOUS_INBOUND_MAX_BYTES + 100);
+  const whole = await cluster.connect(ANONYMOUS);
+  whole.connection.sendFrame(data);
+  await assertExpelled(whole);
+  const hello = clientHello({ capabilities: [FRAGMENTS_CAPABILITY] });
+  const inFragments = await connectWith(cluster.first, ANONYMOUS, hello);
+  inFragments.connection.send({ type: "Fragment", isFirst: true, roundTripMs: 0, data });
+  await assertExpelled(inFragments);
+});
+
+test("Rule 10: passwords are refused without TLS, and so is requiring TLS while a member lacks it", async (t) => {
+  const [withTls, without] = await localConfigs(t, 2);
+  assert.ok(withTls !== undefined && without !== undefined);
+  const servers = [await startOne(t, await withCertificate(withTls)), await startOne(t, without)];
+  await leaderOf(servers);
+  await untilFirstEpoch(servers);
+  await untilConnected(servers);
+  for (const server of servers) {
+    const client = await RawClient.connect(server.listenAddress);
+    t.after(() => client.close());
+    client.send({ type: "EnableForwarding" });
+    const messages = [];
+    for (const request of [
+      LOGIN,
+      { type: "ChangeAccess", changes: [{ kind: "addUser", user: "ann", password: "right" }] },
+      { type: "ChangeAccess", changes: [{ kind: "requireTls" }] },
+    ] as const) {
+      const reply = await answer(client, request);
+      messages.push(reply.type === "ErrorReply" ? `${reply.code}: ${reply.message}` : reply.type);
+    }
+    const expected =
+      /^(?:invalid: passwords are accepted only over TLS.*\n){2}invalid: requiring TLS would cut off n2:/u;
+    assert.match(messages.join("\n"), expected);
+    // A client without the capability could not decode `permissionDenied`.
+    assert.equal(
+      await verdict(client, { type: "ActAs", principal: null, address: "h:1" }),
+      "invalid",
+    );
+  }
+});
+
+test("settings: a node with `secure` refuses to disable authentication, and a restart revives no revoked user", async (t) => {
+  const cluster = await UsersCluster.start(t, 1);
+  const shop = await cluster.addUser("shop", { prefixes: ["a/"] });
+  await cluster.change({ kind: "deleteUser", user: "shop" });
+  const [config] = cluster.configs;
+  assert.ok(config !== undefined);
+  const { security } = withKey(config, KEY, true);
+  await cluster.restart(cluster.first, security === undefined ? {} : { security });
+  assert.equal(
+    await verdict(await cluster.connect(shop), getOf("a/1", "stale")),
+    "unauthenticated",
+  );
+  await cluster.hurry(leaderOf(cluster.servers));
+  const reply = await answer(await cluster.connect(ADMIN), {
+    type: "ChangeAccess",
+    changes: [{ kind: "disableAuth" }],
+  });
+  assert.match(reply.type === "ErrorReply" ? reply.message : reply.type, /the setting `secure`/u);
+  assert.equal(cluster.log.filter((line) => line.includes('"change":"deleteUser"')).length, 1);
+});

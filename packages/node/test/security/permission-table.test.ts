@@ -1,0 +1,198 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { ClientRequest } from "@quorate/wire";
+import { BUILT_IN_ROLES } from "@quorate/wire";
+import type { TlsMaterial } from "@quorate/wire/net";
+import { issueNodeCertificate, issueUserCertificate } from "@quorate/wire/pki";
+import { doing, put } from "../limits/operations.ts";
+import { SAMPLES } from "../limits/request-samples.ts";
+import { bytes } from "../server/raw-client.ts";
+import { KEY } from "./secure-servers.ts";
+import {
+  ADMIN,
+  ANONYMOUS,
+  answer,
+  putOf,
+  type Request,
+  UsersCluster,
+  verdict,
+} from "./users-cluster.ts";
+
+const USERS = ["plain", "writer", ...BUILT_IN_ROLES].filter((name) => name !== "root");
+const MONITORS = ["monitor", "operator", "faults"];
+const READERS = ["writer", "backup"];
+
+/** They affect only the caller's own connection. passwords.test.ts covers Authenticate. */
+type Open = "Authenticate" | "Cancel" | "EnableForwarding";
+
+/**
+ * Who may send each request, besides root and the admin. `plain` has no role. `writer` may read and write the
+ * samples' key, which is attached to their lease. `member` and `stranger` are nodes.
+ */
+const ALLOWED: Readonly<Record<Exclude<ClientRequest["type"], Open>, readonly string[]>> = {
+  Get: READERS,
+  Range: READERS,
+  Watch: READERS,
+  Txn: READERS,
+  Put: ["writer"],
+  Delete: ["writer"],
+  LeaseGrant: USERS,
+  LeaseKeepAlive: ["writer"],
+  LeaseRevoke: ["writer"],
+  LeaseTimeToLive: READERS,
+  Leases: READERS,
+  OpenSession: USERS,
+  KeepSession: USERS,
+  CloseSession: USERS,
+  ReadAccess: USERS,
+  Status: [...USERS, "member", "stranger"],
+  Subscribe: MONITORS,
+  Measure: MONITORS,
+  Compact: ["operator"],
+  MoveLeader: ["operator"],
+  ChangeMembers: ["operator"],
+  SetFaults: ["faults"],
+  AimFault: ["faults"],
+  Apply: ["application"],
+  ReadLog: [],
+  ReadTrace: [],
+  ChangeAccess: [],
+  Found: [],
+  // In the name of `member`.
+  Join: ["member"],
+  // Last, because it changes the caller.
+  ActAs: ["member"],
+};
+
+const TYPES = Object.keys(ALLOWED) as (keyof typeof ALLOWED)[];
+
+function sampleOf(type: keyof typeof ALLOWED, { first }: UsersCluster): Request {
+  const joiner = type === "Join" ? { id: "n1", address: first.listenAddress } : {};
+  return { type, ...SAMPLES[type], ...joiner } as Request;
+}
+
+async function callersOf(cluster: UsersCluster): Promise<Map<string, TlsMaterial>> {
+  const callers = new Map<string, TlsMaterial>([
+    ["anonymous", ANONYMOUS],
+    ["admin", ADMIN],
+    ["member", await issueNodeCertificate(KEY, { name: "n1" })],
+    ["stranger", await issueNodeCertificate(KEY, { name: "n9" })],
+    ["plain", await cluster.addUser("plain")],
+    ["writer", await cluster.addUser("writer")],
+    // Signed by the cluster's CA, but never recorded for this user.
+    ["unrecorded", await issueUserCertificate(KEY, { name: "root" })],
+  ]);
+  for (const role of BUILT_IN_ROLES)
+    callers.set(role, await cluster.addUser(role, { roles: [role] }));
+  const revoked = await cluster.addUser("revoked", { roles: ["root"] });
+  const permission = { type: "readwrite", key: bytes("k"), rangeEnd: bytes("") } as const;
+  await cluster.change(
+    { kind: "revokeCertificate", user: "revoked", serial: revoked.record.serial },
+    { kind: "addRole", role: "k" },
+    { kind: "grantPermission", role: "k", permission },
+    { kind: "grantRole", user: "writer", role: "k" },
+  );
+  return callers.set("revoked", revoked);
+}
+
+test("Rule 1: every request is refused, unless the caller's role or certificate allows it", async (t) => {
+  const cluster = await UsersCluster.start(t, 1);
+  const { leaseId } = SAMPLES.LeaseGrant;
+  await cluster.asAdmin({ type: "LeaseGrant", leaseId, session: null, ttlMs: 3_600_000 });
+  const transaction = doing(put(bytes("k"), bytes("v"), { lease: leaseId }));
+  await cluster.asAdmin({ type: "Txn", session: null, transaction });
+
+  for (const [name, material] of await callersOf(cluster)) {
+    const client = await cluster.connect(material);
+    const isValid = !["anonymous", "unrecorded", "revoked"].includes(name);
+    for (const type of TYPES) {
+      const isRoot = (name === "root" || name === "admin") && type !== "ActAs";
+      const refusal = isValid || type === "ActAs" ? "permissionDenied" : "unauthenticated";
+      const found = await verdict(client, sampleOf(type, cluster));
+      assert.equal(
+        found === "permissionDenied" || found === "unauthenticated" ? found : "allowed",
+        isRoot || ALLOWED[type].includes(name) ? "allowed" : refusal,
+        `${type} from ${name}`,
+      );
+    }
+  }
+});
+
+test("Rule 1: a refused request has no effect, and does not reach the log", async (t) => {
+  const cluster = await UsersCluster.start(t, 1, { allowFaults: true });
+  const user = await cluster.connect(await cluster.addUser("plain"));
+  const anonymous = await cluster.connect(ANONYMOUS);
+  const before = cluster.first.status().lastLogIndex;
+  const harmless = new Set(["LeaseKeepAlive", "LeaseRevoke"]);
+  for (const type of TYPES) {
+    await answer(anonymous, sampleOf(type, cluster));
+    // Without a lease of that id, those two have nothing to refuse.
+    if (!ALLOWED[type].includes("plain") && !harmless.has(type))
+      await answer(user, sampleOf(type, cluster));
+  }
+  const { subscribers, watches, faults, aimedFaults } = cluster.first.status();
+  assert.deepEqual([subscribers, watches, faults, aimedFaults], [0, 0, [], []]);
+  const log = await cluster.asAdmin({ type: "ReadLog", lastIndex: null, count: 100 });
+  assert.ok(log.type === "ReadLogReply");
+  const own = new Set(["maintain", "beginEpoch", "members", "noop"]);
+  assert.deepEqual(
+    log.entries.filter(({ index, kind }) => index > before && !own.has(kind)),
+    [],
+  );
+});
+
+test("Rule 1: an ordinary user learns the leader and the members from Status, and only itself from ReadAccess", async (t) => {
+  const cluster = await UsersCluster.start(t, 1);
+  const shop = await cluster.connect(await cluster.addUser("shop", { prefixes: ["shop/"] }));
+  const backup = await cluster.connect(await cluster.addUser("copy", { roles: ["backup"] }));
+  await cluster.asAdmin(putOf("secret/a"));
+
+  const [reduced, full] = [
+    await answer(shop, { type: "Status" }),
+    await answer(backup, { type: "Status" }),
+  ];
+  assert.ok(reduced.type === "StatusReply" && full.type === "StatusReply");
+  const { leaderId, members, keyCount, storeBytes, stateHash, dataDirectory, pid } = reduced.status;
+  assert.deepEqual([leaderId, members], ["n1", full.status.members]);
+  assert.deepEqual([keyCount, storeBytes, stateHash, dataDirectory, pid], [0, 0, "", "", 0]);
+  assert.equal(full.status.keyCount, 1);
+
+  const access = await answer(shop, { type: "ReadAccess" });
+  assert.ok(access.type === "AccessReply");
+  assert.deepEqual(
+    [...access.users, ...access.roles].map(({ name }) => name),
+    ["shop", "shop-0"],
+  );
+});
+
+test("leases: a keep-alive is judged for its own sender, and a refusal names no key of the lease", async (t) => {
+  const cluster = await UsersCluster.start(t, 1);
+  const shop = await cluster.connect(await cluster.addUser("shop", { prefixes: ["shop/"] }));
+  const mail = await cluster.connect(await cluster.addUser("mail", { prefixes: ["mail/"] }));
+  await answer(shop, { type: "LeaseGrant", leaseId: "a", session: null, ttlMs: 3_600_000 });
+  await answer(mail, { type: "LeaseGrant", leaseId: "b", session: null, ttlMs: 3_600_000 });
+  const transaction = doing(put(bytes("shop/hidden"), bytes("v"), { lease: "a" }));
+  await answer(shop, { type: "Txn", session: null, transaction });
+
+  const renewals = await Promise.all([
+    answer(shop, { type: "LeaseKeepAlive", leaseId: "a" }),
+    answer(mail, { type: "LeaseKeepAlive", leaseId: "b" }),
+  ]);
+  assert.deepEqual(
+    renewals.map((reply) => reply.type === "LeaseReply" && reply.ttlMs),
+    [3_600_000, 3_600_000],
+  );
+  const refused: Request[] = [
+    { type: "LeaseKeepAlive", leaseId: "a" },
+    { type: "LeaseRevoke", leaseId: "a", session: null },
+    { type: "LeaseTimeToLive", leaseId: "a", keys: true },
+    { type: "Leases" },
+  ];
+  for (const request of refused) {
+    const reply = await answer(mail, request);
+    assert.ok(reply.type === "ErrorReply" && reply.code === "permissionDenied", request.type);
+    assert.doesNotMatch(reply.message, /shop|hidden/u);
+  }
+  const withoutKeys = { type: "LeaseTimeToLive", leaseId: "a", keys: false } as const;
+  assert.equal(await verdict(mail, withoutKeys), "LeaseTimeToLiveReply");
+});
