@@ -97,6 +97,14 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
     ],
   },
   {
+    title: "Users:",
+    files: [
+      { names: ["user"], load: async () => (await import("./access/user.ts")).addUserCommand },
+      { names: ["role"], load: async () => (await import("./access/role.ts")).addRoleCommand },
+      { names: ["auth"], load: async () => (await import("./access/auth.ts")).addAuthCommand },
+    ],
+  },
+  {
     title: "Understand:",
     files: [
       {

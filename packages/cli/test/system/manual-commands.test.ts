@@ -32,6 +32,7 @@ const PREPARATIONS: Readonly<Record<string, Prepare>> = {
   "README.md": () => {},
   "docs/guides/tour.md": () => {},
   "docs/guides/lab.md": () => {},
+  "docs/guides/users.md": (quorate) => quorate.up("-n", "1", "--secure"),
   "docs/internals/testing/verify.md": (quorate) => quorate.up(),
   "docs/reference/store.md": (quorate, shell) => {
     shell.addProgram("reload", "echo reloaded");

@@ -1,4 +1,13 @@
 export type { NodeStatus } from "../protocol/client-messages.ts";
+export type {
+  AccessInfo,
+  KeyPermission,
+  PermissionType,
+  RoleInfo,
+  UserCertificate,
+  UserInfo,
+} from "../protocol/access.ts";
+export type { AddUserOptions, Auth, AuthChange, AuthChangeResult } from "./auth.ts";
 export type { ClientPlatform } from "./client-platform.ts";
 export type { ByteSource } from "./byte-argument.ts";
 export type {

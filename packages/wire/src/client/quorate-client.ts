@@ -14,6 +14,7 @@ import {
 } from "../protocol/hello.ts";
 import type { LogIndex, NodeId } from "../protocol/ids.ts";
 import type { LeaseId } from "../protocol/store.ts";
+import { Auth } from "./auth.ts";
 import type { ByteSource } from "./byte-argument.ts";
 import { type CallRequest, callRequest } from "./call-request.ts";
 import {
@@ -154,6 +155,11 @@ export class QuorateClient extends KeySpace {
   /** All endpoints that were configured or discovered so far. */
   get endpoints(): readonly string[] {
     return this.#nodes.endpoints;
+  }
+
+  /** Manages users, roles and permissions. */
+  get auth(): Auth {
+    return new Auth(this.#calls);
   }
 
   /**

@@ -1,0 +1,93 @@
+import type { AccessInfo, RoleInfo, UserInfo } from "@quorate/wire";
+import { isAccessName } from "@quorate/wire";
+import { type AuthChange, RequestError } from "@quorate/wire/client";
+
+import { requestKeys } from "../commands/keys/keys.ts";
+import { jsonCount } from "../output/json.ts";
+import type { CommandContext } from "../shell/context.ts";
+import { CommandError } from "../shell/errors.ts";
+import type { ExitReason } from "../shell/exit-codes.ts";
+
+/** Returns a commander parser for the name of a user or a role. */
+export function accessNameArgument(what: "user" | "role"): (text: string) => string {
+  return (text) => {
+    if (isAccessName(text)) return text;
+    // The text is not quoted: it may be a password in the wrong place.
+    throw new CommandError("usage", `that is not a valid name for a ${what}`, {
+      why: ["a name has 1 to 64 of A-Z a-z 0-9 . _ - @, and starts with a letter or digit"],
+    });
+  };
+}
+
+export function readAccess(context: CommandContext): Promise<AccessInfo> {
+  return requestKeys(context, { isWrite: false }, (client) => client.auth.info());
+}
+
+/** Applies `changes` together. Resolves with the access revision. */
+export function requestChanges(
+  context: CommandContext,
+  changes: readonly AuthChange[],
+): Promise<number> {
+  return requestKeys(context, { isWrite: true }, async (client) => {
+    try {
+      return (await client.auth.change(changes)).accessRevision;
+    } catch (error) {
+      throw (error instanceof RequestError ? explainRefusal(error, changes) : null) ?? error;
+    }
+  });
+}
+
+/** Null for the failures that any request can have. */
+function explainRefusal(error: RequestError, [first]: readonly AuthChange[]): CommandError | null {
+  const refused = (reason: ExitReason, ...remedies: string[]): CommandError =>
+    new CommandError(reason, error.message, { try: remedies, cause: error });
+  const user = first !== undefined && "user" in first ? first.user : "<user>";
+  switch (error.code) {
+    case "userExists":
+      return refused(
+        "failed",
+        `quorate user get ${user}`,
+        `quorate user credentials ${user} --out <file>   (a new certificate)`,
+      );
+    case "roleExists":
+      return refused("failed", "quorate role list");
+    case "userNotFound":
+      return refused("notFound", "quorate user list");
+    case "roleNotFound":
+      return refused("notFound", "quorate role list", "quorate role add <role>");
+    default:
+      return null;
+  }
+}
+
+/** Applies `changes` together, and prints `done`. */
+export async function changeAccess(
+  context: CommandContext,
+  changes: readonly AuthChange[],
+  done: string,
+): Promise<void> {
+  const accessRevision = await requestChanges(context, changes);
+  context.printer.line(done);
+  context.printer.document("AccessChange", { accessRevision: jsonCount(accessRevision) });
+}
+
+/** @throws CommandError `notFound`. */
+export function findUser({ users }: AccessInfo, name: string): UserInfo {
+  const user = users.find((one) => one.name === name);
+  if (user !== undefined) return user;
+  throw notVisible("user", name);
+}
+
+/** @throws CommandError `notFound`. */
+export function findRole({ roles }: AccessInfo, name: string): RoleInfo {
+  const role = roles.find((one) => one.name === name);
+  if (role !== undefined) return role;
+  throw notVisible("role", name);
+}
+
+function notVisible(what: "user" | "role", name: string): CommandError {
+  return new CommandError("notFound", `there is no ${what} ${name} that you may see`, {
+    why: ["only the role root and the cluster key see other users and their roles"],
+    try: [`quorate ${what} list`],
+  });
+}

@@ -1,0 +1,60 @@
+import type { BuiltInRole, KeyPermission, KeyRange, PermissionType, UserInfo } from "@quorate/wire";
+
+import { describeKey } from "../commands/keys/key-argument.ts";
+import { jsonBytes, type JsonValue } from "../output/json.ts";
+
+export const BUILT_IN_ROLE_TEXTS: Readonly<Record<BuiltInRole, string>> = {
+  root: "everything, including users and roles",
+  monitor: "read the nodes' status and events",
+  backup: "read every key, and the nodes' status",
+  operator: "monitor, change members, move the leader and compact",
+  faults: "monitor, and inject faults",
+  application: "submit commands to an embedded application",
+};
+
+const VERBS: Readonly<Record<PermissionType, string>> = {
+  read: "read",
+  write: "write",
+  readwrite: "read and write",
+};
+
+/** `read and write keys that begin with "shop/"`. */
+export function permissionText(permission: KeyPermission): string {
+  return `${VERBS[permission.type]} ${rangeText(permission)}`;
+}
+
+function rangeText({ key, rangeEnd }: KeyRange): string {
+  if (rangeEnd.length === 0) return `the key ${describeKey(key)}`;
+  if (isZero(rangeEnd)) return isZero(key) ? "every key" : `keys from ${describeKey(key)} on`;
+  const next = Uint8Array.from(key, (byte, at) => (at === key.length - 1 ? byte + 1 : byte));
+  if (Buffer.compare(next, rangeEnd) === 0) return `keys that begin with ${describeKey(key)}`;
+  return `keys from ${describeKey(key)} up to ${describeKey(rangeEnd)}`;
+}
+
+function isZero(bytes: Uint8Array): boolean {
+  return bytes.length === 1 && bytes[0] === 0;
+}
+
+/** `2031-12-27`, in UTC. */
+export function dayText(timeMs: number): string {
+  return isoTime(timeMs).slice(0, 10);
+}
+
+/** A record may hold any integer, but a Date ends earlier. */
+export function isoTime(timeMs: number): string {
+  return new Date(Math.min(timeMs, Date.UTC(9999, 11, 31))).toISOString();
+}
+
+export function permissionJson({ type, key, rangeEnd }: KeyPermission): JsonValue {
+  return { type, key: jsonBytes(key), rangeEnd: jsonBytes(rangeEnd) };
+}
+
+export function userJson(user: UserInfo): Record<string, JsonValue> {
+  const { name, roles, hasPassword, revokedSerials } = user;
+  const certificates = user.certificates.map(({ serial, issuer, expiresAtMs }) => ({
+    serial,
+    issuer,
+    expiresAt: isoTime(expiresAtMs),
+  }));
+  return { name, roles, hasPassword, certificates, revokedSerials };
+}

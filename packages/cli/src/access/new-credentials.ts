@@ -1,0 +1,116 @@
+import { accessSync, constants, existsSync, readFileSync } from "node:fs";
+import { dirname } from "node:path";
+
+import type { NodeStatus, UserCertificate } from "@quorate/wire";
+import { readCredentials, RequestError, serializeCredentials } from "@quorate/wire/client";
+import type { ClusterKey } from "@quorate/wire/pki";
+import { issueUserCertificate, parseClusterKey, writeSecretFile } from "@quorate/wire/pki";
+
+import { resolveTarget } from "../cluster/target.ts";
+import { requestFrom } from "../commands/keys/keys.ts";
+import { fileFailure } from "../local-cluster/file-failure.ts";
+import type { CommandContext, Target } from "../shell/context.ts";
+import { CommandError } from "../shell/errors.ts";
+import { withHome } from "../shell/input-file.ts";
+
+const DAY_MS = 86_400_000;
+
+/** A certificate that is issued, but useless until the cluster has its record. */
+export interface NewCredentials {
+  readonly record: UserCertificate;
+  /** Writes the file. Call it after the record is committed: a running program may read the file at once. */
+  write(): void;
+}
+
+/** @throws CommandError `usage` if the command was not given the cluster key. */
+export function clusterKeyOf({ clusterKey }: Target): ClusterKey {
+  if (clusterKey !== undefined) return parseClusterKey(readFileSync(clusterKey, "utf8"));
+  throw new CommandError("usage", "this needs the cluster key", {
+    why: [
+      "only the cluster key signs certificates; with your own CA, issue them there",
+      "a plaintext cluster has no key: see docs/guides/certificates.md",
+    ],
+    try: ["add --config <folder>/quorate.json", "add --credentials <folder>/cluster.key"],
+  });
+}
+
+/** Checks everything that can be checked before the cluster changes, and issues a certificate. */
+export async function prepareCredentials(
+  context: CommandContext,
+  user: string,
+  { out, days }: { readonly out: string; readonly days?: number | undefined },
+): Promise<NewCredentials> {
+  const target = resolveTarget(context);
+  const key = clusterKeyOf(target);
+  const path = out === "-" ? null : withHome(out);
+  const mode = path === null ? "create" : writeModeOf(path, user, key.clusterId);
+  const statuses = await memberStatuses(context, target);
+  refuseOtherSigner(statuses, key);
+  const newest = statuses.toSorted((a, b) => b.configurationIndex - a.configurationIndex)[0];
+  const endpoints = newest?.members.map(({ address }) => address) ?? target.endpoints;
+  const validity = days === undefined ? {} : { expiresAtMs: Date.now() + days * DAY_MS };
+  const issued = await issueUserCertificate(key, { name: user, ...validity });
+  const { clusterId } = key;
+  const secrets = { ca: issued.ca, user, certificate: issued.cert, key: issued.key };
+  const text = serializeCredentials({ clusterId, endpoints, ...secrets });
+  const write = (): void => {
+    if (path === null) context.printer.bytes(text);
+    else writeFile(path, text, mode, user);
+  };
+  return { record: issued.record, write };
+}
+
+/** Only the same user's older credentials are replaced. Any other file may be the only copy of a key. */
+function writeModeOf(path: string, user: string, clusterId: string): "create" | "replace" {
+  try {
+    accessSync(dirname(path), constants.W_OK);
+  } catch (error) {
+    throw fileFailure(path, "written", error);
+  }
+  if (!existsSync(path)) return "create";
+  try {
+    const old = readCredentials(path);
+    if (old.user === user && old.clusterId === clusterId) return "replace";
+  } catch (error) {
+    if (!(error instanceof RequestError)) throw error;
+  }
+  throw new CommandError("usage", `${path} exists, and does not hold credentials of ${user}`, {
+    try: ["give --out another file name"],
+  });
+}
+
+function writeFile(path: string, text: string, mode: "create" | "replace", user: string): void {
+  try {
+    writeSecretFile(path, text, mode);
+  } catch (error) {
+    if (!(error instanceof Error)) throw error;
+    throw new CommandError("failed", `${path} cannot be written`, {
+      why: [error.message, `user ${user} exists, but the new certificate is lost`],
+      try: [`quorate user credentials ${user} --out <file>`],
+      cause: error,
+    });
+  }
+}
+
+/** The statuses of the members that reply promptly. */
+function memberStatuses(context: CommandContext, target: Target): Promise<NodeStatus[]> {
+  return requestFrom(context, target, { isWrite: false }, async (client) => {
+    // Fails with the usual explanation if the cluster is unavailable, and discovers its members.
+    await client.auth.info();
+    const replies = await Promise.allSettled(
+      client.endpoints.map((endpoint) => client.status(endpoint, { timeoutMs: 1000 })),
+    );
+    return replies.flatMap((reply) => (reply.status === "fulfilled" ? [reply.value] : []));
+  });
+}
+
+/** Credentials trust one CA, so they would reject a member that is signed by the other one. */
+function refuseOtherSigner(statuses: readonly NodeStatus[], { signer }: ClusterKey): void {
+  const others = statuses.filter(({ security }) => (security?.signer ?? signer.id) !== signer.id);
+  if (others.length === 0) return;
+  const names = [...new Set(others.map(({ nodeId }) => nodeId))].sort().join(", ");
+  throw new CommandError("failed", `this cluster key differs from the one on ${names}`, {
+    why: ["after a rotation, every host and this machine need the new file first"],
+    try: ["quorate key status"],
+  });
+}

@@ -1,0 +1,60 @@
+import { changeAccess, readAccess } from "../../access/access-requests.ts";
+import { resolveTarget } from "../../cluster/target.ts";
+import { jsonCount } from "../../output/json.ts";
+import type { CommandLine } from "../../shell/command-line.ts";
+import type { CommandContext } from "../../shell/context.ts";
+
+const EXAMPLES = `
+A cluster from \`quorate new\` or \`quorate up --secure\` has authentication from the start.
+On any other, run \`quorate secure\` and add the users first. The cluster key always has access.
+
+Examples:
+  quorate auth status
+  quorate auth enable
+  quorate auth ca > ca.pem     what a user with a password needs to verify the nodes
+`;
+
+async function printStatus(context: CommandContext): Promise<void> {
+  const { isAuthEnabled, isTlsRequired, accessRevision } = await readAccess(context);
+  const { printer } = context;
+  printer.line(`Authentication Status: ${isAuthEnabled}\nAuthRevision: ${accessRevision}`);
+  printer.line(`TLS required: ${isTlsRequired}`);
+  printer.document("AuthStatus", {
+    isAuthEnabled,
+    isTlsRequired,
+    accessRevision: jsonCount(accessRevision),
+  });
+}
+
+async function printAuthority(context: CommandContext): Promise<void> {
+  const { clusterKeyOf } = await import("../../access/new-credentials.ts");
+  const { id, certificate } = clusterKeyOf(resolveTarget(context)).signer;
+  if (context.printer.format !== "json") context.printer.bytes(certificate);
+  context.printer.document("Authority", { id, certificate });
+}
+
+export function addAuthCommand({ program, act }: CommandLine): void {
+  const auth = program
+    .command("auth")
+    .summary("turn authentication on or off")
+    .description("With authentication, every request needs a user whose roles allow it.")
+    .addHelpText("after", EXAMPLES)
+    .action(() => act(() => auth.outputHelp()));
+  auth
+    .command("status")
+    .summary("show whether authentication and TLS are required")
+    .action(() => act(printStatus));
+  for (const [name, kind, summary, done] of [
+    ["enable", "enableAuth", "refuse every request without permission", "Authentication Enabled"],
+    ["disable", "disableAuth", "let every client do everything", "Authentication Disabled"],
+  ] as const) {
+    auth
+      .command(name)
+      .summary(summary)
+      .action(() => act((context) => changeAccess(context, [{ kind }], done)));
+  }
+  auth
+    .command("ca")
+    .summary("print the cluster's CA certificate, which is not secret")
+    .action(() => act(printAuthority));
+}

@@ -1,0 +1,120 @@
+import type { PermissionType } from "@quorate/wire";
+import { BUILT_IN_ROLES } from "@quorate/wire";
+import type { Command } from "commander";
+
+import {
+  accessNameArgument,
+  changeAccess,
+  findRole,
+  readAccess,
+} from "../../access/access-requests.ts";
+import { BUILT_IN_ROLE_TEXTS, permissionJson, permissionText } from "../../access/access-text.ts";
+import type { CommandLine } from "../../shell/command-line.ts";
+import type { CommandContext } from "../../shell/context.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { addRangeArguments, keysOf, type RangeFlags } from "../keys/range-argument.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate role add readers
+  quorate role grant-permission readers read config/ --prefix
+  quorate user grant-role shop readers
+  quorate role revoke-permission readers config/ --prefix     exactly the keys of the grant
+  quorate role list                                           also the built-in roles
+
+Write does not include read. A request needs permission on its whole range.
+`;
+
+function typeArgument(text: string): PermissionType {
+  const type = text.toLowerCase();
+  if (type === "read" || type === "write" || type === "readwrite") return type;
+  throw new CommandError("usage", `"${text}" is not read, write or readwrite`, {
+    try: ["quorate role grant-permission <role> read <key> --prefix"],
+  });
+}
+
+async function getRole(context: CommandContext, name: string): Promise<void> {
+  const info = await readAccess(context);
+  const builtIn = BUILT_IN_ROLES.find((one) => one === name);
+  const permissions = builtIn === undefined ? findRole(info, name).permissions : [];
+  const users = info.users.filter(({ roles }) => roles.includes(name)).map((user) => user.name);
+  const rights =
+    builtIn === undefined
+      ? permissions.map((permission) => `May: ${permissionText(permission)}`)
+      : [`Built in: ${BUILT_IN_ROLE_TEXTS[builtIn]}`];
+  context.printer.line([`Role ${name}`, ...rights, ["Users:", ...users].join(" ")].join("\n"));
+  context.printer.document("Role", {
+    name,
+    isBuiltIn: builtIn !== undefined,
+    permissions: permissions.map(permissionJson),
+    users,
+  });
+}
+
+async function listRoles(context: CommandContext): Promise<void> {
+  const { roles } = await readAccess(context);
+  context.printer.table({
+    columns: [{ heading: "ROLE" }, { heading: "MAY" }],
+    rows: [
+      ...roles.map(({ name, permissions: [first, ...others] }) => {
+        const more = others.length === 0 ? "" : `, and ${others.length} more`;
+        return [name, first === undefined ? "nothing" : `${permissionText(first)}${more}`];
+      }),
+      ...BUILT_IN_ROLES.map((name) => [name, `${BUILT_IN_ROLE_TEXTS[name]} (built in)`]),
+    ],
+  });
+  context.printer.document("RoleList", {
+    roles: roles.map(({ name, permissions }) => ({
+      name,
+      permissions: permissions.map(permissionJson),
+    })),
+    builtIn: BUILT_IN_ROLES,
+  });
+}
+
+export function addRoleCommand({ program, act }: CommandLine): void {
+  const roles = program
+    .command("role")
+    .summary("manage roles, which hold permissions on keys")
+    .description("A user may do whatever any of its roles allows, and nothing else.")
+    .addHelpText("after", EXAMPLES)
+    .action(() => act(() => roles.outputHelp()));
+  const withRole = (name: string, summary: string): Command =>
+    roles
+      .command(name)
+      .summary(summary)
+      .argument("<role>", "the role's name", accessNameArgument("role"));
+  withRole("add", "add a role without permissions").action((role: string) =>
+    act((context) => changeAccess(context, [{ kind: "addRole", role }], `Role ${role} created`)),
+  );
+  roles
+    .command("list")
+    .summary("list the roles")
+    .action(() => act(listRoles));
+  withRole("get", "show a role's permissions and users").action((role: string) =>
+    act((context) => getRole(context, role)),
+  );
+  const grant = withRole("grant-permission", "let a role read or write a key, a prefix or a range");
+  addRangeArguments(grant.argument("<type>", "read, write or readwrite", typeArgument)).action(
+    (role: string, type: PermissionType, key: string, end: string | undefined) =>
+      act((context) => {
+        const { keys } = keysOf(key, end, grant.opts<RangeFlags>());
+        const change = { kind: "grantPermission", role, type, keys } as const;
+        return changeAccess(context, [change], `Role ${role} updated`);
+      }),
+  );
+  addRangeArguments(withRole("revoke-permission", "take a permission from a role")).action(
+    (role: string, key: string, end: string | undefined, flags: RangeFlags) =>
+      act((context) => {
+        const change = {
+          kind: "revokePermission",
+          role,
+          keys: keysOf(key, end, flags).keys,
+        } as const;
+        return changeAccess(context, [change], `Permission is revoked from role ${role}`);
+      }),
+  );
+  withRole("delete", "delete a role, and take it from its users").action((role: string) =>
+    act((context) => changeAccess(context, [{ kind: "deleteRole", role }], `Role ${role} deleted`)),
+  );
+}

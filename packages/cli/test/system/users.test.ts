@@ -1,0 +1,148 @@
+/** The commands for users and roles, and `client.auth`, on a secure local cluster. */
+import assert from "node:assert/strict";
+import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { inspect } from "node:util";
+
+import { QuorateClient, type RequestError } from "@quorate/wire/client";
+
+import { LocalQuorate } from "./local-quorate.ts";
+
+test("users and roles", async (context) => {
+  const quorate = await LocalQuorate.prepare(context, 1);
+  await quorate.up("-n", "1", "--secure");
+  const file = (name: string): string => join(quorate.stateHome, name);
+  const json = async (...args: string[]) =>
+    JSON.parse(await quorate.succeed(...args, "-o", "json"));
+  const refusal = async (...args: string[]): Promise<string> => {
+    const { code, stderr } = await quorate.run(args);
+    assert.notEqual(code, 0, args.join(" "));
+    return stderr;
+  };
+  const shop = ["--credentials", file("shop.creds")];
+
+  await context.test(
+    "user add: one private file gives access to the prefixes, and no more",
+    async () => {
+      const prefixes = ["--read", "shop/", "--write", "shop/", "--read", "config/"];
+      await quorate.succeed("user", "add", "shop", ...prefixes, "--out", file("shop.creds"));
+      assert.equal(statSync(file("shop.creds")).mode & 0o777, 0o600);
+      await quorate.succeed(...shop, "put", "shop/a", "1");
+      assert.equal(await quorate.succeed(...shop, "get", "shop/a"), "1\n");
+      assert.match(await refusal(...shop, "put", "config/a", "1"), /no permission to write/u);
+      assert.match(await refusal(...shop, "get", "shopping"), /no permission to read/u);
+      assert.match(await refusal(...shop, "user", "grant-role", "shop", "root"), /role root/u);
+      assert.match(
+        await quorate.succeed("user", "get", "shop"),
+        /^May: read and write keys that begin with "shop\/" \(user@shop\)$/mu,
+      );
+    },
+  );
+
+  await context.test("user add: a refusal leaves neither a user nor a changed file", async () => {
+    const before = readFileSync(file("shop.creds"), "utf8");
+    const again = await quorate.fail(1, "user", "add", "shop", "--out", file("shop.creds"));
+    assert.match(again.stderr, /already exists[^]*user credentials shop/u);
+    await quorate.fail(2, "user", "add", "web", "--out", file("shop.creds"));
+    await quorate.fail(3, "user", "add", "web", "--role", "typo", "--out", file("web.creds"));
+    await quorate.fail(1, "user", "add", "web", "--out", file("missing/web.creds"));
+    await quorate.fail(2, "user", "add", "web", "--readwrite", "", "--no-password");
+    await quorate.fail(2, "user", "add", "web");
+    assert.equal(readFileSync(file("shop.creds"), "utf8"), before);
+    assert.equal(existsSync(file("web.creds")), false);
+    assert.deepEqual(
+      (await json("user", "list")).users.map(({ name }: { name: string }) => name),
+      ["shop"],
+    );
+  });
+
+  await context.test("user credentials: both certificates work until one is revoked", async () => {
+    writeFileSync(file("old.creds"), readFileSync(file("shop.creds")));
+    const [{ serial }] = (await json("user", "get", "shop")).certificates;
+    await quorate.succeed("user", "credentials", "shop", "--out", file("shop.creds"));
+    const old = ["--credentials", file("old.creds"), "get", "shop/a"];
+    await quorate.succeed(...old);
+    await quorate.fail(3, "user", "revoke-certificate", "shop", `${serial}0`);
+    await quorate.succeed("user", "revoke-certificate", "shop", serial.toUpperCase());
+    assert.match(await refusal(...old), /certificate/u);
+    await quorate.succeed(...shop, "get", "shop/a");
+  });
+
+  await context.test(
+    "role: a range is granted, shown and revoked with etcdctl's words",
+    async () => {
+      await quorate.succeed("role", "add", "readers");
+      await quorate.succeed("role", "grant-permission", "readers", "read", "a", "m");
+      await quorate.succeed("user", "grant-role", "shop", "readers");
+      await quorate.succeed(...shop, "get", "b", "c");
+      const { permissions, users } = await json("role", "get", "readers");
+      assert.deepEqual(
+        [permissions, users],
+        [[{ type: "read", key: "a", rangeEnd: "m" }], ["shop"]],
+      );
+      await quorate.fail(1, "role", "revoke-permission", "readers", "a");
+      await quorate.succeed("role", "revoke-permission", "readers", "a", "m");
+      assert.match(await refusal(...shop, "get", "b", "c"), /no permission to read/u);
+      await quorate.succeed("role", "delete", "readers");
+    },
+  );
+
+  await context.test(
+    "user passwd: a password from a Windows file works, until it is changed",
+    async () => {
+      const added = await quorate.run(
+        ["user", "add", "alice", "--password-stdin"],
+        "\uFEFFfirst\r\n",
+      );
+      assert.equal(added.code, 0, added.stderr);
+      writeFileSync(file("ca.pem"), await quorate.succeed("auth", "ca"));
+      const alice = ["--credentials", file("ca.pem"), "--user", "alice:first", "user", "list"];
+      assert.match(await quorate.succeed(...alice), /^alice\t[^\n]*\n$/u);
+      await quorate.succeed("user", "passwd", "alice", "--new-user-password", "second");
+      assert.doesNotMatch(await refusal(...alice), /first|second/u);
+    },
+  );
+
+  await context.test("user delete: a later user of that name inherits nothing", async () => {
+    await quorate.succeed("user", "delete", "shop");
+    assert.deepEqual((await json("role", "list")).roles, []);
+    await quorate.succeed("user", "add", "shop", "--readwrite", "shop/", "--no-password");
+    assert.match(await refusal(...shop, "get", "shop/a"), /certificate/u);
+  });
+
+  await context.test("auth disable: the setting `secure` forbids it", async () => {
+    await quorate.fail(1, "auth", "disable");
+    assert.equal((await json("auth", "status")).isAuthEnabled, true);
+  });
+
+  await context.test(
+    "client.auth: changes apply together, and errors quote no password",
+    async () => {
+      await using admin = new QuorateClient({
+        endpoints: [`127.0.0.1:${quorate.basePort}`],
+        credentials: join(quorate.stateHome, "quorate", "demo", "cluster.key"),
+        timeoutMs: 60_000,
+      });
+      await assert.rejects(admin.auth.addUser("bob", { password: "hunter2", roles: ["typo"] }), {
+        code: "roleNotFound",
+        outcome: "notApplied",
+      });
+      await admin.auth.addUser("bob", { roles: ["monitor"] });
+      const bob = (await admin.auth.info()).users.find(({ name }) => name === "bob");
+      assert.deepEqual([bob?.roles, bob?.hasPassword], [["monitor"], false]);
+      for (const mistake of [
+        () => admin.auth.addUser("eve", "hunter2" as never),
+        () => admin.auth.addUser("eve:hunter2"),
+        () => admin.auth.setPassword("bob", { password: "hunter2" } as never),
+        () => admin.auth.setPassword("bob", undefined as never),
+        () => admin.auth.grantPermission("r", "read", { from: "z", to: "a" }),
+      ]) {
+        await assert.rejects(
+          mistake,
+          (error: RequestError) => error.code === "invalid" && !inspect(error).includes("hunter2"),
+        );
+      }
+    },
+  );
+});
