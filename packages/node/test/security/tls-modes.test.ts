@@ -10,13 +10,15 @@ import {
 } from "@quorate/wire/pki";
 import { ConfigError } from "../../src/config/config-error.ts";
 import { startServer } from "../../src/server/server.ts";
-import { eventually } from "../harness/eventually.ts";
+import { eventually, until } from "../harness/eventually.ts";
 import { leaderOf, localConfigs, startOne } from "../server/local-servers.ts";
 import { clientHello, RawClient } from "../server/raw-client.ts";
 import {
   adminOf,
+  changeAccess,
   connectWith,
   KEY,
+  restarted,
   securityOf,
   untilConnected,
   withCertificate,
@@ -24,6 +26,85 @@ import {
 } from "./secure-servers.ts";
 
 const TLS_REQUIRED = { tlsFailure: "tlsRequired" };
+
+test("modes: a plaintext cluster gets its certificates one node at a time, and then requires TLS", async (t) => {
+  const configs = await localConfigs(t, 3);
+  const servers = await Promise.all(configs.map((config) => startOne(t, config)));
+  await leaderOf(servers);
+  assert.deepEqual(
+    servers.map((server) => securityOf(server).mode),
+    ["plaintext", "plaintext", "plaintext"],
+  );
+  for (const [at, config] of configs.entries()) {
+    await servers[at]?.stop();
+    servers[at] = await startOne(t, await withCertificate(restarted(config)));
+    await untilConnected(servers);
+    const waiting = configs
+      .slice(at + 1)
+      .map(({ nodeId }) => nodeId)
+      .join();
+    await until(`only ${waiting} in plaintext`, () =>
+      servers
+        .slice(0, at + 1)
+        .every((server) => securityOf(server).plaintextPeers.join() === waiting),
+    );
+  }
+  const clients = await Promise.all(
+    servers.map(({ listenAddress }) => RawClient.connect(listenAddress)),
+  );
+  for (const { mode, plaintextClients, plaintextClientCount, signer } of servers.map(securityOf)) {
+    assert.deepEqual(
+      [mode, plaintextClients[0]?.name, plaintextClientCount, signer],
+      ["optional", "test", 1, KEY.signer.id],
+    );
+  }
+  await changeAccess(servers, "requireTls");
+  await until("the plaintext clients to be closed", () =>
+    clients.every(({ closed }) => closed !== null),
+  );
+  for (const server of servers) {
+    assert.equal(securityOf(server).mode, "required");
+    await assert.rejects(RawClient.connect(server.listenAddress), TLS_REQUIRED);
+  }
+});
+
+test("modes: a restarted node enforces the flags from its first connection, and does not start without a certificate", async (t) => {
+  const [plain] = await localConfigs(t, 1);
+  assert.ok(plain !== undefined);
+  const config = await withCertificate(plain);
+  const first = await startOne(t, config);
+  await changeAccess([first], "requireTls", "enableAuth");
+  await first.stop();
+  await assert.rejects(startServer(restarted(plain)), (error: unknown) => {
+    assert.ok(error instanceof ConfigError);
+    assert.match(error.message, /cluster-key: the cluster requires TLS/u);
+    return true;
+  });
+  const second = await startOne(t, restarted(config));
+  assert.deepEqual([securityOf(second).mode, securityOf(second).isAuthEnabled], ["required", true]);
+  await changeAccess([second], "disableAuth");
+  await second.stop();
+  const third = await startOne(t, restarted(config));
+  await third.caughtUp(60_000);
+  assert.deepEqual([securityOf(third).mode, securityOf(third).isAuthEnabled], ["required", false]);
+});
+
+test("modes: a leader with `secure` commits both flags, which outlast the setting", async (t) => {
+  const [plain] = await localConfigs(t, 1);
+  assert.ok(plain !== undefined);
+  const first = await startOne(t, await withCertificate(plain, true));
+  await assert.rejects(RawClient.connect(first.listenAddress), TLS_REQUIRED);
+  const admin = await connectWith(first, adminOf(KEY));
+  await until("the flags in the log", async () => {
+    const reply = await admin.ask({ type: "ReadAccess" });
+    return reply.type === "AccessReply" && reply.accessRevision === 2;
+  });
+  await first.stop();
+  const { mode, isAuthEnabled } = securityOf(
+    await startOne(t, await withCertificate(restarted(plain))),
+  );
+  assert.deepEqual([mode, isAuthEnabled], ["required", true]);
+});
 
 test("modes: once TLS is required there is no fallback, and both sides say what to do", async (t) => {
   const [one, two] = await localConfigs(t, 2);

@@ -24,8 +24,7 @@ async function occupy(
   t: TestContext,
   { listener }: Host,
   count: number,
-  localAddress: string,
-  bytes?: Uint8Array,
+  { localAddress = "127.0.0.1", bytes }: { localAddress?: string; bytes?: Uint8Array } = {},
 ): Promise<Socket[]> {
   const sockets: Socket[] = [];
   while (sockets.length < count) {
@@ -41,10 +40,10 @@ async function occupy(
 test("unauthenticated: one deadline covers the first byte, TLS and the hello", async (t) => {
   const time = new ManualTime();
   const server = await secureHost(t, {}, { stack: time.stack, helloTimeoutMs: 5000 });
-  await occupy(t, server, 1, "127.0.0.1");
-  await occupy(t, server, 1, "127.0.0.1", STALLED);
-  await occupy(t, server, 1, "127.0.0.1", Uint8Array.of(0));
-  const [late] = await occupy(t, server, 1, "127.0.0.1");
+  await occupy(t, server, 1);
+  await occupy(t, server, 1, { bytes: STALLED });
+  await occupy(t, server, 1, { bytes: Uint8Array.of(0) });
+  const [late] = await occupy(t, server, 1);
   // Sockets are accepted in order, so all of them have been once this one has.
   await connectTo(t, server.address, AS_MEMBER);
   time.pass(4000);
@@ -64,7 +63,7 @@ test("unauthenticated: one deadline covers the first byte, TLS and the hello", a
 test("unauthenticated: at an address's limit the oldest silent socket goes, and a member at that address gets in", async (t) => {
   const limits = { totalMax: 100, perAddressMax: 4 };
   const server = await secureHost(t, { limits, isMemberHost }, { connectionsMax: 100 });
-  const sockets = await occupy(t, server, 10, "127.0.0.1");
+  const sockets = await occupy(t, server, 10);
   await connectTo(t, server.address, AS_MEMBER);
   await until("seven closed", () => sockets.slice(0, 7).every(({ closed }) => closed));
   assert.deepEqual(
@@ -84,8 +83,10 @@ test(
       { connectionsMax: 100, stack: new ManualTime().stack },
     );
     const sockets: Socket[] = [];
-    for (const last of [2, 3, 4, 5])
-      sockets.push(...(await occupy(t, server, 20, `127.0.0.${last}`, STALLED)));
+    for (const last of [2, 3, 4, 5]) {
+      const stalled = { localAddress: `127.0.0.${last}`, bytes: STALLED };
+      sockets.push(...(await occupy(t, server, 20, stalled)));
+    }
     await connectTo(t, server.address, AS_MEMBER);
     await until("64 left", () => sockets.filter(({ closed }) => !closed).length === 64);
   },
@@ -96,7 +97,7 @@ test("unauthenticated: a port that is full of clients and silent sockets admits 
   const client = { security: setupOf(NO_CERTIFICATE) };
   await connectTo(t, server.address, client);
   await connectTo(t, server.address, client);
-  const sockets = await occupy(t, server, 60, "127.0.0.1");
+  const sockets = await occupy(t, server, 60);
   await until(
     "at most 32 spare sockets",
     () => sockets.filter(({ closed }) => !closed).length <= 32,

@@ -1,0 +1,61 @@
+import assert from "node:assert/strict";
+import { QuorateClient } from "@quorate/wire/client";
+import { Daemon } from "../harness/daemon.ts";
+import { GENEROUS_MS, until } from "../harness/eventually.ts";
+import { securityOf, withCertificate } from "../security/secure-servers.ts";
+import { localConfigs, startOne } from "../server/local-servers.ts";
+import { releasedLibrary, RELEASES, testWith } from "../released/released-programs.ts";
+
+for (const release of RELEASES) {
+  testWith(
+    release,
+    "its node replicates with one that has a certificate, which falls back to plaintext",
+    async (t, programs) => {
+      let old: Daemon | null = null;
+      // The hooks of a test run in their order: its folder goes after the process in it.
+      t.after(() => old?.end());
+      const [one, two] = await localConfigs(t, 2);
+      assert.ok(one !== undefined && two !== undefined);
+      const { nodeId: id, advertiseAddress: address, dataDirectory } = two;
+      const flags = ["--cluster-id=test", "--bootstrap"];
+      old = new Daemon({
+        id,
+        address,
+        dataDirectory,
+        logFile: `${dataDirectory}.log`,
+        flags,
+        program: programs.quorated,
+      });
+      old.members = `n1=${one.advertiseAddress},n2=${address}`;
+      old.launch();
+      const server = await startOne(t, await withCertificate(one));
+      await using client = new QuorateClient({
+        endpoints: [one.advertiseAddress],
+        timeoutMs: GENEROUS_MS,
+      });
+      await client.put("a", "1");
+      await until("n2 in plaintext", () => securityOf(server).plaintextPeers.join() === "n2");
+      const { QuorateClient: Released } = await releasedLibrary(programs);
+      const released = new Released({ endpoints: [one.advertiseAddress], timeoutMs: GENEROUS_MS });
+      t.after(() => released.close());
+      assert.equal((await released.status(one.advertiseAddress)).nodeId, "n1");
+    },
+  );
+
+  testWith(
+    release,
+    "its client is told what to do by a node that requires TLS",
+    async (t, programs) => {
+      const [config] = await localConfigs(t, 1);
+      assert.ok(config !== undefined);
+      const { listenAddress } = await startOne(t, await withCertificate(config, true));
+      const { QuorateClient: Released } = await releasedLibrary(programs);
+      const client = new Released({ endpoints: [listenAddress], timeoutMs: GENEROUS_MS });
+      t.after(() => client.close());
+      await assert.rejects(
+        client.status(listenAddress),
+        /accepts only TLS.*use Quorate 0\.2 or later.*QUORATE_CREDENTIALS/u,
+      );
+    },
+  );
+}
