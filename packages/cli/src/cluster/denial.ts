@@ -20,7 +20,7 @@ function tlsErrorIn(error: unknown): ConnectionError | null {
   return error instanceof Error ? tlsErrorIn(error.cause) : null;
 }
 
-function explainTls({ tlsFailure, address, refusal }: ConnectionError): Explanation {
+function explainTls({ tlsFailure = null, address, refusal }: ConnectionError): Explanation {
   const why = [`${address}: ${refusal?.message ?? ""}`];
   switch (tlsFailure) {
     case "tlsRequired":

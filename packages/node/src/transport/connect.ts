@@ -3,7 +3,7 @@ import { QuorateClient, type QuorateClientOptions } from "@quorate/wire/client";
 import { type ConnectionSetup, Dialer } from "@quorate/wire/net";
 
 /** For `PortSecurity`, whose dialer serves peer links, probes and forwarded requests. */
-export function createDialer(setup: Required<Omit<ConnectionSetup, "tls">>): Dialer {
+export function createDialer(setup: ConnectionSetup): Dialer {
   return new Dialer(setup);
 }
 

@@ -13,6 +13,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { Transport, TransportHandlers } from "../ports/transport.ts";
 import { assert } from "../raft/index.ts";
+import { createDialer } from "./connect.ts";
 import { mayStall } from "./congestion.ts";
 import { Inbound } from "./inbound.ts";
 import { LinkFaultInjector } from "./link-fault-injector.ts";
@@ -34,7 +35,8 @@ export interface TcpTransportOptions {
   readonly peers: readonly PeerAddress[];
   /** Builds the Hello for each new connection. `bulk`: the connection carries snapshots. */
   readonly helloTo: (peer: NodeId, bulk: boolean) => Hello;
-  readonly dialer: Dialer;
+  /** Default: plaintext, on `stack`. */
+  readonly dialer?: Dialer;
   readonly limits: PeerLinkLimits;
   readonly clock: Clock;
   readonly random: Random;
@@ -314,7 +316,7 @@ export class TcpTransport implements Transport {
         onUnreachable: (error) => this.#options.onUnreachable?.(id, error),
         onRefused: (refusal, byPeer) => onRefused(id, refusal, byPeer),
       },
-      dialer: this.#options.dialer,
+      dialer: this.#options.dialer ?? createDialer({ stack: this.#options.stack ?? systemStack }),
     });
     this.#peers.set(id, peer);
     return peer;

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { Hello } from "@quorate/wire";
 import { QuorateClient } from "@quorate/wire/client";
 import type { NetworkStack } from "@quorate/wire/net";
-import { ConnectionError, dial, Dialer, HostResolver, listen } from "@quorate/wire/net";
+import { ConnectionError, dial, HostResolver, listen } from "@quorate/wire/net";
 import { SeededRandom } from "@quorate/wire/random";
 import { PEER_LINK_DEFAULTS, TcpTransport } from "../../src/transport/tcp-transport.ts";
 import { SimulatedNetwork } from "../harness/simulated-network.ts";
@@ -160,7 +160,6 @@ test("names: a peer whose name appears late is connected, and each reason is rep
   const transport = new TcpTransport({
     peers: [{ id: "n1", address: "db.test:1" }],
     helloTo: (to) => clientHello({ from: "n2", to }),
-    dialer: new Dialer({ stack: scene.stack }),
     limits: PEER_LINK_DEFAULTS,
     clock: scene.process,
     random: new SeededRandom("backoff"),

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import type { Hello, LinkFault, NodeId, PreVote, RaftMessage } from "@quorate/wire";
 import { configurationOf } from "@quorate/wire";
 import type { Listener } from "@quorate/wire/net";
-import { Dialer, listen } from "@quorate/wire/net";
+import { listen } from "@quorate/wire/net";
 import type { TransportHandlers } from "../../src/ports/transport.ts";
 import { systemRandom } from "../../src/server/system-random.ts";
 import type { PeerLinkLimits } from "../../src/transport/link-limits.ts";
@@ -45,7 +45,6 @@ class End implements TransportHandlers {
   ) {
     this.transport = new TcpTransport({
       peers,
-      dialer: new Dialer(),
       helloTo: (peer, bulk) => ({
         ...helloOf(id, peer, this.bootId),
         capabilities: bulk ? ["bulk"] : [],

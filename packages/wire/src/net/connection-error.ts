@@ -40,7 +40,7 @@ export class ConnectionError extends QuorateError {
   /** For kind `timeout`: whether the TCP connection was accepted, which suggests a hung process. */
   readonly accepted: boolean;
   /** For kind `helloRefused`: why TLS could not be established. Retrying does not help. Otherwise null. */
-  readonly tlsFailure: TlsFailure | null;
+  readonly tlsFailure?: TlsFailure | null;
 
   constructor(
     kind: ConnectionErrorKind,

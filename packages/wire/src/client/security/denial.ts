@@ -7,7 +7,7 @@ export type DenialCode = "unauthenticated" | "permissionDenied" | "untrustedNode
 /** The denial that `error` is or reports, or null if it is another failure. */
 export function denialOf(error: unknown): DenialCode | null {
   if (error instanceof ConnectionError) {
-    const { tlsFailure, cause } = error;
+    const { tlsFailure = null, cause } = error;
     if (tlsFailure === null) return denialOf(cause);
     const isOwn = tlsFailure === "tlsRequired" || tlsFailure === "ownCertificateRejected";
     return isOwn ? "unauthenticated" : "untrustedNode";
