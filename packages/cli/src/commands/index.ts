@@ -89,6 +89,11 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
         names: ["move-leader"],
         load: async () => (await import("./cluster/move-leader.ts")).addMoveLeaderCommand,
       },
+      { names: ["key"], load: async () => (await import("./security/key.ts")).addKeyCommand },
+      {
+        names: ["secure"],
+        load: async () => (await import("./security/secure.ts")).addSecureCommand,
+      },
       {
         names: ["dash"],
         aliases: ["top"],

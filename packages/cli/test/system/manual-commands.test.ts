@@ -19,6 +19,8 @@ const LONG_ONLY = /quorate (?:tour|verify|lab run)\b/u;
 const UNTIL_CTRL_C = /quorate (?:watch |lease keep-alive |dash$)/u;
 /** manual-hosts.test.ts plays this page, which needs several hosts. */
 const OPERATING = "docs/guides/operating.md";
+/** certificates-page.test.ts plays this one. */
+const CERTIFICATES = "docs/guides/certificates.md";
 
 const SQLITE = `exec "${process.execPath}" --no-warnings -e '
   const [file, query] = process.argv.slice(1);
@@ -83,7 +85,7 @@ async function runUntilCtrlC(
   return ended.code === 130 ? { ...ended, code: 0 } : ended;
 }
 
-for (const page of PAGES.filter((name) => name !== OPERATING)) {
+for (const page of PAGES.filter((name) => name !== OPERATING && name !== CERTIFICATES)) {
   const examples = shellExamplesOf(page).filter(
     ({ command }) => !NOT_RUN.test(command) && (IS_LONG || !LONG_ONLY.test(command)),
   );

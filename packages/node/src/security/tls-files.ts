@@ -85,8 +85,7 @@ async function readTlsFile(file: Pick<TlsFile, "setting" | "path">): Promise<Tls
     if (!stats.isFile()) throw fileError(file, "is not a regular file", remedy);
     if (stats.size > FILE_MAX_BYTES) throw fileError(file, "is larger than 16 MiB", remedy);
     const text = decodeFile(await handle.readFile());
-    if (text === null)
-      throw fileError(file, "is not text", "convert it from DER or PKCS #12 to PEM");
+    if (text === null) throw fileError(file, "is not text", "convert it to PEM");
     return { ...file, text, isWorldReadable: (stats.mode & constants.S_IROTH) !== 0 };
   } finally {
     await handle.close();

@@ -145,7 +145,12 @@ export class TlsMaterial {
 
   /** Reads the files now. If they are unusable, it adds to {@link warnings} and does not reject. */
   reload(): Promise<void> {
-    return this.#enqueue(() => this.#reread());
+    return this.#enqueue(async () => {
+      const before = this.current;
+      await this.#reread();
+      const isSame = this.current === before && !this.#failures.has("reload");
+      if (isSame) this.#environment.log.info(this.facts, "the TLS files have not changed");
+    });
   }
 
   /** Stops watching and renewing. No listener is called afterwards. */

@@ -1,0 +1,98 @@
+import { readFileSync, statSync } from "node:fs";
+import { resolve } from "node:path";
+
+import type { Authority, ClusterKey } from "@quorate/wire/pki";
+import * as pki from "@quorate/wire/pki";
+import { decodeFile } from "@quorate/wire/text";
+
+import { resolveTarget } from "../cluster/target.ts";
+import { DEFAULT_RULE } from "../cluster/unreachable.ts";
+import { connectWith } from "../connection-settings.ts";
+import { onFile, onFileIfThere } from "../local-cluster/file-failure.ts";
+import type { JsonValue } from "../output/json.ts";
+import type { CommandContext, Target } from "../shell/context.ts";
+import { CommandError } from "../shell/errors.ts";
+import { withHome } from "../shell/input-file.ts";
+import { quoteForShell } from "../shell/shell-word.ts";
+
+const KEY_FILE_MAX_BYTES = 65_536;
+
+/** A cluster key on disk. */
+export interface KeyFile {
+  readonly path: string;
+  readonly key: ClusterKey;
+  /** What to append to a suggested command: the path, unless the command found the file itself. */
+  readonly argument: string;
+}
+
+/** Null if there is no such file. @throws CommandError if it is not a cluster key. */
+export function readKeyFile(path: string): ClusterKey | null {
+  const stats = onFileIfThere(path, "read", () => statSync(path));
+  if (stats === null) return null;
+  if (!stats.isFile() || stats.size > KEY_FILE_MAX_BYTES) {
+    throw new CommandError("failed", `${path} is not a cluster key`);
+  }
+  try {
+    return pki.parseClusterKey(decodeFile(onFile(path, "read", () => readFileSync(path))) ?? "");
+  } catch (error) {
+    if (!(error instanceof pki.ClusterKeyError)) throw error;
+    throw new CommandError("failed", `${path} ${error.message}`, { cause: error });
+  }
+}
+
+/** The file that the command line names. @throws CommandError. */
+export function namedKeyFile(file: string): KeyFile {
+  const path = withHome(file);
+  const key = readKeyFile(path);
+  if (key !== null) return { path, key, argument: ` ${quoteForShell(path)}` };
+  throw new CommandError("notFound", `there is no file ${path}`);
+}
+
+/**
+ * The named key file, or else the target's; and its cluster, to which the command then connects as
+ * the admin. `target` is null if nothing says where that cluster is.
+ */
+export function keyAndTarget(
+  context: CommandContext,
+  named: string | undefined,
+): { readonly file: KeyFile; readonly target: Target | null } {
+  let file = named === undefined ? null : namedKeyFile(named);
+  const credentials =
+    file === null
+      ? context.options.credentials
+      : { path: resolve(file.path), source: "the key file", isFlagged: true };
+  const target = resolveTarget({ ...context, options: { ...context.options, credentials } });
+  if (file === null && target.clusterKey === undefined) {
+    throw new CommandError("usage", "which cluster key?", {
+      why: ["a plaintext cluster has none, and neither has one with your own CA"],
+      try: ["give the key's file", "add --config <folder>/quorate.json"],
+    });
+  }
+  file ??= { ...namedKeyFile(target.clusterKey ?? ""), argument: "" };
+  connectWith({ credentials: resolve(file.path) });
+  const { clusterId } = file.key;
+  const isOther = (target.clusterId ?? clusterId) !== clusterId;
+  return { file, target: target.rule === DEFAULT_RULE || isOther ? null : target };
+}
+
+/** Replaces the key, unless another command has changed the file since it was read. */
+export function replaceKeyFile({ path, key }: KeyFile, next: ClusterKey): void {
+  if (readKeyFile(path)?.cert !== key.cert) {
+    throw new CommandError("localConflict", `${path} was changed by someone else meanwhile`, {
+      try: [`quorate key status ${quoteForShell(path)}`],
+    });
+  }
+  onFile(path, "written", () =>
+    pki.writeSecretFile(path, pki.serializeClusterKey(next), "replace"),
+  );
+}
+
+/** The fields that every JSON document about a key has. */
+export function keyFields({ path, key }: Omit<KeyFile, "argument">): Record<string, JsonValue> {
+  const fieldsOf = ({ id, expiresAtMs }: Authority): JsonValue => ({
+    id,
+    expiresAt: new Date(expiresAtMs).toISOString(),
+  });
+  const previous = key.previous === null ? null : fieldsOf(key.previous);
+  return { file: resolve(path), clusterId: key.clusterId, signer: fieldsOf(key.signer), previous };
+}

@@ -1,0 +1,106 @@
+import { retireClusterKey } from "@quorate/wire/pki";
+
+import type { KeyFile } from "../../cluster-key/key-file.ts";
+import { keyAndTarget, keyFields, replaceKeyFile } from "../../cluster-key/key-file.ts";
+import { askMembers } from "../../cluster-key/member-security.ts";
+import type { AffectedUsers } from "../../cluster-key/rotation-progress.ts";
+import {
+  affectedUsers,
+  copyStep,
+  credentialsStep,
+  describeUsers,
+  printSteps,
+} from "../../cluster-key/rotation-progress.ts";
+import type { CommandContext, Target } from "../../shell/context.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { requestFrom } from "../keys/keys.ts";
+
+export async function retireKey(
+  context: CommandContext,
+  named: string | undefined,
+  isForced: boolean,
+): Promise<void> {
+  const { printer } = context;
+  const { file, target } = keyAndTarget(context, named);
+  const { signer, previous } = file.key;
+  let users: AffectedUsers | null = null;
+  const key = retireClusterKey(file.key);
+  if (previous === null) {
+    printer.line(`${file.path} has only CA ${signer.id}; nothing was changed.`);
+    printSteps(printer, [`quorate key status${file.argument}`]);
+  } else {
+    users = isForced
+      ? await usersIfKnown(context, file, target)
+      : await check(context, file, target);
+    replaceKeyFile(file, key);
+    printer.line(`✓ Retired CA ${previous.id}: ${file.path} now has only CA ${signer.id}.`);
+    for (const line of users === null ? [] : describeUsers(users)) printer.line(line);
+    const isLocal = named === undefined && (target?.cluster ?? null) !== null;
+    printSteps(printer, [
+      ...(isLocal ? [] : [copyStep(file, "every host, which trusts the old CA until then")]),
+      `quorate key status${file.argument} --wait`,
+    ]);
+  }
+  const result = { isChanged: previous !== null, retired: previous?.id ?? null, users };
+  printer.document("KeyRetireResult", { ...keyFields({ ...file, key }), ...result });
+}
+
+/** @throws CommandError unless every member has the new CA, and every user who needs it. */
+async function check(
+  context: CommandContext,
+  file: KeyFile,
+  target: Target | null,
+): Promise<AffectedUsers> {
+  const { key, argument } = file;
+  const force = `quorate key retire${argument} --force`;
+  if (target === null) {
+    throw new CommandError("usage", `where is cluster ${key.clusterId}?`, {
+      why: ["retire first checks that every member has the new CA"],
+      try: ["add --config <folder>/quorate.json", "add --endpoints <host:port>", force],
+    });
+  }
+  const members = await askMembers(context, target, () => true);
+  const behind = members.filter(({ security }) => security?.signer !== key.signer.id);
+  if (behind.length > 0) {
+    const names = behind.map(({ id }) => id).join(", ");
+    throw new CommandError("checkFailed", `nothing was retired: ${names} may lack the new CA`, {
+      why: behind.map(
+        ({ id, security, problem }) => `${id} ${problem ?? `uses CA ${security?.signer}`}`,
+      ),
+      try: [`copy ${file.path} there`, `quorate key status${argument} --wait`, force],
+    });
+  }
+  const users = await readUsers(context, file, target);
+  const [first] = users.onlyOld;
+  if (first === undefined) return users;
+  throw new CommandError("checkFailed", "nothing was retired: users would be locked out", {
+    why: describeUsers(users),
+    try: [credentialsStep(first), force],
+  });
+}
+
+async function readUsers(
+  context: CommandContext,
+  { key }: KeyFile,
+  target: Target,
+): Promise<AffectedUsers> {
+  const info = await requestFrom(context, target, { isWrite: false }, (client) =>
+    client.auth.info(),
+  );
+  return affectedUsers(info, key, Date.now());
+}
+
+/** Null, with a note, if the cluster cannot list its users. */
+export async function usersIfKnown(
+  context: CommandContext,
+  file: KeyFile,
+  target: Target | null,
+): Promise<AffectedUsers | null> {
+  try {
+    return target === null ? null : await readUsers(context, file, target);
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    context.printer.note(`warning: cannot list the users with old certificates: ${error.message}`);
+    return null;
+  }
+}

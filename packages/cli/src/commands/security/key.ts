@@ -1,0 +1,132 @@
+import { isIdentifier } from "@quorate/wire";
+import * as pki from "@quorate/wire/pki";
+
+import type { KeyFile } from "../../cluster-key/key-file.ts";
+import {
+  keyAndTarget,
+  keyFields,
+  namedKeyFile,
+  readKeyFile,
+  replaceKeyFile,
+} from "../../cluster-key/key-file.ts";
+import { copyStep, credentialsStep, printSteps } from "../../cluster-key/rotation-progress.ts";
+import { fileFailure, systemCode } from "../../local-cluster/file-failure.ts";
+import type { CommandLine } from "../../shell/command-line.ts";
+import type { CommandContext } from "../../shell/context.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { withHome } from "../../shell/input-file.ts";
+import { quoteForShell } from "../../shell/shell-word.ts";
+import { retireKey } from "./key-retire.ts";
+import { printKeyStatus } from "./key-status.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate key create cluster.key --cluster-id prod
+  quorate --config prod/quorate.json key rotate    then copy the file to every host
+  quorate --config prod/quorate.json key status    who has it, and what to do next
+  quorate --config prod/quorate.json key retire    then copy the file again
+
+Without a file, they use the key of --config, of --credentials or of the local cluster.
+Each is safe to repeat and to interrupt, and changes only the file. See docs/guides/certificates.md.
+`;
+
+function clusterIdArgument(text: string): string {
+  if (isIdentifier(text)) return text;
+  throw new CommandError("usage", `"${text}" is not a valid cluster id`, {
+    why: ["it is the nodes' cluster-id: 1 to 64 letters, digits, dots, dashes and underscores"],
+  });
+}
+
+/** Returns whether it wrote the file. Of two commands at the same time, only one does. */
+async function createUnlessThere(path: string, clusterId: string): Promise<boolean> {
+  if (readKeyFile(path) !== null) return false;
+  const text = pki.serializeClusterKey(await pki.createClusterKey(clusterId));
+  try {
+    pki.writeSecretFile(path, text, "create");
+    return true;
+  } catch (error) {
+    if (systemCode(error) === "EEXIST") return false;
+    throw fileFailure(path, "written", error);
+  }
+}
+
+async function create({ printer }: CommandContext, name: string, clusterId: string): Promise<void> {
+  const isChanged = await createUnlessThere(withHome(name), clusterId);
+  const file = namedKeyFile(name);
+  const { path, key } = file;
+  if (key.clusterId !== clusterId) {
+    throw new CommandError("failed", `${path} exists, and is the key of cluster ${key.clusterId}`, {
+      try: ["give another file name"],
+    });
+  }
+  printer.line(
+    isChanged
+      ? `✓ Wrote ${path}, the key of cluster ${clusterId} (CA ${key.signer.id}). Its holder is the admin: keep it secret.`
+      : `${path} is already the key of cluster ${clusterId} (CA ${key.signer.id}); nothing was changed.`,
+  );
+  printSteps(printer, [
+    "Copy it to every host, and restart the nodes one at a time with --cluster-key.",
+    `quorate secure --credentials ${quoteForShell(path)} --endpoints <host:port>`,
+  ]);
+  printer.document("KeyCreateResult", { ...keyFields(file), isChanged });
+}
+
+async function rotate(context: CommandContext, named: string | undefined): Promise<void> {
+  const { printer } = context;
+  const { file, target } =
+    named === undefined
+      ? keyAndTarget(context, named)
+      : { file: namedKeyFile(named), target: null };
+  const isChanged = file.key.previous === null;
+  const key = isChanged ? await pki.rotateClusterKey(file.key) : file.key;
+  if (isChanged) replaceKeyFile(file, key);
+  const state = `CA ${key.signer.id} signs, and CA ${key.previous?.id} is trusted until it is retired`;
+  printer.line(
+    isChanged
+      ? `✓ Rotated ${file.path}: ${state}.`
+      : `${file.path} is already rotated: ${state}. Nothing was changed.`,
+  );
+  printSteps(printer, stepsAfterRotation(file, (target?.cluster ?? null) !== null));
+  printer.document("KeyRotateResult", { ...keyFields({ ...file, key }), isChanged });
+}
+
+function stepsAfterRotation(file: KeyFile, isLocal: boolean): string[] {
+  return [
+    ...(isLocal ? [] : [copyStep(file, "every host, in any order")]),
+    `quorate key status${file.argument} --wait`,
+    `${credentialsStep("<user>")}   (for each user with a certificate)`,
+    `quorate key retire${file.argument}`,
+  ];
+}
+
+export function addKeyCommand({ program, act }: CommandLine): void {
+  const key = program
+    .command("key")
+    .summary("create and rotate the cluster key")
+    .description("The cluster key signs the certificates of the nodes and the users.")
+    .addHelpText("after", EXAMPLES)
+    .action(() => act(() => key.outputHelp()));
+  key
+    .command("create")
+    .summary("write a new cluster key; never overwrites a file")
+    .argument("<file>", "where to write it")
+    .requiredOption("--cluster-id <id>", "the cluster-id of the nodes", clusterIdArgument)
+    .action((file: string, { clusterId }: { readonly clusterId: string }) =>
+      act((context) => create(context, file, clusterId)),
+    );
+  const onFile = (name: string, summary: string): typeof key =>
+    key.command(name).summary(summary).argument("[file]", "the cluster key");
+  onFile("rotate", "add a new CA, which signs from then on").action((file: string | undefined) =>
+    act((context) => rotate(context, file)),
+  );
+  onFile("status", "show the key's CAs, and which members and users have them")
+    .option("--wait", "first wait until every member uses this file, up to --timeout", false)
+    .action((file: string | undefined, { wait }: { readonly wait: boolean }) =>
+      act((context) => printKeyStatus(context, file, wait)),
+    );
+  onFile("retire", "drop the old CA, once the members and users have the new one")
+    .option("--force", "do not check; whoever lacks the new CA is locked out", false)
+    .action((file: string | undefined, { force }: { readonly force: boolean }) =>
+      act((context) => retireKey(context, file, force)),
+    );
+}

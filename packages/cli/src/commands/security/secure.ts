@@ -1,0 +1,144 @@
+import type { AccessInfo } from "@quorate/wire";
+
+import type { MemberSecurity } from "../../cluster-key/member-security.ts";
+import { askMembers, memberFields } from "../../cluster-key/member-security.ts";
+import { printSteps } from "../../cluster-key/rotation-progress.ts";
+import { resolveTarget } from "../../cluster/target.ts";
+import { connectionSettings } from "../../connection-settings.ts";
+import type { JsonValue } from "../../output/json.ts";
+import type { Printer } from "../../output/printer.ts";
+import type { CommandLine } from "../../shell/command-line.ts";
+import type { CommandContext, Target } from "../../shell/context.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { requestFrom } from "../keys/keys.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate secure --config quorate.json --dry-run   who would be locked out; exits 8 if anyone
+  quorate secure --config quorate.json
+
+First restart the nodes one at a time with --cluster-key, and give the clients credentials.
+Only clients that are connected at this moment are found. See docs/guides/certificates.md.
+`;
+
+interface SecureFlags {
+  readonly dryRun: boolean;
+  readonly force: boolean;
+}
+
+async function secure(context: CommandContext, { dryRun, force }: SecureFlags): Promise<void> {
+  const { printer } = context;
+  const target = targetWithTls(context);
+  const members = await askMembers(context, target, () => true);
+  const isReached = members.some(({ security }) => security !== null);
+  const isReady = isReached && (force || obstaclesIn(members).length === 0);
+  // A cluster that is not ready may have a leader without TLS, which could not be asked.
+  const mayBeDone = members.some(({ security }) => security?.mode === "required");
+  const access =
+    isReady || mayBeDone
+      ? await requestFrom(context, target, { isWrite: false }, (client) => client.auth.info())
+      : null;
+  const wasRequired = access?.isTlsRequired === true;
+  if (!wasRequired) printMembers(printer, members);
+  const isChanged = !wasRequired && isReady && !dryRun;
+  if (isChanged) {
+    const change = [{ kind: "requireTls" }] as const;
+    await requestFrom(context, target, { isWrite: true }, (client) => client.auth.change(change));
+  }
+  printer.document("SecureResult", {
+    isTlsRequired: wasRequired || isChanged,
+    isChanged,
+    members: members.map((member) => ({ ...memberFields(member), ...plaintextFields(member) })),
+  });
+  if (access === null || !(wasRequired || isReady)) throw refusal(members, isReached);
+  printOutcome(printer, access, isChanged);
+}
+
+/** Connecting with TLS also proves that the operator will not be locked out. */
+function targetWithTls(context: CommandContext): Target {
+  const target = resolveTarget(context);
+  if (connectionSettings().credentials !== false) return target;
+  throw new CommandError("usage", "secure needs the cluster key, or credentials from your own CA", {
+    why: ["every node needs --cluster-key first: see docs/guides/certificates.md"],
+    try: ["add --credentials <file>", "quorate key create cluster.key --cluster-id <id>"],
+  });
+}
+
+function printOutcome(printer: Printer, before: AccessInfo, isChanged: boolean): void {
+  if (!isChanged && !before.isTlsRequired) {
+    printer.line("Nothing was changed. Without --dry-run, this would require TLS.");
+    return;
+  }
+  printer.line(
+    isChanged
+      ? "✓ The cluster requires TLS, and closes plaintext connections."
+      : "The cluster already requires TLS; nothing was changed.",
+  );
+  if (before.isAuthEnabled) return;
+  printer.line("Until authentication is enabled, anyone who connects with TLS may do everything.");
+  printSteps(printer, ["quorate user list", "quorate auth enable"]);
+}
+
+function plaintextFields({ security }: MemberSecurity): Record<string, JsonValue> {
+  const { plaintextClients = [], plaintextClientCount = 0, plaintextPeers = [] } = security ?? {};
+  const clients = plaintextClients.map(({ name, address }) => ({ name, address }));
+  return { plaintextClients: clients, plaintextClientCount, plaintextPeers };
+}
+
+function lacksKey({ security }: MemberSecurity): boolean {
+  return (security?.mode ?? "plaintext") === "plaintext";
+}
+
+function plaintextCount(members: readonly MemberSecurity[]): number {
+  return members.reduce((sum, { security }) => sum + (security?.plaintextClientCount ?? 0), 0);
+}
+
+function obstaclesIn(members: readonly MemberSecurity[]): string[] {
+  const without = members.filter(lacksKey).map(({ id }) => id);
+  const count = plaintextCount(members);
+  return [
+    ...(without.length === 0 ? [] : [`${without.join(", ")} did not answer with TLS`]),
+    ...(count === 0
+      ? []
+      : [`${count} client ${count === 1 ? "connection is" : "connections are"} plaintext`]),
+  ];
+}
+
+function refusal(members: readonly MemberSecurity[], isReached: boolean): CommandError {
+  const forClients = "quorate user add <name> --out <file>   (for each client)";
+  return new CommandError("checkFailed", "nothing was changed: TLS would lock someone out", {
+    why: obstaclesIn(members),
+    try: [
+      ...(members.some(lacksKey) ? ["start every member with --cluster-key"] : []),
+      ...(plaintextCount(members) > 0 ? [forClients] : []),
+      ...(isReached ? ["add --force"] : []),
+    ],
+  });
+}
+
+function printMembers(printer: Printer, members: readonly MemberSecurity[]): void {
+  for (const member of members) {
+    const { id, security, problem } = member;
+    printer.line(`${id} ${problem ?? (lacksKey(member) ? "has no certificate" : "accepts TLS")}`);
+    const { plaintextClients = [], plaintextClientCount = 0, plaintextPeers = [] } = security ?? {};
+    for (const { name, address } of plaintextClients) {
+      printer.line(`  plaintext client ${name} at ${address}`);
+    }
+    const more = plaintextClientCount - plaintextClients.length;
+    if (more > 0) printer.line(`  and ${more} more`);
+    for (const peer of plaintextPeers) printer.line(`  plaintext link with ${peer}`);
+  }
+}
+
+export function addSecureCommand({ program, act }: CommandLine): void {
+  program
+    .command("secure")
+    .summary("make a running cluster refuse plaintext")
+    .description(
+      "Requires TLS on every connection, if all members and clients are ready. This cannot be undone.",
+    )
+    .option("--dry-run", "only check", false)
+    .option("--force", "also if that locks out members or clients", false)
+    .addHelpText("after", EXAMPLES)
+    .action((flags: SecureFlags) => act((context) => secure(context, flags)));
+}

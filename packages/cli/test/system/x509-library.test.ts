@@ -1,0 +1,58 @@
+/** The X.509 library is slow to load, and adds to the global `Reflect`. These use the built package. */
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { promisify } from "node:util";
+
+import { createClusterKey, serializeClusterKey } from "@quorate/wire/pki";
+
+import { freePorts } from "../../../node/test/harness/free-ports.ts";
+import { temporaryFolder } from "../../../node/test/harness/temporary-folder.ts";
+import { PROGRAM } from "./local-quorate.ts";
+import { REPOSITORY } from "./manual.ts";
+
+const PROBE = `data:text/javascript,import { isMainThread } from "node:worker_threads";
+  if (isMainThread) process.on("exit", () => console.log("loaded:", "getMetadata" in Reflect));`;
+
+async function printedBy(folder: string, ...args: string[]): Promise<string> {
+  const options = { cwd: folder, env: { XDG_STATE_HOME: folder }, timeout: 120_000 };
+  return (await promisify(execFile)(process.execPath, ["--import", PROBE, ...args], options))
+    .stdout;
+}
+
+test("X.509 library: a command loads it only to sign something", async (t) => {
+  const folder = temporaryFolder(t);
+  const create = [PROGRAM, "key", "create", "cluster.key", "--cluster-id", "prod"];
+  assert.match(await printedBy(folder, ...create), /Wrote.*loaded: true/su);
+  assert.match(await printedBy(folder, ...create), /already.*loaded: false/su);
+});
+
+test("X.509 library: an embedded node issues its certificate without it in the host's thread, and lets the host exit", async (t) => {
+  const folder = temporaryFolder(t);
+  writeFileSync(
+    join(folder, "cluster.key"),
+    serializeClusterKey(await createClusterKey("quorate")),
+  );
+  const [port] = await freePorts(1);
+  const program = `
+    const node = await require(${JSON.stringify(join(REPOSITORY, "dist/node.cjs"))}).startNode({
+      id: "n1",
+      members: { n1: "127.0.0.1:${port}" },
+      dataDirectory: "n1",
+      settings: { "cluster-key": "cluster.key" },
+    });
+    const { security } = await node.client.status("127.0.0.1:${port}", { timeoutMs: 60000 });
+    console.log(security.mode, security.signer);
+    await node.stop();`;
+  const printed = await printedBy(folder, "-e", `(async () => {${program}})()`);
+  assert.match(printed, /^optional [\da-f]{8}\nloaded: false\n$/u);
+});
+
+test("X.509 library: neither the client library nor the node library contains it", () => {
+  const contains = (file: string): boolean =>
+    readFileSync(join(REPOSITORY, file), "utf8").includes("X509CertificateGenerator");
+  const files = ["dist/certificate-thread.js", "dist/node.cjs", "packages/client/dist/client.cjs"];
+  assert.deepEqual(files.map(contains), [true, false, false]);
+});
