@@ -7,6 +7,7 @@ import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { startCluster } from "../packages/node/src/embedding/index.ts";
+import { createClusterKey, serializeClusterKey } from "../packages/wire/src/pki/index.ts";
 import * as programs from "./compatibility/programs.ts";
 import type { Command } from "./compatibility/project.ts";
 import { installTools, node, Project, tool } from "./compatibility/project.ts";
@@ -20,8 +21,9 @@ try {
 
 const project = new Project();
 const cluster = await startCluster({ size: 1 });
+const secure = await startCluster({ size: 1, secure: true });
 after(async () => {
-  await cluster.stop();
+  await Promise.all([cluster.stop(), secure.stop()]);
   rmSync(project.folder, { recursive: true, force: true });
 });
 
@@ -58,6 +60,15 @@ async function bundle(file: string, format: string, ...flags: readonly string[])
 const main = programs.main(endpoint);
 const asModule = project.write("module.mjs", programs.importing("@quorate/client") + main);
 const asScript = project.write("script.cjs", programs.requiring("quorate/client") + main);
+await secure.client.auth.addUser("ann", { password: "correct horse", roles: ["root"] });
+const login = { user: "ann", password: "correct horse" };
+const foreignKey = serializeClusterKey(await createClusterKey("quorate"));
+const secureMain = programs.secureMain(
+  secure.endpoints.join().replace("127.0.0.1", "localhost"),
+  [{ credentials: secure.credentials }, { credentials: secure.credentials, ...login }],
+  { credentials: foreignKey, ...login },
+);
+const overTls = project.write("tls.mjs", programs.importing("@quorate/client") + secureMain);
 const embedding = project.write("embedding.mjs", programs.EMBEDDING);
 
 test("publint and attw find no fault in either package", async () => {
@@ -96,6 +107,10 @@ for (const [name, runtime] of Object.entries(RUNTIMES)) {
     for (const file of [asModule, asScript]) {
       assert.equal(await succeeds([...runtime, file]), "ok\n");
     }
+  });
+
+  test(`the client verifies nodes and logs in over TLS on ${name}`, async () => {
+    assert.equal(await succeeds([...runtime, overTls]), "ok\n");
   });
 }
 

@@ -25,10 +25,10 @@ async function exerciseRecipes(space) {
   for await (const instances of discovery) if (instances.length === 0) break;
   await discovery.close();
 }
-async function exercise(endpoints) {
+async function exercise(endpoints, security) {
   const { QuorateClient, RequestError, compare, op } = library;
   const key = "k" + Math.random();
-  const client = new QuorateClient({ endpoints, timeoutMs: 60000 });
+  const client = new QuorateClient({ endpoints, timeoutMs: 60000, ...security });
   try {
     const { revision } = await client.put(key, "1");
     same((await client.get(key)).found.text(), "1");
@@ -66,6 +66,18 @@ export function requiring(from: string): string {
 /** The end of a program that prints "ok". */
 export function main(endpoint: string): string {
   return `exercise(["${endpoint}"]).then(() => console.log("ok"));`;
+}
+
+/** Like {@link main}, with each of `accepted`. Credentials from `foreign` must not verify the node. */
+export function secureMain(endpoint: string, accepted: readonly object[], foreign: object): string {
+  return `(async () => {
+  const endpoints = ["${endpoint}"];
+  for (const security of ${JSON.stringify(accepted)}) await exercise(endpoints, security);
+  const client = new library.QuorateClient({ endpoints, timeoutMs: 60000, ...${JSON.stringify(foreign)} });
+  same((await client.get("k").catch((error) => error)).code, "untrustedNode");
+  await client.close();
+  console.log("ok");
+})();`;
 }
 
 /** A test for Jest or Vitest, whose object of mocks is called `mocks`. */

@@ -40,9 +40,6 @@ interface WatchFlags extends RangeFlags {
 /** Size limit for one environment variable of the command. Linux allows 128 KiB. */
 const VARIABLE_MAX_BYTES: number = 100 * 1024;
 
-/** An arbitrary key, read only to learn the store's revision. */
-const ANY_KEY = "\0";
-
 async function watch(
   context: CommandContext,
   { keys }: NamedKeys,
@@ -51,7 +48,7 @@ async function watch(
 ): Promise<void> {
   const { printer } = context;
   await requestKeys(context, { isWrite: false }, async (client) => {
-    const startRevision = await firstRevision(client, rev);
+    const startRevision = await firstRevision(client, keys, rev);
     printer.trace(`watching from revision ${startRevision}`);
     for await (const { revision, events } of client.watch(keys, { startRevision, prevKv })) {
       for (const event of events) {
@@ -63,9 +60,15 @@ async function watch(
 }
 
 /** A watch retries forever. This read fails instead, which reports a mistyped endpoint. */
-async function firstRevision(client: QuorateClient, rev: number): Promise<number> {
-  const { revision } = await client.get(ANY_KEY);
-  return rev === 0 ? revision + 1 : rev;
+async function firstRevision(
+  client: QuorateClient,
+  keys: NamedKeys["keys"],
+  rev: number,
+): Promise<number> {
+  // The user may be permitted to read only the watched keys.
+  const records = client.range(keys, { limit: 1, keysOnly: true });
+  for await (const _record of records) break;
+  return rev === 0 ? records.revision + 1 : rev;
 }
 
 async function print(

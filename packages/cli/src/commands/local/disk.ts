@@ -3,7 +3,7 @@ import type { CommandContext } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { injectFaults, forOption } from "./fault-request.ts";
 import { SELECTOR_HELP } from "./lifecycle.ts";
-import { observeTarget, reachable, resolveMembers } from "./observed-cluster.ts";
+import { observeForFaults, reachable, resolveMembers } from "./observed-cluster.ts";
 
 const EXAMPLES = `
 Examples:
@@ -33,7 +33,7 @@ async function disk(
       try: ["quorate disk n1 --slow 80ms"],
     });
   }
-  const observed = await observeTarget(context);
+  const observed = await observeForFaults(context);
   const ids = resolveMembers(
     names.flatMap((name) => (name === "all" ? reachable(observed).map(({ id }) => id) : name)),
     observed,

@@ -6,7 +6,7 @@ import { type CommandLine, wholeNumberArgument } from "../../shell/command-line.
 import type { CommandContext } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { injectFaults, forOption } from "./fault-request.ts";
-import { MEMBER_HELP, observeTarget, resolveMembers } from "./observed-cluster.ts";
+import { MEMBER_HELP, observeForFaults, resolveMembers } from "./observed-cluster.ts";
 
 const MESSAGES = [...GATED_PEER_MESSAGES, ...GATED_CLIENT_MESSAGES];
 
@@ -52,7 +52,7 @@ async function gate(
       try: ["quorate gate --help"],
     });
   }
-  const observed = await observeTarget(context);
+  const observed = await observeForFaults(context);
   const names = flags.peer === undefined ? [name] : [name, flags.peer];
   const [id = "", peer = null] = resolveMembers(names, observed);
   const direction = send === undefined ? "from" : "to";

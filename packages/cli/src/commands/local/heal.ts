@@ -8,7 +8,7 @@ import { askEach, type NodeAddress } from "../../cluster/link-cuts.ts";
 import { hasInjectedFaults, type NodeHealth } from "../../cluster/node-health.ts";
 import { observeCluster } from "../../cluster/observe.ts";
 import type { ObservedCluster } from "./observed-cluster.ts";
-import { clientOf, failureOf, observeTarget, refuseDenied } from "./observed-cluster.ts";
+import { clientOf, failureOf, observeForFaults, refuseDenied } from "./observed-cluster.ts";
 
 const HEAL_EXAMPLES = `
 Examples:
@@ -39,7 +39,7 @@ function reportsOf({ report }: ObservedCluster, nodes: readonly NodeAddress[]): 
 }
 
 async function heal(context: CommandContext): Promise<void> {
-  const observed = await observeTarget(context);
+  const observed = await observeForFaults(context);
   await using client = await clientOf(observed);
   const outcomes = await askEach(toHeal(observed), async ({ address }) => {
     await client.setFaults(address, [], 0);

@@ -5,7 +5,7 @@ import { type CommandLine, durationArgument } from "../../shell/command-line.ts"
 import type { CommandContext } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { type FaultInjection, injectFaults, forOption } from "./fault-request.ts";
-import { MEMBER_HELP, observeTarget, resolveMembers } from "./observed-cluster.ts";
+import { MEMBER_HELP, observeForFaults, resolveMembers } from "./observed-cluster.ts";
 
 const EXAMPLES = `
 Examples:
@@ -56,7 +56,7 @@ async function link(
       try: ["quorate link n1 n2 --drop 10%", "quorate heal"],
     });
   }
-  const observed = await observeTarget(context);
+  const observed = await observeForFaults(context);
   const [first = "", second = ""] = resolveMembers(names, observed);
   const sent = (id: string, peer: string): FaultInjection => ({
     id,

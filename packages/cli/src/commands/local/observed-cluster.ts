@@ -6,7 +6,8 @@ import { connect } from "../../connect.ts";
 import type { ClusterReport, NodeReport } from "../../cluster/report-types.ts";
 import { connectToObserved } from "../../cluster/balanced-endpoint.ts";
 import { reportCluster } from "../../cluster/cluster-report.ts";
-import { explainDenial } from "../../cluster/denial.ts";
+import { explainDenial, roleNeeded } from "../../cluster/denial.ts";
+import { isReduced, statusOf } from "../../cluster/node-health.ts";
 import type { CommandContext, Target } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
 import type { ExitReason } from "../../shell/exit-codes.ts";
@@ -33,6 +34,14 @@ export async function observeTarget(context: CommandContext): Promise<ObservedCl
   if (report.members.length === 0) throw noNodeAnswers(target, report);
   const members = report.nodes.filter((node) => node.health !== "retired");
   return { context, target, report, nodes: members.map(({ id, address }) => ({ id, address })) };
+}
+
+/** Like {@link observeTarget}, for a command that would take faults that are hidden from it for none. */
+export async function observeForFaults(context: CommandContext): Promise<ObservedCluster> {
+  const observed = await observeTarget(context);
+  const statuses = observed.report.nodes.flatMap((node) => statusOf(node) ?? []);
+  if (statuses.some(isReduced)) throw roleNeeded("fault injection", "faults");
+  return observed;
 }
 
 /** The help text of an argument that {@link resolveMembers} resolves. */

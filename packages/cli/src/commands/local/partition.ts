@@ -18,7 +18,7 @@ import { forOption } from "./fault-request.ts";
 import type { ObservedCluster } from "./observed-cluster.ts";
 import {
   failureOf,
-  observeTarget,
+  observeForFaults,
   reachable,
   refuseDenied,
   resolveMembers,
@@ -149,7 +149,7 @@ async function partition(
       try: ["quorate partition leader", "quorate partition n1,n2 n3"],
     });
   }
-  const observed = await observeTarget(context);
+  const observed = await observeForFaults(context);
   const sides = sidesFrom(groups, observed);
   const cuts = cutsFor(sides, options.oneWay);
   checkAllowed(observed);

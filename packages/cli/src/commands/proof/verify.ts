@@ -3,8 +3,11 @@ import { copyFileSync, existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 
+import { RequestError } from "@quorate/wire/client";
 import { Option } from "commander";
 
+import { explainDenial } from "../../cluster/denial.ts";
+import { requireMonitor } from "../../cluster/require-monitor.ts";
 import { connect } from "../../connect.ts";
 import { isSettled } from "../../cluster/cluster-progress.ts";
 import { reportCluster } from "../../cluster/cluster-report.ts";
@@ -43,6 +46,7 @@ Ctrl-C.
 Exit code 0: every reply was correct, no acknowledged write was lost, and every fault took effect.
 8: a check failed; the history and the nodes' logs are kept.
 1: the run did not start, because the cluster is unhealthy or a fault cannot be injected.
+10: the user lacks the role monitor, or may not read and write the prefix verify-.
 `;
 
 const FAULTS: Readonly<Record<string, () => FaultKind>> = {
@@ -106,10 +110,24 @@ interface Opened {
   close(): Promise<void>;
 }
 
+/** A run whose writes are all denied would find nothing wrong, and pass. */
+async function requireAccess({ options }: CommandContext, target: Target): Promise<void> {
+  await requireMonitor(target, "verify");
+  await using client = connect({ endpoints: target.endpoints, timeoutMs: options.timeoutMs });
+  // The condition is never true. Other failures are for the run to find.
+  await client
+    .delete("verify-", { ifRevision: Number.MAX_SAFE_INTEGER })
+    .catch((error: unknown) => {
+      const denied = error instanceof RequestError ? explainDenial(error, target) : null;
+      if (denied !== null) throw denied;
+    });
+}
+
 /** Finds all members and waits until they have caught up, so that the run starts without faults. */
 async function openTarget(context: CommandContext, selected: Target): Promise<Opened> {
   const report = reportCluster(await observeCluster(selected, context.options.timeoutMs));
   if (report.members.length === 0) throw noNodeAnswers(selected, report);
+  if (selected.credentialsRule !== undefined) await requireAccess(context, selected);
   const members = report.nodes.filter((node) => node.health !== "retired");
   const nodes = members.map(({ id, address }) => ({ id, address }));
   const endpoints = nodes.map(({ address }) => address);

@@ -1,0 +1,137 @@
+import assert from "node:assert/strict";
+import { existsSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+
+import { until } from "../../../node/test/harness/eventually.ts";
+import { LocalQuorate } from "./local-quorate.ts";
+
+const PASSWORD = "correct horse battery";
+const PATIENT = ["--timeout", "60s"];
+
+test("up --secure: local commands are the admin, and others need credentials", async (context) => {
+  const quorate = await LocalQuorate.prepare(context, 2);
+  const folder = join(quorate.stateHome, "quorate", "demo");
+  const [key, shop] = [join(folder, "cluster.key"), join(quorate.stateHome, "shop.creds")];
+  const endpoints = ["--endpoints", `127.0.0.1:${quorate.basePort}`, ...PATIENT];
+  const asAdmin = (...args: string[]): Promise<string> => quorate.succeed(...PATIENT, ...args);
+  const asShop = ["--credentials", shop, ...PATIENT];
+  assert.match(await quorate.up("-n", "1", "--secure"), /user add app --readwrite app\/ --out/u);
+  await asAdmin("put", "secret/a", "1");
+  await asAdmin("user", "add", "shop", "--readwrite", "shop/", "--out", shop);
+
+  await context.test("its key is private, and its status names the mode", async () => {
+    assert.equal(statSync(key).mode & 0o777, 0o600);
+    await asAdmin("status", "--wait", "healthy");
+    await until("the mode", async () =>
+      (await quorate.run(["status"])).stderr.includes("Security: TLS required, authentication on."),
+    );
+  });
+
+  await context.test("without credentials a command exits 10, and says what to add", async () => {
+    for (const command of [
+      ["get", "secret/a"],
+      ["status", "--wait", "healthy"],
+    ]) {
+      const { stdout, stderr } = await quorate.fail(10, ...endpoints, ...command);
+      assert.equal(stdout, "");
+      assert.match(stderr, /the cluster requires credentials[^]*--credentials <file>/u);
+    }
+  });
+
+  await context.test(
+    "a user with one prefix can use the commands there, and no others",
+    async () => {
+      const file = join(quorate.stateHome, "shop.jsonl");
+      await quorate.succeed(...asShop, "put", "shop/a", "1");
+      await quorate.succeed(...asShop, "export", file, "--prefix", "shop/");
+      await quorate.succeed(...asShop, "del", "shop/a");
+      await quorate.succeed(...asShop, "import", file);
+      assert.equal(await quorate.succeed(...asShop, "get", "shop/a"), "1\n");
+      assert.equal(await quorate.succeed(...asShop, "ls", "shop/"), "shop/a\n");
+      await quorate.succeed(...asShop, "lock", "shop/lock", "--ttl", "10m", "--", "true");
+      for (const command of [
+        ["get", "secret/a"],
+        ["ls"],
+        ["watch", "secret/a"],
+        ["elect", "e", "me"],
+      ]) {
+        assert.match((await quorate.fail(10, ...asShop, ...command)).stderr, /user grant-role/u);
+      }
+      for (const command of [
+        ["watch", "shop/a", "--rev", "1"],
+        ["elect", "shop/e", "me"],
+      ]) {
+        const child = quorate.spawn([...asShop, ...command]);
+        let printed = "";
+        child.stdout?.on("data", (chunk) => (printed += String(chunk)));
+        await until("its output", () => printed.includes("shop/") || child.exitCode !== null);
+        child.kill("SIGKILL");
+        assert.match(printed, /shop\//u);
+      }
+    },
+  );
+
+  await context.test("that user is told what its role hides", async () => {
+    await quorate.succeed(...asShop, "status", "--wait", "healthy");
+    await until("the note", async () =>
+      (await quorate.run([...asShop, "status"])).stderr.includes("Without the role monitor"),
+    );
+    await until("the refusal", async () =>
+      (await quorate.run([...asShop, "why"])).stderr.includes("why needs the role monitor"),
+    );
+    await until("the refusal", async () =>
+      (await quorate.run([...asShop, "heal"])).stderr.includes("needs the role faults"),
+    );
+  });
+
+  await context.test("verify does not pass for a user whose writes are denied", async () => {
+    await asAdmin("user", "grant-role", "shop", "monitor");
+    await quorate.fail(10, ...asShop, "verify", "--faults", "none", "--duration", "1s");
+  });
+
+  await context.test(
+    "--user is that user and not the admin, and no password is printed",
+    async () => {
+      const added = await quorate.run(
+        [...PATIENT, "user", "passwd", "shop", "--password-stdin"],
+        `${PASSWORD}\n`,
+      );
+      assert.equal(added.code, 0, added.stderr);
+      const login = (password: string): string[] => [
+        "--user",
+        `shop:${password}`,
+        "-v",
+        ...PATIENT,
+      ];
+      assert.equal(await quorate.succeed(...login(PASSWORD), "get", "shop/a"), "1\n");
+      const outside = await quorate.fail(10, ...login(PASSWORD), "get", "secret/a");
+      const wrong = await quorate.fail(10, ...login(`${PASSWORD}!`), "get", "shop/a");
+      assert.match(wrong.stderr, /cannot log in as shop/u);
+      assert.doesNotMatch(outside.stderr + wrong.stderr, /correct horse/u);
+    },
+  );
+
+  await context.test(
+    "a lost cluster.json is rebuilt as secure, and a lost key is named",
+    async () => {
+      await quorate.succeed("kill", "n1");
+      rmSync(join(folder, "cluster.json"));
+      renameSync(key, `${key}.away`);
+      assert.match(
+        (await quorate.fail(1, "start", "n1")).stderr,
+        /the key of cluster "demo" is missing/u,
+      );
+      renameSync(`${key}.away`, key);
+      await quorate.succeed("start", "n1");
+      assert.match(readFileSync(join(folder, "cluster.json"), "utf8"), /"formatVersion": 3/u);
+    },
+  );
+
+  await context.test("it grows, and down --purge leaves no key", async () => {
+    await quorate.succeed("add-node");
+    assert.equal(await asAdmin("get", "secret/a"), "1\n");
+    await quorate.succeed("down", "--purge", "-y");
+    assert.equal(existsSync(folder), false);
+  });
+});

@@ -1,0 +1,232 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { createServer, type AddressInfo } from "node:net";
+import { join } from "node:path";
+import { after, test, type TestContext } from "node:test";
+
+import type { QuorateClientOptions } from "@quorate/wire/client";
+import { QuorateClient, serializeCredentials } from "@quorate/wire/client";
+import { issueUserCertificate, parseClusterKey } from "@quorate/wire/pki";
+import { systemStack } from "@quorate/wire/net";
+import { systemPlatform } from "../../../wire/src/client/client-platform.ts";
+import { startCluster } from "../../src/embedding/index.ts";
+import { eventually, GENEROUS_MS, until } from "../harness/eventually.ts";
+import { temporaryFolder } from "../harness/temporary-folder.ts";
+
+const PASSWORD = "correct horse battery";
+const LONG = { ttlMs: 600_000 };
+
+const cluster = await startCluster({ secure: true });
+after(() => cluster.stop());
+const { endpoints } = cluster;
+const keyPath = String(cluster.credentials);
+const clusterKey = parseClusterKey(readFileSync(keyPath, "utf8"));
+const admin = new QuorateClient({ endpoints, credentials: keyPath, timeoutMs: GENEROUS_MS });
+after(() => admin.close());
+
+type Change = Parameters<typeof admin.auth.change>[0][number];
+
+/** A change is not retried by the client, and an election on a busy machine may lose its reply. */
+async function change(...changes: readonly Change[]): Promise<void> {
+  const { accessRevision } = await admin.auth.info();
+  await until("the change", async () => {
+    if ((await admin.auth.info()).accessRevision > accessRevision) return true;
+    return await admin.auth.change(changes).then(
+      () => true,
+      (error: { outcome: string }) => (error.outcome === "unknown" ? false : Promise.reject(error)),
+    );
+  });
+}
+
+/** A user who may read and write the prefix `NAME/`, and nothing else. */
+function addUser(user: string, password: string | null = null): Promise<void> {
+  return change(
+    { kind: "addUser", user, password },
+    { kind: "addRole", role: user },
+    { kind: "grantPermission", role: user, type: "readwrite", keys: { prefix: `${user}/` } },
+    { kind: "grantRole", user, role: user },
+  );
+}
+
+/** Writes a credentials file with a new certificate, and returns its serial. */
+async function issue(user: string, path: string): Promise<string> {
+  const { ca, cert, key, record } = await issueUserCertificate(clusterKey, { name: user });
+  await change({ kind: "addCertificate", user, certificate: record });
+  const { clusterId } = clusterKey;
+  writeFileSync(path, serializeCredentials({ clusterId, endpoints, ca, certificate: cert, key }));
+  return record.serial;
+}
+
+function clientOf(
+  t: TestContext,
+  options: QuorateClientOptions,
+  platform = systemPlatform,
+): QuorateClient {
+  const client = new QuorateClient({ timeoutMs: GENEROUS_MS, ...options }, platform);
+  t.after(() => client.close());
+  return client;
+}
+
+async function userWithFile(
+  t: TestContext,
+  user: string,
+): Promise<[QuorateClient, string, string]> {
+  const path = join(temporaryFolder(t), `${user}.creds`);
+  await addUser(user);
+  const serial = await issue(user, path);
+  return [clientOf(t, { credentials: path }), path, serial];
+}
+
+async function reasonOf(signal: AbortSignal): Promise<unknown> {
+  if (!signal.aborted) await once(signal, "abort");
+  return (signal.reason as { code: unknown }).code;
+}
+
+test("a user with one prefix can use every recipe there, and nothing outside it", async (t) => {
+  const [client] = await userWithFile(t, "shop");
+  const shop = client.namespace("shop/");
+  await shop.put("brief", "1", LONG);
+  await shop.transact(async (tx) => tx.put("copy", (await tx.get("brief")).found?.text() ?? ""));
+  await using mirror = await shop.mirror({ prefix: "" });
+  await mirror.waitFor((await shop.put("flag", "on")).revision);
+  assert.deepEqual([mirror.has("copy"), mirror.has("flag")], [true, true]);
+
+  const held = await shop.lock("lock", LONG);
+  assert.equal(await shop.tryLock("lock"), null);
+  const waiting = shop.lock("lock", LONG);
+  await held.release();
+  await (await waiting).release();
+  assert.equal(await shop.semaphore("permits", 2).withPermit(() => "held", LONG), "held");
+  await using leadership = await shop.campaign("election", "me", LONG);
+  await leadership.proclaim("still me");
+  assert.equal((await shop.leader("election"))?.text(), "still me");
+  await using _registration = await shop.register("web", "here", LONG);
+  await using discovery = await shop.discover("web");
+  assert.equal(discovery.instances.length, 1);
+
+  const denied = { code: "permissionDenied", outcome: "notApplied" };
+  await assert.rejects(client.put("secret/a", "1"), denied);
+  await assert.rejects(client.list({ prefix: "sho" }), denied);
+  await assert.rejects(client.watch({ prefix: "" }).next(), denied);
+  await assert.rejects(client.lock("lock", LONG), denied);
+  await assert.rejects(client.register("web", "here", LONG), denied);
+});
+
+test("a quiet watch of such a user stays at its node", async (t) => {
+  await addUser("quiet");
+  const credentials = join(temporaryFolder(t), "quiet.creds");
+  await issue("quiet", credentials);
+  // The test decides when the client checks its watch's node.
+  const probes: (() => void)[] = [];
+  const after2s = (fn: () => void) => ({
+    cancel: () => undefined,
+    unref: () => undefined,
+    at: probes.push(fn),
+  });
+  const stack = {
+    ...systemStack,
+    after: (ms: number, fn: () => void) => (ms === 2000 ? after2s(fn) : systemStack.after(ms, fn)),
+  };
+  const client = clientOf(t, { credentials }, { ...systemPlatform, stack });
+  const losses: string[] = [];
+  const onDisconnect = ({ message }: Error): void => void losses.push(message);
+  await client.watch({ prefix: "quiet/" }, { onDisconnect }).opened;
+  for (let round = 0; round < 4; round++) {
+    (await eventually("a check", () => probes.shift()))();
+    await Promise.all(endpoints.map((endpoint) => client.get("quiet/a", { endpoint })));
+  }
+  assert.deepEqual(
+    losses.filter((message) => /permission/iu.test(message)),
+    [],
+  );
+});
+
+for (const [code, revoke] of [
+  ["permissionDenied", (user: string): Change => ({ kind: "revokeRole", user, role: user })],
+  ["unauthenticated", (user: string): Change => ({ kind: "deleteUser", user })],
+] as const) {
+  test(`${code} ends a watch, a mirror, a registration, a lock and its waiter`, async (t) => {
+    const [client] = await userWithFile(t, code);
+    const space = client.namespace(`${code}/`);
+    const watch = space.watch({ prefix: "none/" });
+    await watch.opened;
+    const mirror = await space.mirror({ prefix: "" });
+    const registration = await space.register("web", "here", LONG);
+    const lock = await space.lock("lock", LONG);
+    const ended = [
+      assert.rejects(watch.next(), { code }),
+      assert.rejects(space.lock("lock", LONG), { code }),
+    ];
+    await until(
+      "the waiter's key",
+      async () => (await space.list({ prefix: "lock/" })).count === 2,
+    );
+    await change(revoke(code));
+    await Promise.all(ended);
+    assert.equal(await reasonOf(lock.signal), code);
+    for (const each of [mirror, registration]) {
+      await until("the end", () => each.state === "closed");
+      assert.equal((each.error as { code?: unknown } | null)?.code, code);
+    }
+  });
+}
+
+test("a lease ends with unauthenticated when its user is deleted", async (t) => {
+  const [client] = await userWithFile(t, "lessee");
+  const { signal } = await client.grantLease(LONG.ttlMs);
+  await change({ kind: "deleteUser", user: "lessee" });
+  assert.equal(await reasonOf(signal), "unauthenticated");
+});
+
+test("a replaced file takes over from a revoked certificate, and a half-written one does not", async (t) => {
+  const [client, path, serial] = await userWithFile(t, "renewed");
+  const watch = client.watch("renewed/a");
+  await watch.opened;
+  writeFileSync(path, readFileSync(path).subarray(0, 100));
+  for (const endpoint of endpoints) await client.status(endpoint, { reconnect: true });
+  await issue("renewed", path);
+  await change({ kind: "revokeCertificate", user: "renewed", serial });
+  await client.put("renewed/a", "1");
+  assert.equal((await watch.next()).value?.events[0]?.kv.text(), "1");
+});
+
+test("a password that is set again keeps its client working, and another one ends it", async (t) => {
+  await addUser("ann", PASSWORD);
+  const client = clientOf(t, { endpoints, credentials: keyPath, user: "ann", password: PASSWORD });
+  // The key only verifies the nodes: the client is not the admin.
+  await assert.rejects(client.get("secret/a"), { code: "permissionDenied" });
+  await client.put("ann/a", "1");
+  await change({ kind: "setPassword", user: "ann", password: PASSWORD });
+  await client.put("ann/a", "2");
+  await change({ kind: "setPassword", user: "ann", password: `${PASSWORD}!` });
+  await assert.rejects(client.put("ann/a", "3"), { code: "unauthenticated" });
+  assert.equal((await admin.get("ann/a")).found?.text(), "2");
+});
+
+test("a user with a password writes through a follower that forwards", async (t) => {
+  await addUser("far", PASSWORD);
+  const follower = await eventually("a follower", async () => {
+    const statuses = await Promise.all(endpoints.map((endpoint) => admin.status(endpoint)));
+    return statuses.find(({ role, leaderId }) => role === "follower" && leaderId !== null)?.address;
+  });
+  // As behind a load balancer, the members' own addresses lead nowhere.
+  const nowhere = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
+  await once(nowhere, "listening");
+  t.after(() => nowhere.close());
+  const stack: typeof systemStack = {
+    ...systemStack,
+    connect: (address, ...rest) =>
+      follower.endsWith(`:${address.port}`)
+        ? systemStack.connect(address, ...rest)
+        : systemStack.connect(
+            { ...address, port: (nowhere.address() as AddressInfo).port },
+            ...rest,
+          ),
+  };
+  const login = { endpoints: [follower], credentials: keyPath, user: "far", password: PASSWORD };
+  const client = clientOf(t, login, { ...systemPlatform, stack });
+  await client.put("far/a", "1");
+  await assert.rejects(client.put("secret/a", "1"), { code: "permissionDenied" });
+  assert.equal((await admin.get("far/a")).found?.text(), "1");
+});
