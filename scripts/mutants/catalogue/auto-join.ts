@@ -10,7 +10,7 @@ const JOINING = "packages/node/test/founding/joining.test.ts";
 export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
   {
     rule: "store",
-    name: "create-ignores-the-reservation",
+    name: "founding-create-ignores-the-reservation",
     file: `${NODE}/waiting-node.ts`,
     find: "!isSameReservation(this.#record.reservations[0], request)",
     replace: "false",
@@ -18,7 +18,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "store",
-    name: "reservation-is-not-stored",
+    name: "founding-reservation-is-not-stored",
     file: `${NODE}/waiting-node.ts`,
     find: "this.#options.directory.save(record);",
     replace: "",
@@ -26,7 +26,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "store",
-    name: "lost-majority-is-founded-again",
+    name: "founding-lost-majority-is-founded-again",
     file: `${NODE}/reservations.ts`,
     find: "lost.length < majorityOf(founders.length)",
     replace: "true",
@@ -34,7 +34,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "store",
-    name: "reserved-node-never-follows",
+    name: "founding-reserved-node-never-follows",
     file: `${NODE}/waiting-node.ts`,
     find: "if (founders !== null) this.#found(founders);",
     replace: "if (founders !== null) return;",
@@ -42,7 +42,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "store",
-    name: "blank-node-ignores-callers",
+    name: "founding-blank-node-ignores-callers",
     file: `${NODE}/waiting-node.ts`,
     find: "this.#options.search.learn(address);",
     replace: "",
@@ -50,7 +50,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "store",
-    name: "init-founds-without-all-nodes",
+    name: "founding-init-founds-without-all-nodes",
     file: `${WIRE}/init-plan.ts`,
     find: "founders.length < members.length",
     replace: "false",
@@ -58,7 +58,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "store",
-    name: "init-never-raises-its-ballot",
+    name: "founding-init-never-raises-its-ballot",
     file: `${WIRE}/init-plan.ts`,
     find: "held.ballot + 1",
     replace: "held.ballot",
@@ -66,7 +66,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "store",
-    name: "live-member-is-replaced",
+    name: "founding-live-member-is-replaced",
     file: `${MEMBERS}/join-desk.ts`,
     find: "lastContactMs(id) ?? Infinity",
     replace: "Infinity",
@@ -74,7 +74,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "store",
-    name: "silence-before-the-term-counts",
+    name: "founding-silence-before-the-term-counts",
     file: `${MEMBERS}/join-desk.ts`,
     find: "Math.min(calledMs, ",
     replace: "Math.min(Infinity, ",
@@ -82,7 +82,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "store",
-    name: "returning-member-is-replaced",
+    name: "founding-returning-member-is-replaced",
     file: `${MEMBERS}/join-desk.ts`,
     find: "() => this.#isSilent(change.id)",
     replace: "() => true",
@@ -90,7 +90,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "store",
-    name: "leftover-learner-stays",
+    name: "founding-leftover-learner-stays",
     file: `${MEMBERS}/join-desk.ts`,
     find: "leftover !== undefined",
     replace: "false",
@@ -98,7 +98,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "store",
-    name: "join-is-not-resumed",
+    name: "founding-join-is-not-resumed",
     file: `${NODE}/joiner.ts`,
     find: "this.#rounds.start();",
     replace: "",
@@ -106,7 +106,7 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "store",
-    name: "learner-successor-is-promoted",
+    name: "founding-learner-successor-is-promoted",
     file: `${MEMBERS}/join-desk.ts`,
     find: "staysLearner || staging.includes(id)",
     replace: "staging.includes(id)",

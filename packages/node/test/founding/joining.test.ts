@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { configurationOf } from "@quorate/wire";
 import type { SimHost } from "../../src/sim/founding/sim-host.ts";
 import type { SimSite } from "../../src/sim/founding/sim-site.ts";
 import { SIM_REPLACE_MS } from "../../src/sim/founding/sim-site.ts";
@@ -174,6 +175,28 @@ test("joining: the successor of a learner gets no vote", async (t) => {
       ["voter", "voter", "voter", "learner"],
     );
   }
+});
+
+test("joining: a node that the leader cannot reach at its address is not added", async (t) => {
+  const { site } = await founded(t);
+  const n4 = site.addHost({ name: "n4", machine: "n4", advertised: "elsewhere:7001" });
+  n4.start();
+  await site.stage.runFor(SIM_REPLACE_MS);
+  assert.deepEqual(memberIds(site), ["n1", "n2", "n3"]);
+  assert.match(n4.waiting()?.text ?? "", /does not find it at its advertised address: elsewhere/u);
+});
+
+test("joining: a cluster that was made with --bootstrap can switch to it", async (t) => {
+  const three = threeHosts(t);
+  const configuration = configurationOf({ voters: ["n1", "n2", "n3"] });
+  for (const { volume, settings } of three.site.hosts) {
+    const { name } = settings;
+    volume.create({ nodeId: name, incarnation: name, configuration, staysLearner: false });
+  }
+  const { site, n2 } = await founded(t, three);
+  wipe(n2);
+  await site.untilVoters();
+  await site.checkWrites();
 });
 
 for (const side of ["leader", "joiner"] as const) {

@@ -29,6 +29,8 @@ const SYNC_MS = 1;
 export interface HostSettings {
   readonly name: NodeId;
   readonly machine: string;
+  /** Default: the machine's address. */
+  readonly advertised?: string;
   readonly initialCluster: readonly MemberAddress[];
   readonly autoReplaceMs: number;
 }
@@ -65,7 +67,7 @@ export class SimHost {
   }
 
   get address(): string {
-    return simAddress(this.settings.machine);
+    return this.settings.advertised ?? simAddress(this.settings.machine);
   }
 
   get isRunning(): boolean {

@@ -201,9 +201,14 @@ export class SimSite {
   #stepped(host: SimHost, before: RaftView, after: RaftView): void {
     if (after.role !== "leader") return;
     const id = host.volume.member?.id ?? "";
-    const origin = after.origin?.id ?? "none";
+    // A cluster that was made with --bootstrap has no origin at first.
+    const origin = after.origin?.id ?? null;
     this.#origin ??= origin;
-    requireInvariant(this.#origin === origin, "One History", () => `${id} leads a second history`);
+    requireInvariant(
+      origin === null || this.#origin === origin,
+      "One History",
+      () => `${id} leads a second history`,
+    );
     const other = this.#leaders.get(after.currentTerm) ?? id;
     requireInvariant(other === id, "Election Safety", () => `${id} and ${other} lead one term`);
     this.#leaders.set(after.currentTerm, id);
