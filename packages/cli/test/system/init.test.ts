@@ -61,7 +61,11 @@ test("init: one command line founds, restarts and heals a secure cluster of real
   rmSync(n3.dataDirectory, { recursive: true });
   for (const node of nodes) node.launch();
   assert.match(await succeeds("init"), /was already initialized/u);
-  const status = await succeeds("status", "--wait", "healthy");
+  // The table is read after the wait, and its short timeout may expire on a busy machine.
+  const status = await eventually("a healthy cluster", async () => {
+    const { code, stdout } = await quorate("status", "--wait", "healthy");
+    return code === 0 ? stdout : null;
+  });
   assert.match(status, /^n3\.[\da-f]{6}\t/mu);
   assert.equal((await succeeds("get", "a")).trim(), "1");
 });

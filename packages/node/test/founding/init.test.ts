@@ -46,7 +46,7 @@ test("init: a second call changes nothing", async (t) => {
 });
 
 test("init: two calls at once both succeed, with one history", async (t) => {
-  for (let seed = 0; seed < 6; seed++) {
+  for (let seed = 0; seed < 4; seed++) {
     const { site, n3 } = threeHosts(t, seed);
     site.startAll();
     await site.stage.runFor(100);

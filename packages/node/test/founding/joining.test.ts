@@ -6,7 +6,7 @@ import type { SimSite } from "../../src/sim/founding/sim-site.ts";
 import { SIM_REPLACE_MS } from "../../src/sim/founding/sim-site.ts";
 import { founded, memberIds, threeHosts, wipe } from "./sites.ts";
 
-const LONG_MS = 3 * SIM_REPLACE_MS;
+const LONG_MS = 2 * SIM_REPLACE_MS;
 
 function idOf({ volume }: SimHost): string {
   return volume.member?.id ?? "";

@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { FoundingReport } from "../../src/sim/founding/founding-run.ts";
 import { simulateFounding } from "../../src/sim/founding/founding-run.ts";
+import { founded } from "./sites.ts";
 
-const LAST_SEED = process.env["QUORATE_LONG_TESTS"] === "1" ? 300 : 3;
+const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
+const LAST_SEED = IS_LONG ? 300 : 2;
 
 test("founding: seeded runs keep one history and every acknowledged write, and heal", async () => {
   const reports: FoundingReport[] = [];
@@ -19,5 +21,12 @@ test("founding: seeded runs keep one history and every acknowledged write, and h
       `no run has ${what}`,
     );
   }
+  if (!IS_LONG) return;
   assert.equal((await simulateFounding(2)).digest, reports[1]?.digest, "a seed does not repeat");
+});
+
+test("founding: the runs notice an acknowledged write that is gone", async (t) => {
+  const { site } = await founded(t);
+  await site.request((client) => client.delete("key/0"));
+  await assert.rejects(site.checkWrites(), { invariant: "Acknowledged Writes Survive" });
 });

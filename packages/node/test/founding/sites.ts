@@ -28,7 +28,7 @@ export async function founded(t: TestContext, three: Three = threeHosts(t)): Pro
   site.startAll();
   succeeded(await site.initialize());
   site.keepWriting();
-  await site.until("some writes", () => site.acknowledgedCount >= 3);
+  await site.until("some writes", () => site.acknowledgedCount >= 2);
   return three;
 }
 

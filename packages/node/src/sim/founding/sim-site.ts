@@ -16,7 +16,9 @@ import type { HostSettings } from "./sim-host.ts";
 import { SimHost } from "./sim-host.ts";
 
 export const SIM_REPLACE_MS = 3000;
-const WRITE_INTERVAL_MS = 200;
+const WRITE_INTERVAL_MS = 400;
+/** A check reads the status of every node, which costs more than simulating them. */
+const CHECK_INTERVAL_MS = 100;
 const PATIENCE_MS = 120_000;
 
 /** A run of `quorate init`. */
@@ -110,13 +112,13 @@ export class SimSite {
     return run.outcome;
   }
 
-  /** From now on a client writes a new key several times a second. */
+  /** From now on a client writes a new key every 400 ms. */
   keepWriting(): void {
     const { program } = this;
     program.run(async () => {
       for (let count = 0; ; count++) {
         const key = `key/${count}`;
-        const result = await settled(program.client.put(key, "x".repeat(100)));
+        const result = await settled(program.client.put(key, "x".repeat(400)));
         if (!(result instanceof RequestError)) this.#acknowledged.push(key);
         await program.sleep(WRITE_INTERVAL_MS);
       }
@@ -147,10 +149,15 @@ export class SimSite {
 
   /** Runs until `isDone` holds, and fails the run if it does not within two simulated minutes. */
   async until(what: string, isDone: () => boolean): Promise<void> {
-    requireInvariant(await this.stage.runUntil(isDone, PATIENCE_MS), "Liveness", () => {
-      const states = this.hosts.map((host) => `${host.settings.machine} ${describe(host)}`);
-      return `never happened: ${what}\n${states.join("\n")}`;
-    });
+    const { stage } = this;
+    const endMs = stage.nowMs + PATIENCE_MS;
+    while (!isDone()) {
+      requireInvariant(stage.nowMs < endMs, "Liveness", () => {
+        const states = this.hosts.map((host) => `${host.settings.machine} ${describe(host)}`);
+        return `never happened: ${what}\n${states.join("\n")}`;
+      });
+      await stage.runFor(CHECK_INTERVAL_MS);
+    }
   }
 
   /** Waits until exactly these hosts are the members, and all vote. */
@@ -180,10 +187,14 @@ export class SimSite {
 
   /** Checks that the cluster has every write that it has acknowledged. */
   async checkWrites(): Promise<void> {
-    for (const key of this.#acknowledged.slice()) {
-      const found = await this.request((client) => client.get(key));
-      requireInvariant(found !== null, "Acknowledged Writes Survive", () => `${key} is lost`);
-    }
+    const keys = [...this.#acknowledged];
+    const found = await this.request((client) => Promise.all(keys.map((key) => client.get(key))));
+    const lost = keys.filter((_key, at) => (found[at]?.found ?? null) === null);
+    requireInvariant(
+      lost.length === 0,
+      "Acknowledged Writes Survive",
+      () => `lost: ${lost.join()}`,
+    );
   }
 
   /** Founders with different origins would never accept each other. */
