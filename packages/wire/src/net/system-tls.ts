@@ -29,6 +29,9 @@ const NO_TICKET = 0x4000;
 /** What OpenSSL reports if the first bytes of a reply are a frame, and not a TLS record. */
 const NOT_TLS = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|InvalidContentType/iu;
 
+/** The codes of a chain that cannot be verified. Deno reports them only in the error. */
+const UNVERIFIED = /^(?:CERT_|DEPTH_ZERO_|SELF_SIGNED_|UNABLE_TO_|INVALID_PURPOSE$)/u;
+
 const CHAIN_MAX = 10;
 
 /** Creating a context parses every certificate, which costs as much as a handshake. */
@@ -72,7 +75,9 @@ export function connectSecurely({ host, port }: Address, dial: SecureDial): Sock
   });
   socket.once("error", (error: NodeJS.ErrnoException) => {
     // Node.js sets it to a code, although its types say Error.
-    const code: unknown = socket.authorizationError;
+    const code: unknown = UNVERIFIED.test(error.code ?? "")
+      ? error.code
+      : socket.authorizationError;
     if (typeof code === "string") dial.onFailed(serverRejected(address, rejectionFrom(code)));
     else if (NOT_TLS.test(`${error.code} ${error.message.replaceAll(" ", "_")}`)) {
       dial.onFailed(serverIsPlaintext(address));
