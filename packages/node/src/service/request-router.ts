@@ -1,21 +1,19 @@
 import type {
-  ChangeMembersRequest,
   ClientReply,
   ErrorReply,
   GetRequest,
   LinkFault,
-  MoveLeaderRequest,
   NodeId,
   NodeStatus,
   Principal,
   RangeRequest,
   RequestAnsweredBy,
   RequestId,
-  SetFaultsRequest,
   StorageState,
 } from "@quorate/wire";
 import { CLIENT_REQUESTS } from "@quorate/wire";
 import { type AccessParts, AccessRequests } from "./access/access-requests.ts";
+import { AdminRequests } from "./admin-requests.ts";
 import type { Forwarder } from "./forwarding/forwarder.ts";
 import type { RequestContext } from "./request-context.ts";
 import { Proposer } from "./proposer.ts";
@@ -101,6 +99,7 @@ export class RequestRouter {
   readonly #reads: ReadRequests;
   readonly #writes: WriteRequests;
   readonly #leases: LeaseRequests;
+  readonly #admin: AdminRequests;
   readonly #access: AccessRequests;
   readonly #window: WriteWindow;
   /** The type makes a missing handler a compile error. */
@@ -109,12 +108,12 @@ export class RequestRouter {
     OpenSession: (request, done, context) => this.#write(request, done, context),
     KeepSession: (request, done, context) => this.#write(request, done, context),
     CloseSession: (request, done, context) => this.#write(request, done, context),
-    MoveLeader: (request, done) => this.#moveLeader(request, done),
-    ChangeMembers: (request, done) => this.#changeMembers(request, done),
+    MoveLeader: (request, done) => this.#admin.moveLeader(request, done),
+    ChangeMembers: (request, done) => this.#admin.changeMembers(request, done),
     Found: (_request, done) =>
       done({ code: "conflict", message: `${this.#options.nodeId} already has a data directory` }),
     Join: (request, reply) => void this.#options.joins.join(request).then(reply),
-    SetFaults: (request, done) => this.#setFaults(request, done),
+    SetFaults: (request, done) => this.#admin.setFaults(request, done),
     Range: (request, done, context) => this.#read(request, done, context),
     Txn: (request, done, context) => this.#write(request, done, context),
     Apply: (request, done, context) => this.#write(request, done, context),
@@ -179,6 +178,7 @@ export class RequestRouter {
       reads: this.#reads,
       refuseByDisk: () => this.#refuseByDisk(),
     });
+    this.#admin = new AdminRequests({ ...options, refuseByDisk: () => this.#refuseByDisk() });
     this.#access = new AccessRequests({
       ...options,
       ...options.access,
@@ -344,51 +344,6 @@ export class RequestRouter {
     const refusal = this.#refuseByDisk() ?? (isLeader ? (quota?.refuse(request) ?? null) : null);
     if (refusal === null) this.#writes.write(request, reply, sharesEntries, principal);
     else reply(this.refuse(request.requestId, refusal));
-  }
-
-  #setFaults({ requestId, rules, ttlMs }: SetFaultsRequest, done: Done): void {
-    const { setFaults } = this.#options;
-    if (setFaults === null) {
-      done({ code: "faultsNotAllowed" });
-      return;
-    }
-    const outcome = setFaults(rules, ttlMs);
-    if (outcome.kind === "refused") done({ code: "invalid", message: outcome.message });
-    else done({ type: "SetFaultsReply", requestId, rules, ttlMs: outcome.ttlMs });
-  }
-
-  #changeMembers(request: ChangeMembersRequest, done: Done): void {
-    const refusal = this.#refuseByDisk();
-    if (refusal !== null) {
-      done(refusal);
-      return;
-    }
-    this.#options.membership.change(request, (outcome) => {
-      if (outcome.kind === "done") {
-        const { configurationIndex, steps } = outcome;
-        const { requestId } = request;
-        done({ type: "ChangeMembersReply", requestId, configurationIndex, steps });
-        return;
-      }
-      const { message, ...rest } = outcome;
-      done(message === null ? rest : { ...rest, message });
-    });
-  }
-
-  #moveLeader({ requestId, target }: MoveLeaderRequest, done: Done): void {
-    // A synchronous refusal has had no effect, but a transfer that has begun may still succeed.
-    let begun = false;
-    this.#options.driver.transferLeadership(target, (outcome) => {
-      if (outcome.kind === "moved") {
-        const { leaderId, term } = outcome;
-        done({ type: "MoveLeaderReply", requestId, leaderId, term });
-        return;
-      }
-      const { code, leaderId, reason } = outcome;
-      const refusal: Refusal = { code, leaderId, outcome: begun ? "unknown" : "notApplied" };
-      done(code === "transferFailed" ? { ...refusal, message: reason } : refusal);
-    });
-    begun = true;
   }
 }
 

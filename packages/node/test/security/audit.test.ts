@@ -61,8 +61,9 @@ test("audit: a subscriber without the capability is sent no audit event, and all
   await cluster.addUser("shop");
   const released = await RawClient.connect(cluster.first.listenAddress);
   const current = await cluster.connect(ANONYMOUS);
-  for (const client of [released, current])
+  for (const client of [released, current]) {
     await answer(client, { ...SUBSCRIBE, eventBacklogMax: 4096 });
+  }
   const kindsOf = async (client: RawClient): Promise<Set<string>> => {
     await answer(client, { type: "Status" });
     return new Set(eventsOf(client).map(({ kind }) => kind));
@@ -70,8 +71,9 @@ test("audit: a subscriber without the capability is sent no audit event, and all
   const [few, all] = [await kindsOf(released), await kindsOf(current)];
   released.close();
   assert.ok(few.has("electionWon"));
-  for (const kind of ["accessChanged", "adminRequest", "login"])
+  for (const kind of ["accessChanged", "adminRequest", "login"]) {
     assert.ok(all.has(kind) && !few.has(kind), kind);
+  }
 });
 
 test("audit: a flood causes a bounded number of events, whose counts add up", () => {
@@ -108,7 +110,7 @@ function filesIn(folder: string): string {
 }
 
 test("Rule 10: no password, hash or private key is in a log, event, status, trace, reply or data directory", async (t) => {
-  const cluster = await UsersCluster.start(t, 1, { snapshotLogBytes: 16_384 });
+  const cluster = await UsersCluster.start(t, 1, { hasKey: true, snapshotLogBytes: 16_384 });
   const password = "planted password";
   const admin = await cluster.connect(ADMIN);
   await answer(admin, { ...SUBSCRIBE, eventBacklogMax: 4096 });

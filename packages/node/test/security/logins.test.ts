@@ -1,10 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { connect } from "node:tls";
+import { parseAddress } from "@quorate/wire/net";
+import { issueUserCertificate } from "@quorate/wire/pki";
 import { CONNECTION_REQUEST_ID, encodeFrame, FRAGMENTS_CAPABILITY } from "@quorate/wire";
 import { ANONYMOUS_INBOUND_MAX_BYTES } from "../../src/api/native/request-gate.ts";
+import { until } from "../harness/eventually.ts";
 import { leaderOf, localConfigs, startOne, untilFirstEpoch } from "../server/local-servers.ts";
 import { clientHello, numbered, RawClient } from "../server/raw-client.ts";
-import { connectWith, KEY, untilConnected, withCertificate, withKey } from "./secure-servers.ts";
+import { KEY, untilConnected, withCertificate } from "./secure-servers.ts";
 import {
   ADMIN,
   ANONYMOUS,
@@ -62,12 +66,15 @@ test("logins: later requests wait for the result, and a failure leaves the conne
 
 test("Rule 11: a connection without valid credentials is closed at its deadline, or once it takes memory", async (t) => {
   const cluster = await UsersCluster.start(t, 1);
-  const ann = await cluster.addUser("ann", { password: "right" });
+  await cluster.change({ kind: "addUser", user: "ann", password: "right" });
+  // From the operator's own CA, so it is valid without being recorded.
+  const ann = await issueUserCertificate(KEY, { name: "ann" });
   const [idle, loggedIn, revoked] = [
     await cluster.connect(ANONYMOUS),
     await cluster.connect(ANONYMOUS),
     await cluster.connect(ann),
   ];
+  assert.equal(await verdict(revoked, { type: "Status" }), "StatusReply");
   await answer(loggedIn, LOGIN);
   await answer(idle, { ...LOGIN, password: "wrong" });
   await cluster.change({ kind: "revokeCertificate", user: "ann", serial: ann.record.serial });
@@ -78,13 +85,22 @@ test("Rule 11: a connection without valid credentials is closed at its deadline,
 
   const frame = encodeFrame(numbered(putOf("a", "x".repeat(1_000_000)), 1));
   const data = frame.subarray(0, ANONYMOUS_INBOUND_MAX_BYTES + 100);
-  const whole = await cluster.connect(ANONYMOUS);
-  whole.connection.sendFrame(data);
-  await assertExpelled(whole);
-  const hello = clientHello({ capabilities: [FRAGMENTS_CAPABILITY] });
-  const inFragments = await connectWith(cluster.first, ANONYMOUS, hello);
-  inFragments.connection.send({ type: "Fragment", isFirst: true, roundTripMs: 0, data });
-  await assertExpelled(inFragments);
+  const fragment = encodeFrame({ type: "Fragment", isFirst: true, roundTripMs: 0, data });
+  for (const unfinished of [data, fragment]) {
+    const { port } = parseAddress(cluster.first.listenAddress) ?? assert.fail();
+    const trust = { ca: ANONYMOUS.ca, checkServerIdentity: () => undefined };
+    const socket = connect({ host: "127.0.0.1", port, ...trust });
+    t.after(() => socket.destroy());
+    // A reset closes it too.
+    socket.on("error", () => undefined);
+    const received: Buffer[] = [];
+    socket.on("data", (chunk: Buffer) => received.push(chunk));
+    socket.write(encodeFrame(clientHello({ capabilities: [FRAGMENTS_CAPABILITY] })));
+    await until("the node's hello", () => received.length > 0);
+    socket.write(unfinished);
+    await until("the node to close", () => socket.closed);
+    assert.ok(Buffer.concat(received).includes("unauthenticated"));
+  }
 });
 
 test("Rule 10: passwords are refused without TLS, and so is requiring TLS while a member lacks it", async (t) => {
@@ -124,13 +140,11 @@ test("settings: a node with `secure` refuses to disable authentication, and a re
   await cluster.change({ kind: "deleteUser", user: "shop" });
   const [config] = cluster.configs;
   assert.ok(config !== undefined);
-  const { security } = withKey(config, KEY, true);
+  const { security } = await withCertificate(config, true);
   await cluster.restart(cluster.first, security === undefined ? {} : { security });
-  assert.equal(
-    await verdict(await cluster.connect(shop), getOf("a/1", "stale")),
-    "unauthenticated",
-  );
-  await cluster.hurry(leaderOf(cluster.servers));
+  const revoked = await cluster.connect(shop);
+  // It is refused with `behind` until the node has a leader to ask.
+  assert.equal(await cluster.hurry(verdict(revoked, getOf("a/1", "stale"))), "unauthenticated");
   const reply = await answer(await cluster.connect(ADMIN), {
     type: "ChangeAccess",
     changes: [{ kind: "disableAuth" }],

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { argon2Sync } from "node:crypto";
+import crypto from "node:crypto";
 import { test } from "node:test";
 import type { AccessChange, Principal } from "@quorate/wire";
 import { PASSWORD_MAX_BYTES } from "@quorate/wire";
@@ -16,7 +16,7 @@ import { times } from "../limits/operations.ts";
 /** A hash with the lowest cost, as a version with other parameters would have stored it. */
 function cheapHash(message: string): string {
   const nonce = Buffer.alloc(16, 7);
-  const tag = argon2Sync("argon2id", {
+  const tag = crypto.argon2Sync("argon2id", {
     message,
     nonce,
     memory: 16,
@@ -116,6 +116,15 @@ test("Rule 11: a password's length is bounded", async () => {
   assert.equal(await codeOf("é".repeat(PASSWORD_MAX_BYTES / 2)), "unauthenticated");
   assert.equal(await codeOf("é".repeat(PASSWORD_MAX_BYTES / 2 + 1)), "tooLarge");
   assert.equal(await codeOf(""), "invalid");
+});
+
+test("passwords: a Node.js without argon2 says which version they need", async () => {
+  const { check } = setUp();
+  const { argon2 } = crypto;
+  Reflect.deleteProperty(crypto, "argon2");
+  const login = check("right");
+  crypto.argon2 = argon2;
+  assert.match(JSON.stringify(await login), /"invalid".*passwords need Node\.js 24\.7/u);
 });
 
 test("Rule 11: one hash runs at a time, and a flood neither grows the queue nor shuts out another address", () => {

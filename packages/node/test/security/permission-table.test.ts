@@ -1,9 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ClientRequest } from "@quorate/wire";
+import type { ClientRequest, Principal } from "@quorate/wire";
 import { BUILT_IN_ROLES } from "@quorate/wire";
 import type { TlsMaterial } from "@quorate/wire/net";
 import { issueNodeCertificate, issueUserCertificate } from "@quorate/wire/pki";
+import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
+import { Policy } from "../../src/service/access/policy.ts";
+import { contextOf } from "../service/context-of.ts";
 import { doing, put } from "../limits/operations.ts";
 import { SAMPLES } from "../limits/request-samples.ts";
 import { bytes } from "../server/raw-client.ts";
@@ -82,8 +85,9 @@ async function callersOf(cluster: UsersCluster): Promise<Map<string, TlsMaterial
     // Signed by the cluster's CA, but never recorded for this user.
     ["unrecorded", await issueUserCertificate(KEY, { name: "root" })],
   ]);
-  for (const role of BUILT_IN_ROLES)
+  for (const role of BUILT_IN_ROLES) {
     callers.set(role, await cluster.addUser(role, { roles: [role] }));
+  }
   const revoked = await cluster.addUser("revoked", { roles: ["root"] });
   const permission = { type: "readwrite", key: bytes("k"), rangeEnd: bytes("") } as const;
   await cluster.change(
@@ -96,7 +100,7 @@ async function callersOf(cluster: UsersCluster): Promise<Map<string, TlsMaterial
 }
 
 test("Rule 1: every request is refused, unless the caller's role or certificate allows it", async (t) => {
-  const cluster = await UsersCluster.start(t, 1);
+  const cluster = await UsersCluster.start(t, 1, { hasKey: true });
   const { leaseId } = SAMPLES.LeaseGrant;
   await cluster.asAdmin({ type: "LeaseGrant", leaseId, session: null, ttlMs: 3_600_000 });
   const transaction = doing(put(bytes("k"), bytes("v"), { lease: leaseId }));
@@ -127,8 +131,9 @@ test("Rule 1: a refused request has no effect, and does not reach the log", asyn
   for (const type of TYPES) {
     await answer(anonymous, sampleOf(type, cluster));
     // Without a lease of that id, those two have nothing to refuse.
-    if (!ALLOWED[type].includes("plain") && !harmless.has(type))
+    if (!ALLOWED[type].includes("plain") && !harmless.has(type)) {
       await answer(user, sampleOf(type, cluster));
+    }
   }
   const { subscribers, watches, faults, aimedFaults } = cluster.first.status();
   assert.deepEqual([subscribers, watches, faults, aimedFaults], [0, 0, [], []]);
@@ -195,4 +200,22 @@ test("leases: a keep-alive is judged for its own sender, and a refusal names no 
   }
   const withoutKeys = { type: "LeaseTimeToLive", leaseId: "a", keys: false } as const;
   assert.equal(await verdict(mail, withoutKeys), "LeaseTimeToLiveReply");
+});
+
+test("Rule 1: a restarted node admits no user and no anonymous caller by the state that it is replaying", () => {
+  const policy = new Policy({
+    // It has not applied `enableAuth` again yet.
+    store: new KvStateMachine(),
+    security: { isAuthEnabled: true },
+    members: () => ["n1"],
+    isReplaying: () => true,
+  });
+  const codeFor = (principal: Principal | null): string | undefined =>
+    policy.judge({ type: "ReadAccess", requestId: 1 }, { ...contextOf().caller, principal })?.code;
+  const user = { kind: "user", name: "u", credential: { kind: "password", version: 1 } } as const;
+  assert.deepEqual([user, null, { kind: "admin" } as const].map(codeFor), [
+    "behind",
+    "unauthenticated",
+    undefined,
+  ]);
 });

@@ -55,7 +55,7 @@ async function changeThenPut(admin: RawClient, change: AccessChange, key: string
 }
 
 test("Rule 5: the entry that removes a right ends the watches that needed it, before any later event", async (t) => {
-  const cluster = await UsersCluster.start(t, 1);
+  const cluster = await UsersCluster.start(t, 1, { hasKey: true });
   const admin = await cluster.connect(ADMIN);
   const witness = await watch(admin, "a/");
   const removals: Record<string, (user: string, serial: string) => AccessChange> = {

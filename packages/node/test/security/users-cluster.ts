@@ -1,14 +1,7 @@
 /* A cluster with TLS and users, in the test's own process. */
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import type {
-  AccessChange,
-  ClientReply,
-  ClientRequest,
-  KeyRange,
-  NodeEvent,
-  PermissionType,
-} from "@quorate/wire";
+import type { AccessChange, ClientReply, ClientRequest, KeyRange, NodeEvent } from "@quorate/wire";
 import { SHARED_ENTRIES_CAPABILITY, SHARED_EVENTS_CAPABILITY } from "@quorate/wire";
 import type { TlsMaterial } from "@quorate/wire/net";
 import type { IssuedCertificate } from "@quorate/wire/pki";
@@ -22,7 +15,14 @@ import { type QuorateServer, startServer } from "../../src/server/server.ts";
 import { eventually, until } from "../harness/eventually.ts";
 import { leaderOf, localConfigs } from "../server/local-servers.ts";
 import { bytes, clientHello, type RawClient, type Unnumbered } from "../server/raw-client.ts";
-import { adminOf, connectWith, KEY, restarted, withKey } from "./secure-servers.ts";
+import {
+  adminOf,
+  connectWith,
+  KEY,
+  restarted,
+  withCertificate,
+  withKey,
+} from "./secure-servers.ts";
 
 export type Request = Unnumbered<ClientRequest>;
 
@@ -34,7 +34,7 @@ const HELLO = clientHello({ capabilities: [SHARED_ENTRIES_CAPABILITY, SHARED_EVE
 
 /** What an election or a slow disk can cause at any time. */
 const TRANSIENT =
-  /^(?:notLeader|noLeader|notReady|notUpgraded|behind|overloaded|proposalDropped)$/u;
+  /^(?:notLeader|noLeader|notReady|notUpgraded|behind|overloaded|proposalDropped|leadershipLost|transferring)$/u;
 
 export class UsersCluster {
   readonly servers: QuorateServer[] = [];
@@ -66,18 +66,26 @@ export class UsersCluster {
     });
   }
 
-  /** Authentication is enabled by the log, unless `settings` leave that out. */
+  /**
+   * Authentication is enabled by the log, unless `settings` leave that out. Without `hasKey` the nodes
+   * treat the CA as the operator's own, which saves each a thread.
+   */
   static async start(
     t: TestContext,
     size: number,
-    changes: Partial<NodeConfig> = {},
+    { hasKey = false, ...changes }: Partial<NodeConfig> & { readonly hasKey?: boolean } = {},
     settings: readonly ("requireTls" | "enableAuth")[] = ["requireTls", "enableAuth"],
   ): Promise<UsersCluster> {
     const cluster = new UsersCluster(t);
     for (const config of await localConfigs(t, size)) {
       // Long enough that a slow disk causes no election.
       const timing = { electionTimeoutMs: 10_000 };
-      cluster.configs.push({ ...withKey(config), logLevel: "debug", ...timing, ...changes });
+      cluster.configs.push({
+        ...(hasKey ? withKey(config) : await withCertificate(config)),
+        logLevel: "debug",
+        ...timing,
+        ...changes,
+      });
     }
     cluster.servers.push(...(await Promise.all(cluster.configs.map((one) => cluster.#start(one)))));
     await until("all links", () =>
@@ -91,7 +99,7 @@ export class UsersCluster {
 
   /** Lets time pass faster while the test waits for a timeout of the nodes. */
   async hurry<Result>(waiting: Promise<Result>): Promise<Result> {
-    this.#stepMs = 100;
+    this.#stepMs = 50;
     try {
       return await waiting;
     } finally {
@@ -105,7 +113,7 @@ export class UsersCluster {
   }
 
   async follower(): Promise<QuorateServer> {
-    const leader = await leaderOf(this.servers);
+    const leader = await this.hurry(leaderOf(this.servers));
     const follower = this.servers.find((server) => server !== leader);
     assert.ok(follower !== undefined);
     return follower;
@@ -121,7 +129,10 @@ export class UsersCluster {
   async asAdmin(request: Request): Promise<ClientReply> {
     const reply = await eventually("a reply of the leader", async () => {
       const leader = this.servers.find((server) => server.status().role === "leader");
-      if (leader === undefined) return null;
+      if (leader === undefined) {
+        this.#time.pass(500);
+        return null;
+      }
       const admin = await connectWith(leader, ADMIN);
       const found = await admin.ask(request);
       admin.close();
@@ -171,7 +182,7 @@ export class UsersCluster {
     const at = this.servers.indexOf(server);
     const config = this.configs[at];
     assert.ok(config !== undefined);
-    await server.stop();
+    await this.hurry(server.stop());
     const started = await this.#start({ ...restarted(config), ...changes });
     this.servers[at] = started;
     return started;
@@ -202,15 +213,10 @@ export function prefix(text: string): KeyRange {
   return { key: bytes(text), rangeEnd: bytes(`${text.slice(0, -1)}0`) };
 }
 
-export function roleOn(
-  user: string,
-  role: string,
-  text: string,
-  type: PermissionType = "readwrite",
-): AccessChange[] {
+function roleOn(user: string, role: string, text: string): AccessChange[] {
   return [
     { kind: "addRole", role },
-    { kind: "grantPermission", role, permission: { type, ...prefix(text) } },
+    { kind: "grantPermission", role, permission: { type: "readwrite", ...prefix(text) } },
     { kind: "grantRole", user, role },
   ];
 }

@@ -17,7 +17,7 @@ import type { Passwords } from "./passwords.ts";
 import type { Policy } from "./policy.ts";
 
 /** The longest that a refusal or a login waits for this node to catch up. */
-export const CATCH_UP_MAX_MS = 1000;
+const CATCH_UP_MAX_MS = 1000;
 
 export interface AccessControlOptions {
   readonly policy: Policy;

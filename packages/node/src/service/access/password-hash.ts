@@ -1,4 +1,4 @@
-import * as crypto from "node:crypto";
+import crypto from "node:crypto";
 
 /** The cost of one hash. It is stored with the hash, so that a later version can raise it. */
 interface Cost {

@@ -1,4 +1,4 @@
-import type { NodeStatus } from "@quorate/wire";
+import type { NodeStatus, SecurityStatus } from "@quorate/wire";
 
 /**
  * What any user may know: enough to find the leader and the members, and to avoid a node that cannot
@@ -32,6 +32,26 @@ export function reducedStatus(status: NodeStatus): NodeStatus {
     durableIndex: lastApplied,
     electionTimeoutMs,
     heartbeatIntervalMs,
+    security: reducedSecurity(status.security ?? null),
+  };
+}
+
+function reducedSecurity(security: SecurityStatus | null): SecurityStatus | null {
+  if (security === null) return null;
+  const { mode, isAuthEnabled, listensBeyondLoopback, signer, certificateExpiresAtMs } = security;
+  const unlisted = {
+    trusted: [],
+    plaintextPeers: [],
+    plaintextClients: [],
+    plaintextClientCount: 0,
+  };
+  return {
+    mode,
+    isAuthEnabled,
+    listensBeyondLoopback,
+    signer,
+    certificateExpiresAtMs,
+    ...unlisted,
   };
 }
 
