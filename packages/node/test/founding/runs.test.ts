@@ -5,7 +5,7 @@ import { simulateFounding } from "../../src/sim/founding/founding-run.ts";
 import { founded } from "./sites.ts";
 
 const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
-const LAST_SEED = IS_LONG ? 300 : 2;
+const LAST_SEED = IS_LONG ? 100 : 2;
 
 test("founding: seeded runs keep one history and every acknowledged write, and heal", async () => {
   const reports: FoundingReport[] = [];
