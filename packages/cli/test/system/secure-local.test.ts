@@ -3,7 +3,7 @@ import { existsSync, readFileSync, renameSync, rmSync, statSync } from "node:fs"
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { until } from "../../../node/test/harness/eventually.ts";
+import { eventually, until } from "../../../node/test/harness/eventually.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
 const PASSWORD = "correct horse battery";
@@ -16,13 +16,18 @@ test("up --secure: local commands are the admin, and others need credentials", a
   const endpoints = ["--endpoints", `127.0.0.1:${quorate.basePort}`, ...PATIENT];
   const asAdmin = (...args: string[]): Promise<string> => quorate.succeed(...PATIENT, ...args);
   const asShop = ["--credentials", shop, ...PATIENT];
+  /** These commands give a node one second to answer, and exit 4 on a machine that is too busy. */
+  const onceAnswered = (...args: string[]): Promise<number> =>
+    eventually("an answer", async () => {
+      const { code } = await quorate.run(args);
+      return code === 4 ? null : code;
+    });
   assert.match(await quorate.up("-n", "1", "--secure"), /user add app --readwrite app\/ --out/u);
   await asAdmin("put", "secret/a", "1");
   await asAdmin("user", "add", "shop", "--readwrite", "shop/", "--out", shop);
 
   await context.test("its key is private, and its status names the mode", async () => {
     assert.equal(statSync(key).mode & 0o777, 0o600);
-    await asAdmin("status", "--wait", "healthy");
     await until("the mode", async () =>
       (await quorate.run(["status"])).stderr.includes("Security: TLS required, authentication on."),
     );
@@ -73,7 +78,7 @@ test("up --secure: local commands are the admin, and others need credentials", a
   );
 
   await context.test("that user is told what its role hides", async () => {
-    await quorate.succeed(...asShop, "status", "--wait", "healthy");
+    assert.equal(await onceAnswered(...asShop, "status", "--wait", "healthy"), 0);
     await until("the note", async () =>
       (await quorate.run([...asShop, "status"])).stderr.includes("Without the role monitor"),
     );
@@ -87,7 +92,10 @@ test("up --secure: local commands are the admin, and others need credentials", a
 
   await context.test("verify does not pass for a user whose writes are denied", async () => {
     await asAdmin("user", "grant-role", "shop", "monitor");
-    await quorate.fail(10, ...asShop, "verify", "--faults", "none", "--duration", "1s");
+    assert.equal(
+      await onceAnswered(...asShop, "verify", "--faults", "none", "--duration", "1s"),
+      10,
+    );
   });
 
   await context.test(

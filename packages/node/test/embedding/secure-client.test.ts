@@ -8,8 +8,7 @@ import { after, test, type TestContext } from "node:test";
 import type { QuorateClientOptions } from "@quorate/wire/client";
 import { QuorateClient, serializeCredentials } from "@quorate/wire/client";
 import { issueUserCertificate, parseClusterKey } from "@quorate/wire/pki";
-import { systemStack } from "@quorate/wire/net";
-import { systemPlatform } from "../../../wire/src/client/client-platform.ts";
+import { steppedPlatform } from "../../../wire/test/time.ts";
 import { startCluster } from "../../src/embedding/index.ts";
 import { eventually, GENEROUS_MS, until } from "../harness/eventually.ts";
 import { temporaryFolder } from "../harness/temporary-folder.ts";
@@ -17,12 +16,17 @@ import { temporaryFolder } from "../harness/temporary-folder.ts";
 const PASSWORD = "correct horse battery";
 const LONG = { ttlMs: 600_000 };
 
+/** A starved process must not run out of the second that a TLS handshake has. */
+const stepped = steppedPlatform();
 const cluster = await startCluster({ secure: true });
 after(() => cluster.stop());
 const { endpoints } = cluster;
 const keyPath = String(cluster.credentials);
 const clusterKey = parseClusterKey(readFileSync(keyPath, "utf8"));
-const admin = new QuorateClient({ endpoints, credentials: keyPath, timeoutMs: GENEROUS_MS });
+const admin = new QuorateClient(
+  { endpoints, credentials: keyPath, timeoutMs: GENEROUS_MS },
+  stepped,
+);
 after(() => admin.close());
 
 type Change = Parameters<typeof admin.auth.change>[0][number];
@@ -61,7 +65,7 @@ async function issue(user: string, path: string): Promise<string> {
 function clientOf(
   t: TestContext,
   options: QuorateClientOptions,
-  platform = systemPlatform,
+  platform = stepped,
 ): QuorateClient {
   const client = new QuorateClient({ timeoutMs: GENEROUS_MS, ...options }, platform);
   t.after(() => client.close());
@@ -125,10 +129,11 @@ test("a quiet watch of such a user stays at its node", async (t) => {
     at: probes.push(fn),
   });
   const stack = {
-    ...systemStack,
-    after: (ms: number, fn: () => void) => (ms === 2000 ? after2s(fn) : systemStack.after(ms, fn)),
+    ...stepped.stack,
+    after: (ms: number, fn: () => void) =>
+      ms === 2000 ? after2s(fn) : stepped.stack.after(ms, fn),
   };
-  const client = clientOf(t, { credentials }, { ...systemPlatform, stack });
+  const client = clientOf(t, { credentials }, { ...stepped, stack });
   const losses: string[] = [];
   const onDisconnect = ({ message }: Error): void => void losses.push(message);
   await client.watch({ prefix: "quiet/" }, { onDisconnect }).opened;
@@ -214,18 +219,18 @@ test("a user with a password writes through a follower that forwards", async (t)
   const nowhere = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
   await once(nowhere, "listening");
   t.after(() => nowhere.close());
-  const stack: typeof systemStack = {
-    ...systemStack,
+  const stack: typeof stepped.stack = {
+    ...stepped.stack,
     connect: (address, ...rest) =>
       follower.endsWith(`:${address.port}`)
-        ? systemStack.connect(address, ...rest)
-        : systemStack.connect(
+        ? stepped.stack.connect(address, ...rest)
+        : stepped.stack.connect(
             { ...address, port: (nowhere.address() as AddressInfo).port },
             ...rest,
           ),
   };
   const login = { endpoints: [follower], credentials: keyPath, user: "far", password: PASSWORD };
-  const client = clientOf(t, login, { ...systemPlatform, stack });
+  const client = clientOf(t, login, { ...stepped, stack });
   await client.put("far/a", "1");
   await assert.rejects(client.put("secret/a", "1"), { code: "permissionDenied" });
   assert.equal((await admin.get("far/a")).found?.text(), "1");

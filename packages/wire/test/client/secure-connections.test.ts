@@ -5,7 +5,7 @@ import { inspect } from "node:util";
 import { ACCESS_CAPABILITY, STORE_CAPABILITY } from "@quorate/wire";
 import { QuorateClient, type QuorateClientOptions, RequestError } from "@quorate/wire/client";
 import { type ClusterKey, createClusterKey, issueNodeCertificate } from "@quorate/wire/pki";
-import { GENEROUS_MS } from "../time.ts";
+import { GENEROUS_MS, steppedPlatform } from "../time.ts";
 import { refusal, ScriptedCluster, ScriptedNode } from "./scripted-node.ts";
 
 const PASSWORD = "correct horse battery";
@@ -43,7 +43,10 @@ function clientOf(
   { endpoints }: ScriptedCluster,
   options: QuorateClientOptions,
 ): QuorateClient {
-  const client = new QuorateClient({ endpoints, timeoutMs: Infinity, ...options });
+  const client = new QuorateClient(
+    { endpoints, timeoutMs: Infinity, ...options },
+    steppedPlatform(),
+  );
   t.after(() => client.close());
   return client;
 }
