@@ -115,7 +115,8 @@ const builtinsByName: Plugin = {
       const read = isLateFunction ? `(...args) => ${builtin}.${key}(...args)` : `${builtin}.${key}`;
       return `const _${key} = ${read}; export { _${key} as ${key} };`;
     });
-    const whole = isLate ? `new Proxy({}, { get: (_, key) => ${builtin}[key] })` : builtin;
+    const traps = `get: (_, key) => ${builtin}[key], has: (_, key) => key in ${builtin}`;
+    const whole = isLate ? `new Proxy({}, { ${traps} })` : builtin;
     return [`export default ${whole};`, ...lines].join("\n");
   },
 };
