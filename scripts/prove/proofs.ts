@@ -71,6 +71,15 @@ export const PROOFS: readonly Proof[] = [
     }),
   },
   {
+    name: "permissions",
+    what: "simulated users get exactly what the log permits, while permissions change and nodes fail",
+    whole: { minutes: 5, command: ["simulate.ts", "--permissions", "--seeds", "300"] },
+    part: (seed) => ({
+      minutes: 0.5,
+      command: ["simulate.ts", "--permissions", "--seeds", "15", "--from", seed],
+    }),
+  },
+  {
     name: "fuzz",
     what: "every decoder of external input survives mutated bytes",
     whole: { minutes: 5, command: ["fuzz.ts", "--minutes", "5"] },

@@ -26,6 +26,7 @@ Before them come canaries, nodes with one broken part: the checks must see each 
   --fabric <which>  messages, streams of bytes, or thin: streams on slow links (default: as the seed says)
   --storage <which> model, or sqlite: real databases in real files (default: as the seed says)
   --applications    programs with watches and locks, on clusters that are rebuilt and restored
+  --permissions     users who write, read and watch while their permissions change
   --canary          plant a bug: this run must fail
   --help            this text
 
@@ -76,6 +77,9 @@ export function parseArguments(args: readonly string[]): Arguments {
   if (canary && values.applications) {
     throw new UsageError("--canary does not go with --applications");
   }
+  if (values.permissions && (canary || values.applications)) {
+    throw new UsageError("--permissions goes with neither --canary nor --applications");
+  }
   const firstSeed = minutes === null ? 1 : Date.now();
   return {
     help,
@@ -115,6 +119,7 @@ function parse(args: readonly string[]) {
     json: FLAG,
     canary: FLAG,
     applications: FLAG,
+    permissions: FLAG,
     help: { ...FLAG, short: "h" },
   } as const;
   try {
@@ -145,6 +150,7 @@ function overridesOf(values: Values): PlanOverrides {
   }
   return {
     ...(values.applications ? { applications: true } : {}),
+    ...(values.permissions ? { permissions: true } : {}),
     ...(fabric === undefined ? {} : { fabric }),
     ...(storage === undefined ? {} : { storage }),
     ...(without.length === 0 ? {} : { without }),

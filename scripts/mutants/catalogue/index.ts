@@ -6,6 +6,7 @@ import { rowMutants } from "./founding-rows.ts";
 import { MEMBER_MUTANTS } from "./members.ts";
 import { MIRROR_MUTANTS } from "./mirrors.ts";
 import { MISSED_BUG_MUTANTS } from "./missed-bugs.ts";
+import { PERMISSION_MUTANTS } from "./permissions.ts";
 import { RARE_MEETING_MUTANTS } from "./rare-meetings.ts";
 import { REPLICATION_MUTANTS } from "./replication.ts";
 import { SIMULATOR_MUTANTS } from "./simulator.ts";
@@ -25,6 +26,7 @@ const OF_RULES: readonly Mutant[] = [
   ...STORE_MUTANTS,
   ...APPLICATION_MUTANTS,
   ...MIRROR_MUTANTS,
+  ...PERMISSION_MUTANTS,
   ...MISSED_BUG_MUTANTS,
   ...THIN_LINK_MUTANTS,
   ...AUTO_JOIN_MUTANTS,

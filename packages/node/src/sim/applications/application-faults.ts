@@ -17,8 +17,8 @@ export interface FaultTargets {
   /** Every deployment. Foreign clusters that take over an address are appended. */
   readonly deployments: Deployment[];
   readonly programs: readonly SimProgram[];
-  /** Called when the cluster is rebuilt or restored, and so has a new history. */
-  readonly onReplaced: () => void;
+  /** Called when the cluster is rebuilt or restored, and so has a new history. Absent: it never is. */
+  readonly onReplaced?: () => void;
 }
 
 /**
@@ -53,7 +53,9 @@ export class ApplicationFaults {
     ];
     const acts = faults.filter(([fault]) => plan.faults.has(fault)).map(([, act]) => act);
     if (acts.length > 0) this.#repeat(GAP_MEAN_MS, () => this.#random.pick(acts)());
-    this.#repeat(OPERATOR_GAP_MEAN_MS, () => this.#operate());
+    const { onReplaced } = targets;
+    if (onReplaced === undefined) return;
+    this.#repeat(OPERATOR_GAP_MEAN_MS, () => this.#operate(onReplaced));
   }
 
   /** Ends all faults, and starts all nodes. */
@@ -125,8 +127,8 @@ export class ApplicationFaults {
     });
   }
 
-  #operate(): void {
-    const { cluster, onReplaced } = this.#targets;
+  #operate(onReplaced: () => void): void {
+    const { cluster } = this.#targets;
     const step = this.#random.pick([
       "backUp",
       "restore",

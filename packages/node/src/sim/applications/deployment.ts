@@ -3,6 +3,8 @@ import { configurationOf } from "@quorate/wire";
 import type { StoreLimits } from "../../kv/store-limits.ts";
 import { STORE_LIMITS } from "../../kv/store-limits.ts";
 import { nodeNames } from "../campaign/simulation-plan.ts";
+import type { Issuer } from "../network/sim-tls.ts";
+import type { SimServerOptions } from "./sim-server.ts";
 import { simAddress } from "../network/sim-fabric.ts";
 import type { ServerData } from "./sim-server.ts";
 import { copyOf, emptyData, SimServer } from "./sim-server.ts";
@@ -16,6 +18,9 @@ export interface DeploymentOptions {
   /** Default: the name. People reuse cluster ids, so two deployments may have the same. */
   readonly clusterId?: string;
   readonly storeLimits?: StoreLimits;
+  /** Default: the cluster has no certificates. */
+  readonly issuer?: Issuer;
+  readonly observerOf?: SimServerOptions["observerOf"];
 }
 
 /** The data directories of all nodes, copied while the nodes were stopped. */
@@ -93,10 +98,16 @@ export class Deployment {
   }
 
   #install(data: readonly ServerData[]): void {
-    const { name, clusterId = name, storeLimits = STORE_LIMITS } = this.#options;
+    const {
+      name,
+      clusterId = name,
+      storeLimits = STORE_LIMITS,
+      issuer,
+      observerOf,
+    } = this.#options;
     const ids = this.#ids;
     const configuration = configurationOf({ voters: ids });
-    const place = { clusterId, hostOf: (id: NodeId) => this.hosts[ids.indexOf(id)] ?? id };
+    const place = { clusterId, issuer, hostOf: (id: NodeId) => this.hosts[ids.indexOf(id)] ?? id };
     const number = this.histories.push(this.#history);
     this.#servers = ids.map(
       (id, at) =>
@@ -107,6 +118,7 @@ export class Deployment {
           storeLimits,
           data: data[at] ?? emptyData(id, configuration, `${name}-${number}-${id}`),
           history: this.#history,
+          observerOf,
           onChange: (event) => this.onChange(event),
         }),
     );

@@ -57,6 +57,10 @@ export interface SimServerOptions {
   readonly history: StoreHistory;
   /** Called once for each change of the history. */
   readonly onChange: (event: WatchEvent) => void;
+  /** Gives each process of the node a further observer, which is notified after `onChange`. */
+  readonly observerOf?:
+    | ((id: NodeId, machine: KvStateMachine) => NodeIngredients["observer"])
+    | undefined;
 }
 
 /** The daemon's real components, with their default timing, on one data directory. */
@@ -169,14 +173,17 @@ export class SimServer {
   }
 
   #recorder(machine: KvStateMachine, recorded: { revision: number }): NodeIngredients["observer"] {
-    const { history, onChange } = this.#options;
+    const { history, onChange, observerOf } = this.#options;
+    const other = observerOf?.(this.id, machine);
     return {
       onStep: () => undefined,
-      onApplied: () => {
+      onApplied: (...applied) => {
         for (const event of history.record(machine, recorded.revision)) onChange(event);
         recorded.revision = machine.revision;
+        other?.onApplied?.(...applied);
       },
-      onSnapshotInstalled: () => {
+      onSnapshotInstalled: (...installed) => {
+        other?.onSnapshotInstalled?.(...installed);
         recorded.revision = machine.revision;
       },
     };

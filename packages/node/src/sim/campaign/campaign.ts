@@ -1,5 +1,11 @@
 import type { CoverageCounts, CoverageMark } from "./coverage.ts";
-import { APPLICATION_MARKS, Coverage, COVERAGE_MARKS, RARE_MARKS } from "./coverage.ts";
+import {
+  APPLICATION_MARKS,
+  PERMISSION_MARKS,
+  Coverage,
+  COVERAGE_MARKS,
+  RARE_MARKS,
+} from "./coverage.ts";
 import type { PlanOverrides } from "./plan-overrides.ts";
 import { overrideArguments } from "./plan-overrides.ts";
 import type { SimulationFailure, SimulationResult } from "./simulation.ts";
@@ -59,6 +65,7 @@ export class Campaign {
 
   /** The coverage marks that this kind of run is expected to reach. */
   get marks(): readonly CoverageMark[] {
+    if (this.coverage.count("permissionRuns") > 0) return PERMISSION_MARKS;
     return this.coverage.count("applicationRuns") > 0 ? APPLICATION_MARKS : COVERAGE_MARKS;
   }
 

@@ -148,7 +148,21 @@ export const APPLICATION_MARKS = [
   "registrationsLost",
 ] as const;
 
-const ALL_MARKS: readonly CoverageMark[] = [...COVERAGE_MARKS, ...APPLICATION_MARKS];
+/** The marks that a campaign with permissions must reach instead. */
+export const PERMISSION_MARKS = [
+  "permissionRuns",
+  "accessChanges",
+  "permissionsDenied",
+  "credentialsDenied",
+  "deniedWhenApplied",
+  "watchesRevoked",
+] as const;
+
+const ALL_MARKS: readonly CoverageMark[] = [
+  ...COVERAGE_MARKS,
+  ...APPLICATION_MARKS,
+  ...PERMISSION_MARKS,
+];
 
 /** How often another event must occur before a mark is required. */
 export interface Chances {
@@ -201,7 +215,11 @@ export const RARE_MARKS: Readonly<Partial<Record<CoverageMark, Chances>>> = {
   writesUnknownBySession: { of: "streamRuns", atLeast: 100 },
 };
 
-export type CoverageMark = (typeof COVERAGE_MARKS | typeof APPLICATION_MARKS)[number];
+export type CoverageMark = (
+  | typeof COVERAGE_MARKS
+  | typeof APPLICATION_MARKS
+  | typeof PERMISSION_MARKS
+)[number];
 
 /** Counts by mark. */
 export type CoverageCounts = Readonly<Partial<Record<CoverageMark, number>>>;

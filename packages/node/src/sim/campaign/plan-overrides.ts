@@ -48,6 +48,8 @@ export type SizeName = keyof typeof SIZE_MINIMA;
 export interface PlanOverrides {
   /** Runs programs against clusters that are rebuilt and restored, instead of a single cluster. */
   readonly applications?: true;
+  /** Runs users whose permissions change, instead of anonymous clients. */
+  readonly permissions?: true;
   /** Overrides the seed's choice of network model. */
   readonly fabric?: Fabric;
   /** Overrides the seed's choice of log storage. */
@@ -151,6 +153,7 @@ export function overrideArguments(overrides: PlanOverrides): string[] {
   const left = without.length === 0 ? [] : ["--without", without.join(",")];
   return [
     ...(overrides.applications === true ? ["--applications"] : []),
+    ...(overrides.permissions === true ? ["--permissions"] : []),
     ...carried,
     ...kept,
     ...left,

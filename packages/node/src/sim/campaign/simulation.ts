@@ -2,6 +2,7 @@ import { SeededRandom } from "@quorate/wire/random";
 import { Coverage } from "./coverage.ts";
 import { FaultInjector } from "./fault-injector.ts";
 import { runApplications } from "../applications/application-run.ts";
+import { runPermissions } from "../permissions/permission-run.ts";
 import { Stage } from "../applications/stage.ts";
 import type { SimulationFailure } from "./guarded-run.ts";
 import { alone, catchFailure } from "./guarded-run.ts";
@@ -90,9 +91,10 @@ export async function simulate(
   const random = randomOf(seed);
   const plan = planOf(seed, options.overrides);
   const onEvent = options.onEvent ?? null;
-  if (options.overrides?.applications === true) {
+  const staged = stagedRunOf(options.overrides ?? {});
+  if (staged !== null) {
     const stage = new Stage(random, onEvent);
-    const act = (): Promise<void> => runApplications(stage, plan);
+    const act = (): Promise<void> => staged(stage, plan);
     return resultOf(seed, stage, await alone(stage.promises, () => catchFailure(stage.trace, act)));
   }
   const cluster = new SimCluster({ plan, random, parts: options.parts ?? {}, onEvent });
@@ -129,9 +131,15 @@ function resultOf(
 /** The plan that {@link simulate} uses for this seed. */
 export function planOf(seed: number, overrides: PlanOverrides = {}): SimulationPlan {
   const random = randomOf(seed).fork("plan");
-  const fabric = overrides.applications === true ? "streams" : overrides.fabric;
+  const fabric = stagedRunOf(overrides) === null ? overrides.fabric : "streams";
   const drawn = drawPlan(random, faultsWithout(overrides), fabric);
   return overridePlan(drawn, overrides);
+}
+
+/** The run that replaces the ordinary one, if any. */
+function stagedRunOf(overrides: PlanOverrides): typeof runApplications | null {
+  if (overrides.permissions === true) return runPermissions;
+  return overrides.applications === true ? runApplications : null;
 }
 
 function randomOf(seed: number): SeededRandom {

@@ -44,6 +44,8 @@ export const INVARIANTS = [
   "Fresh Reads",
   "Wire Sanity",
   "Admission",
+  "Permissions Hold",
+  "Permitted Is Served",
   "Liveness",
   "No Exception",
 ] as const;

@@ -27,6 +27,7 @@ import type { SimNetwork } from "./sim-network.ts";
 import type { SnapshotSettings } from "../machine/snapshot-settings.ts";
 import type { SimProcess } from "../machine/sim-process.ts";
 import { incarnationOf } from "../disk/sim-identity.ts";
+import { type Issuer, simCertificate, simTls } from "./sim-tls.ts";
 import { SimStack } from "./sim-stack.ts";
 import type { SimStreams } from "./sim-streams.ts";
 import { SimTransport } from "./sim-transport.ts";
@@ -142,7 +143,7 @@ export function messageFabric(ingredients: NodeIngredients, network: SimNetwork)
           limits: storeLimits,
           acceptsWrites: () => !directory.isFull(),
           random: ingredients.random,
-          supportedLevel: () => 4,
+          supportedLevel: () => 5,
         });
   return {
     driver,
@@ -159,6 +160,8 @@ export interface NodePlace {
   readonly hostOf: (id: NodeId) => string;
   /** Default: derived from the incarnation and the boot number, which a restored copy repeats. */
   readonly bootId?: string;
+  /** Default: the cluster has no certificates. */
+  readonly issuer?: Issuer | undefined;
 }
 
 const ONLY_CLUSTER: NodePlace = { clusterId: SIM_CLUSTER_ID, hostOf: (id) => id };
@@ -168,12 +171,18 @@ export function streamFabric(
   ingredients: NodeIngredients,
   streams: SimStreams,
   bootstrap: Configuration,
-  { clusterId, hostOf, bootId }: NodePlace = ONLY_CLUSTER,
+  { clusterId, hostOf, bootId, issuer }: NodePlace = ONLY_CLUSTER,
 ): NodeFabric {
   const { config, process, clock, snapshots, directory } = ingredients;
   const { nodeId } = config;
   const { identity } = directory;
   const addresses = new Map([...membersOf(bootstrap)].map((id) => [id, simAddress(hostOf(id))]));
+  if (issuer !== undefined) {
+    streams.certify(
+      hostOf(nodeId),
+      simCertificate({ kind: "node", clusterId, name: nodeId, serial: "1" }),
+    );
+  }
   const assembly = new NodeAssembly({
     identity: {
       clusterId,
@@ -197,6 +206,7 @@ export function streamFabric(
     sessionTtlMs: ingredients.sessionTtlMs,
     storeLimits: ingredients.storeLimits ?? STORE_LIMITS,
     port: { ...PORT_LIMITS, connectionsMax: SIM_CONNECTIONS_MAX },
+    tls: issuer === undefined ? null : simTls(issuer),
     links: PEER_LINK_DEFAULTS,
     allowFaults: false,
     clock,

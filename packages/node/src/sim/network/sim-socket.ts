@@ -41,6 +41,8 @@ export class SimSocket implements ByteStream {
   unreadByPeer = 0;
   /** It reads in small, infrequent chunks. */
   isSlow = false;
+  encrypted = false;
+  remoteCertificate: ByteStream["remoteCertificate"];
   readonly #network: SocketNetwork;
   readonly #listeners: Listeners = {
     connect: [],

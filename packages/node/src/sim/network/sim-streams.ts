@@ -23,6 +23,7 @@ const LIMITED_SEGMENT_BYTES = 4096;
 interface Host {
   readonly name: string;
   isPowered: boolean;
+  certificate?: ByteStream["remoteCertificate"];
   readonly ports: Map<number, Port>;
   readonly sockets: Set<SimSocket>;
 }
@@ -107,6 +108,11 @@ export class SimStreams implements SocketNetwork {
     this.#trace.record("connect", from, address.host);
     this.#tryConnect(socket, local, this.#host(address.host), address.port);
     return socket;
+  }
+
+  /** From now on, connections between this machine and another certified one count as TLS. */
+  certify(name: string, certificate: ByteStream["remoteCertificate"]): void {
+    this.#host(name).certificate = certificate;
   }
 
   /** Returns false if the port is in use. */
@@ -303,6 +309,8 @@ export class SimStreams implements SocketNetwork {
       [socket, accepted, local, remote],
       [accepted, socket, remote, local],
     ] as const) {
+      one.encrypted = from.certificate !== undefined && to.certificate !== undefined;
+      if (one.encrypted) one.remoteCertificate = to.certificate;
       one.isSlow = this.#random.chance(this.faults.slowReaderChance);
       if (one.isSlow) this.#coverage.add("slowReaders");
       this.#pipes.set(one, {

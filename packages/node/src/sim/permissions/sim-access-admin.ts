@@ -1,0 +1,142 @@
+import type { AuthChange } from "@quorate/wire/client";
+import { RequestError } from "@quorate/wire/client";
+import type { SimProgram } from "../clients/sim-program.ts";
+import { settled } from "../clients/sim-program.ts";
+import type { Issuer } from "../network/sim-tls.ts";
+import type { Span } from "./access-model.ts";
+import { drawSpan, keysOf } from "./spans.ts";
+
+export const USERS: readonly string[] = ["ann", "bob", "cy"];
+const ROLES = ["r1", "r2", "r3"];
+const TYPES = ["read", "write", "readwrite", "readwrite"] as const;
+const PAUSE_MEAN_MS = 90;
+
+/** The holder of the cluster key, who keeps changing users, roles and certificates. */
+export class SimAccessAdmin {
+  readonly program: SimProgram;
+  readonly #issuer: Issuer;
+  /** The newest serial that was handed to each user. Its record may never have been applied. */
+  readonly #serials = new Map<string, number>();
+  /** Permissions that may be in force, and so are worth revoking. */
+  readonly #granted: { readonly role: string; readonly span: Span }[] = [];
+  #isChanging = true;
+  /** Set once authentication is enabled and every user may do everything. */
+  hasGrantedAll = false;
+
+  constructor(program: SimProgram, issuer: Issuer) {
+    this.program = program;
+    this.#issuer = issuer;
+    program.run(() => this.#work());
+  }
+
+  serialOf(user: string): string {
+    return (this.#serials.get(user) ?? 0).toString(16);
+  }
+
+  /** Ends the random changes, and gives every user a certificate and every permission. */
+  grantAll(): void {
+    this.#isChanging = false;
+  }
+
+  async #work(): Promise<void> {
+    const { random } = this.program;
+    await this.#insist([{ kind: "requireTls" }]);
+    await this.#insist(ROLES.flatMap((role) => this.#newRole(role)));
+    await this.#insist(USERS.flatMap((user) => this.#newUser(user)));
+    await this.#insist([{ kind: "enableAuth" }]);
+    while (this.#isChanging) {
+      await this.program.sleep(random.exponential(PAUSE_MEAN_MS));
+      for (const changes of this.#draw()) {
+        await this.#send(changes);
+        await this.program.sleep(random.exponential(random.pick([1, PAUSE_MEAN_MS])));
+      }
+    }
+    // A change that timed out is decided before a later one is.
+    await this.#insist([{ kind: "enableAuth" }]);
+    for (const user of USERS) {
+      await this.#insist([{ kind: "addUser", user, password: null }]);
+      await this.#insist([
+        ...this.#newCertificate(user),
+        { kind: "grantRole", user, role: "root" },
+      ]);
+    }
+    this.hasGrantedAll = true;
+  }
+
+  async #send(changes: readonly AuthChange[]): Promise<string> {
+    const { client, name, world } = this.program;
+    const result = await settled(client.auth.change(changes));
+    const code = result instanceof RequestError ? result.code : "done";
+    world.trace.record("access", name, `${changes.map(({ kind }) => kind).join(" ")}: ${code}`);
+    return code;
+  }
+
+  async #insist(changes: readonly AuthChange[]): Promise<void> {
+    while (!["done", "userExists", "roleExists"].includes(await this.#send(changes))) {
+      await this.program.sleep(PAUSE_MEAN_MS);
+    }
+  }
+
+  /** Some lists of changes, to be sent one after the other. */
+  #draw(): AuthChange[][] {
+    const { random } = this.program;
+    const [user, role] = [random.pick(USERS), random.pick(ROLES)];
+    const builtIn = random.pick(["root", "backup", "operator"]);
+    const choices: readonly (() => AuthChange[][])[] = [
+      () => [[this.#grant(role)]],
+      () => [this.#revoke(), [this.#grant(role)]],
+      () => [this.#revoke()],
+      () => [[{ kind: "grantRole", user, role }]],
+      () => [[{ kind: "revokeRole", user, role }]],
+      () => [
+        [{ kind: "grantRole", user, role: builtIn }],
+        [{ kind: "revokeRole", user, role: builtIn }],
+      ],
+      () => [
+        [{ kind: "deleteRole", role }],
+        [...this.#newRole(role), { kind: "grantRole", user, role }],
+      ],
+      () => [
+        [{ kind: "revokeCertificate", user, serial: this.serialOf(user) }],
+        this.#newCertificate(user),
+      ],
+      () => [[{ kind: "deleteUser", user }], this.#newUser(user)],
+      () => [[{ kind: "disableAuth" }], [{ kind: "enableAuth" }]],
+    ];
+    return random.pick(choices)();
+  }
+
+  #newRole(role: string): AuthChange[] {
+    return [{ kind: "addRole", role }, this.#grant(role), this.#grant(role)];
+  }
+
+  #newUser(user: string): AuthChange[] {
+    const roles = this.program.random.shuffle(ROLES).slice(1);
+    const grants = roles.map((role) => ({ kind: "grantRole", user, role }) as const);
+    return [{ kind: "addUser", user, password: null }, ...this.#newCertificate(user), ...grants];
+  }
+
+  /** The operator's own CA issues a certificate without telling the cluster. */
+  #newCertificate(user: string): AuthChange[] {
+    this.#serials.set(user, (this.#serials.get(user) ?? 0) + 1);
+    const certificate = { serial: this.serialOf(user), expiresAtMs: 2 ** 50, issuer: "simulated" };
+    return this.#issuer === "ownCa"
+      ? [{ kind: "setPassword", user, password: null }]
+      : [{ kind: "addCertificate", user, certificate }];
+  }
+
+  #grant(role: string): AuthChange {
+    const { random } = this.program;
+    const span = drawSpan(random);
+    this.#granted.push({ role, span });
+    return { kind: "grantPermission", role, type: random.pick(TYPES), keys: keysOf(span) };
+  }
+
+  #revoke(): AuthChange[] {
+    const { random } = this.program;
+    const [one] = this.#granted.splice(random.below(this.#granted.length + 1), 1);
+    return one === undefined
+      ? [{ kind: "requireTls" }]
+      : [{ kind: "revokePermission", role: one.role, keys: keysOf(one.span) }];
+  }
+}

@@ -1,0 +1,14 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { simulate } from "@quorate/node/testing";
+import { PERMISSION_MARKS } from "../../src/sim/campaign/coverage.ts";
+
+test("Rule 7: under faults, writes, reads and watches get exactly what the log permits", async () => {
+  let missing: readonly (typeof PERMISSION_MARKS)[number][] = PERMISSION_MARKS;
+  for (let seed = 1; seed <= 3 || (seed <= 20 && missing.length > 0); seed++) {
+    const { failure, coverage } = await simulate(seed, { overrides: { permissions: true } });
+    assert.equal(failure, null, `seed ${seed}`);
+    missing = missing.filter((mark) => coverage.count(mark) === 0);
+  }
+  assert.deepEqual(missing, []);
+});

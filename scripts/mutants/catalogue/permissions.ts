@@ -1,0 +1,117 @@
+import type { Mutant } from "../mutant.ts";
+
+const KV = "packages/node/src/kv";
+const COMMANDS = `${KV}/client-commands.ts`;
+const TESTS = "packages/node/test/security";
+const TRANSACTIONS = { rule: "store", test: `${TESTS}/transaction-rights.test.ts` } as const;
+const RANGES = { rule: "store", test: `${TESTS}/range-rights.test.ts` } as const;
+const LEASES = { rule: "store", test: `${TESTS}/lease-rights.test.ts` } as const;
+const APPLY = { rule: "store", test: `${TESTS}/judged-at-apply.test.ts` } as const;
+const CHANGES = { rule: "store", test: `${TESTS}/access-changes.test.ts` } as const;
+const SIMULATED = { rule: "store", test: `${TESTS}/simulated-permissions.test.ts` } as const;
+
+/** Breaks of permissions. Runs with permissions find these too: see their proof. */
+export const SIMULATED_PERMISSION_MUTANTS: readonly Mutant[] = [
+  {
+    ...TRANSACTIONS,
+    name: "failure-branch-needs-nothing",
+    file: `${KV}/access/needs.ts`,
+    find: ", failure.flatMap(needsOf)",
+    replace: "",
+  },
+  {
+    ...TRANSACTIONS,
+    name: "previous-value-needs-no-read",
+    file: `${KV}/access/needs.ts`,
+    find: "? write.prevKv :",
+    replace: "? false :",
+  },
+  {
+    ...RANGES,
+    name: "range-is-judged-by-its-first-key",
+    file: `${KV}/access/range-set.ts`,
+    find: "(isOneKey(range) || reaches(interval.end, endOf(range)))",
+    replace: "true",
+  },
+  {
+    ...RANGES,
+    name: "adjoining-grants-do-not-add-up",
+    file: `${KV}/access/range-set.ts`,
+    find: "last === undefined || !reaches(last.end, range.key)",
+    replace: "last === undefined || reaches(range.key, last.end)",
+  },
+  {
+    ...LEASES,
+    name: "empty-lease-is-everybodys",
+    file: `${KV}/access/judge.ts`,
+    find: "return owner === NO_OWNER || owner === rights.owner;",
+    replace: "return true;",
+  },
+  {
+    ...APPLY,
+    name: "only-the-leader-judges-a-write",
+    file: COMMANDS,
+    find: "#change(command: Change): Changed {\n    const refusal = this.#refuse(command);",
+    replace: "#change(command: Change): Changed {\n    const refusal = null;",
+  },
+  {
+    ...APPLY,
+    name: "shared-entry-has-one-sender",
+    file: COMMANDS,
+    find: "if (principal !== last) {",
+    replace: "if (last === null) {",
+  },
+  {
+    ...APPLY,
+    name: "session-is-everybodys",
+    file: COMMANDS,
+    find: "access.isAuthEnabled && sessions.ownerOf(sessionId) !== this.#owner",
+    replace: "false",
+  },
+  {
+    ...CHANGES,
+    name: "revoked-certificate-still-works",
+    file: `${KV}/access/access-state.ts`,
+    find: "user.certificates.some(({ serial }) => serial === credential.serial)",
+    replace: "true",
+  },
+  {
+    ...CHANGES,
+    name: "deleted-role-stays-granted",
+    file: `${KV}/access/access-changes.ts`,
+    find: "if (user.roles.includes(role)) this.#set(",
+    replace: "if (false) this.#set(",
+  },
+  {
+    ...SIMULATED,
+    name: "watch-outlives-its-permission",
+    file: "packages/node/src/api/native/client-watches.ts",
+    find: "const refusal = watch.recheck();",
+    replace: "const refusal = null;",
+  },
+];
+
+export const PERMISSION_MUTANTS: readonly Mutant[] = [
+  ...SIMULATED_PERMISSION_MUTANTS,
+  {
+    ...TRANSACTIONS,
+    name: "retry-reads-any-key",
+    file: COMMANDS,
+    find: 'known.kind === "txn" ? this.#refuse(command) : null',
+    replace: "null",
+  },
+  {
+    ...LEASES,
+    name: "new-key-of-a-lease-is-not-checked",
+    file: `${KV}/lease-table.ts`,
+    find: "lease?.checks?.attached(slot);",
+    replace: "",
+  },
+  {
+    ...APPLY,
+    name: "state-hash-omits-users",
+    file: `${KV}/kv-state.ts`,
+    find: "this.access.digest()",
+    replace: "[]",
+  },
+];
