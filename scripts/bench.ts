@@ -26,6 +26,8 @@ ${NAMES.join(" ")}
 
   --against <what>  compare with etcd, ceiling (the same sockets and disk writes without Raft), a
                     commit, or the folder of another built clone; can be repeated
+  --secure          run this clone with TLS and permission checks, under an ordinary user's load,
+                    and compare it with itself in plaintext
   --no-loss         exit 1 if this clone is 15 % slower than one of them in every round
   --rounds <n>      number of rounds; default: 3
   --tables          also print the comparisons as Markdown tables
@@ -35,6 +37,7 @@ ${NAMES.join(" ")}
   --help            show this help
 
   npm run bench -- put-256 get-256 --against etcd --against ceiling
+  npm run bench -- put-256 get-256 --secure
   npm run bench -- watch lock --against etcd --against HEAD~1 --rounds 1
 
 A ratio above 1 means that this clone is better. Compare only figures from the same run. Each
@@ -59,6 +62,7 @@ function readArguments(): BenchOptions | string | null {
     allowPositionals: true,
     options: {
       against: { type: "string", multiple: true, default: [] },
+      secure: { type: "boolean", default: false },
       rounds: { type: "string", default: "3" },
       "no-loss": { type: "boolean", default: false },
       "no-sync-check": { type: "boolean", default: false },
@@ -76,7 +80,8 @@ function readArguments(): BenchOptions | string | null {
   const [rounds, basePort] = [Number(values.rounds), Number(values["base-port"])];
   if (!Number.isSafeInteger(rounds) || rounds < 1) return "--rounds takes a positive integer";
   if (!Number.isSafeInteger(basePort) || basePort < 1) return "--base-port takes a port";
-  const systems: System[] = [new QuorateSystem("quorate", ROOT, basePort)];
+  const systems: System[] = [new QuorateSystem("quorate", ROOT, basePort, values.secure)];
+  if (values.secure) systems.push(new QuorateSystem("plaintext", ROOT, basePort + PORTS_EACH));
   for (const name of values.against) {
     const system = systemNamed(name, basePort + systems.length * PORTS_EACH);
     if (typeof system === "string") return system;

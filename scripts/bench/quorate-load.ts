@@ -7,18 +7,19 @@ import { Operations } from "./quorate-operations.ts";
 import type { LoadFigures } from "./system.ts";
 import type { Workload } from "./workloads.ts";
 
-const [library = "", addresses = "", asked = ""] = process.argv.slice(2);
+const [library = "", addresses = "", asked = "", credentials] = process.argv.slice(2);
 const exported = (await import(
   pathToFileURL(library).href
 )) as typeof import("@quorate/wire/client");
 const workload = JSON.parse(asked) as Workload;
 const { connections, clients, rate } = workload;
 const endpoints = addresses.split(",");
+const access = credentials === undefined ? {} : { credentials };
 const operations = new Operations(exported, workload);
 
 /** As with etcd's client, a connection reads from one node. */
 const lines = Array.from({ length: connections }, (_, at): Line => ({
-  client: new exported.QuorateClient({ endpoints, timeoutMs: 30_000 }),
+  client: new exported.QuorateClient({ endpoints, timeoutMs: 30_000, ...access }),
   endpoint: endpoints[at % endpoints.length] ?? "",
 }));
 

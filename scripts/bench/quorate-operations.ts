@@ -5,7 +5,7 @@ import type * as Library from "@quorate/wire/client";
 import type { Workload } from "./workloads.ts";
 import { LISTED_KEYS, STORED_KEYS, WATCHERS } from "./workloads.ts";
 
-const PREFIX = "bench/";
+export const PREFIX = "bench/";
 const READ_KEY = keyOf(0);
 
 function keyOf(number: number): string {

@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { LocalNodes } from "../measure/local-nodes.ts";
+import { PREFIX } from "./quorate-operations.ts";
 import type { LoadFigures, RunningSystem, System } from "./system.ts";
 
 const LOAD = join(import.meta.dirname, "quorate-load.ts");
@@ -10,8 +11,11 @@ export class QuorateSystem implements System {
   readonly name: string;
   readonly #clone: string;
   readonly #basePort: number;
+  readonly #isSecure: boolean;
 
-  constructor(name: string, clone: string, basePort: number) {
+  /** With `isSecure`, all connections use TLS, and the load comes from an ordinary user. */
+  constructor(name: string, clone: string, basePort: number, isSecure = false) {
+    this.#isSecure = isSecure;
     this.name = name;
     this.#clone = clone;
     this.#basePort = basePort;
@@ -22,7 +26,8 @@ export class QuorateSystem implements System {
   }
 
   async start(): Promise<RunningSystem> {
-    const nodes = new LocalNodes(this.#clone, this.#basePort);
+    const nodes = new LocalNodes(this.#clone, this.#basePort, this.#isSecure);
+    const credentials = this.#isSecure ? [nodes.addUser("bench", PREFIX)] : [];
     const statuses = await nodes.statuses();
     const pids = statuses
       .toSorted((a, b) => Number(b.role === "leader") - Number(a.role === "leader"))
@@ -35,6 +40,7 @@ export class QuorateSystem implements System {
         libraryOf(this.#clone),
         nodes.endpoints.join(","),
         JSON.stringify(workload),
+        ...credentials,
       ],
       failOver: (times) => failOver(nodes, times),
       stop: () => nodes.remove(),

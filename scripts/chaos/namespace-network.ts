@@ -19,17 +19,20 @@ export class NamespaceNetwork implements ChaosNetwork {
   readonly #hosts = new Map<string, string>();
   /** For what the firewall cannot do: a kernel with netem is rare. */
   readonly #lines = new LineFaults();
+  readonly #subnet: string;
   #chains = 0;
   #plugs = 0;
 
-  private constructor() {}
+  private constructor(subnet: string) {
+    this.#subnet = subnet;
+  }
 
   /** Makes the bridge, with this process on it. */
-  static async create(): Promise<NamespaceNetwork> {
+  static async create(subnet: string = SUBNET): Promise<NamespaceNetwork> {
     await mustRun("ip", ["link", "add", BRIDGE, "type", "bridge"]);
-    await mustRun("ip", ["addr", "add", `${SUBNET}.254/24`, "dev", BRIDGE]);
+    await mustRun("ip", ["addr", "add", `${subnet}.254/24`, "dev", BRIDGE]);
     await mustRun("ip", ["link", "set", BRIDGE, "up"]);
-    return new NamespaceNetwork();
+    return new NamespaceNetwork(subnet);
   }
 
   /** Why there can be none here; null: there can. Tries it, so call it in a namespace to spare. */
@@ -59,7 +62,7 @@ export class NamespaceNetwork implements ChaosNetwork {
     this.#plugs += 1;
     const number = this.#plugs;
     if (number > HOST_PART_MAX) throw new Error("the subnet has no address left");
-    const host = `${SUBNET}.${number}`;
+    const host = `${this.#subnet}.${number}`;
     const outer = `q${number}`;
     await mustRun("ip", ["netns", "add", id]);
     await mustRun("ip", `link add ${outer} type veth peer name eth0 netns ${id}`.split(" "));

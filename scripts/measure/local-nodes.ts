@@ -17,17 +17,28 @@ export class LocalNodes {
   readonly #stateHome = mkdtempSync(join(tmpdir(), "quorate-measure-"));
   readonly #interrupted = (): void => void this.remove().finally(() => process.exit(1));
 
-  constructor(clone: string, basePort: number) {
+  /** With `isSecure`, the nodes require TLS and authentication, and `client` is the admin. */
+  constructor(clone: string, basePort: number, isSecure = false) {
     this.#clone = resolve(clone);
     this.endpoints = [0, 1, 2].map((offset) => `127.0.0.1:${basePort + offset}`);
-    this.run("up", "--base-port", String(basePort));
-    this.client = new QuorateClient({ endpoints: this.endpoints, timeoutMs: 30_000 });
+    this.run("up", "--base-port", String(basePort), ...(isSecure ? ["--secure"] : []));
+    const access = isSecure && {
+      credentials: join(this.#stateHome, "quorate/measure/cluster.key"),
+    };
+    this.client = new QuorateClient({ endpoints: this.endpoints, timeoutMs: 30_000, ...access });
     for (const signal of SIGNALS) process.once(signal, this.#interrupted);
   }
 
   /** The status of each node, in the order of `endpoints`. */
   statuses(): Promise<NodeStatus[]> {
     return Promise.all(this.endpoints.map((endpoint) => this.client.status(endpoint)));
+  }
+
+  /** Adds a user who may read and write only `prefix`. Returns the path of its credentials. */
+  addUser(name: string, prefix: string): string {
+    const path = join(this.#stateHome, `${name}.creds`);
+    this.run("user", "add", name, "--readwrite", prefix, "--out", path);
+    return path;
   }
 
   /** Runs a command of the clone on these nodes, and returns what it prints. */

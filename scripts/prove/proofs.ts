@@ -108,6 +108,11 @@ export const PROOFS: readonly Proof[] = [
     whole: { minutes: 3, command: ["compatibility.ts"] },
   },
   {
+    name: "deploy",
+    what: "real tools accept the files of quorate new; five hosts follow the deployment guide",
+    whole: { minutes: 5, command: ["deploy.ts"] },
+  },
+  {
     name: "bugs",
     what: "the simulator and the fuzzer find bugs that are planted in the product",
     whole: { minutes: 5, command: ["test.ts", "--long", "/proof/"] },

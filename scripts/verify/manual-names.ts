@@ -81,7 +81,9 @@ export function unknownNames(markdown: string, names: Names): string[] {
     [foreign, DAEMON_FLAGS, ...commands.map(flagsOfCommand), ...names.scripts.values()].flat(),
   );
   const isVariable = (name: string): boolean =>
-    foreign.includes(name) || DAEMON_VARIABLES.includes(name) || new RegExp(String.raw`\b${name}\b`, "u").test(names.code);
+    foreign.includes(name) ||
+    DAEMON_VARIABLES.includes(name) ||
+    new RegExp(String.raw`\b${name}\b`, "u").test(names.code);
   const isName = (name: string): boolean =>
     name in SETTINGS ||
     commands.some((command) => command.name() === name) ||

@@ -17,10 +17,12 @@ const NOT_RUN = /^npm (?:install|pack|run|test)\b|^node_modules\/|\bperf\b/u;
 /** Together they take minutes. */
 const LONG_ONLY = /quorate (?:tour|verify|lab run)\b/u;
 const UNTIL_CTRL_C = /quorate (?:watch |lease keep-alive |dash$)/u;
-/** manual-hosts.test.ts plays this page, which needs several hosts. */
-const OPERATING = "docs/guides/operating.md";
-/** certificates-page.test.ts plays this one. */
-const CERTIFICATES = "docs/guides/certificates.md";
+/** Pages that need more than one local cluster, and what plays them instead. */
+const PLAYED_ELSEWHERE = new Set([
+  "docs/guides/operating.md", // manual-hosts.test.ts
+  "docs/guides/certificates.md", // certificates-page.test.ts
+  "docs/guides/deploying.md", // npm run prove -- deploy
+]);
 
 const SQLITE = `exec "${process.execPath}" --no-warnings -e '
   const [file, query] = process.argv.slice(1);
@@ -85,7 +87,7 @@ async function runUntilCtrlC(
   return ended.code === 130 ? { ...ended, code: 0 } : ended;
 }
 
-for (const page of PAGES.filter((name) => name !== OPERATING && name !== CERTIFICATES)) {
+for (const page of PAGES.filter((name) => !PLAYED_ELSEWHERE.has(name))) {
   const examples = shellExamplesOf(page).filter(
     ({ command }) => !NOT_RUN.test(command) && (IS_LONG || !LONG_ONLY.test(command)),
   );

@@ -1,8 +1,8 @@
 import { visibleText } from "@quorate/wire/text";
 import { STORE_LIMITS } from "../kv/store-limits.ts";
+import { AUTO_REPLACE_DEFAULT_MS } from "../membership/join-desk.ts";
 import type { SettingSources } from "./command-line.ts";
 import type { NodeConfig } from "./node-config.ts";
-import { AUTO_REPLACE_DEFAULT_MS } from "./node-config.ts";
 import type { SecurityValues, TlsSource } from "./security-config.ts";
 import type { SettingKey } from "./settings.ts";
 

@@ -154,8 +154,6 @@ function parseValue(key: SettingKey, raw: unknown, values: Values, faults: Confi
   }
 }
 
-export const AUTO_REPLACE_DEFAULT_MS = 30_000;
-
 const TICK_DEFAULT_MS = 10;
 const HEARTBEAT_DEFAULT_MS = 50;
 const ELECTION_TIMEOUT_DEFAULT_MS = 300;

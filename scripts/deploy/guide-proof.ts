@@ -1,0 +1,104 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { QuorateClient } from "@quorate/wire/client";
+import { guideBlocks } from "./guide.ts";
+import { Hosts } from "./hosts.ts";
+import { report, ROOT, Terminal } from "./terminal.ts";
+import { WRITE_TIMEOUT_MS, Writer } from "./writer.ts";
+
+/** They need a container engine. The parts `tools` and `image` check what can be checked without one. */
+const NOT_RUN = new Set(["Compose", "Kubernetes"]);
+
+/** The reader of the guide, who types every block of it once. */
+class Operator {
+  readonly terminal: Terminal;
+  readonly #blocks = guideBlocks();
+
+  constructor(terminal: Terminal) {
+    this.terminal = terminal;
+  }
+
+  /** Types the next block under a heading. */
+  follow(heading: string): Promise<string> {
+    const block = this.#blocks.get(heading)?.shift();
+    assert.ok(block !== undefined, `the guide has no more commands under "${heading}"`);
+    return this.terminal.type(block);
+  }
+
+  /** The headings with blocks that were not typed. */
+  get skipped(): string[] {
+    return [...this.#blocks].flatMap(([heading, left]) => (left.length > 0 ? heading : []));
+  }
+
+  /** Checks the members, given as `NAME@LAST` for the address 10.0.0.LAST. */
+  async sees(expected: RegExp): Promise<void> {
+    const printed = await this.terminal.type("quorate member list");
+    const members = [...printed.matchAll(/^(\S+)\t10\.0\.0\.(\d+):7001\t(?!leaving)/gmu)];
+    assert.match(members.map(([, id, last]) => `${id}@${last}`).join(" "), expected, printed);
+  }
+
+  /** The process id of each host's node. */
+  async pids(): Promise<string[]> {
+    const lines = "for host in 10.0.0.{1..5}; do ssh root@$host cat /run/quorate.pid; done";
+    return (await this.terminal.type(lines)).trim().split("\n");
+  }
+}
+
+export async function proveGuide(folder: string): Promise<void> {
+  const hosts = await Hosts.create(join(folder, "hosts"), 5);
+  if (typeof hosts === "string") return report("skipped", hosts);
+  await using _ = hosts;
+  const operator = new Operator(new Terminal(folder, hosts.variables));
+  const { terminal } = operator;
+  await terminal.type(`npm pack "${ROOT}" --ignore-scripts --update-notifier=false`);
+  await operator.follow("Three hosts");
+  await operator.follow("Three hosts");
+  await operator.follow("Three hosts");
+  await operator.sees(/^n1@1 n2@2 n3@3$/u);
+  await operator.follow("Give an application access");
+  assert.notEqual((await terminal.try("quorate --credentials shop.creds get other")).code, 0);
+  await operator.follow("Change a setting");
+  report("ok", "three hosts are set up, and an application has access to its prefix only");
+  const credentials = join(terminal.folder, "shop.creds");
+  await using writer = new Writer(new QuorateClient({ credentials, timeoutMs: WRITE_TIMEOUT_MS }));
+  await operate(operator, writer, hosts);
+  assert.deepEqual(new Set(operator.skipped), NOT_RUN, "the guide has commands that were not run");
+}
+
+async function operate(operator: Operator, writer: Writer, hosts: Hosts): Promise<void> {
+  const { terminal } = operator;
+  await writer.during("two hosts are added", async () => {
+    await operator.follow("Add hosts");
+    await operator.sees(/^n1@1 n2@2 n3@3 n4\.\w{6}@4 n5\.\w{6}@5$/u);
+  });
+  await writer.during("rolling restart and upgrade", async () => {
+    const before = await operator.pids();
+    await operator.follow("Restart or upgrade");
+    assert.equal(new Set([...before, ...(await operator.pids())]).size, 10);
+  });
+  await writer.during("the key is rotated, and the old one retired", async () => {
+    await terminal.type("cp prod/cluster.key old.key; cp shop.creds old.creds");
+    await operator.follow("Rotate the key");
+    await operator.follow("Rotate the key");
+    for (const old of ["old.key", "old.creds"]) {
+      const { stderr } = await terminal.try(`quorate --credentials ${old} get shop/motto`);
+      assert.match(stderr, /certificate/u, `${old} still works`);
+    }
+  });
+  await writer.during("a host is wiped, and replaced", async () => {
+    await terminal.type("ssh root@10.0.0.3 systemctl kill quorate");
+    await hosts.install(3);
+    await operator.follow("Replace a host");
+    await operator.sees(/^n1@1 n2@2 n3\.\w{6}@3 n4\S+ n5\S+$/u);
+  });
+  await writer.during("two hosts change their addresses", async () => {
+    await hosts.renumber(2, 12);
+    await hosts.renumber(4, 14);
+    await operator.follow("Change addresses");
+    await operator.sees(/^n1@1 n2@12 n3\S+@3 n4\S+@14 n5\S+@5$/u);
+  });
+  await writer.during("a host is removed", async () => {
+    await operator.follow("Remove a host");
+    await operator.sees(/^n1@1 n2@12 n3\S+@3 n4\S+@14$/u);
+  });
+}
