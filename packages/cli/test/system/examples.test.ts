@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { globSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 
@@ -125,12 +125,22 @@ test("docs/guides/installing.md: its import finds the library", async (context) 
   assert.deepEqual(await runApplication(context, source, 0), [0, "", "true\n"]);
 });
 
+test("docs/guides/users.md: its program adds a user with a role", async (context) => {
+  const quorate = await LocalQuorate.prepare(context, 1);
+  await quorate.up("-n", "1", "--secure");
+  const [key = ""] = globSync(join(quorate.stateHome, "quorate/*/cluster.key"));
+  const source = programsOf("docs/guides/users.md").join("").replace("cluster.key", key);
+  assert.deepEqual(await runApplication(context, source, quorate.basePort), [0, "", ""]);
+  assert.match(await quorate.succeed("user", "get", "billing"), /begin with "billing\/"/u);
+});
+
 test("the manual has no page whose programs no test runs", () => {
   assert.deepEqual(PAGES.filter((page) => programsOf(page).length > 0).toSorted(), [
     "README.md",
     "docs/guides/embedding.md",
     "docs/guides/installing.md",
     "docs/guides/recipes.md",
+    "docs/guides/users.md",
     "docs/reference/client.md",
   ]);
 });

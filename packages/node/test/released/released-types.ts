@@ -38,12 +38,14 @@ const GROWING: readonly string[] = [
   "node/src/testing/sim-process.ts",
 ];
 
-/** What a request may be refused with: where the release declares it, and today. */
-const ERROR_CODES = {
-  name: "REQUEST_ERROR_CODES",
-  released: "wire/src/client-messages.ts",
-  today: "wire/src/protocol/requests/error-reply.ts",
-};
+/**
+ * Lists of words that a node sends, and where each is declared today. A node sends a new word only to
+ * a client that announces it, so a released client never gets one (protocol.md, on compatibility).
+ */
+const WORD_LISTS: ReadonlyMap<string, string> = new Map([
+  ["REQUEST_ERROR_CODES", "wire/src/protocol/requests/error-reply.ts"],
+  ["NODE_EVENT_KINDS", "wire/src/protocol/node-event.ts"],
+]);
 
 const CLIENT_CODES = "wire/src/client/request-error.ts";
 
@@ -182,16 +184,22 @@ function pointToToday(then: string, today: string, file: string): void {
     },
   );
   if (UNIONS.has(source)) writeFileSync(path, withNewMembers(text, path, today));
-  else if (source === ERROR_CODES.released) writeFileSync(path, withNewCodes(text, path, today));
   else if (source === CLIENT_CODES) writeFileSync(path, withNewClientCodes(text, path, today));
-  else writeFileSync(path, text);
+  else writeFileSync(path, withNewWords(text, path, today));
 }
 
-/** A program has to expect new codes, as a node may refuse a request for a new reason. */
-function withNewCodes(text: string, from: string, today: string): string {
-  const { name, today: source } = ERROR_CODES;
-  const declared = new RegExp(`(?<=declare const ${name}: ).*?(?=;)`, "su");
-  return text.replace(declared, `typeof import(${wayTo(from, join(today, source))}).${name}`);
+/** A program has to expect new error codes and kinds of events. Every released one must remain. */
+function withNewWords(text: string, from: string, today: string): string {
+  let result = text;
+  for (const [name, source] of WORD_LISTS) {
+    const declared = new RegExp(`(?<=declare const ${name}: ).*?(?=;)`, "su");
+    const [released] = declared.exec(result) ?? [];
+    if (released === undefined) continue;
+    const current = `typeof import(${wayTo(from, join(today, source))}).${name}`;
+    const kept = `(${released})[number] extends (${current})[number] ? ${current} : never`;
+    result = result.replace(declared, kept);
+  }
+  return result;
 }
 
 /** The same holds for the codes that the client library gives by itself. */
