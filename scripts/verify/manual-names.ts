@@ -14,7 +14,7 @@ export interface Names {
   readonly code: string;
 }
 
-const PAGE = /^(?:README\.md|CONTRIBUTING\.md|docs\/.*\.md)$/u;
+const PAGE = /^(?:README\.md|CONTRIBUTING\.md|SECURITY\.md|docs\/.*\.md)$/u;
 /** Excludes this check and its test, which mentions names that do not exist. */
 const CODE = /^(?:bin|packages|scripts)\/(?!verify\/manual-names).*\.(?:ts|mjs|js)$/u;
 
@@ -31,6 +31,7 @@ const FOREIGN = {
   npm: ["--allow-git", "--ignore-scripts", "--include", "--omit"],
   esbuild: ["--bundle", "--external", "--outfile", "--platform"],
   etcdctl: ["--dial-timeout"],
+  deployment: ["--build", "--from-file", "--now", "--rm"],
   system: ["F_FULLFSYNC", "NODE_OPTIONS", "O_DIRECT", "TCP_NODELAY"],
 };
 
