@@ -1,0 +1,117 @@
+import { createHash } from "node:crypto";
+import type { BackupHeader } from "../protocol/backup-header.ts";
+import { asBackupHeader } from "../protocol/backup-header.ts";
+import { BackupError } from "./backup-error.ts";
+import type { BackupSummary } from "./backup-format.ts";
+import {
+  END_MAGIC,
+  FORMAT_VERSION,
+  HASH_AT,
+  HEADER_MAX_BYTES,
+  MAGIC,
+  PREAMBLE_BYTES,
+  TRAILER_BYTES,
+} from "./backup-format.ts";
+
+/**
+ * Verifies a backup that arrives in chunks, without I/O and in bounded memory. Nothing that it
+ * yields can be trusted until {@link finish} has returned.
+ */
+export class BackupDecoder {
+  readonly #onContent: (chunk: Uint8Array) => void;
+  readonly #hash = createHash("sha256");
+  /** An incomplete start, or the last bytes so far, which may turn out to be the trailer. */
+  #held: Buffer = Buffer.alloc(0);
+  #header: BackupHeader | null = null;
+  #contentBytes = 0;
+  #sizeBytes = 0;
+
+  /** @param onContent receives the store's snapshot. Each chunk is valid only during the call. */
+  constructor(onContent: (chunk: Uint8Array) => void = () => undefined) {
+    this.#onContent = onContent;
+  }
+
+  /** Null until enough bytes have arrived. */
+  get header(): BackupHeader | null {
+    return this.#header;
+  }
+
+  /**
+   * Takes the next chunk, which may be split at any byte, and keeps no reference to it.
+   *
+   * @throws {BackupError} if the start is not that of a backup.
+   */
+  write(chunk: Uint8Array): void {
+    this.#sizeBytes += chunk.length;
+    const rest = this.#header === null ? this.#readStart(chunk) : chunk;
+    if (rest === null) return;
+    const held = this.#held;
+    const contentBytes = Math.max(0, held.length + rest.length - TRAILER_BYTES);
+    const ofHeld = Math.min(held.length, contentBytes);
+    this.#pass(held.subarray(0, ofHeld));
+    this.#pass(rest.subarray(0, contentBytes - ofHeld));
+    this.#held = Buffer.concat([held.subarray(ofHeld), rest.subarray(contentBytes - ofHeld)]);
+  }
+
+  /** @throws {BackupError} unless the chunks are exactly one intact backup. */
+  finish(): BackupSummary {
+    const [header, trailer, contentBytes] = [this.#header, this.#held, this.#contentBytes];
+    if (this.#sizeBytes === 0) throw new BackupError("incomplete", "it is empty");
+    if (header === null || trailer.length < TRAILER_BYTES || !startsLike(trailer, END_MAGIC)) {
+      throw new BackupError("incomplete", "it does not end with a trailer, so it is incomplete");
+    }
+    if (trailer.readBigUInt64BE(END_MAGIC.length) !== BigInt(contentBytes)) {
+      throw damaged("its size differs from the size in its trailer");
+    }
+    const hash = this.#hash.update(trailer.subarray(0, HASH_AT)).digest();
+    if (!hash.equals(trailer.subarray(HASH_AT))) throw damaged("its SHA-256 does not match");
+    return { id: hash.toString("hex"), header, contentBytes, sizeBytes: this.#sizeBytes };
+  }
+
+  /** Returns the bytes after the header, or null if it is still incomplete. */
+  #readStart(chunk: Uint8Array): Uint8Array | null {
+    const bytes = Buffer.concat([this.#held, chunk]);
+    this.#held = bytes;
+    if (!startsLike(bytes, MAGIC)) throw new BackupError("foreign", "it is not a Quorate backup");
+    if (bytes.length < PREAMBLE_BYTES) return null;
+    const version = bytes.readUInt32BE(8);
+    if (version !== FORMAT_VERSION) {
+      throw new BackupError(
+        "unsupportedVersion",
+        `it has format ${version}, and this version of Quorate reads format ${FORMAT_VERSION}`,
+      );
+    }
+    const headerBytes = bytes.readUInt32BE(12);
+    if (headerBytes > HEADER_MAX_BYTES) throw damaged("its header is too large");
+    const end = PREAMBLE_BYTES + headerBytes;
+    if (bytes.length < end) return null;
+    this.#header = parseHeader(bytes.toString("utf8", PREAMBLE_BYTES, end));
+    this.#hash.update(bytes.subarray(0, end));
+    this.#held = Buffer.alloc(0);
+    return bytes.subarray(end);
+  }
+
+  #pass(content: Uint8Array): void {
+    if (content.length === 0) return;
+    this.#hash.update(content);
+    this.#contentBytes += content.length;
+    this.#onContent(content);
+  }
+}
+
+/** Whether the two agree for as long as both last. */
+function startsLike(bytes: Buffer, magic: Buffer): boolean {
+  return bytes.subarray(0, magic.length).equals(magic.subarray(0, bytes.length));
+}
+
+function parseHeader(json: string): BackupHeader {
+  try {
+    return asBackupHeader(JSON.parse(json), "header");
+  } catch (cause) {
+    throw damaged("its header is invalid", { cause });
+  }
+}
+
+function damaged(what: string, options?: ErrorOptions): BackupError {
+  return new BackupError("damaged", `it is damaged: ${what}`, options);
+}

@@ -1,0 +1,131 @@
+import { randomBytes } from "node:crypto";
+import type { FileHandle } from "node:fs/promises";
+import * as fs from "node:fs/promises";
+import { dirname } from "node:path";
+import type { BackupHeader } from "../protocol/backup-header.ts";
+import { BackupDecoder } from "./backup-decoder.ts";
+import { BackupEncoder } from "./backup-encoder.ts";
+import { BackupError } from "./backup-error.ts";
+import type { BackupSummary } from "./backup-format.ts";
+
+const READ_BYTES = 1024 * 1024;
+/** One large sync at the end would stall the log of a node that shares the disk. */
+const SYNC_EVERY_BYTES = 8 * 1024 * 1024;
+
+export interface ReadBackupOptions {
+  /**
+   * Receives the store's snapshot. Each chunk is valid only during the call, and must be discarded
+   * if reading fails.
+   */
+  readonly onContent?: (chunk: Uint8Array) => void;
+  /** `totalBytes` is 0 for a pipe. */
+  readonly onProgress?: (bytes: number, totalBytes: number) => void;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * Reads and verifies a whole backup file.
+ *
+ * @throws {BackupError}
+ */
+export async function readBackupFile(
+  path: string,
+  { onContent, onProgress, signal }: ReadBackupOptions = {},
+): Promise<BackupSummary> {
+  const handle = await onFile(fs.open(path, "r"));
+  try {
+    const { size } = await onFile(handle.stat());
+    const decoder = new BackupDecoder(onContent);
+    const buffer = Buffer.allocUnsafe(READ_BYTES);
+    for (let bytes = 0; ;) {
+      signal?.throwIfAborted();
+      const { bytesRead } = await onFile(handle.read(buffer, 0, READ_BYTES, null));
+      if (bytesRead === 0) return decoder.finish();
+      decoder.write(buffer.subarray(0, bytesRead));
+      bytes += bytesRead;
+      onProgress?.(bytes, size);
+    }
+  } finally {
+    await handle.close();
+  }
+}
+
+/** A snapshot of the store, and its description. */
+export interface BackupSource {
+  readonly header: BackupHeader;
+  /** Must throw if it ends early. Each chunk is written before the next is asked for. */
+  readonly content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+}
+
+/**
+ * Writes a backup that only its owner can read. It gets its name, replacing any older file, once it
+ * is durable and has been read back. A crash leaves at most a file `PATH.*.partial`.
+ *
+ * @param source a function is called once the file is known to be writable.
+ * @throws {BackupError}, or the error of `source`.
+ */
+export async function writeBackupFile(
+  path: string,
+  source: BackupSource | (() => Promise<BackupSource>),
+  verifying: Omit<ReadBackupOptions, "onContent"> = {},
+): Promise<BackupSummary> {
+  const target = await targetOf(path);
+  const temporary = `${target}.${randomBytes(4).toString("hex")}.partial`;
+  const handle = await onFile(fs.open(temporary, "wx", 0o600));
+  try {
+    const written = await writeAll(handle, typeof source === "function" ? await source() : source);
+    const { id } = await readBackupFile(temporary, verifying);
+    if (id !== written.id) throw new BackupError("damaged", "it changed while it was written");
+    await onFile(fs.rename(temporary, target));
+    await onFile(syncFolder(dirname(target)));
+    return written;
+  } finally {
+    await handle.close();
+    await fs.rm(temporary, { force: true });
+  }
+}
+
+/** Follows a symbolic link. Renaming would replace the link itself, or a device. */
+async function targetOf(path: string): Promise<string> {
+  const old = await fs.stat(path).catch(() => null);
+  if (old === null) return path;
+  if (!old.isFile()) throw new BackupError("file", "it exists and is not a regular file");
+  return onFile(fs.realpath(path));
+}
+
+async function writeAll(handle: FileHandle, source: BackupSource): Promise<BackupSummary> {
+  const encoder = new BackupEncoder(source.header);
+  let unsyncedBytes = 0;
+  await onFile(handle.writeFile(encoder.start));
+  for await (const chunk of source.content) {
+    encoder.add(chunk);
+    await onFile(handle.writeFile(chunk));
+    unsyncedBytes += chunk.length;
+    if (unsyncedBytes < SYNC_EVERY_BYTES) continue;
+    await onFile(handle.datasync());
+    unsyncedBytes = 0;
+  }
+  const { trailer, summary } = encoder.finish();
+  await onFile(handle.writeFile(trailer));
+  await onFile(handle.sync());
+  return summary;
+}
+
+async function syncFolder(folder: string): Promise<void> {
+  const handle = await fs.open(folder, "r");
+  try {
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
+}
+
+async function onFile<T>(operation: Promise<T>): Promise<T> {
+  try {
+    return await operation;
+  } catch (cause) {
+    // "ENOENT: no such file or directory, open '…'" may name the temporary file.
+    const { message } = cause as Error;
+    throw new BackupError("file", /^E\w+: ([^,]+)/u.exec(message)?.[1] ?? message, { cause });
+  }
+}

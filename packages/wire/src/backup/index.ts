@@ -1,0 +1,8 @@
+/** The backup file: its format, and streaming readers and writers. */
+export type { BackupHeader } from "../protocol/backup-header.ts";
+export { BackupDecoder } from "./backup-decoder.ts";
+export { BackupEncoder } from "./backup-encoder.ts";
+export { BackupError, type BackupErrorCode } from "./backup-error.ts";
+export type { BackupSource, ReadBackupOptions } from "./backup-file.ts";
+export { readBackupFile, writeBackupFile } from "./backup-file.ts";
+export type { BackupSummary } from "./backup-format.ts";

@@ -1,0 +1,119 @@
+import assert from "node:assert/strict";
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { test } from "node:test";
+import type { BackupHeader, BackupSummary } from "../../src/backup/index.ts";
+import {
+  BackupDecoder,
+  BackupEncoder,
+  BackupError,
+  readBackupFile,
+  writeBackupFile,
+} from "../../src/backup/index.ts";
+
+const header: BackupHeader = {
+  clusterId: "prod",
+  origin: "o2",
+  replaces: ["o1"],
+  node: "n2",
+  index: 12,
+  term: 3,
+  revision: 2 ** 51,
+  timeMs: 1_798_000_000_000,
+  stateHash: "0123456789abcdef",
+  keys: 7,
+  leases: 1,
+  users: 2,
+  hasApplication: false,
+  contentVersion: 6,
+  isStale: false,
+};
+const content = Buffer.from(Array.from({ length: 200 }, (_, at) => at));
+
+function encode(described: BackupHeader = header): Buffer {
+  const encoder = new BackupEncoder(described);
+  encoder.add(content);
+  return Buffer.concat([encoder.start, content, encoder.finish().trailer]);
+}
+
+function decode(bytes: Buffer, step = 1000): { summary: BackupSummary; content: Buffer } {
+  const chunks: Buffer[] = [];
+  const decoder = new BackupDecoder((chunk) => chunks.push(Buffer.from(chunk)));
+  for (let at = 0; at < bytes.length; at += step) decoder.write(bytes.subarray(at, at + step));
+  return { summary: decoder.finish(), content: Buffer.concat(chunks) };
+}
+
+function folderOf(t: TestContext): string {
+  const folder = fs.mkdtempSync(join(tmpdir(), "quorate-backup-"));
+  t.after(() => fs.rmSync(folder, { recursive: true }));
+  return folder;
+}
+
+test("a backup decodes however it is split", () => {
+  const bytes = encode();
+  const id = bytes.subarray(-32).toString("hex");
+  const summary = { id, header, contentBytes: 200, sizeBytes: bytes.length };
+  for (let step = 1; step <= bytes.length; step++) {
+    assert.deepEqual(decode(bytes, step), { summary, content });
+  }
+});
+
+test("no prefix, no extension and no flipped bit passes for a backup", () => {
+  const bytes = encode();
+  for (let at = 0; at < bytes.length; at++) {
+    assert.throws(() => decode(bytes.subarray(0, at)), { code: "incomplete" });
+    for (let bit = 0; bit < 8; bit++) {
+      const flipped = Buffer.from(bytes);
+      flipped.writeUInt8(bytes.readUInt8(at) ^ (1 << bit), at);
+      assert.throws(() => decode(flipped), BackupError);
+    }
+  }
+  assert.throws(() => decode(Buffer.concat([bytes, Buffer.alloc(1)])), BackupError);
+  assert.throws(() => decode(Buffer.concat([bytes, bytes])), { code: "damaged" });
+});
+
+test("other files and newer formats are told apart, and new header fields are ignored", () => {
+  assert.throws(() => decode(Buffer.from('{"key":"a"}')), { code: "foreign" });
+  const newer = encode();
+  newer.writeUInt32BE(2, 8);
+  assert.throws(() => decode(newer), { code: "unsupportedVersion" });
+  const extended = { ...header, note: "later" };
+  assert.deepEqual(decode(encode(extended)).summary.header, header);
+});
+
+test("a saved file is private, and reads back", async (t) => {
+  const path = join(folderOf(t), "a.snap");
+  const summary = await writeBackupFile(path, { header, content: [content] });
+  assert.deepEqual(await readBackupFile(path), summary);
+  assert.deepEqual(fs.readFileSync(path), encode());
+  assert.equal(fs.statSync(path).mode & 0o777, 0o600);
+});
+
+test("a save that fails keeps the older backup and leaves nothing behind", async (t) => {
+  const folder = folderOf(t);
+  const path = join(folder, "a.snap");
+  const older = await writeBackupFile(path, { header, content: [content] });
+  function* cut(): Generator<Uint8Array> {
+    yield content.subarray(0, 10);
+    throw new Error("the node is gone");
+  }
+  await assert.rejects(writeBackupFile(path, { header, content: cut() }), /the node is gone/u);
+  assert.deepEqual(fs.readdirSync(folder), ["a.snap"]);
+  assert.deepEqual(await readBackupFile(path), older);
+});
+
+test("a save follows a link, and refuses a folder", async (t) => {
+  const folder = folderOf(t);
+  const [real, link] = [join(folder, "real"), join(folder, "link")];
+  fs.writeFileSync(real, "");
+  fs.symlinkSync(real, link);
+  const summary = await writeBackupFile(link, { header, content: [content] });
+  assert.deepEqual(await readBackupFile(real), summary);
+  await assert.rejects(writeBackupFile(folder, { header, content: [] }), { code: "file" });
+  await assert.rejects(readBackupFile(join(folder, "none")), {
+    code: "file",
+    message: "no such file or directory",
+  });
+});
