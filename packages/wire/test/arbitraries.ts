@@ -95,21 +95,28 @@ function foundersOf(ids: readonly string[]): Founder[] {
     .map((id) => ({ id, incarnation: `${id.slice(0, 32)}-data` }));
 }
 
+const replaces = fc
+  .array(identifier, { maxLength: 8 })
+  .map((ids) => (ids.length === 0 ? {} : { replaces: ids }));
+
 export const configuration: fc.Arbitrary<Configuration> = fc
   .record({
     ids: fc.uniqueArray(identifier, { minLength: 3, maxLength: 9 }),
     outgoing: fc.nat(3),
     learners: fc.nat(2),
     origin: fc.option(identifier, { nil: undefined }),
+    replaced: replaces,
   })
-  .map(({ ids, outgoing, learners, origin }) => ({
+  .map(({ ids, outgoing, learners, origin, replaced }) => ({
     voters: ids.slice(learners).toSorted(),
     votersOutgoing: ids.slice(learners).toSorted().slice(0, outgoing),
     learners: ids.slice(0, learners).toSorted(),
     staging: ids.slice(0, Math.min(learners, 1)).toSorted(),
     addresses: ids.toSorted().map((id, offset) => ({ id, address: `127.0.0.1:${7001 + offset}` })),
     retired: outgoing === 0 ? [] : [`-${outgoing}`.replace("-", "z")],
-    ...(origin === undefined ? {} : { origin: { id: origin, founders: foundersOf(ids) } }),
+    ...(origin === undefined
+      ? {}
+      : { origin: { id: origin, founders: foundersOf(ids), ...replaced } }),
   }))
   .filter(
     ({ voters, learners, retired }) => !retired.some((id) => [...voters, ...learners].includes(id)),
@@ -426,9 +433,10 @@ const epochs = fc
 /** What a node says of its log is left out where there is nothing to say. */
 function ofHistory(hello: fc.Arbitrary<MessageOf<"Hello">>): fc.Arbitrary<MessageOf<"Hello">> {
   const known = fc.option(fc.uniqueArray(identifier, { maxLength: 7 }));
-  const parts = fc.tuple(hello, fc.option(identifier), fc.boolean(), known);
-  return parts.map(([whole, origin, isEmpty, ids]) => ({
+  const parts = fc.tuple(hello, fc.option(identifier), fc.boolean(), known, replaces);
+  return parts.map(([whole, origin, isEmpty, ids, replaced]) => ({
     ...whole,
+    ...replaced,
     ...(ids === null ? {} : { acquaintances: foundersOf(ids) }),
     ...(origin === null ? {} : { origin }),
     ...(isEmpty ? { isEmpty } : {}),

@@ -100,11 +100,12 @@ export class Handshakes {
 
   /** The origin or the epochs have changed: notifies the clients that compare them. */
   updateClients(connections: Iterable<Connection>): void {
-    const { origin = null } = this.hello(null, false);
+    const { origin = null, replaces } = this.hello(null, false);
     const frame = encodeFrame({
       type: "HistoryUpdate",
       origin,
       epochs: this.#options.store.epochs,
+      ...(replaces === undefined ? {} : { replaces }),
     });
     for (const connection of connections) {
       if (wantsHistory(connection.remoteHello)) connection.sendFrame(frame);

@@ -48,6 +48,7 @@ export function helloOf(sender: HelloSender, to: NodeId | null, bulk: boolean): 
   const { identity, bootNumber, view, acquaintances } = sender;
   const known = knownMembersOf(view);
   const origin = known.origin?.id ?? sender.joined;
+  const replaces = known.origin?.replaces;
   return {
     ...introductionOf(identity),
     to,
@@ -57,6 +58,7 @@ export function helloOf(sender: HelloSender, to: NodeId | null, bulk: boolean): 
     ...(origin === null ? {} : { origin }),
     ...(known.isEmpty ? { isEmpty: true } : {}),
     ...(acquaintances === null ? {} : { acquaintances }),
+    ...(replaces === undefined ? {} : { replaces }),
   };
 }
 

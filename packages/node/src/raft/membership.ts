@@ -242,8 +242,8 @@ function follow(
 }
 
 /** A removed founder never returns, so its data directory need not be remembered. */
-function withFoundersIn({ id, founders }: Origin, members: ReadonlySet<NodeId>): Origin {
-  return { id, founders: founders.filter((founder) => members.has(founder.id)) };
+function withFoundersIn(origin: Origin, members: ReadonlySet<NodeId>): Origin {
+  return { ...origin, founders: origin.founders.filter((founder) => members.has(founder.id)) };
 }
 
 function appendConfiguration(

@@ -379,9 +379,14 @@ export class NodeLink {
     );
   }
 
-  #update({ origin, epochs }: HistoryUpdate): void {
+  #update({ origin, epochs, replaces }: HistoryUpdate): void {
     if (this.#nodeHello === null) return;
-    this.#nodeHello = { ...this.#nodeHello, epochs, ...(origin === null ? {} : { origin }) };
+    this.#nodeHello = {
+      ...this.#nodeHello,
+      epochs,
+      ...(origin === null ? {} : { origin }),
+      ...(replaces === undefined ? {} : { replaces }),
+    };
     this.#options.onHello();
   }
 

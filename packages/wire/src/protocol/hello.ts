@@ -98,6 +98,8 @@ export interface Hello {
    * {@link HISTORY_CAPABILITY}. Absent means none.
    */
   readonly epochs?: readonly Epoch[];
+  /** The histories that the node's own has replaced, newest first. Absent means none. */
+  readonly replaces?: readonly OriginId[];
 }
 
 export const HELLO_REFUSAL_CODES = [

@@ -24,4 +24,6 @@ export interface HistoryUpdate {
   readonly origin: OriginId | null;
   /** Consecutive, oldest first. */
   readonly epochs: readonly Epoch[];
+  /** As in the hello. */
+  readonly replaces?: readonly OriginId[];
 }

@@ -43,6 +43,27 @@ export interface Origin {
    * log.
    */
   readonly founders: readonly Founder[];
+  /**
+   * The histories that this one has replaced through a restore or a recovery, newest first: 1 to
+   * {@link REPLACES_MAX} of them. Absent if it has replaced none.
+   */
+  readonly replaces?: readonly OriginId[];
+}
+
+/** An origin lists at most this many predecessors, which fit in a hello beside the epochs. */
+export const REPLACES_MAX = 8;
+
+/**
+ * The `replaces` field of a history that succeeds `previous`, to spread into its {@link Origin}.
+ * Empty if `previous` never had an origin.
+ */
+export function replacing(previous: {
+  readonly origin?: OriginId | null;
+  readonly replaces?: readonly OriginId[];
+}): Pick<Origin, "replaces"> {
+  const { origin = null, replaces = [] } = previous;
+  const all = origin === null ? replaces : [origin, ...replaces];
+  return all.length === 0 ? {} : { replaces: all.slice(0, REPLACES_MAX) };
 }
 
 /**

@@ -34,7 +34,8 @@ function assertBadField(fields: readonly unknown[], field: string | null = null)
 
 /** Fields of a message none of which is left out for being the default. */
 const LENGTHS: Readonly<Record<string, number>> = {
-  Hello: 17,
+  Hello: 18,
+  HistoryUpdate: 4,
   Pong: 3,
   Get: 6,
   Put: 6,
@@ -57,13 +58,14 @@ function defaultsOf(type: string): readonly unknown[] {
   const defaults = Object.values(laterFields[type] ?? {});
   // These are not there at all where they have their defaults.
   if (type === "Pong") return [0];
+  if (type === "HistoryUpdate") return [null];
   if (type === "WatchEvents") return [[]];
   if (type === "Range") return [false, false];
   if (type === "RangeReply") return [null, null];
   if (type === "Status") return [0, null];
   if (type === "LeaseTimeToLive" || type === "LeasesReply") return [null];
   if (type === "LeaseTimeToLiveReply" || type === "Leases") return [false];
-  return type === "Hello" ? [...defaults, null, false, null, null] : defaults;
+  return type === "Hello" ? [...defaults, null, false, null, null, null] : defaults;
 }
 
 function lengthOf(message: WireMessage): number {

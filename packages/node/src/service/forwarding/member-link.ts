@@ -149,7 +149,7 @@ export class MemberLink {
   }
 
   #connected(connection: Connection): void {
-    const { bootId, origin = null, epochs } = connection.remoteHello;
+    const { bootId, origin = null, epochs, replaces } = connection.remoteHello;
     // The peer handshake has checked the history of that process, and of no other at its address.
     if (this.#isClosed || bootId !== this.route.bootId) {
       connection.close();
@@ -157,7 +157,10 @@ export class MemberLink {
       return;
     }
     this.#connection = connection;
-    if (epochs !== undefined) this.#options.onHistory({ type: "HistoryUpdate", origin, epochs });
+    if (epochs !== undefined) {
+      const lineage = replaces === undefined ? {} : { replaces };
+      this.#options.onHistory({ type: "HistoryUpdate", origin, epochs, ...lineage });
+    }
     for (const [id, pending] of this.#pending) this.#transmit(connection, id, pending);
   }
 

@@ -8,13 +8,15 @@
  *   4  addresses       arrays of identifier and "host:port", sorted by identifier
  *   5  retired         identifiers, none of them a member
  *   6  origin          an array of its identifier and its founders: arrays of identifier and
- *                      incarnation, sorted by identifier, all of them members
+ *                      incarnation, sorted by identifier, all of them members. Then, only if it has
+ *                      any, the origins that it replaces
  *
  * Each list is sorted by its bytes and free of duplicates. Absent fields 3 to 5 mean empty. Field
  * 6 is absent, or nil, in a history without an origin.
  */
-import type { NodeId } from "../ids.ts";
+import type { NodeId, OriginId } from "../ids.ts";
 import type { Configuration, Founder, MemberAddress, Origin } from "../log-entry.ts";
+import { REPLACES_MAX } from "../log-entry.ts";
 import { asAddress, asArray, asIdentifier, badField } from "./checks.ts";
 import { unpackFields } from "./body-reader.ts";
 import { packValue } from "./body-writer.ts";
@@ -64,8 +66,9 @@ export function configurationFromFields(fields: readonly unknown[]): Configurati
   return origin === null ? members : { ...members, origin: asOrigin(origin) };
 }
 
-function originToFields({ id, founders }: Origin): unknown[] {
-  return [id, foundersToFields(founders)];
+function originToFields({ id, founders, replaces = [] }: Origin): unknown[] {
+  const fields = [id, foundersToFields(founders)];
+  return replaces.length === 0 ? fields : [...fields, replaces];
 }
 
 /** Members and their incarnations, as an array to embed in a message. */
@@ -88,9 +91,18 @@ export function asFounders(value: unknown, field: string): Founder[] {
 
 function asOrigin(value: unknown): Origin {
   const field = "Configuration.origin";
-  const [id, pairs] = asArray(value, field, (part) => part);
+  const [id, pairs, replaces] = asArray(value, field, (part) => part);
   const founders = asFounders(pairs, field);
-  return { id: asIdentifier(id, field), founders };
+  return { id: asIdentifier(id, field), founders, ...asReplaces(replaces, field) };
+}
+
+/** Reads a list of replaced origins as a field to spread. Absent, nil and empty all mean none. */
+export function asReplaces(value: unknown, field: string): { replaces?: OriginId[] } {
+  const replaces = asArray(value ?? [], field, asIdentifier);
+  if (replaces.length > REPLACES_MAX) {
+    throw badField(field, `a list of at most ${REPLACES_MAX} replaced origins`);
+  }
+  return replaces.length === 0 ? {} : { replaces };
 }
 
 function asAddresses(value: unknown): MemberAddress[] {

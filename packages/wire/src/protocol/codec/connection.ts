@@ -4,8 +4,9 @@
  *   Hello         protocolVersion, clusterId|nil, from, to|nil, role, incarnation|nil, bootId,
  *                 advertiseAddress|nil, softwareVersion, capabilities, bootNumber|nil,
  *                 configurationIndex|nil, origin|nil, isEmpty, acquaintances|nil (arrays of
- *                 identifier and incarnation), epochs|nil (arrays of number, id and revision)
- *   HistoryUpdate origin|nil, epochs
+ *                 identifier and incarnation), epochs|nil (arrays of number, id and revision),
+ *                 replaces|nil
+ *   HistoryUpdate origin|nil, epochs, replaces|nil
  *   HelloRefused  code, message, remedy
  *   Ping          nonce
  *   Pong          nonce, busyMs (optional)
@@ -36,7 +37,7 @@ import {
 } from "./checks.ts";
 import type { Codec, Fields } from "./codec.ts";
 import { fieldOr, withoutDefaults } from "./codec.ts";
-import { asFounders, foundersToFields } from "./configuration.ts";
+import { asFounders, asReplaces, foundersToFields } from "./configuration.ts";
 import { plainCodec } from "./plain-codec.ts";
 
 const ROLES: readonly ConnectionRole[] = ["peer", "client"];
@@ -50,8 +51,8 @@ export const helloCodec: Codec<Hello> = {
     const what = [m.softwareVersion, m.capabilities, m.bootNumber, m.configurationIndex];
     const known = m.acquaintances === undefined ? null : foundersToFields(m.acquaintances);
     const log = [m.origin ?? null, m.isEmpty ?? false, known, m.epochs?.map(epochFields) ?? null];
-    const fields = [code, protocolVersion, ...who, ...what, ...log];
-    return withoutDefaults(fields, [null, null, null, false, null, null]);
+    const fields = [code, protocolVersion, ...who, ...what, ...log, m.replaces ?? null];
+    return withoutDefaults(fields, [null, null, null, false, null, null, null]);
   },
   fromFields: decodeHello,
 };
@@ -82,6 +83,7 @@ function decodeHello(fields: Fields): Hello {
     ...(isEmpty ? { isEmpty } : {}),
     ...(acquaintances === null ? {} : { acquaintances }),
     ...(epochs === null ? {} : { epochs }),
+    ...asReplaces(fields[17], "Hello.replaces"),
   };
 }
 
@@ -115,11 +117,13 @@ function asEpochs(value: unknown, field: string): Epoch[] {
 
 export const historyUpdateCodec: Codec<HistoryUpdate> = {
   code: 0x08,
-  toFields: (m, code) => [code, m.origin, m.epochs.map(epochFields)],
+  toFields: (m, code) =>
+    withoutDefaults([code, m.origin, m.epochs.map(epochFields), m.replaces ?? null], [null]),
   fromFields: (fields) => ({
     type: "HistoryUpdate",
     origin: asIdentifierOrNull(fields[1], "HistoryUpdate.origin"),
     epochs: asEpochs(fields[2], "HistoryUpdate.epochs"),
+    ...asReplaces(fields[3], "HistoryUpdate.replaces"),
   }),
 };
 
