@@ -6,6 +6,7 @@ packages:
 # One version of each shared dependency, pinned exactly.
 catalog:
   "@peculiar/x509": 3.1.0
+  "@prometheus-io/client": 0.16.1
   "@types/better-sqlite3": 9.6.0
   "@types/node": 26.6.6
   "@types/react": 19.3.0

@@ -10,6 +10,7 @@ import type { ClusterFile, LocalNode } from "./cluster-file.ts";
 import { addressOf, writeClusterFile } from "./cluster-file.ts";
 import { firstNameOf, isSameFolder, NEW_PLACE } from "./cluster-place.ts";
 import { handshake } from "./handshake.ts";
+import { httpPortOffsetFor } from "./http-ports.ts";
 import { DamagedFileError } from "./json-file.ts";
 import { LocalCluster } from "./local-cluster.ts";
 import { refuseOtherKey } from "./local-key.ts";
@@ -26,6 +27,8 @@ export interface RequestedShape {
   readonly basePort: number | null;
   readonly directory: string | null;
   readonly secure?: boolean;
+  /** The first node's port for metrics and probes. */
+  readonly httpPort?: number | undefined;
 }
 
 export const LOCAL_HOST = "127.0.0.1";
@@ -142,6 +145,10 @@ export async function createCluster(
   const own = join(stateRoot, name);
   const directory = shape.directory === null ? own : directoryArgument(shape.directory);
   await checkPorts(nodes, null);
+  const http =
+    shape.httpPort === undefined
+      ? {}
+      : { httpPortOffset: await httpPortOffsetFor(nodes, shape.httpPort) };
   const undo = makeNodesFolder(stateRoot, own, directory);
   const file: ClusterFile = {
     name,
@@ -152,6 +159,7 @@ export async function createCluster(
     removedIds: [],
     bootstrapped: false,
     ...(shape.secure === true ? { secure: true } : {}),
+    ...http,
   };
   try {
     refuseOtherKey(file);

@@ -2,7 +2,7 @@ import { isIdentifier } from "@quorate/wire";
 import type { NodeId } from "@quorate/wire";
 
 import { CommandError } from "../shell/errors.ts";
-import type { LocalNode } from "./cluster-file.ts";
+import type { ClusterFile, LocalNode } from "./cluster-file.ts";
 import { LOCAL_HOST } from "./create.ts";
 import type { LocalCluster } from "./local-cluster.ts";
 import { findFreePort } from "./ports.ts";
@@ -45,6 +45,11 @@ function checkNewId(cluster: LocalCluster, id: NodeId): void {
   });
 }
 
+/** A stopped node's ports are free, and still not available: neither as a port nor for HTTP. */
+function isHttpConflict({ nodes, httpPortOffset = 0 }: ClusterFile, port: number): boolean {
+  return nodes.some((node) => Math.abs(node.port - port) === Math.abs(httpPortOffset));
+}
+
 /**
  * Describes a new node, with an unused id and the first free port above those of the others.
  *
@@ -53,7 +58,10 @@ function checkNewId(cluster: LocalCluster, id: NodeId): void {
 export async function newNode(cluster: LocalCluster, id: NodeId | null): Promise<LocalNode> {
   if (id !== null) checkNewId(cluster, id);
   const highest = Math.max(...cluster.file.nodes.map((node) => node.port));
-  const port = await findFreePort(LOCAL_HOST, highest + 1);
+  let port = await findFreePort(LOCAL_HOST, highest + 1);
+  while (port !== null && isHttpConflict(cluster.file, port)) {
+    port = await findFreePort(LOCAL_HOST, port + 1);
+  }
   if (port === null) {
     throw new CommandError("localConflict", `no port above ${highest} is free`, {
       try: ["quorate ps -a"],

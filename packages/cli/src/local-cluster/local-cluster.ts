@@ -226,6 +226,11 @@ export class LocalCluster {
     this.#write({ bootstrapped: true });
   }
 
+  /** It applies from each node's next start. The caller must hold the cluster's lock. */
+  noteHttpPortOffset(httpPortOffset: number): void {
+    this.#write({ httpPortOffset });
+  }
+
   /** Reads `cluster.json` again: after waiting for the lock, another command may have changed it. */
   reload(): void {
     const found = findCluster(this.#stateRoot, this.name);

@@ -20,7 +20,7 @@ import { observeProcess } from "./process-identity.ts";
 import type { RunFile } from "./run-file.ts";
 import { writeRunFile } from "./run-file.ts";
 import { makePrivateDirectory } from "./state-directory.ts";
-import { keyPathOf } from "./stored-cluster.ts";
+import { httpPortOf, keyPathOf } from "./stored-cluster.ts";
 
 /** A node's process that this command has just started. */
 export interface SpawnedNode {
@@ -58,6 +58,7 @@ export function daemonEnvironment(): NodeJS.ProcessEnv {
 function daemonArguments(cluster: ClusterFile, node: LocalNode, dataDirectory: string): string[] {
   const members = cluster.nodes.map((member) => `${member.id}=${addressOf(member)}`);
   const keyPath = keyPathOf(cluster);
+  const httpPort = httpPortOf(cluster, node);
   const flags = [
     ["--name", node.id],
     ["--data-dir", dataDirectory],
@@ -67,6 +68,7 @@ function daemonArguments(cluster: ClusterFile, node: LocalNode, dataDirectory: s
     ["--log-max-bytes", String(LOG_PART_MAX_BYTES)],
     // A local cluster is for experiments, so fault injection is enabled.
     ["--allow-faults"],
+    httpPort === null ? [] : ["--http-listen", String(httpPort)],
     keyPath === null ? [] : ["--cluster-key", keyPath, "--secure"],
   ].flat();
   if (!isDataEmpty(dataDirectory)) return flags;

@@ -16,6 +16,11 @@ export function keyPathOf({ secure, directory }: ClusterFile): string | null {
   return secure === true ? join(directory, "cluster.key") : null;
 }
 
+/** The port of a node's metrics and probes. Null if it has none. */
+export function httpPortOf({ httpPortOffset }: ClusterFile, { port }: LocalNode): number | null {
+  return httpPortOffset === undefined ? null : port + httpPortOffset;
+}
+
 /** Clusters in this format cannot add or remove nodes. */
 const FIXED_NODES_FORMAT = 1;
 
@@ -46,6 +51,8 @@ export interface ClusterFile {
   readonly bootstrapped: boolean;
   /** Its nodes require TLS and authentication, with the key in `directory`. Absent: plaintext. */
   readonly secure?: true;
+  /** A node serves metrics and probes at its port plus this. Absent: none does. */
+  readonly httpPortOffset?: number;
 }
 
 /** `cluster.json` as stored. Its paths may be out of date if the folder was moved. */
@@ -86,6 +93,7 @@ export function readStoredCluster(folder: string, name: string): StoredCluster |
     directory: fields.path("directory"),
     bootstrapped: fields.boolean("bootstrapped"),
     ...(formatVersion === SECURE_FORMAT ? { secure: true } : {}),
+    ...(fields.has("httpPortOffset") ? { httpPortOffset: fields.integer("httpPortOffset") } : {}),
     removedIds: formatVersion === FIXED_NODES_FORMAT ? [] : fields.identifiers("removedIds"),
     home: homeOf(fields),
     nodes: fields.objects("nodes").map((node) => ({

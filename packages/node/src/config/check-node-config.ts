@@ -7,7 +7,7 @@ import { ConfigError } from "./config-error.ts";
 import type { NodeConfig } from "./node-config.ts";
 import { show } from "./parsed.ts";
 import { isSecurityConfig } from "./security-config.ts";
-import { LOG_LEVELS } from "./settings.ts";
+import { LOG_LEVELS, portOrAddress } from "./settings.ts";
 
 type Check = readonly [isValid: (value: unknown) => boolean, expected: string];
 
@@ -45,6 +45,11 @@ const CHECKS: Readonly<Record<keyof NodeConfig, Check>> = {
   dataDirectory: PATH,
   listenAddress: ADDRESS,
   advertiseAddress: ADDRESS,
+  httpListen: orAbsent([
+    (value) =>
+      typeof value === "string" && value === value.trim() && portOrAddress(value).kind === "value",
+    "host:port, or a port as a string",
+  ]),
   clusterId: NAME,
   initialCluster: [isMemberList, "a list of {id, address}"],
   bootstrap: orAbsent(FLAG),

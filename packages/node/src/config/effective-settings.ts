@@ -34,6 +34,7 @@ function valuesOf(config: NodeConfig): Record<SettingKey, Shown> {
     "data-dir": config.dataDirectory,
     listen: config.listenAddress,
     advertise: config.advertiseAddress,
+    "http-listen": config.httpListen,
     "cluster-id": config.clusterId,
     "initial-cluster": config.initialCluster.map(({ id, address }) => `${id}=${address}`).join(),
     bootstrap: config.bootstrap,

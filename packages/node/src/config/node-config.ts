@@ -27,6 +27,8 @@ export interface NodeConfig {
   readonly listenAddress: string;
   /** The `host:port` at which peers and clients reach this node. */
   readonly advertiseAddress: string;
+  /** `host:port` for metrics and probes, or a port on the host of `listenAddress`. Default: none. */
+  readonly httpListen?: string;
   readonly clusterId: ClusterId;
   /** All members, sorted by id. Only a node with `autoJoin` may be missing from its own list. */
   readonly initialCluster: readonly Member[];
@@ -198,6 +200,7 @@ function assemble(values: Values): NodeConfig {
     nodeId: values.name ?? "",
     dataDirectory: resolve(directory),
     ...ownAddresses(values, initialCluster),
+    ...(values["http-listen"] === undefined ? {} : { httpListen: values["http-listen"] }),
     clusterId,
     initialCluster,
     bootstrap: values.bootstrap ?? false,

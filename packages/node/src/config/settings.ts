@@ -20,6 +20,7 @@ export interface SettingValues extends SecurityValues {
   readonly "data-dir": string;
   readonly listen: string;
   readonly advertise: string;
+  readonly "http-listen": string;
   readonly "cluster-id": string;
   readonly "initial-cluster": readonly Member[];
   readonly bootstrap: boolean;
@@ -74,6 +75,16 @@ const address = (raw: unknown): Parsed<string> =>
         problem: `${show(raw)} is not host:port`,
         remedy: "an address such as 127.0.0.1:7001 or [::1]:7001",
       };
+
+/** Accepts `HOST:PORT`, or a port alone. */
+export function portOrAddress(raw: unknown): Parsed<string> {
+  const value = typeof raw === "number" ? String(raw) : trimmed(raw);
+  if (parseAddress(/^\d+$/u.test(value) ? `localhost:${value}` : value) !== null) {
+    return { kind: "value", value };
+  }
+  const remedy = "7101 for the host that the node listens on, or an address such as 0.0.0.0:7101";
+  return { kind: "fault", problem: `${show(raw)} is neither a port nor host:port`, remedy };
+}
 
 const path = (raw: unknown): Parsed<string> => {
   if (typeof raw !== "string" || raw === "" || raw.includes("\0")) {
@@ -146,6 +157,11 @@ export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> }
     placeholder: "HOST:PORT",
     description: "address for peers and clients (default: from initial-cluster)",
     parse: address,
+  },
+  "http-listen": {
+    placeholder: "[HOST:]PORT",
+    description: "serve metrics and probes over HTTP (default host: listen's)",
+    parse: portOrAddress,
   },
   "cluster-id": {
     placeholder: "ID",

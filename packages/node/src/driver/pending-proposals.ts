@@ -20,6 +20,8 @@ interface PendingProposal<Result> {
  * bounded.
  */
 export class PendingProposals<Result> {
+  /** How many proposals have ended other than as `applied`, not counting a stop. */
+  failedCount = 0;
   readonly #byIndex = new SequenceMap<PendingProposal<Result>>();
   readonly #timeoutTicks: number;
   /** The term of all proposals without a deadline; null if there are none. */
@@ -42,7 +44,7 @@ export class PendingProposals<Result> {
     this.#byIndex.set(index, { term, done, deadlineTick: null });
     this.#ledTerm = term;
     // Its entry left this log, but another server may still hold it and commit it.
-    displaced?.done({ kind: "unknown", code: "leadershipLost", leaderId: null });
+    this.#fail(displaced, "unknown", null);
   }
 
   /**
@@ -64,13 +66,13 @@ export class PendingProposals<Result> {
     if (pending.term === entry.term) {
       pending.done({ kind: "applied", index: entry.index, term: entry.term, result });
     } else {
-      pending.done({ kind: "notApplied", code: "proposalDropped", leaderId });
+      this.#fail(pending, "notApplied", leaderId);
     }
   }
 
   /** An entry of another kind was committed at `index`, so the proposal there has been dropped. */
   dropped(index: LogIndex, leaderId: NodeId | null): void {
-    this.#take(index)?.done({ kind: "notApplied", code: "proposalDropped", leaderId });
+    this.#fail(this.#take(index), "notApplied", leaderId);
   }
 
   /**
@@ -80,9 +82,7 @@ export class PendingProposals<Result> {
   overtaken(index: LogIndex, leaderId: NodeId | null): void {
     const overtaken = this.#byIndex.entries().filter(([at]) => at <= index);
     for (const [at] of overtaken) this.#byIndex.delete(at);
-    for (const [, { done }] of overtaken) {
-      done({ kind: "unknown", code: "leadershipLost", leaderId });
-    }
+    for (const [, pending] of overtaken) this.#fail(pending, "unknown", leaderId);
   }
 
   /** Resolves the proposals that have timed out as `unknown`. */
@@ -99,7 +99,7 @@ export class PendingProposals<Result> {
         this.#firstDeadlineTick = Math.min(this.#firstDeadlineTick, pending.deadlineTick);
       }
     }
-    for (const { done } of expired) done({ kind: "unknown", code: "leadershipLost", leaderId });
+    for (const pending of expired) this.#fail(pending, "unknown", leaderId);
   }
 
   /**
@@ -109,6 +109,17 @@ export class PendingProposals<Result> {
     const all = this.#byIndex.values();
     this.#byIndex.clear();
     for (const { done } of all) done({ kind: "unknown", code: "stopping", leaderId });
+  }
+
+  #fail(
+    pending: PendingProposal<Result> | undefined,
+    kind: "unknown" | "notApplied",
+    leaderId: NodeId | null,
+  ): void {
+    if (pending === undefined) return;
+    this.failedCount += 1;
+    if (kind === "unknown") pending.done({ kind, code: "leadershipLost", leaderId });
+    else pending.done({ kind, code: "proposalDropped", leaderId });
   }
 
   #take(index: LogIndex): PendingProposal<Result> | undefined {

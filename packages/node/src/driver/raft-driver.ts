@@ -366,6 +366,10 @@ export class RaftDriver<Result> {
     return this.#applier.lastApplied;
   }
 
+  get proposals(): Readonly<Pick<PendingProposals<Result>, "size" | "failedCount">> {
+    return this.#proposals;
+  }
+
   snapshotStatus(): SnapshotStatus {
     return this.#snapshots.status();
   }

@@ -22,6 +22,7 @@ const NODE: Spellings = {
   bootstrap: "",
   join: "joining retryJoin",
   credentials: "",
+  httpListen: "",
 };
 
 const CLUSTER: Spellings = {

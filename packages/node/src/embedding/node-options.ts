@@ -23,6 +23,11 @@ export interface NodeOptions {
   readonly join?: boolean;
   /** Your own state machine, which all members run alongside the key-value store. */
   readonly application?: Application;
+  /**
+   * Serves `/metrics`, `/livez` and `/readyz` at this `host:port`, or at this port of the node's own
+   * host. Port 0 picks a free one. Default: the setting `http-listen`, or no HTTP.
+   */
+  readonly httpListen?: string | number;
   /** Any other setting of the daemon, as in docs/reference/configuration.md: `{ "election-timeout-ms": 600 }`. */
   readonly settings?: Readonly<Record<string, unknown>>;
   /**

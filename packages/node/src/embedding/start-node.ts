@@ -27,6 +27,8 @@ export interface RunningNode extends AsyncDisposable {
   readonly id: string;
   /** The node's advertised address, as `host:port`. */
   readonly address: string;
+  /** Where it serves metrics and probes, as `host:port`. Null without `httpListen`. */
+  readonly httpAddress?: string | null;
   /** A client of the whole cluster. `stop` closes it. */
   readonly client: QuorateClient;
   /** The error that made the node stop serving, as passed to `onFailure`, or null. */
@@ -82,6 +84,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   return {
     id: server.status().nodeId,
     address: config.advertiseAddress,
+    httpAddress: server.httpAddress,
     client,
     get failure() {
       return server.failure;
@@ -100,6 +103,7 @@ function configOf(options: NodeOptions): NodeConfig {
   const config = parseNodeConfig({
     "log-level": settings?.["log-file"] === undefined ? "silent" : "info",
     ...settings,
+    ...(options.httpListen === undefined ? {} : { "http-listen": options.httpListen }),
     name: id,
     "data-dir": dataDirectory,
     "cluster-id": clusterId,

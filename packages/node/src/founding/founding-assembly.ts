@@ -31,6 +31,7 @@ export interface WaitingOptions extends AutoJoinOptions {
   readonly directory: WaitingDirectory;
   readonly port: Pick<ListenOptions, "connectionsMax" | "helloTimeoutMs" | "keepAlive">;
   readonly random: Random;
+  readonly meter?: WaitingPortOptions["meter"];
 }
 
 export interface WaitingAssembly {
@@ -43,7 +44,7 @@ export interface WaitingAssembly {
 export function assembleWaiting(options: WaitingOptions): WaitingAssembly {
   const { identity, clock, security, initialCluster } = options;
   const node = new WaitingNode({ ...options, ...joiningOf(options), name: options.nodeId });
-  const served = new WaitingPort({ node, identity, clock, security });
+  const served = new WaitingPort({ node, identity, clock, security, meter: options.meter });
   security.setMembers(initialCluster.map(({ address }) => address));
   return {
     node,

@@ -12,6 +12,7 @@ import type { Connection, ConnectionHandlers } from "@quorate/wire/net";
 import { blankHello } from "../membership/node-hello.ts";
 import type { Clock } from "../ports/clock.ts";
 import { EventRing } from "../reports/event-ring.ts";
+import type { Meter } from "../reports/meter.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
 import { Subscription } from "../reports/subscription.ts";
 import type { PortSecurity } from "../security/port-security.ts";
@@ -26,6 +27,7 @@ export interface WaitingPortOptions {
   readonly node: WaitingNode;
   readonly identity: Omit<NodeIdentity, "nodeId" | "incarnation">;
   readonly clock: Clock;
+  readonly meter?: Meter | undefined;
   readonly security: Pick<PortSecurity, "isAuthEnabled" | "status">;
 }
 
@@ -68,6 +70,7 @@ export class WaitingPort {
         }
         const refusal =
           this.#refuse(connection, message) ?? this.#serve(connection, message, streams);
+        this.#options.meter?.onRequest(message.type, refusal?.code ?? "ok", null);
         if (refusal === null) return;
         const { requestId } = message;
         const rest = { outcome: "notApplied", leaderId: null, leaderAddress: null } as const;

@@ -10,6 +10,7 @@ import type { EventDraft } from "./event-text.ts";
 import { LatencyWindow } from "./latency-window.ts";
 import type { Log } from "./log.ts";
 import { MessageRates } from "./message-rates.ts";
+import type { Meter } from "./meter.ts";
 import {
   snapshotDamaged,
   snapshotInstalled,
@@ -46,6 +47,7 @@ export interface TelemetryOptions {
   /** A disk write that takes longer than this is reported. */
   readonly persistSlowMs: number;
   readonly recoveredLastIndex: number;
+  readonly meter?: Meter | undefined;
 }
 
 /**
@@ -111,6 +113,7 @@ export class Telemetry implements DriverObserver<KvResult> {
   /** A write at this leader was applied, `durationMs` after it was proposed. */
   noteCommit(durationMs: number): void {
     this.#commitMs.add(durationMs);
+    this.#options.meter?.onCommit(durationMs);
   }
 
   /** Totals since the process started, and recent latencies. */

@@ -10,6 +10,7 @@ import type {
 } from "@quorate/wire/net";
 import { listen } from "@quorate/wire/net";
 import type { Log } from "../reports/log.ts";
+import type { Meter } from "../reports/meter.ts";
 import { createDialer } from "../transport/connect.ts";
 import { isLoopback, MemberHosts } from "./member-hosts.ts";
 import { OpenConnections } from "./open-connections.ts";
@@ -36,6 +37,7 @@ export interface PortSecurityOptions {
   readonly flags?: SecurityFlags;
   readonly stack: NetworkStack;
   readonly log: Log;
+  readonly meter?: Meter | undefined;
   /** In ms since 1970. Default: `Date.now`. */
   readonly wallMs?: () => number;
 }
@@ -142,6 +144,7 @@ export class PortSecurity implements SecurityFlags {
       },
       onRejected: (error) => {
         this.#rejections.add(error);
+        this.#options.meter?.onRejected(error);
         options.onRejected?.(error);
       },
     });

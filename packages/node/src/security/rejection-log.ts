@@ -21,7 +21,7 @@ export class RejectionLog {
 
   add(error: ConnectionError): void {
     const { address, kind, message, refusal } = error;
-    const reason = reasonOf(error);
+    const reason = rejectionReason(error);
     if (reason === null || !this.#mayWarn(`${reason} ${parseAddress(address)?.host}`)) {
       this.#log.debug({ address, kind }, `rejected a connection: ${message}`);
       return;
@@ -46,7 +46,7 @@ export class RejectionLog {
 }
 
 /** Null for what needs no operator: port scans, health checks and ordinary refusals. */
-function reasonOf({ kind, refusal, cause }: ConnectionError): string | null {
+export function rejectionReason({ kind, refusal, cause }: ConnectionError): string | null {
   if (refusal?.code === "certificate") return "certificate";
   if (refusal === TLS_REQUIRED) return "plaintext";
   if (kind === "overflow") return "tooManyUnauthenticated";

@@ -127,6 +127,11 @@ export class TlsMaterial {
     return this.#loaded.facts;
   }
 
+  /** What the node cannot renew itself. */
+  get expiring(): TlsIdentity["expiring"] {
+    return this.#loaded.expiring;
+  }
+
   /** What the operator should attend to. Each is also logged once a day. */
   get warnings(): string[] {
     return [

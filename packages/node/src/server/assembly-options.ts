@@ -12,6 +12,7 @@ import type { SnapshotStore } from "../ports/snapshot-store.ts";
 import type { Storage } from "../ports/storage.ts";
 import type { RaftConfig } from "../raft/index.ts";
 import type { Log } from "../reports/log.ts";
+import type { Meter } from "../reports/meter.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
 import type { NodeTls } from "../security/port-security.ts";
 import type { Shortage } from "../storage/index.ts";
@@ -105,6 +106,8 @@ export interface NodeAssemblyOptions {
   /** Wall clock in ms since 1970. Used for display and for certificates' expiry, never for consensus. */
   readonly wallMs: () => number;
   readonly residentBytes: () => number;
+  /** Absent without `http-listen`. */
+  readonly meter?: Meter | undefined;
   /** Additional observers of the driver, notified after the node's own. */
   readonly observers?: readonly DriverObserver<KvResult>[];
   /** Default: the unmodified core. */

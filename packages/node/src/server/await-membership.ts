@@ -15,12 +15,14 @@ import { PORT_LIMITS } from "./assembly-options.ts";
 import { connectionsWithin } from "./descriptor-limit.ts";
 import { ListenByName } from "./listen-by-name.ts";
 import { startupAddresses } from "./open-directory.ts";
+import type { OpenMonitor } from "./open-monitor.ts";
 
 export interface WaitingDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
   readonly tls?: NodeTls | null;
+  readonly monitor?: OpenMonitor | null;
   readonly signal?: AbortSignal | undefined;
   readonly onWaiting?: ((listenAddress: string) => void) | undefined;
 }
@@ -33,16 +35,18 @@ export interface WaitingDependencies {
  */
 export async function awaitMembership(
   config: NodeConfig,
-  { clock, random, log, tls = null, signal, onWaiting }: WaitingDependencies,
+  { clock, random, log, tls = null, monitor, signal, onWaiting }: WaitingDependencies,
 ): Promise<void> {
   const { dataDirectory: path, clusterId, nodeId, advertiseAddress, initialCluster } = config;
   const addresses = startupAddresses(config);
   const directory = await BlankDirectory.open({ directory: path, clusterId, nodeId, addresses });
   if (directory === null) return;
+  monitor?.enter({ kind: "waiting" });
+  const meter = monitor?.meter;
   await using resources = new AsyncDisposableStack();
   resources.defer(() => directory.close());
   const isSecure = config.security?.isSecure ?? false;
-  const security = new PortSecurity({ clusterId, tls, isSecure, stack: systemStack, log });
+  const security = new PortSecurity({ clusterId, tls, isSecure, stack: systemStack, log, meter });
   resources.defer(() => security.close());
   const waiting = assembleWaiting({
     ...config,
@@ -60,6 +64,7 @@ export async function awaitMembership(
     port: { ...PORT_LIMITS, connectionsMax: connectionsWithin(PORT_LIMITS.connectionsMax) },
     stack: systemStack,
     directory,
+    meter,
     clock,
     random,
     log,

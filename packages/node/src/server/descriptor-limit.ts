@@ -2,14 +2,14 @@ import { readFileSync } from "node:fs";
 
 /**
  * File descriptors reserved for the node itself: its database, snapshots, log file, connections to
- * peers, and sockets that are being refused because of the limit.
+ * peers, the HTTP port, and sockets that are being refused because of the limit.
  */
 const OWN_DESCRIPTORS = 128;
 /** This many connections are accepted even under a very low limit. */
 const CONNECTIONS_MIN = 16;
 
 /** The process's limit on open files (`ulimit -n`), or null if it cannot be read. */
-function readDescriptorLimit(): number | null {
+export function readDescriptorLimit(): number | null {
   try {
     const limits = readFileSync("/proc/self/limits", "utf8");
     const soft = /^Max open files\s+(\d+)/mu.exec(limits)?.[1];

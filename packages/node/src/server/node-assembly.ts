@@ -94,6 +94,7 @@ export class NodeAssembly {
       view: () => this.driver.view(),
       persistSlowMs: 2 * identity.heartbeatIntervalMs,
       recoveredLastIndex: lastIndexOf(directory),
+      meter: options.meter,
     });
     this.#shortages = new ShortageWatch(
       () => this.#shortage(),
@@ -161,7 +162,8 @@ export class NodeAssembly {
     this.driver.start();
   }
 
-  status(): NodeStatus {
+  /** An application's hash may take long to compute. */
+  status({ hashesApplication = true }: { hashesApplication?: boolean } = {}): NodeStatus {
     return assembleStatus({
       identity: this.#options.identity,
       view: this.driver.view(),
@@ -178,7 +180,7 @@ export class NodeAssembly {
       retired: this.#handshakes.isRetired,
       sessions: this.store.sessionCount,
       stateHash: this.store.stateHash(),
-      applicationHash: this.#applicationHash(),
+      applicationHash: hashesApplication ? this.#applicationHash() : null,
       differsFrom: this.#storeWatch.differsFrom,
       storeBytes: this.store.usedBytes,
       storeMaxBytes: this.#storeLimits.maxBytes,
@@ -307,6 +309,7 @@ export class NodeAssembly {
             this.#updateClients();
           },
         },
+        ...(this.#options.meter === undefined ? [] : [this.#options.meter]),
         ...observers,
       ]),
       ...(snapshotChunkMaxBytes === undefined ? {} : { snapshotChunkMaxBytes }),

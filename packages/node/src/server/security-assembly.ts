@@ -12,8 +12,9 @@ export function assembleSecurity(
 ): { readonly port: PortSecurity; readonly observers: readonly DriverObserver<KvResult>[] } {
   const { identity, directory, store, stack, log, wallMs, tls = null, isSecure = false } = options;
   const { clusterId } = identity;
+  const { meter } = options;
   const flags = new DurableFlags(directory, () => store.access);
-  const port = new PortSecurity({ clusterId, tls, isSecure, flags, stack, log, wallMs });
+  const port = new PortSecurity({ clusterId, tls, isSecure, flags, stack, log, wallMs, meter });
   const update = (): void => {
     flags.update();
     port.enforce();

@@ -31,6 +31,7 @@ import { ListenByName } from "./listen-by-name.ts";
 import { NodeAssembly } from "./node-assembly.ts";
 import { identityOf, raftConfigOf } from "./node-setup.ts";
 import { openDirectory } from "./open-directory.ts";
+import { monitoredNode, type OpenMonitor, openMonitor } from "./open-monitor.ts";
 import { withOwnName } from "./own-name.ts";
 import { ResidentMemory } from "../reports/resident-memory.ts";
 import { StartProgress } from "../reports/start-progress.ts";
@@ -66,6 +67,9 @@ export interface ServerDependencies {
   readonly signal?: AbortSignal;
 }
 
+/** What {@link startServer} has opened. The server closes it. */
+type Opened = ServerDependencies & { readonly monitor: OpenMonitor | null };
+
 /**
  * Starts one server: opens its data directory, listens, connects to its peers and takes part in the
  * cluster. On return it accepts requests, but may not know a leader yet. With `autoJoin`, a node
@@ -85,23 +89,24 @@ export async function startServer(
   const { clock = systemClock, log = silentLogger() } = dependencies;
   // First, so that a bad key leaves no new data directory behind.
   const { tls = await openTlsMaterial(config, { clock, log }) } = dependencies;
+  let monitor: OpenMonitor | null = null;
   try {
-    return await openAndServe(config, { ...dependencies, tls });
+    monitor = await openMonitor(config, { clock, log, tls });
+    return await openAndServe(config, { ...dependencies, tls, monitor });
   } catch (error) {
+    await monitor?.close();
     tls?.close();
     throw error;
   }
 }
 
-async function openAndServe(
-  config: NodeConfig,
-  dependencies: ServerDependencies,
-): Promise<QuorateServer> {
+async function openAndServe(config: NodeConfig, dependencies: Opened): Promise<QuorateServer> {
   const onFailure = dependencies.onFailure ?? abort;
   const { application = null, clock = systemClock, log = silentLogger() } = dependencies;
   if (config.autoJoin === true) {
     await awaitMembership(config, { random: systemRandom, ...dependencies, clock, log });
   }
+  dependencies.monitor?.enter({ kind: "loading" });
   const progress = new StartProgress(config.dataDirectory, clock);
   const store = new KvStateMachine(application);
   const state = new StartingState(store, clock, log);
@@ -129,7 +134,7 @@ function abort(): void {
 async function serve(
   config: NodeConfig,
   storage: SqliteStorage,
-  dependencies: ServerDependencies,
+  dependencies: Opened,
   restoredStore: () => KvStateMachine,
 ): Promise<QuorateServer> {
   const { warning } = storage;
@@ -156,6 +161,7 @@ export class QuorateServer {
   readonly #log: Logger;
   readonly #node: NodeAssembly;
   readonly #tls: TlsMaterial | null;
+  readonly #monitor: OpenMonitor | null;
   readonly #bootId: string;
   readonly #trace: NodeTrace;
   readonly #boundary: FailureBoundary | undefined;
@@ -170,7 +176,7 @@ export class QuorateServer {
   constructor(
     config: NodeConfig,
     storage: SqliteStorage,
-    dependencies: ServerDependencies,
+    dependencies: Opened,
     store: KvStateMachine,
   ) {
     this.#config = config;
@@ -182,6 +188,7 @@ export class QuorateServer {
     this.#clock = this.#boundary?.clock ?? clock;
     this.#log = dependencies.log ?? silentLogger();
     this.#tls = dependencies.tls ?? null;
+    this.#monitor = dependencies.monitor;
     const identity = identityOf(config, storage);
     this.#bootId = identity.bootId;
     const memory = new ResidentMemory(this.#clock);
@@ -209,6 +216,7 @@ export class QuorateServer {
       boundary: this.#boundary,
       onRefused,
       trace: this.#trace,
+      meter: this.#monitor?.meter,
       createCore: (...given) => this.#trace.createCore(...given),
       clock: this.#clock,
       random: dependencies.random ?? systemRandom,
@@ -229,6 +237,11 @@ export class QuorateServer {
     const { listener } = this.#node;
     assert(listener !== null, "the server is not open");
     return formatAddress(listener);
+  }
+
+  /** Where the metrics and probes are, as `host:port`. Null without `httpListen`. */
+  get httpAddress(): string | null {
+    return this.#monitor?.address ?? null;
   }
 
   /** The error that halted the server, or null. */
@@ -266,6 +279,7 @@ export class QuorateServer {
     });
     await this.#port.open();
     this.#node.begin();
+    this.#monitor?.enter({ kind: "serving", node: monitoredNode(this.#node) });
     if (this.#config.autoJoin === true) this.#finishJoining();
   }
 
@@ -356,6 +370,7 @@ export class QuorateServer {
       details: { term: currentTerm, role },
     });
     router.beginStop();
+    this.#monitor?.enter({ kind: "stopping", node: monitoredNode(this.#node) });
     this.#port?.stop();
     this.#joiner?.stop();
     const { electionTimeoutMs } = this.#config;
@@ -364,6 +379,7 @@ export class QuorateServer {
       handOver({ driver, clock: this.#clock, electionTimeoutMs, log: this.#log }),
     ]);
     await this.#node.stop();
+    await this.#monitor?.close();
     this.#tls?.close();
     await this.#storage.close();
     this.#boundary?.close();

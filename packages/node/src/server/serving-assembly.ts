@@ -94,6 +94,7 @@ export class ServingAssembly {
       service: this.#service,
       log: this.#options.log,
       clock: this.#options.clock,
+      meter: this.#options.meter,
       onLogin: () => this.#replica.security.noteLogin(connection),
       scheduler: this.#replyScheduler,
       unread: this.#unread,

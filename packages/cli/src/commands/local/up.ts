@@ -13,6 +13,7 @@ import { CommandError } from "../../shell/errors.ts";
 import type { ClusterLock } from "../../local-cluster/cluster-lock.ts";
 import type { RequestedShape } from "../../local-cluster/create.ts";
 import { createCluster, openForUp } from "../../local-cluster/create.ts";
+import { httpAddressesOf, moveHttpPorts } from "../../local-cluster/http-ports.ts";
 import type { LaunchedNode } from "../../local-cluster/launch.ts";
 import { launchNodes, rollBack, withOthers } from "../../local-cluster/launch.ts";
 import { LocalCluster } from "../../local-cluster/local-cluster.ts";
@@ -30,6 +31,7 @@ Examples:
   quorate up                                  three nodes on 127.0.0.1:7001 to 7003
   quorate up -n 5 --name five --base-port 7101
   quorate up --secure                         with TLS and users, as in production
+  quorate up --http-listen 7201               with metrics and probes on ports 7201 to 7203
   quorate up --fresh -y                       delete the existing data and start over
 
 The nodes run in the background, even after the terminal closes. Stop them with quorate down.
@@ -47,6 +49,7 @@ interface UpOptions {
   readonly nodes?: number;
   readonly basePort?: number;
   readonly dir?: string;
+  readonly httpListen?: number;
   readonly secure: boolean;
   readonly fresh: boolean;
   readonly yes: boolean;
@@ -80,7 +83,10 @@ async function openOrCreate(
   shape: RequestedShape,
 ): Promise<{ cluster: LocalCluster; isNew: boolean }> {
   const existing = openForUp(context.stateRoot, name, shape);
-  if (existing !== null) return { cluster: existing, isNew: false };
+  if (existing !== null) {
+    if (shape.httpPort !== undefined) await moveHttpPorts(existing, shape.httpPort);
+    return { cluster: existing, isNew: false };
+  }
   return { cluster: await createCluster(context.stateRoot, name, shape), isNew: true };
 }
 
@@ -175,6 +181,16 @@ function notSettled(cluster: LocalCluster, report: ClusterReport, waitedMs: numb
   );
 }
 
+function printAccess({ printer }: CommandContext, { keyPath, file }: LocalCluster): void {
+  if (keyPath !== null) {
+    printer.line(`TLS and authentication are on. Commands here are the admin, with ${keyPath}`);
+    const add = printer.hints.in("quorate user add app --readwrite app/ --out app.creds");
+    printer.line(`Credentials for an application:  ${add}`);
+  }
+  const urls = httpAddressesOf(file).map((address) => `http://${address}`);
+  if (urls.length > 0) printer.line(`/metrics, /livez and /readyz:  ${urls.join("  ")}`);
+}
+
 function printRunning(
   context: CommandContext,
   { cluster, began }: Startup,
@@ -197,13 +213,8 @@ function printRunning(
   const starts = describeStarts(nodes);
   if (starts !== "") printer.line(`${printer.paint("warning", "!")} ${starts}`);
   printer.table(startedTable(nodes, report?.nodes ?? []), "readable");
-  if (cluster.keyPath !== null) {
-    printer.line(
-      `TLS and authentication are on. Commands here are the admin, with ${cluster.keyPath}`,
-    );
-    const add = printer.hints.in("quorate user add app --readwrite app/ --out app.creds");
-    printer.line(`Credentials for an application:  ${add}`);
-  }
+  printAccess(context, cluster);
+  const httpAddresses = httpAddressesOf(cluster.file);
   const next = ["put hello world", "get hello", "kill leader --wait", "dash", "tour", "down"];
   const commands = next.map((words) => printer.hints.in(`quorate ${words}`));
   printer.line(`Next:  ${commands.join("  ·  ")}`);
@@ -211,6 +222,7 @@ function printRunning(
     name: cluster.name,
     directory: cluster.file.directory,
     ...(cluster.keyPath === null ? {} : { clusterKey: cluster.keyPath }),
+    ...(httpAddresses.length === 0 ? {} : { httpAddresses }),
     alreadyRunning: launched.length === 0,
     started: launched.map(({ id }) => id),
     processes: nodes.map(processFields),
@@ -243,6 +255,7 @@ async function up(context: CommandContext, options: UpOptions): Promise<void> {
     basePort: options.basePort ?? null,
     directory: options.dir ?? null,
     secure: options.secure,
+    httpPort: options.httpListen,
   };
   if (options.fresh && LocalCluster.open(context.stateRoot, name) !== null) {
     await confirm(context, `Delete all data of cluster "${name}"?`, options.yes);
@@ -278,6 +291,11 @@ export function addUpCommand({ program, act }: CommandLine): void {
     )
     .option("--dir <folder>", "folder for data and logs (default: the user's state folder)")
     .option("--secure", "create a cluster key, and require TLS and authentication", false)
+    .option(
+      "--http-listen <port>",
+      "serve metrics and probes: the first node's port; the others use the next ports",
+      wholeNumberArgument("--http-listen", 1, 65_535),
+    )
     .option("--fresh", "delete the cluster's existing data first", false)
     .option("-y, --yes", "do not ask before deleting", false)
     .option(

@@ -24,6 +24,7 @@ import { ClientWatches } from "./client-watches.ts";
 import type { LeadershipWaits } from "../../service/leadership-waits.ts";
 import { copyRange } from "../../kv/mvcc/key-range.ts";
 import type { Log } from "../../reports/log.ts";
+import type { Meter } from "../../reports/meter.ts";
 import { refuseMalformed } from "./malformed-request.ts";
 import type { Refusal } from "../../service/refusal.ts";
 import { refuseOverflowingReply, refuseFailedReply } from "./reply-failure.ts";
@@ -32,6 +33,7 @@ import type { Clock } from "../../ports/clock.ts";
 import { ClientSubscriptions } from "./client-subscriptions.ts";
 import { withOlderCode } from "./older-clients.ts";
 import { type AdmittedRequest, RequestGate } from "./request-gate.ts";
+import { RequestTimer } from "./request-timer.ts";
 import type { UnreadReplies } from "./unread-replies.ts";
 
 export interface ClientSessionOptions {
@@ -39,6 +41,7 @@ export interface ClientSessionOptions {
   readonly service: NodeService;
   readonly log: Log;
   readonly clock: Clock;
+  readonly meter?: Meter | undefined;
   /** The client has logged in with a password. */
   readonly onLogin: () => void;
   /** Shared by all clients of the node. */
@@ -74,6 +77,7 @@ export class ClientSession implements ConnectionHandlers {
   readonly #options: ClientSessionOptions;
   readonly #gate: RequestGate;
   readonly #replies: ReplyQueue;
+  readonly #timer: RequestTimer | null;
   readonly #watches: ClientWatches;
   readonly #subscriptions: ClientSubscriptions;
   readonly #reply = (reply: ClientReply): void => this.#sendReply(reply);
@@ -93,12 +97,15 @@ export class ClientSession implements ConnectionHandlers {
       this.#refuse(requestId, refusal);
     const knowsAccess = connection.isEncrypted || capabilities.includes(ACCESS_CAPABILITY);
     this.#knowsAccess = knowsAccess;
+    this.#timer =
+      options.meter === undefined ? null : new RequestTimer(options.meter, options.clock);
     this.#replies = new ReplyQueue(connection, scheduler, unread);
     const gate = new RequestGate({
       ...options,
       access: service.access,
       dispatch: (request) => this.#dispatch(request),
       refuse,
+      onIdentified: (requestId) => this.#timer?.end(requestId, "ok"),
       onHolding: () => this.#updatePause(),
     });
     this.#gate = gate;
@@ -136,6 +143,7 @@ export class ClientSession implements ConnectionHandlers {
 
   onMessage(message: WireMessage): void {
     if (message.type === "Put" || isClientRequest(message)) {
+      this.#timer?.received(message);
       this.#gate.receive(message);
       return;
     }
@@ -154,17 +162,21 @@ export class ClientSession implements ConnectionHandlers {
         break;
       case "Subscribe":
         this.#subscriptions.open(request);
+        this.#timer?.end(request.requestId, "ok");
         break;
       case "Watch":
         this.#watches.open(request);
+        this.#timer?.end(request.requestId, "ok");
         break;
       case "EnableForwarding":
         this.#context.allowsForwarding = true;
+        this.#timer?.end(request.requestId, "ok");
         break;
       case "Cancel":
         this.#subscriptions.cancel(request.requestId);
         this.#watches.cancel(request.requestId);
         if (this.#replies.cancel(request.requestId)) this.#end();
+        this.#timer?.end(request.requestId, "cancelled");
         break;
       default:
         this.#begin(0);
@@ -180,7 +192,9 @@ export class ClientSession implements ConnectionHandlers {
 
   onViolation(error: ConnectionError): ErrorReply {
     const { requestId, refusal } = refuseMalformed(error);
-    return this.#options.service.refuse(requestId, refusal);
+    const reply = this.#options.service.refuse(requestId, refusal);
+    this.#timer?.replied(reply);
+    return reply;
   }
 
   onBatchEnd(): void {
@@ -202,6 +216,7 @@ export class ClientSession implements ConnectionHandlers {
     this.#options.leadershipWaits.cancel(this);
     this.#subscriptions.close();
     this.#gate.close();
+    this.#timer?.close();
     this.#options.service.access.removeListener(this.#recheck);
   }
 
@@ -288,6 +303,7 @@ export class ClientSession implements ConnectionHandlers {
     }
     this.#tolerateHolder(reply);
     connection.sendUrgent(reply);
+    this.#timer?.replied(reply);
     this.#end();
   }
 
@@ -302,6 +318,7 @@ export class ClientSession implements ConnectionHandlers {
       const fits = !UNPACED_REPLIES.has(reply.type) || this.#replies.fits(reply);
       if (fits) this.#replies.send(reply.type === "ErrorReply" ? this.#decodable(reply) : reply);
       else this.#refuse(reply.requestId, refuseOverflowingReply(reply));
+      if (fits) this.#timer?.replied(reply);
     } catch (error) {
       this.#fail(reply.requestId, error, reply);
     }
@@ -318,7 +335,9 @@ export class ClientSession implements ConnectionHandlers {
 
   #refuse(requestId: RequestId, refusal: Refusal): void {
     const { connection, service } = this.#options;
-    connection.send(this.#decodable(service.refuse(requestId, refusal)));
+    const reply = service.refuse(requestId, refusal);
+    this.#timer?.replied(reply);
+    connection.send(this.#decodable(reply));
   }
 
   #decodable(reply: ErrorReply): ErrorReply {

@@ -23,6 +23,8 @@ export interface RequestGateOptions {
   readonly refuse: (requestId: RequestId, refusal: Refusal) => void;
   /** {@link RequestGate.isHolding} has changed. */
   readonly onHolding: () => void;
+  /** An `Authenticate` or an `ActAs` has succeeded. */
+  readonly onIdentified: (requestId: RequestId) => void;
   /** A password was accepted. */
   readonly onLogin: () => void;
 }
@@ -152,6 +154,7 @@ export class RequestGate {
         this.caller = result;
         connection.send({ type: "AuthenticateReply", requestId });
         onLogin();
+        this.#options.onIdentified(requestId);
       }
       this.checkDeadline();
       release();
@@ -162,6 +165,7 @@ export class RequestGate {
     const { node, via } = this.caller;
     this.caller = { ...this.caller, principal, address, node: null, via: node ?? via };
     this.#options.connection.send({ type: "AuthenticateReply", requestId });
+    this.#options.onIdentified(requestId);
   }
 
   #isRecognized(): boolean {

@@ -1,0 +1,138 @@
+import type Prometheus from "@prometheus-io/client";
+import type { NodeId, Term } from "@quorate/wire";
+import type { ConnectionError } from "@quorate/wire/net";
+import type { PersistBatch, RaftView } from "../raft/index.ts";
+import type { Meter, MeteredCode, MeteredType } from "../reports/meter.ts";
+import { rejectionReason } from "../security/rejection-log.ts";
+
+type Counter = Prometheus.Counter<string>;
+type Histogram = Prometheus.Histogram<string>;
+
+/** In seconds. The alerts' thresholds are among them, so that no quantile is interpolated across one. */
+const BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.15, 0.3, 1, 2.5, 10];
+
+const AUTH_REASONS = [
+  "unauthenticated",
+  "permissionDenied",
+  "password",
+  "certificate",
+  "plaintext",
+  "tlsHandshake",
+  "tooManyUnauthenticated",
+];
+
+/** `rate` misses the increase with which a series first appears, so the common ones start at zero. */
+const COMMON_TYPES: readonly MeteredType[] = ["Get", "Range", "Put", "Delete", "Txn"];
+const COMMON_CODES: readonly MeteredCode[] = ["ok", "noLeader", "overloaded", "storageFull"];
+
+/** The counters and histograms of what happens on a node. Labels come from fixed sets, or name members. */
+export class EventMetrics implements Meter {
+  readonly #requests: Counter;
+  readonly #authRefusals: Counter;
+  readonly #rejections: Counter;
+  readonly #leaderChanges: Counter;
+  readonly #requestSeconds: Histogram;
+  readonly #commitSeconds: Histogram;
+  readonly #syncSeconds: Histogram;
+  readonly #roundTripSeconds: Histogram;
+  readonly #loopDelaySeconds: Histogram;
+  readonly #peers = new Set<NodeId>();
+  #ledTerm: Term | null = null;
+
+  constructor(library: typeof Prometheus, registry: Prometheus.Registry) {
+    const registers = [registry];
+    const counter = (name: string, help: string, ...labelNames: string[]): Counter =>
+      new library.Counter({ name: `quorate_${name}`, help, labelNames, registers });
+    const seconds = (name: string, help: string, ...labelNames: string[]): Histogram =>
+      new library.Histogram({
+        name: `quorate_${name}`,
+        help,
+        labelNames,
+        registers,
+        buckets: BUCKETS,
+      });
+    this.#requests = counter("requests_total", "Client requests that have ended.", "type", "code");
+    this.#authRefusals = counter(
+      "auth_refusals_total",
+      "Requests, logins and connections refused for their credentials or rights.",
+      "reason",
+    );
+    this.#rejections = counter(
+      "connections_rejected_total",
+      "Connections that ended before their handshake was complete.",
+      "reason",
+    );
+    this.#leaderChanges = counter(
+      "raft_leader_changes_total",
+      "Elections seen, after the first leader since the start.",
+    );
+    this.#requestSeconds = seconds(
+      "request_duration_seconds",
+      "Time from reading a request to its reply.",
+      "type",
+    );
+    this.#commitSeconds = seconds(
+      "raft_commit_duration_seconds",
+      "Time from proposing an entry to applying it, on the leader.",
+    );
+    this.#syncSeconds = seconds("disk_sync_duration_seconds", "Time to write and sync a batch.");
+    this.#roundTripSeconds = seconds(
+      "peer_round_trip_seconds",
+      "Round-trip time to a peer, sampled every second.",
+      "peer",
+    );
+    this.#loopDelaySeconds = seconds(
+      "event_loop_delay_seconds",
+      "How late a timer ran, sampled ten times a second.",
+    );
+    for (const reason of AUTH_REASONS) this.#authRefusals.inc({ reason }, 0);
+    for (const type of COMMON_TYPES) {
+      this.#requestSeconds.zero({ type });
+      for (const code of COMMON_CODES) this.#requests.inc({ type, code }, 0);
+    }
+  }
+
+  onRequest(type: MeteredType, code: MeteredCode, durationMs: number | null): void {
+    this.#requests.inc({ type, code });
+    if (durationMs !== null) this.#requestSeconds.observe({ type }, durationMs / 1000);
+    if (code !== "unauthenticated" && code !== "permissionDenied") return;
+    this.#authRefusals.inc({ reason: type === "Authenticate" ? "password" : code });
+  }
+
+  onCommit(durationMs: number): void {
+    this.#commitSeconds.observe(durationMs / 1000);
+  }
+
+  onRejected(error: ConnectionError): void {
+    const reason = rejectionReason(error);
+    if (reason !== null) this.#authRefusals.inc({ reason });
+    this.#rejections.inc({ reason: reason ?? error.refusal?.code ?? error.kind });
+  }
+
+  onStep(_before: RaftView, { leaderId, currentTerm }: RaftView): void {
+    if (leaderId === null || currentTerm === this.#ledTerm) return;
+    if (this.#ledTerm !== null) this.#leaderChanges.inc();
+    this.#ledTerm = currentTerm;
+  }
+
+  onPersisted(_batch: PersistBatch, durationMs: number): void {
+    this.#syncSeconds.observe(durationMs / 1000);
+  }
+
+  onLoopDelay(delayMs: number): void {
+    this.#loopDelaySeconds.observe(delayMs / 1000);
+  }
+
+  /** Drops the series of other peers, or each replaced member would leave one behind. */
+  onRoundTrips(roundTripsMs: ReadonlyMap<NodeId, number>): void {
+    for (const peer of this.#peers) {
+      if (roundTripsMs.has(peer)) continue;
+      this.#peers.delete(peer);
+      this.#roundTripSeconds.remove({ peer });
+    }
+    for (const [peer, ms] of roundTripsMs) {
+      this.#peers.add(peer);
+      this.#roundTripSeconds.observe({ peer }, ms / 1000);
+    }
+  }
+}

@@ -1,0 +1,119 @@
+import { once } from "node:events";
+import type * as Http from "node:http";
+import type { AddressInfo, Socket } from "node:net";
+import type { Listener } from "@quorate/wire/net";
+import { ListenError } from "@quorate/wire/net";
+import type { Clock } from "../ports/clock.ts";
+import type { Log } from "../reports/log.ts";
+
+/** They come out of the file descriptors that the node reserves for itself. */
+export const HTTP_CONNECTIONS_MAX = 32;
+/** For a connection's whole life: its one request, and the reply. */
+export const HTTP_DEADLINE_MS = 10_000;
+const HEADERS_MAX_BYTES = 8 * 1024;
+
+export interface HttpReply {
+  readonly status: number;
+  readonly text: string;
+  /** Default: plain text. */
+  readonly contentType?: string;
+}
+
+export interface HttpPortOptions {
+  readonly http: typeof Http;
+  readonly serve: (url: URL) => Promise<HttpReply>;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/** A read-only HTTP port that anyone may reach, so it bounds what a connection can cost. */
+export class HttpPort implements Listener {
+  host = "";
+  port = 0;
+  /** It has none of the native protocol. */
+  readonly connections: Listener["connections"] = new Set();
+  readonly #options: HttpPortOptions;
+  readonly #servers: Http.Server[] = [];
+  /** Oldest first. */
+  readonly #sockets = new Set<Socket>();
+  #isClosed = false;
+
+  constructor(options: HttpPortOptions) {
+    this.#options = options;
+  }
+
+  /** @throws ListenError if the address cannot be bound. */
+  async listen(host: string, port: number): Promise<this> {
+    const server = this.#options.http.createServer(
+      { maxHeaderSize: HEADERS_MAX_BYTES, requireHostHeader: false },
+      (request, response) => void this.#respond(request, response),
+    );
+    server.maxRequestsPerSocket = 1;
+    server.on("connection", (socket) => this.#admit(socket));
+    try {
+      await once(server.listen({ host, port, exclusive: true }), "listening");
+    } catch (cause) {
+      throw cause instanceof Error ? new ListenError(cause, { host, port }) : cause;
+    }
+    // Accepting fails while the process has no free file descriptor, and works again afterwards.
+    server.on("error", (error) => this.#options.log.debug({ err: error }, "HTTP accept failed"));
+    if (this.#servers.push(server) === 1) {
+      this.host = host;
+      this.port = (server.address() as AddressInfo).port;
+    }
+    if (this.#isClosed) server.close();
+    return this;
+  }
+
+  async addHost(host: string): Promise<void> {
+    await this.listen(host, this.port);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    const closed = this.#servers.splice(0).map((server) => once(server.close(), "close"));
+    for (const socket of this.#sockets) socket.destroy();
+    await Promise.all(closed);
+  }
+
+  /** Drops the oldest at the limit: if idle connections kept a probe out, the node would be restarted. */
+  #admit(socket: Socket): void {
+    for (const oldest of this.#sockets) {
+      if (this.#sockets.size < HTTP_CONNECTIONS_MAX) break;
+      this.#sockets.delete(oldest);
+      oldest.destroy();
+    }
+    this.#sockets.add(socket);
+    const deadline = this.#options.clock.after(HTTP_DEADLINE_MS, () => socket.destroy());
+    socket.once("close", () => {
+      deadline.cancel();
+      this.#sockets.delete(socket);
+    });
+  }
+
+  async #respond(request: Http.IncomingMessage, response: Http.ServerResponse): Promise<void> {
+    const { status, text, contentType = "text/plain; charset=utf-8" } = await this.#reply(request);
+    response.writeHead(status, {
+      "Content-Type": contentType,
+      "Content-Length": Buffer.byteLength(text),
+      "Cache-Control": "no-store",
+      "X-Content-Type-Options": "nosniff",
+      Allow: "GET, HEAD",
+      Connection: "close",
+    });
+    response.end(text);
+  }
+
+  async #reply({ method, url = "" }: Http.IncomingMessage): Promise<HttpReply> {
+    if (method !== "GET" && method !== "HEAD") return { status: 405, text: "use GET\n" };
+    const parsed = URL.parse(url, "http://localhost");
+    if (parsed === null) return { status: 400, text: "the path is malformed\n" };
+    try {
+      return await this.#options.serve(parsed);
+    } catch (error) {
+      // Reporting changes no state, so the node can continue.
+      this.#options.log.warn({ err: error }, "an HTTP reply failed");
+      return { status: 500, text: "the reply failed; see the node's log\n" };
+    }
+  }
+}

@@ -1,0 +1,112 @@
+import type * as Http from "node:http";
+import type Prometheus from "@prometheus-io/client";
+import type { Clock } from "../ports/clock.ts";
+import type { Log } from "../reports/log.ts";
+import type { Expiring } from "../security/expiry.ts";
+import { EventMetrics } from "./event-metrics.ts";
+import { HttpPort, type HttpReply } from "./http-port.ts";
+import { MEMBER_METRICS } from "./member-metrics.ts";
+import type { Phase } from "./monitored-node.ts";
+import { Probes } from "./probes.ts";
+import { PROCESS_METRICS } from "./process-metrics.ts";
+import { Sampler } from "./sampler.ts";
+import { registerState } from "./state-metrics.ts";
+
+/** Scrapes that come faster share a rendering, so that no number of them can occupy the node. */
+const RENDER_PAUSE_MS = 100;
+
+const PROBE_PATH = /^\/(?<probe>livez|readyz)(?:\/(?<check>[^/]+))?\/?$/u;
+
+export interface MonitorOptions {
+  readonly clusterId: string;
+  readonly name: string;
+  readonly dataDirectory: string;
+  readonly descriptorsMax: number | null;
+  readonly expiring: () => readonly Expiring[];
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/** Loads the libraries only now, so that a node without `http-listen` never does. */
+export async function createMonitor(options: MonitorOptions): Promise<Monitor> {
+  const [http, library] = await Promise.all([import("node:http"), import("@prometheus-io/client")]);
+  return new Monitor(options, http, library.default);
+}
+
+/** A node's metrics and probes. It is there before the node has data, and until it has stopped. */
+export class Monitor {
+  /** The owner keeps it up to date. */
+  phase: Phase = { kind: "loading" };
+  /** The owner makes it listen. */
+  readonly port: HttpPort;
+  readonly meter: EventMetrics;
+  readonly #options: MonitorOptions;
+  /** Its own, because a process may embed several nodes, and have metrics of its own. */
+  readonly #registry: Prometheus.Registry;
+  readonly #probes: Probes;
+  readonly #sampler: Sampler;
+  readonly #readState: () => void;
+  #nextRendering: Promise<string> | null = null;
+  #renderedMs = -Infinity;
+
+  constructor(options: MonitorOptions, http: typeof Http, library: typeof Prometheus) {
+    const { clock, log } = options;
+    const phase = (): Phase => this.phase;
+    this.#options = options;
+    this.#registry = new library.Registry();
+    this.#readState = this.#registerState(library);
+    this.meter = new EventMetrics(library, this.#registry);
+    this.#probes = new Probes(clock, phase);
+    this.#sampler = new Sampler({ ...options, events: this.meter, phase });
+    this.port = new HttpPort({ http, serve: (url) => this.#serve(url), clock, log });
+    this.#sampler.start();
+  }
+
+  async close(): Promise<void> {
+    this.#sampler.stop();
+    await this.port.close();
+  }
+
+  #registerState(library: typeof Prometheus): () => void {
+    const setProcess = registerState(library, this.#registry, PROCESS_METRICS);
+    const setMember = registerState(library, this.#registry, MEMBER_METRICS);
+    return () => {
+      const { phase } = this;
+      const node = "node" in phase ? phase.node : null;
+      const own = node === null ? null : { ...node.status(), proposals: node.proposals };
+      // A node that was started with `join` has a directory, but knows no members until it is added.
+      const isUnadded = own?.members.length === 0;
+      setMember(isUnadded ? null : own);
+      setProcess({
+        ...this.#options,
+        isWaiting: phase.kind === "waiting" || isUnadded,
+        isLoading: phase.kind === "loading",
+        diskFreeBytes: this.#sampler.diskFreeBytes,
+        expiring: this.#options.expiring(),
+        access: node?.access() ?? null,
+      });
+    };
+  }
+
+  async #serve({ pathname, searchParams }: URL): Promise<HttpReply> {
+    if (pathname === "/metrics") {
+      const text = await (this.#nextRendering ??= this.#render());
+      return { status: 200, text, contentType: this.#registry.contentType };
+    }
+    const { probe, check } = PROBE_PATH.exec(pathname)?.groups ?? {};
+    if (probe === "livez" || probe === "readyz") {
+      return this.#probes.run(probe, check, searchParams);
+    }
+    return { status: 404, text: "this port serves /metrics, /livez and /readyz\n" };
+  }
+
+  async #render(): Promise<string> {
+    const { clock } = this.#options;
+    const pauseMs = Math.max(0, this.#renderedMs + RENDER_PAUSE_MS - clock.nowMs());
+    await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
+    this.#nextRendering = null;
+    this.#renderedMs = clock.nowMs();
+    this.#readState();
+    return await this.#registry.metrics();
+  }
+}

@@ -1,0 +1,99 @@
+import type { NodeStatus } from "@quorate/wire";
+import type { Clock } from "../ports/clock.ts";
+import type { HttpReply } from "./http-port.ts";
+import type { MonitoredNode, Phase } from "./monitored-node.ts";
+
+/** How long `linearizable_read` waits. A prober's own timeout should be longer. */
+export const READ_DEADLINE_MS = 2000;
+
+/** Why a check fails, or null. */
+type Failure = string | null;
+type Check = (phase: Phase, status: NodeStatus | null) => Failure | Promise<Failure>;
+
+const NOT_SERVING = {
+  waiting: "the node has no data: it is waiting for quorate init, or to join its cluster",
+  loading: "the node is loading its data",
+  stopping: "the node is stopping",
+} as const;
+
+/** `/livez` and `/readyz`, with the checks, parameters and output of etcd's. */
+export class Probes {
+  readonly #clock: Clock;
+  readonly #phase: () => Phase;
+  /** The probes that wait for the one read in flight. */
+  readonly #readers = new Set<(failure: Failure) => void>();
+  #isReading = false;
+  readonly #checks: Readonly<Record<"livez" | "readyz", Readonly<Record<string, Check>>>> = {
+    // The status was read from the store. A restart mends nothing else: not a wait, not a lost quorum.
+    livez: { serializable_read: () => null },
+    readyz: {
+      data_corruption: (_phase, status) =>
+        (status?.differsFrom ?? null) === null ? null : "its state differs from the leader's",
+      serializable_read: ({ kind }) => (kind === "serving" ? null : NOT_SERVING[kind]),
+      linearizable_read: (phase) =>
+        phase.kind === "serving" ? this.#read(phase.node) : NOT_SERVING[phase.kind],
+      non_learner: (_phase, status) => (status === null ? null : whyNoVoter(status)),
+    },
+  };
+
+  constructor(clock: Clock, phase: () => Phase) {
+    this.#clock = clock;
+    this.#phase = phase;
+  }
+
+  /** Runs the checks of `probe`, or `only` one of them. */
+  async run(
+    probe: "livez" | "readyz",
+    only: string | undefined,
+    query: URLSearchParams,
+  ): Promise<HttpReply> {
+    const all = Object.entries(this.#checks[probe]);
+    const names = all.map(([name]) => name);
+    const known = `the checks of /${probe} are ${names.join(", ")}\n`;
+    if (only !== undefined && !names.includes(only)) return { status: 404, text: known };
+    const excluded = query.getAll("exclude").flatMap((list) => list.split(","));
+    const phase = this.#phase();
+    const status = "node" in phase ? phase.node.status() : null;
+    const lines: string[] = [];
+    let isFailed = false;
+    for (const [name, check] of all) {
+      if (excluded.includes(name) || (only ?? name) !== name) continue;
+      const failure = await check(phase, status);
+      lines.push(failure === null ? `[+]${name} ok\n` : `[-]${name} failed: ${failure}\n`);
+      isFailed ||= failure !== null;
+    }
+    // Not an error, so that a probe written for etcd or a later version still works.
+    if (excluded.some((name) => !names.includes(name))) {
+      lines.push(`warn: unknown exclude; ${known}`);
+    }
+    if (isFailed) return { status: 503, text: lines.join("") };
+    return { status: 200, text: `${query.has("verbose") ? lines.join("") : ""}ok\n` };
+  }
+
+  /** Probes share a read, so that they cannot pile up on a node that does not catch up. */
+  #read(node: MonitoredNode): Promise<Failure> {
+    return new Promise((resolve) => {
+      const finish = (failure: Failure): void => {
+        deadline.cancel();
+        this.#readers.delete(finish);
+        resolve(failure);
+      };
+      const late = `the node has not caught up with a leader in ${READ_DEADLINE_MS} ms`;
+      const deadline = this.#clock.after(READ_DEADLINE_MS, () => finish(late));
+      this.#readers.add(finish);
+      if (this.#isReading) return;
+      this.#isReading = true;
+      node.readIndex((outcome) => {
+        this.#isReading = false;
+        for (const reader of this.#readers) reader(outcome.kind === "ready" ? null : outcome.code);
+      });
+    });
+  }
+}
+
+function whyNoVoter({ members, nodeId, retired }: NodeStatus): Failure {
+  const own = members.find(({ id }) => id === nodeId);
+  if (retired) return "the node was removed from its cluster";
+  if (own === undefined) return "the node is not a member yet";
+  return own.voter ? null : "the node is a learner";
+}

@@ -1,0 +1,98 @@
+import { readdirSync } from "node:fs";
+import { totalmem } from "node:os";
+import { SOFTWARE_VERSION } from "@quorate/wire";
+import type { AccessState } from "../kv/access/access-state.ts";
+import { ADMIN_RIGHTS } from "../kv/access/rights.ts";
+import type { Expiring } from "../security/expiry.ts";
+import type { StateMetric } from "./state-metrics.ts";
+
+/** What is known of a node in every phase. */
+export interface ProcessState {
+  readonly clusterId: string;
+  readonly name: string;
+  readonly isWaiting: boolean;
+  readonly isLoading: boolean;
+  readonly diskFreeBytes: number | null;
+  readonly descriptorsMax: number | null;
+  readonly expiring: readonly Expiring[];
+  /** Null until the node has loaded its data. */
+  readonly access: AccessState | null;
+}
+
+/**
+ * The library's default metrics are not used: they start timers that an embedded node could never
+ * stop, and some fail `promtool check metrics`. The `process_` ones here have the standard meaning.
+ */
+export const PROCESS_METRICS: readonly StateMetric<ProcessState>[] = [
+  [
+    "quorate_build_info",
+    "Always 1. Its labels describe the node.",
+    ({ clusterId, name }) => [[{ version: SOFTWARE_VERSION, cluster_id: clusterId, name }, 1]],
+    "version",
+    "cluster_id",
+    "name",
+  ],
+  ["quorate_node_waiting", "Whether the node waits to become a member.", (own) => own.isWaiting],
+  ["quorate_node_loading", "Whether the node is loading its data.", (own) => own.isLoading],
+  ["quorate_disk_free_bytes", "Free space for the data directory.", (own) => own.diskFreeBytes],
+  [
+    "quorate_certificate_expiry_timestamp_seconds",
+    "When the first of a kind expires, of those that the node cannot renew.",
+    ({ expiring, access }) => [
+      ...firstOfEachKind(expiring).map(
+        ({ kind, expiresAtMs }) => [{ kind }, expiresAtMs / 1000] as const,
+      ),
+      [{ kind: "user" }, access === null ? null : firstUserExpirySeconds(access)],
+    ],
+    "kind",
+  ],
+  [
+    "quorate_certificate_lifetime_seconds",
+    "For how long that one is valid in all.",
+    ({ expiring }) =>
+      firstOfEachKind(expiring).map(({ kind, validFromMs, expiresAtMs }) => [
+        { kind },
+        (expiresAtMs - validFromMs) / 1000,
+      ]),
+    "kind",
+  ],
+  [
+    "quorate_memory_limit_bytes",
+    "The container's memory limit, or else the machine's memory.",
+    () => Math.min(totalmem(), ...[process.constrainedMemory()].filter((bytes) => bytes > 0)),
+  ],
+  ["process_resident_memory_bytes", "Resident memory.", () => process.memoryUsage.rss()],
+  ["process_cpu_seconds_total", "User and system CPU time.", cpuSeconds],
+  ["process_start_time_seconds", "When the process started.", () => performance.timeOrigin / 1000],
+  ["process_open_fds", "Open file descriptors.", openDescriptors],
+  ["process_max_fds", "The limit on open file descriptors.", (own) => own.descriptorsMax],
+];
+
+function firstOfEachKind(expiring: readonly Expiring[]): Expiring[] {
+  const latestFirst = expiring.toSorted((a, b) => b.expiresAtMs - a.expiresAtMs);
+  return [...new Map(latestFirst.map((one) => [one.kind, one])).values()];
+}
+
+/** A user's newest certificate counts: an older one stays on record after it was renewed. */
+function firstUserExpirySeconds(access: AccessState): number | null {
+  let firstMs = Infinity;
+  for (const { certificates } of access.infoFor(ADMIN_RIGHTS).users) {
+    if (certificates.length === 0) continue;
+    firstMs = Math.min(firstMs, Math.max(...certificates.map(({ expiresAtMs }) => expiresAtMs)));
+  }
+  return firstMs === Infinity ? null : firstMs / 1000;
+}
+
+function cpuSeconds(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1e6;
+}
+
+/** Null without `/proc`, or without a descriptor to read it with. */
+function openDescriptors(): number | null {
+  try {
+    return readdirSync("/proc/self/fd").length - 1;
+  } catch {
+    return null;
+  }
+}

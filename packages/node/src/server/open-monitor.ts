@@ -1,0 +1,81 @@
+import { formatAddress, parseAddress, systemStack } from "@quorate/wire/net";
+import type { NodeConfig } from "../config/node-config.ts";
+import { createMonitor } from "../monitoring/monitor.ts";
+import type { MonitoredNode, Phase } from "../monitoring/monitored-node.ts";
+import type { Clock } from "../ports/clock.ts";
+import { allMembers, assert } from "../raft/index.ts";
+import type { Log } from "../reports/log.ts";
+import type { Meter } from "../reports/meter.ts";
+import type { TlsMaterial } from "../security/tls-material.ts";
+import { readDescriptorLimit } from "./descriptor-limit.ts";
+import { ListenByName } from "./listen-by-name.ts";
+import type { NodeAssembly } from "./node-assembly.ts";
+
+/** The open port of `http-listen`. */
+export interface OpenMonitor {
+  /** `host:port`. */
+  readonly address: string;
+  readonly meter: Meter;
+  enter(phase: Phase): void;
+  close(): Promise<void>;
+}
+
+/** Null without `http-listen`. @throws ListenError if the address is in use. */
+export async function openMonitor(
+  config: NodeConfig,
+  { clock, log, tls }: { clock: Clock; log: Log; tls: TlsMaterial | null },
+): Promise<OpenMonitor | null> {
+  const { httpListen, listenAddress, nodeId: name, initialCluster } = config;
+  if (httpListen === undefined) return null;
+  const address = parseAddress(
+    httpListen.includes(":") ? httpListen : listenAddress.replace(/\d+$/u, httpListen),
+  );
+  assert(address !== null, `${httpListen} passed validation but is not an address`);
+  const monitor = await createMonitor({
+    ...config,
+    name,
+    descriptorsMax: readDescriptorLimit(),
+    expiring: () => tls?.expiring ?? [],
+    clock,
+    log,
+  });
+  const port = new ListenByName({
+    address,
+    advertiseAddress: config.advertiseAddress,
+    peerAddresses: () => initialCluster.filter(({ id }) => id !== name).map((one) => one.address),
+    listen: (ip, number) => monitor.port.listen(ip, number),
+    stack: systemStack,
+    log,
+  });
+  const close = (): Promise<void> => {
+    port.stop();
+    return monitor.close();
+  };
+  await port.open().catch(async (error: unknown) => {
+    await close();
+    throw error;
+  });
+  const bound = formatAddress(monitor.port);
+  log.info({ httpAddress: bound }, `serving /metrics, /livez and /readyz at http://${bound}`);
+  const enter = (phase: Phase): void => {
+    monitor.phase = phase;
+  };
+  return { address: bound, meter: monitor.meter, enter, close };
+}
+
+export function monitoredNode(node: NodeAssembly): MonitoredNode {
+  const { driver, store, transport } = node;
+  return {
+    status: () => node.status({ hashesApplication: false }),
+    readIndex: (done) => driver.readIndex(done),
+    proposals: driver.proposals,
+    access: () => store.access,
+    roundTripsMs: () =>
+      new Map(
+        allMembers(driver.live.configuration).flatMap((id) => {
+          const { roundTripMs } = transport.contact(id);
+          return roundTripMs === null ? [] : [[id, roundTripMs]];
+        }),
+      ),
+  };
+}

@@ -1,0 +1,91 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import * as http from "node:http";
+import { connect, type Socket } from "node:net";
+import { test, type TestContext } from "node:test";
+import { parseNodeConfig } from "../../src/config/node-config.ts";
+import {
+  HTTP_CONNECTIONS_MAX,
+  HTTP_DEADLINE_MS,
+  HttpPort,
+} from "../../src/monitoring/http-port.ts";
+import { silentLogger } from "../../src/reports/log.ts";
+import { startServer } from "../../src/server/server.ts";
+import { until } from "../harness/eventually.ts";
+import { freePorts } from "../harness/free-ports.ts";
+import { localConfigs, startOne } from "../server/local-servers.ts";
+import { SimClock } from "../server/sim-clock.ts";
+import { get } from "./scrape.ts";
+
+async function openPort(t: TestContext, clock = new SimClock()): Promise<HttpPort> {
+  const serve = ({ pathname }: URL) =>
+    pathname === "/"
+      ? Promise.resolve({ status: 200, text: "ok" })
+      : Promise.reject(new Error("a bug"));
+  const port = new HttpPort({ http, serve, clock, log: silentLogger() });
+  t.after(() => port.close());
+  return await port.listen("127.0.0.1", 0);
+}
+
+async function socketTo({ host, port }: HttpPort): Promise<Socket> {
+  const socket = connect({ host, port }).on("error", () => undefined);
+  await once(socket, "connect");
+  return socket;
+}
+
+test("HttpPort: idle connections neither keep a probe out nor stay open", async (t) => {
+  const clock = new SimClock();
+  const port = await openPort(t, clock);
+  const idle: Socket[] = [];
+  for (let count = 0; count < 2 * HTTP_CONNECTIONS_MAX; count += 1) {
+    idle.push((await socketTo(port)).resume());
+    idle.at(-1)?.write("GET / HT");
+  }
+  assert.equal((await get(`127.0.0.1:${port.port}`, "/")).status, 200);
+  const open = (): number => idle.filter(({ destroyed }) => !destroyed).length;
+  await until("the oldest are closed", () => open() === HTTP_CONNECTIONS_MAX - 1);
+  clock.pass(HTTP_DEADLINE_MS + 1);
+  await until("all are closed", () => open() === 0);
+});
+
+test("HttpPort: bad requests and failed replies get an error, and the port carries on", async (t) => {
+  const port = await openPort(t);
+  const expected = [
+    ["POST / HTTP/1.1\r\n\r\n", 405],
+    ["GET //[ HTTP/1.1\r\n\r\n", 400],
+    ["\u0000\u0000\u0000\u0005hello", 400],
+    [`GET / HTTP/1.1\r\nCookie: ${"x".repeat(9000)}\r\n\r\n`, 431],
+    ["GET /throws HTTP/1.1\r\n\r\n", 500],
+    ["HEAD / HTTP/1.0\r\n\r\n", 200],
+  ] as const;
+  for (const [request, status] of expected) {
+    const socket = await socketTo(port);
+    socket.write(request);
+    assert.match(String(await once(socket, "data")), new RegExp(`^HTTP/1.1 ${status} `, "u"));
+    socket.destroy();
+  }
+});
+
+test("http-listen: a taken port stops the start before it creates data, and a failed start frees it", async (t) => {
+  const [config] = await localConfigs(t, 1);
+  assert.ok(config !== undefined);
+  const taken = String((await openPort(t)).port);
+  await assert.rejects(startServer({ ...config, httpListen: taken }), { name: "ListenError" });
+  assert.ok(!existsSync(config.dataDirectory));
+
+  const httpListen = String((await freePorts(1))[0]);
+  const withoutData = startServer({ ...config, httpListen, bootstrap: false });
+  await assert.rejects(withoutData, { name: "StorageError" });
+  const server = await startOne(t, { ...config, httpListen });
+  assert.equal(server.httpAddress, `127.0.0.1:${httpListen}`);
+});
+
+test("http-listen: takes a port or an address", () => {
+  const node = { name: "a", "data-dir": "a", "cluster-id": "c", "initial-cluster": "a=a:1" };
+  const parse = (value: unknown) => parseNodeConfig({ ...node, "http-listen": value }).httpListen;
+  assert.deepEqual([7101, " 7101", "[::]:7101"].map(parse), ["7101", "7101", "[::]:7101"]);
+  for (const value of [":7101", "host", "http://a:7101", 65_536, -1, 1.5, true, ""]) {
+    assert.throws(() => parse(value), /neither a port nor host:port/u);
+  }
+});
