@@ -88,7 +88,11 @@ function row(
   load: readonly [number, number, number],
 ): Workload {
   const [connections, clients, total] = load;
-  const warmUp = { warmUp: 3 * total, warmUpMaxMs: 2500 };
+  // V8 compiles an idle node's code at a trickle, so that takes far longer than under load.
+  const warmUp =
+    operation === "idle"
+      ? { warmUp: 45, warmUpMaxMs: 45_000 }
+      : { warmUp: 30 * total, warmUpMaxMs: 10_000 };
   return { name, title, operation, connections, clients, ...warmUp, total, valueBytes: 256 };
 }
 

@@ -38,7 +38,7 @@ export class LockLedger {
   leaseEnded(id: LeaseId): void {
     for (const { holder, name, held } of this.#holdings.values()) {
       requireInvariant(
-        Buffer.from(held.key).toString() !== `${name}/${id}` || held.signal.aborted,
+        held.signal.aborted || Buffer.from(held.key).toString() !== `${name}/${id}`,
         "Locks Exclude",
         () => `the lease of ${name} has ended, and ${holder} still believes that it holds it`,
       );

@@ -6,6 +6,7 @@ import type { Held } from "./lock-ledger.ts";
 export const PERMITS_PREFIX = "permits/";
 
 interface Contender {
+  readonly key: string;
   readonly name: string;
   readonly token: number;
   readonly limit: number;
@@ -40,7 +41,7 @@ export class PermitLedger {
     const name = key.slice(0, key.lastIndexOf("/"));
     if (type === "put") {
       const limit = Number(/\d+/u.exec(Buffer.from(kv.value).toString())?.[0] ?? 1);
-      this.#contenders.set(key, { name, token: kv.createRevision, limit });
+      this.#contenders.set(key, { key, name, token: kv.createRevision, limit });
     } else {
       this.#contenders.delete(key);
       requireInvariant(
@@ -71,13 +72,14 @@ export class PermitLedger {
   }
 
   acquired(holder: string, held: Held): void {
-    const key = Buffer.from(held.key).toString();
     const contender = this.#entitled.get(held.token);
     requireInvariant(
       contender !== undefined,
       "Permits Limit",
-      () => `${holder} got ${key} out of turn, or after its key was deleted`,
+      () => `${holder} got token ${held.token} out of turn, or after its key was deleted`,
     );
+    // Reading `held.key` would keep the client from reusing the lease.
+    const { key } = contender;
     if (held.signal.aborted || this.#evicted.has(key)) return;
     this.#holders.set(key, { ...contender, held });
     const holders = [...this.#holders.values()].filter(

@@ -2,7 +2,7 @@ import type { ByteSource } from "../byte-argument.ts";
 import { invalidArgument } from "../invalid-argument.ts";
 import { RequestError } from "../request-error.ts";
 import { type Lock, lockArgument, type LockOptions } from "../store/lock.ts";
-import { describeTurn, takeTurn, type Turn } from "../store/turn.ts";
+import { describeTurn, revealKey, takeTurn, type Turn } from "../store/turn.ts";
 import type { TurnOptions, TurnParts } from "../store/turn.ts";
 import { keyLost } from "../store/withdrawal.ts";
 
@@ -31,7 +31,9 @@ export async function withTurn<Result>(
   const turn = await takeTurn(parts, options);
   const { key, token, lease } = turn;
   const holding = {
-    key,
+    get key(): Uint8Array {
+      return revealKey(turn);
+    },
     token,
     // Reading the lease's signal checks the clock.
     get signal(): AbortSignal {
@@ -40,7 +42,7 @@ export async function withTurn<Result>(
   };
   const [outcome] = await Promise.allSettled([(async () => await work(holding))()]);
   const loss = await findLoss(parts, turn);
-  await lease[Symbol.asyncDispose]();
+  await (loss === null ? lease.release(key) : lease.revoke()).catch(() => undefined);
   if (loss !== null) {
     const message = `${describeTurn(options)} was lost while the function ran, or may have been: ${loss.message}`;
     const cause: unknown = outcome.status === "rejected" ? outcome.reason : loss;

@@ -8,11 +8,11 @@ import { printable } from "../printable.ts";
 import { historyChangedError, RequestError } from "../request-error.ts";
 import { compare } from "./compare.ts";
 import { Contenders, isCompacted } from "./contenders.ts";
-import type { Lease } from "./lease.ts";
 import { LOCK_OPTIONS, type LockOptions, ttlOf } from "./lock.ts";
 import { put } from "./operations.ts";
 import type { StoredRecord } from "./stored-record.ts";
 import { takeTurn, type Turn, type TurnParts } from "./turn.ts";
+import type { TurnLease } from "./turn-lease.ts";
 import type { Writes } from "./writes.ts";
 
 /**
@@ -67,7 +67,7 @@ class HeldLeadership implements Leadership {
   readonly key: Uint8Array;
   readonly token: number;
   readonly #writes: Writes;
-  readonly #lease: Lease;
+  readonly #lease: TurnLease;
 
   constructor(writes: Writes, { key, token, lease }: Turn) {
     this.key = key;
@@ -98,7 +98,7 @@ class HeldLeadership implements Leadership {
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    return this.#lease[Symbol.asyncDispose]();
+    return this.resign().catch(() => undefined);
   }
 }
 

@@ -5,8 +5,7 @@ import { LIMIT_OPTIONS } from "../known-options.ts";
 import { PassedOptions } from "../options-argument.ts";
 import { printable } from "../printable.ts";
 import { ttlArgument } from "../recipes/ttl-leases.ts";
-import type { Lease } from "./lease.ts";
-import { takeTurn, tryTurn, type Turn, type TurnOptions, type TurnParts } from "./turn.ts";
+import { revealKey, takeTurn, tryTurn, type Turn, type TurnOptions, type TurnParts } from "./turn.ts";
 
 export interface LockOptions {
   /**
@@ -94,26 +93,27 @@ export function ttlOf(passed: PassedOptions): number {
 }
 
 export class HeldLock implements Lock {
-  readonly key: Uint8Array;
-  readonly token: number;
-  readonly #lease: Lease;
+  declare readonly key: Uint8Array;
+  declare readonly token: number;
+  readonly #turn: Turn;
 
-  constructor({ key, token, lease }: Turn) {
-    this.key = key;
-    this.token = token;
-    this.#lease = lease;
+  constructor(turn: Turn) {
+    this.#turn = turn;
+    // An own property, as in 0.1, so that `{ ...lock }` has it.
+    Object.defineProperty(this, "key", { enumerable: true, get: () => revealKey(turn) });
+    this.token = turn.token;
   }
 
   get signal(): AbortSignal {
-    return this.#lease.signal;
+    return this.#turn.lease.signal;
   }
 
   release(options: RequestOptions = {}): Promise<void> {
-    return this.#lease.revoke(options);
+    return this.#turn.lease.release(this.#turn.key, options);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    return this.#lease[Symbol.asyncDispose]();
+    return this.release().catch(() => undefined);
   }
 }
 

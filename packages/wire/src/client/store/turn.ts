@@ -8,10 +8,11 @@ import { atDeadline } from "../long-timer.ts";
 import type { RequestLimits } from "../options-argument.ts";
 import { RequestError } from "../request-error.ts";
 import { Contenders } from "./contenders.ts";
-import { type ClientLease, leaseLost } from "./lease.ts";
+import { leaseLost } from "./lease.ts";
 import type { LeaseCalls } from "./lease-calls.ts";
 import { type Admission, Lineup, type Ticket, type Verdict } from "./lineup.ts";
 import type { Reads } from "./reads.ts";
+import { TurnLease } from "./turn-lease.ts";
 import { waitInRoom } from "./waiting-room.ts";
 import type { Watches } from "./watches.ts";
 import { guard } from "./withdrawal.ts";
@@ -39,7 +40,7 @@ export interface TurnOptions {
 
 /** A contender that keeps its turn for as long as its lease lives. Earlier ones had lower tokens. */
 export interface Turn extends Ticket {
-  readonly lease: ClientLease;
+  readonly lease: TurnLease;
 }
 
 /** One call's way into a queue. */
@@ -91,18 +92,18 @@ export async function tryTurn(parts: TurnParts, options: TurnOptions): Promise<T
   return tried.turn;
 }
 
-/** Runs `act` with a new lease. A client that gives up revokes it, so it blocks no others. */
+/** Runs `act` with a lease of its own. A client that gives up revokes it, so it blocks no others. */
 async function contend<Result>(
   parts: TurnParts,
   options: TurnOptions,
-  act: (attempt: Attempt, lease: ClientLease) => Promise<Result>,
+  act: (attempt: Attempt, lease: TurnLease) => Promise<Result>,
 ): Promise<Result> {
   const { limits, ttlMs } = options;
-  const { calls, leases } = parts;
+  const { calls } = parts;
   const contenders = new Contenders(options.name);
   const timeoutMs = Math.min(limits.timeoutMs, calls.timeoutMs);
   const { signal } = limits;
-  const lease = await leases.grant(ttlMs, signal === null ? { timeoutMs } : { timeoutMs, signal });
+  const lease = await TurnLease.take(parts, ttlMs, signal === null ? { timeoutMs } : { timeoutMs, signal });
   const waiting = new JoinedSignal(signal, lease.signal);
   const timer = atDeadline(calls.context.platform.stack, limits.timeoutMs, () => {
     const message = `${describeTurn(options)} was not acquired within ${limits.timeoutMs} ms`;
@@ -116,7 +117,7 @@ async function contend<Result>(
     const { reason } = waiting.signal as { readonly reason: unknown };
     waiting.release();
     // Revoke the lease, so that others need not wait for it to expire.
-    void lease[Symbol.asyncDispose]();
+    void lease.revoke().catch(() => undefined);
     throw reason instanceof RequestError ? reason : error;
   } finally {
     timer.cancel();
@@ -124,13 +125,19 @@ async function contend<Result>(
   }
 }
 
-async function enqueue(attempt: Attempt, lease: ClientLease): Promise<Turn> {
+async function enqueue(attempt: Attempt, lease: TurnLease): Promise<Turn> {
   const { parts, options, contenders, limits } = attempt;
   const key = contenders.keyOf(lease.id);
   const { revision: token } = await parts.writes.put(key, options.value, { ...limits, lease });
   const turn = { key, token, lease };
   parts.calls.context.platform.stack.after(GUARD_DELAY_MS, () => void guard(parts, turn)).unref();
   return turn;
+}
+
+/** The key, for the program. It never comes back once the turn has ended. */
+export function revealKey({ key, lease }: Turn): Uint8Array {
+  lease.preventReuse();
+  return key;
 }
 
 function judge({ options }: Attempt, turn: Turn, verdict: Verdict): Turn {

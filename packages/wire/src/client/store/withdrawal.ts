@@ -2,16 +2,17 @@
 import type { RequestError } from "../request-error.ts";
 import { isDenied } from "../security/denial.ts";
 import { isCompacted } from "./contenders.ts";
-import { type ClientLease, leaseLost } from "./lease.ts";
+import { leaseLost } from "./lease.ts";
 import type { Ticket } from "./lineup.ts";
 import type { Reads } from "./reads.ts";
+import type { TurnLease } from "./turn-lease.ts";
 import type { Watch } from "./watch-options.ts";
 import type { Watches } from "./watches.ts";
 
 /** Ends the lease, and with it the turn, as soon as its key is deleted or loses the lease. */
 export async function guard(
   { reads, watches }: { readonly reads: Reads; readonly watches: Pick<Watches, "watch"> },
-  { key, token, lease }: Ticket & { readonly lease: ClientLease },
+  { key, token, lease }: Ticket & { readonly lease: TurnLease },
 ): Promise<void> {
   const { signal } = lease;
   try {
@@ -25,16 +26,11 @@ export async function guard(
     }
   } catch (error) {
     // A holder that may no longer see its key would not notice losing it.
-    if (isDenied(error)) {
-      lease.end(error);
-      await lease[Symbol.asyncDispose]();
-    }
+    if (isDenied(error)) await lease.lose(error);
     // Otherwise the lease has ended, or the client is overloaded. The lease's own checks continue.
     return;
   }
-  if (signal.aborted) return;
-  lease.end(keyLost(key));
-  await lease[Symbol.asyncDispose]();
+  if (!signal.aborted) await lease.lose(keyLost(key));
 }
 
 export function keyLost(key: Uint8Array): RequestError {

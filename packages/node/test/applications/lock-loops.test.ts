@@ -1,0 +1,72 @@
+import assert from "node:assert/strict";
+import { sceneTest } from "./scene.ts";
+
+/** A client that has just released a lock, so that its next turn counts as part of a loop. */
+async function looping(scene) {
+  const cluster = await scene.cluster({ hosts: ["n1"] });
+  const connect = (name) => scene.program(name, { endpoints: cluster.endpoints }).client;
+  const [client, other] = [connect("looper"), connect("other")];
+  await scene.until(other.put("connected", ""));
+  await scene.until((await scene.until(client.lock("m"))).release());
+  const holderLease = async () => (await scene.until(other.list({ prefix: "m/" }))).kvs[0]?.lease;
+  return { client, other, holderLease };
+}
+
+sceneTest("lock: a loop reuses one lease, with a new token and signal each turn", async (scene) => {
+  const { client, other, holderLease } = await looping(scene);
+  const leases = new Set();
+  let token = 0;
+  for (let turn = 0; turn < 5; turn += 1) {
+    const lock = await scene.until(client.lock("m"));
+    leases.add(await holderLease());
+    assert.ok(lock.token > token);
+    ({ token } = lock);
+    assert.equal(lock.signal.aborted, false);
+    const released = lock.release();
+    assert.equal(lock.signal.reason.code, "leaseNotFound");
+    await scene.until(released);
+    assert.equal(await holderLease(), undefined);
+  }
+  assert.equal(leases.size, 1);
+  await scene.runFor(200);
+  assert.deepEqual(await scene.until(other.leases()), []);
+});
+
+sceneTest("lock: releasing a turn twice does not end the next one", async (scene) => {
+  const { client, holderLease } = await looping(scene);
+  const first = await scene.until(client.lock("m"));
+  await scene.until(first.release());
+  const second = await scene.until(client.lock("m"));
+  await scene.until(first.release());
+  await scene.runFor(30_000);
+  assert.equal(second.signal.aborted, false);
+  assert.notEqual(await holderLease(), undefined);
+});
+
+sceneTest("lock: a key that the program has read never comes back", async (scene) => {
+  const { client, other } = await looping(scene);
+  const keys = new Set();
+  for (let turn = 0; turn < 2; turn += 1) {
+    const lock = await scene.until(client.lock("m"));
+    keys.add(Buffer.from({ ...lock }.key).toString());
+    await scene.until(lock.release());
+    await scene.until(client.withLock("m", ({ key }) => keys.add(Buffer.from(key).toString())));
+    assert.deepEqual(await scene.until(other.leases()), []);
+  }
+  assert.equal(keys.size, 4);
+});
+
+sceneTest("lock: a loop whose release fails frees the lock after its TTL", async (scene) => {
+  const { client, other } = await looping(scene);
+  const lock = await scene.until(client.lock("m", { ttlMs: 3000 }));
+  await assert.rejects(scene.until(lock.release({ signal: AbortSignal.abort() })));
+  await scene.until(other.lock("m"), 5000);
+});
+
+sceneTest("lock: a loop goes on after its lease was revoked by another client", async (scene) => {
+  const { client, other, holderLease } = await looping(scene);
+  const lock = await scene.until(client.lock("m"));
+  await scene.until(other.revokeLease(await holderLease()));
+  await scene.until(lock.release());
+  assert.equal((await scene.until(client.lock("m"))).signal.aborted, false);
+});
