@@ -14,7 +14,10 @@ import { type DaemonConfig, readDaemonConfig } from "./daemon-config.ts";
 /** How a command connects to its target. */
 interface Access {
   readonly settings: ConnectionSettings;
-  readonly known: Pick<Target, "clusterKey" | "clusterId" | "members" | "credentialsRule">;
+  readonly known: Pick<
+    Target,
+    "clusterKey" | "clusterId" | "members" | "isAutoJoin" | "credentialsRule"
+  >;
 }
 
 type Origin = Pick<FileOption, "path" | "source">;
@@ -51,7 +54,7 @@ function knownOf(cluster: LocalCluster | null, config: DaemonConfig | null): Acc
   return {
     ...(clusterKey === null ? {} : { clusterKey }),
     ...(clusterId === null ? {} : { clusterId }),
-    ...(config === null ? {} : { members: config.members }),
+    ...(config === null ? {} : { members: config.members, isAutoJoin: config.isAutoJoin }),
   };
 }
 

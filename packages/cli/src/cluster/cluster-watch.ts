@@ -60,6 +60,11 @@ export class ClusterWatch {
     return reportCluster([...known, ...more]);
   }
 
+  /** Whether a node replies at this address. */
+  replies(address: string): boolean {
+    return this.#answers.get(address)?.kind === "answered";
+  }
+
   /** Whether every node has replied or is known not to. Until then the counts are incomplete. */
   hasHeardAll(): boolean {
     const stopped = knownNodes(this.#target).filter(

@@ -15,6 +15,7 @@ import { withHome } from "../shell/input-file.ts";
 export interface DaemonConfig {
   readonly clusterId: string | null;
   readonly members: readonly ConfiguredMember[];
+  readonly isAutoJoin: boolean;
   /** The members' addresses or, if it lists none, the daemon's own. */
   readonly endpoints: readonly string[];
   readonly clusterKey: string | null;
@@ -103,6 +104,9 @@ export function readDaemonConfig(file: FileOption, environment: Environment): Da
   return {
     clusterId: text("cluster-id"),
     members,
+    isAutoJoin: /^(?:true|1)$/iu.test(
+      variable("auto-join") ?? String(settings["auto-join"] === true),
+    ),
     endpoints:
       own === null
         ? members.map(({ address }) => address)

@@ -57,12 +57,14 @@ function explain(error: RequestError): Explanation {
   const tls = tlsErrorIn(error);
   if (tls !== null) return explainTls(tls);
   if (error.code === "permissionDenied") {
+    const user =
+      /\buser ([\w.@-]+) (?:has no|does not have) /u.exec(error.message)?.[1] ?? "<user>";
     return {
       what: error.message,
       why: [],
       try: [
-        "quorate user get <user>   (shows its permissions)",
-        `${AS_ADMIN} user grant-role <user> <role>`,
+        `quorate user get ${user}   (shows its permissions)`,
+        `${AS_ADMIN} user grant-role ${user} <role>`,
       ],
     };
   }

@@ -81,6 +81,8 @@ export interface Target {
   readonly credentialsRule?: string;
   /** The `initial-cluster` of `--config`, sorted by name. */
   readonly members?: readonly ConfiguredMember[];
+  /** Whether the nodes of `--config` have `auto-join`, so that each of `members` joins by itself. */
+  readonly isAutoJoin?: boolean;
 }
 
 /** A host in a daemon's configuration. */

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { createClusterKey, serializeClusterKey } from "@quorate/wire/pki";
@@ -68,4 +68,13 @@ test("init: one command line founds, restarts and heals a secure cluster of real
   });
   assert.match(status, /^n3\.[\da-f]{6}\t/mu);
   assert.equal((await succeeds("get", "a")).trim(), "1");
+
+  const grown = { ...JSON.parse(readFileSync(config, "utf8")) };
+  grown["initial-cluster"] += `,n4=127.0.0.1:${(await freePorts(1))[0]}`;
+  writeFileSync(config, JSON.stringify(grown));
+  await eventually("a wait for the host that has not joined", async () => {
+    const { code, stderr } = await quorate("status", "--wait", "healthy", "--timeout", "1s");
+    assert.notEqual(code, 0);
+    return /n4 .* is not a member/u.test(stderr) ? true : null;
+  });
 });

@@ -76,7 +76,7 @@ test("Rule 10: a hash is salted argon2id, and carries its parameters", async () 
   const [one, two] = [await hashPassword("pässword"), await hashPassword("pässword")];
   assert.match(one, /^\$argon2id\$v=19\$m=19456,t=2,p=1\$/u);
   assert.notEqual(one, two);
-  assert.equal(await verifyPassword("pässword", one), true);
+  assert.equal(await verifyPassword("pässword".normalize("NFD"), one), true);
   assert.equal(await verifyPassword("a", cheapHash("a")), true);
   assert.equal(await verifyPassword("b", cheapHash("a")), false);
   assert.equal(await verifyPassword("a", "a"), false);

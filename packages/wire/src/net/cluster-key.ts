@@ -108,6 +108,9 @@ export function parseClusterKey(text: string): ClusterKey {
 }
 
 function readBlocks(text: string): { certificates: X509Certificate[]; privateKey: KeyObject } {
+  if (text.includes('"quorate-credentials"')) {
+    throw new ClusterKeyError("is not a cluster key: it holds a user's credentials");
+  }
   const certificates = pemBlocks(text, "CERTIFICATE");
   const keys = pemBlocks(text, "PRIVATE KEY");
   if (certificates === null || keys === null) throw new ClusterKeyError("is cut short");

@@ -94,6 +94,7 @@ test("credentials: a wrong file is named with its fault, and never quoted", () =
     [serializeClusterKey(clusterKey).slice(0, -20), /cut short/u],
     [Uint8Array.of(0x30, 0x82, 0xff), /not text/u],
     ['{"cluster-id": "prod"}', /--config/u],
+    [`'${TEXT.trim()}'`, /wrapped in quotes/u],
     [key, /no PEM certificate/u],
     [cert + key, /no CA certificate/u],
     [changed({ version: 2 }), /only version 1/u],
@@ -109,7 +110,7 @@ test("credentials: a wrong file is named with its fault, and never quoted", () =
   assertRefused(() => readCredentials(folder), /it is a directory/u);
   assertRefused(() => readCredentials(join(folder, "none")), /none: there is no such file/u);
   const encoded = Buffer.from(TEXT).toString("base64");
-  assertRefused(() => readCredentials(encoded), /^the credentials file: /u);
+  assertRefused(() => readCredentials(encoded), /^the credentials file: .*base64/u);
 });
 
 test("options: what would be sent unprotected, or ignored, is refused", () => {
@@ -119,9 +120,11 @@ test("options: what would be sent unprotected, or ignored, is refused", () => {
     [{ endpoints, tls: { cert, key } }, /ca is missing/u],
     [{ endpoints, tls: { ca, rejectUnauthorized: false } }, /always verified/u],
     [{ endpoints, tls: { ca, key } }, /belong together/u],
-    [{ endpoints, tls: { ca }, password: PASSWORD, user: `shop:${PASSWORD}` }, /user name/u],
+    [{ endpoints, tls: { ca }, password: PASSWORD, user: `shop:${PASSWORD}` }, /the option user/u],
     [{ credentials: TEXT, user: "ann" }, /needs a password/u],
     [{ credentials: TEXT, tls: { ca } }, /not both/u],
+    [{ credentials: new URL("file:///shop.creds") }, /fileURLToPath/u],
+    [{ endpoints, tls: { ca }, username: "shop", password: PASSWORD }, /the option user/u],
     [{ credentials: "" }, /the path is empty/u],
     [{ credentials: ca }, /^endpoints: /u],
   ];

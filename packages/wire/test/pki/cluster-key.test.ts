@@ -70,6 +70,7 @@ test("cluster key: other PEM files are refused with the reason", async () => {
   const user = await pki.issueUserCertificate(first, { name: "shop" });
   const outside = await sign({ name: "outside", isCa: true });
   assertRefused(user.cert + user.ca + user.key, /belongs to none of its CAs/u);
+  assertRefused(JSON.stringify({ format: "quorate-credentials", ...user }), /user's credentials/u);
   assertRefused(outside.cert + outside.key, /no name quorate:\/\/CLUSTER\/admin/u);
   assertRefused(pki.serializeClusterKey(first) + user.key, /several private keys/u);
   assertRefused(first.cert.replace("MII", "AAA") + first.key, /cannot be decoded/u);

@@ -10,6 +10,7 @@ import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { printPlan } from "../../cluster/loss-plan.ts";
 import { observeCluster } from "../../cluster/observe.ts";
+import { pendingHosts } from "../../cluster/pending-hosts.ts";
 import type { Painter } from "../../output/colors.ts";
 import { securityFields, securityLines, securityNow } from "../../output/security-lines.ts";
 import { healthLine, reportFields, statusTable } from "../../output/status-table.ts";
@@ -22,6 +23,9 @@ Examples:
   quorate status --wait healthy --timeout 20s   wait until all members have caught up, or exit 8
   quorate status --wait leader
   quorate status -o json | jq -r .leader
+
+With the --config of nodes that join by themselves, healthy also means that every listed host is
+a member.
 
 Needs no quorum: one reachable node is enough. Exits 4 if no node is reachable, and 10 if the
 nodes do not accept the credentials.
@@ -46,8 +50,11 @@ const UNMET: Readonly<Record<Awaited, string>> = {
 
 async function waitFor(context: CommandContext, target: Target, wait: Awaited): Promise<void> {
   const { timeoutMs } = context.options;
-  const isMet = CONDITIONS[wait];
   const watch = new ClusterWatch(target);
+  const pending = (report: ClusterReport): string[] =>
+    wait === "healthy" ? pendingHosts(target, report, (address) => watch.replies(address)) : [];
+  const isMet = (report: ClusterReport): boolean =>
+    CONDITIONS[wait](report) && pending(report).length === 0;
   try {
     // One misconfigured node must not end the wait for the others.
     const isOver = (now: ClusterReport): boolean => isMet(now) || now.nodes.every(hasDenied);
@@ -57,7 +64,7 @@ async function waitFor(context: CommandContext, target: Target, wait: Awaited): 
     refuseIfDenied(target, report);
     printReport(context, report);
     throw new CommandError("checkFailed", `${UNMET[wait]} after ${formatDuration(timeoutMs)}`, {
-      why: [describeHealth(report).text],
+      why: [describeHealth(report).text, ...pending(report)],
       try: [...repairCommands(report.nodes), "quorate status"],
     });
   } finally {

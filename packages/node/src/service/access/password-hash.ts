@@ -43,7 +43,9 @@ export async function verifyPassword(password: string, hash: string | null): Pro
   return crypto.timingSafeEqual(derived, Buffer.from(tag, "base64")) && hash !== null;
 }
 
-function derive(message: string, nonce: Buffer, cost: Cost): Promise<Buffer> {
+function derive(password: string, nonce: Buffer, cost: Cost): Promise<Buffer> {
+  // Keyboards differ in whether "ä" is one code point or two (RFC 8265 §4.2).
+  const message = password.normalize("NFC");
   const { memoryKiB: memory, passes, parallelism } = cost;
   const parameters = { message, nonce, memory, passes, parallelism, tagLength: TAG_BYTES };
   return new Promise((resolve, reject) => {

@@ -83,5 +83,8 @@ function loginOf(passed: PassedOptions, credentials: Credentials): Login | null 
   }
   if (typeof user === "string" && isAccessName(user)) return { user, password };
   // The value is not shown: it may be name:password, or the two may be swapped.
-  throw unusable("user", "a password needs a user name: 1 to 64 of A-Z a-z 0-9 . _ - @");
+  throw unusable(
+    "user",
+    "a password needs the option user, a name: 1 to 64 of A-Z a-z 0-9 . _ - @",
+  );
 }

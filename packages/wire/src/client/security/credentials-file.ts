@@ -28,6 +28,7 @@ export function parseCredentials(
   const text = (typeof contents === "string" ? contents : decodeFile(contents))?.trim();
   if (text === undefined) throw unusable(source, "it is not text; credentials are JSON or PEM");
   if (text === "") throw unusable(source, "it is empty");
+  if (/^["']/u.test(text)) throw unusable(source, "it is wrapped in quotes; remove them");
   const isPem = !text.startsWith("{") && text.includes("-----BEGIN ");
   const credentials = isPem
     ? credentialsInPem(text, source)
@@ -83,5 +84,8 @@ export function readSecretFile(path: string, source: string): Buffer {
 export function readCredentials(path: string): Credentials {
   if (isContents(path)) return parseCredentials(path);
   const source = nameOfFile(path);
+  if (path.length > PATH_MAX_UNITS && isContents(Buffer.from(path, "base64").toString())) {
+    throw unusable(source, "it is encoded in base64; decode it, or pass the path of the file");
+  }
   return parseCredentials(readSecretFile(withHome(path), source), source);
 }

@@ -62,6 +62,9 @@ function absolute(path: string): string {
 
 /** The source for the option `credentials`. @throws RequestError `invalid`. */
 export function sourceOfCredentials(given: unknown): CredentialsSource {
+  if (typeof given === "object" && given !== null && "href" in given) {
+    throw unusable("credentials", "expected a path, not a URL; pass fileURLToPath(url)");
+  }
   if (typeof given === "string" && !isContents(given)) {
     if (given.trim() === "") throw unusable("credentials", "the path is empty");
     const path = absolute(given.trim());

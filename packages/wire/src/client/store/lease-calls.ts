@@ -75,7 +75,7 @@ export class LeaseCalls {
   async revoke(lease: LeaseReference, options: RequestOptions): Promise<void> {
     const leaseId = leaseArgument("lease", lease);
     const limits = this.#calls.limitsOf(new PassedOptions(options, REQUEST_OPTIONS));
-    this.#held.end(leaseId, "was revoked by this client");
+    this.#held.end(leaseId, "was given up by this client");
     try {
       await this.#calls.write(0, limits, (session) =>
         callRequest("LeaseRevoke", {

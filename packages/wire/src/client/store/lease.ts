@@ -113,7 +113,7 @@ export class ClientLease implements Lease, ClientPart {
       throw error;
     });
     // The cluster may end the lease at any moment from now on.
-    this.end(leaseLost(`lease ${this.id} was revoked by this client`));
+    this.end(leaseLost(`lease ${this.id} was given up by this client`));
     return this.#revoked;
   }
 

@@ -5,7 +5,14 @@ import { LIMIT_OPTIONS } from "../known-options.ts";
 import { PassedOptions } from "../options-argument.ts";
 import { printable } from "../printable.ts";
 import { ttlArgument } from "../recipes/ttl-leases.ts";
-import { revealKey, takeTurn, tryTurn, type Turn, type TurnOptions, type TurnParts } from "./turn.ts";
+import {
+  revealKey,
+  takeTurn,
+  tryTurn,
+  type Turn,
+  type TurnOptions,
+  type TurnParts,
+} from "./turn.ts";
 
 export interface LockOptions {
   /**

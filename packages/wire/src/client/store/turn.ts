@@ -103,7 +103,11 @@ async function contend<Result>(
   const contenders = new Contenders(options.name);
   const timeoutMs = Math.min(limits.timeoutMs, calls.timeoutMs);
   const { signal } = limits;
-  const lease = await TurnLease.take(parts, ttlMs, signal === null ? { timeoutMs } : { timeoutMs, signal });
+  const lease = await TurnLease.take(
+    parts,
+    ttlMs,
+    signal === null ? { timeoutMs } : { timeoutMs, signal },
+  );
   const waiting = new JoinedSignal(signal, lease.signal);
   const timer = atDeadline(calls.context.platform.stack, limits.timeoutMs, () => {
     const message = `${describeTurn(options)} was not acquired within ${limits.timeoutMs} ms`;
@@ -118,11 +122,19 @@ async function contend<Result>(
     waiting.release();
     // Revoke the lease, so that others need not wait for it to expire.
     void lease.revoke().catch(() => undefined);
-    throw reason instanceof RequestError ? reason : error;
+    throw reason instanceof RequestError ? reason : explained(error, options);
   } finally {
     timer.cancel();
     waiting.release();
   }
+}
+
+/** The cluster names a key or a range that the program has never seen. */
+function explained(error: unknown, options: TurnOptions): unknown {
+  if (!(error instanceof RequestError) || error.code !== "permissionDenied") return error;
+  const prefix = `"${Buffer.from(options.name).toString()}/"`;
+  const message = `${describeTurn(options)} needs readwrite permission on the prefix ${prefix}: ${error.message}`;
+  return new RequestError(error.code, error.outcome, { message, cause: error });
 }
 
 async function enqueue(attempt: Attempt, lease: TurnLease): Promise<Turn> {

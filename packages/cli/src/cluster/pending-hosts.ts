@@ -1,0 +1,34 @@
+import { nameOfMember } from "@quorate/wire";
+
+import type { Target } from "../shell/context.ts";
+import { statusOf } from "./node-health.ts";
+import type { ClusterReport } from "./report-types.ts";
+
+/**
+ * The changes of membership that the nodes make by themselves, and that have not begun yet: hosts that
+ * are about to join, and members that have moved. Until then the cluster looks healthy without them.
+ *
+ * @param replies whether a node replies to this command at an address.
+ */
+export function pendingHosts(
+  target: Target,
+  { members, nodes }: ClusterReport,
+  replies: (address: string) => boolean,
+): string[] {
+  if (members.length === 0) return [];
+  const names = new Set(members.map(({ id }) => nameOfMember(id)));
+  const absent = (target.isAutoJoin === true ? (target.members ?? []) : [])
+    .filter(({ name }) => !names.has(name))
+    .map(
+      ({ name, address }) =>
+        `${name} (${address}) is in initial-cluster, but is not a member: start it, or take it off the list with quorate new --update`,
+    );
+  const moved = members.flatMap(({ id, address }) => {
+    const node = nodes.find((each) => each.id === id);
+    const own = node === undefined ? undefined : statusOf(node)?.address;
+    // The leader keeps an address that works, such as a name or a proxy.
+    const hasMoved = own !== undefined && own !== address && replies(own) && !replies(address);
+    return hasMoved ? [`${id} has moved to ${own}, but is still a member at ${address}`] : [];
+  });
+  return [...absent, ...moved];
+}
