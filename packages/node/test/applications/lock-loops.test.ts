@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { sceneTest } from "./scene.ts";
+import { type Scene, sceneTest } from "./scene.ts";
 
 /** A client that has just released a lock, so that its next turn counts as part of a loop. */
-async function looping(scene) {
+async function looping(scene: Scene) {
   const cluster = await scene.cluster({ hosts: ["n1"] });
-  const connect = (name) => scene.program(name, { endpoints: cluster.endpoints }).client;
+  const connect = (name: string) => scene.program(name, { endpoints: cluster.endpoints }).client;
   const [client, other] = [connect("looper"), connect("other")];
   await scene.until(other.put("connected", ""));
   await scene.until((await scene.until(client.lock("m"))).release());
@@ -66,7 +66,7 @@ sceneTest("lock: a loop whose release fails frees the lock after its TTL", async
 sceneTest("lock: a loop goes on after its lease was revoked by another client", async (scene) => {
   const { client, other, holderLease } = await looping(scene);
   const lock = await scene.until(client.lock("m"));
-  await scene.until(other.revokeLease(await holderLease()));
+  await scene.until(other.revokeLease(String(await holderLease())));
   await scene.until(lock.release());
   assert.equal((await scene.until(client.lock("m"))).signal.aborted, false);
 });

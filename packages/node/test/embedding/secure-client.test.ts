@@ -113,7 +113,7 @@ test("a user with one prefix can use every recipe there, and nothing outside it"
   await assert.rejects(client.put("secret/a", "1"), denied);
   await assert.rejects(client.list({ prefix: "sho" }), denied);
   await assert.rejects(client.watch({ prefix: "" }).next(), denied);
-  await assert.rejects(client.lock("lock", LONG), denied);
+  await assert.rejects(client.lock("lock", LONG), { ...denied, message: /the prefix "lock\/"/u });
   await assert.rejects(client.register("web", "here", LONG), denied);
 });
 
