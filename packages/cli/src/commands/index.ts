@@ -89,6 +89,7 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
         names: ["move-leader"],
         load: async () => (await import("./cluster/move-leader.ts")).addMoveLeaderCommand,
       },
+      { names: ["data"], load: async () => (await import("./cluster/data.ts")).addDataCommand },
       { names: ["key"], load: async () => (await import("./security/key.ts")).addKeyCommand },
       {
         names: ["secure"],

@@ -17,7 +17,7 @@ import { bootstrapDirectory, makeDirectory, refuseOccupied } from "./bootstrap-d
 import { isBootstrapped, refuseRemains } from "./check-directory.ts";
 import { DirectoryLock, lockedError } from "./directory-lock.ts";
 
-const WAITING_FILE = "waiting.db";
+export const WAITING_FILE = "waiting.db";
 const WAITING_FILES = [WAITING_FILE, `${WAITING_FILE}-journal`];
 
 /** An empty file: this node replaced a learner, and does not ask for a vote. */
@@ -40,7 +40,7 @@ export interface BlankDirectoryOptions {
   readonly addresses: ReadonlyMap<NodeId, string>;
 }
 
-type StoredRecord = WaitingRecord & Pick<BlankDirectoryOptions, "clusterId" | "nodeId">;
+export type StoredRecord = WaitingRecord & Pick<BlankDirectoryOptions, "clusterId" | "nodeId">;
 
 /**
  * The directory of a node that has no data yet. Its record is in a SQLite file of its own, whose
@@ -140,15 +140,22 @@ export function staysLearner(directory: string): boolean {
   return fs.existsSync(join(directory, LEARNER_FILE));
 }
 
-function readRecord(database: Database, options: BlankDirectoryOptions): WaitingRecord | null {
+/** @throws StorageError `damaged`. */
+export function readStoredRecord(database: Database, directory: string): StoredRecord | null {
   const row = database
     .prepare<[], { record: string; checksum: number }>("SELECT record, checksum FROM waiting")
     .get();
   if (row === undefined) return null;
   if (row.checksum !== rowChecksum(row.record)) {
-    throw damaged(join(options.directory, WAITING_FILE), "its checksum does not match");
+    throw damaged(join(directory, WAITING_FILE), "its checksum does not match");
   }
-  const { clusterId, nodeId, ...record } = JSON.parse(row.record) as StoredRecord;
+  return JSON.parse(row.record) as StoredRecord;
+}
+
+function readRecord(database: Database, options: BlankDirectoryOptions): WaitingRecord | null {
+  const stored = readStoredRecord(database, options.directory);
+  if (stored === null) return null;
+  const { clusterId, nodeId, ...record } = stored;
   if (clusterId === options.clusterId && nodeId === options.nodeId) return record;
   // A node that has promised nothing may be renamed.
   if (record.reservations.length === 0) return null;

@@ -1,0 +1,87 @@
+import { WAITING_FILE } from "../storage/directory/blank-directory.ts";
+import { refuseRemains } from "../storage/directory/check-directory.ts";
+import { DATABASE_FILE } from "../storage/log/schema.ts";
+import { StorageError } from "../storage/storage-error.ts";
+import type { DirectoryReport, Fact } from "./directory-report.ts";
+import { filesFact } from "./directory-report.ts";
+import { memberFacts, stateFacts } from "./member-facts.ts";
+import { notADataDirectory, StoppedDirectory } from "./stopped-directory.ts";
+import { readStoredLog } from "./stored-log.ts";
+import type { OnProgress } from "./stored-state.ts";
+import { checkSnapshot, replayState } from "./stored-state.ts";
+import { waitingReport } from "./waiting-report.ts";
+
+export interface Inspection {
+  readonly directory: string;
+  /** An empty, private folder, which the caller removes afterwards. */
+  readonly scratch: string;
+  /** Also checks the snapshot's content, and applies the committed log to it in memory. */
+  readonly isVerifying: boolean;
+  readonly onProgress: OnProgress;
+}
+
+const REPLACE = [
+  "Keep a copy of the directory, and check the disk.",
+  "If a majority of the members is running, replace this one: quorate member replace --help",
+];
+
+const REPAIR = [
+  "Check the disk, and start the node: it drops the damaged part, and the leader sends that again.",
+  "Until then it cannot be elected, so a node without other members needs a backup.",
+];
+
+/**
+ * Examines the data directory of a stopped node, and never changes it. Damage is a result.
+ *
+ * @throws StorageError `notBootstrapped`, `locked`, `newerFormat`, `otherFormat`, `full` or `io`.
+ */
+export async function inspectDirectory(inspection: Inspection): Promise<DirectoryReport> {
+  const directory = await StoppedDirectory.open(inspection.directory, inspection.scratch);
+  const found: Fact[] = [];
+  let report: DirectoryReport;
+  try {
+    report = await examine(directory, inspection, found);
+  } catch (error) {
+    if (!(error instanceof StorageError && error.code === "damaged")) throw error;
+    const problem = `${error.subject} ${error.verb}`;
+    report = { verdict: "damaged", problem, facts: found, advice: REPLACE };
+  } finally {
+    await directory.requireUnchanged();
+  }
+  return { ...report, facts: [...report.facts, filesFact(directory.files)] };
+}
+
+/** Adds to `facts` as it goes, so that the caller can report what was readable before an error. */
+async function examine(
+  directory: StoppedDirectory,
+  { isVerifying, onProgress }: Inspection,
+  facts: Fact[],
+): Promise<DirectoryReport> {
+  const { path } = directory;
+  if (!directory.has(DATABASE_FILE)) {
+    refuseRemains(path);
+    if (directory.has(WAITING_FILE)) return waitingReport(directory);
+    throw notADataDirectory(path, `holds no ${DATABASE_FILE}`);
+  }
+  const log = readStoredLog(directory, isVerifying);
+  facts.push(...memberFacts(log));
+  if (isVerifying) {
+    const state = await replayState(path, log, onProgress);
+    facts.push(...stateFacts(state));
+    if (state.differsAt !== null) {
+      const problem = `the state differs from the leader's at entry ${state.differsAt}`;
+      const advice = ["Compare the members with quorate status, and replace the one that differs."];
+      return { verdict: "damaged", problem, facts, advice };
+    }
+  } else {
+    await checkSnapshot(path, log);
+  }
+  return log.warning === null
+    ? { verdict: "intact", problem: null, facts, advice: [] }
+    : {
+        verdict: "repairable",
+        problem: `the log is damaged: ${log.warning}`,
+        facts,
+        advice: REPAIR,
+      };
+}

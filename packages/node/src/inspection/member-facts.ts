@@ -1,0 +1,130 @@
+import type { EntryId } from "@quorate/wire";
+import { formatBytes } from "@quorate/wire/text";
+
+import { DurableFlags } from "../security/durable-flags.ts";
+import type { Fact } from "./directory-report.ts";
+import type { StoredLog } from "./stored-log.ts";
+import type { StoredState } from "./stored-state.ts";
+
+const idFields = ({ index, term }: EntryId): Record<string, string> => ({
+  index: String(index),
+  term: String(term),
+});
+
+const idText = ({ index, term }: EntryId): string => `entry ${index} of term ${term}`;
+
+/** What a member's database says about it. */
+export function memberFacts(log: StoredLog): Fact[] {
+  const { clusterId, nodeId, incarnation, createdAt, bootNumber, formatVersion } = log.identity;
+  const { currentTerm, votedFor } = log.hardState;
+  return [
+    {
+      label: "node",
+      text: `${nodeId} of cluster ${clusterId}`,
+      fields: { state: "member", nodeId, clusterId },
+    },
+    {
+      label: "directory",
+      text: `format ${formatVersion}, created ${createdAt}, start number ${bootNumber}`,
+      fields: { formatVersion, incarnation, createdAt, bootNumber },
+    },
+    originFact(log),
+    membersFact(log),
+    securityFact(log),
+    {
+      label: "term",
+      text: `${currentTerm}, voted for ${votedFor ?? "nobody"}`,
+      fields: { currentTerm: String(currentTerm), votedFor },
+    },
+    ...logFacts(log),
+  ];
+}
+
+function originFact({ configuration: { origin } }: StoredLog): Fact {
+  const { id = null, replaces = [] } = origin ?? {};
+  const restored = replaces.length === 0 ? "" : `, restored in place of ${replaces.join(", ")}`;
+  return { label: "origin", text: (id ?? "none yet") + restored, fields: { origin: id, replaces } };
+}
+
+function membersFact({ configuration }: StoredLog): Fact {
+  const { voters, votersOutgoing, learners, staging, addresses } = configuration;
+  const groups = Object.entries({
+    voters,
+    "outgoing voters": votersOutgoing,
+    learners,
+    "to be promoted": staging,
+  }).filter(([, ids]) => ids.length > 0);
+  const text = groups.map(([name, ids]) => `${name} ${ids.join(", ")}`).join("; ");
+  return {
+    label: "members",
+    text: text === "" ? "none: the node waits to be added" : text,
+    fields: { voters, votersOutgoing, learners, staging, addresses },
+  };
+}
+
+function securityFact({ peers }: StoredLog): Fact {
+  const rows = new Map(peers);
+  const { isTlsRequired, isAuthEnabled } = new DurableFlags(
+    { peerIdentity: (id) => rows.get(id) ?? null, rememberPeer: () => undefined },
+    () => ({ revision: 0, isTlsRequired: false, isAuthEnabled: false }),
+  );
+  const required = isAuthEnabled ? "TLS and authentication are required" : "TLS is required";
+  return {
+    label: "security",
+    text: isTlsRequired ? required : "TLS is not required",
+    fields: { isTlsRequired, isAuthEnabled },
+  };
+}
+
+function logFacts({ snapshot, beforeFirst, last, hardState, voteFloor }: StoredLog): Fact[] {
+  const covered = { index: snapshot.lastIncludedIndex, term: snapshot.lastIncludedTerm };
+  const commitIndex = Math.max(hardState.commitIndex, covered.index);
+  const entries = last.index - beforeFirst.index;
+  const later = last.index - commitIndex;
+  const floor = voteFloor === null ? "" : `; before it was damaged, up to ${idText(voteFloor)}`;
+  return [
+    {
+      label: "snapshot",
+      text: covered.index === 0 ? "none" : `up to ${idText(covered)}`,
+      fields: { snapshot: covered.index === 0 ? null : idFields(covered) },
+    },
+    {
+      label: "log",
+      text:
+        (entries === 0 ? "empty" : `from entry ${beforeFirst.index + 1} to ${idText(last)}`) +
+        floor,
+      fields: {
+        entries,
+        lastEntry: idFields(last),
+        voteFloor: voteFloor === null ? null : idFields(voteFloor),
+      },
+    },
+    {
+      label: "committed",
+      // The stored commit index lags after a crash, and a follower learns of a commit late.
+      text: `up to entry ${commitIndex}${later === 0 ? "" : `, and perhaps the ${later} after it`}`,
+      fields: { commitIndex: String(commitIndex) },
+    },
+  ];
+}
+
+export function stateFacts(state: StoredState): Fact[] {
+  const { index, revision, keys, leases, storeBytes, stateHash, hasApplication } = state;
+  const size = formatBytes(storeBytes, "binary");
+  const application = hasApplication ? ", and an application's state" : "";
+  return [
+    {
+      label: "store",
+      text: `revision ${revision}, keys ${keys}, leases ${leases}, ${size}${application}`,
+      fields: { revision: String(revision), keys, leases, storeBytes, hasApplication },
+    },
+    {
+      label: "state hash",
+      text:
+        stateHash === null
+          ? "unknown: the log has commands that only the application can apply"
+          : `${stateHash} at entry ${index}`,
+      fields: { stateHash },
+    },
+  ];
+}

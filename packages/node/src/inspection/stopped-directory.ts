@@ -1,0 +1,131 @@
+import * as fs from "node:fs";
+import { join } from "node:path";
+
+import { lockedError, readLock } from "../storage/directory/directory-lock.ts";
+import { SNAPSHOTS_FOLDER } from "../storage/log/schema.ts";
+import { errorCode, fromSystemError, StorageError } from "../storage/storage-error.ts";
+
+export interface DirectoryFile {
+  /** Relative to the directory. A folder's name ends with a slash. */
+  readonly name: string;
+  readonly sizeBytes: number;
+  /** Differs once the file has been written or replaced. */
+  readonly version: string;
+}
+
+/**
+ * A data directory that no node is using. Nothing here writes to it or locks it. SQLite would do
+ * both, even on a read-only connection, so databases are opened as copies.
+ */
+export class StoppedDirectory {
+  readonly path: string;
+  readonly files: readonly DirectoryFile[];
+  readonly #scratch: string;
+
+  private constructor(path: string, files: readonly DirectoryFile[], scratch: string) {
+    this.path = path;
+    this.files = files;
+    this.#scratch = scratch;
+  }
+
+  /**
+   * @param scratch An empty, private folder for the copies.
+   * @throws StorageError `notBootstrapped`, `locked` or `io`.
+   */
+  static async open(path: string, scratch: string): Promise<StoppedDirectory> {
+    const files = filesOf(path);
+    await refuseRunning(path);
+    return new StoppedDirectory(path, files, scratch);
+  }
+
+  has(name: string): boolean {
+    return this.files.some((file) => file.name === name);
+  }
+
+  /** Copies a database with those of its companions that exist. Returns the path of the copy. */
+  copy(name: string, suffixes: readonly string[]): string {
+    for (const each of [name, ...suffixes.map((suffix) => name + suffix)]) {
+      if (!this.has(each)) continue;
+      const [original, copy] = [join(this.path, each), join(this.#scratch, each)];
+      try {
+        fs.copyFileSync(original, copy, fs.constants.COPYFILE_FICLONE);
+        fs.chmodSync(copy, 0o600);
+      } catch (error) {
+        throw this.explain(fromSystemError(original, "reading it", error));
+      }
+    }
+    return join(this.#scratch, name);
+  }
+
+  /** Restates an error about a copy as one about its original. */
+  explain(error: StorageError): StorageError {
+    if (error.code === "full") {
+      return new StorageError({
+        code: "full",
+        subject: this.#scratch,
+        verb: "has no room for a copy of the database",
+        remedy: "Set TMPDIR to a folder with more free space",
+      });
+    }
+    const original = (text: string): string => text.replaceAll(this.#scratch, () => this.path);
+    const { code, subject, verb, remedy } = error;
+    return new StorageError({
+      code,
+      subject: original(subject),
+      verb: original(verb),
+      remedy: original(remedy),
+    });
+  }
+
+  /**
+   * A node takes a while to announce itself, and may start at any time. Its writes would look like
+   * damage.
+   *
+   * @throws StorageError `locked`.
+   */
+  async requireUnchanged(): Promise<void> {
+    await refuseRunning(this.path);
+    if (JSON.stringify(filesOf(this.path)) === JSON.stringify(this.files)) return;
+    throw new StorageError({
+      code: "locked",
+      subject: this.path,
+      verb: "changed while it was being read",
+      remedy: "Stop the node that is using it",
+    });
+  }
+}
+
+async function refuseRunning(path: string): Promise<void> {
+  if ((await readLock(path)).kind === "free") return;
+  const { code, subject, verb } = await lockedError(path);
+  throw new StorageError({ code, subject, verb, remedy: "Stop that node first" });
+}
+
+function filesOf(path: string): DirectoryFile[] {
+  try {
+    const names = fs.readdirSync(path);
+    const snapshots = names.includes(SNAPSHOTS_FOLDER)
+      ? fs.readdirSync(join(path, SNAPSHOTS_FOLDER)).map((name) => join(SNAPSHOTS_FOLDER, name))
+      : [];
+    return [...names, ...snapshots].toSorted().flatMap((name) => {
+      const stats = fs.statSync(join(path, name), { throwIfNoEntry: false });
+      if (stats === undefined || stats.isSocket()) return [];
+      if (stats.isDirectory()) return { name: `${name}/`, sizeBytes: 0, version: "" };
+      return { name, sizeBytes: stats.size, version: `${stats.ino} ${stats.mtimeMs}` };
+    });
+  } catch (error) {
+    const code = errorCode(error);
+    if (code !== "ENOENT" && code !== "ENOTDIR") {
+      throw fromSystemError(path, "listing its files", error);
+    }
+    throw notADataDirectory(path, code === "ENOENT" ? "does not exist" : "is not a directory");
+  }
+}
+
+export function notADataDirectory(path: string, verb: string): StorageError {
+  const inside = join(path, "data");
+  const remedy = fs.existsSync(inside)
+    ? `The data directory may be ${inside}`
+    : "Give the node's data-dir, and check that its disk is mounted";
+  return new StorageError({ code: "notBootstrapped", subject: path, verb, remedy });
+}

@@ -1,0 +1,60 @@
+import type { Configuration, EntryId, LogEntry } from "@quorate/wire";
+import { decodeConfiguration, decodeKeptEntries, markLasting } from "@quorate/wire";
+
+import { openLogDatabase } from "../storage/log/open-database.ts";
+import { DATABASE_FILE } from "../storage/log/schema.ts";
+import { StorageError } from "../storage/storage-error.ts";
+import type { DirectoryContents } from "../storage/thread/thread-messages.ts";
+import type { StoppedDirectory } from "./stopped-directory.ts";
+
+/** What a node would find in its database at its next start. */
+export interface StoredLog extends DirectoryContents {
+  readonly last: EntryId;
+  /** The newest one, committed or not: a server always uses that (Raft §6). */
+  readonly configuration: Configuration;
+  /** Empty unless they were asked for. */
+  readonly entries: readonly LogEntry[];
+}
+
+/**
+ * Opens a copy of the database as a start does, so that the two cannot disagree. If there is a
+ * `warning`, the result is what remains after the repair.
+ *
+ * @throws StorageError `damaged`, `newerFormat`, `full` or `io`.
+ */
+export function readStoredLog(directory: StoppedDirectory, keepsEntries: boolean): StoredLog {
+  const databasePath = directory.copy(DATABASE_FILE, ["-wal", "-wal.damaged"]);
+  const nothing = (): { entries: LogEntry[]; last?: EntryId; configuration?: LogEntry } => ({
+    entries: [],
+  });
+  let seen = nothing();
+  const listener = {
+    onSnapshot: (): void => undefined,
+    onAgain: (): void => void (seen = nothing()),
+    onEntries: (records: Uint8Array): void => {
+      for (const entry of decodeKeptEntries(markLasting(records), true)) {
+        if (keepsEntries) seen.entries.push(entry);
+        if (entry.kind === "configuration") seen.configuration = entry;
+        seen.last = { index: entry.index, term: entry.term };
+      }
+    },
+  };
+  try {
+    const options = { databasePath, expect: {}, sizeMaxBytes: null };
+    const { database, contents } = openLogDatabase(options, listener);
+    database.close();
+    const { identity, snapshot, beforeFirst } = contents;
+    const newest = seen.configuration;
+    const isInLog = newest !== undefined && newest.index > snapshot.lastIncludedIndex;
+    return {
+      ...contents,
+      // Opening the copy counted as a start.
+      identity: { ...identity, bootNumber: identity.bootNumber - 1 },
+      last: seen.last ?? beforeFirst,
+      configuration: isInLog ? decodeConfiguration(newest.data) : snapshot.configuration,
+      entries: seen.entries,
+    };
+  } catch (error) {
+    throw error instanceof StorageError ? directory.explain(error) : error;
+  }
+}

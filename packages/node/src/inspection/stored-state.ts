@@ -1,0 +1,152 @@
+import { open } from "node:fs/promises";
+import { join } from "node:path";
+
+import type { LogIndex } from "@quorate/wire";
+
+import type { Application } from "../kv/application.ts";
+import { KvStateMachine } from "../kv/kv-state-machine.ts";
+import { KvSnapshotError } from "../kv/snapshot/snapshot-error.ts";
+import { unusableSnapshot } from "../server/unusable-snapshot.ts";
+import { SNAPSHOTS_FOLDER } from "../storage/log/schema.ts";
+import {
+  HEADER_BYTES,
+  readHeader,
+  snapshotFileName,
+  verifyContent,
+} from "../storage/snapshot/snapshot-file.ts";
+import { damaged, errorCode, fromSystemError } from "../storage/storage-error.ts";
+import type { StoredLog } from "./stored-log.ts";
+
+/** The store after the last entry that the node knew to be committed. */
+export interface StoredState {
+  readonly index: LogIndex;
+  readonly revision: number;
+  readonly keys: number;
+  readonly leases: number;
+  readonly storeBytes: number;
+  readonly hasApplication: boolean;
+  /** Null if it depends on replies of the application, which cannot run here. */
+  readonly stateHash: string | null;
+  /** The entry at which the leader recorded another state hash, unless a later one matched. */
+  readonly differsAt: LogIndex | null;
+}
+
+/** Receives the finished share of the work, from 0 to 1. */
+export type OnProgress = (share: number) => void;
+
+/**
+ * Loads the snapshot and applies the committed entries.
+ *
+ * @throws StorageError `damaged`, `otherFormat` or `io`.
+ */
+export async function replayState(
+  directory: string,
+  log: StoredLog,
+  onProgress: OnProgress,
+): Promise<StoredState> {
+  const application = new AbsentApplication();
+  const store = new KvStateMachine(application);
+  const { lastIncludedIndex } = log.snapshot;
+  if (lastIncludedIndex > 0) await load(store, directory, log, (share) => onProgress(share / 2));
+  const index = Math.max(lastIncludedIndex, log.hardState.commitIndex);
+  let differsAt: LogIndex | null = null;
+  for (const entry of log.entries) {
+    if (entry.kind !== "command" || entry.index <= lastIncludedIndex) continue;
+    if (entry.index > index) break;
+    const result = store.apply(entry);
+    if (result.kind === "maintained" && !application.hasReplied) {
+      differsAt =
+        result.isConfirmed === true ? null : (differsAt ?? result.difference?.index ?? null);
+    }
+    onProgress((1 + (entry.index - lastIncludedIndex) / (index - lastIncludedIndex)) / 2);
+  }
+  return {
+    index,
+    revision: store.revision,
+    keys: store.keyCount,
+    leases: store.leaseCount,
+    storeBytes: store.usedBytes,
+    hasApplication: application.hasReplied || application.hasState,
+    stateHash: application.hasReplied ? null : store.stateHash(),
+    differsAt,
+  };
+}
+
+async function load(
+  store: KvStateMachine,
+  directory: string,
+  log: StoredLog,
+  onProgress: OnProgress,
+): Promise<void> {
+  const restorer = store.restore();
+  await checkSnapshot(directory, log, (chunk, share) => {
+    restorer.write(chunk);
+    onProgress(share);
+  });
+  try {
+    restorer.finish();
+  } catch (error) {
+    throw error instanceof KvSnapshotError ? unusableSnapshot(directory, error) : error;
+  }
+}
+
+/**
+ * Checks the header and the size of the snapshot that the log follows, if there is one. With
+ * `onContent`, also reads its content and checks the hash.
+ *
+ * @throws StorageError `damaged` or `io`.
+ */
+export async function checkSnapshot(
+  directory: string,
+  { snapshot: { lastIncludedIndex, lastIncludedTerm } }: StoredLog,
+  onContent?: (chunk: Uint8Array, share: number) => void,
+): Promise<void> {
+  if (lastIncludedIndex === 0) return;
+  const name = snapshotFileName(lastIncludedIndex, lastIncludedTerm);
+  const path = join(directory, SNAPSHOTS_FOLDER, name);
+  try {
+    await using handle = await open(path, "r");
+    const header = await readHeader(handle);
+    if (
+      header?.name.lastIncludedIndex !== lastIncludedIndex ||
+      header.name.lastIncludedTerm !== lastIncludedTerm
+    ) {
+      throw damaged(path, "its header failed verification");
+    }
+    const extraBytes = (await handle.stat()).size - HEADER_BYTES - header.totalBytes;
+    if (extraBytes !== 0) {
+      const how = extraBytes < 0 ? "shorter" : "longer";
+      throw damaged(path, `it is ${Math.abs(extraBytes)} bytes ${how} than its header states`);
+    }
+    if (onContent === undefined) return;
+    let readBytes = 0;
+    const isIntact = await verifyContent(handle, header, (chunk) => {
+      readBytes += chunk.length;
+      onContent(chunk, readBytes / header.totalBytes);
+      return true;
+    });
+    if (!isIntact) throw damaged(path, "its content does not match its SHA-256");
+  } catch (error) {
+    if (errorCode(error) !== "ENOENT") throw fromSystemError(path, "reading it", error);
+    throw damaged(path, "the file is missing, but the log starts after this snapshot");
+  }
+}
+
+/** Takes the place of an embedded node's application, so that the store beside it can be checked. */
+class AbsentApplication implements Application {
+  hasReplied = false;
+  hasState = false;
+
+  apply(): Uint8Array {
+    this.hasReplied = true;
+    return new Uint8Array(0);
+  }
+
+  save(): Uint8Array {
+    return new Uint8Array(0);
+  }
+
+  load(): void {
+    this.hasState = true;
+  }
+}

@@ -1,0 +1,50 @@
+import SqliteDatabase from "better-sqlite3";
+
+import type { StoredRecord } from "../storage/directory/blank-directory.ts";
+import { readStoredRecord, WAITING_FILE } from "../storage/directory/blank-directory.ts";
+import { fromSystemError } from "../storage/storage-error.ts";
+import type { DirectoryReport, Fact } from "./directory-report.ts";
+import type { StoppedDirectory } from "./stopped-directory.ts";
+
+/**
+ * Describes the directory of a node that has no data yet.
+ *
+ * @throws StorageError `damaged`, `full` or `io`.
+ */
+export function waitingReport(directory: StoppedDirectory): DirectoryReport {
+  const record = readCopy(directory);
+  const { nodeId = null, clusterId = null } = record ?? {};
+  const name = record === null ? "unnamed" : `${nodeId} of cluster ${clusterId}`;
+  const founders = record?.reservations[0]?.founders.map(({ id }) => id) ?? [];
+  const facts: Fact[] = [
+    {
+      label: "node",
+      text: `${name}, waiting: it has no data`,
+      fields: { state: "waiting", nodeId, clusterId },
+    },
+    {
+      label: "reserved",
+      text: founders.length === 0 ? "no" : `by quorate init, for ${founders.join(", ")}`,
+      fields: { founders },
+    },
+  ];
+  const advice =
+    founders.length === 0
+      ? "Once started, the node joins its cluster, or waits for quorate init if there is none."
+      : "A quorate init did not finish. Start the nodes, and repeat it.";
+  return { verdict: "intact", problem: null, facts, advice: [advice] };
+}
+
+function readCopy(directory: StoppedDirectory): StoredRecord | null {
+  const path = directory.copy(WAITING_FILE, ["-journal"]);
+  const database = new SqliteDatabase(path);
+  try {
+    // A node that was killed at its first start may not have created the table.
+    const isEmpty = database.prepare("SELECT 1 FROM sqlite_master").get() === undefined;
+    return isEmpty ? null : readStoredRecord(database, directory.path);
+  } catch (error) {
+    throw directory.explain(fromSystemError(path, "reading it", error));
+  } finally {
+    database.close();
+  }
+}

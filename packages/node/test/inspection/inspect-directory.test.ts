@@ -1,0 +1,188 @@
+import assert from "node:assert/strict";
+import { hash } from "node:crypto";
+import * as fs from "node:fs";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { test } from "node:test";
+
+import { QuorateClient } from "@quorate/wire/client";
+
+import { startNode } from "../../src/embedding/index.ts";
+import { inspectDirectory } from "../../src/inspection/inspect-directory.ts";
+import { entriesOf, persist } from "../../src/sim/disk/storage-suite.ts";
+import { BlankDirectory } from "../../src/storage/index.ts";
+import { eventually, GENEROUS_MS } from "../harness/eventually.ts";
+import { localConfigs, startOne } from "../server/local-servers.ts";
+import * as place from "../storage/data-place.ts";
+
+/** Every name, time and byte in a directory. */
+function imageOf(directory: string): string[] {
+  return [".", ...fs.readdirSync(directory, { recursive: true, encoding: "utf8" })].map((name) => {
+    const path = join(directory, name);
+    const stats = fs.statSync(path);
+    return `${name} ${stats.ctimeMs} ${stats.isFile() ? hash("sha256", fs.readFileSync(path)) : ""}`;
+  });
+}
+
+/** The report's fields. Fails if the directory has changed. */
+async function examine(
+  t: TestContext,
+  directory: string,
+  isVerifying = true,
+  onProgress: () => void = () => undefined,
+): Promise<Record<string, unknown>> {
+  const before = imageOf(directory);
+  const scratch = place.temporaryFolder(t);
+  const { facts, ...rest } = await inspectDirectory({
+    directory,
+    scratch,
+    isVerifying,
+    onProgress,
+  });
+  assert.deepEqual(imageOf(directory), before);
+  assert.ok(!JSON.stringify(rest).includes(scratch), "a message names the copy");
+  return { ...rest, ...Object.fromEntries(facts.flatMap(({ fields }) => Object.entries(fields))) };
+}
+
+/** A stopped node with a snapshot and entries after it, and its last status. */
+async function stoppedNode(t: TestContext) {
+  const [config] = await localConfigs(t, 1);
+  assert.ok(config !== undefined);
+  const server = await startOne(t, { ...config, snapshotLogBytes: 50_000 });
+  await using client = new QuorateClient({
+    endpoints: [server.listenAddress],
+    timeoutMs: GENEROUS_MS,
+  });
+  await client.put("large", new Uint8Array(60_000));
+  const folder = join(config.dataDirectory, "snapshots");
+  const name = await eventually("a snapshot", () =>
+    server.status().snapshotIndex > 0 ? fs.readdirSync(folder)[0] : undefined,
+  );
+  await client.put("secret", "value");
+  await client.close();
+  await server.stop();
+  return { directory: config.dataDirectory, snapshot: join(folder, name), status: server.status() };
+}
+
+/** What a crash leaves of a follower: five entries in the write-ahead log, three known as committed. */
+async function crashedFollower(t: TestContext): Promise<string> {
+  const directory = place.bootstrapped(t);
+  const storage = await place.open(directory);
+  for (const index of [1, 2, 3, 4, 5]) {
+    const hardState = { currentTerm: 2, votedFor: "n2", commitIndex: Math.min(index, 3) };
+    await persist(storage, { sequence: index, hardState, entries: entriesOf(index, 2, 1) });
+  }
+  const image = place.crashImage(t, directory);
+  await storage.close();
+  return image;
+}
+
+test("data verify: rebuilds the state that the node had, and shows no key", async (t) => {
+  const { directory, status } = await stoppedNode(t);
+  const report = await examine(t, directory);
+  assert.partialDeepStrictEqual(report, {
+    verdict: "intact",
+    nodeId: "n1",
+    bootNumber: 1,
+    voters: ["n1"],
+    keys: 2,
+    revision: String(status.revision),
+    stateHash: status.stateHash,
+  });
+  assert.equal(typeof report["origin"], "string");
+  assert.doesNotMatch(JSON.stringify(report), /secret/u);
+});
+
+test("data verify: finds a changed, a cut and a missing snapshot; inspect finds the last two", async (t) => {
+  const { directory, snapshot } = await stoppedNode(t);
+  place.flipByte(snapshot, 1000);
+  assert.equal((await examine(t, directory, false))["verdict"], "intact");
+  const changed = await examine(t, directory);
+  assert.partialDeepStrictEqual(changed, { verdict: "damaged", nodeId: "n1" });
+  assert.match(String(changed["problem"]), /\.snap is damaged: its content does not match/u);
+  fs.truncateSync(snapshot, fs.statSync(snapshot).size - 7);
+  assert.match(String((await examine(t, directory, false))["problem"]), /7 bytes shorter/u);
+  fs.rmSync(snapshot);
+  assert.match(String((await examine(t, directory, false))["problem"]), /is missing/u);
+  fs.rmSync(join(directory, "raft.db"));
+  assert.match(String((await examine(t, directory))["problem"]), /but no raft\.db/u);
+});
+
+test("data inspect: reads the write-ahead log of a crash, and leaves it as it is", async (t) => {
+  assert.partialDeepStrictEqual(await examine(t, await crashedFollower(t), false), {
+    verdict: "intact",
+    currentTerm: "2",
+    votedFor: "n2",
+    commitIndex: "3",
+    lastEntry: { index: "5", term: "2" },
+  });
+});
+
+test("data inspect: a corrupted write-ahead log is reported, and not moved aside", async (t) => {
+  const directory = await crashedFollower(t);
+  const wal = join(directory, "raft.db-wal");
+  place.flipByte(wal, (place.walFrames(wal)[1]?.offset ?? 0) + 100);
+  const report = await examine(t, directory, false);
+  assert.equal(report["verdict"], "damaged");
+  assert.match(String(report["problem"]), /write-ahead log is corrupted/u);
+  await assert.rejects(place.open(directory), { code: "damaged" });
+  assert.equal((await examine(t, directory, false))["verdict"], "damaged");
+});
+
+test("data inspect: predicts what a start keeps of a damaged log", async (t) => {
+  const directory = await crashedFollower(t);
+  place.change(directory, "UPDATE log SET checksum = 1 WHERE idx = 4");
+  assert.partialDeepStrictEqual(await examine(t, directory, false), {
+    verdict: "repairable",
+    problem: "the log is damaged: entry 4 does not match its checksum",
+    lastEntry: { index: "3" },
+    voteFloor: { index: "5" },
+  });
+  const storage = await place.open(directory);
+  assert.equal(storage.recovered.entries.length, 3);
+  await storage.close();
+});
+
+test("data verify: refuses a directory that is in use, that changes, or that is none", async (t) => {
+  const { directory } = await stoppedNode(t);
+  const storage = await place.open(directory);
+  const scratch = place.temporaryFolder(t);
+  const inspection = { directory, scratch, isVerifying: true, onProgress: () => undefined };
+  await assert.rejects(inspectDirectory(inspection), { code: "locked", message: /by node n1/u });
+  await storage.close();
+  const write = (): void => fs.appendFileSync(join(directory, "raft.db-wal"), "x");
+  await assert.rejects(examine(t, directory, true, write), { code: "locked", message: /changed/u });
+  await assert.rejects(examine(t, scratch), { code: "notBootstrapped" });
+});
+
+test("data verify: describes a waiting node and its reservation", async (t) => {
+  const directory = join(place.temporaryFolder(t), "data");
+  const blank = await BlankDirectory.open(place.bootstrapOptions(directory));
+  const founders = ["n1", "n2"].map((id) => ({ id, incarnation: id }));
+  blank?.save({ incarnation: "n1", suffix: "abcdef", reservations: [{ ballot: 1, founders }] });
+  await blank?.close();
+  assert.partialDeepStrictEqual(await examine(t, directory), {
+    verdict: "intact",
+    state: "waiting",
+    nodeId: "n1",
+    founders: ["n1", "n2"],
+  });
+});
+
+test("data verify: checks the store of an embedded node without its application", async (t) => {
+  const [config] = await localConfigs(t, 1);
+  assert.ok(config !== undefined);
+  const { dataDirectory, listenAddress } = config;
+  const application = { apply: () => Uint8Array.of(7), save: () => Uint8Array.of(1), load() {} };
+  const members = { n1: listenAddress };
+  await using node = await startNode({ id: "n1", members, dataDirectory, application });
+  await node.client.put("a", "1", { timeoutMs: GENEROUS_MS });
+  await node.client.apply(Uint8Array.of(1), { timeoutMs: GENEROUS_MS });
+  await node.stop();
+  assert.partialDeepStrictEqual(await examine(t, dataDirectory), {
+    verdict: "intact",
+    keys: 1,
+    hasApplication: true,
+    stateHash: null,
+  });
+});

@@ -1,0 +1,66 @@
+/** Measures a node's memory, disk space and restart time at a full quota. Linux only. */
+import { parseArgs } from "node:util";
+import "../terminal/closed-output.ts";
+import { measureSizing } from "./sizing-run.ts";
+
+const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/sizing.ts [options]
+
+  --quota-mib N,…    --store-max-bytes of each run, in MiB     (default: 32,320)
+  --value-bytes N,…  size of the values; keys have 16 bytes    (default: 256)
+  --base-port N      first of three free ports                 (default: 7640)
+  --help             show this help
+
+Each run starts three nodes and fills 85 % of the quota. It overwrites every key at least once
+while one follower is frozen, so that this follower must load a snapshot beside its old state.
+Then it fills the store until puts are refused, and restarts the other follower three times
+after kill -9.
+
+Prints a table row per run. Memory is resident memory, and memory and disk are in MiB.`;
+
+const { values } = parseArgs({
+  options: {
+    "quota-mib": { type: "string", default: "32,320" },
+    "value-bytes": { type: "string", default: "256" },
+    "base-port": { type: "string", default: "7640" },
+    help: { type: "boolean", default: false },
+  },
+});
+
+const MIB = 1024 * 1024;
+const HEADINGS = [
+  "quota",
+  "value",
+  "keys",
+  "empty",
+  "peak, leader",
+  "peak, follower",
+  "peak, catching up",
+  "after a restart",
+  "peak disk",
+  "restart",
+  "its CPU time",
+];
+
+const printRow = (cells: readonly (string | number)[]): void =>
+  void process.stdout.write(`| ${cells.join(" | ")} |\n`);
+
+async function main(): Promise<void> {
+  printRow(HEADINGS);
+  printRow(HEADINGS.map(() => "--:"));
+  for (const valueBytes of values["value-bytes"].split(",").map(Number)) {
+    for (const quotaMib of values["quota-mib"].split(",").map(Number)) {
+      const run = await measureSizing(quotaMib * MIB, valueBytes, Number(values["base-port"]));
+      const sizes = [run.emptyBytes, ...run.peakBytes, run.restartedBytes, run.diskBytes];
+      printRow([
+        quotaMib,
+        `${valueBytes} B`,
+        run.keys.toLocaleString("en-US"),
+        ...sizes.map((bytes) => Math.round(bytes / MIB)),
+        ...[run.restartMs, run.restartCpuMs].map((ms) => `${(ms / 1000).toFixed(1)} s`),
+      ]);
+    }
+  }
+}
+
+if (values.help) process.stdout.write(`${USAGE}\n`);
+else await main();
