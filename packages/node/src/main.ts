@@ -11,7 +11,13 @@ import { takeOverCollections } from "./kv/memory/dropped-memory.ts";
 import type { LogFile, StandardOutput } from "./reports/log-file.ts";
 import { createLogger, openDestination } from "./reports/log.ts";
 import { checkConfig } from "./server/check-config.ts";
-import { endOnDiskFailure, endOnUnhandled, EXIT, SignalHandler } from "./server/process-end.ts";
+import {
+  endAsReplaced,
+  endOnDiskFailure,
+  endOnUnhandled,
+  EXIT,
+  SignalHandler,
+} from "./server/process-end.ts";
 import { saveLastTrace } from "./server/last-trace.ts";
 import { OwnNameError } from "./server/listen-by-name.ts";
 import { NoNameYetError, withOwnName } from "./server/own-name.ts";
@@ -82,6 +88,7 @@ async function run(given: NodeConfig): Promise<void> {
     const starting: Promise<QuorateServer> = startServer(config, {
       log,
       onFailure: (error) => endOnDiskFailure(log, error),
+      onReplaced: (error) => void endAsReplaced(log, error, starting),
       signal: waiting.signal,
       onWaiting: (address) => {
         log.info({ pid: process.pid, address }, "listening, without data");

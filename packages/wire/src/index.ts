@@ -17,7 +17,7 @@ export type {
   MemberAddress,
   Origin,
 } from "./protocol/log-entry.ts";
-export { configurationOf, REPLACES_MAX, replacing } from "./protocol/log-entry.ts";
+export { configurationOf, REPLACED_FILE, REPLACES_MAX, replacing } from "./protocol/log-entry.ts";
 export type * from "./protocol/raft-messages.ts";
 export { FRAGMENTS_CAPABILITY } from "./protocol/fragment.ts";
 export type { ConnectionRole, Hello, HelloRefusalCode, HelloRefused } from "./protocol/hello.ts";

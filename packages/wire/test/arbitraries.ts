@@ -158,6 +158,8 @@ const MEMBER = {
 };
 
 const NODE_STATUS: Shape<NodeStatus> = {
+  origin: orNull(identifier),
+  replaces: fc.array(identifier, { maxLength: 8 }),
   waiting: orNull(waitingStatus),
   clusterId: identifier,
   nodeId: identifier,

@@ -62,6 +62,8 @@ const LATER_STATUS = {
   aimedFaults: [],
   applicationHash: null,
   security: null,
+  origin: null,
+  replaces: [],
   waiting: null,
 } as const;
 const LATER_PEER = {

@@ -6,6 +6,7 @@ import type { NodeHealth, NodeObservation } from "./node-health.ts";
 import { healthOf, isStuck, noteOf, statusOf, viaOf } from "./node-health.ts";
 import type { LinkCut } from "./link-cuts.ts";
 import { cutsIn, sidesOf } from "./link-cuts.ts";
+import { isQuorumLost, withLostQuorum, withoutReplacements } from "./lost-quorum.ts";
 import { laggingVoters, missingLinks } from "./replication-faults.ts";
 import type { ClusterHealth, ClusterReport, NodeReport } from "./report-types.ts";
 import { safeLosses, votingGroups } from "./safe-losses.ts";
@@ -144,7 +145,9 @@ export function reportCluster(
   const highestCommit = Math.max(0, ...statuses.map((status) => status.commitIndex));
   const lagging = knownLagging ?? laggingVoters(leader);
   const facts = { leader, highestCommit, cuts, minority, lagging };
-  const nodes = known.map((node) => reportNode(node, facts));
+  const reported = known.map((node) => reportNode(node, facts));
+  const isLost = leader === null && isQuorumLost(groups, reported);
+  const nodes = isLost ? reported.map(withLostQuorum) : reported;
   const working = workingIds({ nodes, lagging });
   const brokenLinks = missingLinks(
     statuses.filter(({ nodeId }) => working.includes(nodeId) && groups.flat().includes(nodeId)),
@@ -157,10 +160,12 @@ export function reportCluster(
     term: newest?.currentTerm ?? null,
     ...counts,
     lossesSafe: safeLosses(groups, working, [...cuts, ...brokenLinks]),
+    isQuorumLost: isLost,
     lagging,
     brokenLinks,
     cuts,
   };
-  const assessed = { ...found, reasons: reasonsOf(found) };
+  const reasons = reasonsOf(found).map((text) => (isLost ? withoutReplacements(text) : text));
+  const assessed = { ...found, reasons };
   return { ...assessed, health: clusterHealth(assessed) };
 }

@@ -76,7 +76,9 @@ export function repairCommands(nodes: readonly NodeReport[]): string[] {
       ? ["quorate heal"]
       : []),
     // Last, because a replacement needs the majority that the other commands restore.
-    ...lost.map((id) => `quorate member replace ${id}`),
+    ...(lost.length > 0 && nodes.some(({ isQuorumLost }) => isQuorumLost === true)
+      ? ["quorate recover"]
+      : lost.map((id) => `quorate member replace ${id}`)),
   ];
 }
 

@@ -15,6 +15,7 @@ export const MISSING_DESCRIPTIONS: readonly (readonly [NodeHealth, string])[] = 
   ["waiting", "waiting without data"],
   ["down", "down (connection refused)"],
   ["lost data", "down (data deleted)"],
+  ["replaced", "left with data from before a restore or recovery"],
   ["paused", "paused"],
   ["silent", "silent (connected, no answer)"],
   ["unreachable", "unreachable"],
@@ -22,14 +23,15 @@ export const MISSING_DESCRIPTIONS: readonly (readonly [NodeHealth, string])[] = 
 
 /**
  * Describes every fault that keeps the cluster from being healthy, without final punctuation. Empty
- * for a healthy cluster. Non-members are ignored.
+ * for a healthy cluster. Non-members are ignored, unless they could serve clients from other data.
  */
 export function reasonsOf(facts: Facts): string[] {
   const ids = new Set(facts.members.map(({ id }) => id));
   const nodes =
     facts.members.length === 0 ? facts.nodes : facts.nodes.filter(({ id }) => ids.has(id));
   return [
-    ...missing(nodes),
+    ...mixedHistories(facts.nodes),
+    ...missing(nodes.filter(({ replaced }) => replaced !== "running")),
     ...nodes.flatMap((node) => problemsOf(node, facts)),
     ...notFollowing(nodes, facts),
     ...wrongAddresses(nodes, facts),
@@ -42,6 +44,22 @@ export function reasonsOf(facts: Facts): string[] {
     ),
     ...stateMismatches(nodes),
     ...fullStore(facts),
+  ];
+}
+
+function mixedHistories(nodes: readonly NodeReport[]): string[] {
+  const former = nodes.filter(({ replaced }) => replaced === "running");
+  const known = nodes.filter((node) => (statusOf(node)?.origin ?? null) !== null);
+  const sides = [...Map.groupBy(known, (node) => statusOf(node)?.origin).values()];
+  const running = describeNodesAs(
+    former,
+    "still running with data from before a restore or recovery",
+  );
+  return [
+    ...(former.length === 0 ? [] : [`${running}, and whatever clients write there is lost`]),
+    ...(sides.length <= 1
+      ? []
+      : [`the nodes have the data of different clusters (${sides.map(namesOf).join(" versus ")})`]),
   ];
 }
 

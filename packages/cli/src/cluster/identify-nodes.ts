@@ -1,4 +1,4 @@
-import type { ClusterId, MemberStatus, NodeId } from "@quorate/wire";
+import type { ClusterId, MemberStatus, NodeId, NodeStatus } from "@quorate/wire";
 
 import type { NodeObservation } from "./node-health.ts";
 import { statusOf } from "./node-health.ts";
@@ -20,7 +20,7 @@ export interface IdentifiedNodes {
  */
 export function identifyNodes(observations: readonly NodeObservation[]): IdentifiedNodes {
   const clusterId = clusterIdOf(observations);
-  const own = observations.map((node) => rejectForeignNode(node, clusterId));
+  const own = withoutPredecessors(observations.map((node) => rejectForeignNode(node, clusterId)));
   const members = newestMembers(own);
   const nameOf = new Map(members.map(({ id, address }) => [address, id]));
   const found = new Map<NodeId, NodeObservation>();
@@ -66,6 +66,25 @@ function rejectForeignNode(node: NodeObservation, clusterId: ClusterId | null): 
   const detail = `node ${status.nodeId} of cluster ${status.clusterId} answers at its address`;
   const id = node.localState === null ? node.address : node.id;
   return { ...node, id, answer: { kind: "unreachable", detail } };
+}
+
+/**
+ * Nodes from before a restore or recovery do not count, although they may be the majority, and have a
+ * leader and a higher term.
+ */
+function withoutPredecessors(nodes: readonly NodeObservation[]): NodeObservation[] {
+  const statuses = nodes.flatMap((node) => statusOf(node) ?? []);
+  const replaced = new Set(statuses.flatMap(({ replaces = [] }) => replaces));
+  const isReplaced = ({ origin }: NodeStatus): boolean => replaced.has(origin ?? "");
+  const current = statuses.filter((status) => !isReplaced(status));
+  const takenIds = new Set(current.flatMap(({ members }) => members.map(({ id }) => id)));
+  return nodes.map((node) => {
+    const status = statusOf(node);
+    if (status === null || !isReplaced(status)) return node;
+    const id = takenIds.has(status.nodeId) ? node.address : status.nodeId;
+    const answer = { kind: "unreachable", detail: "its history was replaced" } as const;
+    return { ...node, id, answer, replaced: "running" };
+  });
 }
 
 function newestMembers(nodes: readonly NodeObservation[]): readonly MemberStatus[] {

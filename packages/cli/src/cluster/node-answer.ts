@@ -17,6 +17,9 @@ export interface KnownProcess {
   /** The most recently started process; null if none was recorded. */
   readonly run: Pick<RunFile, "pid" | "bootId"> | null;
   readonly dataLost: boolean;
+  readonly dataReplaced?: boolean;
+  /** Its data directory, if its last process ended by itself before it was ready. */
+  readonly failedOn?: string | null;
 }
 
 /** A node that was queried or subscribed to. */
@@ -102,7 +105,14 @@ export function observeNode(
     localState: local?.state ?? null,
     dataLost: local?.dataLost === true,
     starting: isRefusing ? startOfRefusing(local, progress) : progress,
+    ...(local?.state === "down" ? whyDown(local) : {}),
   };
+}
+
+function whyDown(local: KnownProcess): Pick<NodeObservation, "replaced" | "failedOn"> {
+  const { dataReplaced = false, failedOn = null } = local;
+  if (dataReplaced) return { replaced: "stopped" };
+  return failedOn === null ? {} : { failedOn };
 }
 
 /** Null unless a node without data has replied. It must not count as a member that is up. */

@@ -4,6 +4,7 @@ import type { RequestError } from "@quorate/wire/client";
 import { describeCatchUp, describeLag } from "./catch-up.ts";
 import type { LocalNodeState } from "../local-cluster/local-cluster.ts";
 import type { StartProgress } from "../local-cluster/start-progress.ts";
+import { quoteForShell } from "../shell/shell-word.ts";
 
 /** The outcome of a status request to a node. */
 export type NodeAnswer =
@@ -36,6 +37,13 @@ export interface NodeObservation {
   readonly starting?: StartProgress | null;
   /** Present if it replies, but has no data. It is no member then, so `answer` has no status. */
   readonly waiting?: WaitingStatus;
+  /**
+   * Present if its data is from before a restore or recovery: whether it is still running. It is no
+   * member then, so `answer` has no status.
+   */
+  readonly replaced?: "running" | "stopped";
+  /** The data directory of a local node whose last start failed. */
+  readonly failedOn?: string;
 }
 
 /**
@@ -48,6 +56,7 @@ export interface NodeObservation {
  * - `retired`: it knows that it was removed from the cluster.
  * - `refused`: its peers reject it, because its data is not what it was.
  * - `lost data`: it has run before and its data is gone, so it cannot rejoin under its id.
+ * - `replaced`: its data is from before a restore or recovery of the cluster.
  * - `lagging`: a voter that follows the leader, but is not keeping up with its log.
  */
 export type NodeHealth =
@@ -64,6 +73,7 @@ export type NodeHealth =
   | "unreachable"
   | "retired"
   | "lost data"
+  | "replaced"
   | "refused"
   | "disk stalled"
   | "disk full";
@@ -122,6 +132,7 @@ export function healthOf(node: NodeObservation, leader: NodeStatus | null): Node
     if (status.role === "leader") return leader?.nodeId === status.nodeId ? "ok" : "stale leader";
     return status.leaderId === null ? "no leader" : "ok";
   }
+  if (node.replaced !== undefined) return "replaced";
   return node.waiting === undefined ? healthWithoutReply(node) : "waiting";
 }
 
@@ -150,6 +161,8 @@ export function noteOf(
       return refusalOf(node, leader) ?? "";
     case "lost data":
       return `its data is gone: quorate member replace ${node.id}`;
+    case "replaced":
+      return noteOfReplaced(node);
     case "retired":
       return node.localState === null
         ? "removed: safe to stop"
@@ -159,7 +172,7 @@ export function noteOf(
     case "disk full":
       return `cannot write: ${statusOf(node)?.storageShortage ?? "its disk is full"}; reads continue`;
     case "down":
-      return node.localState === null ? "connection refused" : `start it: quorate start ${node.id}`;
+      return noteOfDown(node);
     case "waiting":
     case "starting":
       return describeStart(node);
@@ -180,6 +193,20 @@ export function noteOf(
     case "ok":
       return noteOfWorking(node, leader);
   }
+}
+
+function noteOfReplaced({ id, localState }: NodeObservation): string {
+  const remedy =
+    localState === null
+      ? "stop it, and start it with an empty data directory"
+      : `quorate remove-node ${id}`;
+  return `its data is from before a restore or recovery: ${remedy}`;
+}
+
+function noteOfDown({ id, localState, failedOn }: NodeObservation): string {
+  if (localState === null) return "connection refused";
+  if (failedOn === undefined) return `start it: quorate start ${id}`;
+  return `its last start failed; check its data: quorate data verify ${quoteForShell(failedOn)}`;
 }
 
 function noteOfWorking(node: NodeObservation, leader: NodeStatus | null): string {

@@ -30,6 +30,8 @@ export interface NodeReport extends NodeObservation {
   readonly note: string;
   /** Nodes to which its link is cut, in either direction. */
   readonly cutFrom: readonly NodeId[];
+  /** The cluster's {@link ClusterReport.isQuorumLost}, on which the advice for this node depends. */
+  readonly isQuorumLost?: boolean;
 }
 
 /** `waiting`: only nodes without data reply. */
@@ -81,4 +83,9 @@ export interface ClusterReport {
    * voters count too.
    */
   readonly lossesSafe: number;
+  /**
+   * A quorum needs members that have lost their data, or that are missing and cannot be started from
+   * here. If they never return, only `quorate recover` helps.
+   */
+  readonly isQuorumLost: boolean;
 }

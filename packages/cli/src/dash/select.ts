@@ -229,6 +229,8 @@ function conditionOf(
       return node.health;
     case "lost data":
       return "down";
+    case "replaced":
+      return node.localState === "down" ? "down" : "refused";
     case "waiting":
       return "starting";
     case "stale leader":

@@ -1,6 +1,8 @@
+import { existsSync } from "node:fs";
 import { basename, join } from "node:path";
 
 import type { NodeId } from "@quorate/wire";
+import { REPLACED_FILE } from "@quorate/wire";
 
 import { CommandError } from "../shell/errors.ts";
 import type { ClusterPlace } from "./cluster-place.ts";
@@ -31,6 +33,10 @@ export interface LocalNodeReport {
   readonly pidRecycled: boolean;
   /** Its data was deleted after it had run, so it must not restart under this name (Raft §5.2). */
   readonly dataLost: boolean;
+  /** Its data is from before a restore or recovery, so it refuses to start. */
+  readonly dataReplaced?: boolean;
+  /** Its data directory, if its last process ended by itself before it was ready. */
+  readonly failedOn?: string | null;
   /** Why its state is unknown or it cannot run here, or null. */
   readonly trouble: string | null;
   readonly dataDirectory: string;
@@ -77,7 +83,11 @@ export function reportNode(
     const run = readRunFile(folder) ?? findUnrecorded(cluster, folder, address);
     const dataLost = isDataLost(cluster, node, dataDirectory);
     const trouble = place.kind === "own" ? null : describeCopy(place);
-    return { ...report, ...reportProcess(run, place, folder), dataLost, trouble };
+    const dataReplaced = existsSync(join(dataDirectory, REPLACED_FILE));
+    const process = reportProcess(run, place, folder);
+    const hasFailed = process.state === "down" && run?.bootId === null && run.lastExit === null;
+    const failedOn = hasFailed ? dataDirectory : null;
+    return { ...report, ...process, dataLost, dataReplaced, failedOn, trouble };
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
     const trouble = `its folder cannot be read: ${systemCode(error.cause) ?? error.message}`;

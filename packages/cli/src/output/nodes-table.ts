@@ -29,6 +29,7 @@ function describeState(clusterName: string, node: LocalNodeReport, hints: Hints)
     const remedy = hints.in(`quorate member replace ${node.id} --name ${clusterName}`);
     return `down (its data is gone: ${remedy})`;
   }
+  if (node.dataReplaced === true) return "down (its data is from before a restore or recovery)";
   if (node.run === null) return "never started";
   // The reason names a command that was run. It is not a suggestion, so it bypasses the hints.
   if (node.run.lastExit !== null) return `down (${node.run.lastExit.reason})`;

@@ -37,6 +37,7 @@ export const HEALTH_TONES: Readonly<Record<NodeHealth, Tone>> = {
   unreachable: "bad",
   retired: "dim",
   "lost data": "bad",
+  replaced: "bad",
   refused: "bad",
   "disk stalled": "bad",
   "disk full": "bad",
@@ -78,7 +79,11 @@ export function healthLine(report: ClusterReport, paint: Painter, hints: Hints):
   const { sign, text } = describeHealth(report);
   const repairs = repairCommands(report.nodes);
   const repair = repairs.length === 0 ? "" : `   Repair: ${hints.in(repairs.join("  ·  "))}`;
-  return `${paint(SIGN_TONES[sign], sign)} ${text}${repair}`;
+  const lastResort =
+    report.isQuorumLost && !repairs.includes("quorate recover")
+      ? hints.in("   If the missing members are gone for good: quorate recover")
+      : "";
+  return `${paint(SIGN_TONES[sign], sign)} ${text}${repair}${lastResort}`;
 }
 
 function nodeFields(node: NodeReport): JsonValue {
@@ -127,6 +132,8 @@ function statusFields(node: NodeReport): JsonValue {
     storageState: status.storageState,
     storageShortage: status.storageShortage ?? null,
     retired: status.retired,
+    origin: status.origin ?? null,
+    replaces: status.replaces ?? [],
     sessions: status.sessions,
     stateHash: status.stateHash,
     applicationHash: status.applicationHash ?? null,

@@ -7,7 +7,7 @@ import { quoteForShell } from "./shell-word.ts";
 const COMMAND = /(?<![\w./-])quorate (?=(?<rest>(?:(?!quorate )[^\n])+))/gu;
 
 /** Commands that do not target one particular cluster. */
-const WITHOUT_CLUSTER = /^(?:help|version|new|completion|check-history|ps -a)\b/u;
+const WITHOUT_CLUSTER = /^(?:help|version|new|completion|check-history|data|ps -a)\b/u;
 
 /** Commands that act on processes of this machine, and ignore endpoints. */
 const LOCAL_ONLY =

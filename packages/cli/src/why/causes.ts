@@ -49,9 +49,32 @@ function missingNodes(report: ClusterReport): Cause[] {
       remedy:
         commands.length > 0
           ? commands.join(" && ")
-          : "restart each missing node with its data, or restore the network path to it",
+          : "restart each missing node with its data, or restore the network path to it; " +
+            "if one does not start, run this on its machine: quorate data verify DIR",
     },
+    ...nodes
+      .filter(({ failedOn, health }) => health === "down" && failedOn !== undefined)
+      .map(({ id, note }) => ({ code: "startFailed", text: `${id} did not start`, remedy: note })),
   ];
+}
+
+/** Last, because bringing the members back loses nothing. */
+function lostQuorum({ isQuorumLost }: ClusterReport): Cause[] {
+  if (!isQuorumLost) return [];
+  const text =
+    "if the missing members are gone for good, the others can never elect a leader or replace them";
+  const remedy = "see what a recovery would keep, which changes nothing: quorate recover";
+  return [{ code: "quorumLost", text, remedy }];
+}
+
+function formerMembers({ nodes }: ClusterReport): Cause[] {
+  return nodes
+    .filter(({ replaced }) => replaced === "running")
+    .map(({ id, note }) => ({
+      code: "replaced",
+      text: `${id} is still running, and may serve clients that cannot reach this cluster`,
+      remedy: note,
+    }));
 }
 
 /** Injected partitions, and pairs of running nodes that have no connection. */
@@ -151,10 +174,11 @@ export function obstacles(report: ClusterReport): Cause[] {
     ...stuckDisks(report),
     ...otherAimedFaults(report),
     ...refusedNodes(report),
+    ...formerMembers(report),
   ];
   const missing = missingNodes(report);
   const answering = statusesIn(report).map(({ nodeId }) => nodeId);
-  return safeLosses(votingGroups(report.members), answering) < 0
-    ? [...missing, ...others]
-    : [...others, ...missing];
+  const isMissingEnough = safeLosses(votingGroups(report.members), answering) < 0;
+  const causes = isMissingEnough ? [...missing, ...others] : [...others, ...missing];
+  return [...causes, ...lostQuorum(report)];
 }

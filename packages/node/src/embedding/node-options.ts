@@ -37,8 +37,8 @@ export interface NodeOptions {
   readonly credentials?: string | Credentials;
   /**
    * Called once when the node has stopped serving by itself: its application failed, it hit a bug, or
-   * the other members report that it has lost its data. Default: the error is thrown as an uncaught
-   * exception, except that lost data is a process warning.
+   * the other members report that it has lost its data, or that a restore has replaced it. Default:
+   * the error is thrown as an uncaught exception, except that lost or replaced data is a process warning.
    */
   readonly onFailure?: (error: Error) => void;
 }

@@ -42,9 +42,12 @@ export class ClusterSearch {
     const answers = await Promise.all(
       [...addresses].map((address) => surveyNode(this.#caller, address)),
     );
-    const members = answers
-      .filter((answer) => "status" in answer)
-      .filter(({ status }) => status.members.length > 0);
+    const found = answers.filter((answer) => "status" in answer);
+    // Members from before a restore or recovery may still have a leader, and a higher term.
+    const replaced = new Set(found.flatMap(({ hello }) => hello.replaces ?? []));
+    const members = found.filter(
+      ({ hello, status }) => status.members.length > 0 && !replaced.has(hello.origin ?? ""),
+    );
     for (const { status } of members) {
       for (const { address } of status.members) this.learn(address);
     }

@@ -7,6 +7,7 @@ import type { LiveView, RaftView } from "../raft/index.ts";
 import { BootstrapPeers } from "../transport/bootstrap-peers.ts";
 import type { PeerStart } from "../transport/peer-admission.ts";
 import { Admission } from "../transport/peer-admission.ts";
+import type { Replacement } from "../transport/succession.ts";
 import type { EventDraft } from "../reports/event-text.ts";
 import { retiredEvent } from "../reports/member-events.ts";
 import { helloOf, knownMembersOf } from "./node-hello.ts";
@@ -35,6 +36,8 @@ export interface HandshakesOptions {
    * Closes the connections in both directions with every peer for which `validate` returns a refusal.
    */
   readonly recheck: (validate: (hello: Hello) => HelloRefused | null) => void;
+  /** Called once, in a turn of its own, if a peer shows that this node's history was replaced. */
+  readonly onReplaced: (replacement: Replacement) => void;
 }
 
 /**
@@ -53,6 +56,7 @@ export class Handshakes {
   #isReportedRetired = false;
   /** At the last check, the log was empty and the node had joined no history. */
   #mayJoin = true;
+  #isReplaced = false;
 
   constructor(options: HandshakesOptions) {
     const { identity, view, clock, peerStart, rememberPeer, emit, repeatHandshakes } = options;
@@ -82,6 +86,8 @@ export class Handshakes {
 
   /** The reply to the `hello` of an inbound connection. */
   async replyTo(hello: Hello): Promise<Hello | HelloRefused> {
+    const isPeer = hello.role === "peer" && hello.clusterId === this.#options.identity.clusterId;
+    if (isPeer) this.#checkReplaced(hello.from, hello);
     const refusal = await this.#admission.check(hello);
     if (refusal === null) {
       const own = this.hello(null, false);
@@ -95,7 +101,9 @@ export class Handshakes {
         from === hello.from && incarnation === hello.incarnation;
       this.#options.recheck((known) => (isSameServer(known) ? refusal : null));
     }
-    return refusal;
+    // Sent whatever the reason is: a former member may not have shown its origin.
+    const { replaces } = this.#admission.lineage;
+    return isPeer && replaces.length > 0 ? { ...refusal, replaces } : refusal;
   }
 
   /** The origin or the epochs have changed: notifies the clients that compare them. */
@@ -116,6 +124,7 @@ export class Handshakes {
    * Validates the `hello` that an outbound connection got in reply. Returns the refusal, or null.
    */
   validateOutbound(hello: Hello): HelloRefused | null {
+    this.#checkReplaced(hello.from, hello);
     return this.#admission.checkOutbound(hello);
   }
 
@@ -126,6 +135,7 @@ export class Handshakes {
       return;
     }
     this.#events.refusedBy(peer, refusal);
+    this.#checkReplaced(peer, refusal);
     if (refusal.code !== "retired" || this.isRetired) return;
     this.#isReportedRetired = true;
     this.#options.emit(retiredEvent(this.#options.view().configurationIndex));
@@ -154,6 +164,14 @@ export class Handshakes {
     return (
       this.#isReportedRetired || isRetired(this.#options.live(), this.#options.identity.nodeId)
     );
+  }
+
+  #checkReplaced(witness: NodeId, { replaces }: Hello | HelloRefused): void {
+    if (replaces === undefined || this.#isReplaced) return;
+    const { origin } = this.#admission.lineage;
+    if (origin === null || !replaces.includes(origin)) return;
+    this.#isReplaced = true;
+    this.#options.clock.soon(() => this.#options.onReplaced({ origin, witness }));
   }
 
   /**

@@ -111,6 +111,8 @@ export function assembleStatus(sources: StatusSources): NodeStatus {
     storageState: sources.storageState,
     storageShortage: sources.storageShortage,
     retired: sources.retired,
+    origin: view.origin?.id ?? null,
+    replaces: view.origin?.replaces ?? [],
     sessions: sources.sessions,
     stateHash: sources.stateHash,
     applicationHash: sources.applicationHash,

@@ -19,6 +19,7 @@ import type { Shortage } from "../storage/index.ts";
 import type { NodeTrace } from "../trace/node-trace.ts";
 import type { PeerStart } from "../transport/peer-admission.ts";
 import type { PeerLinkLimits } from "../transport/link-limits.ts";
+import type { Replacement } from "../transport/succession.ts";
 import type { FailureBoundary } from "./failure-boundary.ts";
 
 /** A peer's refusal of a connection from this node. */
@@ -97,6 +98,8 @@ export interface NodeAssemblyOptions {
    */
   readonly boundary?: FailureBoundary | undefined;
   readonly onRefused?: ((refused: PeerRefusal) => void) | undefined;
+  /** The node's history was replaced. The owner must halt it, and never start it on this data again. */
+  readonly onReplaced?: (replacement: Replacement) => void;
   /** The trace of the core that `createCore` returns. Absent if the node keeps none. */
   readonly trace?: NodeTrace;
   readonly clock: Clock;

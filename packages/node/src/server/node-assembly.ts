@@ -432,6 +432,7 @@ export class NodeAssembly {
       inboundHelloOf: (id) => this.transport.callOf(id),
       repeatHandshakes: () => this.transport.greetAgain(),
       recheck: (validate) => this.transport.recheck(validate),
+      onReplaced: (replacement) => this.#options.onReplaced?.(replacement),
     });
   }
 

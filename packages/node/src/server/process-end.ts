@@ -1,4 +1,5 @@
 import { isatty } from "node:tty";
+import { visibleLines } from "@quorate/wire/text";
 import type { Logger } from "pino";
 import { StorageError } from "../storage/index.ts";
 import type { QuorateServer } from "./server.ts";
@@ -7,7 +8,7 @@ import type { QuorateServer } from "./server.ts";
 export const EXIT = {
   stopped: 0,
   configuration: 2,
-  /** The directory or the port is in use, or the directory belongs to another node. */
+  /** The directory or the port is in use, or the directory is another node's or was replaced. */
   conflict: 9,
   /** A broken invariant, or an unexpected exception. */
   bug: 70,
@@ -39,6 +40,18 @@ export function endOnDiskFailure(log: Logger, error: Error): void {
   const facts = error instanceof StorageError ? { code: error.code, subject: error.subject } : {};
   log.fatal({ err: error, ...facts }, "ended by a failed disk");
   process.abort();
+}
+
+/** Exits once the server has released its directory, with a code after which systemd does not restart it. */
+export async function endAsReplaced(
+  log: Logger,
+  error: Error,
+  server: Promise<Pick<QuorateServer, "stop">>,
+): Promise<void> {
+  await (await server).stop();
+  log.fatal({ code: "replaced", exitCode: EXIT.conflict }, error.message);
+  process.stderr.write(`error: ${visibleLines(error.message)}\n`);
+  process.exit(EXIT.conflict);
 }
 
 /**

@@ -17,8 +17,9 @@ import { assert } from "../raft/index.ts";
 import { KEY_MISSING } from "../security/port-security.ts";
 import { openTlsMaterial, type TlsMaterial } from "../security/tls-material.ts";
 import type { SqliteStorage } from "../storage/index.ts";
-import { staysLearner } from "../storage/index.ts";
+import { isReplaced, markReplaced, replacedError, staysLearner } from "../storage/index.ts";
 import { NodeTrace } from "../trace/node-trace.ts";
+import type { Replacement } from "../transport/succession.ts";
 import { PEER_LINK_DEFAULTS } from "../transport/tcp-transport.ts";
 import { connectionsWithin } from "./descriptor-limit.ts";
 import { handOver } from "./hand-over.ts";
@@ -59,6 +60,11 @@ export interface ServerDependencies {
    * {@link QuorateServer.halt}. Default: exceptions are uncaught, and must terminate the process.
    */
   readonly onHalted?: (error: Error) => void;
+  /**
+   * Called once, after the server has halted because a restore or recovery has replaced its history.
+   * It does not start on this data directory again.
+   */
+  readonly onReplaced?: (error: Error) => void;
   /** Called when a peer refuses a connection from this server. */
   readonly onRefused?: (refused: PeerRefusal) => void;
   /** Called when a node with `autoJoin` and without data is listening, and begins to wait. */
@@ -103,6 +109,9 @@ export async function startServer(
 async function openAndServe(config: NodeConfig, dependencies: Opened): Promise<QuorateServer> {
   const onFailure = dependencies.onFailure ?? abort;
   const { application = null, clock = systemClock, log = silentLogger() } = dependencies;
+  if (isReplaced(config.dataDirectory)) {
+    throw replacedError(config.dataDirectory, config.autoJoin === true);
+  }
   if (config.autoJoin === true) {
     await awaitMembership(config, { random: systemRandom, ...dependencies, clock, log });
   }
@@ -215,6 +224,7 @@ export class QuorateServer {
       },
       boundary: this.#boundary,
       onRefused,
+      onReplaced: (replacement) => this.#endAsReplaced(replacement, dependencies),
       trace: this.#trace,
       meter: this.#monitor?.meter,
       createCore: (...given) => this.#trace.createCore(...given),
@@ -281,6 +291,21 @@ export class QuorateServer {
     this.#node.begin();
     this.#monitor?.enter({ kind: "serving", node: monitoredNode(this.#node) });
     if (this.#config.autoJoin === true) this.#finishJoining();
+  }
+
+  #endAsReplaced(replacement: Replacement, { onReplaced }: ServerDependencies): void {
+    // The directory may already have been released, and be another history's by now.
+    if (this.#stopped !== null) return;
+    const { dataDirectory, autoJoin = false } = this.#config;
+    try {
+      markReplaced(dataDirectory, { ...replacement, time: new Date().toISOString() });
+    } catch (error) {
+      // It stops anyway, and finds out again after a restart.
+      this.#log.warn({ err: error }, "could not record that its history was replaced");
+    }
+    const error = replacedError(dataDirectory, autoJoin);
+    this.halt(error);
+    onReplaced?.(error);
   }
 
   #finishJoining(): void {

@@ -14,6 +14,7 @@ export const STORAGE_ERROR_CODES = [
   "otherFormat",
   "otherCluster",
   "otherNode",
+  "replaced",
   "damaged",
   "full",
   "io",

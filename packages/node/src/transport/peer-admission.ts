@@ -3,6 +3,8 @@ import { nameOfMember, PROTOCOL_VERSION } from "@quorate/wire";
 import type { BootstrapPeers } from "./bootstrap-peers.ts";
 import type { OwnHistory } from "./same-history.ts";
 import { refuseHistory } from "./same-history.ts";
+import type { OwnLineage } from "./succession.ts";
+import { refuseSuccession } from "./succession.ts";
 
 /** Identifies the data directory and process start with which a peer was last admitted. */
 export interface PeerStart {
@@ -65,6 +67,13 @@ export class Admission {
     return this.#lastStartOf(this.#rules.nodeId)?.incarnation ?? null;
   }
 
+  /** An origin that is not known to be committed counts here: a successor that names it proves it. */
+  get lineage(): OwnLineage {
+    const { origin, configuration } = this.#rules.members();
+    const id = origin?.id ?? this.joined ?? configuration.origin?.id ?? null;
+    return { nodeId: this.#rules.nodeId, origin: id, replaces: origin?.replaces ?? [] };
+  }
+
   /** Records the origin of the peer that sends the first entries to this node's empty log. */
   join({ origin, bootId }: Hello): void {
     if (origin === undefined) return;
@@ -76,7 +85,7 @@ export class Admission {
    * but an older version would accept it without the check.
    */
   checkOutbound(hello: Hello): HelloRefused | null {
-    const refusal = this.#checkHistory(hello);
+    const refusal = refuseSuccession(this.lineage, hello) ?? this.#checkHistory(hello);
     if (refusal === null) this.#rules.bootstrapPeers()?.learn(hello);
     return refusal;
   }
@@ -97,6 +106,9 @@ export class Admission {
         `use an address of the other cluster, or the cluster id ${clusterId}`,
       );
     }
+    // Before the name is compared: a successor may have another id at a former member's address.
+    const succession = hello.role === "peer" ? refuseSuccession(this.lineage, hello) : null;
+    if (succession !== null) return succession;
     if (hello.to !== nodeId && (hello.to !== null || hello.role === "peer")) {
       if (hello.to !== null && nameOfMember(hello.to) === nameOfMember(nodeId)) {
         const message = `${nodeId} has taken the address of ${hello.to}`;
@@ -139,7 +151,10 @@ export class Admission {
     }
     const known = this.#rules.members();
     const { voters, retired } = known.configuration;
-    if (known.isCommitted && retired.includes(from)) {
+    // A member of another history would believe that its own cluster had removed it.
+    const isForeign =
+      known.origin !== null && (hello.origin ?? known.origin.id) !== known.origin.id;
+    if (known.isCommitted && retired.includes(from) && !isForeign) {
       const successor = voters.find((id) => nameOfMember(id) === nameOfMember(from));
       if (successor !== undefined) {
         return refuse(

@@ -45,6 +45,7 @@ function handshakesOf(
     inboundHelloOf: () => null,
     repeatHandshakes: () => undefined,
     recheck: () => undefined,
+    onReplaced: () => undefined,
     ...options,
   });
 }

@@ -28,7 +28,7 @@ export interface ClusterView {
 
 /**
  * Decides which nodes belong to the client's history, and marks the links to all others with a mismatch.
- * Switches to another history once that has replaced the client's own (decision 0017).
+ * Switches to another history once that has replaced the client's own (decisions 0017 and 0033).
  */
 export class HistoryGuard {
   readonly #options: HistoryGuardOptions;
@@ -60,10 +60,12 @@ export class HistoryGuard {
   /** Accepts or rejects a connected node by its hello. */
   checkHello(link: NodeLink): void {
     this.#check(link);
+    this.#followSuccessor(link);
   }
 
   /** Reconsiders a rejected node in the light of its status. Returns the mismatch that remains, if any. */
   checkStatus(link: NodeLink, status: NodeStatus): Mismatch | null {
+    this.#followSuccessor(link);
     if (link.mismatch?.refusal.code === "otherHistory") this.#proveByStatus(link, status);
     if (link.mismatch !== null && status.leaderId !== null) this.#followIfReplaced(link, status);
     const found = link.mismatch;
@@ -119,10 +121,33 @@ export class HistoryGuard {
       this.#check(link, true);
     } else if (mayRepin && status.leaderId !== null && this.#mayDecide(link.endpoint)) {
       // The node that replied first may be waiting to join, or may have been removed long ago.
-      this.#history.reopen();
-      this.#view.reset();
-      for (const one of [link, ...this.#view.links()]) this.#check(one);
+      this.#repin(link);
     }
+  }
+
+  #repin(link: NodeLink): void {
+    this.#history.reopen();
+    this.#view.reset();
+    for (const one of [link, ...this.#view.links()]) this.#check(one);
+  }
+
+  /**
+   * One node of a successor is enough, even while the client's own history still has a quorum: its
+   * members stop as soon as they meet that node too.
+   */
+  #followSuccessor(link: NodeLink): void {
+    const { nodeHello: hello, endpoint } = link;
+    if (hello === null || !this.#history.isReplacedBy(hello)) return;
+    const mayDecide = this.#mayDecide(endpoint);
+    if (!mayDecide && !this.#view.voterLinks().includes(link)) return;
+    if (mayDecide && this.#history.revision === 0 && !this.#view.hasSeenLeader()) {
+      // A former member merely replied first.
+      this.#repin(link);
+      return;
+    }
+    const next = new PinnedHistory(this.#options.clusterId, this.#history);
+    next.accept(hello);
+    this.#follow(next, `${hello.from} belongs to a restore or recovery of this cluster`);
   }
 
   #hasOwnMembers({ members }: NodeStatus): boolean {
@@ -146,7 +171,7 @@ export class HistoryGuard {
     const { nodeHello, mismatch: found } = link;
     const voterLinks = this.#view.voterLinks();
     if (nodeHello === null || found === null || !voterLinks.includes(link)) return;
-    const next = new PinnedHistory(this.#options.clusterId);
+    const next = new PinnedHistory(this.#options.clusterId, this.#history);
     if (next.compare(nodeHello) !== null) return;
     next.accept(nodeHello);
     const hasOwnNode = this.#hasOwnNode();

@@ -32,10 +32,16 @@ export class PinnedHistory {
   /** Consecutive. Every revision that the client has seen belongs to the last one, or to an earlier one. */
   #epochs: readonly Epoch[] = [];
   readonly #directories = new Map<NodeId, Directory>();
+  /** `cluster id/origin` of each history that one of the client's has replaced. */
+  readonly #replaced: Set<string>;
 
-  /** @param clusterId null: adopt the id of the first node that is accepted. */
-  constructor(clusterId: ClusterId | null) {
+  /**
+   * @param clusterId null: adopt the id of the first node that is accepted.
+   * @param previous the client's history so far. What was known to be replaced stays so.
+   */
+  constructor(clusterId: ClusterId | null, previous?: PinnedHistory) {
     this.#clusterId = clusterId;
+    this.#replaced = new Set(previous === undefined ? [] : previous.#replaced);
   }
 
   /** Whether no node has been accepted yet. */
@@ -48,9 +54,18 @@ export class PinnedHistory {
     return this.#origin === null && this.revision === 0;
   }
 
-  /** Forgets the nodes of a blank history. */
+  /** Forgets a history on which nothing depends yet. */
   reopen(): void {
     this.#directories.clear();
+    this.#origin = null;
+    this.#epochs = [];
+  }
+
+  /** Whether the node belongs to a restore or recovery of this history. */
+  isReplacedBy({ clusterId, replaces = [] }: Hello): boolean {
+    return (
+      this.#origin !== null && clusterId === this.#clusterId && replaces.includes(this.#origin)
+    );
   }
 
   /**
@@ -68,6 +83,11 @@ export class PinnedHistory {
       const message = `${from} belongs to cluster ${clusterId ?? "?"}, and this client to ${this.#clusterId}`;
       return mismatch("foreign", message, "wrongCluster");
     }
+    if (origin !== undefined && this.#replaced.has(`${clusterId}/${origin}`)) {
+      const message = `${from} has the cluster's data from before a restore or recovery`;
+      const remedy = "stop that node, and start it with an empty data directory";
+      return { kind: "foreign", refusal: { ...mismatch("foreign", message).refusal, remedy } };
+    }
     if (this.#origin !== null && origin !== undefined && origin !== this.#origin) {
       return mismatch("foreign", hasOtherData(node));
     }
@@ -75,7 +95,9 @@ export class PinnedHistory {
   }
 
   /** Learns from a node for which {@link compare} found no mismatch. */
-  accept({ from, clusterId, origin, incarnation, bootNumber, bootId, epochs = [] }: Hello): void {
+  accept(node: Hello): void {
+    const { from, clusterId, origin, incarnation, bootNumber, bootId, epochs = [] } = node;
+    for (const former of node.replaces ?? []) this.#replaced.add(`${clusterId}/${former}`);
     this.#clusterId ??= clusterId;
     this.#origin ??= origin ?? null;
     this.#directories.set(from, { incarnation, bootNumber, bootId });

@@ -124,4 +124,6 @@ export interface HelloRefused {
   readonly message: string;
   /** A command or setting that fixes it. */
   readonly remedy: string;
+  /** To a peer of the same cluster id: the refusing node's {@link Hello.replaces}. */
+  readonly replaces?: readonly OriginId[];
 }

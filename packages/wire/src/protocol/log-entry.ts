@@ -53,6 +53,9 @@ export interface Origin {
 /** An origin lists at most this many predecessors, which fit in a hello beside the epochs. */
 export const REPLACES_MAX = 8;
 
+/** A node never starts on a data directory that has this file: its history was replaced. */
+export const REPLACED_FILE = "replaced.json";
+
 /**
  * The `replaces` field of a history that succeeds `previous`, to spread into its {@link Origin}.
  * Empty if `previous` never had an origin.

@@ -1,6 +1,6 @@
 import type { AimedFault } from "./aimed-fault.ts";
 import type { WaitingStatus } from "./founding.ts";
-import type { ClusterId, Incarnation, LogIndex, NodeId, Term } from "./ids.ts";
+import type { ClusterId, Incarnation, LogIndex, NodeId, OriginId, Term } from "./ids.ts";
 import type { LinkFault } from "./requests/set-faults.ts";
 
 export type Role = "follower" | "preCandidate" | "candidate" | "leader";
@@ -147,6 +147,10 @@ export interface NodeStatus {
   readonly storageShortage?: string | null;
   /** Whether the node has been permanently removed from the cluster, and can be stopped. */
   readonly retired: boolean;
+  /** The origin of its history. Null or absent if it knows none, or runs 0.1. */
+  readonly origin?: OriginId | null;
+  /** The histories that its own has replaced by a restore or recovery, newest first. */
+  readonly replaces?: readonly OriginId[];
   /** Present while the node has no data and is not a member. It then reports an empty log. */
   readonly waiting?: WaitingStatus | null;
   /** Number of open client sessions. */

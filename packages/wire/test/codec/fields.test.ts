@@ -35,6 +35,7 @@ function assertBadField(fields: readonly unknown[], field: string | null = null)
 /** Fields of a message none of which is left out for being the default. */
 const LENGTHS: Readonly<Record<string, number>> = {
   Hello: 18,
+  HelloRefused: 5,
   HistoryUpdate: 4,
   Pong: 3,
   Get: 6,
@@ -58,7 +59,7 @@ function defaultsOf(type: string): readonly unknown[] {
   const defaults = Object.values(laterFields[type] ?? {});
   // These are not there at all where they have their defaults.
   if (type === "Pong") return [0];
-  if (type === "HistoryUpdate") return [null];
+  if (type === "HistoryUpdate" || type === "HelloRefused") return [null];
   if (type === "WatchEvents") return [[]];
   if (type === "Range") return [false, false];
   if (type === "RangeReply") return [null, null];

@@ -19,7 +19,7 @@ faults end with the process.
 `;
 
 /** States in which a node cannot have faults, because no process is serving. */
-const NOT_SERVING: ReadonlySet<NodeHealth> = new Set(["down", "lost data", "starting"]);
+const NOT_SERVING: ReadonlySet<NodeHealth> = new Set(["down", "lost data", "replaced", "starting"]);
 
 /** Nodes that may have faults: those that report any, and those that do not reply. */
 function toHeal({ nodes, report }: ObservedCluster): NodeAddress[] {

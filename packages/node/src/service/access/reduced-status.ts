@@ -23,6 +23,9 @@ export function reducedStatus(status: NodeStatus): NodeStatus {
     currentTerm,
     leaderId,
     members,
+    // The hello shows these too.
+    origin: status.origin ?? null,
+    replaces: status.replaces ?? [],
     configurationIndex,
     storageState,
     revision,

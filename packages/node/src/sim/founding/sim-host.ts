@@ -1,4 +1,4 @@
-import type { MemberAddress, NodeId, NodeStatus, WaitingStatus } from "@quorate/wire";
+import type { MemberAddress, NodeId, NodeStatus, OriginId, WaitingStatus } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import { assembleJoiner, assembleWaiting } from "../../founding/founding-assembly.ts";
 import type { WaitingNode } from "../../founding/waiting-node.ts";
@@ -84,8 +84,19 @@ export class SimHost {
     return this.volume.member === null ? (this.#life?.waiting?.status ?? null) : null;
   }
 
+  /** The origin of its history, and those that its peers have shown on open connections. */
+  connectedOrigins(): { own: OriginId | null; origins: OriginId[] } {
+    const node = this.#life?.member?.node;
+    if (node === undefined) return { own: null, origins: [] };
+    const { origin, configuration } = node.driver.view();
+    const outbound = configuration.voters.map((id) => node.transport.answerOf(id));
+    const inbound = [...(node.listener?.connections ?? [])].map(({ remoteHello }) => remoteHello);
+    const origins = [...outbound, ...inbound].flatMap((hello) => hello?.origin ?? []);
+    return { own: origin?.id ?? null, origins };
+  }
+
   start(): void {
-    if (this.#life !== null) return;
+    if (this.#life !== null || this.volume.isReplaced) return;
     const { scheduler, streams, trace, random, promises } = this.#stage;
     const { machine } = this.settings;
     this.#lives += 1;
@@ -169,6 +180,10 @@ export class SimHost {
       allowFaults: false,
       wallMs: () => Math.round(life.process.nowMs()),
       residentBytes: () => 0,
+      onReplaced: () => {
+        this.volume.isReplaced = true;
+        this.crash();
+      },
       observers: [{ onStep: (before, after) => this.#events.onStep(this, before, after) }],
     });
     life.member = { node, storage, data };

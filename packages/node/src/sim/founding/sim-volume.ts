@@ -21,6 +21,8 @@ export interface MemberData {
 export class SimVolume implements WaitingDirectory {
   record: WaitingRecord | null = null;
   member: MemberData | null = null;
+  /** Its history is known to be replaced, so no process starts on it. */
+  isReplaced = false;
   readonly #onWritten: () => void;
 
   /** `onWritten` is called after each durable step of a blank node, and before it can reply. */

@@ -7,7 +7,7 @@
  *                 identifier and incarnation), epochs|nil (arrays of number, id and revision),
  *                 replaces|nil
  *   HistoryUpdate origin|nil, epochs, replaces|nil
- *   HelloRefused  code, message, remedy
+ *   HelloRefused  code, message, remedy, replaces|nil
  *   Ping          nonce
  *   Pong          nonce, busyMs (optional)
  *   Fragment      isFirst, roundTripMs, data
@@ -129,12 +129,17 @@ export const historyUpdateCodec: Codec<HistoryUpdate> = {
 
 export const helloRefusedCodec: Codec<HelloRefused> = {
   code: 0x02,
-  toFields: (m, code) => [code, m.code, cutText(m.message), cutText(m.remedy)],
+  toFields: (m, code) =>
+    withoutDefaults(
+      [code, m.code, cutText(m.message), cutText(m.remedy), m.replaces ?? null],
+      [null],
+    ),
   fromFields: (fields) => ({
     type: "HelloRefused",
     code: asWord(fields[1], "HelloRefused.code", HELLO_REFUSAL_CODES),
     message: asText(fields[2], "HelloRefused.message", TEXT_MAX_UNITS),
     remedy: asText(fields[3], "HelloRefused.remedy", TEXT_MAX_UNITS),
+    ...asReplaces(fields[4], "HelloRefused.replaces"),
   }),
 };
 

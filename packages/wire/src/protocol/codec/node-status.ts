@@ -33,6 +33,7 @@ import {
   orNull,
   TEXT_MAX_UNITS,
 } from "./checks.ts";
+import { asReplaces } from "./configuration.ts";
 import type { Shape } from "./shape.ts";
 import { asMap, asPartOfShape, asShape } from "./shape.ts";
 import { asWaitingStatus } from "./waiting-status.ts";
@@ -139,6 +140,8 @@ const NODE_STATUS: Shape<NodeStatus> = {
     null,
   ),
   retired: orAbsent(asBoolean, false),
+  origin: orAbsent(asIdentifierOrNull, null),
+  replaces: (value, field) => asReplaces(value, field).replaces ?? [],
   waiting: orAbsent(orNull(asWaitingStatus), null),
   sessions: orAbsent(asInteger, 0),
   stateHash: orAbsent((value, field) => asText(value, field, STATE_HASH_MAX_UNITS), ""),

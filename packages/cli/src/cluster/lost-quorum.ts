@@ -1,0 +1,38 @@
+/* What changes in a report once no quorum can be had without members that may be gone for good. */
+import type { NodeId } from "@quorate/wire";
+
+import type { NodeReport } from "./report-types.ts";
+import { safeLosses } from "./safe-losses.ts";
+
+const REPLACE = "quorate member replace";
+
+/** Whether the node takes part now, or a command on this machine can bring it back with its data. */
+function isWithinReach({ health, role, localState, note }: NodeReport): boolean {
+  if (health === "refused") return !note.includes(REPLACE);
+  if (health === "lost data" || health === "replaced") return false;
+  return role !== null || localState !== null || health === "starting";
+}
+
+/** `groups` are the sets of voters that each need a majority. */
+export function isQuorumLost(
+  groups: readonly (readonly NodeId[])[],
+  nodes: readonly NodeReport[],
+): boolean {
+  // If nothing answers, the addresses or the credentials are the likelier cause.
+  if (nodes.every(({ role, health }) => role === null && health !== "lost data")) return false;
+  const available = nodes.filter(isWithinReach).map(({ id }) => id);
+  return safeLosses(groups, available) < 0;
+}
+
+/** A replacement is a membership change, which cannot be committed without a quorum. */
+export function withoutReplacements(text: string): string {
+  if (!text.includes(REPLACE)) return text;
+  const [fact = "", ...rest] = text.split("; ");
+  const kept = rest.filter((part) => !part.includes(REPLACE));
+  return [fact.split(`: ${REPLACE}`)[0], ...kept].join("; ");
+}
+
+/** The node's report in a cluster whose quorum is lost. */
+export function withLostQuorum(node: NodeReport): NodeReport {
+  return { ...node, note: withoutReplacements(node.note), isQuorumLost: true };
+}

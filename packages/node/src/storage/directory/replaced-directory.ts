@@ -1,0 +1,43 @@
+import * as fs from "node:fs";
+import { join } from "node:path";
+
+import { REPLACED_FILE } from "@quorate/wire";
+
+import { syncDirectory } from "../log/wal-file.ts";
+import { fromSystemError, StorageError } from "../storage-error.ts";
+
+/**
+ * Records that the directory's history was replaced. The file's existence is the record, so a write
+ * that is cut short still counts. `facts` are for whoever reads it.
+ *
+ * @throws StorageError `full` or `io`.
+ */
+export function markReplaced(directory: string, facts: object): void {
+  const text = `${JSON.stringify(facts, null, 2)}\n`;
+  try {
+    fs.writeFileSync(join(directory, REPLACED_FILE), text, { flush: true, mode: 0o600 });
+    syncDirectory(directory);
+  } catch (error) {
+    throw fromSystemError(directory, "recording that its history was replaced", error);
+  }
+}
+
+/** Whether a restore or recovery is known to have replaced the directory's history. */
+export function isReplaced(directory: string): boolean {
+  return fs.existsSync(join(directory, REPLACED_FILE));
+}
+
+/** Why a node cannot run on a replaced directory. `autoJoin` is the node's setting. */
+export function replacedError(directory: string, autoJoin: boolean): StorageError {
+  const rejoin = autoJoin
+    ? "start the node again: it joins by itself"
+    : "start a node with a new name and --join, then run: quorate member add NAME HOST:PORT";
+  return new StorageError({
+    code: "replaced",
+    subject: directory,
+    verb: "holds the cluster's data from before a restore or recovery, which has replaced it",
+    remedy:
+      "Nothing was deleted, and it may have writes that the cluster now lacks. " +
+      `To rejoin, move its contents elsewhere and ${rejoin}`,
+  });
+}

@@ -1,0 +1,37 @@
+import type { Hello, HelloRefused, NodeId, OriginId } from "@quorate/wire";
+
+/** Evidence that a node's history was replaced by a restore or a recovery. */
+export interface Replacement {
+  /** The node's own history. */
+  readonly origin: OriginId;
+  /** The member of the successor that said so, or the member at whose address it answered. */
+  readonly witness: NodeId;
+}
+
+/** A node's history, and those that it has replaced. */
+export interface OwnLineage {
+  readonly nodeId: NodeId;
+  readonly origin: OriginId | null;
+  readonly replaces: readonly OriginId[];
+}
+
+/**
+ * Rejects a peer of this node's cluster id if one of their histories has replaced the other;
+ * otherwise returns null (docs/internals/decisions/0033-a-successor-ends-its-predecessor.md).
+ */
+export function refuseSuccession(own: OwnLineage, hello: Hello): HelloRefused | null {
+  if (hello.origin !== undefined && own.replaces.includes(hello.origin)) {
+    return replaced(hello.from, own.nodeId);
+  }
+  const isReplaced = own.origin !== null && hello.replaces?.includes(own.origin) === true;
+  return isReplaced ? replaced(own.nodeId, hello.from) : null;
+}
+
+function replaced(former: NodeId, successor: NodeId): HelloRefused {
+  return {
+    type: "HelloRefused",
+    code: "otherHistory",
+    message: `${former} has the cluster's data from before a restore or recovery, and ${successor} the data that replaced it`,
+    remedy: `stop the old ${former}, and start it with a new, empty data directory to join again`,
+  };
+}

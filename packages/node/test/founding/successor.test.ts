@@ -1,0 +1,167 @@
+import assert from "node:assert/strict";
+import { existsSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { test } from "node:test";
+import type { Hello } from "@quorate/wire";
+import {
+  configurationOf,
+  encodeFrame,
+  REPLACED_FILE,
+  REPLACES_MAX,
+  replacing,
+} from "@quorate/wire";
+import { QuorateClient } from "@quorate/wire/client";
+import { issueNodeCertificate, issueUserCertificate } from "@quorate/wire/pki";
+import { parseNodeConfig } from "../../src/config/node-config.ts";
+import { startNode } from "../../src/embedding/index.ts";
+import type { QuorateServer } from "../../src/server/server.ts";
+import { bootstrapDirectory } from "../../src/storage/index.ts";
+import { Daemons } from "../harness/daemons.ts";
+import { eventually, GENEROUS_MS, until } from "../harness/eventually.ts";
+import { freePorts } from "../harness/free-ports.ts";
+import { temporaryFolder } from "../harness/temporary-folder.ts";
+import { adminOf, connectWith, KEY, withCertificate } from "../security/secure-servers.ts";
+import { localConfigs, startOne, startServers } from "../server/local-servers.ts";
+import { clientHello, RawClient } from "../server/raw-client.ts";
+
+/** A cluster of one, named m1, that has replaced the history `origin`. */
+function startSuccessor(t: TestContext, address: string, origin: string): Promise<QuorateServer> {
+  const directory = join(temporaryFolder(t), "m1");
+  const founders = [{ id: "m1", incarnation: "m1-data" }];
+  const lineage = { id: "successor", founders, ...replacing({ origin }) };
+  bootstrapDirectory({
+    directory,
+    clusterId: "test",
+    nodeId: "m1",
+    incarnation: "m1-data",
+    configuration: configurationOf({ voters: ["m1"], origin: lineage }),
+    addresses: new Map([["m1", address]]),
+  });
+  const flags = { name: "m1", "data-dir": directory, "cluster-id": "test" };
+  return startOne(t, parseNodeConfig({ ...flags, "initial-cluster": `m1=${address}` }));
+}
+
+function clientOf(t: TestContext, ...endpoints: string[]): QuorateClient {
+  const client = new QuorateClient({ endpoints, timeoutMs: GENEROUS_MS });
+  t.after(() => client.close());
+  return client;
+}
+
+function originAt(client: QuorateClient, address: string): Promise<string> {
+  return eventually("an origin", async () => (await client.status(address)).origin ?? undefined);
+}
+
+function helloOfSuccessor(origin: string, changes: Partial<Hello> = {}): Hello {
+  const who = { role: "peer", clusterId: "test", from: "m1", to: "m2", incarnation: "i" } as const;
+  return clientHello({ ...who, origin: "successor", replaces: [origin], ...changes });
+}
+
+test("successor: a majority of old daemons exits for good, and their data is kept", async (t) => {
+  const cluster = await Daemons.start(t, { size: 3 });
+  const [first, ...others] = cluster.nodes;
+  assert.ok(first !== undefined);
+  const client = clientOf(t, ...others.map(({ address }) => address));
+  await client.put("colour", "old");
+  const origin = await originAt(client, first.address);
+  for (const node of others) await originAt(client, node.address);
+  for (const node of cluster.nodes) node.allowEnd();
+  await first.end();
+
+  const successor = await startSuccessor(t, first.address, origin);
+  for (const node of others) {
+    assert.equal(await node.awaitEnd(GENEROUS_MS), 9);
+    assert.match(node.printed, /error: .* from before a restore or recovery.*--join/u);
+  }
+  await assert.rejects(client.get("colour"), { code: "historyChanged" });
+  assert.equal((await client.get("colour")).found, null);
+
+  await successor.stop();
+  for (const node of others) {
+    node.launch({ mayEnd: true });
+    assert.equal(await node.awaitEnd(GENEROUS_MS), 9);
+    rmSync(join(node.dataDirectory, REPLACED_FILE));
+    node.launch();
+  }
+  const restarted = clientOf(t, ...others.map(({ address }) => address));
+  assert.notEqual((await restarted.get("colour")).found, null);
+  await assert.rejects(client.get("colour", { timeoutMs: 1000 }));
+});
+
+test("successor: an embedded node reports that it was replaced, and does not start again", async (t) => {
+  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const options = { id: "n1", clusterId: "test", members: { n1: address } };
+  const dataDirectory = join(temporaryFolder(t), "n1");
+  const failure = Promise.withResolvers<Error>();
+  await using node = await startNode({ ...options, dataDirectory, onFailure: failure.resolve });
+  const origin = await originAt(node.client, address);
+  await assert.rejects(RawClient.connect(address, helloOfSuccessor(origin)));
+  assert.match((await failure.promise).message, /from before a restore or recovery/u);
+  await node.stop();
+  await assert.rejects(startNode({ ...options, dataDirectory }), { code: "replaced" });
+});
+
+test("successor: under TLS only a node of the cluster is believed", async (t) => {
+  const [plain] = await localConfigs(t, 1);
+  assert.ok(plain !== undefined);
+  const server = await startOne(t, await withCertificate(plain, true));
+  const origin = await eventually("an origin", () => server.status().origin ?? undefined);
+  const hello = helloOfSuccessor(origin);
+  const { ca } = adminOf(KEY);
+  const user = { ...(await issueUserCertificate(KEY, { name: "m1" })), ca };
+  const node = await issueNodeCertificate(KEY, { name: "m1" });
+  await assert.rejects(RawClient.connect(server.listenAddress, hello));
+  for (const material of [{ ca }, user]) await assert.rejects(connectWith(server, material, hello));
+  await assert.rejects(connectWith(server, node, { ...hello, clusterId: "copy" }));
+  await assert.rejects(connectWith(server, node, { ...hello, replaces: ["another"] }));
+  const client = await connectWith(server, adminOf(KEY), { ...hello, role: "client", to: null });
+  assert.equal((await client.ask({ type: "Status" })).type, "StatusReply");
+  client.close();
+  assert.equal(server.failure, null);
+
+  await assert.rejects(connectWith(server, node, hello));
+  await eventually("the node stops", () => server.failure ?? undefined);
+  assert.ok(existsSync(join(plain.dataDirectory, REPLACED_FILE)));
+});
+
+test("successor: a client moves to one only at its own endpoints", async (t) => {
+  const [old, other] = await startServers(t, 2);
+  assert.ok(old !== undefined && other !== undefined);
+  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const tool = clientOf(t, old.listenAddress);
+  await tool.put("colour", "old");
+  await startSuccessor(t, address, await originAt(tool, old.listenAddress));
+  await tool.status(address);
+  assert.notEqual((await tool.get("colour")).found, null);
+
+  // This one has read nothing and seen no leader, so there is nothing to report.
+  await other.stop();
+  await until("no leader", () => old.status().leaderId === null);
+  const both = clientOf(t, old.listenAddress, address);
+  await both.status(old.listenAddress);
+  await both.status(address);
+  assert.equal((await both.get("colour")).found, null);
+});
+
+test("successor: the longest line of predecessors fits into a hello beside all epochs", () => {
+  const ids = Array.from({ length: 20 }, (_, at) => String(at).padEnd(32, "f"));
+  const { replaces = [] } = replacing({ origin: "0".repeat(32), replaces: ids });
+  assert.equal(replaces.length, REPLACES_MAX);
+  const large = Number.MAX_SAFE_INTEGER;
+  const hello = helloOfSuccessor("", {
+    clusterId: "c".repeat(64),
+    from: "n".repeat(64),
+    incarnation: "i".repeat(36),
+    bootId: "b".repeat(36),
+    advertiseAddress: `${"host.".repeat(40)}example:65535`,
+    capabilities: Array.from({ length: 16 }, () => "capability"),
+    origin: "o".repeat(32),
+    replaces,
+    epochs: Array.from({ length: 128 }, (_, at) => ({
+      number: 1e6 + at,
+      id: large,
+      revision: large,
+    })),
+  });
+  assert.ok(encodeFrame(hello).length <= 4096);
+});
