@@ -19,6 +19,7 @@ export type {
 } from "./protocol/log-entry.ts";
 export { configurationOf, REPLACED_FILE, REPLACES_MAX, replacing } from "./protocol/log-entry.ts";
 export type * from "./protocol/raft-messages.ts";
+export { BACKUP_CAPABILITY } from "./protocol/requests/backup.ts";
 export { FRAGMENTS_CAPABILITY } from "./protocol/fragment.ts";
 export type { ConnectionRole, Hello, HelloRefusalCode, HelloRefused } from "./protocol/hello.ts";
 export {

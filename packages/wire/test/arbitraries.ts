@@ -47,6 +47,7 @@ import {
   text,
   waitingStatus,
 } from "./arbitrary-values.ts";
+import { backupMessages } from "./backup/backup-arbitraries.ts";
 
 const entryKind: fc.Arbitrary<EntryKind> = fc.constantFrom("noop", "command", "configuration");
 
@@ -257,6 +258,7 @@ const NODE_STATUS: Shape<NodeStatus> = {
   compactRevision: integer,
   leases: integer,
   watches: integer,
+  lastBackupAtMs: fc.option(integer),
   faultsAllowed: fc.boolean(),
   faults: fc.array(linkFault, { maxLength: 3 }),
   aimedFaults: fc.array(aimedFault, { maxLength: 3 }),
@@ -607,6 +609,7 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     hasMore: fc.boolean(),
     line: bytes(64),
   }),
+  ...backupMessages,
   Measure: message("Measure", { requestId: integer, durationMs: measure }),
   MeasureReply: message("MeasureReply", {
     requestId: integer,

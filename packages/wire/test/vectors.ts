@@ -57,6 +57,7 @@ const LATER_STATUS = {
   compactRevision: 0,
   leases: 0,
   watches: 0,
+  lastBackupAtMs: null,
   faultsAllowed: false,
   faults: [],
   aimedFaults: [],

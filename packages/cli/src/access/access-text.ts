@@ -6,7 +6,7 @@ import { jsonBytes, type JsonValue } from "../output/json.ts";
 export const BUILT_IN_ROLE_TEXTS: Readonly<Record<BuiltInRole, string>> = {
   root: "everything, including users and roles",
   monitor: "read the nodes' status and events",
-  backup: "read every key, and the nodes' status",
+  backup: "save backups, read every key, and the nodes' status",
   operator: "monitor, change members, move the leader and compact",
   faults: "monitor, and inject faults",
   application: "submit commands to an embedded application",

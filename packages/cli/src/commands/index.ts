@@ -90,6 +90,10 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
         load: async () => (await import("./cluster/move-leader.ts")).addMoveLeaderCommand,
       },
       { names: ["data"], load: async () => (await import("./cluster/data.ts")).addDataCommand },
+      {
+        names: ["snapshot"],
+        load: async () => (await import("./backup/snapshot.ts")).addSnapshotCommand,
+      },
       { names: ["key"], load: async () => (await import("./security/key.ts")).addKeyCommand },
       {
         names: ["secure"],

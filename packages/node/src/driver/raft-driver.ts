@@ -379,6 +379,11 @@ export class RaftDriver<Result> {
     return this.#core.entryAt(index);
   }
 
+  /** The term at `index`, which may be the snapshot's last; null if it is not known. */
+  termAt(index: LogIndex): number | null {
+    return this.#core.termAt(index);
+  }
+
   /** The newest `maxEntries` entries as runs of terms. */
   termRuns(maxEntries: number): TermRun[] {
     return this.#core.termRuns(maxEntries);

@@ -115,6 +115,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
     });
   }
 
+  /** Like {@link snapshot}, but it does not replace the log, and any number may be open. */
+  view(): StateSnapshot {
+    return new KvSnapshot(this.#state, this.#application?.save() ?? null, () => undefined);
+  }
+
   get borrowedBytes(): number {
     return this.#state.versions.borrowedBytes;
   }

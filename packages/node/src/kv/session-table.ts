@@ -86,8 +86,8 @@ export class SessionTable {
   #latest: LiveSession | null = null;
   /** No session expires before this time. Once it has passed, all sessions are scanned. */
   #noneEndsBeforeMs = 0;
-  /** If set, called before a session is changed or removed. */
-  beforeChange: ((session: Session) => void) | null = null;
+  /** Called before a session is changed or removed. There is one for each open snapshot. */
+  beforeChange: readonly ((session: Session) => void)[] = [];
 
   /** @param hash Includes the sessions after each {@link updateHash}. */
   constructor(hash: StateHash) {
@@ -155,7 +155,7 @@ export class SessionTable {
   touch(id: number, ackedBelow: number, moment: Moment): Session | null {
     const session = this.#find(id);
     if (session === undefined) return null;
-    this.beforeChange?.(session);
+    for (const keep of this.beforeChange) keep(session);
     if (session.sums !== null) this.#unhashed.add(session);
     this.#unhash(session);
     session.lastActiveIndex = moment.index;
@@ -233,7 +233,7 @@ export class SessionTable {
   }
 
   #remove(session: LiveSession): void {
-    this.beforeChange?.(session);
+    for (const keep of this.beforeChange) keep(session);
     this.#sessions.delete(session.id);
     if (session === this.#latest) this.#latest = null;
     this.#unhash(session);

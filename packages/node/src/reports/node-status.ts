@@ -74,6 +74,7 @@ export interface StatusSources {
   readonly compactRevision: number;
   readonly leases: number;
   readonly watches: number;
+  readonly lastBackupAtMs: number | null;
   readonly faultsAllowed: boolean;
   readonly faults: readonly LinkFault[];
   readonly aimedFaults: readonly AimedFault[];
@@ -122,6 +123,7 @@ export function assembleStatus(sources: StatusSources): NodeStatus {
     compactRevision: sources.compactRevision,
     leases: sources.leases,
     watches: sources.watches,
+    lastBackupAtMs: sources.lastBackupAtMs,
     faultsAllowed: sources.faultsAllowed,
     faults: sources.faults,
     aimedFaults: sources.aimedFaults,

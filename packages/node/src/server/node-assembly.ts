@@ -187,6 +187,7 @@ export class NodeAssembly {
       compactRevision: Math.max(0, this.store.compactRevision),
       leases: this.store.leaseCount,
       watches: this.#serving.watches.watcherCount,
+      lastBackupAtMs: this.#serving.backups.lastSavedAtMs,
       faultsAllowed: this.#options.allowFaults,
       faults: this.transport.faults,
       aimedFaults: this.#aimed?.all ?? [],
@@ -197,6 +198,7 @@ export class NodeAssembly {
   /** Stops serving before it returns. {@link NodeAssembly.stop} then releases the rest. */
   halt(): void {
     this.driver.halt(() => this.#options.directory.state() === "full");
+    this.#serving.backups.stop();
     this.#serving.forwarder.stop();
     void this.transport.close();
     void this.#listener?.close();
@@ -219,6 +221,7 @@ export class NodeAssembly {
     this.#serving.watches.stop();
     this.security.close();
     await this.#listener?.close();
+    this.#serving.backups.stop();
     this.#serving.access.control.audit.stop();
   }
 
@@ -305,6 +308,7 @@ export class NodeAssembly {
           onSnapshotTaken: (_name, { bytes }) => noteDropped(dueBytes(0, bytes)),
           onSnapshotInstalled: () => {
             this.#storeWatch.replaced();
+            this.#serving.backups.restored();
             this.#enforceLevel();
             this.#updateClients();
           },

@@ -15,6 +15,7 @@ import type { RaftView } from "../raft/index.ts";
 import { shareStatus } from "../reports/shared-status.ts";
 import type { Telemetry } from "../reports/telemetry.ts";
 import type { PortSecurity } from "../security/port-security.ts";
+import { BackupRequests } from "../service/backup/backup-requests.ts";
 import { Forwarder } from "../service/forwarding/forwarder.ts";
 import type { LabRequests } from "../service/lab-requests.ts";
 import { LeadershipWaits } from "../service/leadership-waits.ts";
@@ -56,6 +57,7 @@ export class ServingAssembly {
   readonly housekeeper: Housekeeper;
   readonly watches: WatchHub;
   readonly forwarder: Forwarder;
+  readonly backups: BackupRequests;
   readonly access: AssembledAccess;
   readonly #options: NodeAssemblyOptions;
   readonly #replica: ReplicaParts;
@@ -72,6 +74,12 @@ export class ServingAssembly {
     this.#leadershipWaits = new LeadershipWaits(clock);
     this.watches = new WatchHub(store, clock);
     this.forwarder = this.#createForwarder();
+    this.backups = new BackupRequests({
+      ...options,
+      driver: replica.driver,
+      limits: replica.storeLimits,
+      guard: (run) => (options.boundary === undefined ? run() : options.boundary.run(run)),
+    });
     this.access = assembleAccess(options, replica);
     this.router = this.#createRouter();
     this.#service = this.#createService();
@@ -113,6 +121,7 @@ export class ServingAssembly {
     this.access.control.applied();
     this.router.applied();
     this.watches.applied();
+    this.backups.applied();
   }
 
   #createForwarder(): Forwarder {
@@ -167,6 +176,7 @@ export class ServingAssembly {
       storageShortage: replica.storageShortage,
       setFaults: allowFaults ? (rules, ttlMs) => replica.faults.set(rules, ttlMs) : null,
       lab: replica.lab,
+      backups: this.backups,
       gates: replica.gates,
       isRetired: replica.isRetired,
     });
@@ -179,6 +189,7 @@ export class ServingAssembly {
       access: this.access.control,
       router: this.router,
       forwarder: this.forwarder,
+      backups: this.backups,
       watches: new WatchRequests(this.watches, store),
       telemetry,
       subscriptions: {

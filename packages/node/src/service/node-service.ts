@@ -11,6 +11,7 @@ import { Subscription } from "../reports/subscription.ts";
 import type { Telemetry } from "../reports/telemetry.ts";
 import type { AccessControl } from "./access/access-control.ts";
 import { reducedStatus } from "./access/reduced-status.ts";
+import type { BackupRequests } from "./backup/backup-requests.ts";
 import type { Forwarder } from "./forwarding/forwarder.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Caller, RequestContext } from "./request-context.ts";
@@ -22,6 +23,7 @@ export interface NodeServiceOptions {
   readonly access: AccessControl;
   readonly router: Pick<RequestRouter, "handle" | "refuse" | "servesHere">;
   readonly forwarder: Pick<Forwarder, "release">;
+  readonly backups: Pick<BackupRequests, "release">;
   readonly watches: WatchRequests;
   readonly telemetry: Pick<Telemetry, "addListener" | "removeListener">;
   readonly subscriptions: Omit<SubscriptionOptions, "request" | "sink">;
@@ -102,6 +104,7 @@ export class NodeService {
   /** Call when the caller has disconnected. */
   release(context: RequestContext): void {
     this.#options.forwarder.release(context);
+    this.#options.backups.release(context);
   }
 
   /** Builds the reply to a failed request, and counts the failure. */

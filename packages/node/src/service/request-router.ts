@@ -14,6 +14,7 @@ import type {
 import { CLIENT_REQUESTS } from "@quorate/wire";
 import { type AccessParts, AccessRequests } from "./access/access-requests.ts";
 import { AdminRequests } from "./admin-requests.ts";
+import type { BackupRequests } from "./backup/backup-requests.ts";
 import type { Forwarder } from "./forwarding/forwarder.ts";
 import type { RequestContext } from "./request-context.ts";
 import { Proposer } from "./proposer.ts";
@@ -78,6 +79,7 @@ export interface RouterOptions extends Pick<WriteRequestsOptions, "random" | "su
   /** Null if fault injection is disabled. */
   readonly setFaults: ((rules: readonly LinkFault[], ttlMs: number) => FaultsOutcome) | null;
   readonly lab: LabRequests;
+  readonly backups: Pick<BackupRequests, "open" | "read" | "close">;
   /** Absent if fault injection is disabled. */
   readonly gates?: Gates | undefined;
   /** Whether this node was removed. It then serves only requests that need no membership. */
@@ -130,6 +132,16 @@ export class RequestRouter {
     ReadLog: (request, done) => done(this.#options.lab.readLog(request)),
     ReadTrace: (request, done) => done(this.#options.lab.readTrace(request)),
     Measure: (request, done) => this.#options.lab.measure(request, done),
+    OpenBackup: (request, done, context) => {
+      const open = (): void => done(this.#options.backups.open(request, context));
+      if (request.isStale) open();
+      else this.#reads.whenFresh(done, open, this.#whenReadable(request, done, context));
+    },
+    ReadBackup: (request, done, context) => {
+      const read = (): void => done(this.#options.backups.read(request, context));
+      this.#whenReadable(request, done, context)(read);
+    },
+    CloseBackup: (request, done, context) => done(this.#options.backups.close(request, context)),
     ChangeAccess: (request, done, context) => this.#access.change(request, done, context),
     ReadAccess: (request, done, context) => {
       const { caller } = context;

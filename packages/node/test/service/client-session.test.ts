@@ -20,6 +20,7 @@ import { viewOf } from "../testing/checkers/view-of.ts";
 import { bytes, clientHello, RawClient } from "../server/raw-client.ts";
 import { GENEROUS_MS } from "../harness/eventually.ts";
 import { openAccess } from "./open-access.ts";
+import { UNASKED_BACKUPS } from "./unasked-backups.ts";
 import { UNASKED_LAB } from "./unasked-lab.ts";
 
 type Done = (outcome: ProposalOutcome<KvResult>) => void;
@@ -44,6 +45,7 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
     joins: { join: () => assert.fail("no node joins") },
     forwarder: { forward: () => assert.fail("nothing is forwarded") },
     lab: UNASKED_LAB,
+    backups: UNASKED_BACKUPS,
     access: openAccess(),
     random: { below: () => 7 },
     supportedLevel: () => 1,
@@ -83,6 +85,7 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
   };
   const service = new NodeService({
     forwarder: { release: () => undefined },
+    backups: UNASKED_BACKUPS,
     access: openAccess().control,
     router,
     telemetry,

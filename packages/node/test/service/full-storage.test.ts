@@ -10,6 +10,7 @@ import { shortageOf } from "../../src/storage/index.ts";
 import { viewOf } from "../testing/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { openAccess } from "./open-access.ts";
+import { UNASKED_BACKUPS } from "./unasked-backups.ts";
 import { UNASKED_LAB } from "./unasked-lab.ts";
 
 const KEY = new Uint8Array(1);
@@ -48,6 +49,7 @@ function routerOf(
     joins: { join: () => assert.fail("no node joins") },
     forwarder: { forward: () => assert.fail("nothing is forwarded") },
     lab: UNASKED_LAB,
+    backups: UNASKED_BACKUPS,
     access: openAccess(),
     random: { below: () => 7 },
     supportedLevel: () => 1,

@@ -10,6 +10,7 @@ import type { RaftView } from "../../src/raft/index.ts";
 import { viewOf } from "../testing/checkers/view-of.ts";
 import { SimClock } from "../server/sim-clock.ts";
 import { openAccess } from "./open-access.ts";
+import { UNASKED_BACKUPS } from "./unasked-backups.ts";
 import { UNASKED_LAB } from "./unasked-lab.ts";
 
 const leaderView = (): RaftView => viewOf({ role: "leader", currentTerm: 3 });
@@ -22,6 +23,7 @@ function routerOf(outcome: ProposalOutcome<KvResult>): RequestRouter {
     joins: { join: () => assert.fail("no node joins") },
     forwarder: { forward: () => assert.fail("nothing is forwarded") },
     lab: UNASKED_LAB,
+    backups: UNASKED_BACKUPS,
     access: openAccess(),
     random: { below: () => 7 },
     supportedLevel: () => 1,

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
-import type { BackupHeader } from "../protocol/backup-header.ts";
-import { asBackupHeader } from "../protocol/backup-header.ts";
+import type { BackupHeader } from "./backup-header.ts";
+import { asBackupHeader } from "./backup-header.ts";
 import { BackupError } from "./backup-error.ts";
 import type { BackupSummary } from "./backup-format.ts";
 import {

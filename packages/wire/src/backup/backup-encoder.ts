@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import type { BackupHeader } from "../protocol/backup-header.ts";
+import type { BackupHeader } from "./backup-header.ts";
 import type { BackupSummary } from "./backup-format.ts";
 import {
   END_MAGIC,

@@ -1,3 +1,5 @@
+import { QuorateError } from "../protocol/errors.ts";
+
 /**
  * - `foreign`: the data is not a backup.
  * - `unsupportedVersion`: a newer version of Quorate wrote it.
@@ -8,9 +10,9 @@
 export type BackupErrorCode = "foreign" | "unsupportedVersion" | "incomplete" | "damaged" | "file";
 
 /** A backup cannot be read or written. The message is a clause that names no file. */
-export class BackupError extends Error {
+export class BackupError extends QuorateError {
   override readonly name = "BackupError";
-  readonly code: BackupErrorCode;
+  override readonly code: BackupErrorCode;
 
   constructor(code: BackupErrorCode, message: string, options?: ErrorOptions) {
     super(message, options);

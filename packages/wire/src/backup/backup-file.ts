@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import type { FileHandle } from "node:fs/promises";
 import * as fs from "node:fs/promises";
 import { dirname } from "node:path";
-import type { BackupHeader } from "../protocol/backup-header.ts";
+import type { BackupHeader } from "./backup-header.ts";
 import { BackupDecoder } from "./backup-decoder.ts";
 import { BackupEncoder } from "./backup-encoder.ts";
 import { BackupError } from "./backup-error.ts";
@@ -57,31 +57,49 @@ export interface BackupSource {
   readonly content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 }
 
+/** Like {@link storeBackupFile}, for a snapshot that is not framed as a backup yet. */
+export function writeBackupFile(
+  path: string,
+  source: BackupSource,
+  verifying: Omit<ReadBackupOptions, "onContent"> = {},
+): Promise<BackupSummary> {
+  return storeBackupFile(path, framed(source), verifying);
+}
+
+async function* framed({ header, content }: BackupSource): AsyncGenerator<Uint8Array> {
+  const encoder = new BackupEncoder(header);
+  yield encoder.start;
+  for await (const chunk of content) {
+    encoder.add(chunk);
+    yield chunk;
+  }
+  yield encoder.finish().trailer;
+}
+
 /**
  * Writes a backup that only its owner can read. It gets its name, replacing any older file, once it
  * is durable and has been read back. A crash leaves at most a file `PATH.*.partial`.
  *
- * @param source a function is called once the file is known to be writable.
- * @throws {BackupError}, or the error of `source`.
+ * @param chunks are asked for only once the file is known to be writable.
+ * @throws {BackupError}, or the error of `chunks`.
  */
-export async function writeBackupFile(
+export async function storeBackupFile(
   path: string,
-  source: BackupSource | (() => Promise<BackupSource>),
+  chunks: AsyncIterable<Uint8Array>,
   verifying: Omit<ReadBackupOptions, "onContent"> = {},
 ): Promise<BackupSummary> {
   const target = await targetOf(path);
   const temporary = `${target}.${randomBytes(4).toString("hex")}.partial`;
   const handle = await onFile(fs.open(temporary, "wx", 0o600));
   try {
-    const written = await writeAll(handle, typeof source === "function" ? await source() : source);
-    const { id } = await readBackupFile(temporary, verifying);
-    if (id !== written.id) throw new BackupError("damaged", "it changed while it was written");
+    await writeAll(handle, chunks);
+    const summary = await readBackupFile(temporary, verifying);
     await onFile(fs.rename(temporary, target));
     await onFile(syncFolder(dirname(target)));
-    return written;
+    return summary;
   } finally {
-    await handle.close();
     await fs.rm(temporary, { force: true });
+    await onFile(handle.close());
   }
 }
 
@@ -93,22 +111,16 @@ async function targetOf(path: string): Promise<string> {
   return onFile(fs.realpath(path));
 }
 
-async function writeAll(handle: FileHandle, source: BackupSource): Promise<BackupSummary> {
-  const encoder = new BackupEncoder(source.header);
+async function writeAll(handle: FileHandle, chunks: AsyncIterable<Uint8Array>): Promise<void> {
   let unsyncedBytes = 0;
-  await onFile(handle.writeFile(encoder.start));
-  for await (const chunk of source.content) {
-    encoder.add(chunk);
+  for await (const chunk of chunks) {
     await onFile(handle.writeFile(chunk));
     unsyncedBytes += chunk.length;
     if (unsyncedBytes < SYNC_EVERY_BYTES) continue;
     await onFile(handle.datasync());
     unsyncedBytes = 0;
   }
-  const { trailer, summary } = encoder.finish();
-  await onFile(handle.writeFile(trailer));
   await onFile(handle.sync());
-  return summary;
 }
 
 async function syncFolder(folder: string): Promise<void> {

@@ -8,7 +8,7 @@
  *
  * The length comes last because the content is streamed while it is produced.
  */
-import type { BackupHeader } from "../protocol/backup-header.ts";
+import type { BackupHeader } from "./backup-header.ts";
 
 export const MAGIC: Buffer = Buffer.from("QrteBkup", "latin1");
 export const END_MAGIC: Buffer = Buffer.from("QrteDone", "latin1");

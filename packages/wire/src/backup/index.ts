@@ -1,5 +1,5 @@
 /** The backup file: its format, and streaming readers and writers. */
-export type { BackupHeader } from "../protocol/backup-header.ts";
+export type { BackupHeader } from "./backup-header.ts";
 export { BackupDecoder } from "./backup-decoder.ts";
 export { BackupEncoder } from "./backup-encoder.ts";
 export { BackupError, type BackupErrorCode } from "./backup-error.ts";

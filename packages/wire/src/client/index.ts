@@ -27,6 +27,10 @@ export type {
 } from "./client-options.ts";
 export type { LeaseId, Compare, SortOrder, SortTarget } from "../protocol/store.ts";
 export type { KeySpace } from "./key-space.ts";
+export { BackupError, type BackupErrorCode } from "../backup/backup-error.ts";
+export type { BackupSummary } from "../backup/backup-format.ts";
+export type { BackupHeader } from "../backup/backup-header.ts";
+export type { BackupProgress, BackupTarget, SaveBackupOptions } from "./backup/save-backup.ts";
 export type { NodeInspector } from "./node-inspector.ts";
 export { QuorateClient } from "./quorate-client.ts";
 export {

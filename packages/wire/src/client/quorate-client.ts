@@ -1,3 +1,4 @@
+import type { BackupSummary } from "../backup/backup-format.ts";
 import type {
   LinkFault,
   MembersChange,
@@ -15,6 +16,7 @@ import {
 import type { LogIndex, NodeId } from "../protocol/ids.ts";
 import type { LeaseId } from "../protocol/store.ts";
 import { Auth } from "./auth.ts";
+import { BackupSaver, type BackupTarget, type SaveBackupOptions } from "./backup/save-backup.ts";
 import type { ByteSource } from "./byte-argument.ts";
 import { type CallRequest, callRequest } from "./call-request.ts";
 import {
@@ -175,6 +177,15 @@ export class QuorateClient extends KeySpace {
   /** Discards the history before `revision`, which becomes the oldest readable revision. */
   compact(revision: number, options: RequestOptions = {}): Promise<CompactResult> {
     return orRejected(() => this.#parts.writes.compact(revision, options));
+  }
+
+  /**
+   * Saves a backup of the whole cluster. A file gets its name only once it is durable and verified.
+   * Rejects with a `BackupError` if the file cannot be written or fails its check, and with whatever
+   * a function `target` throws.
+   */
+  saveBackup(target: BackupTarget, options: SaveBackupOptions = {}): Promise<BackupSummary> {
+    return orRejected(() => new BackupSaver(this.#calls, target, options).save());
   }
 
   /** Lists all leases in the cluster, soonest to expire first. */

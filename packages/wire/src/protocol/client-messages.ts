@@ -46,6 +46,7 @@ export type * from "./node-event.ts";
 export type * from "./node-status.ts";
 export type * from "./ping.ts";
 export type { AimFaultReply, AimFaultRequest } from "./requests/aim-fault.ts";
+export type * from "./requests/backup.ts";
 export type { Measurement, MeasureReply, MeasureRequest } from "./requests/measure.ts";
 export type { DescribedEntry, ReadLogReply, ReadLogRequest } from "./requests/read-log.ts";
 export type { ReadTraceReply, ReadTraceRequest, TracePage } from "./requests/read-trace.ts";

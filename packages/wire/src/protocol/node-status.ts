@@ -178,6 +178,11 @@ export interface NodeStatus {
   readonly compactRevision?: number;
   readonly leases?: number;
   readonly watches?: number;
+  /**
+   * When the newest backup was taken that a client has saved from this process, in ms since 1970.
+   * Null if there is none. Stale backups do not count.
+   */
+  readonly lastBackupAtMs?: number | null;
   /** Whether the node accepts {@link SetFaultsRequest}. */
   readonly faultsAllowed: boolean;
   /** Faults injected into the node's links. */

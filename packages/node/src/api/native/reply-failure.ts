@@ -32,6 +32,8 @@ const READ_REPLIES: ReadonlySet<ClientReply["type"]> = new Set([
   "ReadLogReply",
   "ReadTraceReply",
   "MeasureReply",
+  "OpenBackupReply",
+  "ReadBackupReply",
   "AccessReply",
 ]);
 

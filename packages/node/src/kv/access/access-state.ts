@@ -46,6 +46,10 @@ export class AccessState {
     return rights;
   }
 
+  get userCount(): number {
+    return this.#records.users.size;
+  }
+
   /** Null if there is no such user, or it has no password. */
   passwordOf(name: string): StoredPassword | null {
     return this.#records.users.get(name)?.password ?? null;

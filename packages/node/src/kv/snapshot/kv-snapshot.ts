@@ -102,6 +102,7 @@ export class KvSnapshot implements StateSnapshot {
   readonly #preimages: Uint8Array[] = [];
   #nextPreimage = 0;
   readonly #onEnd: () => void;
+  readonly #beforeChange = (session: Session): void => this.#keepSession(session);
 
   /**
    * @param application the state of the embedding application, or null.
@@ -128,7 +129,7 @@ export class KvSnapshot implements StateSnapshot {
     this.#leases = leases.copy();
     this.#application = this.#isLevel1 ? null : application;
     versions.beginReading();
-    sessions.beforeChange = (session) => this.#keepSession(session);
+    sessions.beforeChange = [...sessions.beforeChange, this.#beforeChange];
   }
 
   read(maxBytes: number): Uint8Array | null {
@@ -153,8 +154,9 @@ export class KvSnapshot implements StateSnapshot {
   release(): void {
     if (this.#stage === "ended") return;
     this.#stage = "ended";
-    this.#state.versions.endReading();
-    this.#state.sessions.beforeChange = null;
+    const { versions, sessions } = this.#state;
+    versions.endReading();
+    sessions.beforeChange = sessions.beforeChange.filter((keep) => keep !== this.#beforeChange);
     this.#preimages.length = 0;
     this.#onEnd();
   }

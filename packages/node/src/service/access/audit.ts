@@ -12,7 +12,13 @@ import { changeText, principalText, requestText } from "./audit-text.ts";
 const ADMINISTRATIVE: ReadonlySet<Permission> = new Set(["operate", "faults", "root", "node"]);
 
 /** Administrative requests that programs repeat as a matter of course. */
-const POLLED: ReadonlySet<string> = new Set(["ReadLog", "ReadTrace", "Join", "Found"]);
+const POLLED: ReadonlySet<string> = new Set([
+  "ReadLog",
+  "ReadTrace",
+  "OpenBackup",
+  "Join",
+  "Found",
+]);
 
 type Emit = (draft: EventDraft) => void;
 
@@ -67,7 +73,8 @@ export class Audit {
 
   /** This node is about to serve `request`. Only administrative ones are reported. */
   accepted(request: ClientRequest, caller: Caller): void {
-    if (!ADMINISTRATIVE.has(CLIENT_REQUESTS[request.type].permission)) return;
+    const { permission } = CLIENT_REQUESTS[request.type];
+    if (!ADMINISTRATIVE.has(permission) && request.type !== "OpenBackup") return;
     const draft: EventDraft = {
       kind: "adminRequest",
       severity: "info",

@@ -24,6 +24,7 @@ const ROLES: Readonly<Record<RolePermission, readonly BuiltInRole[]>> = {
   operate: ["operator"],
   faults: ["faults"],
   application: ["application"],
+  backup: ["backup"],
   root: ["root"],
   node: ["root"],
   // For a request whose keys `actionOf` does not know.

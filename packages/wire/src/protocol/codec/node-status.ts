@@ -151,6 +151,7 @@ const NODE_STATUS: Shape<NodeStatus> = {
   compactRevision: orAbsent(asInteger, 0),
   leases: orAbsent(asInteger, 0),
   watches: orAbsent(asInteger, 0),
+  lastBackupAtMs: orAbsent(asIntegerOrNull, null),
   faultsAllowed: orAbsent(asBoolean, false),
   faults: orAbsent<readonly LinkFault[]>(asLinkFaults, []),
   aimedFaults: orAbsent((value, field) => asArray(value, field, asAimedFault), []),

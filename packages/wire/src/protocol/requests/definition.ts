@@ -17,7 +17,7 @@ export type AnsweredBy = "session" | "anyNode" | "anyMember" | "leader";
  * - `status`: any user, and any node of the cluster. Without `monitor` a user gets a reduced status.
  * - `monitor`: the roles `monitor`, `operator` and `faults`.
  * - `operate`: the role `operator`.
- * - `faults`, `application`: the role of that name.
+ * - `faults`, `application`, `backup`: the role of that name.
  * - `root`: nobody else.
  * - `node`: a node certificate of this cluster, whether or not its holder is a member.
  * - `member`: the certificate of a current member, even while authentication is disabled.
@@ -31,6 +31,7 @@ export type Permission =
   | "operate"
   | "faults"
   | "application"
+  | "backup"
   | "root"
   | "node"
   | "member";

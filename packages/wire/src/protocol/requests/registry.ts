@@ -30,5 +30,10 @@ export { changeAccessRequest as ChangeAccess } from "./change-access.ts";
 export { readAccessRequest as ReadAccess } from "./read-access.ts";
 export { authenticateRequest as Authenticate } from "./authenticate.ts";
 export { actAsRequest as ActAs } from "./act-as.ts";
+export {
+  closeBackupRequest as CloseBackup,
+  openBackupRequest as OpenBackup,
+  readBackupRequest as ReadBackup,
+} from "./backup.ts";
 export { foundRequest as Found } from "./found.ts";
 export { joinRequest as Join } from "./join.ts";

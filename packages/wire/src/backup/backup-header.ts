@@ -1,7 +1,13 @@
-import { asArray, asBoolean, asIdentifier, asIdentifierOrNull, asInteger } from "./codec/checks.ts";
-import type { Shape } from "./codec/shape.ts";
-import { asShape } from "./codec/shape.ts";
-import type { ClusterId, LogIndex, NodeId, OriginId, Term } from "./ids.ts";
+import {
+  asArray,
+  asBoolean,
+  asIdentifier,
+  asIdentifierOrNull,
+  asInteger,
+} from "../protocol/codec/checks.ts";
+import type { Shape } from "../protocol/codec/shape.ts";
+import { asShape } from "../protocol/codec/shape.ts";
+import type { ClusterId, LogIndex, NodeId, OriginId, Term } from "../protocol/ids.ts";
 
 /** Describes the state in a backup, and where it came from. */
 export interface BackupHeader {
@@ -49,7 +55,7 @@ const HEADER: Shape<BackupHeader> = {
   isStale: asBoolean,
 };
 
-/** Validates a header from a message or a file, and drops the fields of newer versions. */
+/** Validates a header from a file, and drops the fields of newer versions. */
 export function asBackupHeader(value: unknown, field: string): BackupHeader {
   return asShape(value, field, HEADER);
 }

@@ -1,0 +1,116 @@
+import type { BackupSummary } from "@quorate/wire/backup";
+import { BackupError } from "@quorate/wire/backup";
+import type { BackupProgress } from "@quorate/wire/client";
+import { RequestError } from "@quorate/wire/client";
+
+import { ProgressLine } from "../../output/progress-line.ts";
+import type { CommandContext } from "../../shell/context.ts";
+import { formatDuration } from "../../shell/durations.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { withHome } from "../../shell/input-file.ts";
+import { quoteForShell } from "../../shell/shell-word.ts";
+import { withNextStep } from "../../transfer/run-failure.ts";
+import { requestKeys } from "../keys/keys.ts";
+import { backupFields, backupText, progressText } from "./backup-output.ts";
+
+export interface SaveFlags {
+  readonly stale: boolean;
+}
+
+/** Failures of the read barrier, which `--stale` skips. */
+const NO_QUORUM: ReadonlySet<string> = new Set(["noLeader", "notLeader", "leadershipLost"]);
+
+export async function saveSnapshot(
+  context: CommandContext,
+  file: string,
+  flags: SaveFlags,
+): Promise<void> {
+  const { printer } = context;
+  if (file === "-" && (printer.isTerminal || printer.format === "json")) {
+    const other = printer.isTerminal ? "a terminal" : "the JSON result";
+    throw new CommandError("usage", `a backup is binary, and standard output is ${other}`, {
+      try: ["quorate snapshot save backup.snap"],
+    });
+  }
+  const began = performance.now();
+  const backup = await receive(context, file, flags);
+  const took = formatDuration(performance.now() - began);
+  const what = `${backupText(backup)}, from ${backup.header.node} in ${took}`;
+  if (file === "-") printer.note(`✓ Wrote a backup: ${what}.`);
+  else printer.line(`✓ Saved ${file}: ${what}.`);
+  if (backup.header.isStale) {
+    printer.note("warning: with --stale, the backup may lack writes that were acknowledged");
+  }
+  printer.document("SnapshotSaveResult", backupFields(file, backup));
+}
+
+async function receive(
+  context: CommandContext,
+  file: string,
+  flags: SaveFlags,
+): Promise<BackupSummary> {
+  const { interrupts, printer, stderr, options } = context;
+  const signal = interrupts.claim();
+  const line = new ProgressLine(stderr, options.quiet);
+  const seen: { progress: BackupProgress | null } = { progress: null };
+  const onProgress = (progress: BackupProgress): void => {
+    const before = seen.progress?.endpoint ?? progress.endpoint;
+    if (before !== progress.endpoint) {
+      line.above(() => printer.note(`${before} failed; starting again from ${progress.endpoint}`));
+    }
+    seen.progress = progress;
+  };
+  line.show(() => describe(seen.progress));
+  const target = file === "-" ? (chunk: Uint8Array) => printer.flow(chunk) : withHome(file);
+  const consistency = flags.stale ? "stale" : "linearizable";
+  try {
+    return await requestKeys(context, { isWrite: false }, (client) =>
+      client.saveBackup(target, { consistency, signal, onProgress }).catch((error: unknown) => {
+        signal.throwIfAborted();
+        throw explain(error, file, seen.progress);
+      }),
+    );
+  } catch (error) {
+    const cause = error instanceof CommandError ? error.cause : null;
+    if (flags.stale || !(cause instanceof RequestError) || !NO_QUORUM.has(cause.code)) throw error;
+    throw withNextStep(error, {
+      why: "only a quorum can confirm that a backup has every acknowledged write",
+      try: [`quorate snapshot save ${quoteForShell(file)} --stale   (what one node has applied)`],
+    });
+  } finally {
+    line.end();
+  }
+}
+
+function describe(progress: BackupProgress | null): string {
+  if (progress === null) return "choosing a node";
+  const { stage, endpoint, bytes, totalBytes } = progress;
+  const doing = stage === "receiving" ? `receiving from ${endpoint}` : "verifying";
+  return `${doing}: ${progressText(bytes, totalBytes)}`;
+}
+
+/** Leaves other errors to `requestKeys`, which asks the nodes why they failed. */
+function explain(error: unknown, file: string, progress: BackupProgress | null): unknown {
+  const again = `quorate snapshot save ${quoteForShell(file)}`;
+  const kept = file === "-" ? "the output is incomplete: discard it" : `${file} was not changed`;
+  if (error instanceof BackupError && error.code === "file") {
+    return new CommandError("failed", `${file} cannot be written: ${error.message}`, {
+      try: ["name a file in a folder that exists, is writable and has enough free space"],
+      cause: error,
+    });
+  }
+  if (error instanceof BackupError) {
+    return new CommandError("checkFailed", `the backup failed its check: ${error.message}`, {
+      why: [kept],
+      try: [again],
+      cause: error,
+    });
+  }
+  if (!(error instanceof RequestError) || progress === null) return error;
+  if (error.code === "permissionDenied" || error.code === "unauthenticated") return error;
+  return new CommandError("failed", `the backup from ${progress.endpoint} did not finish`, {
+    why: [error.message, kept],
+    try: ["quorate status", again],
+    cause: error,
+  });
+}

@@ -1,0 +1,75 @@
+import type { BackupSummary } from "@quorate/wire/backup";
+import { BackupDecoder, BackupError } from "@quorate/wire/backup";
+
+import { fileFailure } from "../../local-cluster/file-failure.ts";
+import { ProgressLine } from "../../output/progress-line.ts";
+import type { CommandLine } from "../../shell/command-line.ts";
+import type { CommandContext } from "../../shell/context.ts";
+import { openInput } from "../../shell/input-file.ts";
+import { backupFields, backupRows, progressText, unusableBackup } from "./backup-output.ts";
+import type { SaveFlags } from "./snapshot-save.ts";
+import { saveSnapshot } from "./snapshot-save.ts";
+
+const EXAMPLES = `
+Examples:
+  quorate snapshot save backup.snap           from the running cluster
+  quorate snapshot save backup.snap --stale   without a quorum; recent writes may be missing
+  quorate snapshot save - | gzip > backup.snap.gz
+  quorate snapshot status backup.snap         check the whole file, and describe it
+
+A backup has the keys with their history, the leases, the users and an embedded application's
+state, all at one revision. It is not encrypted. See docs/guides/backup.md.
+`;
+
+async function readBackup(context: CommandContext, file: string): Promise<BackupSummary> {
+  const name = file === "-" ? "standard input" : file;
+  const input = await openInput(context, file);
+  const progress = new ProgressLine(context.stderr, context.options.quiet);
+  const decoder = new BackupDecoder();
+  let bytes = 0;
+  progress.show(() => `checking: ${progressText(bytes, 0)}`);
+  try {
+    for await (const chunk of input) {
+      bytes += chunk.length;
+      decoder.write(typeof chunk === "string" ? Buffer.from(chunk) : chunk);
+    }
+    return decoder.finish();
+  } catch (error) {
+    throw error instanceof BackupError
+      ? unusableBackup(name, error)
+      : fileFailure(name, "read", error);
+  } finally {
+    progress.end();
+  }
+}
+
+async function printStatus(context: CommandContext, file: string): Promise<void> {
+  const { printer } = context;
+  const backup = await readBackup(context, file);
+  printer.line(`✓ ${file === "-" ? "The input" : file} is a complete, intact backup.`);
+  for (const [name, value] of backupRows(backup)) printer.line(`  ${name.padEnd(12)} ${value}`);
+  printer.document("SnapshotStatus", backupFields(file, backup));
+}
+
+export function addSnapshotCommand({ program, act }: CommandLine): void {
+  const snapshot = program
+    .command("snapshot")
+    .summary("back up a running cluster, and check backups")
+    .description("Saves the whole state of a running cluster as one verified file.")
+    .addHelpText("after", EXAMPLES)
+    .action(() => act(() => snapshot.outputHelp()));
+  snapshot
+    .command("save")
+    .summary("write a backup; an older file is replaced only once the new one is verified")
+    .argument("<file>", "where to write it, or - for standard output")
+    .option("--stale", "need no quorum, and use the node that has applied the most", false)
+    .addHelpText("after", EXAMPLES)
+    .action((file: string, flags: SaveFlags) =>
+      act((context) => saveSnapshot(context, file, flags)),
+    );
+  snapshot
+    .command("status")
+    .summary("verify a backup and describe it; needs no cluster")
+    .argument("<file>", "the backup, or - for standard input")
+    .action((file: string) => act((context) => printStatus(context, file)));
+}

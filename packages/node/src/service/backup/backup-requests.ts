@@ -1,0 +1,232 @@
+import type {
+  ClientReply,
+  CloseBackupRequest,
+  OpenBackupRequest,
+  ReadBackupRequest,
+} from "@quorate/wire";
+import { formatBytes } from "@quorate/wire/text";
+import type { RaftDriver } from "../../driver/raft-driver.ts";
+import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type { StoreLimits } from "../../kv/store-limits.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
+import type { LiveView, RaftView } from "../../raft/index.ts";
+import type { Log } from "../../reports/log.ts";
+import type { NodeIdentity } from "../../reports/node-status.ts";
+import type { Refusal } from "../refusal.ts";
+import type { RequestContext } from "../request-context.ts";
+import { BackupStream, VERSION_OVERHEAD_BYTES } from "./backup-stream.ts";
+
+/** Each holds a copy of the application's state and of the leases. */
+const STREAMING_MAX = 2;
+/** A backup that is not read for this long is dropped. */
+const IDLE_MS = 60_000;
+/** Backups that have ended are remembered until their client closes them, up to this many. */
+const KNOWN_MAX = 64;
+/** A backup may always retain this much, even on a leader whose store is full. */
+const RETAINED_MIN_BYTES = 1024 * 1024;
+
+export interface BackupRequestsOptions {
+  readonly identity: Pick<NodeIdentity, "clusterId" | "nodeId">;
+  readonly driver: Pick<RaftDriver<unknown>, "lastApplied" | "termAt"> & {
+    readonly live: Pick<LiveView, "role">;
+    view(): Pick<RaftView, "origin">;
+  };
+  readonly store: KvStateMachine;
+  readonly limits: StoreLimits;
+  readonly clock: Clock;
+  readonly wallMs: () => number;
+  readonly log: Log;
+  /** Runs code that calls the application. Returns null if it threw, which stops the node. */
+  readonly guard: <Result>(run: () => Result) => Result | null;
+}
+
+interface Streaming {
+  readonly stream: BackupStream;
+  /** The store's sizes when the backup began. */
+  readonly supersededBytes: number;
+  readonly changesEnd: number;
+  readonly usedBytes: number;
+  readAtMs: number;
+  timer: Timer | null;
+}
+
+interface Backup {
+  /** The connection that opened it. */
+  readonly owner: RequestContext;
+  readonly timeMs: number;
+  readonly isStale: boolean;
+  /** Null once it is complete or has failed. */
+  streaming: Streaming | null;
+  failure: Refusal | null;
+}
+
+const NOT_OPEN: Refusal = {
+  code: "conflict",
+  message: "the backup is no longer open: the connection to the node was lost",
+};
+
+/**
+ * Serves backups. The store frees no history while one is read, so the node drops a backup whose
+ * reader has stopped, or is so slow that the retained history becomes a burden.
+ */
+export class BackupRequests {
+  readonly #options: BackupRequestsOptions;
+  readonly #backups = new Map<number, Backup>();
+  readonly #streaming = new Set<Backup>();
+  /** A read barrier may outlast the connection that asked for it. */
+  readonly #disconnected = new WeakSet<RequestContext>();
+  #lastHandle = 0;
+  #lastSavedAtMs: number | null = null;
+
+  constructor(options: BackupRequestsOptions) {
+    this.#options = options;
+  }
+
+  /** When the newest backup that a client has confirmed was taken. Stale ones do not count. */
+  get lastSavedAtMs(): number | null {
+    return this.#lastSavedAtMs;
+  }
+
+  /** Call after the read barrier, unless the request is stale. */
+  open({ requestId, isStale }: OpenBackupRequest, owner: RequestContext): ClientReply | Refusal {
+    const { store, clock } = this.#options;
+    if (this.#disconnected.has(owner)) return NOT_OPEN;
+    const stream = this.#capture(isStale);
+    if (!(stream instanceof BackupStream)) return stream;
+    const { supersededBytes, usedBytes, changes } = store;
+    const sizes = { supersededBytes, usedBytes, changesEnd: changes.end };
+    const streaming = { stream, ...sizes, readAtMs: clock.nowMs(), timer: null };
+    const backup = { owner, timeMs: stream.header.timeMs, isStale, streaming, failure: null };
+    this.#forgetOldest();
+    this.#lastHandle += 1;
+    this.#backups.set(this.#lastHandle, backup);
+    this.#streaming.add(backup);
+    this.#dropIfIdle(backup, streaming);
+    const { estimatedBytes } = stream;
+    return { type: "OpenBackupReply", requestId, handle: this.#lastHandle, estimatedBytes };
+  }
+
+  read({ requestId, handle }: ReadBackupRequest, owner: RequestContext): ClientReply | Refusal {
+    const backup = this.#backups.get(handle);
+    if (backup?.owner !== owner) return NOT_OPEN;
+    if (backup.failure !== null) return backup.failure;
+    const { streaming } = backup;
+    if (streaming !== null) streaming.readAtMs = this.#options.clock.nowMs();
+    const data = streaming?.stream.read() ?? new Uint8Array(0);
+    if (streaming?.stream.isEnded === true) this.#end(backup);
+    return { type: "ReadBackupReply", requestId, data, isLast: backup.streaming === null };
+  }
+
+  close({ requestId, handle, isSaved }: CloseBackupRequest, owner: RequestContext): ClientReply {
+    const backup = this.#backups.get(handle);
+    if (backup?.owner === owner) {
+      const isComplete = backup.streaming === null && backup.failure === null;
+      if (isSaved && isComplete && !backup.isStale) {
+        this.#lastSavedAtMs = Math.max(this.#lastSavedAtMs ?? 0, backup.timeMs);
+      }
+      this.#end(backup);
+      this.#backups.delete(handle);
+    }
+    return { type: "CloseBackupReply", requestId };
+  }
+
+  /** Call when a caller has disconnected. */
+  release(owner: RequestContext): void {
+    this.#disconnected.add(owner);
+    for (const [handle, backup] of this.#backups) {
+      if (backup.owner !== owner) continue;
+      this.#end(backup);
+      this.#backups.delete(handle);
+    }
+  }
+
+  /** Call after entries were applied. */
+  applied(): void {
+    if (this.#streaming.size === 0 || !this.#options.store.isSweepBehind) return;
+    for (const backup of this.#streaming) {
+      if (backup.streaming !== null) this.#dropIfCostly(backup, backup.streaming);
+    }
+  }
+
+  /** Call when a snapshot has replaced the store. A backup would keep the old one in memory. */
+  restored(): void {
+    for (const backup of this.#streaming) {
+      this.#drop(backup, "behind", "the node fell behind, and replaced its state");
+    }
+  }
+
+  stop(): void {
+    for (const backup of this.#streaming) this.#drop(backup, "stopping", "the node is stopping");
+  }
+
+  #capture(isStale: boolean): BackupStream | Refusal {
+    const { identity, driver, store, wallMs, guard } = this.#options;
+    if (this.#streaming.size >= STREAMING_MAX) {
+      const message = `this node is already sending ${STREAMING_MAX} backups; retry later`;
+      return { code: "overloaded", message };
+    }
+    const index = driver.lastApplied;
+    // The term is unknown while a snapshot is being installed.
+    const term = index === 0 ? null : driver.termAt(index);
+    if (term === null) {
+      return { code: "behind", message: "this node has not loaded the cluster's data yet" };
+    }
+    const { origin } = driver.view();
+    const point = {
+      clusterId: identity.clusterId,
+      origin: origin?.id ?? null,
+      replaces: origin?.replaces ?? [],
+      node: identity.nodeId,
+      index,
+      term,
+      timeMs: Math.round(wallMs()),
+      isStale,
+    };
+    return guard(() => new BackupStream(store, point)) ?? { code: "stopping" };
+  }
+
+  #dropIfIdle(backup: Backup, streaming: Streaming): void {
+    const { clock } = this.#options;
+    const leftMs = streaming.readAtMs + IDLE_MS - clock.nowMs();
+    if (leftMs > 0) {
+      streaming.timer = clock.after(leftMs, () => this.#dropIfIdle(backup, streaming));
+    } else this.#drop(backup, "overloaded", `it was not read for ${IDLE_MS / 1000} s`);
+  }
+
+  #dropIfCostly(backup: Backup, began: Streaming): void {
+    const { store, limits, driver } = this.#options;
+    const retainedBytes =
+      store.supersededBytes -
+      began.supersededBytes +
+      (store.changes.end - began.changesEnd) * VERSION_OVERHEAD_BYTES;
+    const memoryBytes = Math.max(limits.historyBytes, began.stream.estimatedBytes / 2);
+    // Retained history counts against the leader's quota, and must not make it refuse writes.
+    const quotaBytes =
+      driver.live.role === "leader" ? (limits.maxBytes - began.usedBytes) / 2 : Infinity;
+    if (retainedBytes <= Math.max(RETAINED_MIN_BYTES, Math.min(memoryBytes, quotaBytes))) return;
+    const written = formatBytes(retainedBytes, "binary");
+    const why = `it was read too slowly, and kept ${written} of old values in memory; save it over a faster link, or when there are fewer writes`;
+    this.#drop(backup, "overloaded", why);
+  }
+
+  #drop(backup: Backup, code: Refusal["code"], why: string): void {
+    const message = `the backup was dropped: ${why}`;
+    this.#options.log.warn({ address: backup.owner.caller.address }, message);
+    backup.failure = { code, message };
+    this.#end(backup);
+  }
+
+  #end(backup: Backup): void {
+    backup.streaming?.timer?.cancel();
+    backup.streaming?.stream.release();
+    backup.streaming = null;
+    this.#streaming.delete(backup);
+  }
+
+  #forgetOldest(): void {
+    for (const [handle, { streaming }] of this.#backups) {
+      if (this.#backups.size < KNOWN_MAX) return;
+      if (streaming === null) this.#backups.delete(handle);
+    }
+  }
+}

@@ -1,0 +1,82 @@
+import type { BackupHeader } from "@quorate/wire/backup";
+import { BackupEncoder } from "@quorate/wire/backup";
+import { hasFeature } from "../../kv/features.ts";
+import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import { VERSION_ROW_BYTES } from "../../kv/snapshot/snapshot-format.ts";
+import { PAIR_HEADER_BYTES } from "../../kv/memory/value-slabs.ts";
+import type { StateSnapshot } from "../../ports/state-machine.ts";
+import { assert } from "../../raft/index.ts";
+
+/** Small enough that building one delays heartbeats and writes by about a millisecond. */
+const CHUNK_BYTES = 128 * 1024;
+
+/** What a version of a key takes besides its key and value, in a snapshot and roughly in memory. */
+export const VERSION_OVERHEAD_BYTES: number = VERSION_ROW_BYTES + PAIR_HEADER_BYTES;
+
+/** The part of a backup's header that the store does not know. */
+export type BackupPoint = Pick<
+  BackupHeader,
+  "clusterId" | "origin" | "replaces" | "node" | "index" | "term" | "timeMs" | "isStale"
+>;
+
+/**
+ * Produces a backup file of the store as it is now, while newer entries are applied. The node
+ * computes the hash, so that it also covers the network and the client.
+ */
+export class BackupStream {
+  readonly header: BackupHeader;
+  readonly estimatedBytes: number;
+  readonly #snapshot: StateSnapshot;
+  readonly #encoder: BackupEncoder;
+  #first: Uint8Array | null;
+  #isEnded = false;
+
+  /** @throws {ApplicationError} if the application cannot save its state. */
+  constructor(store: KvStateMachine, point: BackupPoint) {
+    this.#snapshot = store.view();
+    const preamble = this.#snapshot.read(CHUNK_BYTES);
+    assert(preamble !== null, "a snapshot has no preamble");
+    this.header = {
+      ...point,
+      revision: store.revision,
+      stateHash: store.stateHash(),
+      keys: store.keyCount,
+      leases: store.leaseCount,
+      users: store.access.userCount,
+      hasApplication: store.hasApplication && hasFeature(store, "mvcc"),
+      contentVersion: new DataView(preamble.buffer, preamble.byteOffset).getUint32(4),
+    };
+    this.#encoder = new BackupEncoder(this.header);
+    this.#encoder.add(preamble);
+    this.#first = Buffer.concat([this.#encoder.start, preamble]);
+    const { keyCount, changes, payloadBytes, historyBytes } = store;
+    // A change that created its key is counted twice at most.
+    const changeCount = changes.end - changes.start;
+    const versions = historyBytes === 0 ? keyCount : keyCount + changeCount;
+    this.estimatedBytes = payloadBytes + historyBytes + versions * VERSION_OVERHEAD_BYTES;
+  }
+
+  get isEnded(): boolean {
+    return this.#isEnded;
+  }
+
+  /** Returns the next chunk, which the caller may keep. It is empty after the end. */
+  read(): Uint8Array {
+    if (this.#isEnded) return new Uint8Array(0);
+    const first = this.#first;
+    this.#first = null;
+    if (first !== null) return first;
+    const chunk = this.#snapshot.read(CHUNK_BYTES);
+    if (chunk === null) {
+      this.#isEnded = true;
+      return this.#encoder.finish().trailer;
+    }
+    this.#encoder.add(chunk);
+    return Buffer.from(chunk);
+  }
+
+  /** Lets the store free its history again. The stream must not be read afterwards. */
+  release(): void {
+    this.#snapshot.release();
+  }
+}

@@ -1,0 +1,92 @@
+import assert from "node:assert/strict";
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { readBackupFile } from "@quorate/wire/backup";
+import { BackupError } from "@quorate/wire/client";
+import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
+import { temporaryFolder } from "../harness/temporary-folder.ts";
+import { bytes } from "../kv/store-under-test.ts";
+import { Counter, EmbeddedMembers, PATIENT, send } from "./embedded-members.ts";
+
+class FailingCounter extends Counter {
+  override save(): Uint8Array {
+    throw new Error("cannot serialize");
+  }
+}
+
+test("saveBackup under writes has every earlier write, the leases and the application", async (t) => {
+  const members = await EmbeddedMembers.prepare(t, 3);
+  const nodes = await members.startThree();
+  const [a] = nodes;
+  const { client } = a;
+  await send(a, 4);
+  await using lease = await client.grantLease(600_000, PATIENT);
+  await client.put("leased", "x", { lease, ...PATIENT });
+  const large = new Uint8Array(300_000).fill(7);
+  for (const key of "abcdefgh") await client.put(key, large, PATIENT);
+  const { revision } = await client.put("z", "before", PATIENT);
+
+  const loaded = { counter: new Counter(), path: join(temporaryFolder(t), "a.snap") };
+  const chunks: Uint8Array[] = [];
+  const streamed = await client.saveBackup(async (chunk) => {
+    chunks.push(chunk);
+    await client.put("z", `during ${chunks.length}`, PATIENT);
+  }, PATIENT);
+  assert.deepEqual(
+    [streamed.header.revision, Buffer.concat(chunks).length],
+    [revision, streamed.sizeBytes],
+  );
+
+  const saved = await client.saveBackup(loaded.path, PATIENT);
+  const store = new KvStateMachine(loaded.counter);
+  const restorer = store.restore();
+  const onContent = (chunk: Uint8Array): void => restorer.write(chunk);
+  assert.deepEqual(await readBackupFile(loaded.path, { onContent }), saved);
+  restorer.finish();
+  const { stateHash, keys, leases, hasApplication, node, timeMs } = saved.header;
+  assert.deepEqual([stateHash, keys, leases, hasApplication], [store.stateHash(), 10, 1, true]);
+  assert.deepEqual(store.get(bytes("z"))?.value, bytes(`during ${chunks.length}`));
+  assert.deepEqual(store.leaseKeys(lease.id), [bytes("leased")]);
+  assert.equal(loaded.counter.count, 5);
+  assert.equal(nodes.find(({ id }) => id === node)?.status().lastBackupAtMs, timeMs);
+});
+
+test("saveBackup that is aborted, or cannot write, leaves no file and no backup open", async (t) => {
+  const members = await EmbeddedMembers.prepare(t, 1);
+  const node = await members.start("a");
+  const { client } = node;
+  for (const key of "ab") await client.put(key, new Uint8Array(1_000_000), PATIENT);
+  const folder = temporaryFolder(t);
+  const path = join(folder, "a.snap");
+  // A node streams two backups at most, so a leak would refuse the third.
+  for (const stage of ["receiving", "receiving", "receiving", "verifying"]) {
+    const controller = new AbortController();
+    const saving = client.saveBackup(path, {
+      ...PATIENT,
+      signal: controller.signal,
+      onProgress: (progress) => (progress.stage === stage ? controller.abort() : undefined),
+    });
+    await assert.rejects(saving, { code: "canceled" });
+  }
+  const full = new Error("the bucket is full");
+  await assert.rejects(
+    client.saveBackup(() => Promise.reject(full), PATIENT),
+    full,
+  );
+  await assert.rejects(client.saveBackup(join(folder, "none", "a"), PATIENT), BackupError);
+  await assert.rejects(client.saveBackup(""), { code: "invalid" });
+  assert.deepEqual([readdirSync(folder), node.status().lastBackupAtMs], [[], null]);
+});
+
+test("an application that cannot save fails its member, and not the host process", async (t) => {
+  const members = await EmbeddedMembers.prepare(t, 1);
+  const node = await members.start("a", { counter: new FailingCounter() });
+  await send(node, 1);
+  const controller = new AbortController();
+  const saving = node.client.saveBackup(() => undefined, { ...PATIENT, signal: controller.signal });
+  const refused = assert.rejects(saving, { name: "RequestError" });
+  assert.match((await node.failed).message, /save\(\) threw/u);
+  controller.abort();
+  await refused;
+});

@@ -1,0 +1,192 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Role } from "@quorate/wire";
+import { BackupDecoder } from "@quorate/wire/backup";
+import { ManualTime } from "../../../wire/test/time.ts";
+import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
+import { STORE_LIMITS, type StoreLimits } from "../../src/kv/store-limits.ts";
+import { silentLogger } from "../../src/reports/log.ts";
+import { BackupRequests } from "../../src/service/backup/backup-requests.ts";
+import type { RequestContext } from "../../src/service/request-context.ts";
+import { readAll, restoreInto, StoreUnderTest } from "../kv/store-under-test.ts";
+import { contextOf } from "./context-of.ts";
+
+const KIB = 1024;
+const VALUE = new Uint8Array(32 * KIB);
+
+/** A store of about 1 MiB, whose backup takes several chunks. */
+class Node {
+  readonly time = new ManualTime();
+  readonly store = new StoreUnderTest();
+  readonly owner = contextOf();
+  readonly backups: BackupRequests;
+
+  constructor(role: Role = "follower", limits: Partial<StoreLimits> = {}) {
+    const { store, time } = this;
+    store.apply({ kind: "upgrade", level: 2 });
+    for (let key = 0; key < 32; key++) store.put(`k${key}`, VALUE);
+    this.backups = new BackupRequests({
+      identity: { clusterId: "c", nodeId: "n1" },
+      driver: {
+        get lastApplied() {
+          return store.index;
+        },
+        termAt: () => 1,
+        live: { role },
+        view: () => ({ origin: { id: "o2", founders: [], replaces: ["o1"] } }),
+      },
+      store: store.machine,
+      limits: { ...STORE_LIMITS, ...limits },
+      clock: time.stack,
+      wallMs: () => 1000 + time.stack.nowMs(),
+      log: silentLogger(),
+      guard: (run) => run(),
+    });
+  }
+
+  open(isStale = false, owner: RequestContext = this.owner): number {
+    const reply = this.backups.open({ type: "OpenBackup", requestId: 1, isStale }, owner);
+    if ("handle" in reply) return reply.handle;
+    throw Object.assign(new Error("refused"), reply);
+  }
+
+  read(handle: number, owner: RequestContext = this.owner): { data: Uint8Array; isLast: boolean } {
+    const reply = this.backups.read({ type: "ReadBackup", requestId: 1, handle }, owner);
+    if ("type" in reply && reply.type === "ReadBackupReply") return reply;
+    throw Object.assign(new Error("refused"), reply);
+  }
+
+  /** Reads to the end, and loads the content into a new store. */
+  load(handle: number, between: () => void = () => undefined): KvStateMachine {
+    const loaded = new KvStateMachine();
+    const restorer = loaded.restore();
+    const decoder = new BackupDecoder((chunk) => restorer.write(chunk));
+    for (let isLast = false; !isLast; between()) {
+      const chunk = this.read(handle);
+      decoder.write(chunk.data);
+      ({ isLast } = chunk);
+    }
+    const { header } = decoder.finish();
+    restorer.finish();
+    assert.deepEqual([header.stateHash, header.replaces], [loaded.stateHash(), ["o1"]]);
+    return loaded;
+  }
+
+  close(handle: number, isSaved: boolean): void {
+    this.backups.close({ type: "CloseBackup", requestId: 1, handle, isSaved }, this.owner);
+  }
+
+  /** Overwrites a key, and compacts the old value away. */
+  churn(count: number): void {
+    for (let left = count; left > 0; left--) {
+      this.store.put("k31", VALUE);
+      const compactRevision = this.store.machine.revision;
+      this.store.apply({ kind: "maintain", compactRevision, check: null });
+      this.backups.applied();
+    }
+  }
+
+  /** Whether compacted history can be freed. */
+  frees(): boolean {
+    this.churn(2);
+    while (this.store.machine.sweep());
+    return !this.store.machine.isSweepBehind;
+  }
+}
+
+test("two backups and the node's own snapshot each keep the state at which they began", () => {
+  const node = new Node();
+  const { store } = node;
+  const sessions = Array.from({ length: 3 }, () => {
+    store.apply({ kind: "openSession", ttlMs: 60_000 });
+    return store.index;
+  });
+  const change = (): void => {
+    node.churn(1);
+    for (const sessionId of sessions) store.apply({ kind: "keepSession", sessionId });
+  };
+  const begin = <T>(open: () => T): [T, string] => {
+    change();
+    return [open(), store.machine.stateHash()];
+  };
+  const [first, firstHash] = begin(() => node.open());
+  const [own, ownHash] = begin(() => store.machine.snapshot());
+  const [second, secondHash] = begin(() => node.open());
+  // The sessions change only after another reader has ended.
+  assert.equal(node.load(first).stateHash(), firstHash);
+  assert.equal(node.load(second, change).stateHash(), secondHash);
+  const loaded = new KvStateMachine();
+  restoreInto(loaded, readAll(own, 64 * KIB), 64 * KIB);
+  assert.deepEqual([loaded.stateHash(), loaded.sessionCount], [ownHash, 3]);
+  assert.ok(node.frees());
+});
+
+test("a backup that is not read for a minute is dropped, and the store frees its history", () => {
+  const node = new Node();
+  const handle = node.open();
+  node.time.pass(59_000);
+  node.read(handle);
+  node.time.pass(59_000);
+  assert.ok(!node.frees());
+  node.time.pass(1000);
+  assert.ok(node.frees());
+  assert.throws(() => node.read(handle), { message: /not read for 60 s/u });
+});
+
+test("a slow reader is dropped before the history that it retains outgrows its limit", () => {
+  const node = new Node("follower", { historyBytes: 2048 * KIB });
+  const handle = node.open();
+  node.churn(60);
+  node.read(handle);
+  node.churn(10);
+  assert.throws(() => node.read(handle), { code: "overloaded", message: /read too slowly/u });
+  assert.ok(node.frees());
+});
+
+test("a backup does not use up the leader's quota", () => {
+  const maxBytes = 4096 * KIB;
+  const node = new Node("leader", { maxBytes });
+  const handle = node.open();
+  for (let round = 0; round < 200; round++) {
+    node.churn(1);
+    assert.ok(node.store.machine.usedBytes + VALUE.length < maxBytes);
+  }
+  assert.throws(() => node.read(handle), { code: "overloaded" });
+});
+
+test("a backup belongs to its connection, and ends with it", () => {
+  const node = new Node();
+  const other = contextOf();
+  const handle = node.open();
+  node.open();
+  assert.throws(() => node.read(handle, other), { code: "conflict" });
+  assert.throws(() => node.open(false, other), { code: "overloaded" });
+  node.backups.release(node.owner);
+  assert.ok(node.frees());
+  // Its read barrier was still pending.
+  assert.throws(() => node.open(), { code: "conflict" });
+  node.open(false, other);
+});
+
+test("a backup fails when a snapshot replaces the store", () => {
+  const node = new Node();
+  const handle = node.open();
+  node.backups.restored();
+  assert.throws(() => node.read(handle), { code: "behind" });
+});
+
+test("only a complete, confirmed backup with a read barrier counts as the last backup", () => {
+  const node = new Node();
+  const save = (isStale: boolean, isRead: boolean, isSaved: boolean): number | null => {
+    const handle = node.open(isStale);
+    if (isRead) node.load(handle);
+    // The client may take long to verify it.
+    if (isRead) node.time.pass(100_000);
+    node.close(handle, isSaved);
+    return node.backups.lastSavedAtMs;
+  };
+  assert.equal(save(false, false, true), null);
+  assert.equal(save(false, true, false), null);
+  assert.equal(save(true, true, true), null);
+  assert.equal(save(false, true, true), 201_000);
+});

@@ -1,0 +1,129 @@
+/** Measures what a backup of a large store costs its writers, and checks what it restores. */
+import "../terminal/closed-output.ts";
+import { createHash } from "node:crypto";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { readBackupFile } from "@quorate/wire/backup";
+import type { QuorateClient } from "@quorate/wire/client";
+import { op } from "@quorate/wire/client";
+import { load } from "./load.ts";
+import { LocalNodes } from "./local-nodes.ts";
+import { printFigure, timesOf } from "./print.ts";
+
+const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/backup.ts [options]
+
+  --keys N        keys in the store, with values of 100 bytes   (default: 1000000)
+  --writers N     concurrent puts, each overwriting some key    (default: 64)
+  --rounds N      backups to take                               (default: 5)
+  --base-port N   the first of three ports                      (default: 7301)
+  --secure        with TLS and authentication
+  --help          show this help
+
+Fills a local cluster of three, and keeps writing as fast as it can. Each round compares the rate
+of puts during \`quorate snapshot save\` with the rate just before and after it. Run \`npm run build\`
+first.`;
+
+const KEYS_AT_ONCE = 100;
+const ALONE_SECONDS = 3;
+
+function keyOf(number: number): string {
+  return `all/${String(number).padStart(9, "0")}`;
+}
+
+async function fill(client: QuorateClient, keys: number): Promise<void> {
+  let next = 0;
+  const write = async (): Promise<void> => {
+    while (next < keys) {
+      const first = next;
+      next += KEYS_AT_ONCE;
+      const success = Array.from({ length: Math.min(KEYS_AT_ONCE, keys - first) }, (_, at) =>
+        op.put(keyOf(first + at), "x".repeat(100)),
+      );
+      await client.txn({ success });
+    }
+  };
+  await Promise.all(Array.from({ length: 16 }, write));
+}
+
+/** Returns the writers' rate during a backup, as a share of their rate without one. */
+async function measureRound(
+  nodes: LocalNodes,
+  file: string,
+  { keys, writers }: { readonly keys: number; readonly writers: number },
+): Promise<number> {
+  const put = (): Promise<unknown> => {
+    const number = Math.floor(Math.random() * keys);
+    return nodes.client.put(keyOf(number), String(Math.random()).padEnd(100));
+  };
+  const before = await load(put, writers, ALONE_SECONDS);
+  const beganMs = performance.now();
+  let isSaved = false;
+  const during: number[] = [];
+  const write = async (): Promise<void> => {
+    while (!isSaved) {
+      const sentMs = performance.now();
+      await put();
+      during.push(performance.now() - sentMs);
+    }
+  };
+  const saving = nodes.runBeside("snapshot", "save", file).finally(() => {
+    isSaved = true;
+  });
+  await Promise.all([saving, ...Array.from({ length: writers }, write)]);
+  const seconds = (performance.now() - beganMs) / 1000;
+  const alone = [...before, ...(await load(put, writers, ALONE_SECONDS))];
+  const [rateAlone, rateDuring] = [alone.length / (2 * ALONE_SECONDS), during.length / seconds];
+  printFigure("puts alone", `${Math.round(rateAlone)} a second; ${timesOf(alone)}`);
+  const what = `puts during a backup of ${seconds.toFixed(1)} s`;
+  printFigure(what, `${Math.round(rateDuring)} a second; ${timesOf(during)}`);
+  return rateDuring / rateAlone;
+}
+
+/** A hash of every key with its value and revisions, as a client reads them. */
+async function hashOfKeys(client: QuorateClient, revision: number): Promise<string> {
+  const hash = createHash("sha256");
+  for await (const record of client.range({ prefix: "all/" }, { revision })) {
+    const { key, value, createRevision, modRevision, version } = record;
+    hash.update(key).update(value).update(`${createRevision} ${modRevision} ${version}`);
+  }
+  return hash.digest("hex").slice(0, 16);
+}
+
+const { values } = parseArgs({
+  options: {
+    keys: { type: "string", default: "1000000" },
+    writers: { type: "string", default: "64" },
+    rounds: { type: "string", default: "5" },
+    "base-port": { type: "string", default: "7301" },
+    secure: { type: "boolean", default: false },
+    help: { type: "boolean", default: false },
+  },
+});
+
+async function main(): Promise<void> {
+  const sizes = { keys: Number(values.keys), writers: Number(values.writers) };
+  const folder = mkdtempSync(join(tmpdir(), "quorate-backup-"));
+  const file = join(folder, "measured.snap");
+  const nodes = new LocalNodes(".", Number(values["base-port"]), values.secure);
+  try {
+    await fill(nodes.client, sizes.keys);
+    const shares: number[] = [];
+    for (let left = Number(values.rounds); left > 0; left--) {
+      shares.push(await measureRound(nodes, file, sizes));
+    }
+    const percents = shares.toSorted((a, b) => a - b).map((share) => Math.round(100 * share));
+    printFigure("the writers' share of their rate", `${percents.join(", ")} %`);
+    const { header, sizeBytes } = await readBackupFile(file);
+    const size = `${Math.round(sizeBytes / 2 ** 20)} MiB`;
+    printFigure("the last backup", `${header.keys} keys, ${size}, state hash ${header.stateHash}`);
+    printFigure("keys at its revision", await hashOfKeys(nodes.client, header.revision));
+  } finally {
+    await nodes.remove();
+    rmSync(folder, { recursive: true });
+  }
+}
+
+if (values.help) process.stdout.write(`${USAGE}\n`);
+else await main();
