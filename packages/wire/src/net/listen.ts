@@ -227,6 +227,11 @@ class ListeningPort implements Listener {
   }
 
   #admit(stream: ByteStream, socket: ByteStream): void {
+    // Its TLS handshake ended after `close` began. Nothing would ever close its connection.
+    if (this.#closing !== null) {
+      stream.destroy();
+      return;
+    }
     const handshake = new Handshake(stream, {
       helloTimeoutMs: this.#options.helloTimeoutMs,
       elapsedMs: this.#unauthenticated?.awaitHello(socket) ?? 0,
