@@ -32,6 +32,7 @@ import { HELLO_REFUSAL_CODES, NODE_EVENT_KINDS, REQUEST_ERROR_CODES } from "../s
  * each field's range, its ends more often.
  */
 import type { Shape } from "./arbitrary-values.ts";
+import { foundingMessages } from "./founding-arbitraries.ts";
 import {
   address,
   bytes,
@@ -636,13 +637,7 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
     changes: fc.array(accessChange, few),
   }),
   ChangeAccessReply: message("ChangeAccessReply", { requestId: integer, accessRevision: integer }),
-  Found: message("Found", {
-    requestId: integer,
-    step: oneOf("reserve", "create"),
-    ballot: integer,
-    founders: fc.array(record({ id: identifier, incarnation: identifier }), { maxLength: 1 }),
-  }),
-  FoundReply: message("FoundReply", { requestId: integer }),
+  ...foundingMessages,
   Join: message("Join", {
     requestId: integer,
     id: identifier,

@@ -79,15 +79,28 @@ export function bytes(maxLength = 600): fc.Arbitrary<Uint8Array> {
   );
 }
 
+export const withRestore: fc.Arbitrary<object> = record({
+  restore: record({
+    backupId: identifier,
+    sizeBytes: integer,
+    revision: integer,
+    replaces: fc.array(identifier, { maxLength: 3 }),
+    addresses: fc.array(record({ id: identifier, address }), { maxLength: 3 }),
+  }),
+});
+
 export const waitingStatus: fc.Arbitrary<WaitingStatus> = record({
   reason: fc.constantFrom<WaitingReason>("init", "quorum", "admission"),
   text: prose,
   name: identifier,
   initialCluster: fc.array(record({ id: identifier, address }), { maxLength: 3 }),
   reservation: orNull(
-    record({
-      ballot: integer,
-      founders: fc.array(record({ id: identifier, incarnation: identifier }), { maxLength: 3 }),
-    }),
+    sometimesWith(
+      record({
+        ballot: integer,
+        founders: fc.array(record({ id: identifier, incarnation: identifier }), { maxLength: 3 }),
+      }),
+      withRestore,
+    ),
   ),
 });

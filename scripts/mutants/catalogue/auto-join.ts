@@ -36,8 +36,8 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "founding-reserved-node-never-follows",
     file: `${NODE}/waiting-node.ts`,
-    find: "if (founders !== null) this.#found(founders);",
-    replace: "if (founders !== null) return;",
+    find: "if (plan !== null && this.#found(plan)) return;",
+    replace: "if (plan !== null) return;",
     test: INIT,
   },
   {

@@ -8,7 +8,7 @@ import { findPlace, markOf } from "./cluster-place.ts";
 import { readDescription } from "./rebuild-description.ts";
 import { makePrivateDirectory, replaceFile } from "./state-directory.ts";
 import type { ClusterFile, LocalNode } from "./stored-cluster.ts";
-import { FORMAT_VERSION, SECURE_FORMAT } from "./stored-cluster.ts";
+import { FORMAT_VERSION, RESTORING_FORMAT, SECURE_FORMAT } from "./stored-cluster.ts";
 
 export type { ClusterFile, LocalNode };
 
@@ -41,7 +41,8 @@ export function writeClusterFile(stateRoot: string, cluster: ClusterFile): void 
   makePrivateDirectory(folder);
   const { name: _name, ...fields } = cluster;
   const home = { path: folder, mark: markOf(folder) ?? "" };
-  const formatVersion = cluster.secure === true ? SECURE_FORMAT : FORMAT_VERSION;
+  const usual = cluster.secure === true ? SECURE_FORMAT : FORMAT_VERSION;
+  const formatVersion = cluster.restoreFrom === undefined ? usual : RESTORING_FORMAT;
   replaceFile(
     join(folder, "cluster.json"),
     `${JSON.stringify({ formatVersion, ...fields, home }, null, 2)}\n`,

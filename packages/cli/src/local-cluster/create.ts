@@ -29,6 +29,7 @@ export interface RequestedShape {
   readonly secure?: boolean;
   /** The first node's port for metrics and probes. */
   readonly httpPort?: number | undefined;
+  readonly restoreFrom?: string | undefined;
 }
 
 export const LOCAL_HOST = "127.0.0.1";
@@ -160,6 +161,7 @@ export async function createCluster(
     bootstrapped: false,
     ...(shape.secure === true ? { secure: true } : {}),
     ...http,
+    restoreFrom: shape.restoreFrom,
   };
   try {
     refuseOtherKey(file);

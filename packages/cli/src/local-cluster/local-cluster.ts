@@ -231,6 +231,11 @@ export class LocalCluster {
     this.#write({ httpPortOffset });
   }
 
+  /** Records that the restore has finished, after which the nodes start like any others. */
+  noteRestored(): void {
+    this.#write({ bootstrapped: true, restoreFrom: undefined });
+  }
+
   /** Reads `cluster.json` again: after waiting for the lock, another command may have changed it. */
   reload(): void {
     const found = findCluster(this.#stateRoot, this.name);

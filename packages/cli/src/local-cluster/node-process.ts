@@ -71,6 +71,7 @@ function daemonArguments(cluster: ClusterFile, node: LocalNode, dataDirectory: s
     httpPort === null ? [] : ["--http-listen", String(httpPort)],
     keyPath === null ? [] : ["--cluster-key", keyPath, "--secure"],
   ].flat();
+  if (cluster.restoreFrom !== undefined) return [...flags, "--auto-join"];
   if (!isDataEmpty(dataDirectory)) return flags;
   return [...flags, node.joining ? "--join" : "--bootstrap"];
 }

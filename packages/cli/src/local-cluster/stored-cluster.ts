@@ -11,6 +11,9 @@ export const FORMAT_VERSION = 2;
 /** Earlier releases refuse this format. They would start the nodes without their key. */
 export const SECURE_FORMAT = 3;
 
+/** Only while a restore is unfinished. Earlier releases would bootstrap an empty cluster. */
+export const RESTORING_FORMAT = 4;
+
 /** The path of a local cluster's key. Null for a plaintext cluster. */
 export function keyPathOf({ secure, directory }: ClusterFile): string | null {
   return secure === true ? join(directory, "cluster.key") : null;
@@ -53,6 +56,8 @@ export interface ClusterFile {
   readonly secure?: true;
   /** A node serves metrics and probes at its port plus this. Absent: none does. */
   readonly httpPortOffset?: number;
+  /** The backup of an unfinished `up --from`. Until that finishes, blank nodes wait for it. */
+  readonly restoreFrom?: string | undefined;
 }
 
 /** `cluster.json` as stored. Its paths may be out of date if the folder was moved. */
@@ -80,20 +85,25 @@ export function readStoredCluster(folder: string, name: string): StoredCluster |
   const fields = readJsonFields(path);
   if (fields === null) return null;
   const formatVersion = fields.integer("formatVersion");
-  if (![FIXED_NODES_FORMAT, FORMAT_VERSION, SECURE_FORMAT].includes(formatVersion)) {
+  if (
+    ![FIXED_NODES_FORMAT, FORMAT_VERSION, SECURE_FORMAT, RESTORING_FORMAT].includes(formatVersion)
+  ) {
     throw new CommandError("failed", `${path} has format ${formatVersion}`, {
-      why: [`this version of quorate reads formats ${FIXED_NODES_FORMAT} to ${SECURE_FORMAT}`],
+      why: [`this version of quorate reads formats ${FIXED_NODES_FORMAT} to ${RESTORING_FORMAT}`],
       try: ["use the version of quorate that created the cluster"],
     });
   }
+  const isRestoring = formatVersion === RESTORING_FORMAT;
+  const isSecure = isRestoring ? fields.has("secure") : formatVersion === SECURE_FORMAT;
   return {
     name,
     clusterId: fields.identifier("clusterId"),
     createdAt: fields.string("createdAt"),
     directory: fields.path("directory"),
     bootstrapped: fields.boolean("bootstrapped"),
-    ...(formatVersion === SECURE_FORMAT ? { secure: true } : {}),
     ...(fields.has("httpPortOffset") ? { httpPortOffset: fields.integer("httpPortOffset") } : {}),
+    ...(isSecure ? { secure: true } : {}),
+    ...(isRestoring ? { restoreFrom: fields.path("restoreFrom") } : {}),
     removedIds: formatVersion === FIXED_NODES_FORMAT ? [] : fields.identifiers("removedIds"),
     home: homeOf(fields),
     nodes: fields.objects("nodes").map((node) => ({

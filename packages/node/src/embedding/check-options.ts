@@ -11,6 +11,7 @@ const SHARED: Spellings = {
   application: "stateMachine fsm",
   settings: "setting",
   onFailure: "onError onFail",
+  restoreFrom: "restore restoreFile fromBackup",
 };
 
 const NODE: Spellings = {
@@ -49,6 +50,7 @@ export function checkNodeOptions(options: unknown): void {
   if (fields["onFailure"] !== undefined && typeof fields["onFailure"] !== "function") {
     faults.push({ key: "onFailure", problem: "is not a function", remedy: "(error) => {…}" });
   }
+  faults.push(...restoreFaults(fields));
   if (faults.length > 0) throw new ConfigError(faults);
 }
 
@@ -70,6 +72,23 @@ export function checkClusterOptions(options: unknown): void {
     faults.push({ key, problem, remedy: "startNode, which takes all three" });
   }
   if (faults.length > 0) throw new ConfigError(faults);
+}
+
+function restoreFaults(fields: Fields): ConfigFault[] {
+  const path = fields["restoreFrom"];
+  if (path === undefined) return [];
+  if (typeof path !== "string" || path === "") {
+    return [
+      { key: "restoreFrom", problem: `${show(path)} is not a path`, remedy: "a backup file" },
+    ];
+  }
+  return ["bootstrap", "join"]
+    .filter((key) => (fields[key] ?? settingsOf(fields)[key]) === true)
+    .map((key) => ({
+      key,
+      problem: "cannot be set together with restoreFrom",
+      remedy: `leave out ${key}`,
+    }));
 }
 
 function isChosen(name: string, fields: Fields): boolean {

@@ -21,6 +21,12 @@ export interface NodeOptions {
   readonly bootstrap?: boolean;
   /** Whether an empty directory makes this node wait to be added to an existing cluster. Default: false. */
   readonly join?: boolean;
+  /**
+   * A backup from which members without data found the cluster. Give it to at least one member, and
+   * start the others with the setting `auto-join`. A node with other data refuses to start. Remove
+   * the option after the restore.
+   */
+  readonly restoreFrom?: string;
   /** Your own state machine, which all members run alongside the key-value store. */
   readonly application?: Application;
   /**

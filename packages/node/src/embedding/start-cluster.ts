@@ -19,6 +19,8 @@ export interface ClusterOptions {
   readonly secure?: boolean;
   /** Creates the application for each node. */
   readonly application?: () => Application;
+  /** A backup from which the cluster gets its first data. */
+  readonly restoreFrom?: string;
   /** Called when a node has stopped serving by itself, as for `startNode`. */
   readonly onFailure?: (error: Error) => void;
   /** Settings for all nodes, as in docs/reference/configuration.md. */
@@ -50,7 +52,7 @@ export interface TestCluster extends AsyncDisposable {
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
   checkClusterOptions(options);
-  const { size = 3, application, onFailure } = options;
+  const { size = 3, application, onFailure, restoreFrom } = options;
   const clusterId = options.settings?.["cluster-id"];
   const folder = await mkdtemp(join(tmpdir(), "quorate-cluster-"));
   const credentials = options.secure === true && (await createKey(folder, clusterId));
@@ -70,6 +72,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
         dataDirectory: join(folder, id),
         ...(typeof clusterId === "string" ? { clusterId } : {}),
         ...(settings === undefined ? {} : { settings }),
+        ...(restoreFrom === undefined ? {} : { restoreFrom }),
         ...(onFailure === undefined ? {} : { onFailure }),
         ...(application === undefined ? {} : { application: application() }),
       }),

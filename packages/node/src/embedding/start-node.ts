@@ -18,6 +18,7 @@ import { claimApplication } from "./application-claim.ts";
 import { checkNodeOptions } from "./check-options.ts";
 import { explainRefusal, refuseSecondFounding } from "./lost-data.ts";
 import type { NodeOptions } from "./node-options.ts";
+import { launchRestored } from "./restore-from.ts";
 
 /** How long `caughtUp` waits for a leader. */
 const LEADER_WAIT_MS = 10_000;
@@ -56,7 +57,7 @@ export interface RunningNode extends AsyncDisposable {
  */
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
   checkNodeOptions(options);
-  const { id, application } = options;
+  const { id, application, restoreFrom: path } = options;
   const config = configOf(options);
   await using resources = new AsyncDisposableStack();
   if (application !== undefined) resources.defer(claimApplication(application));
@@ -70,12 +71,17 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const probes = new PortSecurity({ clusterId, tls, isSecure, stack: systemStack, log });
   resources.defer(() => probes.close());
   if (config.bootstrap) await refuseSecondFounding(config, probes.dialer);
-  const server = await launch(config, options, { log, tls, dialer: probes.dialer });
+  const start = (signal?: AbortSignal): Promise<QuorateServer> =>
+    launch(config, options, { log, tls, dialer: probes.dialer, signal });
+  const credentials = credentialsOf(config, options);
+  const server = await (path === undefined
+    ? start()
+    : launchRestored({ path, config, credentials, launch: start }));
   resources.defer(() => server.stop());
   const client = createClient({
     endpoints: endpointsOf(config, server),
     clientName: id,
-    ...credentialsOf(config, options),
+    ...credentials,
   });
   resources.defer(() => client.close());
   const running = resources.move();
@@ -99,11 +105,13 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
 function configOf(options: NodeOptions): NodeConfig {
   const { id, members, dataDirectory, clusterId = "quorate", settings } = options;
   const join = options.join ?? settings?.["join"] ?? false;
-  const isAuto = settings?.["auto-join"] === true;
+  const restoring = options.restoreFrom === undefined ? {} : { "auto-join": true };
+  const isAuto = { ...settings, ...restoring }["auto-join"] === true;
   const config = parseNodeConfig({
     "log-level": settings?.["log-file"] === undefined ? "silent" : "info",
     ...settings,
     ...(options.httpListen === undefined ? {} : { "http-listen": options.httpListen }),
+    ...restoring,
     name: id,
     "data-dir": dataDirectory,
     "cluster-id": clusterId,
@@ -120,10 +128,16 @@ function configOf(options: NodeOptions): NodeConfig {
 async function launch(
   config: NodeConfig,
   { application, onFailure = reportUnhandled }: NodeOptions,
-  { log, tls, dialer }: { log: Logger; tls: TlsMaterial | null; dialer: Dialer },
+  {
+    log,
+    tls,
+    dialer,
+    signal,
+  }: { log: Logger; tls: TlsMaterial | null; dialer: Dialer; signal: AbortSignal | undefined },
 ): Promise<QuorateServer> {
   const server: QuorateServer = await startServer(config, {
     ...(application === undefined ? {} : { application }),
+    ...(signal === undefined ? {} : { signal }),
     log,
     tls,
     onFailure: (error) => {

@@ -1,6 +1,7 @@
 import type { MemberAddress, NodeId, NodeStatus } from "@quorate/wire";
 import { clientHello } from "@quorate/wire";
 import type { Listener, ListenOptions, NetworkStack } from "@quorate/wire/net";
+import type { Application } from "../kv/application.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { Log } from "../reports/log.ts";
@@ -32,6 +33,7 @@ export interface WaitingOptions extends AutoJoinOptions {
   readonly port: Pick<ListenOptions, "connectionsMax" | "helloTimeoutMs" | "keepAlive">;
   readonly random: Random;
   readonly meter?: WaitingPortOptions["meter"];
+  readonly application?: Application | undefined;
 }
 
 export interface WaitingAssembly {
@@ -43,7 +45,12 @@ export interface WaitingAssembly {
 /** Wires up a blank node. The owner runs it, and closes its port before it starts the member. */
 export function assembleWaiting(options: WaitingOptions): WaitingAssembly {
   const { identity, clock, security, initialCluster } = options;
-  const node = new WaitingNode({ ...options, ...joiningOf(options), name: options.nodeId });
+  const node = new WaitingNode({
+    ...options,
+    ...joiningOf(options),
+    name: options.nodeId,
+    hasCertificate: security.hasCertificate,
+  });
   const served = new WaitingPort({ node, identity, clock, security, meter: options.meter });
   security.setMembers(initialCluster.map(({ address }) => address));
   return {

@@ -1,26 +1,22 @@
-import { createHash } from "node:crypto";
-import type { Founder, OriginId, Reservation } from "@quorate/wire";
-import { sameFounders } from "@quorate/wire";
+import type { Founder, Reservation } from "@quorate/wire";
 import type { SurveyedNode } from "@quorate/wire/founding";
+import { originOf } from "@quorate/wire/founding";
 import { majorityOf } from "../raft/index.ts";
 
-/** Each further one takes another wiped disk during one unfinished `init`. */
+/** Each further one takes another wiped disk, or another backup, during one unfinished `init`. */
 const RESERVATIONS_MAX = 16;
 
-/** The origin follows from the founders, so racing calls of `init` create the same history. */
-export function originOf(founders: readonly Founder[]): OriginId {
-  const text = founders.map(({ id, incarnation }) => `${id}=${incarnation}`).join(",");
-  return createHash("sha256").update(text).digest("hex").slice(0, 32);
-}
-
 export function isSameReservation(held: Reservation | undefined, asked: Reservation): boolean {
-  return held?.ballot === asked.ballot && sameFounders(held.founders, asked.founders);
+  return held?.ballot === asked.ballot && originOf(held) === originOf(asked);
 }
 
 /** Why a node that has accepted `held` (newest first) cannot accept `asked`, or null if it can. */
 export function refuseReservation(held: readonly Reservation[], asked: Reservation): string | null {
   const [latest] = held;
   if (latest === undefined || isSameReservation(latest, asked)) return null;
+  if (latest.restore !== undefined && asked.restore === undefined) {
+    return "is reserved for a restore: finish it with quorate init --from FILE";
+  }
   if (asked.ballot <= latest.ballot) return "is reserved by a later quorate init";
   for (const { founders } of held) {
     const lost = founders.filter((founder) => !includes(asked.founders, founder));
@@ -35,28 +31,32 @@ export function refuseReservation(held: readonly Reservation[], asked: Reservati
 }
 
 export function withReservation(held: readonly Reservation[], asked: Reservation): Reservation[] {
-  const others = held.filter(({ founders }) => !sameFounders(founders, asked.founders));
-  return [{ ballot: asked.ballot, founders: asked.founders }, ...others].slice(0, RESERVATIONS_MAX);
+  const { ballot, founders, restore } = asked;
+  const others = held.filter((one) => originOf(one) !== originOf(asked));
+  return [{ ballot, founders, ...(restore === undefined ? {} : { restore }) }, ...others].slice(
+    0,
+    RESERVATIONS_MAX,
+  );
 }
 
 /**
- * The founders of a cluster that this node promised to found, and that one of `members` has already
+ * The plan of a cluster that this node promised to found, and that one of `members` has already
  * created; otherwise null. An earlier promise counts only if the latest can never be completed,
  * because it needs that member's directory to be blank.
  */
-export function foundersToFollow(
+export function planToFollow(
   held: readonly Reservation[],
   members: readonly SurveyedNode[],
-): readonly Founder[] | null {
-  const latest = held[0]?.founders ?? [];
-  const followed = held.find(({ founders }) =>
+): Reservation | null {
+  const [latest] = held;
+  const followed = held.find((plan) =>
     members.some(
       ({ hello, status: { nodeId: id, incarnation } }) =>
-        hello.origin === originOf(founders) &&
-        (founders === latest || includes(latest, { id, incarnation })),
+        hello.origin === originOf(plan) &&
+        (plan === latest || includes(latest?.founders ?? [], { id, incarnation })),
     ),
   );
-  return followed?.founders ?? null;
+  return followed ?? null;
 }
 
 export function includes(founders: readonly Founder[], { id, incarnation }: Founder): boolean {

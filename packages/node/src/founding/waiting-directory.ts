@@ -1,4 +1,12 @@
-import type { Configuration, Incarnation, NodeId, Reservation } from "@quorate/wire";
+import type {
+  Configuration,
+  EntryId,
+  Incarnation,
+  MemberAddress,
+  NodeId,
+  OriginId,
+  Reservation,
+} from "@quorate/wire";
 
 /** What a blank node keeps across restarts. */
 export interface WaitingRecord {
@@ -6,8 +14,25 @@ export interface WaitingRecord {
   readonly incarnation: Incarnation;
   /** Six hexadecimal digits, which it appends to its name if it joins an existing cluster. */
   readonly suffix: string;
-  /** Newest first, each with other founders. */
+  /** Newest first, each with another plan. */
   readonly reservations: readonly Reservation[];
+}
+
+/** The state with which a restored cluster begins. It is a snapshot that ends at `index` and `term`. */
+export interface FirstState extends EntryId {
+  readonly origin: OriginId;
+  readonly stateHash: string;
+}
+
+/** Holds one first state, from the end of an upload until the directory is a member's. */
+export interface RestoreStage {
+  /** The durable state, or null. */
+  readonly state: FirstState | null;
+  /**
+   * Replaces the state. It is durable when the promise resolves. Calls must not overlap, and each
+   * chunk is valid until the next is asked for.
+   */
+  write(state: FirstState, chunks: Iterable<Uint8Array>): Promise<void>;
 }
 
 /** The first contents of a member's data directory. */
@@ -17,12 +42,15 @@ export interface DirectoryPlan {
   readonly configuration: Configuration;
   /** It replaces a learner, and must not ask for a vote. */
   readonly staysLearner: boolean;
+  /** For a restore: the stage's state, and the addresses of the founders. */
+  readonly restored?: FirstState & { readonly addresses: readonly MemberAddress[] };
 }
 
 /** The locked directory of a blank node. Both methods are durable on return, or throw. */
 export interface WaitingDirectory {
   /** Null at the first start. */
   readonly record: WaitingRecord | null;
+  readonly stage: RestoreStage;
   save(record: WaitingRecord): void;
   /** Turns it into a member's directory, atomically. */
   create(plan: DirectoryPlan): void;

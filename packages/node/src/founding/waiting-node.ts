@@ -1,28 +1,33 @@
 import type {
-  Founder,
+  ErrorReply,
   FoundRequest,
   MemberAddress,
   NodeId,
+  Reservation,
+  UploadRequest,
   WaitingReason,
   WaitingStatus,
 } from "@quorate/wire";
-import { configurationOf, TEXT_MAX_UNITS } from "@quorate/wire";
+import { configurationOf, replacing, TEXT_MAX_UNITS } from "@quorate/wire";
+import { originOf } from "@quorate/wire/founding";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { Log } from "../reports/log.ts";
+import type { RestoreMeans } from "./backup-loader.ts";
 import type { ClusterSearch, Findings } from "./cluster-search.ts";
 import {
-  foundersToFollow,
   includes,
   isSameReservation,
-  originOf,
+  planToFollow,
   refuseReservation,
   withReservation,
 } from "./reservations.ts";
+import type { IntakeProgress } from "./restore-intake.ts";
+import { RestoreIntake } from "./restore-intake.ts";
 import { Rounds } from "./rounds.ts";
 import type { DirectoryPlan, WaitingDirectory, WaitingRecord } from "./waiting-directory.ts";
 
-export interface WaitingNodeOptions {
+export interface WaitingNodeOptions extends RestoreMeans {
   readonly name: NodeId;
   readonly initialCluster: readonly MemberAddress[];
   readonly mayReplace: boolean;
@@ -34,6 +39,8 @@ export interface WaitingNodeOptions {
 }
 
 const FOR_INIT = "is waiting for quorate init: run it once, when all nodes are up";
+const FOR_RESTORE =
+  "is being restored from a backup: if that was interrupted, run quorate init --from FILE again";
 
 /**
  * A node without data. It never votes and never creates a cluster by itself: it becomes a member
@@ -43,6 +50,7 @@ const FOR_INIT = "is waiting for quorate init: run it once, when all nodes are u
 export class WaitingNode {
   readonly #options: WaitingNodeOptions;
   readonly #rounds: Rounds;
+  readonly #intake: RestoreIntake;
   readonly #created = Promise.withResolvers<void>();
   #record: WaitingRecord;
   #reason: WaitingReason = "init";
@@ -53,12 +61,15 @@ export class WaitingNode {
     const { directory, clock, random } = options;
     this.#options = options;
     this.#rounds = new Rounds(clock, () => this.#round().catch((error) => this.#fail(error)));
+    const onBug = (error: unknown): void => this.#fail(error);
+    this.#intake = new RestoreIntake({ ...options, stage: directory.stage, onBug });
     this.#record = directory.record ?? {
       incarnation: drawHex(random, 32),
       suffix: drawHex(random, 6),
       reservations: [],
     };
     if (directory.record === null) directory.save(this.#record);
+    this.#noteRestore();
   }
 
   /** Its plain name as long as it could be a founder, and otherwise the id under which it joins. */
@@ -85,6 +96,13 @@ export class WaitingNode {
 
   stop(): void {
     this.#rounds.stop();
+    void this.#intake.stop();
+  }
+
+  /** Stops, and resolves once nothing is being written to the directory. */
+  close(): Promise<void> {
+    this.stop();
+    return this.#intake.stop();
   }
 
   /** A member has dialed this node from `address`. */
@@ -103,6 +121,19 @@ export class WaitingNode {
     }
   }
 
+  /** Takes a chunk of the backup that the node is reserved for. */
+  upload(request: UploadRequest): IntakeProgress | Pick<ErrorReply, "code" | "message"> {
+    const [held] = this.#record.reservations;
+    if (this.#rounds.isStopped || held?.ballot !== request.ballot || held.restore === undefined) {
+      return {
+        code: "conflict",
+        message: `${this.#options.name} is not reserved for this restore`,
+      };
+    }
+    const progress = this.#intake.accept(originOf(held), held.restore, request);
+    return typeof progress === "string" ? { code: "invalid", message: progress } : progress;
+  }
+
   get #joiningId(): NodeId {
     return `${this.#options.name}.${this.#record.suffix}`;
   }
@@ -114,41 +145,64 @@ export class WaitingNode {
     if (!includes(request.founders, { id: name, incarnation })) {
       return "has another data directory than this reservation names";
     }
-    if (idsOf(request.founders).join() !== idsOf(initialCluster).toSorted().join()) {
+    // A recovery founds with the survivors, whatever their lists say.
+    const listed = request.restore?.addresses ?? initialCluster;
+    if (idsOf(request.founders).join() !== idsOf(listed).toSorted().join()) {
       return "has other members in its initial-cluster";
     }
     const refusal = refuseReservation(reservations, request);
     if (refusal !== null) return refusal;
     this.#save({ ...this.#record, reservations: withReservation(reservations, request) });
+    this.#noteRestore();
     return null;
+  }
+
+  #noteRestore(): void {
+    const { restore } = this.#record.reservations[0] ?? {};
+    if (restore === undefined) return;
+    for (const { address } of restore.addresses) this.#options.search.learn(address);
+    this.#wait("init", FOR_RESTORE);
   }
 
   #foundAsReserved(request: FoundRequest): string | null {
     if (!isSameReservation(this.#record.reservations[0], request)) return "has another reservation";
-    this.#found(request.founders);
-    return null;
+    return this.#found(request) ? null : "has not received the whole backup";
   }
 
-  #found(founders: readonly Founder[]): void {
-    const { name, log } = this.#options;
-    const origin = { id: originOf(founders), founders };
-    const configuration = configurationOf({ voters: idsOf(founders), origin });
-    this.#create({ nodeId: name, configuration, staysLearner: false });
-    log.info({ origin: origin.id }, `founded the cluster of ${idsOf(founders).join(", ")}`);
+  /** Returns false if it lacks the plan's first state. An empty log in its place could win an election. */
+  #found(plan: Reservation): boolean {
+    const { name, log, directory } = this.#options;
+    const { founders, restore } = plan;
+    const { state } = directory.stage;
+    const id = originOf(plan);
+    if (restore !== undefined && state?.origin !== id) return false;
+    const origin = { id, founders, ...replacing({ replaces: restore?.replaces ?? [] }) };
+    this.#create({
+      nodeId: name,
+      configuration: configurationOf({ voters: idsOf(founders), origin }),
+      staysLearner: false,
+      ...(restore === undefined || state === null
+        ? {}
+        : { restored: { ...state, addresses: restore.addresses } }),
+    });
+    const from = restore === undefined ? "" : ` from a backup, at revision ${restore.revision}`;
+    log.info({ origin: id }, `founded the cluster of ${idsOf(founders).join(", ")}${from}`);
+    return true;
   }
 
   async #round(): Promise<void> {
     const { name, search } = this.#options;
     const { reservations } = this.#record;
-    const findings = await search.survey();
+    const findings = withoutReplaced(await search.survey(), reservations[0]);
     // Replies from before a new reservation say nothing about that one.
     if (this.#rounds.isStopped || reservations !== this.#record.reservations) return;
     const expecting = findings.members.filter(({ status }) =>
       status.members.some(({ id }) => id === name),
     );
-    const founders = foundersToFollow(reservations, expecting);
-    if (founders !== null) this.#found(founders);
-    else if (findings.members.length > 0) await this.#join(findings);
+    const plan = planToFollow(reservations, expecting);
+    if (plan !== null && this.#found(plan)) return;
+    if (findings.members.length > 0) await this.#join(findings);
+    else if (reservations[0]?.restore !== undefined) this.#wait("init", FOR_RESTORE);
     else this.#waitForInit(findings);
   }
 
@@ -206,6 +260,13 @@ export class WaitingNode {
     this.stop();
     this.#created.reject(error);
   }
+}
+
+/** A member of the old history that comes back during a restore must not draw this node in. */
+function withoutReplaced(findings: Findings, held: Reservation | undefined): Findings {
+  const replaced = held?.restore?.replaces ?? [];
+  const members = findings.members.filter(({ hello }) => !replaced.includes(hello.origin ?? ""));
+  return { ...findings, members };
 }
 
 function describeNoQuorum({ members }: Findings): string {

@@ -90,7 +90,7 @@ export class WaitingPort {
     if (!security.isAuthEnabled || kind === "admin") return null;
     if (type === "Cancel" || type === "EnableForwarding") return null;
     if (type === "Status" && kind === "node") return null;
-    if (type === "Found") {
+    if (type === "Found" || type === "Upload") {
       const code = kind === undefined ? "unauthenticated" : "permissionDenied";
       return { code, message: "only the admin, who holds the cluster key, may run quorate init" };
     }
@@ -112,6 +112,10 @@ export class WaitingPort {
       const refusal = node.found(request);
       if (refusal !== null) return { code: "conflict", message: `${name} ${refusal}` };
       connection.send({ type: "FoundReply", requestId });
+    } else if (request.type === "Upload") {
+      const progress = node.upload(request);
+      if ("code" in progress) return progress;
+      connection.send({ type: "UploadReply", requestId, ...progress });
     } else if (request.type === "Subscribe" && streams.size < SUBSCRIPTIONS_MAX) {
       streams.get(requestId)?.end();
       streams.set(requestId, this.#subscribe(connection, request));

@@ -10,6 +10,7 @@ import {
   LAB_CAPABILITY,
   ORIGIN_CAPABILITY,
   PROTOCOL_VERSION,
+  RESTORE_CAPABILITY,
   STORE_CAPABILITY,
 } from "@quorate/wire";
 import type { RaftView } from "../raft/index.ts";
@@ -28,6 +29,7 @@ const CAPABILITIES: readonly string[] = [
   BACKUP_CAPABILITY,
   ACCESS_CAPABILITY,
   FOUNDING_CAPABILITY,
+  RESTORE_CAPABILITY,
 ];
 
 /** The sender of a hello, and its current state. */

@@ -4,6 +4,7 @@ import type { Listener } from "@quorate/wire/net";
 import { formatAddress, parseAddress, systemStack } from "@quorate/wire/net";
 import type { NodeConfig } from "../config/node-config.ts";
 import { assembleWaiting } from "../founding/founding-assembly.ts";
+import type { Application } from "../kv/application.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import { assert } from "../raft/index.ts";
@@ -21,6 +22,7 @@ export interface WaitingDependencies {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
+  readonly application?: Application | undefined;
   readonly tls?: NodeTls | null;
   readonly monitor?: OpenMonitor | null;
   readonly signal?: AbortSignal | undefined;
@@ -35,7 +37,7 @@ export interface WaitingDependencies {
  */
 export async function awaitMembership(
   config: NodeConfig,
-  { clock, random, log, tls = null, monitor, signal, onWaiting }: WaitingDependencies,
+  { clock, random, log, tls = null, application, monitor, signal, onWaiting }: WaitingDependencies,
 ): Promise<void> {
   const { dataDirectory: path, clusterId, nodeId, advertiseAddress, initialCluster } = config;
   const addresses = startupAddresses(config);
@@ -65,6 +67,7 @@ export async function awaitMembership(
     stack: systemStack,
     directory,
     meter,
+    application,
     clock,
     random,
     log,
@@ -86,7 +89,7 @@ export async function awaitMembership(
   });
   await port.open();
   resources.defer(() => port.stop());
-  resources.defer(() => waiting.node.stop());
+  resources.defer(() => waiting.node.close());
   signal?.throwIfAborted();
   const aborted = Promise.withResolvers<never>();
   const onAbort = (): void => aborted.reject(signal?.reason);

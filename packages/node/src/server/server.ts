@@ -259,6 +259,11 @@ export class QuorateServer {
     return this.#failure;
   }
 
+  /** The origin of its history, or null until it knows that. */
+  get origin(): string | null {
+    return this.#node.driver.view().origin?.id ?? null;
+  }
+
   /** A hash of the store: equal on servers that have applied the same entries. */
   get stateHash(): string {
     return this.#node.store.stateHash();

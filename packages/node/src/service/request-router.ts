@@ -114,6 +114,8 @@ export class RequestRouter {
     ChangeMembers: (request, done) => this.#admin.changeMembers(request, done),
     Found: (_request, done) =>
       done({ code: "conflict", message: `${this.#options.nodeId} already has a data directory` }),
+    Upload: (_request, done) =>
+      done({ code: "conflict", message: `${this.#options.nodeId} already has a data directory` }),
     Join: (request, reply) => void this.#options.joins.join(request).then(reply),
     SetFaults: (request, done) => this.#admin.setFaults(request, done),
     Range: (request, done, context) => this.#read(request, done, context),

@@ -25,6 +25,14 @@ test("founding: seeded runs keep one history and every acknowledged write, and h
   assert.equal((await simulateFounding(2)).digest, reports[1]?.digest, "a seed does not repeat");
 });
 
+test("founding: seeded runs of racing restores end with the data of exactly one backup", async () => {
+  for (let seed = 1; seed <= (IS_LONG ? LAST_SEED : 1); seed++) {
+    await simulateFounding(seed, null, true).catch((cause: unknown) => {
+      throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
+    });
+  }
+});
+
 test("founding: the runs notice an acknowledged write that is gone", async (t) => {
   const { site } = await founded(t);
   await site.request((client) => client.delete("key/0"));

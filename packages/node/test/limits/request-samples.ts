@@ -51,6 +51,7 @@ export const SAMPLES: {
   CloseBackup: { handle: 1, isSaved: true },
   ChangeAccess: { changes: [{ kind: "deleteRole", role: "r" }] },
   ReadAccess: {},
+  Upload: { ballot: 1, offset: 0, bytes: new Uint8Array(1) },
   Found: { step: "reserve", ballot: 1, founders: [{ id: "n1", incarnation: "i" }] },
   Join: { id: "n9", address: "127.0.0.1:1", mayReplace: false, staysLearner: false },
   Authenticate: { user: "u", password: "p" },

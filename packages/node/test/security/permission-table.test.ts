@@ -64,6 +64,7 @@ const ALLOWED: Readonly<Record<Exclude<ClientRequest["type"], Open>, readonly st
   ReadTrace: [],
   ChangeAccess: [],
   Found: [],
+  Upload: [],
   // In the name of `member`.
   Join: ["member"],
   // Last, because it changes the caller.

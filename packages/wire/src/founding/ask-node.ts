@@ -9,6 +9,7 @@ import type {
   JoinRequest,
   ReadAccessRequest,
   StatusRequest,
+  UploadRequest,
 } from "../protocol/client-messages.ts";
 import { isClientReply } from "../protocol/codec/index.ts";
 import type { Hello } from "../protocol/hello.ts";
@@ -16,7 +17,7 @@ import type { NodeStatus } from "../protocol/node-status.ts";
 import type { ReplyTo } from "../protocol/requests/index.ts";
 import { CLIENT_REQUESTS } from "../protocol/requests/index.ts";
 
-type Question = StatusRequest | ReadAccessRequest | FoundRequest | JoinRequest;
+type Question = StatusRequest | ReadAccessRequest | FoundRequest | UploadRequest | JoinRequest;
 
 /** Who asks, and how it connects. */
 export interface NodeCaller {

@@ -5,4 +5,9 @@ export {
   surveyNode,
   type SurveyedNode,
 } from "./ask-node.ts";
-export { initCluster, InitError, type InitOptions, type InitResult } from "./init-cluster.ts";
+export { initCluster, type InitOptions, type InitResult } from "./init-cluster.ts";
+export { InitError } from "./init-error.ts";
+export { isRestoredFrom, originOf } from "./planned-origin.ts";
+export { type UploadProgress, type UploadSource } from "./backup-upload.ts";
+export { restoreCluster, type RestoreOptions, type RestoreResult } from "./restore-cluster.ts";
+export { type OpenedBackup, openBackup } from "./open-backup.ts";

@@ -1,7 +1,7 @@
-import type { Reservation, WaitingStatus } from "../protocol/founding.ts";
-import { sameFounders } from "../protocol/founding.ts";
-import type { MemberAddress } from "../protocol/log-entry.ts";
+import type { Reservation, RestorePlan, WaitingStatus } from "../protocol/founding.ts";
+import type { Founder, MemberAddress } from "../protocol/log-entry.ts";
 import type { SurveyedNode } from "./ask-node.ts";
+import { originOf } from "./planned-origin.ts";
 
 /** What the nodes said in one round of `init`. */
 export interface Survey {
@@ -18,9 +18,20 @@ export interface Survey {
  * - `refused`: a node cannot be a founder.
  * - `denied`: a node does not accept the caller.
  * - `mismatch`: the nodes do not belong together.
+ * - `restoring`: a restore has begun on the nodes, and this call is not that restore.
+ * - `hasData`: a backup cannot be restored, because the cluster has data.
+ * - `unusable`: a node cannot restore this backup.
  */
 export interface Obstacle {
-  readonly code: "unreachable" | "noLeader" | "refused" | "denied" | "mismatch";
+  readonly code:
+    | "unreachable"
+    | "noLeader"
+    | "refused"
+    | "denied"
+    | "mismatch"
+    | "restoring"
+    | "hasData"
+    | "unusable";
   readonly what: string;
   readonly why: readonly string[];
 }
@@ -33,12 +44,34 @@ export type InitStep =
 
 /** Decides what `init` does next. It founds only if every listed node is reachable and blank. */
 export function nextStep(survey: Survey): InitStep {
+  const { nodes } = survey;
+  const restoring = nodes.flatMap(describeRestore);
+  if (restoring.length > 0 && nodes.every((node) => waitingOf(node)?.reason === "init")) {
+    const what = "a restore has begun on these nodes, so no empty cluster was created";
+    return { kind: "fail", code: "restoring", what, why: restoring };
+  }
+  const step = findFounders(survey);
+  return step.kind === "ready" ? { kind: "found", reservation: reservationFor(step.nodes) } : step;
+}
+
+/** The blank nodes that can be reserved now, sorted by id. */
+interface Ready {
+  readonly kind: "ready";
+  readonly nodes: readonly SurveyedNode[];
+}
+
+/** `isListed`: whether `members` must be the `initial-cluster` of each of them. */
+export function findFounders(
+  survey: Survey,
+  isListed = true,
+): Ready | Exclude<InitStep, { kind: "found" }> {
   const { members, nodes, silent } = survey;
   const mixed = mixedClusters(nodes);
   if (mixed !== null) return { kind: "fail", code: "mismatch", ...mixed };
   const owners = nodes.filter((node) => waitingOf(node) === null);
   if (owners.length > 0) return withHistory(owners, survey);
-  const differing = members === null ? [] : nodes.flatMap((node) => differenceOf(node, members));
+  const differing =
+    members === null || !isListed ? [] : nodes.flatMap((node) => differenceOf(node, members));
   if (differing.length > 0) {
     const what = "the nodes are not configured alike, so nothing was initialized";
     return { kind: "fail", code: "mismatch", what, why: differing };
@@ -55,28 +88,42 @@ export function nextStep(survey: Survey): InitStep {
     const what = "not every node is reachable, so nothing was initialized";
     return { kind: "wait", code: "unreachable", what, why: [...silent.values()] };
   }
-  return { kind: "found", reservation: reservationFor(founders) };
+  const sorted = founders.toSorted((a, b) => (a.status.nodeId < b.status.nodeId ? -1 : 1));
+  return { kind: "ready", nodes: sorted };
 }
 
 export function waitingOf({ status }: SurveyedNode): WaitingStatus | null {
   return status.waiting ?? null;
 }
 
-/** Calls that race for the same founders choose the same ballot, and so help each other. */
-function reservationFor(nodes: readonly SurveyedNode[]): Reservation {
-  const founders = nodes.map(({ status }) => ({
-    id: status.nodeId,
-    incarnation: status.incarnation,
-  }));
+/** Empty unless the node is reserved for a restore. */
+export function describeRestore(node: SurveyedNode): string[] {
+  const { name, reservation } = waitingOf(node) ?? {};
+  const id = reservation?.restore?.backupId;
+  return id === undefined
+    ? []
+    : [`${name} is reserved for the backup with the id ${id.slice(0, 16)}`];
+}
+
+export function foundersOf(nodes: readonly SurveyedNode[]): Founder[] {
+  return nodes.map(({ status }) => ({ id: status.nodeId, incarnation: status.incarnation }));
+}
+
+/** Calls that race with the same plan choose the same ballot, and so help each other. */
+export function reservationFor(nodes: readonly SurveyedNode[], restore?: RestorePlan): Reservation {
+  const plan = { founders: foundersOf(nodes), ...(restore === undefined ? {} : { restore }) };
   const ballots = nodes.map((node) => {
     const held = waitingOf(node)?.reservation ?? null;
     if (held === null) return 1;
-    return sameFounders(held.founders, founders) ? held.ballot : held.ballot + 1;
+    return originOf(held) === originOf(plan) ? held.ballot : held.ballot + 1;
   });
-  return { ballot: Math.max(...ballots), founders };
+  return { ballot: Math.max(...ballots), ...plan };
 }
 
-function withHistory(owners: readonly SurveyedNode[], { nodes, silent }: Survey): InitStep {
+function withHistory(
+  owners: readonly SurveyedNode[],
+  { nodes, silent }: Survey,
+): Exclude<InitStep, { kind: "found" }> {
   const leader = owners.find(({ status }) => status.role === "leader" && status.commitIndex > 0);
   if (leader !== undefined) return { kind: "done", leader };
   const names = owners.map(({ status }) => status.nodeId).join(", ");

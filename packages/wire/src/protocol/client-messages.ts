@@ -55,4 +55,5 @@ export type { AuthenticateReply, AuthenticateRequest } from "./requests/authenti
 export type { ChangeAccessReply, ChangeAccessRequest } from "./requests/change-access.ts";
 export type { AccessReply, ReadAccessRequest } from "./requests/read-access.ts";
 export type { FoundReply, FoundRequest } from "./requests/found.ts";
+export type { UploadReply, UploadRequest } from "./requests/upload.ts";
 export type { JoinReply, JoinRequest, JoinState } from "./requests/join.ts";

@@ -1,8 +1,24 @@
-import type { NodeId } from "./ids.ts";
+import type { NodeId, OriginId } from "./ids.ts";
 import type { Founder, MemberAddress } from "./log-entry.ts";
 
 /** Capability of a node that supports Found and Join. */
 export const FOUNDING_CAPABILITY = "founding";
+
+/** Capability of a node that can found a cluster from a backup: it supports Upload. */
+export const RESTORE_CAPABILITY = "restore";
+
+/** Everything besides the founders that decides the first state of a restored cluster. */
+export interface RestorePlan {
+  /** The SHA-256 in the backup's trailer. */
+  readonly backupId: string;
+  readonly sizeBytes: number;
+  /** The store's first revision, above every revision of the history that was saved. */
+  readonly revision: number;
+  /** The histories that the new one replaces, newest first. */
+  readonly replaces: readonly OriginId[];
+  /** The founders' addresses, which a node's `initial-cluster` need not list. */
+  readonly addresses: readonly MemberAddress[];
+}
 
 /** A blank node's promise to found a cluster with exactly these data directories. */
 export interface Reservation {
@@ -10,6 +26,8 @@ export interface Reservation {
   readonly ballot: number;
   /** Sorted by id. */
   readonly founders: readonly Founder[];
+  /** Absent for an empty cluster. */
+  readonly restore?: RestorePlan | undefined;
 }
 
 /**

@@ -1,25 +1,31 @@
 import { clientHello } from "@quorate/wire";
-import type { InitResult } from "@quorate/wire/founding";
-import { initCluster, InitError } from "@quorate/wire/founding";
+import type { InitOptions, InitResult } from "@quorate/wire/founding";
+import { initCluster } from "@quorate/wire/founding";
 import { systemStack } from "@quorate/wire/net";
 import { resolveTarget } from "../../cluster/target.ts";
 import { dialer } from "../../connect.ts";
+import type { JsonValue } from "../../output/json.ts";
 import { jsonCount } from "../../output/json.ts";
+import { openBackupArgument, unreadableBackup } from "../../restore/backup-argument.ts";
+import { initFailure } from "../../restore/init-failure.ts";
+import { printRestore, restoreFields } from "../../restore/restore-report.ts";
+import { runRestore } from "../../restore/run-restore.ts";
 import type { CommandLine } from "../../shell/command-line.ts";
-import type { CommandContext, Target } from "../../shell/context.ts";
-import { CommandError } from "../../shell/errors.ts";
-import type { ExitReason } from "../../shell/exit-codes.ts";
+import type { CommandContext } from "../../shell/context.ts";
 
 const DESCRIPTION =
-  "Creates the cluster out of nodes that were started with auto-join and have no data. Every node " +
-  "of initial-cluster must be running. If the cluster already exists, nothing is changed.";
+  "Creates the cluster out of nodes that were started with auto-join and have no data: empty, or " +
+  "from a backup. Every node of initial-cluster must be running. If the cluster already exists, " +
+  "nothing is changed.";
 
 const EXAMPLES = `
 Examples:
   quorate --config prod/quorate.json init
   quorate init --endpoints a.example:7001 --timeout 1m   wait for nodes that are still starting
+  quorate --config prod/quorate.json init --from prod.backup
 
-Waits up to --timeout, by default 30s. It is safe to repeat, to interrupt and to run twice at once.
+Waits up to --timeout, by default 30s; a restore goes on for as long as it makes progress. It is safe
+to repeat, to interrupt and to run twice at once.
 Run it by hand, never from a start script: after the loss of every disk, a script would create an
 empty cluster without anyone noticing.
 `;
@@ -27,40 +33,30 @@ empty cluster without anyone noticing.
 /** Nodes that were started a moment ago must come up, found the cluster and elect a leader. */
 const TIMEOUT_DEFAULT_MS = 30_000;
 
-const FAILURES: Readonly<Record<InitError["code"], readonly [ExitReason, ...string[]]>> = {
-  unreachable: ["unreachable", "start every node of initial-cluster, then run quorate init again"],
-  noLeader: ["checkFailed", "quorate status", "quorate init --timeout 2m"],
-  refused: ["failed", "quorate status"],
-  denied: ["denied", "quorate --config FILE init   (the nodes' configuration, with their key)"],
-  mismatch: ["failed", "give every node the same cluster-id and initial-cluster, and restart it"],
+type Job = Pick<InitOptions, "endpoints" | "members" | "timeoutMs"> & {
+  readonly clusterId: string | null;
 };
 
-async function found(target: Target, timeoutMs: number): Promise<InitResult> {
-  const hello = clientHello("quorate-init", String(process.pid));
-  try {
-    return await initCluster({
-      dialer,
-      stack: systemStack,
-      hello: { ...hello, clusterId: target.clusterId ?? null },
-      endpoints: target.endpoints,
-      members: target.members?.map(({ name, address }) => ({ id: name, address })),
-      timeoutMs,
-    });
-  } catch (error) {
-    if (!(error instanceof InitError)) throw error;
-    const [reason, ...remedies] = FAILURES[error.code];
-    throw new CommandError(reason, error.message, { why: error.why, try: remedies, cause: error });
-  }
+function jobOf(context: CommandContext, hasTimeout: boolean): Job {
+  const { options, environment } = context;
+  const isGiven = hasTimeout || (environment["QUORATE_TIMEOUT"] ?? "") !== "";
+  const { endpoints, members, clusterId = null } = resolveTarget(context);
+  return {
+    endpoints,
+    members: members?.map(({ name, address }) => ({ id: name, address })),
+    timeoutMs: isGiven ? options.timeoutMs : TIMEOUT_DEFAULT_MS,
+    clusterId,
+  };
 }
 
-async function init(context: CommandContext, hasTimeout: boolean): Promise<void> {
-  const { printer, options, environment } = context;
-  const isGiven = hasTimeout || (environment["QUORATE_TIMEOUT"] ?? "") !== "";
-  const timeoutMs = isGiven ? options.timeoutMs : TIMEOUT_DEFAULT_MS;
-  const { isNew, leader, waiting } = await found(resolveTarget(context), timeoutMs);
+function printResult(
+  { printer }: CommandContext,
+  { isNew, leader, waiting }: InitResult,
+  what: string,
+  fields: Readonly<Record<string, JsonValue>> = {},
+): void {
   const { clusterId, nodeId, currentTerm } = leader;
   const members = leader.members.map(({ id }) => id);
-  const what = isNew ? "is initialized" : "was already initialized, and nothing was changed";
   printer.line(`✓ ${clusterId} ${what}: members ${members.join(", ")}; ${nodeId} leads.`);
   if (!isNew && waiting.length > 0) {
     printer.note(`Without data, and waiting to join: ${waiting.join(", ")}. See quorate status.`);
@@ -72,7 +68,41 @@ async function init(context: CommandContext, hasTimeout: boolean): Promise<void>
     term: jsonCount(currentTerm),
     members,
     waiting: isNew ? [] : waiting,
+    ...fields,
   });
+}
+
+async function init(context: CommandContext, job: Job): Promise<void> {
+  const hello = { ...clientHello("quorate-init", String(process.pid)), clusterId: job.clusterId };
+  try {
+    const result = await initCluster({ ...job, dialer, stack: systemStack, hello });
+    const what = result.isNew
+      ? "is initialized"
+      : "was already initialized, and nothing was changed";
+    printResult(context, result, what);
+  } catch (error) {
+    throw initFailure(error, "quorate init");
+  }
+}
+
+async function restore(context: CommandContext, job: Job, path: string): Promise<void> {
+  const backup = await openBackupArgument(context, path);
+  try {
+    const result = await runRestore(context, { ...job, backup });
+    const what = result.isNew
+      ? "is restored"
+      : "was restored from this backup before, and nothing was changed";
+    printResult(context, result, what, { restored: restoreFields(backup, result) });
+    printRestore(context.printer, backup, result);
+    if (result.isNew) return;
+    context.printer.note(
+      "Writes since that restore are still there. To undo them, move every node's data directory aside, and restore again.",
+    );
+  } catch (error) {
+    throw initFailure(unreadableBackup(path, error), `quorate init --from ${path}`);
+  } finally {
+    await backup.close();
+  }
 }
 
 export function addInitCommand({ program, act }: CommandLine): void {
@@ -81,6 +111,12 @@ export function addInitCommand({ program, act }: CommandLine): void {
     .command("init")
     .summary("create the cluster from nodes that are waiting for it")
     .description(DESCRIPTION)
+    .option("--from <file>", "restore this backup, which quorate snapshot save wrote")
     .addHelpText("after", EXAMPLES)
-    .action(() => act((context) => init(context, hasTimeout())));
+    .action(({ from }: { readonly from?: string }) =>
+      act((context) => {
+        const job = jobOf(context, hasTimeout());
+        return from === undefined ? init(context, job) : restore(context, job, from);
+      }),
+    );
 }

@@ -21,6 +21,14 @@ import { createKeyIfNew } from "../../local-cluster/local-key.ts";
 import { describeStarts } from "../../local-cluster/start-progress.ts";
 import { reportFields } from "../../output/status-table.ts";
 import { processFields, startedTable } from "../../output/nodes-table.ts";
+import type { JsonValue } from "../../output/json.ts";
+import type { LocalBackup } from "../../restore/local-restore.ts";
+import {
+  checkRestoreFits,
+  HopelessRestore,
+  openLocalBackup,
+  restoreLocally,
+} from "../../restore/local-restore.ts";
 import { CLUSTER_NAME_DEFAULT, connectAsOwner, nameInHints } from "../../cluster/target.ts";
 import { lock, printKept, targetOf } from "./lifecycle.ts";
 import { stopAll } from "./down.ts";
@@ -33,6 +41,7 @@ Examples:
   quorate up --secure                         with TLS and users, as in production
   quorate up --http-listen 7201               with metrics and probes on ports 7201 to 7203
   quorate up --fresh -y                       delete the existing data and start over
+  quorate up --from prod.backup               a new cluster with the data of a backup
 
 The nodes run in the background, even after the terminal closes. Stop them with quorate down.
 Nodes with a lot of data take a while to start: the command waits while they make progress, and
@@ -50,6 +59,7 @@ interface UpOptions {
   readonly basePort?: number;
   readonly dir?: string;
   readonly httpListen?: number;
+  readonly from?: string;
   readonly secure: boolean;
   readonly fresh: boolean;
   readonly yes: boolean;
@@ -61,6 +71,7 @@ interface UpOptions {
 interface Startup {
   readonly cluster: LocalCluster;
   readonly isNew: boolean;
+  readonly backup: LocalBackup | null;
   readonly held: ClusterLock;
   readonly signal: AbortSignal;
   readonly began: number;
@@ -195,7 +206,7 @@ function printRunning(
   context: CommandContext,
   { cluster, began }: Startup,
   launched: readonly LaunchedNode[],
-  report: ClusterReport | null,
+  { report, restored }: { report: ClusterReport | null; restored: JsonValue },
 ): void {
   const { printer } = context;
   const nodes = cluster.nodes();
@@ -227,19 +238,22 @@ function printRunning(
     started: launched.map(({ id }) => id),
     processes: nodes.map(processFields),
     status: report === null ? null : reportFields(report),
+    ...(restored === null ? {} : { restored }),
   });
 }
 
 async function startCluster(context: CommandContext, startup: Startup): Promise<void> {
-  const { cluster, isNew, signal, waitMs } = startup;
+  const { cluster, isNew, backup, signal, waitMs } = startup;
   let launched: readonly LaunchedNode[] = [];
   try {
     launched = await launch(context, startup);
+    const restored =
+      backup === null ? null : await restoreLocally(context, cluster, backup, signal);
     if (!cluster.file.bootstrapped) cluster.noteBootstrapped();
     const report = waitMs === false ? null : await waitForLeader(context, startup);
-    printRunning(context, startup, launched, report);
+    printRunning(context, startup, launched, { report, restored });
   } catch (error) {
-    if (!signal.aborted || !isNew) throw error;
+    if (!isNew || !(signal.aborted || error instanceof HopelessRestore)) throw error;
     const started = launched.filter((node) => !node.adopted).map(({ id }) => id);
     await rollBack(cluster, started, "quorate up");
     cluster.delete();
@@ -248,6 +262,19 @@ async function startCluster(context: CommandContext, startup: Startup): Promise<
 }
 
 async function up(context: CommandContext, options: UpOptions): Promise<void> {
+  const backup = options.from === undefined ? null : await openLocalBackup(context, options.from);
+  try {
+    await upFrom(context, options, backup);
+  } finally {
+    await backup?.close();
+  }
+}
+
+async function upFrom(
+  context: CommandContext,
+  options: UpOptions,
+  backup: LocalBackup | null,
+): Promise<void> {
   const name = context.options.clusterName ?? CLUSTER_NAME_DEFAULT;
   nameInHints(context, name);
   const shape: RequestedShape = {
@@ -256,6 +283,7 @@ async function up(context: CommandContext, options: UpOptions): Promise<void> {
     directory: options.dir ?? null,
     secure: options.secure,
     httpPort: options.httpListen,
+    restoreFrom: backup?.path,
   };
   if (options.fresh && LocalCluster.open(context.stateRoot, name) !== null) {
     await confirm(context, `Delete all data of cluster "${name}"?`, options.yes);
@@ -265,10 +293,18 @@ async function up(context: CommandContext, options: UpOptions): Promise<void> {
   try {
     if (options.fresh) await removeOld(context, name);
     const opened = await openOrCreate(context, name, shape);
+    checkRestoreFits(opened.cluster, backup);
     await createKeyIfNew(opened.cluster.file);
     connectAsOwner(opened.cluster);
     const waitMs = options.wait === true ? null : options.wait;
-    await startCluster(context, { ...opened, held, signal, began: performance.now(), waitMs });
+    await startCluster(context, {
+      ...opened,
+      backup,
+      held,
+      signal,
+      began: performance.now(),
+      waitMs,
+    });
   } finally {
     held.release();
   }
@@ -296,6 +332,7 @@ export function addUpCommand({ program, act }: CommandLine): void {
       "serve metrics and probes: the first node's port; the others use the next ports",
       wholeNumberArgument("--http-listen", 1, 65_535),
     )
+    .option("--from <file>", "create the cluster from a backup, which quorate snapshot save wrote")
     .option("--fresh", "delete the cluster's existing data first", false)
     .option("-y, --yes", "do not ask before deleting", false)
     .option(

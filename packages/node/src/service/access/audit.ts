@@ -18,6 +18,7 @@ const POLLED: ReadonlySet<string> = new Set([
   "OpenBackup",
   "Join",
   "Found",
+  "Upload",
 ]);
 
 type Emit = (draft: EventDraft) => void;

@@ -172,6 +172,14 @@ export class SimDisk {
     this.#hasLostEntries = true;
   }
 
+  /** Makes a new disk that of a restored node, whose log begins after the snapshot at `end`. */
+  beginAfter({ index, term }: EntryId): void {
+    const point = { lastIncludedIndex: index, lastIncludedTerm: term, configurationIndex: index };
+    this.#snapshot = { ...this.#snapshot, ...point };
+    this.#beforeFirst = { index, term };
+    this.#hardState = { currentTerm: term, votedFor: null, commitIndex: index };
+  }
+
   /** A disk with the same durable content: a backup. */
   static copyOf(disk: SimDisk): SimDisk {
     const copy = new SimDisk(disk.#snapshot.configuration, disk.#onDurable, disk.#committedHashAt);

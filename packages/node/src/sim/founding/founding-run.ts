@@ -3,6 +3,7 @@ import type { SeededRandom } from "@quorate/wire/random";
 import { majorityOf } from "../../raft/index.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import { CALM_STREAMS } from "../network/stream-faults.ts";
+import { RestoreChoices } from "./restore-choices.ts";
 import type { SimHost } from "./sim-host.ts";
 import { SIM_REPLACE_MS, SimSite } from "./sim-site.ts";
 
@@ -23,17 +24,20 @@ export interface FoundingReport {
 /**
  * One seeded run of racing and interrupted inits, crashes, wipes and partitions. Most runs keep a
  * majority of the disks, and must end with every host a voter. The others keep only one disk, and
- * must merely never found a second history.
+ * must merely never found a second history. With `restores`, the inits restore two different backups
+ * or none, and the cluster must end with the data of one backup.
  *
  * @throws InvariantViolation
  */
 export async function simulateFounding(
   seed: number,
   onEvent: ((line: string) => void) | null = null,
+  restores = false,
 ): Promise<FoundingReport> {
   const site = new SimSite(seed, seed % 5 === 0 ? 5 : 3, onEvent);
   const faults = new FoundingFaults(site, seed % 4 !== 3);
   const { stage } = site;
+  const choices = restores ? new RestoreChoices(site, faults.anchor) : null;
   stage.promises.start();
   try {
     site.startAll();
@@ -41,6 +45,7 @@ export async function simulateFounding(
     faults.start();
     await stage.runFor(FAULTS_MS);
     faults.stop();
+    await choices?.settle();
     const outcome = await site.initialize();
     const isLost = outcome instanceof InitError;
     requireInvariant(!isLost || !faults.hasKeptMajority, "Liveness", () =>
@@ -49,6 +54,7 @@ export async function simulateFounding(
     if (faults.hasKeptMajority) await site.untilVoters();
     await stage.runFor(2 * SIM_REPLACE_MS);
     if (site.leader() !== null) await site.checkWrites();
+    if (site.leader() !== null) await choices?.check();
     return {
       digest: stage.trace.digest(),
       ...faults.wipes,
@@ -70,7 +76,7 @@ class FoundingFaults {
   readonly #random: SeededRandom;
   readonly #keepsMajority: boolean;
   /** Keeps its disk. With all disks gone, a new history is what `init` is for. */
-  readonly #anchor: SimHost;
+  readonly anchor: SimHost;
   /** Hosts that have lost a disk, and do not vote again yet. */
   readonly #wiped = new Set<SimHost>();
   #hasLed = false;
@@ -80,7 +86,7 @@ class FoundingFaults {
     this.#site = site;
     this.#random = site.stage.random.fork("faults");
     this.#keepsMajority = keepsMajority;
-    this.#anchor = this.#random.pick(site.hosts);
+    this.anchor = this.#random.pick(site.hosts);
   }
 
   start(): void {
@@ -164,7 +170,7 @@ class FoundingFaults {
     const site = this.#site;
     for (const wiped of this.#wiped) if (site.isVoter(wiped)) this.#wiped.delete(wiped);
     const kept = site.hosts.length - new Set([...this.#wiped, host]).size;
-    if (host === this.#anchor) return false;
+    if (host === this.anchor) return false;
     if (kept >= majorityOf(site.hosts.length)) return true;
     this.hasKeptMajority &&= this.#keepsMajority;
     return !this.#keepsMajority;

@@ -144,6 +144,7 @@ export class SimHost {
       const around = this.#surroundings(life);
       const plaintext = { clusterId: SIM_CLUSTER_ID, tls: null, isSecure: false };
       const security = new PortSecurity({ ...around, ...plaintext });
+      volume.stage.afterSync = () => new Promise((resolve) => life.process.after(SYNC_MS, resolve));
       const waiting = assembleWaiting({ ...around, security, directory: volume });
       life.waiting = waiting.node;
       if (this.#life !== life) return;

@@ -1,7 +1,7 @@
 import type { NodeId, NodeStatus } from "@quorate/wire";
 import { clientHello } from "@quorate/wire";
-import type { InitResult } from "@quorate/wire/founding";
-import { initCluster, InitError } from "@quorate/wire/founding";
+import type { InitResult, UploadSource } from "@quorate/wire/founding";
+import { initCluster, InitError, restoreCluster } from "@quorate/wire/founding";
 import { RequestError } from "@quorate/wire/client";
 import { Dialer } from "@quorate/wire/net";
 import { SeededRandom } from "@quorate/wire/random";
@@ -20,6 +20,8 @@ const WRITE_INTERVAL_MS = 400;
 /** A check reads the status of every node, which costs more than simulating them. */
 const CHECK_INTERVAL_MS = 100;
 const PATIENCE_MS = 120_000;
+/** The time of day at which every simulation begins. */
+const START_WALL_MS = 1.9e12;
 
 /** A run of `quorate init`. */
 export interface SimInit {
@@ -38,6 +40,8 @@ export class SimSite {
   onWritten: (host: SimHost) => void = () => undefined;
   /** Called when a leader appends a configuration. */
   onChange: (leader: SimHost) => void = () => undefined;
+  /** The backup that the next `init` restores, or null for an empty cluster. */
+  chooseBackup: () => UploadSource | null = () => null;
   readonly #settings: Pick<HostSettings, "initialCluster" | "autoReplaceMs">;
   readonly #acknowledged: string[] = [];
   readonly #leaders = new Map<number, NodeId>();
@@ -91,9 +95,14 @@ export class SimSite {
     const run: SimInit = { machine, process, outcome: null };
     const hello = clientHello(machine, machine);
     const dialer = new Dialer({ stack });
+    const options = { dialer, stack, hello, endpoints: [endpoint], timeoutMs };
+    const backup = this.chooseBackup();
+    const wallMs = START_WALL_MS + this.stage.nowMs;
     const finish = async (): Promise<void> => {
       try {
-        run.outcome = await initCluster({ dialer, stack, hello, endpoints: [endpoint], timeoutMs });
+        run.outcome = await (backup === null
+          ? initCluster(options)
+          : restoreCluster({ ...options, backup, wallMs }));
       } catch (error) {
         if (error instanceof InitError) run.outcome = error;
         else promises.failed(error);

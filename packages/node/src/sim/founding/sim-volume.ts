@@ -1,9 +1,12 @@
 import type { NodeId } from "@quorate/wire";
 import type {
   DirectoryPlan,
+  FirstState,
+  RestoreStage,
   WaitingDirectory,
   WaitingRecord,
 } from "../../founding/waiting-directory.ts";
+import { ContentHash } from "../../storage/snapshot/snapshot-file.ts";
 import { SimDisk } from "../disk/sim-disk.ts";
 import { SimIdentity } from "../disk/sim-identity.ts";
 import { SimSnapshotFiles } from "../disk/sim-snapshot-store.ts";
@@ -17,16 +20,57 @@ export interface MemberData {
   readonly snapshots: SimSnapshotFiles;
 }
 
+/** Writing takes several turns, so that a crash or another plan can come in between. */
+class SimStage implements RestoreStage {
+  state: FirstState | null = null;
+  /** Set by each process, whose death ends its writes. */
+  afterSync: () => Promise<void> = () => Promise.resolve();
+  #pieces: Uint8Array[] = [];
+  readonly #onWritten: () => void;
+
+  constructor(onWritten: () => void) {
+    this.#onWritten = onWritten;
+  }
+
+  async write(state: FirstState, chunks: Iterable<Uint8Array>): Promise<void> {
+    const { afterSync } = this;
+    const pieces: Uint8Array[] = [];
+    this.state = null;
+    for (const chunk of chunks) {
+      pieces.push(chunk.slice());
+      await afterSync();
+    }
+    [this.state, this.#pieces] = [state, pieces];
+    this.#onWritten();
+  }
+
+  moveTo({ disk, snapshots }: MemberData, { index, term }: FirstState): void {
+    const hash = new ContentHash();
+    for (const piece of this.#pieces) hash.add(piece);
+    const name = {
+      lastIncludedIndex: index,
+      lastIncludedTerm: term,
+      snapshotId: hash.snapshotId(),
+    };
+    const sizeBytes = this.#pieces.reduce((sum, { length }) => sum + length, 0);
+    const contents = { pieces: this.#pieces, sizeBytes, storedBytes: sizeBytes, isWhole: true };
+    Object.assign(snapshots.create(name, null), contents);
+    disk.beginAfter({ index, term });
+  }
+}
+
 /** A disk that starts blank, and can be detached from its host and attached again. */
 export class SimVolume implements WaitingDirectory {
   record: WaitingRecord | null = null;
   member: MemberData | null = null;
   /** Its history is known to be replaced, so no process starts on it. */
   isReplaced = false;
+  readonly stage: SimStage;
   readonly #onWritten: () => void;
 
   /** `onWritten` is called after each durable step of a blank node, and before it can reply. */
   constructor(onWritten: () => void) {
+    this.stage = new SimStage(onWritten);
     this.#onWritten = onWritten;
   }
 
@@ -43,6 +87,7 @@ export class SimVolume implements WaitingDirectory {
       identity: new SimIdentity(plan.nodeId, plan.incarnation),
       snapshots: new SimSnapshotFiles(),
     };
+    if (plan.restored !== undefined) this.stage.moveTo(this.member, plan.restored);
     this.#onWritten();
   }
 }

@@ -16,6 +16,7 @@ import { damaged, fromSystemError, isLocked, StorageError } from "../storage-err
 import { bootstrapDirectory, makeDirectory, refuseOccupied } from "./bootstrap-directory.ts";
 import { isBootstrapped, refuseRemains } from "./check-directory.ts";
 import { DirectoryLock, lockedError } from "./directory-lock.ts";
+import { adoptStagedRestore, RESTORE_FOLDER, StagedRestore } from "./staged-restore.ts";
 
 export const WAITING_FILE = "waiting.db";
 const WAITING_FILES = [WAITING_FILE, `${WAITING_FILE}-journal`];
@@ -24,7 +25,7 @@ const WAITING_FILES = [WAITING_FILE, `${WAITING_FILE}-journal`];
 const LEARNER_FILE = "learner";
 
 /** What a waiting node may have left behind. `lock` and `starting.json` say nothing about data. */
-const OWN_FILES = [...WAITING_FILES, LEARNER_FILE, "lock", "starting.json"];
+const OWN_FILES = [...WAITING_FILES, LEARNER_FILE, RESTORE_FOLDER, "lock", "starting.json"];
 
 const SCHEMA = `CREATE TABLE IF NOT EXISTS waiting (
   id       INTEGER PRIMARY KEY CHECK (id = 1),
@@ -48,6 +49,7 @@ export type StoredRecord = WaitingRecord & Pick<BlankDirectoryOptions, "clusterI
  */
 export class BlankDirectory implements WaitingDirectory {
   readonly record: WaitingRecord | null;
+  readonly stage: StagedRestore;
   readonly #options: BlankDirectoryOptions;
   readonly #database: Database;
   #lock: DirectoryLock | null = null;
@@ -56,6 +58,7 @@ export class BlankDirectory implements WaitingDirectory {
     this.#options = options;
     this.#database = database;
     this.record = readRecord(database, options);
+    this.stage = new StagedRestore(options.directory);
   }
 
   /**
@@ -103,14 +106,19 @@ export class BlankDirectory implements WaitingDirectory {
   create(plan: DirectoryPlan): void {
     const { directory } = this.#options;
     const marker = join(directory, LEARNER_FILE);
+    const { restored } = plan;
     try {
+      if (restored === undefined) this.stage.discard();
       if (plan.staysLearner) fs.writeFileSync(marker, "");
       else fs.rmSync(marker, { force: true });
       syncDirectory(directory);
     } catch (error) {
       throw fromSystemError(directory, "preparing it", error);
     }
-    bootstrapDirectory({ ...this.#options, ...plan, besides: OWN_FILES });
+    const founders = restored?.addresses.map(({ id, address }) => [id, address] as const) ?? [];
+    const addresses = new Map([...founders, ...this.#options.addresses]);
+    bootstrapDirectory({ ...this.#options, ...plan, addresses, besides: OWN_FILES });
+    adoptStagedRestore(directory);
   }
 
   async close(): Promise<void> {
@@ -120,12 +128,13 @@ export class BlankDirectory implements WaitingDirectory {
 }
 
 /**
- * Call before a member acts. If the record outlived `raft.db`, the node could create an empty log
+ * Call before a member acts, to finish the creation of its directory. If the record outlived `raft.db`, the node could create an empty log
  * under the same incarnation, and vote twice in a term.
  *
  * @throws StorageError `io`.
  */
 export function removeWaitingRecord(directory: string): void {
+  adoptStagedRestore(directory);
   try {
     const found = WAITING_FILES.map((name) => join(directory, name)).filter(fs.existsSync);
     for (const path of found) fs.rmSync(path, { force: true });

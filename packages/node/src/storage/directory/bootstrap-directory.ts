@@ -3,13 +3,17 @@ import * as fs from "node:fs";
 import { dirname, join, resolve } from "node:path";
 
 import { isIdentifier } from "@quorate/wire";
-import type { ClusterId, Configuration, NodeId } from "@quorate/wire";
+import type { ClusterId, Configuration, EntryId, NodeId } from "@quorate/wire";
 
 import { assert } from "../../raft/index.ts";
-import type { HardState } from "../../raft/index.ts";
 import { makeFolders } from "./make-folders.ts";
 import { writeNewDatabase } from "../log/new-database.ts";
-import { DATABASE_FILE, FORMAT_FIRST_RELEASE, UNFINISHED_SUFFIX } from "../log/schema.ts";
+import {
+  DATABASE_FILE,
+  FORMAT_FIRST_RELEASE,
+  FORMAT_NEWEST,
+  UNFINISHED_SUFFIX,
+} from "../log/schema.ts";
 import { errorCode, fromSystemError, StorageError } from "../storage-error.ts";
 import type { DirectoryIdentity } from "../thread/thread-messages.ts";
 import { syncDirectory } from "../log/wal-file.ts";
@@ -18,8 +22,6 @@ const UNFINISHED_PREFIX = `${DATABASE_FILE}${UNFINISHED_SUFFIX}`;
 
 /** Entries that file systems create in a new volume. */
 const IGNORED_NAMES: readonly string[] = ["lost+found"];
-
-const NEW_HARD_STATE: HardState = { currentTerm: 0, votedFor: null, commitIndex: 0 };
 
 export interface BootstrapOptions {
   /** Must be empty or not exist. Missing parent directories are created. */
@@ -36,6 +38,8 @@ export interface BootstrapOptions {
   readonly addresses: ReadonlyMap<NodeId, string>;
   /** Default: a new one. */
   readonly incarnation?: string;
+  /** The end of the snapshot with which a restored log begins. The caller supplies its file. */
+  readonly restored?: EntryId;
   /** Files that the directory may already hold. */
   readonly besides?: readonly string[];
 }
@@ -56,7 +60,7 @@ export function bootstrapDirectory(options: BootstrapOptions): DirectoryIdentity
     clusterId: options.clusterId,
     nodeId: options.nodeId,
     incarnation: options.incarnation ?? randomBytes(16).toString("hex"),
-    formatVersion: FORMAT_FIRST_RELEASE,
+    formatVersion: options.restored === undefined ? FORMAT_FIRST_RELEASE : FORMAT_NEWEST,
     createdAt: new Date().toISOString(),
     bootNumber: 0,
   };
@@ -64,13 +68,19 @@ export function bootstrapDirectory(options: BootstrapOptions): DirectoryIdentity
     makeDirectory(directory);
     refuseOccupied(directory, options.besides);
     const { configuration } = options;
+    const { index, term } = options.restored ?? { index: 0, term: 0 };
     const contents = {
       identity,
       addresses: [...options.addresses],
       peers: [],
-      hardState: NEW_HARD_STATE,
-      snapshot: { lastIncludedIndex: 0, lastIncludedTerm: 0, configuration, configurationIndex: 0 },
-      beforeFirst: { index: 0, term: 0 },
+      hardState: { currentTerm: term, votedFor: null, commitIndex: index },
+      snapshot: {
+        lastIncludedIndex: index,
+        lastIncludedTerm: term,
+        configuration,
+        configurationIndex: index,
+      },
+      beforeFirst: { index, term },
       voteFloor: null,
     };
     writeNewDatabase(unfinished, contents, () => undefined);

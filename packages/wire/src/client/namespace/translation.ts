@@ -33,6 +33,7 @@ type ClusterRequest =
   | "ReadBackup"
   | "CloseBackup"
   | "Found"
+  | "Upload"
   | "Join"
   | "ChangeAccess"
   | "ReadAccess"

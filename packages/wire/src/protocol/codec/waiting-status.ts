@@ -1,5 +1,6 @@
-import type { Reservation, WaitingReason, WaitingStatus } from "../founding.ts";
+import type { Reservation, RestorePlan, WaitingReason, WaitingStatus } from "../founding.ts";
 import type { Founder, MemberAddress } from "../log-entry.ts";
+import { REPLACES_MAX } from "../log-entry.ts";
 import type { Check } from "./checks.ts";
 import {
   asAddress,
@@ -7,26 +8,51 @@ import {
   asIdentifier,
   asInteger,
   asText,
+  badField,
   orNull,
   TEXT_MAX_UNITS,
 } from "./checks.ts";
 import type { Shape } from "./shape.ts";
-import { asShape } from "./shape.ts";
+import { asMap, asShape } from "./shape.ts";
 
 const FOUNDER: Shape<Founder> = { id: asIdentifier, incarnation: asIdentifier };
 const MEMBER: Shape<MemberAddress> = { id: asIdentifier, address: asAddress };
-const RESERVATION: Shape<Reservation> = { ballot: asInteger, founders: listOf(FOUNDER) };
+const RESERVATION: Shape<Omit<Reservation, "restore">> = {
+  ballot: asInteger,
+  founders: listOf(FOUNDER),
+};
+
+const RESTORE: Shape<RestorePlan> = {
+  backupId: asIdentifier,
+  sizeBytes: asInteger,
+  revision: asInteger,
+  replaces: (value, field) => asArray(value, field, asIdentifier),
+  addresses: listOf(MEMBER),
+};
 
 const WAITING: Shape<WaitingStatus> = {
   reason: asReason,
   text: (value, field) => asText(value, field, TEXT_MAX_UNITS),
   name: asIdentifier,
   initialCluster: listOf(MEMBER),
-  reservation: orNull((value, field) => asShape(value, field, RESERVATION)),
+  reservation: orNull((value, field) => ({
+    ...asShape(value, field, RESERVATION),
+    ...asRestore(asMap(value, field)["restore"], `${field}.restore`),
+  })),
 };
 
 export function asWaitingStatus(value: unknown, field: string): WaitingStatus {
   return asShape(value, field, WAITING);
+}
+
+/** The optional `restore` of a reservation, to spread into it. */
+export function asRestore(value: unknown, field: string): Pick<Reservation, "restore"> {
+  if (value === undefined || value === null) return {};
+  const restore = asShape(value, field, RESTORE);
+  if (restore.replaces.length > REPLACES_MAX) {
+    throw badField(`${field}.replaces`, `a list of at most ${REPLACES_MAX} origins`);
+  }
+  return { restore };
 }
 
 /** A reason from a later release must not look like readiness for `init`. */

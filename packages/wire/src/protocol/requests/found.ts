@@ -2,6 +2,7 @@ import { asInteger, asWord } from "../codec/checks.ts";
 import type { Codec } from "../codec/codec.ts";
 import { asFounders, foundersToFields } from "../codec/configuration.ts";
 import { plainCodec } from "../codec/plain-codec.ts";
+import { asRestore } from "../codec/waiting-status.ts";
 import type { Reservation } from "../founding.ts";
 import { FOUNDING_CAPABILITY } from "../founding.ts";
 import type { RequestId } from "../ids.ts";
@@ -11,7 +12,10 @@ import type { RequestDefinition } from "./definition.ts";
 export interface FoundRequest extends Reservation {
   readonly type: "Found";
   readonly requestId: RequestId;
-  /** `create` may be sent only once every founder has accepted `reserve` with this ballot. */
+  /**
+   * `create` may be sent only once every founder has accepted `reserve` with this ballot and, in a
+   * restore, has prepared its first state.
+   */
   readonly step: "reserve" | "create";
 }
 
@@ -22,16 +26,24 @@ export interface FoundReply {
 
 const STEPS: readonly FoundRequest["step"][] = ["reserve", "create"];
 
-/** Fields: requestId, step, ballot, founders (arrays of id and incarnation, sorted by id). */
+/** Fields: requestId, step, ballot, founders (arrays of id and incarnation, sorted by id), restore (a map). */
 const foundCodec: Codec<FoundRequest> = {
   code: 0x80,
-  toFields: (m, code) => [code, m.requestId, m.step, m.ballot, foundersToFields(m.founders)],
+  toFields: (m, code) => [
+    code,
+    m.requestId,
+    m.step,
+    m.ballot,
+    foundersToFields(m.founders),
+    ...(m.restore === undefined ? [] : [m.restore]),
+  ],
   fromFields: (fields) => ({
     type: "Found",
     requestId: asInteger(fields[1], "Found.requestId"),
     step: asWord(fields[2], "Found.step", STEPS),
     ballot: asInteger(fields[3], "Found.ballot"),
     founders: asFounders(fields[4], "Found.founders"),
+    ...asRestore(fields[5], "Found.restore"),
   }),
 };
 

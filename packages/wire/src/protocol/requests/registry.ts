@@ -36,4 +36,5 @@ export {
   readBackupRequest as ReadBackup,
 } from "./backup.ts";
 export { foundRequest as Found } from "./found.ts";
+export { uploadRequest as Upload } from "./upload.ts";
 export { joinRequest as Join } from "./join.ts";

@@ -1,0 +1,84 @@
+import { resolve } from "node:path";
+import type { OpenedBackup } from "@quorate/wire/founding";
+import { InitError } from "@quorate/wire/founding";
+import { addressOf } from "../local-cluster/cluster-file.ts";
+import type { LocalCluster } from "../local-cluster/local-cluster.ts";
+import type { JsonValue } from "../output/json.ts";
+import type { CommandContext } from "../shell/context.ts";
+import { CommandError } from "../shell/errors.ts";
+import { openBackupArgument, unreadableBackup } from "./backup-argument.ts";
+import { printRestore, restoreFields } from "./restore-report.ts";
+import { runRestore } from "./run-restore.ts";
+
+const STALL_TIMEOUT_MS = 30_000;
+
+/** The file of `quorate up --from`. */
+export interface LocalBackup extends OpenedBackup {
+  /** Absolute. */
+  readonly path: string;
+}
+
+/** @throws CommandError `failed` if no local cluster could start from the file. */
+export async function openLocalBackup(context: CommandContext, path: string): Promise<LocalBackup> {
+  const backup = await openBackupArgument(context, path);
+  if (!backup.header.hasApplication) return { ...backup, path: resolve(path) };
+  await backup.close();
+  throw new CommandError("failed", `${path} holds the state of an application`, {
+    why: ["only nodes that embed that application can restore it"],
+    try: ["startNode or startCluster with the option restoreFrom"],
+  });
+}
+
+/** @throws CommandError `localConflict` unless `up` may go on with this existing cluster. */
+export function checkRestoreFits(cluster: LocalCluster, backup: LocalBackup | null): void {
+  const { name, file } = cluster;
+  const fresh = `quorate up --name ${name} --fresh${file.secure === true ? " --secure" : ""}`;
+  if (file.restoreFrom !== undefined && backup === null) {
+    throw new CommandError("localConflict", `the restore of cluster "${name}" has not finished`, {
+      why: ["nothing was started"],
+      try: [
+        `quorate up --name ${name} --from ${file.restoreFrom}`,
+        `${fresh}   (an empty cluster)`,
+      ],
+    });
+  }
+  if (file.restoreFrom !== undefined || backup === null) return;
+  throw new CommandError(
+    "localConflict",
+    `cluster "${name}" already exists, so nothing was restored`,
+    {
+      try: [
+        `${fresh} --from ${backup.path}   (deletes its data)`,
+        `quorate up --name ${name}2 --base-port ${(file.nodes[0]?.port ?? 0) + 100} --from ${backup.path}`,
+      ],
+    },
+  );
+}
+
+/** A restore that failed because of the backup, so that repeating it cannot help. */
+export class HopelessRestore extends CommandError {}
+
+/** Restores the backup on the running nodes of a local cluster. Returns the fields for the JSON result. */
+export async function restoreLocally(
+  context: CommandContext,
+  cluster: LocalCluster,
+  backup: LocalBackup,
+  signal: AbortSignal,
+): Promise<JsonValue> {
+  const { printer } = context;
+  const { clusterId, nodes } = cluster.file;
+  const job = { backup, clusterId, endpoints: nodes.map(addressOf), signal };
+  try {
+    const result = await runRestore(context, { ...job, timeoutMs: STALL_TIMEOUT_MS });
+    cluster.noteRestored();
+    printer.line(`${printer.paint("good", "✓")} Restored ${backup.path}`);
+    printRestore(printer, backup, result);
+    return restoreFields(backup, result);
+  } catch (error) {
+    if (!(error instanceof InitError)) throw unreadableBackup(backup.path, error);
+    const parts = { why: error.why, cause: error };
+    if (error.code === "unusable") throw new HopelessRestore("failed", error.message, parts);
+    const again = `quorate up${error.code === "hasData" ? " --fresh" : ""} --from ${backup.path}`;
+    throw new CommandError("failed", error.message, { ...parts, try: [again, "quorate logs"] });
+  }
+}

@@ -1,0 +1,50 @@
+import type { RestoreResult, UploadSource } from "@quorate/wire/founding";
+import type { JsonValue } from "../output/json.ts";
+import { jsonCount } from "../output/json.ts";
+import type { Printer } from "../output/printer.ts";
+
+/** Says what was restored, and what the operator must still check. */
+export function printRestore(
+  printer: Printer,
+  { header }: UploadSource,
+  result: RestoreResult,
+): void {
+  const { clusterId, revision } = result.leader;
+  const keys = header.keys === 1 ? "1 key" : `${header.keys} keys`;
+  const at = new Date(header.timeMs).toISOString();
+  printer.line(
+    `  backup:    ${keys} of ${header.clusterId} at revision ${header.revision}, saved ${at}`,
+  );
+  if (!result.isNew) return;
+  printer.line(`  revisions: continue from ${result.first?.revision ?? revision}`);
+  if (header.isStale) {
+    printer.note("The backup was saved with --stale, and may lack writes from before that time.");
+  }
+  if (header.users === 0) return;
+  printer.note(
+    "Users, passwords and roles are as they were in the backup: repeat every revocation since then. See quorate user list.",
+  );
+  if (clusterId === header.clusterId) return;
+  printer.note(
+    `Credentials of ${header.clusterId} are not valid for ${clusterId}: issue new ones.`,
+  );
+}
+
+/** The field `restored` of a command's JSON result. */
+export function restoreFields(
+  { id, header }: UploadSource,
+  { origin, first }: RestoreResult,
+): JsonValue {
+  return {
+    backupId: id,
+    backupClusterId: header.clusterId,
+    backupRevision: jsonCount(header.revision),
+    backupStateHash: header.stateHash,
+    savedAt: new Date(header.timeMs).toISOString(),
+    keys: header.keys,
+    users: header.users,
+    origin,
+    firstRevision: jsonCount(first?.revision ?? null),
+    firstStateHash: first?.stateHash ?? null,
+  };
+}

@@ -1,0 +1,56 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { simBackup } from "../../../node/src/sim/founding/sim-backup.ts";
+import { until } from "../../../node/test/harness/eventually.ts";
+import { LocalQuorate } from "./local-quorate.ts";
+
+const { bytes } = simBackup({ day: "monday" });
+
+function write(quorate: LocalQuorate, name: string, content: Uint8Array): string {
+  const path = join(quorate.stateHome, name);
+  writeFileSync(path, content);
+  return path;
+}
+
+test("up --from: a killed restore must be finished, and a bad file deletes nothing", async (t) => {
+  const quorate = await LocalQuorate.prepare(t);
+  const good = write(quorate, "good.backup", bytes);
+  const description = join(quorate.stateHome, "quorate", "demo", "cluster.json");
+  const killed = quorate.spawn(["up", "--base-port", String(quorate.basePort), "--from", good]);
+  await until("the cluster has its folder", () => existsSync(description));
+  killed.kill("SIGKILL");
+  await once(killed, "close");
+
+  // On a busy machine the restore may have finished before the signal was sent.
+  if (readFileSync(description, "utf8").includes("restoreFrom")) {
+    const { stderr } = await quorate.fail(9, "up");
+    assert.match(stderr, /has not finished[^]*--from .*good\.backup/u);
+    const { restored } = JSON.parse(await quorate.up("--from", good, "-o", "json"));
+    assert.equal(restored.keys, 1);
+  }
+  assert.equal((await quorate.succeed("get", "day")).trim(), "monday");
+  await quorate.succeed("put", "day", "tuesday");
+
+  assert.match((await quorate.fail(9, "up", "--from", good)).stderr, /already exists[^]*--fresh/u);
+  const cut = write(quorate, "cut.backup", bytes.subarray(0, -1));
+  assert.match((await quorate.fail(1, "up", "--fresh", "-y", "--from", cut)).stderr, /incomplete/u);
+  const embedded = write(quorate, "app.backup", simBackup({}, { hasApplication: true }).bytes);
+  const refusal = await quorate.fail(1, "up", "--fresh", "-y", "--from", embedded);
+  assert.match(refusal.stderr, /state of an application/u);
+
+  await quorate.succeed("kill", "all");
+  await quorate.up();
+  assert.equal((await quorate.succeed("get", "day")).trim(), "tuesday");
+});
+
+test("up --from: a backup that the nodes refuse leaves no cluster behind", async (t) => {
+  const quorate = await LocalQuorate.prepare(t);
+  const path = write(quorate, "wrong.backup", simBackup({}, { stateHash: "0".repeat(16) }).bytes);
+  const port = String(quorate.basePort);
+  const { stderr } = await quorate.fail(1, "up", "-n", "1", "--base-port", port, "--from", path);
+  assert.match(stderr, /n1 cannot restore this backup[^]*its state hash is/u);
+  assert.ok(!existsSync(quorate.nodeDirectory("n1")));
+});

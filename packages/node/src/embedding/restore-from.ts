@@ -1,0 +1,105 @@
+import { randomUUID } from "node:crypto";
+import { clientHello } from "@quorate/wire";
+import { BackupError } from "@quorate/wire/backup";
+import type { SecurityOptions } from "@quorate/wire/client";
+import { dialerFor } from "@quorate/wire/credentials";
+import type { UploadSource } from "@quorate/wire/founding";
+import { InitError, isRestoredFrom, openBackup, restoreCluster } from "@quorate/wire/founding";
+import { systemStack } from "@quorate/wire/net";
+import { ConfigError } from "../config/config-error.ts";
+import type { NodeConfig } from "../config/node-config.ts";
+import type { QuorateServer } from "../server/server.ts";
+import { isBootstrapped } from "../storage/index.ts";
+
+/** The other members are other processes, which a deployment may start minutes apart. */
+const STALL_TIMEOUT_MS = 300_000;
+
+const START_BLANK =
+  "to restore, stop every member and move its data directory aside; to keep the data, remove restoreFrom";
+
+export interface RestoreFrom {
+  readonly path: string;
+  readonly config: NodeConfig;
+  readonly credentials: SecurityOptions;
+  /** Starts the node, which waits while it has no data. */
+  readonly launch: (signal: AbortSignal) => Promise<QuorateServer>;
+}
+
+/**
+ * Starts a node whose history must begin with a backup. Without data it runs the restore, as
+ * `quorate init --from` would. Several members may do that at once.
+ *
+ * @throws ConfigError if the backup is unusable, or the cluster has other data.
+ */
+export async function launchRestored(job: RestoreFrom): Promise<QuorateServer> {
+  try {
+    const backup = await openBackup(job.path);
+    try {
+      return await launchFrom(backup, job);
+    } finally {
+      await backup.close();
+    }
+  } catch (error) {
+    throw explain(error, job.path);
+  }
+}
+
+async function launchFrom(backup: UploadSource, job: RestoreFrom): Promise<QuorateServer> {
+  const { config } = job;
+  const hasData = isBootstrapped(config.dataDirectory);
+  const failed = new AbortController();
+  const { signal } = failed;
+  const fail = (error: unknown): null => {
+    failed.abort(error);
+    return null;
+  };
+  const [server] = await Promise.all([
+    job.launch(signal).catch(fail),
+    hasData ? null : restore(backup, job, signal).catch(fail),
+  ]);
+  // Ignoring the option would let the operator believe that the backup was restored.
+  if (
+    server !== null &&
+    server.status().lastLogIndex > 0 &&
+    !isRestoredFrom(server.origin, backup.id)
+  ) {
+    fail(refusal(`${config.dataDirectory} holds data that is not from this backup`, START_BLANK));
+  }
+  if (server !== null && !signal.aborted) return server;
+  await server?.stop();
+  throw signal.reason;
+}
+
+async function restore(
+  backup: UploadSource,
+  { config, credentials }: RestoreFrom,
+  signal: AbortSignal,
+): Promise<void> {
+  await restoreCluster({
+    dialer: dialerFor(credentials),
+    stack: systemStack,
+    hello: { ...clientHello(config.nodeId, randomUUID()), clusterId: config.clusterId },
+    endpoints: [],
+    members: config.initialCluster,
+    backup,
+    wallMs: Date.now(),
+    timeoutMs: STALL_TIMEOUT_MS,
+    signal,
+  });
+}
+
+function explain(error: unknown, path: string): unknown {
+  if (error instanceof BackupError) {
+    return refusal(
+      `cannot read ${path}: ${error.message}`,
+      "a file that quorate snapshot status accepts",
+    );
+  }
+  if (!(error instanceof InitError)) return error;
+  const remedy = error.code === "hasData" ? START_BLANK : "correct that, and start the node again";
+  return refusal([error.message, ...error.why].join("; "), remedy);
+}
+
+function refusal(problem: string, remedy: string): ConfigError {
+  return new ConfigError([{ key: "restoreFrom", problem, remedy }]);
+}

@@ -1,0 +1,105 @@
+import type { OriginId, RestorePlan } from "@quorate/wire";
+import { QuorateError } from "@quorate/wire";
+import { BackupDecoder } from "@quorate/wire/backup";
+import type { Application } from "../kv/application.ts";
+import { HostedApplication } from "../kv/hosted-application.ts";
+import type { KvState } from "../kv/kv-state.ts";
+import { noteDropped } from "../kv/memory/dropped-memory.ts";
+import { KvRestorer } from "../kv/snapshot/kv-restorer.ts";
+import { KvSnapshot } from "../kv/snapshot/kv-snapshot.ts";
+import { beginHistory } from "../kv/snapshot/restored-state.ts";
+import { assert } from "../raft/index.ts";
+import type { FirstState } from "./waiting-directory.ts";
+
+const CHUNK_BYTES = 1024 * 1024;
+
+/** What a node has that a backup may need. */
+export interface RestoreMeans {
+  readonly application?: Application | undefined;
+  readonly hasCertificate: boolean;
+}
+
+/** The backup is intact, but this node cannot start from it. */
+class UnfitBackupError extends QuorateError {
+  override readonly name = "UnfitBackupError";
+  override readonly code = "unfitBackup";
+}
+
+/** Loads a backup as it arrives, and derives a new history's first state from it. */
+export class BackupLoader {
+  readonly #plan: RestorePlan;
+  readonly #restorer = new KvRestorer((state, application) => {
+    this.#loaded = { state, application };
+  });
+  readonly #decoder = new BackupDecoder((content) => this.#restorer.write(content));
+  #loaded: { readonly state: KvState; readonly application: Uint8Array | null } | null = null;
+
+  constructor(plan: RestorePlan) {
+    this.#plan = plan;
+  }
+
+  /** @throws BackupError */
+  write(chunk: Uint8Array): void {
+    this.#decoder.write(chunk);
+  }
+
+  /**
+   * Verifies the backup, and that this node could start from it: once the directory is a member's, it
+   * would be too late to refuse.
+   *
+   * @throws BackupError, or a QuorateError whose message says what is wrong.
+   */
+  finish(
+    origin: OriginId,
+    means: RestoreMeans,
+  ): { first: FirstState; chunks: Iterable<Uint8Array> } {
+    const { id, header } = this.#decoder.finish();
+    const { backupId, revision } = this.#plan;
+    if (id !== backupId) throw new UnfitBackupError("it is not the backup that was announced");
+    this.#restorer.finish();
+    assert(this.#loaded !== null, "the restorer finished without a state");
+    const { state, application } = this.#loaded;
+    if (state.digest() !== header.stateHash) {
+      throw new UnfitBackupError(`its state hash is ${state.digest()}, not ${header.stateHash}`);
+    }
+    if (revision <= state.revision) {
+      throw new UnfitBackupError(`its revision ${state.revision} is not below ${revision}`);
+    }
+    if (state.access.isTlsRequired && !means.hasCertificate) {
+      throw new UnfitBackupError(
+        "it is from a cluster that requires TLS: start the nodes with a cluster key (quorate up --secure)",
+      );
+    }
+    if (application !== null) tryApplication(means.application, application);
+    // Index 0 would mean that there is no snapshot.
+    const [index, term] = [Math.max(1, header.index), Math.max(1, header.term)];
+    beginHistory(state, revision, index);
+    const first = { origin, index, term, stateHash: state.digest() };
+    return { first, chunks: chunksOf(state, application) };
+  }
+}
+
+/** Leaves the application as it was, because this restore may still be abandoned. */
+function tryApplication(application: Application | undefined, state: Uint8Array): void {
+  if (application === undefined) {
+    throw new UnfitBackupError(
+      "it holds the state of an application: restore it on nodes that embed that application",
+    );
+  }
+  const before = new HostedApplication(application).save();
+  try {
+    new HostedApplication(application).load(state);
+  } finally {
+    new HostedApplication(application).load(before);
+  }
+}
+
+function* chunksOf(state: KvState, application: Uint8Array | null): Iterable<Uint8Array> {
+  const snapshot = new KvSnapshot(state, application, () => undefined);
+  try {
+    for (let chunk; (chunk = snapshot.read(CHUNK_BYTES)) !== null;) yield chunk;
+  } finally {
+    // The member is about to load the same state again.
+    noteDropped(state.versions.reservedBytes);
+  }
+}

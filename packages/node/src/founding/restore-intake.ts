@@ -1,0 +1,105 @@
+import type { OriginId, RestorePlan, UploadReply, UploadRequest } from "@quorate/wire";
+import { QuorateError } from "@quorate/wire";
+import { BackupError } from "@quorate/wire/backup";
+import type { Log } from "../reports/log.ts";
+import type { RestoreMeans } from "./backup-loader.ts";
+import { BackupLoader } from "./backup-loader.ts";
+import type { RestoreStage } from "./waiting-directory.ts";
+
+export type IntakeProgress = Omit<UploadReply, "type" | "requestId">;
+
+export interface RestoreIntakeOptions extends RestoreMeans {
+  readonly stage: RestoreStage;
+  readonly log: Log;
+  /** Receives a bug in the background work. */
+  readonly onBug: (error: unknown) => void;
+}
+
+/** One attempt to receive a backup. It lives in memory, so a restart begins again. */
+interface Attempt {
+  readonly origin: OriginId;
+  /** Null once every byte has arrived. */
+  loader: BackupLoader | null;
+  receivedBytes: number;
+  writtenBytes: number;
+  /** Why writing failed, until a request has been told. */
+  failure: string | null;
+}
+
+/** Receives a backup on a blank node, and makes the first state that follows from it durable. */
+export class RestoreIntake {
+  readonly #options: RestoreIntakeOptions;
+  #attempt: Attempt | null = null;
+  #writing: Promise<void> = Promise.resolve();
+
+  constructor(options: RestoreIntakeOptions) {
+    this.#options = options;
+  }
+
+  /** Takes a chunk for the reserved plan. Returns the progress, or why the backup cannot be restored. */
+  accept(origin: OriginId, plan: RestorePlan, chunk: UploadRequest): IntakeProgress | string {
+    if (this.#attempt?.origin !== origin) this.#attempt = null;
+    const { state } = this.#options.stage;
+    if (state?.origin === origin) {
+      const writtenBytes = this.#attempt?.writtenBytes ?? 0;
+      return { receivedBytes: plan.sizeBytes, writtenBytes, stateHash: state.stateHash };
+    }
+    const attempt = (this.#attempt ??= attemptFor(origin, plan));
+    try {
+      if (chunk.offset === attempt.receivedBytes) this.#take(attempt, plan, chunk.bytes);
+    } catch (error) {
+      attempt.failure = describe(error);
+    }
+    const { receivedBytes, writtenBytes, failure } = attempt;
+    if (failure === null) return { receivedBytes, writtenBytes, stateHash: null };
+    this.#attempt = null;
+    this.#options.log.warn({ backup: plan.backupId }, `cannot restore the backup: ${failure}`);
+    return failure;
+  }
+
+  /** Abandons an unfinished attempt. Resolves once nothing is being written. */
+  stop(): Promise<void> {
+    this.#attempt = null;
+    return this.#writing;
+  }
+
+  #take(attempt: Attempt, plan: RestorePlan, bytes: Uint8Array): void {
+    const { loader, origin } = attempt;
+    if (loader === null) return;
+    loader.write(bytes);
+    attempt.receivedBytes += bytes.length;
+    if (attempt.receivedBytes < plan.sizeBytes) return;
+    attempt.loader = null;
+    const { first, chunks } = loader.finish(origin, this.#options);
+    const { stage, log, onBug } = this.#options;
+    const write = async (): Promise<void> => {
+      try {
+        if (this.#attempt !== attempt || stage.state?.origin === origin) return;
+        await stage.write(first, this.#counted(attempt, chunks));
+        log.info({ backup: plan.backupId, stateHash: first.stateHash }, "has verified the backup");
+      } catch (error) {
+        if (this.#attempt === attempt) attempt.failure = describe(error);
+      }
+    };
+    this.#writing = this.#writing.then(write).catch(onBug);
+  }
+
+  *#counted(attempt: Attempt, chunks: Iterable<Uint8Array>): Iterable<Uint8Array> {
+    for (const chunk of chunks) {
+      yield chunk;
+      attempt.writtenBytes += chunk.length;
+      if (this.#attempt !== attempt) throw new Error("the restore was abandoned");
+    }
+  }
+}
+
+function attemptFor(origin: OriginId, plan: RestorePlan): Attempt {
+  const loader = new BackupLoader(plan);
+  return { origin, loader, receivedBytes: 0, writtenBytes: 0, failure: null };
+}
+
+/** Rethrows a bug. */
+function describe(error: unknown): string {
+  if (error instanceof QuorateError || error instanceof BackupError) return error.message;
+  throw error;
+}

@@ -1,0 +1,143 @@
+import * as fs from "node:fs";
+import { open } from "node:fs/promises";
+import { join } from "node:path";
+
+import type { FirstState, RestoreStage } from "../../founding/waiting-directory.ts";
+import { SNAPSHOTS_FOLDER } from "../log/schema.ts";
+import { syncDirectory } from "../log/wal-file.ts";
+import {
+  ContentHash,
+  encodeHeader,
+  HEADER_BYTES,
+  snapshotFileName,
+} from "../snapshot/snapshot-file.ts";
+import { errorCode, fromSystemError } from "../storage-error.ts";
+import { makeDirectory } from "./bootstrap-directory.ts";
+
+/** Holds a restore's first state until `raft.db` names it. A `snapshots` folder would mean lost data. */
+export const RESTORE_FOLDER = "restoring";
+
+const UNFINISHED_FILE = "unfinished";
+
+/** The name says everything about the state, so one rename publishes it. */
+const STAGED_NAME = /^(\w+)\.(\w+)\.(\d+)-(\d+)\.snap$/u;
+
+/** One sync at the end could outlast the command's patience, which counts from the last progress. */
+const SYNC_EVERY_BYTES = 16 * 1024 * 1024;
+
+/** The first state of a restored cluster, as a snapshot file in a blank node's directory. */
+export class StagedRestore implements RestoreStage {
+  readonly #directory: string;
+  #state: FirstState | null;
+
+  /** The directory must be locked. */
+  constructor(directory: string) {
+    this.#directory = directory;
+    this.#state = findStaged(directory);
+    // The last process may have died between the rename and its sync.
+    if (this.#state !== null) syncDirectory(join(directory, RESTORE_FOLDER));
+  }
+
+  get state(): FirstState | null {
+    return this.#state;
+  }
+
+  /** @throws StorageError `full` or `io`, or the error of `chunks`. */
+  async write(state: FirstState, chunks: Iterable<Uint8Array>): Promise<void> {
+    const folder = join(this.#directory, RESTORE_FOLDER);
+    const unfinished = join(folder, UNFINISHED_FILE);
+    try {
+      this.discard();
+      makeDirectory(folder);
+      await writeSnapshot(unfinished, state, chunks);
+      fs.renameSync(unfinished, join(folder, nameOf(state)));
+      syncDirectory(folder);
+      this.#state = state;
+    } catch (error) {
+      await fs.promises.rm(unfinished, { force: true }).catch(() => undefined);
+      throw errorCode(error) === null
+        ? error
+        : fromSystemError(folder, "writing the backup's state", error);
+    }
+  }
+
+  /** Durable on return. */
+  discard(): void {
+    this.#state = null;
+    removeFolder(this.#directory);
+  }
+}
+
+/**
+ * Moves the first state to where `raft.db` expects it. Call once that exists, and again before each
+ * start, in case the process died in between.
+ *
+ * @throws StorageError `io`.
+ */
+export function adoptStagedRestore(directory: string): void {
+  try {
+    const state = findStaged(directory);
+    if (state !== null) {
+      const folder = join(directory, SNAPSHOTS_FOLDER);
+      makeDirectory(folder);
+      const target = join(folder, snapshotFileName(state.index, state.term));
+      fs.renameSync(join(directory, RESTORE_FOLDER, nameOf(state)), target);
+      syncDirectory(folder);
+    }
+    removeFolder(directory);
+  } catch (error) {
+    throw fromSystemError(directory, "moving the restored state into place", error);
+  }
+}
+
+function nameOf({ origin, stateHash, index, term }: FirstState): string {
+  return `${origin}.${stateHash}.${snapshotFileName(index, term)}`;
+}
+
+function findStaged(directory: string): FirstState | null {
+  const folder = join(directory, RESTORE_FOLDER);
+  for (const name of isFolder(folder) ? fs.readdirSync(folder) : []) {
+    const [, origin, stateHash = "", index, term] = STAGED_NAME.exec(name) ?? [];
+    if (origin !== undefined) {
+      return { origin, stateHash, index: Number(index), term: Number(term) };
+    }
+  }
+  return null;
+}
+
+function isFolder(path: string): boolean {
+  return fs.lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+}
+
+/** Deletes only a restore's files: an operator may keep backups in a folder of this name. */
+function removeFolder(directory: string): void {
+  const folder = join(directory, RESTORE_FOLDER);
+  if (!isFolder(folder)) return;
+  const names = fs.readdirSync(folder);
+  const own = names.filter((name) => name === UNFINISHED_FILE || STAGED_NAME.test(name));
+  for (const name of own) fs.rmSync(join(folder, name), { force: true });
+  syncDirectory(folder);
+  if (own.length === names.length) fs.rmdirSync(folder);
+}
+
+async function writeSnapshot(
+  path: string,
+  { index, term }: FirstState,
+  chunks: Iterable<Uint8Array>,
+): Promise<void> {
+  await using handle = await open(path, "w", 0o600);
+  const hash = new ContentHash();
+  let [totalBytes, syncedBytes] = [0, 0];
+  await handle.writeFile(new Uint8Array(HEADER_BYTES));
+  for (const chunk of chunks) {
+    hash.add(chunk);
+    await handle.writeFile(chunk);
+    totalBytes += chunk.length;
+    if (totalBytes - syncedBytes < SYNC_EVERY_BYTES) continue;
+    await handle.datasync();
+    syncedBytes = totalBytes;
+  }
+  const name = { lastIncludedIndex: index, lastIncludedTerm: term, snapshotId: hash.snapshotId() };
+  await handle.write(encodeHeader({ name, totalBytes }), 0, HEADER_BYTES, 0);
+  await handle.sync();
+}

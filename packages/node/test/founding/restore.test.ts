@@ -1,0 +1,252 @@
+import assert from "node:assert/strict";
+import type { TestContext } from "node:test";
+import { test } from "node:test";
+import { clientHello } from "@quorate/wire";
+import type { RestoreResult, UploadSource } from "@quorate/wire/founding";
+import { restoreCluster } from "@quorate/wire/founding";
+import { Dialer } from "@quorate/wire/net";
+import { simBackup } from "../../src/sim/founding/sim-backup.ts";
+import type { SimHost } from "../../src/sim/founding/sim-host.ts";
+import type { SimInit, SimSite } from "../../src/sim/founding/sim-site.ts";
+import { SIM_REPLACE_MS } from "../../src/sim/founding/sim-site.ts";
+import { SimProcess } from "../../src/sim/machine/sim-process.ts";
+import { SimStack } from "../../src/sim/network/sim-stack.ts";
+import type { Three } from "./sites.ts";
+import { failed, founded, memberIds, succeeded, threeHosts } from "./sites.ts";
+
+const MONDAY = simBackup({ day: "monday", other: "x".repeat(2000) }, { replaces: ["older"] });
+const TUESDAY = simBackup({ day: "tuesday" });
+
+/** The durable steps of a blank node in a restore. */
+const STEPS: Readonly<Record<string, (host: SimHost) => boolean>> = {
+  reserved: ({ volume }) => (volume.record?.reservations.length ?? 0) > 0,
+  prepared: ({ volume }) => volume.stage.state !== null,
+  created: ({ volume }) => volume.member !== null,
+};
+
+function blankHosts(t: TestContext, backup: UploadSource | null, seed = 1): Three {
+  const three = threeHosts(t, seed);
+  three.site.chooseBackup = () => backup;
+  three.site.startAll();
+  return three;
+}
+
+async function dayOf(site: SimSite): Promise<string> {
+  const { found } = await site.request((client) => client.get("day"));
+  return Buffer.from(found?.value ?? []).toString();
+}
+
+function originOf({ volume }: SimHost) {
+  return volume.member?.plan.configuration.origin;
+}
+
+/** Runs a restore, and calls `strike` once, just after a node has made `step` durable. */
+async function strikeAt(
+  site: SimSite,
+  step: string,
+  strike: (host: SimHost, run: SimInit) => void,
+): Promise<SimInit> {
+  const run = site.init(30_000);
+  let hasStruck = false;
+  site.onWritten = (host) => {
+    if (hasStruck || STEPS[step]?.(host) !== true) return;
+    hasStruck = true;
+    strike(host, run);
+  };
+  await site.until(`a node is ${step}`, () => hasStruck);
+  return run;
+}
+
+function kill(site: SimSite, { process, machine }: SimInit): void {
+  process.kill();
+  site.stage.streams.down(machine, true);
+}
+
+test("restore: the new history has the keys, higher revisions, and names what it replaces", async (t) => {
+  const { site, n1 } = blankHosts(t, MONDAY);
+  const { first, isNew, origin } = succeeded(await site.initialize()) as RestoreResult;
+  assert.ok(isNew && first !== null && first.revision >= 1.9e15);
+  assert.deepEqual(originOf(n1)?.replaces, ["saved", "older"]);
+  assert.equal(originOf(n1)?.id, origin);
+  assert.equal(await dayOf(site), "monday");
+  const { revision } = await site.request((client) => client.put("new", "1"));
+  assert.equal(revision, first.revision + 1);
+  assert.equal(succeeded(await site.initialize()).isNew, false);
+  assert.equal(site.leader()?.revision, revision);
+});
+
+test("restore: a copy under another cluster id replaces nothing", async (t) => {
+  const { site, n1 } = blankHosts(t, simBackup({ day: "monday" }, { clusterId: "production" }));
+  succeeded(await site.initialize());
+  assert.deepEqual(Object.keys(originOf(n1) ?? {}), ["id", "founders"]);
+});
+
+test("restore: a clock that is behind the backup does not lower the revision", async (t) => {
+  const { site } = blankHosts(t, simBackup({ day: "monday" }, { timeMs: 2e12 }));
+  assert.equal(succeeded(await site.initialize()).leader.revision, 2e15);
+});
+
+test("restore: a cluster with data refuses, also if that data is from another backup", async (t) => {
+  for (const earlier of [null, TUESDAY]) {
+    const { site } = await founded(t, blankHosts(t, earlier));
+    site.chooseBackup = () => MONDAY;
+    assert.equal(failed(await site.initialize()).code, "hasData");
+    assert.notEqual(await dayOf(site), "monday");
+    await site.checkWrites();
+    await site.stage.promises.stop();
+  }
+});
+
+for (const step of Object.keys(STEPS)) {
+  test(`restore: the command is killed once a node is ${step}, and init creates no empty cluster`, async (t) => {
+    const { site } = blankHosts(t, MONDAY);
+    await strikeAt(site, step, (_host, run) => kill(site, run));
+    site.chooseBackup = () => null;
+    const plain = await site.initialize();
+    if (step === "created") assert.equal(succeeded(plain).isNew, false);
+    else assert.equal(failed(plain).code, "restoring");
+    site.chooseBackup = () => MONDAY;
+    succeeded(await site.initialize());
+    await site.untilVoters();
+    assert.deepEqual([await dayOf(site), memberIds(site)], ["monday", ["n1", "n2", "n3"]]);
+  });
+
+  test(`restore: a node crashes once it is ${step}, and the command carries on`, async (t) => {
+    const { site } = blankHosts(t, MONDAY);
+    const run = await strikeAt(site, step, (host) => {
+      host.crash();
+      site.stage.after(2000, () => host.start());
+    });
+    await site.until("the restore ends", () => run.outcome !== null);
+    succeeded(run.outcome);
+    await site.untilVoters();
+    assert.deepEqual([await dayOf(site), memberIds(site)], ["monday", ["n1", "n2", "n3"]]);
+  });
+}
+
+test("restore: a node that crashes during the upload gets the backup again", async (t) => {
+  let crash: (() => void) | null = null;
+  const read: UploadSource["read"] = (offset, length) => {
+    if (offset > 0) crash?.();
+    return MONDAY.read(offset, length);
+  };
+  const { site, n2 } = blankHosts(t, { ...MONDAY, read });
+  crash = () => {
+    crash = null;
+    n2.crash();
+    site.stage.after(500, () => n2.start());
+  };
+  succeeded(await site.initialize());
+  assert.equal(crash, null);
+  assert.equal(await dayOf(site), "monday");
+});
+
+test("restore: another backup takes the place of an abandoned one", async (t) => {
+  const { site } = blankHosts(t, MONDAY);
+  await strikeAt(site, "prepared", (_host, run) => kill(site, run));
+  site.chooseBackup = () => TUESDAY;
+  succeeded(await site.initialize());
+  assert.equal(await dayOf(site), "tuesday");
+});
+
+test("restore: a restore that is resumed much later gets a current revision", async (t) => {
+  const { site, n1 } = blankHosts(t, MONDAY);
+  await strikeAt(site, "prepared", (_host, run) => kill(site, run));
+  const planned = n1.waiting()?.reservation?.restore?.revision ?? Infinity;
+  for (const host of site.hosts) host.crash();
+  await site.stage.runFor(3_600_000);
+  site.startAll();
+  assert.ok(succeeded(await site.initialize()).leader.revision >= planned + 3600e6);
+});
+
+test("restore: two calls at once with one backup both succeed", async (t) => {
+  for (let seed = 0; seed < 4; seed++) {
+    const { site, n3 } = blankHosts(t, MONDAY, seed);
+    await site.stage.runFor(100);
+    const runs = [site.init(10_000)];
+    site.stage.after(1 + seed * 0.7, () => runs.push(site.init(10_000, n3.address)));
+    await site.until("both end", () => runs.filter(({ outcome }) => outcome !== null).length === 2);
+    for (const { outcome } of runs) succeeded(outcome);
+    assert.equal(await dayOf(site), "monday");
+    await site.stage.promises.stop();
+  }
+});
+
+test("restore: nodes refuse bytes that are not the announced backup, and stay blank", async (t) => {
+  const damaged = Uint8Array.from(MONDAY.bytes, (byte, at) => (at === 1500 ? byte ^ 1 : byte));
+  const cases: readonly (readonly [UploadSource, RegExp])[] = [
+    [
+      { ...MONDAY, read: (at, length) => Promise.resolve(damaged.subarray(at, at + length)) },
+      /SHA-256/u,
+    ],
+    [{ ...TUESDAY, id: MONDAY.id.replace(/.$/u, "x") }, /not the backup that was announced/u],
+    [simBackup({ day: "monday" }, { stateHash: "0".repeat(16) }), /its state hash is/u],
+  ];
+  const { site } = blankHosts(t, null);
+  for (const [backup, why] of cases) {
+    site.chooseBackup = () => backup;
+    const error = failed(await site.initialize());
+    assert.equal(error.code, "unusable");
+    assert.match(error.why.join(), why);
+    assert.ok(site.hosts.every(({ volume }) => volume.member === null));
+  }
+  site.chooseBackup = () => MONDAY;
+  succeeded(await site.initialize());
+});
+
+test("restore: a reserved node that has lost its state joins instead of founding with an empty log", async (t) => {
+  const { site, n1, n3 } = blankHosts(t, MONDAY);
+  let victim = n1;
+  const run = await strikeAt(site, "created", (first) => {
+    victim = first === n1 ? n3 : n1;
+    victim.crash();
+    victim.volume.stage.state = null;
+  });
+  await site.until("the restore ends", () => run.outcome !== null);
+  succeeded(run.outcome);
+  victim.start();
+  await site.untilVoters();
+  assert.match(victim.status()?.nodeId ?? "", /^n\d\./u);
+});
+
+test("restore: some of the listed nodes can found, and the others join them", async (t) => {
+  const { site, n1, n2, n3 } = threeHosts(t);
+  const { scheduler, streams } = site.stage;
+  n1.start();
+  n3.start();
+  const stack = new SimStack(streams, "recover", new SimProcess(scheduler, 1, () => undefined));
+  const results: RestoreResult[] = [];
+  void restoreCluster({
+    dialer: new Dialer({ stack }),
+    stack,
+    hello: clientHello("recover", "recover"),
+    endpoints: [],
+    members: [n3, n1].map(({ address }) => ({ id: "unused", address })),
+    ignoresInitialCluster: true,
+    backup: MONDAY,
+    wallMs: 1.9e12,
+    timeoutMs: 30_000,
+  }).then((result) => results.push(result));
+  await site.until("the restore ends", () => results.length > 0);
+  assert.deepEqual(memberIds(site), ["n1", "n3"]);
+  n2.start();
+  await site.untilVoters();
+  assert.equal(await dayOf(site), "monday");
+});
+
+test("restore: members of the replaced history do not draw in a reserved node", async (t) => {
+  const { site, n1, n2, n3 } = await founded(t);
+  const backup = simBackup({ day: "monday" }, { origin: originOf(n1)?.id ?? "" });
+  const old = site.hosts.map((host) => host.swapDisk());
+  site.startAll();
+  site.chooseBackup = () => backup;
+  await strikeAt(site, "prepared", (_host, run) => kill(site, run));
+  for (const [at, host] of [n1, n2].entries()) {
+    host.swapDisk(old[at]);
+    host.start();
+  }
+  await site.stage.runFor(4 * SIM_REPLACE_MS);
+  assert.notEqual(site.leader(), null);
+  assert.equal(n3.volume.member, null);
+  assert.match(n3.waiting()?.text ?? "", /is being restored/u);
+});

@@ -1,0 +1,101 @@
+import type { BackupSummary } from "../backup/index.ts";
+import { ConnectionError } from "../net/connection-error.ts";
+import type { UploadReply } from "../protocol/client-messages.ts";
+import type { NodeId } from "../protocol/ids.ts";
+import type { MemberAddress } from "../protocol/log-entry.ts";
+import type { NodeCaller } from "./ask-node.ts";
+import { askNode } from "./ask-node.ts";
+import { InitError } from "./init-error.ts";
+import type { Obstacle } from "./init-plan.ts";
+import { describeFailure, pause } from "./init-steps.ts";
+
+/** Large enough that its connection costs little, and small enough not to block the node's loop. */
+const CHUNK_BYTES = 1024 * 1024;
+/** Lets a chunk reach each of three nodes over a link of 1 Mbit/s. */
+const CHUNK_TIMEOUT_MS = 30_000;
+const NO_BYTES: Uint8Array = new Uint8Array(0);
+
+/** A verified backup that can be read at any position. */
+export interface UploadSource extends Pick<BackupSummary, "id" | "header" | "sizeBytes"> {
+  /** Returns 1 to `length` bytes, which the caller may keep. */
+  read(offset: number, length: number): Promise<Uint8Array>;
+}
+
+/** How far one founder is. It has written its first state once `stateHash` is not null. */
+export interface UploadProgress extends Omit<UploadReply, "type" | "requestId"> {
+  readonly node: NodeId;
+}
+
+export interface UploadOptions {
+  readonly caller: NodeCaller;
+  readonly backup: UploadSource;
+  readonly ballot: number;
+  /** Called after each reply. The upload ends if it returns false. */
+  readonly onReply: (progress: UploadProgress) => boolean;
+}
+
+/**
+ * Sends the backup to every founder, and waits until all have written their first state. Returns the
+ * hash of that state, or what interrupted the upload. The next call continues where each node is.
+ *
+ * @throws InitError if a node cannot use the backup, or the nodes derive different states.
+ */
+export async function uploadToAll(
+  founders: readonly MemberAddress[],
+  options: UploadOptions,
+): Promise<string | Obstacle> {
+  let hasFailed = false;
+  const onReply = (progress: UploadProgress): boolean => options.onReply(progress) && !hasFailed;
+  const settled = await Promise.allSettled(
+    founders.map((founder) =>
+      uploadTo(founder, { ...options, onReply }).catch((error: unknown) => {
+        hasFailed = true;
+        throw error;
+      }),
+    ),
+  );
+  const outcomes = settled.map((one) => {
+    if (one.status === "rejected") throw one.reason;
+    return one.value;
+  });
+  const why = outcomes.filter((outcome) => typeof outcome === "string");
+  if (why.length > 0) {
+    return { code: "unreachable", what: "the backup did not reach every node", why };
+  }
+  const prepared = outcomes.filter((outcome) => typeof outcome !== "string");
+  const [stateHash = "", ...others] = new Set(prepared.map((one) => one.stateHash ?? ""));
+  if (others.length === 0) return stateHash;
+  throw new InitError({
+    code: "unusable",
+    what: "the nodes derived different states from the backup, so no cluster was created",
+    why: prepared.map((one) => `${one.node} has the state hash ${one.stateHash}`),
+  });
+}
+
+/** Returns the node's last reply, or why it has not finished. */
+async function uploadTo(
+  { id: node, address }: MemberAddress,
+  { caller, backup, ballot, onReply }: UploadOptions,
+): Promise<UploadProgress | string> {
+  const patient = { ...caller, timeoutMs: CHUNK_TIMEOUT_MS };
+  for (let offset = 0, bytes = NO_BYTES; ;) {
+    const request = { type: "Upload", requestId: 1, ballot, offset, bytes } as const;
+    const answer = await askNode(bytes.length > 0 ? patient : caller, address, request);
+    if (answer instanceof ConnectionError) return describeFailure(address, answer);
+    const { reply } = answer;
+    if (reply.type === "ErrorReply") {
+      if (reply.code !== "invalid") return describeFailure(address, reply);
+      const what = `${node} cannot restore this backup, so no cluster was created`;
+      throw new InitError({ code: "unusable", what, why: [reply.message] });
+    }
+    const { receivedBytes, writtenBytes, stateHash } = reply;
+    const progress = { node, receivedBytes, writtenBytes, stateHash };
+    const mayContinue = onReply(progress);
+    if (stateHash !== null) return progress;
+    if (!mayContinue) return `${node} has not finished writing the backup`;
+    offset = receivedBytes;
+    const length = Math.min(CHUNK_BYTES, backup.sizeBytes - offset);
+    bytes = length > 0 ? await backup.read(offset, length) : NO_BYTES;
+    if (length <= 0) await pause(caller);
+  }
+}

@@ -1,0 +1,121 @@
+import { ConnectionError } from "../net/connection-error.ts";
+import type { ErrorReply, FoundRequest } from "../protocol/client-messages.ts";
+import type { Reservation } from "../protocol/founding.ts";
+import type { MemberAddress } from "../protocol/log-entry.ts";
+import type { NodeCaller, SurveyedNode } from "./ask-node.ts";
+import { askNode, surveyNode } from "./ask-node.ts";
+import { InitError } from "./init-error.ts";
+import type { Obstacle, Survey } from "./init-plan.ts";
+import { waitingOf } from "./init-plan.ts";
+
+const RETRY_MS = 100;
+
+/** A node that is down must not hold up a round for long, and a busy one needs time to reply. */
+const ASK_MIN_MS = 1000;
+const ASK_MAX_MS = 5000;
+
+/** Where to find the nodes. */
+export interface Whereabouts {
+  readonly endpoints: readonly string[];
+  /** The founders. Default: the `initial-cluster` of a blank node among the endpoints. */
+  readonly members?: readonly MemberAddress[] | undefined;
+}
+
+/** The caller for the single requests of a call that may wait for `timeoutMs`. */
+export function callerWithin({ dialer, stack, hello, timeoutMs }: NodeCaller): NodeCaller {
+  const askMs = Math.min(ASK_MAX_MS, Math.max(ASK_MIN_MS, timeoutMs / 2));
+  return { dialer, stack, hello, timeoutMs: askMs };
+}
+
+export function pause({ stack }: NodeCaller): Promise<void> {
+  return new Promise((resolve) => stack.after(RETRY_MS, resolve));
+}
+
+/** Once nodes may have created their directories, the error must not claim that nothing changed. */
+export function failureOf(obstacle: Obstacle | null, isNew: boolean): Obstacle {
+  if (obstacle !== null && (!isNew || obstacle.code === "refused")) return obstacle;
+  const what = "the initialization has begun, but the cluster is not ready yet";
+  return { code: "noLeader", what, why: obstacle?.why ?? [] };
+}
+
+/** A leader with the setting `secure` enforces it at once, but can add users only after committing it. */
+export async function checkAuthentication(
+  caller: NodeCaller,
+  { address, status }: SurveyedNode,
+): Promise<Obstacle | null> {
+  if (status.security?.isAuthEnabled !== true) return null;
+  const answer = await askNode(caller, address, { type: "ReadAccess", requestId: 1 });
+  const reply = answer instanceof ConnectionError ? answer : answer.reply;
+  if ("isAuthEnabled" in reply && reply.isAuthEnabled) return null;
+  const why =
+    "isAuthEnabled" in reply
+      ? "authentication is committed only once every member has connected to the leader"
+      : describeFailure(address, reply);
+  return { code: "noLeader", what: "the cluster exists, but is not ready yet", why: [why] };
+}
+
+/** Asks the endpoints, and then the founders and leaders that they name. */
+export async function surveyAll(caller: NodeCaller, options: Whereabouts): Promise<Survey> {
+  const nodes: SurveyedNode[] = [];
+  const silent = new Map<string, string>();
+  const asked = new Set<string>();
+  const ask = async (addresses: readonly string[]): Promise<void> => {
+    const fresh = [...new Set(addresses)].filter((address) => !asked.has(address));
+    for (const address of fresh) asked.add(address);
+    const answers = await Promise.all(
+      fresh.map(async (address) => [address, await surveyNode(caller, address)] as const),
+    );
+    for (const [address, answer] of answers) {
+      if ("status" in answer) nodes.push(answer);
+      else silent.set(address, describeFailure(address, answer));
+    }
+  };
+  await ask([...options.endpoints, ...(options.members ?? []).map(({ address }) => address)]);
+  const listed = nodes.map(waitingOf).find((waiting) => waiting !== null)?.initialCluster;
+  const members = options.members?.toSorted((a, b) => (a.id < b.id ? -1 : 1)) ?? listed ?? null;
+  await ask((members ?? []).map(({ address }) => address));
+  if (nodes.every(({ status }) => status.role !== "leader")) {
+    const leaders = nodes.flatMap(({ status }) =>
+      status.members.filter(({ id }) => id === status.leaderId),
+    );
+    await ask(leaders.map(({ address }) => address));
+  }
+  return { members, nodes, silent };
+}
+
+/** Sends a step to every founder. Returns null if all accept it. */
+export async function send(
+  caller: NodeCaller,
+  { members }: Pick<Survey, "members">,
+  step: FoundRequest["step"],
+  reservation: Reservation,
+): Promise<Obstacle | null> {
+  const request: FoundRequest = { type: "Found", requestId: 1, step, ...reservation };
+  const failures = await Promise.all(
+    (members ?? []).map(async ({ address }) => {
+      const answer = await askNode(caller, address, request);
+      const reply = answer instanceof ConnectionError ? answer : answer.reply;
+      return "type" in reply && reply.type === "FoundReply"
+        ? []
+        : [describeFailure(address, reply)];
+    }),
+  );
+  const why = failures.flat();
+  const what = "not every node accepted its reservation, so nothing was initialized";
+  return why.length === 0 ? null : { code: "refused", what, why };
+}
+
+/** @throws InitError if the node does not accept the caller, which no retry can change. */
+export function describeFailure(address: string, failure: ErrorReply | ConnectionError): string {
+  const text =
+    failure instanceof ConnectionError ? failure.message : `${address}: ${failure.message}`;
+  const isDenied =
+    failure instanceof ConnectionError
+      ? failure.kind === "helloRefused" && failure.refusal?.code !== "tooManyConnections"
+      : failure.code === "unauthenticated" || failure.code === "permissionDenied";
+  if (!isDenied) return text;
+  throw new InitError(
+    { code: "denied", what: `${address} refuses this command`, why: [text] },
+    failure,
+  );
+}

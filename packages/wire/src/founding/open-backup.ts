@@ -1,0 +1,42 @@
+import * as fs from "node:fs/promises";
+import type { ReadBackupOptions } from "../backup/index.ts";
+import { BackupError, readBackupFile } from "../backup/index.ts";
+import type { UploadSource } from "./backup-upload.ts";
+
+/** A verified backup file, kept open for a restore. */
+export interface OpenedBackup extends UploadSource {
+  close(): Promise<void>;
+}
+
+/**
+ * Verifies a backup file and keeps it open, so that it may be renamed or deleted meanwhile.
+ *
+ * @throws BackupError
+ */
+export async function openBackup(
+  path: string,
+  options: Omit<ReadBackupOptions, "onContent"> = {},
+): Promise<OpenedBackup> {
+  const found = await fs.stat(path).catch(() => null);
+  if (found?.isFile() === false) {
+    throw new BackupError("file", "it is not a regular file, and a restore reads it several times");
+  }
+  const summary = await readBackupFile(path, options);
+  const handle = await fs.open(path, "r").catch(failed);
+  return {
+    ...summary,
+    read: async (offset, length) => {
+      const buffer = Buffer.allocUnsafe(length);
+      const { bytesRead } = await handle.read(buffer, 0, length, offset).catch(failed);
+      if (bytesRead === 0) {
+        throw new BackupError("incomplete", "it was cut short during the restore");
+      }
+      return buffer.subarray(0, bytesRead);
+    },
+    close: () => handle.close(),
+  };
+}
+
+function failed(cause: Error): never {
+  throw new BackupError("file", cause.message, { cause });
+}

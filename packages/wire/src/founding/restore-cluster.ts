@@ -1,0 +1,150 @@
+import type { Reservation } from "../protocol/founding.ts";
+import type { NodeId, OriginId } from "../protocol/ids.ts";
+import type { NodeCaller, SurveyedNode } from "./ask-node.ts";
+import type { UploadProgress, UploadSource } from "./backup-upload.ts";
+import { uploadToAll } from "./backup-upload.ts";
+import type { InitOptions, InitResult } from "./init-cluster.ts";
+import { InitError } from "./init-error.ts";
+import type { Obstacle, Survey } from "./init-plan.ts";
+import { waitingOf } from "./init-plan.ts";
+import {
+  callerWithin,
+  checkAuthentication,
+  failureOf,
+  pause,
+  send,
+  surveyAll,
+} from "./init-steps.ts";
+import { originOf } from "./planned-origin.ts";
+import { firstRevision, nextRestoreStep } from "./restore-plan.ts";
+
+export interface RestoreOptions extends InitOptions {
+  /** See `openBackup`. */
+  readonly backup: UploadSource;
+  /** The time of day in ms since 1970, from which the first revision is derived. */
+  readonly wallMs: number;
+  /**
+   * Whether `members` are the founders, whatever their `initial-cluster` lists. Only their addresses
+   * count: each founds under its configured name. Default: false.
+   */
+  readonly ignoresInitialCluster?: boolean;
+  /** The call fails after this long without progress. */
+  readonly timeoutMs: number;
+  readonly onProgress?: ((progress: UploadProgress) => void) | undefined;
+  /** Ends the call with the signal's reason, once the requests in flight have ended. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface RestoreResult extends InitResult {
+  readonly origin: OriginId;
+  /** The state that the cluster began with. Null if an earlier or concurrent call created it. */
+  readonly first: { readonly revision: number; readonly stateHash: string } | null;
+}
+
+/**
+ * Founds a cluster of blank nodes from a backup, and waits until it can serve
+ * (docs/internals/decisions/0031-a-restore-founds-a-new-history.md). Like `initCluster` it keeps no
+ * state: it may be interrupted and repeated, and changes nothing once this backup is restored.
+ *
+ * @throws InitError, or the error of `backup.read`.
+ */
+export function restoreCluster(options: RestoreOptions): Promise<RestoreResult> {
+  return new Restore(options).run();
+}
+
+class Restore {
+  readonly #options: RestoreOptions;
+  readonly #caller: NodeCaller;
+  /** The most bytes that each node has received and written, so that starting over is no progress. */
+  readonly #reached = new Map<NodeId, number>();
+  #deadlineMs = 0;
+  #hasReserved = false;
+  #created: (NonNullable<RestoreResult["first"]> & { readonly origin: OriginId }) | null = null;
+
+  constructor(options: RestoreOptions) {
+    this.#options = options;
+    this.#caller = callerWithin(options);
+  }
+
+  async run(): Promise<RestoreResult> {
+    const { backup, wallMs, stack, signal, ignoresInitialCluster = false } = this.#options;
+    const revision = firstRevision(backup.header, wallMs);
+    const goal = { backup, revision, isListed: !ignoresInitialCluster };
+    this.#extendDeadline();
+    for (;;) {
+      signal?.throwIfAborted();
+      const survey = await surveyAll(this.#caller, this.#options);
+      const step = nextRestoreStep(survey, { ...goal, hasReserved: this.#hasReserved });
+      if (step.kind === "fail") throw new InitError(step);
+      let obstacle: Obstacle | null;
+      if (step.kind === "done") {
+        obstacle = await this.#checkServing(step.leader);
+        if (obstacle === null) return this.#resultOf(step.leader, survey);
+      } else {
+        obstacle = step.kind === "found" ? await this.#found(survey, step.reservation) : step;
+      }
+      if (stack.nowMs() >= this.#deadlineMs) {
+        throw new InitError(failureOf(obstacle, this.#created !== null));
+      }
+      await pause(this.#caller);
+    }
+  }
+
+  async #found(survey: Survey, reservation: Reservation): Promise<Obstacle | null> {
+    const { backup, stack, signal } = this.#options;
+    const { ballot, restore } = reservation;
+    const caller = this.#caller;
+    const beganMs = stack.nowMs();
+    const refusal = await send(caller, survey, "reserve", reservation);
+    if (refusal !== null || restore === undefined) return refusal;
+    this.#hasReserved = true;
+    const onReply = (progress: UploadProgress): boolean => this.#noteProgress(progress);
+    const stateHash = await uploadToAll(restore.addresses, { caller, backup, ballot, onReply });
+    signal?.throwIfAborted();
+    if (typeof stateHash !== "string") return stateHash;
+    // One node is enough: the others create their directories when they see its origin.
+    await send(caller, survey, "create", reservation);
+    // The nodes are silent while they load their state, which is quicker than preparing it was.
+    if (this.#created === null) this.#extendDeadline(stack.nowMs() - beganMs);
+    this.#created = { origin: originOf(reservation), revision: restore.revision, stateHash };
+    return null;
+  }
+
+  /** Returns whether the upload may go on. */
+  #noteProgress(progress: UploadProgress): boolean {
+    const { onProgress, signal, stack } = this.#options;
+    const bytes = progress.receivedBytes + progress.writtenBytes;
+    if (bytes > (this.#reached.get(progress.node) ?? 0)) {
+      this.#reached.set(progress.node, bytes);
+      this.#extendDeadline();
+    }
+    onProgress?.(progress);
+    return signal?.aborted !== true && stack.nowMs() < this.#deadlineMs;
+  }
+
+  #extendDeadline(extraMs = 0): void {
+    const { stack, timeoutMs } = this.#options;
+    this.#deadlineMs = stack.nowMs() + timeoutMs + extraMs;
+  }
+
+  async #checkServing(leader: SurveyedNode): Promise<Obstacle | null> {
+    // The first state counts as committed, so only a later entry shows that there is a quorum.
+    const firstIndex = Math.max(1, this.#options.backup.header.index);
+    if (leader.status.commitIndex > firstIndex) {
+      return await checkAuthentication(this.#caller, leader);
+    }
+    return { code: "noLeader", what: "the cluster exists, but is not ready yet", why: [] };
+  }
+
+  #resultOf({ hello, status }: SurveyedNode, { nodes }: Survey): RestoreResult {
+    const { origin = "" } = hello;
+    const created = this.#created?.origin === origin ? this.#created : null;
+    return {
+      isNew: this.#hasReserved,
+      leader: status,
+      waiting: nodes.flatMap((node) => waitingOf(node)?.name ?? []),
+      origin,
+      first: created === null ? null : { revision: created.revision, stateHash: created.stateHash },
+    };
+  }
+}

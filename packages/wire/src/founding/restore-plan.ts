@@ -1,0 +1,89 @@
+import type { BackupHeader } from "../backup/index.ts";
+import type { Reservation } from "../protocol/founding.ts";
+import { RESTORE_CAPABILITY, sameFounders } from "../protocol/founding.ts";
+import { replacing } from "../protocol/log-entry.ts";
+import type { SurveyedNode } from "./ask-node.ts";
+import type { UploadSource } from "./backup-upload.ts";
+import type { InitStep, Survey } from "./init-plan.ts";
+import {
+  describeRestore,
+  findFounders,
+  foundersOf,
+  reservationFor,
+  waitingOf,
+} from "./init-plan.ts";
+import { isRestoredFrom } from "./planned-origin.ts";
+
+/**
+ * A call continues an earlier one whose revision is at most ten minutes behind its own. An older
+ * revision could be below those of a cluster that was restored in between.
+ */
+const RESUMED_WITHIN = 10 * 60 * 1e6;
+
+export interface RestoreGoal {
+  readonly backup: Pick<UploadSource, "id" | "header" | "sizeBytes">;
+  /** The revision to start from, unless an earlier call has chosen one. */
+  readonly revision: number;
+  /** Whether the founders must be the `initial-cluster` of each of them. */
+  readonly isListed: boolean;
+  /** Whether all nodes have accepted a reservation from this call. */
+  readonly hasReserved: boolean;
+}
+
+/**
+ * The first revision of a restored store. Nobody knows how far the old history went after the backup,
+ * but no cluster makes a million changes a second, so the microseconds since 1970 are ahead of it,
+ * also if it was itself restored. They stay below 2^53 until the year 2255.
+ */
+export function firstRevision({ revision, timeMs }: BackupHeader, wallMs: number): number {
+  return Math.max(revision + 1, Math.floor(Math.max(wallMs, timeMs)) * 1000);
+}
+
+/** Decides what a restore does next. It founds only if every founder is reachable and blank. */
+export function nextRestoreStep(survey: Survey, goal: RestoreGoal): InitStep {
+  const { id } = goal.backup;
+  const owners = survey.nodes.filter(
+    ({ hello }) => hello.isEmpty !== true && !isRestoredFrom(hello.origin, id),
+  );
+  if (owners.length > 0) {
+    const names = [...new Set(owners.map(({ status }) => status.nodeId))].join(", ");
+    const what = "the cluster already has data, so nothing was restored";
+    return { kind: "fail", code: "hasData", what, why: [`its data is on ${names}`] };
+  }
+  const step = findFounders(survey, goal.isListed);
+  if (step.kind !== "ready") return step;
+  const old = step.nodes.filter(({ hello }) => !hello.capabilities.includes(RESTORE_CAPABILITY));
+  if (old.length > 0) {
+    const why = old.map(({ hello }) => `${hello.from} runs an older version: upgrade it`);
+    return { kind: "fail", code: "unusable", what: "not every node can restore a backup", why };
+  }
+  // A new call takes over from an abandoned one. Two running calls would do that to each other forever.
+  const taken = step.nodes.filter((node) => (heldBy(node)?.restore?.backupId ?? id) !== id);
+  if (goal.hasReserved && taken.length > 0) {
+    const what = "a restore of another backup has taken over, so this one was not restored";
+    return { kind: "fail", code: "restoring", what, why: taken.flatMap(describeRestore) };
+  }
+  return { kind: "found", reservation: restoreReservation(step.nodes, goal) };
+}
+
+function restoreReservation(nodes: readonly SurveyedNode[], goal: RestoreGoal): Reservation {
+  const { id, header, sizeBytes } = goal.backup;
+  const begun = nodes.flatMap((node) => {
+    const { founders = [], restore } = heldBy(node) ?? {};
+    const isSame = restore?.backupId === id && sameFounders(founders, foundersOf(nodes));
+    return isSame && restore.revision >= goal.revision - RESUMED_WITHIN ? [restore.revision] : [];
+  });
+  // Under another cluster id the result is a copy, which must leave the original alone.
+  const isSuccessor = nodes.every(({ status }) => status.clusterId === header.clusterId);
+  return reservationFor(nodes, {
+    backupId: id,
+    sizeBytes,
+    revision: begun.length === 0 ? goal.revision : Math.max(...begun),
+    replaces: isSuccessor ? (replacing(header).replaces ?? []) : [],
+    addresses: nodes.map(({ address, status }) => ({ id: status.nodeId, address })),
+  });
+}
+
+function heldBy(node: SurveyedNode): Reservation | null {
+  return waitingOf(node)?.reservation ?? null;
+}
