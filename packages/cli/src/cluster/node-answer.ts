@@ -130,7 +130,8 @@ function observeBlank(address: string, received: NodeAnswer): NodeObservation | 
  */
 function checkAnswer(id: NodeId, { run }: KnownProcess, status: NodeStatus): NodeAnswer {
   if (run === null) return { kind: "answered", status };
-  const isSameProcess = run.bootId === null ? status.pid === run.pid : status.bootId === run.bootId;
+  // A process gets a new boot id when it turns from a waiting node into a member.
+  const isSameProcess = status.bootId === run.bootId || status.pid === run.pid;
   if (status.nodeId === id && isSameProcess) return { kind: "answered", status };
   const other = `node ${status.nodeId} of cluster ${status.clusterId}, pid ${status.pid}`;
   return { kind: "unreachable", detail: `another process answers on its port: ${other}` };

@@ -161,7 +161,7 @@ export async function createCluster(
     bootstrapped: false,
     ...(shape.secure === true ? { secure: true } : {}),
     ...http,
-    restoreFrom: shape.restoreFrom,
+    ...(shape.restoreFrom === undefined ? {} : { restoreFrom: shape.restoreFrom }),
   };
   try {
     refuseOtherKey(file);

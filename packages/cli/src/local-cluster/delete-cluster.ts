@@ -33,8 +33,11 @@ interface OwnFiles {
 const SNAPSHOT_FILES: OwnFiles = { names: /\.(?:snap|part)$/u, folders: new Map() };
 
 const DATA_FILES: OwnFiles = {
-  names: /^(?:raft\.db.*|lock|starting\.json.*)$/u,
-  folders: new Map([["snapshots", SNAPSHOT_FILES]]),
+  names: /^(?:raft\.db.*|waiting\.db.*|lock|starting\.json.*)$/u,
+  folders: new Map([
+    ["snapshots", SNAPSHOT_FILES],
+    ["restoring", { names: /^unfinished$|\.snap$/u, folders: new Map() }],
+  ]),
 };
 
 /** This is the node's working directory, so it may contain crash dumps. */

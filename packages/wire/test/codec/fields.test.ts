@@ -38,6 +38,7 @@ const LENGTHS: Readonly<Record<string, number>> = {
   HelloRefused: 5,
   HistoryUpdate: 4,
   Pong: 3,
+  Found: 6,
   Get: 6,
   Put: 6,
   Delete: 5,
@@ -60,6 +61,7 @@ function defaultsOf(type: string): readonly unknown[] {
   // These are not there at all where they have their defaults.
   if (type === "Pong") return [0];
   if (type === "HistoryUpdate" || type === "HelloRefused") return [null];
+  if (type === "Found") return [null];
   if (type === "WatchEvents") return [[]];
   if (type === "Range") return [false, false];
   if (type === "RangeReply") return [null, null];
