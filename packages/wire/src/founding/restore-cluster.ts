@@ -70,12 +70,15 @@ class Restore {
     const { backup, wallMs, stack, signal, ignoresInitialCluster = false } = this.#options;
     const revision = firstRevision(backup.header, wallMs);
     const goal = { backup, revision, isListed: !ignoresInitialCluster };
+    let { members } = this.#options;
     this.#extendDeadline();
     for (;;) {
       signal?.throwIfAborted();
-      const survey = await surveyAll(this.#caller, this.#options);
+      const survey = await surveyAll(this.#caller, { ...this.#options, members });
       const step = nextRestoreStep(survey, { ...goal, hasReserved: this.#hasReserved });
       if (step.kind === "fail") throw new InitError(step);
+      // The endpoint that named the founders may go down before the cluster is ready.
+      if (step.kind === "found") members ??= survey.members ?? undefined;
       let obstacle: Obstacle | null;
       if (step.kind === "done") {
         obstacle = await this.#checkServing(step.leader);
