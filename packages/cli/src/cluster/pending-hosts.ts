@@ -21,7 +21,7 @@ export function pendingHosts(
     .filter(({ name }) => !names.has(name))
     .map(
       ({ name, address }) =>
-        `${name} (${address}) is in initial-cluster, but is not a member: start it, or take it off the list with quorate new --update`,
+        `${name} (${address}) is in initial-cluster, but is not a member: start it to let it join or, if it was removed, take it off the list with quorate new --update`,
     );
   const moved = members.flatMap(({ id, address }) => {
     const node = nodes.find((each) => each.id === id);

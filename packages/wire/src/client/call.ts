@@ -390,7 +390,8 @@ export class Call<Result> implements TimedCall, AttemptOwner {
       this.#giveUp(attempt, "no answer to the request or to a status probe");
       this.#retry();
     };
-    let timer = afterTurns(stack, SUSPECT_AFTER_MS, check);
+    const { roundTripMs } = this.#context.nodes.link(attempt.endpoint).timing;
+    let timer = afterTurns(stack, SUSPECT_AFTER_MS + roundTripMs, check);
     const isAlive = (): void => timer.cancel();
     const probe = this.#context.nodes
       .link(attempt.endpoint)

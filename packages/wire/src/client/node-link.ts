@@ -15,6 +15,7 @@ import {
 import { CONNECTION_REQUEST_ID } from "../protocol/requests/error-reply.ts";
 import { SequenceMap } from "../protocol/sequence-map.ts";
 import type { WireMessage } from "../protocol/wire-message.ts";
+import { LinkTiming } from "./link-timing.ts";
 import type { Mismatch } from "./pinned-history.ts";
 import { isForStore, isSupportedBy, writtenBytesOf } from "./request-traits.ts";
 import type { ClientDialer } from "./security/client-dialer.ts";
@@ -95,6 +96,7 @@ export class LinkRequest {
 /** The single connection to an endpoint, opened on first use and then kept. */
 export class NodeLink {
   readonly endpoint: string;
+  readonly timing: LinkTiming;
   readonly #options: LinkOptions;
   readonly #requests = new SequenceMap<LinkRequest>();
   /** Large requests that backpressure holds back, in order. */
@@ -124,6 +126,7 @@ export class NodeLink {
 
   constructor(options: LinkOptions) {
     this.endpoint = options.endpoint;
+    this.timing = new LinkTiming(options.stack, options.connectTimeoutMs);
     this.#options = options;
   }
 
@@ -231,11 +234,12 @@ export class NodeLink {
   /** Starts connecting, unless already connected or connecting. */
   warm(): void {
     if (this.#connection !== null || this.#dialing !== null || this.#closed) return;
-    const { endpoint, hello, connectTimeoutMs, keepAlive, dialer } = this.#options;
+    const { endpoint, hello, keepAlive, dialer } = this.#options;
+    this.timing.dialed();
     const dialing = dialer.dial({
       address: endpoint,
       hello,
-      connectTimeoutMs,
+      connectTimeoutMs: this.timing.connectTimeoutMs,
       keepAlive,
       // Bounded by the client's limits on outstanding requests.
       queueMaxBytes: Infinity,
@@ -283,6 +287,7 @@ export class NodeLink {
       return;
     }
     this.#connection = connection;
+    this.timing.connected();
     this.#isUnreachable = false;
     this.#wasEverConnected = true;
     this.#isForwarding = false;
@@ -299,6 +304,7 @@ export class NodeLink {
     this.#dialing = null;
     if (!(error instanceof ConnectionError)) throw error;
     this.#wasAccepted = error.accepted;
+    this.timing.notConnected(error);
     this.#options.onLost(error);
     this.#failAll(error);
   }
@@ -346,6 +352,7 @@ export class NodeLink {
       // Keys and values are the client's own copies.
       else connection.sendShared(request.message);
       request.sent = true;
+      this.timing.sent(request.message);
     } catch (error) {
       if (!(error instanceof EncodeError || error instanceof TypeError)) throw error;
       const code =
@@ -439,6 +446,7 @@ export class NodeLink {
   }
 
   #deliver(requestId: RequestId, message: ClientReply): void {
+    this.timing.replied(requestId);
     // Replies to abandoned requests are dropped.
     const request = this.#requests.get(requestId);
     if (request === undefined) return;

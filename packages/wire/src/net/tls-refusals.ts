@@ -53,7 +53,9 @@ export function refuseCaller(
   let rejection: Rejection | null = null;
   if (hello.role === "peer") rejection = checkNode(certificate, clusterId, hello.from);
   else if (certificate !== undefined) rejection = checkCluster(certificate, clusterId);
-  return rejection === null ? null : refusalOf(`the certificate of ${hello.from}`, rejection);
+  // A client's name is its program's, and not its user's.
+  const whose = hello.role === "peer" ? hello.from : "the client";
+  return rejection === null ? null : refusalOf(`the certificate of ${whose}`, rejection);
 }
 
 /** Checks that a certificate is a node's: of any node if `id` is null, and of any cluster if `clusterId` is. */

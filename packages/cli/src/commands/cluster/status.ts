@@ -64,7 +64,7 @@ async function waitFor(context: CommandContext, target: Target, wait: Awaited): 
     refuseIfDenied(target, report);
     printReport(context, report);
     throw new CommandError("checkFailed", `${UNMET[wait]} after ${formatDuration(timeoutMs)}`, {
-      why: [describeHealth(report).text, ...pending(report)],
+      why: [...(CONDITIONS[wait](report) ? [] : [describeHealth(report).text]), ...pending(report)],
       try: [...repairCommands(report.nodes), "quorate status"],
     });
   } finally {

@@ -79,7 +79,7 @@ function loginOf(passed: PassedOptions, credentials: Credentials): Login | null 
     throw unusable("user", "it needs a password; a certificate names its user itself");
   }
   if (typeof password !== "string" || password === "" || !password.isWellFormed()) {
-    throw unusable("password", "expected text that is not empty");
+    throw unusable("password", "expected valid Unicode text that is not empty");
   }
   if (typeof user === "string" && isAccessName(user)) return { user, password };
   // The value is not shown: it may be name:password, or the two may be swapped.
