@@ -9,7 +9,11 @@ function failuresOf(command: string): Failures {
     unreachable: ["unreachable", `start every node of initial-cluster, then run ${command} again`],
     noLeader: ["checkFailed", "quorate status", `${command} --timeout 2m`],
     refused: ["failed", "quorate status"],
-    denied: ["denied", "quorate --config FILE init   (the nodes' configuration, with their key)"],
+    denied: [
+      "denied",
+      "quorate --config FILE init   (the nodes' configuration, with their key)",
+      "quorate --credentials FILE init   (with your own CA: the admin's certificate and key, and the CA)",
+    ],
     mismatch: ["failed", "give every node the same cluster-id and initial-cluster, and restart it"],
     restoring: [
       "failed",

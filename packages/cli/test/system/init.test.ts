@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { parseClusterKey } from "@quorate/wire/net";
 import { createClusterKey, serializeClusterKey } from "@quorate/wire/pki";
 import { Daemon } from "../../../node/test/harness/daemon.ts";
 import { eventually } from "../../../node/test/harness/eventually.ts";
@@ -52,6 +53,10 @@ test("init: one command line founds, restarts and heals a secure cluster of real
   });
   assert.equal(await n1.end("SIGTERM"), 0);
   n1.launch();
+
+  writeFileSync(join(folder, "ca.pem"), parseClusterKey(key).ca.join(""));
+  const stranger = await quorate("init", "--credentials", join(folder, "ca.pem"));
+  assert.equal(stranger.code, 10, stranger.stderr);
 
   assert.match(await succeeds("init"), /prod is initialized: members n1, n2, n3/u);
   await succeeds("put", "a", "1");

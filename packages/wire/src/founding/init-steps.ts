@@ -67,7 +67,7 @@ export async function surveyAll(caller: NodeCaller, options: Whereabouts): Promi
     );
     for (const [address, answer] of answers) {
       if ("status" in answer) nodes.push(answer);
-      else silent.set(address, describeFailure(address, answer));
+      else silent.set(address, describeFailure(address, deniedIfBlank(answer)));
     }
   };
   await ask([...options.endpoints, ...(options.members ?? []).map(({ address }) => address)]);
@@ -103,6 +103,12 @@ export async function send(
   const why = failures.flat();
   const what = "not every node accepted its reservation, so nothing was initialized";
   return why.length === 0 ? null : { code: "refused", what, why };
+}
+
+/** A blank node has no users yet, so it asks everyone but the admin to wait. */
+function deniedIfBlank(failure: ErrorReply | ConnectionError): ErrorReply | ConnectionError {
+  if (failure instanceof ConnectionError || failure.code !== "noLeader") return failure;
+  return { ...failure, code: "permissionDenied", message: "only the admin may run quorate init" };
 }
 
 /** @throws InitError if the node does not accept the caller, which no retry can change. */

@@ -79,9 +79,14 @@ interface Startup {
   readonly waitMs: number | null | false;
 }
 
-async function removeOld(context: CommandContext, name: string): Promise<void> {
+async function removeOld(context: CommandContext, name: string, isSecure: boolean): Promise<void> {
   const old = LocalCluster.open(context.stateRoot, name);
   if (old === null) return;
+  if (old.keyPath !== null && !isSecure) {
+    context.printer.note(
+      `"${name}" was secure. Without --secure, the new one has no TLS or users.`,
+    );
+  }
   await stopAll(old, STOP_GRACE_MS, "quorate up --fresh");
   const kept = old.delete();
   context.printer.line(`Deleted the data of cluster "${name}".`);
@@ -291,7 +296,7 @@ async function upFrom(
   const signal = context.interrupts.claim();
   const held = await lock(context, name, signal);
   try {
-    if (options.fresh) await removeOld(context, name);
+    if (options.fresh) await removeOld(context, name, options.secure);
     const opened = await openOrCreate(context, name, shape);
     checkRestoreFits(opened.cluster, backup);
     await createKeyIfNew(opened.cluster.file);
