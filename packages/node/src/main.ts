@@ -2,6 +2,7 @@ import { setFlagsFromString } from "node:v8";
 import { SOFTWARE_VERSION } from "@quorate/wire";
 import { ListenError } from "@quorate/wire/net";
 import { visibleLines } from "@quorate/wire/text";
+import type { Logger } from "pino";
 import { readCommandLine } from "./config/command-line.ts";
 import type { CommandLine } from "./config/command-line.ts";
 import { ConfigError, formatConfigError } from "./config/config-error.ts";
@@ -76,26 +77,44 @@ async function run(given: NodeConfig): Promise<void> {
   const destination = openLog(config);
   if (destination === null) return;
   const log = createLogger(config, destination);
-  let server: QuorateServer | null = null;
-  endOnUnhandled(log, () => (server === null ? null : saveLastTrace(server)));
+  const current: Current = { server: null };
+  endOnUnhandled(log, () => (current.server === null ? null : saveLastTrace(current.server)));
   const signals = new SignalHandler(log, () => {
-    void server?.reloadTls();
+    void current.server?.reloadTls();
     return destination.reopen();
   });
   log.info({ config }, "starting");
+  await serve(config, log, signals, current);
+}
+
+/** The daemon's server. Null while it starts or waits. */
+interface Current {
+  server: QuorateServer | null;
+}
+
+/** Starts the server, and once more whenever a recovery has sealed it. */
+async function serve(
+  config: NodeConfig,
+  log: Logger,
+  signals: SignalHandler,
+  current: Current,
+): Promise<void> {
+  current.server = null;
   const waiting = new AbortController();
   try {
     const starting: Promise<QuorateServer> = startServer(config, {
       log,
       onFailure: (error) => endOnDiskFailure(log, error),
       onReplaced: (error) => void endAsReplaced(log, error, starting),
+      onSealed: () => void serve(config, log, signals, current),
       signal: waiting.signal,
       onWaiting: (address) => {
         log.info({ pid: process.pid, address }, "listening, without data");
         signals.serves({ stop: () => stopWaiting(waiting, starting) });
       },
     });
-    server = await starting;
+    const server = await starting;
+    current.server = server;
     // The daemon is compiled eagerly, and V8 would discard bytecode that rarely runs, such as an
     // election's.
     setFlagsFromString("--no-flush-bytecode");

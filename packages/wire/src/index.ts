@@ -96,4 +96,5 @@ export { type PackedRecords, unpackRecords } from "./protocol/codec/packed-recor
 export * from "./protocol/access.ts";
 export * from "./protocol/identity.ts";
 export * from "./protocol/founding.ts";
+export * from "./protocol/recovery.ts";
 export { TEXT_MAX_UNITS } from "./protocol/codec/checks.ts";

@@ -33,6 +33,7 @@ import { HELLO_REFUSAL_CODES, NODE_EVENT_KINDS, REQUEST_ERROR_CODES } from "../s
  */
 import type { Shape } from "./arbitrary-values.ts";
 import { foundingMessages } from "./founding-arbitraries.ts";
+import { recoveryMessages } from "./arbitrary-recovery.ts";
 import {
   address,
   bytes,
@@ -638,6 +639,7 @@ export const messagesByType: { readonly [T in MessageType]: fc.Arbitrary<Message
   }),
   ChangeAccessReply: message("ChangeAccessReply", { requestId: integer, accessRevision: integer }),
   ...foundingMessages,
+  ...recoveryMessages,
   Join: message("Join", {
     requestId: integer,
     id: identifier,

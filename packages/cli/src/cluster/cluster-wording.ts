@@ -54,17 +54,27 @@ export function describeHealth(report: ClusterReport): { sign: "âœ“" | "!" | "âœ
 /** Whether only nodes without data reply, and none of them knows of a cluster. */
 export function isUninitialized({ health, nodes }: ClusterReport): boolean {
   return (
-    health === "waiting" && nodes.every(({ waiting }) => (waiting?.reason ?? "init") === "init")
+    health === "waiting" &&
+    !isRecovering(nodes) &&
+    nodes.every(({ waiting }) => (waiting?.reason ?? "init") === "init")
   );
 }
 
+/** Whether `quorate recover` has sealed a node, and has not finished. */
+export function isRecovering(nodes: readonly NodeReport[]): boolean {
+  return nodes.some(({ waiting }) => waiting?.isSealed === true);
+}
+
 function describeWaiting(report: ClusterReport): string {
+  if (isRecovering(report.nodes)) return "a recovery has begun, and has not finished.";
   const what = isUninitialized(report) ? "waiting for quorate init" : "no member answers";
   return `${what}: ${report.reasons.join("; ")}.`;
 }
 
 /** Commands that restore down or paused nodes, and remove injected faults. */
 export function repairCommands(nodes: readonly NodeReport[]): string[] {
+  // Lost members that were started now could form a quorum of the history that is being replaced.
+  if (isRecovering(nodes)) return ["quorate recover"];
   const local = nodes.filter((node) => node.localState !== null);
   const down = local.filter((node) => node.health === "down").map((node) => node.id);
   const lost = local.filter((node) => node.health === "lost data").map((node) => node.id);

@@ -130,8 +130,9 @@ function observeBlank(address: string, received: NodeAnswer): NodeObservation | 
  */
 function checkAnswer(id: NodeId, { run }: KnownProcess, status: NodeStatus): NodeAnswer {
   if (run === null) return { kind: "answered", status };
-  // A process gets a new boot id when it turns from a waiting node into a member.
-  const isSameProcess = status.bootId === run.bootId || status.pid === run.pid;
+  // A process gets a new boot id when it turns from a waiting node into a member, and a
+  // user who may not see its pid gets 0.
+  const isSameProcess = status.bootId === run.bootId || [run.pid, 0].includes(status.pid);
   if (status.nodeId === id && isSameProcess) return { kind: "answered", status };
   const other = `node ${status.nodeId} of cluster ${status.clusterId}, pid ${status.pid}`;
   return { kind: "unreachable", detail: `another process answers on its port: ${other}` };

@@ -3,7 +3,12 @@ import { ConnectionError } from "@quorate/wire/net";
 
 import type { ClusterReport } from "./report-types.ts";
 import { reportCluster } from "./cluster-report.ts";
-import { describeMissing, isUninitialized, repairCommands } from "./cluster-wording.ts";
+import {
+  describeMissing,
+  isRecovering,
+  isUninitialized,
+  repairCommands,
+} from "./cluster-wording.ts";
 import type { Target } from "../shell/context.ts";
 import { formatDuration } from "../shell/durations.ts";
 import { CommandError } from "../shell/errors.ts";
@@ -134,6 +139,7 @@ function whatHappened(reason: ExitReason, failed: FailedRequest, report: Cluster
     case "notApplied":
       // A stale read needs no leader, so the node's own message explains it best.
       if (failed.error.code === "behind") return failed.error.message;
+      if (isRecovering(report.nodes)) return `a recovery has not finished (${waited})`;
       if (report.health === "waiting") return `the nodes have no data yet (${waited})`;
       return up < quorum
         ? `no leader: ${up} of ${size} nodes answer, ${quorum} are needed to commit (${waited})`

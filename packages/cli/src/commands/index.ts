@@ -94,6 +94,10 @@ export const COMMAND_GROUPS: readonly CommandGroup[] = [
         names: ["snapshot"],
         load: async () => (await import("./backup/snapshot.ts")).addSnapshotCommand,
       },
+      {
+        names: ["recover"],
+        load: async () => (await import("./cluster/recover.ts")).addRecoverCommand,
+      },
       { names: ["key"], load: async () => (await import("./security/key.ts")).addKeyCommand },
       {
         names: ["secure"],

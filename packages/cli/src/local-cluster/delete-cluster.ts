@@ -27,14 +27,26 @@ function remove(path: string): void {
 /** The names that this program creates in a folder. All other files are left alone. */
 interface OwnFiles {
   readonly names: RegExp;
-  readonly folders: ReadonlyMap<string, OwnFiles>;
+  readonly folders: Pick<ReadonlyMap<string, OwnFiles>, "get">;
 }
 
 const SNAPSHOT_FILES: OwnFiles = { names: /\.(?:snap|part)$/u, folders: new Map() };
 
+const KEPT_FILES: OwnFiles = {
+  names: /^(?:raft\.db.*|lock|learner|copy\.backup.*)$/u,
+  folders: new Map([["snapshots", SNAPSHOT_FILES]]),
+};
+
+/** Each recovery keeps the old data in a folder that is named after its plan. */
+const RECOVERY_FILES: OwnFiles = {
+  names: /^(?:sealing|sealed|unsealing|recovered)\.json.*$/u,
+  folders: { get: (name) => (/^[\da-f]{12}$/u.test(name) ? KEPT_FILES : undefined) },
+};
+
 const DATA_FILES: OwnFiles = {
   names: /^(?:raft\.db.*|waiting\.db.*|lock|starting\.json.*)$/u,
   folders: new Map([
+    ["recovery", RECOVERY_FILES],
     ["snapshots", SNAPSHOT_FILES],
     ["restoring", { names: /^unfinished$|\.snap$/u, folders: new Map() }],
   ]),

@@ -21,6 +21,7 @@ const UNTIL_CTRL_C = /quorate (?:watch |lease keep-alive |dash$)/u;
 const PLAYED_ELSEWHERE = new Set([
   "docs/guides/operating.md", // manual-hosts.test.ts
   "docs/guides/certificates.md", // certificates-page.test.ts
+  "docs/guides/recovery.md", // recover.test.ts
   "docs/guides/deploying.md", // npm run prove -- deploy
 ]);
 

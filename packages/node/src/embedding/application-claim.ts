@@ -34,6 +34,12 @@ export function claimApplication(application: Application): () => void {
   return () => inUse.delete(application);
 }
 
+/** Returns a claimed application to its initial state, for another start of the same node. */
+export function resetApplication(application: Application): void {
+  inUse.delete(application);
+  claimApplication(application);
+}
+
 function validate(application: Application): void {
   const methods = (application ?? {}) as Partial<Record<keyof Application, unknown>>;
   const optional = methods.hash === undefined ? [] : (["hash"] as const);

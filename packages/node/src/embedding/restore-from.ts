@@ -9,7 +9,7 @@ import { systemStack } from "@quorate/wire/net";
 import { ConfigError } from "../config/config-error.ts";
 import type { NodeConfig } from "../config/node-config.ts";
 import type { QuorateServer } from "../server/server.ts";
-import { isBootstrapped } from "../storage/index.ts";
+import { isBootstrapped, readSeal } from "../storage/index.ts";
 
 /** The other members are other processes, which a deployment may start minutes apart. */
 const STALL_TIMEOUT_MS = 300_000;
@@ -46,7 +46,7 @@ export async function launchRestored(job: RestoreFrom): Promise<QuorateServer> {
 
 async function launchFrom(backup: UploadSource, job: RestoreFrom): Promise<QuorateServer> {
   const { config } = job;
-  const hasData = isBootstrapped(config.dataDirectory);
+  const hasData = isBootstrapped(config.dataDirectory) || readSeal(config.dataDirectory) !== null;
   const failed = new AbortController();
   const { signal } = failed;
   const fail = (error: unknown): null => {

@@ -13,10 +13,11 @@ import { endOnDiskFailure } from "../server/process-end.ts";
 import type { QuorateServer } from "../server/server.ts";
 import { startServer } from "../server/server.ts";
 import { systemClock } from "../server/system-clock.ts";
-import { isBootstrapped, StorageError } from "../storage/index.ts";
-import { claimApplication } from "./application-claim.ts";
+import { isBootstrapped, readSeal, StorageError } from "../storage/index.ts";
+import { claimApplication, resetApplication } from "./application-claim.ts";
 import { checkNodeOptions } from "./check-options.ts";
 import { explainRefusal, refuseSecondFounding } from "./lost-data.ts";
+import { NodeLives } from "./node-lives.ts";
 import type { NodeOptions } from "./node-options.ts";
 import { launchRestored } from "./restore-from.ts";
 
@@ -71,15 +72,27 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const probes = new PortSecurity({ clusterId, tls, isSecure, stack: systemStack, log });
   resources.defer(() => probes.close());
   if (config.bootstrap) await refuseSecondFounding(config, probes.dialer);
+  const means = { log, dialer: probes.dialer, onSealed: (): void => lives.restart() };
   const start = (signal?: AbortSignal): Promise<QuorateServer> =>
-    launch(config, options, { log, tls, dialer: probes.dialer, signal });
+    launch(config, options, { ...means, tls, signal });
   const credentials = credentialsOf(config, options);
-  const server = await (path === undefined
-    ? start()
-    : launchRestored({ path, config, credentials, launch: start }));
-  resources.defer(() => server.stop());
+  const lives: NodeLives = new NodeLives(
+    await (path === undefined
+      ? start()
+      : launchRestored({ path, config, credentials, launch: start })),
+    {
+      onFailure: options.onFailure ?? reportUnhandled,
+      launch: async (signal) => {
+        if (application !== undefined) resetApplication(application);
+        // The previous server has closed its certificate.
+        const fresh = await openTlsMaterial(config, { clock: systemClock, log });
+        return await launch(config, options, { ...means, tls: fresh, signal });
+      },
+    },
+  );
+  resources.defer(() => lives.stop());
   const client = createClient({
-    endpoints: endpointsOf(config, server),
+    endpoints: endpointsOf(config, lives.status()),
     clientName: id,
     ...credentials,
   });
@@ -88,15 +101,19 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   let stopped: Promise<void> | null = null;
   const stop = (): Promise<void> => (stopped ??= running.disposeAsync());
   return {
-    id: server.status().nodeId,
+    get id() {
+      return lives.status().nodeId;
+    },
     address: config.advertiseAddress,
-    httpAddress: server.httpAddress,
+    get httpAddress() {
+      return lives.server?.httpAddress ?? null;
+    },
     client,
     get failure() {
-      return server.failure;
+      return lives.failure;
     },
-    status: () => server.status(),
-    caughtUp: () => server.caughtUp(LEADER_WAIT_MS),
+    status: () => lives.status(),
+    caughtUp: () => lives.caughtUp(LEADER_WAIT_MS),
     stop,
     [Symbol.asyncDispose]: stop,
   };
@@ -120,26 +137,30 @@ function configOf(options: NodeOptions): NodeConfig {
     join,
   });
   // A service passes the same options at every start.
-  return isBootstrapped(config.dataDirectory)
+  return isBootstrapped(config.dataDirectory) || readSeal(config.dataDirectory) !== null
     ? { ...config, bootstrap: false, join: false }
     : config;
+}
+
+interface LaunchMeans {
+  readonly log: Logger;
+  readonly tls: TlsMaterial | null;
+  readonly dialer: Dialer;
+  readonly signal: AbortSignal | undefined;
+  readonly onSealed: () => void;
 }
 
 async function launch(
   config: NodeConfig,
   { application, onFailure = reportUnhandled }: NodeOptions,
-  {
-    log,
-    tls,
-    dialer,
-    signal,
-  }: { log: Logger; tls: TlsMaterial | null; dialer: Dialer; signal: AbortSignal | undefined },
+  { log, tls, dialer, signal, onSealed }: LaunchMeans,
 ): Promise<QuorateServer> {
   const server: QuorateServer = await startServer(config, {
     ...(application === undefined ? {} : { application }),
     ...(signal === undefined ? {} : { signal }),
     log,
     tls,
+    onSealed,
     onFailure: (error) => {
       // The log is off by default, and an abort leaves no other trace.
       try {
@@ -174,7 +195,7 @@ function reportUnhandled(error: Error): void {
 }
 
 /** The members may have changed since the options were written. */
-function endpointsOf({ initialCluster }: NodeConfig, server: QuorateServer): string[] {
-  const addresses = [...initialCluster, ...server.status().members].map(({ address }) => address);
+function endpointsOf({ initialCluster }: NodeConfig, { members }: NodeStatus): string[] {
+  const addresses = [...initialCluster, ...members].map(({ address }) => address);
   return [...new Set(addresses)].filter((address) => address !== "");
 }

@@ -32,6 +32,7 @@ export interface WaitingOptions extends AutoJoinOptions {
   readonly directory: WaitingDirectory;
   readonly port: Pick<ListenOptions, "connectionsMax" | "helloTimeoutMs" | "keepAlive">;
   readonly random: Random;
+  readonly sealed?: WaitingPortOptions["sealed"];
   readonly meter?: WaitingPortOptions["meter"];
   readonly application?: Application | undefined;
 }
@@ -51,7 +52,14 @@ export function assembleWaiting(options: WaitingOptions): WaitingAssembly {
     name: options.nodeId,
     hasCertificate: security.hasCertificate,
   });
-  const served = new WaitingPort({ node, identity, clock, security, meter: options.meter });
+  const served = new WaitingPort({
+    sealed: options.sealed,
+    node,
+    identity,
+    clock,
+    security,
+    meter: options.meter,
+  });
   security.setMembers(initialCluster.map(({ address }) => address));
   return {
     node,

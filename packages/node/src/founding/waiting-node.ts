@@ -12,6 +12,7 @@ import { configurationOf, replacing, TEXT_MAX_UNITS } from "@quorate/wire";
 import { originOf } from "@quorate/wire/founding";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
+import type { SealedNode } from "../recovery/sealed-node.ts";
 import type { Log } from "../reports/log.ts";
 import type { RestoreMeans } from "./backup-loader.ts";
 import type { ClusterSearch, Findings } from "./cluster-search.ts";
@@ -31,6 +32,8 @@ export interface WaitingNodeOptions extends RestoreMeans {
   readonly name: NodeId;
   readonly initialCluster: readonly MemberAddress[];
   readonly mayReplace: boolean;
+  /** Present on a survivor of a recovery. It founds only by its plan, and never joins. */
+  readonly sealed?: Pick<SealedNode, "text" | "allows"> | undefined;
   readonly directory: WaitingDirectory;
   readonly search: ClusterSearch;
   readonly clock: Clock;
@@ -81,11 +84,16 @@ export class WaitingNode {
     return this.#record.incarnation;
   }
 
+  get isStopped(): boolean {
+    return this.#rounds.isStopped;
+  }
+
   get status(): WaitingStatus {
     const { name, initialCluster } = this.#options;
     const reservation = this.#record.reservations[0] ?? null;
-    const text = this.#text.slice(0, TEXT_MAX_UNITS);
-    return { reason: this.#reason, text, name, initialCluster, reservation };
+    const text = (this.#options.sealed?.text ?? this.#text).slice(0, TEXT_MAX_UNITS);
+    const sealed = this.#options.sealed === undefined ? {} : { isSealed: true as const };
+    return { reason: this.#reason, text, name, initialCluster, reservation, ...sealed };
   }
 
   /** Resolves once the directory is a member's. Rejects if it cannot be written. */
@@ -142,6 +150,7 @@ export class WaitingNode {
     const { name, initialCluster } = this.#options;
     const { incarnation, reservations } = this.#record;
     if (this.#reason !== "init") return this.#text;
+    if (this.#options.sealed?.allows(request) === false) return this.status.text;
     if (!includes(request.founders, { id: name, incarnation })) {
       return "has another data directory than this reservation names";
     }
@@ -161,7 +170,7 @@ export class WaitingNode {
     const { restore } = this.#record.reservations[0] ?? {};
     if (restore === undefined) return;
     for (const { address } of restore.addresses) this.#options.search.learn(address);
-    this.#wait("init", FOR_RESTORE);
+    this.#wait("init", this.#options.sealed?.text ?? FOR_RESTORE);
   }
 
   #foundAsReserved(request: FoundRequest): string | null {
@@ -201,7 +210,8 @@ export class WaitingNode {
     );
     const plan = planToFollow(reservations, expecting);
     if (plan !== null && this.#found(plan)) return;
-    if (findings.members.length > 0) await this.#join(findings);
+    if (this.#options.sealed !== undefined) this.#wait("init", this.status.text);
+    else if (findings.members.length > 0) await this.#join(findings);
     else if (reservations[0]?.restore !== undefined) this.#wait("init", FOR_RESTORE);
     else this.#waitForInit(findings);
   }

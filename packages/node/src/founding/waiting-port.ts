@@ -4,6 +4,8 @@ import type {
   Hello,
   HelloRefused,
   NodeStatus,
+  ReadCopyRequest,
+  RecoverRequest,
   RequestId,
   SubscribeRequest,
 } from "@quorate/wire";
@@ -11,6 +13,7 @@ import { isClientRequest } from "@quorate/wire";
 import type { Connection, ConnectionHandlers } from "@quorate/wire/net";
 import { blankHello } from "../membership/node-hello.ts";
 import type { Clock } from "../ports/clock.ts";
+import type { SealedNode } from "../recovery/sealed-node.ts";
 import { EventRing } from "../reports/event-ring.ts";
 import type { Meter } from "../reports/meter.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
@@ -27,6 +30,7 @@ export interface WaitingPortOptions {
   readonly node: WaitingNode;
   readonly identity: Omit<NodeIdentity, "nodeId" | "incarnation">;
   readonly clock: Clock;
+  readonly sealed?: SealedNode | undefined;
   readonly meter?: Meter | undefined;
   readonly security: Pick<PortSecurity, "isAuthEnabled" | "status">;
 }
@@ -71,10 +75,7 @@ export class WaitingPort {
         const refusal =
           this.#refuse(connection, message) ?? this.#serve(connection, message, streams);
         this.#options.meter?.onRequest(message.type, refusal?.code ?? "ok", null);
-        if (refusal === null) return;
-        const { requestId } = message;
-        const rest = { outcome: "notApplied", leaderId: null, leaderAddress: null } as const;
-        connection.send({ type: "ErrorReply", requestId, ...refusal, ...rest });
+        if (refusal !== null) connection.send(errorReply(message.requestId, refusal));
       },
       onBatchEnd: () => connection.flush(),
       onClose: () => {
@@ -94,6 +95,16 @@ export class WaitingPort {
       const code = kind === undefined ? "unauthenticated" : "permissionDenied";
       return { code, message: "only the admin, who holds the cluster key, may run quorate init" };
     }
+    if (type === "Recover" || type === "ReadCopy") {
+      const code = kind === undefined ? "unauthenticated" : "permissionDenied";
+      return {
+        code,
+        message: "only the admin, who holds the cluster key, may run quorate recover",
+      };
+    }
+    if (this.#options.sealed !== undefined) {
+      return { code: "noLeader", message: `${node.status.name} is sealed for a recovery` };
+    }
     const message = `${node.status.name} has no data yet: it is waiting for the admin to run quorate init, or to join its cluster`;
     return { code: "noLeader", message };
   }
@@ -103,6 +114,7 @@ export class WaitingPort {
     request: ClientRequest,
     streams: Map<RequestId, Subscription>,
   ): Refusal | null {
+    if (isOfRecovery(request)) return this.#recover(connection, request);
     const { node } = this.#options;
     const { name, text } = node.status;
     const { requestId } = request;
@@ -126,6 +138,23 @@ export class WaitingPort {
       // Every client retries this code, and tries other nodes.
       return { code: "noLeader", message: `${name} ${text}` };
     }
+    return null;
+  }
+
+  #recover(connection: Connection, request: RecoverRequest | ReadCopyRequest): Refusal | null {
+    const { node, sealed } = this.#options;
+    const { requestId } = request;
+    if (sealed === undefined) {
+      if (request.type === "ReadCopy") {
+        return { code: "conflict", message: `${node.id} has no data` };
+      }
+      connection.send({ type: "RecoverReply", requestId, state: null });
+      return null;
+    }
+    sealed.serve(request, node, (reply) => {
+      connection.send("type" in reply ? reply : errorReply(requestId, reply));
+      connection.flush();
+    });
     return null;
   }
 
@@ -164,4 +193,13 @@ export class WaitingPort {
     const own = { uptimeMs, security: security.status(), waiting: node.status };
     return { ...BLANK_STATUS, ...this.#identity(), ...own };
   }
+}
+
+function errorReply(requestId: RequestId, { code, message }: Refusal): ErrorReply {
+  const rest = { outcome: "notApplied", leaderId: null, leaderAddress: null } as const;
+  return { type: "ErrorReply", requestId, code, message, ...rest };
+}
+
+function isOfRecovery(request: ClientRequest): request is RecoverRequest | ReadCopyRequest {
+  return request.type === "Recover" || request.type === "ReadCopy";
 }

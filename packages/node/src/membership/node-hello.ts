@@ -10,6 +10,7 @@ import {
   LAB_CAPABILITY,
   ORIGIN_CAPABILITY,
   PROTOCOL_VERSION,
+  RECOVERY_CAPABILITY,
   RESTORE_CAPABILITY,
   STORE_CAPABILITY,
 } from "@quorate/wire";
@@ -30,6 +31,7 @@ const CAPABILITIES: readonly string[] = [
   ACCESS_CAPABILITY,
   FOUNDING_CAPABILITY,
   RESTORE_CAPABILITY,
+  RECOVERY_CAPABILITY,
 ];
 
 /** The sender of a hello, and its current state. */

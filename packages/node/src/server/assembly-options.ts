@@ -11,6 +11,7 @@ import type { Random } from "../ports/random.ts";
 import type { SnapshotStore } from "../ports/snapshot-store.ts";
 import type { Storage } from "../ports/storage.ts";
 import type { RaftConfig } from "../raft/index.ts";
+import type { Sealing } from "../recovery/recovery-desk.ts";
 import type { Log } from "../reports/log.ts";
 import type { Meter } from "../reports/meter.ts";
 import type { NodeIdentity } from "../reports/node-status.ts";
@@ -100,6 +101,8 @@ export interface NodeAssemblyOptions {
   readonly onRefused?: ((refused: PeerRefusal) => void) | undefined;
   /** The node's history was replaced. The owner must halt it, and never start it on this data again. */
   readonly onReplaced?: (replacement: Replacement) => void;
+  /** Absent if nobody would start the node again. It then refuses to be sealed. */
+  readonly sealing?: Sealing | undefined;
   /** The trace of the core that `createCore` returns. Absent if the node keeps none. */
   readonly trace?: NodeTrace;
   readonly clock: Clock;

@@ -8,6 +8,7 @@ import type { Application } from "../kv/application.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import { assert } from "../raft/index.ts";
+import type { SealedNode } from "../recovery/sealed-node.ts";
 import type { Log } from "../reports/log.ts";
 import type { NodeTls } from "../security/port-security.ts";
 import { PortSecurity } from "../security/port-security.ts";
@@ -25,6 +26,8 @@ export interface WaitingDependencies {
   readonly application?: Application | undefined;
   readonly tls?: NodeTls | null;
   readonly monitor?: OpenMonitor | null;
+  /** Present if the node waits as a survivor of a recovery. */
+  readonly sealed?: SealedNode;
   readonly signal?: AbortSignal | undefined;
   readonly onWaiting?: ((listenAddress: string) => void) | undefined;
 }
@@ -37,18 +40,19 @@ export interface WaitingDependencies {
  */
 export async function awaitMembership(
   config: NodeConfig,
-  { clock, random, log, tls = null, application, monitor, signal, onWaiting }: WaitingDependencies,
+  dependencies: WaitingDependencies,
 ): Promise<void> {
+  const { clock, random, log, application, monitor, sealed, signal, onWaiting } = dependencies;
   const { dataDirectory: path, clusterId, nodeId, advertiseAddress, initialCluster } = config;
   const addresses = startupAddresses(config);
-  const directory = await BlankDirectory.open({ directory: path, clusterId, nodeId, addresses });
+  const blank = { directory: path, clusterId, nodeId, addresses, isSealed: sealed !== undefined };
+  const directory = await BlankDirectory.open(blank);
   if (directory === null) return;
   monitor?.enter({ kind: "waiting" });
   const meter = monitor?.meter;
   await using resources = new AsyncDisposableStack();
   resources.defer(() => directory.close());
-  const isSecure = config.security?.isSecure ?? false;
-  const security = new PortSecurity({ clusterId, tls, isSecure, stack: systemStack, log, meter });
+  const security = securityOf(config, dependencies);
   resources.defer(() => security.close());
   const waiting = assembleWaiting({
     ...config,
@@ -66,6 +70,7 @@ export async function awaitMembership(
     port: { ...PORT_LIMITS, connectionsMax: connectionsWithin(PORT_LIMITS.connectionsMax) },
     stack: systemStack,
     directory,
+    sealed,
     meter,
     application,
     clock,
@@ -96,4 +101,13 @@ export async function awaitMembership(
   signal?.addEventListener("abort", onAbort);
   resources.defer(() => signal?.removeEventListener("abort", onAbort));
   await Promise.race([waiting.node.run(), aborted.promise]);
+}
+
+function securityOf(
+  { clusterId, security }: NodeConfig,
+  { tls = null, log, monitor, sealed }: WaitingDependencies,
+): PortSecurity {
+  const isSecure = security?.isSecure ?? false;
+  const own = { clusterId, tls, isSecure, stack: systemStack, log, meter: monitor?.meter };
+  return new PortSecurity(sealed === undefined ? own : { ...own, flags: sealed.flags });
 }

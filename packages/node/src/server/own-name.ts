@@ -5,7 +5,7 @@ import { ConfigError } from "../config/config-error.ts";
 import type { Member } from "../config/initial-cluster.ts";
 import type { NodeConfig } from "../config/node-config.ts";
 import { ownAddressIn } from "../config/start-mode.ts";
-import { isBootstrapped, readOwner } from "../storage/index.ts";
+import { isBootstrapped, readOwner, readSeal } from "../storage/index.ts";
 
 /** What a node can find out about the machine that it runs on. */
 export interface Machine {
@@ -41,7 +41,7 @@ export async function withOwnName(
   const name =
     readsData && isBootstrapped(dataDirectory)
       ? await storedName(config)
-      : await listedName(config, machine);
+      : (readSeal(dataDirectory)?.log.name ?? (await listedName(config, machine)));
   const address = ownAddressIn(initialCluster, name) ?? advertiseAddress;
   if (address === "") {
     const problem = `is missing: the data belongs to ${name}, which initial-cluster does not list`;

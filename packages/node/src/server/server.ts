@@ -14,10 +14,17 @@ import { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import { assert } from "../raft/index.ts";
+import type { Sealing } from "../recovery/recovery-desk.ts";
 import { KEY_MISSING } from "../security/port-security.ts";
 import { openTlsMaterial, type TlsMaterial } from "../security/tls-material.ts";
 import type { SqliteStorage } from "../storage/index.ts";
-import { isReplaced, markReplaced, replacedError, staysLearner } from "../storage/index.ts";
+import {
+  isReplaced,
+  markReplaced,
+  replacedError,
+  sealStoreOf,
+  staysLearner,
+} from "../storage/index.ts";
 import { NodeTrace } from "../trace/node-trace.ts";
 import type { Replacement } from "../transport/succession.ts";
 import { PEER_LINK_DEFAULTS } from "../transport/tcp-transport.ts";
@@ -28,6 +35,7 @@ import type { PeerRefusal } from "./assembly-options.ts";
 import { FailureBoundary } from "./failure-boundary.ts";
 import { PORT_LIMITS } from "./assembly-options.ts";
 import { awaitMembership } from "./await-membership.ts";
+import { awaitRecovery } from "./await-recovery.ts";
 import { ListenByName } from "./listen-by-name.ts";
 import { NodeAssembly } from "./node-assembly.ts";
 import { identityOf, raftConfigOf } from "./node-setup.ts";
@@ -65,6 +73,11 @@ export interface ServerDependencies {
    * It does not start on this data directory again.
    */
   readonly onReplaced?: (error: Error) => void;
+  /**
+   * Called once the server has stopped because `quorate recover` has sealed it. The handler calls
+   * {@link startServer} again, which returns after the recovery. Default: the server refuses the seal.
+   */
+  readonly onSealed?: () => void;
   /** Called when a peer refuses a connection from this server. */
   readonly onRefused?: (refused: PeerRefusal) => void;
   /** Called when a node with `autoJoin` and without data is listening, and begins to wait. */
@@ -106,15 +119,15 @@ export async function startServer(
   }
 }
 
-async function openAndServe(config: NodeConfig, dependencies: Opened): Promise<QuorateServer> {
+async function openAndServe(given: NodeConfig, dependencies: Opened): Promise<QuorateServer> {
   const onFailure = dependencies.onFailure ?? abort;
   const { application = null, clock = systemClock, log = silentLogger() } = dependencies;
+  const waiting = { random: systemRandom, ...dependencies, clock, log };
+  const config = await awaitRecovery(given, waiting);
   if (isReplaced(config.dataDirectory)) {
     throw replacedError(config.dataDirectory, config.autoJoin === true);
   }
-  if (config.autoJoin === true) {
-    await awaitMembership(config, { random: systemRandom, ...dependencies, clock, log });
-  }
+  if (config.autoJoin === true) await awaitMembership(config, waiting);
   dependencies.monitor?.enter({ kind: "loading" });
   const progress = new StartProgress(config.dataDirectory, clock);
   const store = new KvStateMachine(application);
@@ -225,6 +238,7 @@ export class QuorateServer {
       boundary: this.#boundary,
       onRefused,
       onReplaced: (replacement) => this.#endAsReplaced(replacement, dependencies),
+      sealing: this.#sealingFor(dependencies),
       trace: this.#trace,
       meter: this.#monitor?.meter,
       createCore: (...given) => this.#trace.createCore(...given),
@@ -311,6 +325,14 @@ export class QuorateServer {
     const error = replacedError(dataDirectory, autoJoin);
     this.halt(error);
     onReplaced?.(error);
+  }
+
+  #sealingFor({ onSealed }: ServerDependencies): Sealing | undefined {
+    if (onSealed === undefined) return undefined;
+    const { nodeId: name, dataDirectory } = this.#config;
+    // Deferred, so that the reply to the seal is sent first.
+    const stop = (): void => this.#clock.soon(() => void this.stop().then(onSealed));
+    return { name, store: sealStoreOf(dataDirectory), onSealed: stop };
   }
 
   #finishJoining(): void {

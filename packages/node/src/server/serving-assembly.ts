@@ -12,6 +12,7 @@ import type { StoreLimits } from "../kv/store-limits.ts";
 import { Housekeeper } from "../maintenance/housekeeper.ts";
 import { supportedLevel } from "../membership/supported-level.ts";
 import type { RaftView } from "../raft/index.ts";
+import { RecoveryDesk } from "../recovery/recovery-desk.ts";
 import { shareStatus } from "../reports/shared-status.ts";
 import type { Telemetry } from "../reports/telemetry.ts";
 import type { PortSecurity } from "../security/port-security.ts";
@@ -154,6 +155,11 @@ export class ServingAssembly {
       store,
       membership: roster.membership,
       joins: roster.joins,
+      recovery: new RecoveryDesk({
+        ...replica,
+        sealing: this.#options.sealing,
+        log: this.#options.log,
+      }),
       telemetry: replica.telemetry,
       clock,
       sessionTtlMs,

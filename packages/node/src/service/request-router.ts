@@ -30,6 +30,7 @@ import { LeaseRequests } from "./lease-requests.ts";
 import type { JoinDesk } from "../membership/join-desk.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
+import type { RecoveryDesk } from "../recovery/recovery-desk.ts";
 import { ReadRequests } from "./read-requests.ts";
 import type { WhenWritable } from "./read-requests.ts";
 import type { Refusal } from "./refusal.ts";
@@ -62,6 +63,7 @@ export interface RouterOptions extends Pick<WriteRequestsOptions, "random" | "su
   readonly access: AccessParts;
   readonly membership: Pick<Membership, "change">;
   readonly joins: Pick<JoinDesk, "join">;
+  readonly recovery: Pick<RecoveryDesk, "handle">;
   readonly telemetry: Pick<Telemetry, "noteCommit" | "noteRead" | "noteFailure">;
   readonly clock: Clock;
   /** How long an idle client session lasts. */
@@ -117,6 +119,10 @@ export class RequestRouter {
     Upload: (_request, done) =>
       done({ code: "conflict", message: `${this.#options.nodeId} already has a data directory` }),
     Join: (request, reply) => void this.#options.joins.join(request).then(reply),
+    Recover: (request, done, { caller }) => done(this.#options.recovery.handle(request, caller)),
+    // A racing recovery may just have made it a member. The caller looks again.
+    ReadCopy: (_request, done) =>
+      done({ code: "stopping", message: `${this.#options.nodeId} is not sealed` }),
     SetFaults: (request, done) => this.#admin.setFaults(request, done),
     Range: (request, done, context) => this.#read(request, done, context),
     Txn: (request, done, context) => this.#write(request, done, context),

@@ -53,6 +53,8 @@ export const SAMPLES: {
   ReadAccess: {},
   Upload: { ballot: 1, offset: 0, bytes: new Uint8Array(1) },
   Found: { step: "reserve", ballot: 1, founders: [{ id: "n1", incarnation: "i" }] },
+  Recover: { step: "inspect", plan: null },
+  ReadCopy: { offset: 0 },
   Join: { id: "n9", address: "127.0.0.1:1", mayReplace: false, staysLearner: false },
   Authenticate: { user: "u", password: "p" },
   ActAs: { principal: { kind: "admin" }, address: "h:1" },

@@ -64,6 +64,8 @@ const ALLOWED: Readonly<Record<Exclude<ClientRequest["type"], Open>, readonly st
   ReadTrace: [],
   ChangeAccess: [],
   Found: [],
+  Recover: [],
+  ReadCopy: [],
   Upload: [],
   // In the name of `member`.
   Join: ["member"],

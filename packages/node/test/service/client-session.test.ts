@@ -43,6 +43,7 @@ test("ClientSession: large values that wait to be stored keep further ones unrea
   const router = new RequestRouter({
     nodeId: "n1",
     joins: { join: () => assert.fail("no node joins") },
+    recovery: { handle: () => assert.fail("no node joins") },
     forwarder: { forward: () => assert.fail("nothing is forwarded") },
     lab: UNASKED_LAB,
     backups: UNASKED_BACKUPS,

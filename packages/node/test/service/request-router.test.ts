@@ -21,6 +21,7 @@ function routerOf(outcome: ProposalOutcome<KvResult>): RequestRouter {
   return new RequestRouter({
     nodeId: "n1",
     joins: { join: () => assert.fail("no node joins") },
+    recovery: { handle: () => assert.fail("no node joins") },
     forwarder: { forward: () => assert.fail("nothing is forwarded") },
     lab: UNASKED_LAB,
     backups: UNASKED_BACKUPS,

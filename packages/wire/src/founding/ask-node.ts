@@ -8,6 +8,8 @@ import type {
   FoundRequest,
   JoinRequest,
   ReadAccessRequest,
+  ReadCopyRequest,
+  RecoverRequest,
   StatusRequest,
   UploadRequest,
 } from "../protocol/client-messages.ts";
@@ -17,7 +19,14 @@ import type { NodeStatus } from "../protocol/node-status.ts";
 import type { ReplyTo } from "../protocol/requests/index.ts";
 import { CLIENT_REQUESTS } from "../protocol/requests/index.ts";
 
-type Question = StatusRequest | ReadAccessRequest | FoundRequest | UploadRequest | JoinRequest;
+type Question =
+  | StatusRequest
+  | ReadAccessRequest
+  | FoundRequest
+  | UploadRequest
+  | JoinRequest
+  | RecoverRequest
+  | ReadCopyRequest;
 
 /** Who asks, and how it connects. */
 export interface NodeCaller {

@@ -54,6 +54,8 @@ export type { ActAsRequest } from "./requests/act-as.ts";
 export type { AuthenticateReply, AuthenticateRequest } from "./requests/authenticate.ts";
 export type { ChangeAccessReply, ChangeAccessRequest } from "./requests/change-access.ts";
 export type { AccessReply, ReadAccessRequest } from "./requests/read-access.ts";
+export type { CopyReply, ReadCopyRequest } from "./requests/read-copy.ts";
+export type { RecoverReply, RecoverRequest } from "./requests/recover.ts";
 export type { FoundReply, FoundRequest } from "./requests/found.ts";
 export type { UploadReply, UploadRequest } from "./requests/upload.ts";
 export type { JoinReply, JoinRequest, JoinState } from "./requests/join.ts";

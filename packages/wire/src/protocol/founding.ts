@@ -50,6 +50,8 @@ export interface WaitingStatus {
   readonly initialCluster: readonly MemberAddress[];
   /** The latest reservation that it has accepted, or null. */
   readonly reservation: Reservation | null;
+  /** Present if it is a survivor that `quorate recover` has sealed. It then keeps its old data aside. */
+  readonly isSealed?: true;
 }
 
 /** Whether both sorted lists name the same data directories. */

@@ -17,6 +17,8 @@ const POLLED: ReadonlySet<string> = new Set([
   "ReadTrace",
   "OpenBackup",
   "Join",
+  "Recover",
+  "ReadCopy",
   "Found",
   "Upload",
 ]);

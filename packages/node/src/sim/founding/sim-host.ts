@@ -5,6 +5,8 @@ import type { WaitingNode } from "../../founding/waiting-node.ts";
 import { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { RaftView } from "../../raft/index.ts";
 import { RAFT_DEFAULTS } from "../../raft/index.ts";
+import { CopyWriter } from "../../recovery/copy-writer.ts";
+import { SealedNode } from "../../recovery/sealed-node.ts";
 import { PortSecurity } from "../../security/port-security.ts";
 import { PORT_LIMITS } from "../../server/assembly-options.ts";
 import { NodeAssembly } from "../../server/node-assembly.ts";
@@ -145,7 +147,8 @@ export class SimHost {
       const plaintext = { clusterId: SIM_CLUSTER_ID, tls: null, isSecure: false };
       const security = new PortSecurity({ ...around, ...plaintext });
       volume.stage.afterSync = () => new Promise((resolve) => life.process.after(SYNC_MS, resolve));
-      const waiting = assembleWaiting({ ...around, security, directory: volume });
+      const sealed = this.#sealedNode(life);
+      const waiting = assembleWaiting({ ...around, sealed, security, directory: volume });
       life.waiting = waiting.node;
       if (this.#life !== life) return;
       const listener = await waiting.listen(this.settings.machine, SIM_PORT);
@@ -154,6 +157,24 @@ export class SimHost {
       await listener.close();
     }
     if (this.#life === life && volume.member !== null) await this.#serve(life, volume.member);
+  }
+
+  #sealedNode(life: Life): SealedNode | undefined {
+    const { kept, stage } = this.volume;
+    if (kept === null) return undefined;
+    const { clock, log } = this.#surroundings(life);
+    kept.afterSync = stage.afterSync;
+    const wallMs = (): number => Math.round(clock.nowMs());
+    const copy = new CopyWriter({ kept, application: null, clock, log, wallMs });
+    return new SealedNode({ kept, copy, log, onUnsealed: () => this.#restart(life) });
+  }
+
+  /** A real node stays in its process, but shares nothing with its previous life either. */
+  #restart(life: Life): void {
+    life.process.after(SYNC_MS, () => {
+      this.crash();
+      this.start();
+    });
   }
 
   async #serve(life: Life, data: MemberData): Promise<void> {
@@ -181,6 +202,11 @@ export class SimHost {
       allowFaults: false,
       wallMs: () => Math.round(life.process.nowMs()),
       residentBytes: () => 0,
+      sealing: {
+        name: this.settings.name,
+        store: this.volume,
+        onSealed: () => this.#restart(life),
+      },
       onReplaced: () => {
         this.volume.isReplaced = true;
         this.crash();

@@ -1,4 +1,4 @@
-import type { NodeId } from "@quorate/wire";
+import type { NodeId, RecoveryPlan } from "@quorate/wire";
 import type {
   DirectoryPlan,
   FirstState,
@@ -6,10 +6,12 @@ import type {
   WaitingDirectory,
   WaitingRecord,
 } from "../../founding/waiting-directory.ts";
+import type { Seal, SealStore } from "../../recovery/seal.ts";
 import { ContentHash } from "../../storage/snapshot/snapshot-file.ts";
 import { SimDisk } from "../disk/sim-disk.ts";
 import { SimIdentity } from "../disk/sim-identity.ts";
 import { SimSnapshotFiles } from "../disk/sim-snapshot-store.ts";
+import { SimKeptData } from "./sim-kept-data.ts";
 
 /** The data directory of a member. */
 export interface MemberData {
@@ -60,9 +62,12 @@ class SimStage implements RestoreStage {
 }
 
 /** A disk that starts blank, and can be detached from its host and attached again. */
-export class SimVolume implements WaitingDirectory {
+export class SimVolume implements WaitingDirectory, SealStore {
   record: WaitingRecord | null = null;
   member: MemberData | null = null;
+  /** Not null while it is sealed for a recovery. */
+  kept: SimKeptData<MemberData> | null = null;
+  #recoveredBy: RecoveryPlan | null = null;
   /** Its history is known to be replaced, so no process starts on it. */
   isReplaced = false;
   readonly stage: SimStage;
@@ -79,7 +84,25 @@ export class SimVolume implements WaitingDirectory {
     this.#onWritten();
   }
 
+  seal(seal: Seal): void {
+    const { member } = this;
+    if (member === null) return;
+    const become = (kept: SimVolume["kept"]): void => {
+      [this.kept, this.member, this.record] = [kept, kept === null ? member : null, null];
+      this.#onWritten();
+    };
+    become(
+      new SimKeptData(member, seal, { onWritten: this.#onWritten, unseal: () => become(null) }),
+    );
+  }
+
+  recoveredBy(): RecoveryPlan | null {
+    return this.#recoveredBy;
+  }
+
   create(plan: DirectoryPlan): void {
+    this.#recoveredBy = this.kept?.seal.plan ?? null;
+    this.kept = null;
     this.member = {
       id: plan.nodeId,
       plan,

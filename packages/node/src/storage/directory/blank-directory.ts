@@ -39,6 +39,8 @@ export interface BlankDirectoryOptions {
   /** The node's configured name. */
   readonly nodeId: NodeId;
   readonly addresses: ReadonlyMap<NodeId, string>;
+  /** A survivor's directory is known to be its own, so it may hold any other files. */
+  readonly isSealed?: boolean;
 }
 
 export type StoredRecord = WaitingRecord & Pick<BlankDirectoryOptions, "clusterId" | "nodeId">;
@@ -73,7 +75,7 @@ export class BlankDirectory implements WaitingDirectory {
     try {
       makeDirectory(directory);
       refuseRemains(directory);
-      refuseOccupied(directory, OWN_FILES);
+      refuseOccupied(directory, toleratedFiles(options));
       database = new SqliteDatabase(join(directory, WAITING_FILE), { timeout: 0 });
       database.pragma("locking_mode = EXCLUSIVE");
       database.pragma("synchronous = FULL");
@@ -81,7 +83,7 @@ export class BlankDirectory implements WaitingDirectory {
       database.exec(`BEGIN EXCLUSIVE; ${SCHEMA}; COMMIT`);
       syncDirectory(directory);
       // The previous holder of the lock may have become a member since the first check.
-      refuseOccupied(directory, OWN_FILES);
+      refuseOccupied(directory, toleratedFiles(options));
       const blank = new BlankDirectory(options, database);
       blank.#lock = await DirectoryLock.announce(directory, options);
       return blank;
@@ -117,7 +119,12 @@ export class BlankDirectory implements WaitingDirectory {
     }
     const founders = restored?.addresses.map(({ id, address }) => [id, address] as const) ?? [];
     const addresses = new Map([...founders, ...this.#options.addresses]);
-    bootstrapDirectory({ ...this.#options, ...plan, addresses, besides: OWN_FILES });
+    bootstrapDirectory({
+      ...this.#options,
+      ...plan,
+      addresses,
+      besides: toleratedFiles(this.#options),
+    });
     adoptStagedRestore(directory);
   }
 
@@ -159,6 +166,10 @@ export function readStoredRecord(database: Database, directory: string): StoredR
     throw damaged(join(directory, WAITING_FILE), "its checksum does not match");
   }
   return JSON.parse(row.record) as StoredRecord;
+}
+
+function toleratedFiles({ directory, isSealed }: BlankDirectoryOptions): readonly string[] {
+  return isSealed === true ? fs.readdirSync(directory) : OWN_FILES;
 }
 
 function readRecord(database: Database, options: BlankDirectoryOptions): WaitingRecord | null {

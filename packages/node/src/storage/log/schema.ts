@@ -15,6 +15,9 @@ export const UNFINISHED_SUFFIX = ".bootstrap-";
 /** The folder for snapshot files, next to the database. */
 export const SNAPSHOTS_FOLDER = "snapshots";
 
+/** Holds the seal of `quorate recover`, and the data that it has set aside. */
+export const RECOVERY_FOLDER = "recovery";
+
 /**
  * Page size of a new database; existing ones keep theirs. It is a compromise: SQLite makes four
  * system calls per page, which favours large pages for large values, but a single small put writes

@@ -35,6 +35,8 @@ type ClusterRequest =
   | "Found"
   | "Upload"
   | "Join"
+  | "Recover"
+  | "ReadCopy"
   | "ChangeAccess"
   | "ReadAccess"
   | "Authenticate"

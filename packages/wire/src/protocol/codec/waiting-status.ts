@@ -30,7 +30,7 @@ const RESTORE: Shape<RestorePlan> = {
   addresses: listOf(MEMBER),
 };
 
-const WAITING: Shape<WaitingStatus> = {
+const WAITING: Shape<Omit<WaitingStatus, "isSealed">> = {
   reason: asReason,
   text: (value, field) => asText(value, field, TEXT_MAX_UNITS),
   name: asIdentifier,
@@ -42,7 +42,8 @@ const WAITING: Shape<WaitingStatus> = {
 };
 
 export function asWaitingStatus(value: unknown, field: string): WaitingStatus {
-  return asShape(value, field, WAITING);
+  const isSealed = asMap(value, field)["isSealed"] === true;
+  return { ...asShape(value, field, WAITING), ...(isSealed ? { isSealed } : {}) };
 }
 
 /** The optional `restore` of a reservation, to spread into it. */

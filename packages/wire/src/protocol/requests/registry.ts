@@ -38,3 +38,5 @@ export {
 export { foundRequest as Found } from "./found.ts";
 export { uploadRequest as Upload } from "./upload.ts";
 export { joinRequest as Join } from "./join.ts";
+export { recoverRequest as Recover } from "./recover.ts";
+export { readCopyRequest as ReadCopy } from "./read-copy.ts";

@@ -1,0 +1,178 @@
+import { clientHello } from "@quorate/wire";
+import type { BackupSource } from "@quorate/wire/backup";
+import { BackupError, writeBackupFile } from "@quorate/wire/backup";
+import { systemStack } from "@quorate/wire/net";
+import type { RecoveryProgress, RecoveryTarget } from "@quorate/wire/recovery";
+import { applyRecovery, cancelRecovery, planRecovery, RecoveryError } from "@quorate/wire/recovery";
+import { Option } from "commander";
+import { resolveTarget } from "../../cluster/target.ts";
+import { dialer } from "../../connect.ts";
+import { addressOf } from "../../local-cluster/cluster-file.ts";
+import { ProgressLine } from "../../output/progress-line.ts";
+import { printPlan } from "../../recovery/plan-report.ts";
+import { printResult } from "../../recovery/result-report.ts";
+import type { CommandLine } from "../../shell/command-line.ts";
+import type { CommandContext, Target } from "../../shell/context.ts";
+import { CommandError } from "../../shell/errors.ts";
+import type { ExitReason } from "../../shell/exit-codes.ts";
+
+const DESCRIPTION =
+  "Plans the recovery of a cluster that has lost its majority for good. Without flags it changes " +
+  "nothing: it prints the survivors, what may be lost, and the command that applies the plan. That " +
+  "founds a new history on the survivors, from the best log among them.";
+
+const EXAMPLES = `
+Examples:
+  quorate recover                                        print the plan
+  quorate recover --apply 3f9c2a71d04e --lost n2,n3      carry it out
+  quorate recover --cancel                               undo one that has not founded anything yet
+
+It refuses while a quorum answers. --apply is safe to interrupt and to repeat, and fails after
+--timeout without progress, by default 30s. If the other members can be started with their data,
+start them instead: nothing is lost then.
+`;
+
+/** Survivors must close and reopen their ports twice, and then elect a leader. */
+const TIMEOUT_DEFAULT_MS = 30_000;
+
+interface RecoverFlags {
+  readonly apply?: string;
+  readonly lost?: string;
+  readonly save?: string;
+  readonly cancel?: boolean;
+}
+
+const PLAN_AGAIN = "quorate recover   (prints the plan for the cluster as it is now)";
+
+/** `again` is the command that has failed. */
+function failureOf(error: RecoveryError, again: string): CommandError {
+  const failures: Readonly<Record<RecoveryError["code"], readonly [ExitReason, ...string[]]>> = {
+    unreachable: ["unreachable", "start every node that still has its data", again],
+    denied: [
+      "denied",
+      "quorate --config FILE recover   (the nodes' configuration, with their key)",
+    ],
+    quorum: ["failed", "quorate status", "quorate why"],
+    sealedQuorum: ["failed", "quorate recover --cancel"],
+    hidden: ["failed", "run this command on a host that reaches every running member"],
+    mismatch: ["failed", "upgrade or stop the node that does not fit", PLAN_AGAIN],
+    moved: ["failed", PLAN_AGAIN],
+    refused: ["failed", PLAN_AGAIN, "quorate recover --cancel"],
+    reserved: ["failed", PLAN_AGAIN],
+    unfinished: ["checkFailed", "quorate status", again],
+  };
+  const [reason, ...remedies] = failures[error.code];
+  return new CommandError(reason, error.message, { why: error.why, try: remedies, cause: error });
+}
+
+function recoveryTarget(target: Target, timeoutMs: number): RecoveryTarget {
+  const hello = clientHello("quorate-recover", String(process.pid));
+  // A survivor may be too far behind to know every member.
+  const local = target.cluster?.file.nodes.map((node) => addressOf(node)) ?? [];
+  return {
+    dialer,
+    stack: systemStack,
+    hello: { ...hello, clusterId: target.clusterId ?? null },
+    endpoints: [...target.endpoints, ...local],
+    timeoutMs,
+  };
+}
+
+const STEP_TEXTS: Readonly<Record<RecoveryProgress["step"], string>> = {
+  sealing: "sealing the survivors",
+  copying: "copying the best log",
+  verifying: "verifying the copy",
+  saving: "saving the copy",
+  founding: "founding the new history",
+};
+
+async function apply(
+  context: CommandContext,
+  target: Target,
+  timeoutMs: number,
+  { apply: planId = "", lost = "", save: path }: RecoverFlags,
+): Promise<void> {
+  const line = new ProgressLine(context.stderr, context.options.quiet);
+  let progress: RecoveryProgress | null = null;
+  let savedTo: string | null = null;
+  const text = (): string => {
+    const { step, fraction } = progress ?? { step: null, fraction: null };
+    const percent = fraction === null ? "" : `: ${Math.floor(100 * fraction)} %`;
+    return `  ${step === null ? "checking the plan" : STEP_TEXTS[step]}${percent}`;
+  };
+  const save = async (copy: BackupSource): Promise<void> => {
+    if (path === undefined) return;
+    await writeBackupFile(path, copy).catch((error: unknown) => {
+      if (!(error instanceof BackupError)) throw error;
+      throw new CommandError("failed", `cannot save ${path}: ${error.message}`, {
+        why: ["the survivors are sealed, and nothing has been founded yet"],
+        try: ["repeat the command with another file, or without --save"],
+        cause: error,
+      });
+    });
+    savedTo = path;
+  };
+  line.show(text);
+  const result = await applyRecovery({
+    ...recoveryTarget(target, timeoutMs),
+    planId,
+    lost: lost.split(/[,\s]+/u).filter((id) => id !== ""),
+    wallMs: Date.now,
+    save,
+    onProgress: (latest) => (progress = latest),
+  }).finally(() => line.end());
+  printResult(context.printer, result, { isLocal: target.cluster !== null, savedTo });
+}
+
+async function plan({ printer }: CommandContext, target: RecoveryTarget): Promise<void> {
+  printPlan(printer, await printer.progressDuring("asking the nodes", () => planRecovery(target)));
+}
+
+async function cancel({ printer }: CommandContext, target: RecoveryTarget): Promise<void> {
+  const unsealed = await cancelRecovery(target);
+  printer.line(
+    unsealed.length === 0
+      ? "No reachable node is sealed, so nothing was changed."
+      : `${printer.paint("good", "✓")} The recovery is cancelled. Back in the old history: ${unsealed.join(", ")}.`,
+  );
+  printer.document("RecoveryCancelled", { unsealed });
+}
+
+async function recover(
+  context: CommandContext,
+  flags: RecoverFlags,
+  hasTimeout: boolean,
+): Promise<void> {
+  if (flags.apply === undefined && (flags.lost ?? flags.save) !== undefined) {
+    throw new CommandError("usage", "--lost and --save need --apply", { try: [PLAN_AGAIN] });
+  }
+  const { options, environment } = context;
+  const isGiven = hasTimeout || (environment["QUORATE_TIMEOUT"] ?? "") !== "";
+  const timeoutMs = isGiven ? options.timeoutMs : TIMEOUT_DEFAULT_MS;
+  const target = resolveTarget(context);
+  try {
+    if (flags.apply !== undefined) await apply(context, target, timeoutMs, flags);
+    else if (flags.cancel === true) await cancel(context, recoveryTarget(target, timeoutMs));
+    else await plan(context, recoveryTarget(target, timeoutMs));
+  } catch (error) {
+    if (!(error instanceof RecoveryError)) throw error;
+    const isPlanning = flags.apply === undefined && flags.cancel !== true;
+    throw failureOf(error, isPlanning ? "quorate recover" : "repeat this command");
+  }
+}
+
+export function addRecoverCommand({ program, act }: CommandLine): void {
+  const hasTimeout = (): boolean => program.getOptionValueSource("timeout") !== "default";
+  program
+    .command("recover")
+    .summary("get a cluster back that has lost its majority")
+    .description(DESCRIPTION)
+    .option("--apply <plan>", "carry out the plan with this id")
+    .option("--lost <ids>", "the members that are gone for good, as the plan lists them")
+    .option("--save <file>", "also save the recovered state here, as a backup")
+    .addOption(
+      new Option("--cancel", "return sealed survivors to their old history").conflicts("apply"),
+    )
+    .addHelpText("after", EXAMPLES)
+    .action((flags: RecoverFlags) => act((context) => recover(context, flags, hasTimeout())));
+}

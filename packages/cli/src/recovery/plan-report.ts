@@ -1,0 +1,124 @@
+import type { RecoveryPlan } from "@quorate/wire";
+import type { Assessment, Survivor } from "@quorate/wire/recovery";
+import { jsonCount } from "../output/json.ts";
+import type { Printer } from "../output/printer.ts";
+
+/** The command that carries out `plan`. */
+function applyCommand({ id, lost }: RecoveryPlan): string {
+  return `quorate recover --apply ${id}${lost.length === 0 ? "" : ` --lost ${lost.join(",")}`}`;
+}
+
+/** Prints what a recovery would keep and lose, and the command that starts it. */
+export function printPlan(printer: Printer, assessment: Assessment): void {
+  const { plan, survivors, source, lost, ignored } = assessment;
+  const { clusterId, log } = source;
+  const [risks, next] = [risksOf(assessment), printer.hints.in(applyCommand(plan))];
+  const voters = new Set([...log.voters, ...log.votersOutgoing]);
+  const left = voters.size - lost.filter(({ isVoter }) => isVoter).length;
+  const line = (text = ""): void => printer.line(text);
+  line(`${clusterId} has no quorum: ${left} of ${voters.size} voters can be reached.`);
+  line();
+  printSurvivors(printer, assessment);
+  line();
+  for (const { id, why } of lost) line(`Lost: ${id} (${why})`);
+  if (ignored.length > 0) line(`Not members, and left alone: ${ignored.join(", ")}`);
+  line();
+  line(`Plan ${plan.id}: ${describePlan(assessment)}`);
+  line();
+  line("What may be lost:");
+  for (const risk of risks) line(`  - ${risk}`);
+  line();
+  for (const text of warningOf(assessment)) line(printer.paint("warning", text));
+  line();
+  const isBegun = survivors.some(({ phase }) => phase !== "member");
+  line(
+    isBegun ? "A recovery has begun. To finish it, run:" : "Nothing was changed. To recover, run:",
+  );
+  if (printer.format !== "json") printer.bytes(`  ${next}\n`);
+  printer.document("RecoveryPlan", {
+    clusterId,
+    plan: plan.id,
+    source: log.id,
+    survivors: survivors.map((one) => ({
+      id: one.log.id,
+      address: one.log.address,
+      sealed: one.phase !== "member",
+      lastLogIndex: jsonCount(one.log.lastLogIndex),
+      lastLogTerm: jsonCount(one.log.lastLogTerm),
+      commitIndex: jsonCount(one.log.commitIndex),
+      revision: jsonCount(one.log.revision),
+      divergentEntries: one.divergentEntries,
+    })),
+    lost: lost.map(({ id, address, isVoter, why }) => ({ id, address, voter: isVoter, why })),
+    ignored,
+    uncommittedEntries: log.lastLogIndex - log.commitIndex,
+    mayBeLost: risks,
+    warning: warningOf(assessment).join(" "),
+    next,
+  });
+}
+
+function printSurvivors(printer: Printer, { survivors, source }: Assessment): void {
+  const noteOf = (one: Survivor): string =>
+    [one === source ? ["best log"] : [], one.phase === "member" ? [] : ["sealed"]]
+      .flat()
+      .join(", ");
+  const numbers = ["LAST INDEX", "TERM", "COMMITTED", "REVISION"];
+  const columns = [
+    { heading: "SURVIVOR" },
+    { heading: "ADDRESS" },
+    ...numbers.map((heading) => ({ heading, align: "right" as const })),
+    { heading: "" },
+  ];
+  const rows = survivors.map((one) => {
+    const { id, address, lastLogIndex, lastLogTerm, commitIndex, revision } = one.log;
+    const counts = [lastLogIndex, lastLogTerm, commitIndex, revision].map(String);
+    return [id, address, ...counts, noteOf(one)];
+  });
+  printer.table({ columns, rows }, "readable");
+}
+
+function describePlan({ plan, source: { log } }: Assessment): string {
+  const names = plan.survivors.map(({ name }) => name).join(", ");
+  const tail = log.lastLogIndex - log.commitIndex;
+  const kept =
+    tail === 0
+      ? ""
+      : `\nIt keeps the last ${entries(tail)}, which ${log.id} does not know to be committed: writes that timed out may take effect.`;
+  return `found a new history on ${names}, from the log of ${log.id} up to index ${log.lastLogIndex}.${kept}`;
+}
+
+function risksOf({ survivors, source, plan }: Assessment): string[] {
+  const lost = plan.lost.length === 0 ? "other nodes" : plan.lost.join(", ");
+  const divergent = survivors
+    .filter(({ divergentEntries }) => divergentEntries > 0)
+    .map(
+      ({ log, divergentEntries }) =>
+        `the last ${entries(divergentEntries)} of ${log.id}, from another leader than the best log's`,
+    );
+  const damaged = survivors
+    .filter(({ log }) => (log.damagedUpTo ?? 0) > source.log.lastLogIndex)
+    .map(
+      ({ log }) => `entries up to index ${log.damagedUpTo}, which ${log.id} lost to disk damage`,
+    );
+  return [
+    `acknowledged writes after index ${source.log.lastLogIndex} that reached only ${lost}, if there are any`,
+    ...divergent,
+    ...damaged,
+    "old revisions and client sessions: watchers must read the current state again",
+  ];
+}
+
+function warningOf({ plan }: Assessment): string[] {
+  if (plan.lost.length === 0) return ["Clients of the old history must move to the new one."];
+  const who = `${plan.lost.join(", ")} ${plan.lost.length === 1 ? "is" : "are"}`;
+  return [
+    `Make sure that ${who} stopped for good. Members that are only cut off may still be`,
+    "serving clients, and nothing can stop that until they reach a survivor. If you can start enough of",
+    "them with their data, do that instead: nothing is lost then.",
+  ];
+}
+
+function entries(count: number): string {
+  return count === 1 ? "entry" : `${count} entries`;
+}

@@ -1,0 +1,66 @@
+import { nameOfMember } from "@quorate/wire";
+import type { RecoveryResult } from "@quorate/wire/recovery";
+import { jsonCount } from "../output/json.ts";
+import type { Printer } from "../output/printer.ts";
+
+interface Circumstances {
+  readonly isLocal: boolean;
+  /** The file that `--save` has written, or null. */
+  readonly savedTo: string | null;
+}
+
+/** Prints the new cluster, where the old data is, and how to get back to full strength. */
+export function printResult(
+  printer: Printer,
+  { plan, leader, copy }: RecoveryResult,
+  { isLocal, savedTo }: Circumstances,
+): void {
+  const { clusterId, nodeId, revision, keyCount } = leader;
+  const members = leader.members.map(({ id }) => id);
+  const what = copy === null ? "was already recovered by this plan" : "is recovered";
+  const tick = printer.paint("good", "✓");
+  printer.line(`${tick} ${clusterId} ${what}: members ${members.join(", ")}; ${nodeId} leads.`);
+  if (copy !== null) {
+    const { node, index, keys } = copy.header;
+    printer.line(
+      `  It began with the ${keys === 1 ? "key" : `${keys} keys`} that ${node} had at index ${index}.`,
+    );
+    printer.line(`  Revisions continue at ${revision}, above all that the old history gave out.`);
+    printer.line("  Each survivor keeps its old data under recovery/ in its data directory.");
+  }
+  if (savedTo !== null) printer.line(`  A copy is saved as ${savedTo}.`);
+  const missing = plan.lost.filter(
+    (id) => !members.some((member) => nameOfMember(member) === nameOfMember(id)),
+  );
+  const isShort = members.length < plan.survivors.length + plan.lost.length;
+  const next = (isShort ? nextSteps(missing, isLocal) : []).map((step) => printer.hints.in(step));
+  if (next.length > 0) printer.line(`Next, replace ${missing.join(", ")}:`);
+  for (const step of next) printer.line(`  ${step}`);
+  printer.document("RecoveryResult", {
+    clusterId,
+    plan: plan.id,
+    recovered: copy !== null,
+    leader: nodeId,
+    members,
+    lost: plan.lost,
+    revision: jsonCount(revision),
+    keys: keyCount,
+    backupId: copy?.id ?? null,
+    savedTo,
+    next,
+  });
+}
+
+function nextSteps(lost: readonly string[], isLocal: boolean): string[] {
+  if (lost.length === 0) return [];
+  if (isLocal) {
+    return [
+      ...lost.map((id) => `quorate remove-node ${id}`),
+      ...lost.map(() => "quorate add-node"),
+    ];
+  }
+  return [
+    "with auto-join: start each host with an empty data directory, and it joins by itself",
+    "otherwise: start a new node with --join, then run quorate member add NAME HOST:PORT",
+  ];
+}

@@ -1,0 +1,158 @@
+import type { BackupHeader } from "@quorate/wire/backup";
+import type { Application } from "../kv/application.ts";
+import { HostedApplication } from "../kv/hosted-application.ts";
+import { KvStateMachine } from "../kv/kv-state-machine.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { StateRestorer, StateSnapshot } from "../ports/state-machine.ts";
+import type { RecoveredState } from "../raft/index.ts";
+import type { Log } from "../reports/log.ts";
+import { BackupStream } from "../service/backup/backup-stream.ts";
+import type { KeptData } from "./seal.ts";
+
+/** Work between two turns of the event loop, so that the node keeps answering. */
+const SLICE_BYTES = 256 * 1024;
+/** What an entry costs to apply, besides its size. */
+const ENTRY_COST_BYTES = 128;
+
+export interface CopyWriterOptions {
+  readonly kept: KeptData;
+  /** In its initial state, to which it is returned after each attempt. */
+  readonly application: Application | null;
+  readonly clock: Clock;
+  readonly wallMs: () => number;
+  readonly log: Log;
+}
+
+/**
+ * Applies a sealed node's whole log to a new store, and saves that as a backup. The uncommitted tail
+ * is included, because the lost leader may have acknowledged it.
+ */
+export class CopyWriter {
+  readonly #options: CopyWriterOptions;
+  readonly #closed = new AbortController();
+  #running: Promise<void> | null = null;
+  #failure: Error | null = null;
+  #workedBytes = 0;
+
+  constructor(options: CopyWriterOptions) {
+    this.#options = options;
+  }
+
+  get workedBytes(): number {
+    return this.#workedBytes;
+  }
+
+  /**
+   * The size of the finished copy. Otherwise null, and the copy is under way.
+   *
+   * @throws the error of the last attempt, once. The next call starts another.
+   */
+  sizeOrStart(): number | null {
+    const failure = this.#failure;
+    this.#failure = null;
+    if (failure !== null) throw failure;
+    if (this.#running !== null || this.#closed.signal.aborted) return null;
+    const sizeBytes = this.#options.kept.copyBytes();
+    if (sizeBytes === null) this.#running = this.#attempt();
+    return sizeBytes;
+  }
+
+  /** Resolves once neither the kept data nor the application is in use. */
+  async close(): Promise<void> {
+    this.#closed.abort();
+    await this.#running;
+  }
+
+  async #attempt(): Promise<void> {
+    const { log } = this.#options;
+    try {
+      await this.#withApplication(() => this.#write());
+    } catch (error) {
+      this.#failure = error instanceof Error ? error : new Error(String(error));
+      if (!this.#closed.signal.aborted) log.warn({ err: error }, "could not copy its data");
+    }
+    this.#running = null;
+  }
+
+  async #withApplication(work: () => Promise<void>): Promise<void> {
+    const { application } = this.#options;
+    const hosted = application === null ? null : new HostedApplication(application);
+    const initial = hosted?.save();
+    try {
+      await work();
+    } finally {
+      if (initial !== undefined) hosted?.load(initial);
+    }
+  }
+
+  async #write(): Promise<void> {
+    const { kept, application, log } = this.#options;
+    const store = new KvStateMachine(application);
+    await this.#applyAll(store, await this.#load(store));
+    const header = this.#headerOf(store);
+    const snapshot = store.snapshot();
+    try {
+      const content = this.#chunksOf(snapshot);
+      await kept.writeCopy({ header, content }, (bytes) => (this.#workedBytes += bytes));
+    } finally {
+      snapshot.release();
+    }
+    const { index, revision, keys } = header;
+    log.info({ index, revision, keys }, `copied its data up to index ${index}`);
+  }
+
+  async #load(store: KvStateMachine): Promise<RecoveredState> {
+    const { kept } = this.#options;
+    const loading: { restorer: StateRestorer | null } = { restorer: null };
+    const recovered = await kept.read({
+      onLogRead: () => (this.#workedBytes += 1),
+      onSnapshotRead: (chunk) => {
+        this.#workedBytes += chunk.length;
+        (loading.restorer ??= store.restore()).write(chunk);
+      },
+      onSnapshotAgain: () => (loading.restorer = null),
+    });
+    loading.restorer?.finish();
+    const lastIndex = recovered.entries.at(-1)?.index ?? recovered.snapshot.lastIncludedIndex;
+    const planned = kept.seal.log.lastLogIndex;
+    if (lastIndex === planned) return recovered;
+    throw new Error(`its log is damaged: it ends at index ${lastIndex}, not ${planned}`);
+  }
+
+  async #applyAll(store: KvStateMachine, { snapshot, entries }: RecoveredState): Promise<void> {
+    let pausedAtBytes = this.#workedBytes;
+    for (const entry of entries) {
+      if (entry.index <= snapshot.lastIncludedIndex || entry.kind !== "command") continue;
+      store.apply(entry);
+      this.#workedBytes += entry.data.length + ENTRY_COST_BYTES;
+      if (this.#workedBytes - pausedAtBytes < SLICE_BYTES) continue;
+      pausedAtBytes = this.#workedBytes;
+      await new Promise<void>((resolve) => this.#options.clock.soon(resolve));
+      this.#closed.signal.throwIfAborted();
+    }
+  }
+
+  *#chunksOf(snapshot: StateSnapshot): Iterable<Uint8Array> {
+    for (let chunk; (chunk = snapshot.read(SLICE_BYTES)) !== null;) {
+      this.#closed.signal.throwIfAborted();
+      this.#workedBytes += chunk.length;
+      yield chunk;
+    }
+  }
+
+  #headerOf(store: KvStateMachine): BackupHeader {
+    const { clusterId, log } = this.#options.kept.seal;
+    const stream = new BackupStream(store, {
+      clusterId,
+      origin: log.origin,
+      replaces: log.replaces,
+      node: log.id,
+      index: log.lastLogIndex,
+      term: log.lastLogTerm,
+      timeMs: this.#options.wallMs(),
+      isStale: true,
+    });
+    stream.release();
+    return stream.header;
+  }
+}

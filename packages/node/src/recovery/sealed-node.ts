@@ -1,0 +1,130 @@
+import type {
+  CopyReply,
+  ErrorReply,
+  ReadCopyRequest,
+  RecoverReply,
+  RecoverRequest,
+  Reservation,
+  SurvivorState,
+  WaitingStatus,
+} from "@quorate/wire";
+import type { Log } from "../reports/log.ts";
+import type { SecurityFlags } from "../security/port-security.ts";
+import { StorageError } from "../storage/index.ts";
+import type { CopyWriter } from "./copy-writer.ts";
+import { conflict } from "./recovery-desk.ts";
+import type { KeptData } from "./seal.ts";
+import { applyCommand, refusePlan } from "./seal.ts";
+
+const CHUNK_BYTES = 1024 * 1024;
+
+type Refusal = Pick<ErrorReply, "code" | "message">;
+
+/** The waiting node that a sealed node runs as. */
+interface Founder {
+  readonly status: WaitingStatus;
+  readonly isStopped: boolean;
+  stop(): void;
+}
+
+export interface SealedNodeOptions {
+  readonly kept: KeptData;
+  readonly copy: CopyWriter;
+  readonly log: Log;
+  /** The waiting node has stopped. The owner closes its port, and starts the old member. */
+  readonly onUnsealed: () => void;
+}
+
+/**
+ * What a survivor adds to a waiting node: the old data, and the plan that it founds by
+ * (docs/internals/decisions/0032-recovery-is-a-restore.md).
+ */
+export class SealedNode {
+  readonly #options: SealedNodeOptions;
+
+  constructor(options: SealedNodeOptions) {
+    this.#options = options;
+  }
+
+  /** Why it waits. Completes a sentence that starts with its name. */
+  get text(): string {
+    return `is sealed for a recovery that has not finished: run ${applyCommand(this.#options.kept.seal.plan)}`;
+  }
+
+  /** They protect the kept data, as they did while the node was a member. */
+  get flags(): SecurityFlags {
+    return this.#options.kept.seal.flags;
+  }
+
+  /** Whether the node may promise this. An empty cluster must never take the place of its data. */
+  allows({ founders, restore }: Reservation): boolean {
+    const names = this.#options.kept.seal.plan.survivors.map(({ name }) => name);
+    return restore !== undefined && founders.map(({ id }) => id).join() === names.join();
+  }
+
+  /** Calls `reply` once, now or later. */
+  serve(
+    request: RecoverRequest | ReadCopyRequest,
+    node: Founder,
+    reply: (reply: RecoverReply | CopyReply | Refusal) => void,
+  ): void {
+    if (request.type === "Recover") reply(this.#recover(request, node));
+    else void this.#readCopy(request).then(reply);
+  }
+
+  #recover({ requestId, step, plan }: RecoverRequest, node: Founder): RecoverReply | Refusal {
+    if (node.isStopped) return { code: "stopping", message: "it is about to reopen its port" };
+    try {
+      const refusal =
+        step === "inspect" ? null : step === "seal" ? this.#reseal(plan) : this.#unseal(node);
+      return refusal ?? { type: "RecoverReply", requestId, state: this.#state(node) };
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+      return conflict(`${error.subject} ${error.verb}`);
+    }
+  }
+
+  /** Never rejects. */
+  async #readCopy({ requestId, offset }: ReadCopyRequest): Promise<CopyReply | Refusal> {
+    const { kept, copy } = this.#options;
+    try {
+      const sizeBytes = copy.sizeOrStart();
+      const data = sizeBytes === null ? new Uint8Array() : await kept.readCopy(offset, CHUNK_BYTES);
+      return { type: "CopyReply", requestId, sizeBytes, workedBytes: copy.workedBytes, data };
+    } catch (error) {
+      return conflict(`${kept.seal.log.name} cannot copy its data: ${(error as Error).message}`);
+    }
+  }
+
+  #state(node: Founder): SurvivorState {
+    const { log, plan } = this.#options.kept.seal;
+    const held = node.status.reservation === null ? "sealed" : "reserved";
+    return { phase: node.isStopped ? "sealing" : held, log, connected: [], plan };
+  }
+
+  /** The node keeps its reservations, which decide whether it may still found with other survivors. */
+  #reseal(plan: RecoverRequest["plan"]): Refusal | null {
+    const { kept, log } = this.#options;
+    if (plan === null) return { code: "invalid", message: "a seal needs a plan" };
+    if (plan.id === kept.seal.plan.id) return null;
+    const obstacle = refusePlan(kept.seal.log, plan);
+    if (obstacle !== null) return conflict(obstacle);
+    kept.reseal({ ...kept.seal, plan });
+    log.warn({ plan: plan.id, lost: plan.lost }, `sealed anew by ${applyCommand(plan)}`);
+    return null;
+  }
+
+  /** To its old history, a node that has promised nothing was merely down for a while. */
+  #unseal(node: Founder): Refusal | null {
+    const { kept, log } = this.#options;
+    const { name } = kept.seal.log;
+    if (node.status.reservation !== null) {
+      return conflict(`${name} has promised to found the new history, which may already exist`);
+    }
+    kept.unseal();
+    log.warn({ plan: kept.seal.plan.id }, "returns to its history: the recovery was cancelled");
+    node.stop();
+    this.#options.onUnsealed();
+    return null;
+  }
+}

@@ -1,0 +1,221 @@
+/*
+ * The folder `recovery` of a data directory. One file in it says how far a recovery has come, and each
+ * step ends by renaming that file, so a start can finish whatever a crash interrupted:
+ *
+ *   sealing.json    the member has stopped, and its files are being moved into `recovery/PLAN`
+ *   sealed.json     they have been moved, and the rest of the directory is a waiting node's
+ *   unsealing.json  the recovery was cancelled, and they are being moved back
+ *   recovered.json  the directory is a member's again, of the new history
+ */
+import * as fs from "node:fs";
+import { open } from "node:fs/promises";
+import { join } from "node:path";
+
+import type { RecoveryPlan } from "@quorate/wire";
+import type { BackupSource } from "@quorate/wire/backup";
+import { writeBackupFile } from "@quorate/wire/backup";
+
+import type { RecoveredState } from "../../raft/index.ts";
+import type { KeptData, Seal, SealStore } from "../../recovery/seal.ts";
+import type { DirectoryListener } from "../directory-listener.ts";
+import { rowChecksum } from "../log/checksum.ts";
+import { DATABASE_FILE, RECOVERY_FOLDER, SNAPSHOTS_FOLDER } from "../log/schema.ts";
+import { syncDirectory } from "../log/wal-file.ts";
+import { openStorage } from "../open-storage.ts";
+import { damaged, fromSystemError } from "../storage-error.ts";
+import { removeWaitingRecord } from "./blank-directory.ts";
+import { makeDirectory } from "./bootstrap-directory.ts";
+import { isBootstrapped } from "./check-directory.ts";
+import { lockedError, readLock } from "./directory-lock.ts";
+
+type Stage = "sealing" | "sealed" | "unsealing" | "recovered";
+
+const UNFINISHED: readonly Stage[] = ["sealing", "sealed", "unsealing"];
+const COPY_FILE = "copy.backup";
+
+/** The seal of a recovery that has not finished in `directory`, or null. Changes nothing. */
+export function readSeal(directory: string): Seal | null {
+  return UNFINISHED.reduce<Seal | null>((seal, stage) => seal ?? read(directory, stage), null);
+}
+
+/** The seal of the member that has `directory` open. Its methods throw a StorageError. */
+export function sealStoreOf(directory: string): SealStore {
+  return {
+    seal: (seal) => {
+      try {
+        write(directory, "sealing", seal);
+      } catch (error) {
+        // The member carries on, so a later start must not find a seal for a log that has grown.
+        fs.rmSync(pathOf(directory, "sealing"), { force: true });
+        throw error;
+      }
+    },
+    recoveredBy: (): RecoveryPlan | null => {
+      try {
+        return read(directory, "recovered")?.plan ?? null;
+      } catch {
+        // It only lets a repeated command report success.
+        return null;
+      }
+    },
+  };
+}
+
+/** The directory of a survivor, between its two histories. */
+export class SealedDirectory implements KeptData {
+  readonly #directory: string;
+  readonly #folder: string;
+  #seal: Seal;
+
+  private constructor(directory: string, seal: Seal) {
+    this.#directory = directory;
+    this.#folder = keptFolder(directory, seal);
+    this.#seal = seal;
+  }
+
+  /**
+   * Finishes any step that is under way. Null if the directory is then not sealed.
+   *
+   * @throws StorageError `locked`, `damaged`, `full` or `io`.
+   */
+  static async open(directory: string): Promise<SealedDirectory | null> {
+    if (readSeal(directory) === null) return null;
+    if ((await readLock(directory)).kind !== "free") throw await lockedError(directory);
+    try {
+      finishSealing(directory);
+      finishUnsealing(directory);
+      const seal = read(directory, "sealed");
+      if (seal === null) return null;
+      if (!isBootstrapped(directory)) return new SealedDirectory(directory, seal);
+      advance(directory, "sealed", "recovered");
+      return null;
+    } catch (error) {
+      throw fromSystemError(directory, "moving its data for a recovery", error);
+    }
+  }
+
+  get seal(): Seal {
+    return this.#seal;
+  }
+
+  reseal(seal: Seal): void {
+    write(this.#directory, "sealed", seal);
+    this.#seal = seal;
+  }
+
+  unseal(): void {
+    try {
+      advance(this.#directory, "sealed", "unsealing");
+    } catch (error) {
+      throw fromSystemError(this.#directory, "unsealing it", error);
+    }
+  }
+
+  async read(listener: DirectoryListener): Promise<RecoveredState> {
+    const expect = { clusterId: this.#seal.clusterId };
+    // Nothing is written after the opening, which reports its own failures.
+    const onFailure = (): void => undefined;
+    const storage = await openStorage({ directory: this.#folder, expect, listener, onFailure });
+    await storage.close();
+    return storage.recovered;
+  }
+
+  copyBytes(): number | null {
+    return fs.statSync(join(this.#folder, COPY_FILE), { throwIfNoEntry: false })?.size ?? null;
+  }
+
+  async writeCopy(source: BackupSource, onProgress: (bytes: number) => void): Promise<void> {
+    removeCopies(this.#folder);
+    let verifiedBytes = 0;
+    await writeBackupFile(join(this.#folder, COPY_FILE), source, {
+      onProgress: (bytes) => {
+        onProgress(bytes - verifiedBytes);
+        verifiedBytes = bytes;
+      },
+    });
+  }
+
+  async readCopy(offset: number, maxBytes: number): Promise<Uint8Array> {
+    await using handle = await open(join(this.#folder, COPY_FILE), "r");
+    const { buffer, bytesRead } = await handle.read(Buffer.alloc(maxBytes), 0, maxBytes, offset);
+    return buffer.subarray(0, bytesRead);
+  }
+}
+
+function finishSealing(directory: string): void {
+  const seal = read(directory, "sealing");
+  if (seal === null) return;
+  const kept = keptFolder(directory, seal);
+  makeDirectory(kept);
+  moveMemberFiles(directory, kept);
+  advance(directory, "sealing", "sealed");
+}
+
+function finishUnsealing(directory: string): void {
+  const seal = read(directory, "unsealing");
+  if (seal === null) return;
+  const kept = keptFolder(directory, seal);
+  removeWaitingRecord(directory);
+  if (fs.existsSync(kept)) moveMemberFiles(kept, directory);
+  // The copy goes too: the log is about to grow.
+  fs.rmSync(kept, { recursive: true, force: true });
+  syncDirectory(join(directory, RECOVERY_FOLDER));
+  fs.rmSync(pathOf(directory, "unsealing"));
+  syncDirectory(join(directory, RECOVERY_FOLDER));
+}
+
+function moveMemberFiles(from: string, to: string): void {
+  const isMembers = (name: string): boolean =>
+    name.startsWith(DATABASE_FILE) || name === SNAPSHOTS_FOLDER || name === "learner";
+  for (const name of fs.readdirSync(from).filter(isMembers)) {
+    fs.renameSync(join(from, name), join(to, name));
+  }
+  syncDirectory(to);
+  syncDirectory(from);
+}
+
+/** Includes the partial files that a crash has left. */
+function removeCopies(folder: string): void {
+  for (const name of fs.readdirSync(folder)) {
+    if (name.startsWith(COPY_FILE)) fs.rmSync(join(folder, name), { force: true });
+  }
+}
+
+function keptFolder(directory: string, { folder }: Seal): string {
+  return join(directory, RECOVERY_FOLDER, folder);
+}
+
+function pathOf(directory: string, stage: Stage): string {
+  return join(directory, RECOVERY_FOLDER, `${stage}.json`);
+}
+
+function advance(directory: string, from: Stage, to: Stage): void {
+  fs.renameSync(pathOf(directory, from), pathOf(directory, to));
+  syncDirectory(join(directory, RECOVERY_FOLDER));
+}
+
+function write(directory: string, stage: Stage, seal: Seal): void {
+  const path = pathOf(directory, stage);
+  const text = JSON.stringify({ seal, checksum: rowChecksum(JSON.stringify(seal)) }, null, 2);
+  try {
+    makeDirectory(join(directory, RECOVERY_FOLDER));
+    fs.writeFileSync(`${path}.part`, `${text}\n`, { flush: true, mode: 0o600 });
+    fs.renameSync(`${path}.part`, path);
+    syncDirectory(join(directory, RECOVERY_FOLDER));
+  } catch (error) {
+    throw fromSystemError(directory, "sealing it", error);
+  }
+}
+
+function read(directory: string, stage: Stage): Seal | null {
+  const path = pathOf(directory, stage);
+  if (!fs.existsSync(path)) return null;
+  try {
+    const stored = JSON.parse(fs.readFileSync(path, "utf8")) as { seal?: Seal; checksum?: number };
+    const { seal = null, checksum } = stored ?? {};
+    if (seal !== null && checksum === rowChecksum(JSON.stringify(seal))) return seal;
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw fromSystemError(path, "reading it", error);
+  }
+  throw damaged(path, "its checksum does not match");
+}

@@ -1,0 +1,96 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import type { RecoveryPlan } from "@quorate/wire";
+import { clientHello } from "@quorate/wire";
+import { dialerFor } from "@quorate/wire/credentials";
+import { askNode, initCluster } from "@quorate/wire/founding";
+import { systemStack } from "@quorate/wire/net";
+import { parseClusterKey } from "@quorate/wire/pki";
+import type { RecoveryProgress } from "@quorate/wire/recovery";
+import { applyRecovery, cancelRecovery, planRecovery } from "@quorate/wire/recovery";
+import type { Application } from "../../src/embedding/index.ts";
+import { startCluster } from "../../src/embedding/index.ts";
+import { eventually, GENEROUS_MS, until } from "../harness/eventually.ts";
+
+const PATIENT = { timeoutMs: GENEROUS_MS };
+const PASSWORD = "correct horse battery";
+
+/** Counts its commands, so that one applied twice or not at all shows. */
+class Counter implements Application {
+  count = 0;
+  apply = (): Uint8Array => Buffer.from(String((this.count += 1)));
+  save = (): Uint8Array => Buffer.from(String(this.count));
+  load(state: Uint8Array): void {
+    this.count = Number(Buffer.from(state).toString());
+  }
+}
+
+test("recovery: a secure embedded node keeps its application and users, through interruptions and a cancellation", async () => {
+  const counters: Counter[] = [];
+  const application = (): Counter => counters[counters.push(new Counter()) - 1] as Counter;
+  await using cluster = await startCluster({ size: 2, secure: true, application });
+  const { client, nodes, endpoints } = cluster;
+  const [n1, n2] = nodes;
+  assert.ok(n1 !== undefined && n2 !== undefined);
+  await until("the user", async () => {
+    if ((await client.auth.info(PATIENT)).users.length > 0) return true;
+    const changes = [
+      { kind: "addUser", user: "boss", password: PASSWORD },
+      { kind: "grantRole", user: "boss", role: "root" },
+    ] as const;
+    return await client.auth.change(changes, PATIENT).then(
+      () => true,
+      () => false,
+    );
+  });
+  for (const command of "abc") await client.apply(command, PATIENT);
+  const { revision } = await client.put("key", "old", PATIENT);
+  await n2.stop();
+
+  const credentials = String(cluster.credentials);
+  const caller = { stack: systemStack, hello: clientHello("test", "test"), ...PATIENT };
+  const admin = { ...caller, endpoints, dialer: dialerFor({ credentials }) };
+  const { plan } = await eventually("a plan", () => planRecovery(admin).catch(() => null));
+  const options = { ...admin, planId: plan.id, lost: ["n2"], wallMs: () => 0 };
+  const { ca } = parseClusterKey(readFileSync(credentials, "utf8"));
+  const boss = { ...caller, dialer: dialerFor({ credentials, user: "boss", password: PASSWORD }) };
+  const stranger = { ...caller, dialer: dialerFor({ tls: { ca } }) };
+  const sealAs = async (who: typeof boss, asked: RecoveryPlan): Promise<string> => {
+    const request = { type: "Recover", requestId: 1, step: "seal", plan: asked } as const;
+    const answer = await askNode(who, n1.address, request);
+    return "reply" in answer && "message" in answer.reply ? answer.reply.message : "no refusal";
+  };
+  const moved = plan.survivors.map((one) => ({ ...one, lastLogIndex: one.lastLogIndex - 1 }));
+  assert.match(await sealAs(admin, { ...plan, survivors: moved }), /log of n1 has changed/u);
+  assert.match(await sealAs(boss, plan), /only the admin/u);
+  assert.equal(n1.status().waiting ?? null, null);
+
+  const interruptedAt = (step: RecoveryProgress["step"]): Promise<void> => {
+    const onProgress = (progress: RecoveryProgress): void => assert.notEqual(progress.step, step);
+    return assert.rejects(applyRecovery({ ...options, onProgress }), { actual: step });
+  };
+  await interruptedAt("verifying");
+  await assert.rejects(n1.caughtUp(), /sealed/u);
+  const read = await askNode(stranger, n1.address, { type: "ReadCopy", requestId: 1, offset: 0 });
+  assert.equal("reply" in read && "code" in read.reply && read.reply.code, "unauthenticated");
+  const members = [{ id: "n1", address: n1.address }];
+  await assert.rejects(initCluster({ ...admin, endpoints: [], members, timeoutMs: 0 }));
+
+  assert.deepEqual(await cancelRecovery(admin), ["n1"]);
+  await until("the old state", () => (n1.status().waiting ?? null) === null);
+  await until("the old commands", () => (counters[0]?.count ?? 0) >= 3);
+  assert.equal(counters[0]?.count, 3);
+
+  await interruptedAt("copying");
+  await interruptedAt("founding");
+  await assert.rejects(cancelRecovery(admin), { code: "reserved" });
+  await applyRecovery(options);
+  await assert.rejects(client.get("key", PATIENT), { code: "historyChanged" });
+  assert.equal(Buffer.from(await client.apply("d", PATIENT)).toString(), "4");
+  await n1.caughtUp();
+  assert.equal(counters[0]?.count, 4);
+  assert.ok((await client.put("key", "new", PATIENT)).revision > revision + 1e9);
+  assert.equal((await client.auth.info(PATIENT)).users.length, 1);
+  assert.equal((await applyRecovery(options)).copy, null);
+});

@@ -1,0 +1,26 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { RecoveryReport } from "../../src/sim/recovery/recovery-run.ts";
+import { simulateRecovery } from "../../src/sim/recovery/recovery-run.ts";
+
+const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
+const LAST_SEED = IS_LONG ? 100 : 2;
+
+test("recovery: seeded runs keep what the survivors had, found one history from each, and heal", async () => {
+  const reports: RecoveryReport[] = [];
+  for (let seed = 1; seed <= LAST_SEED; seed++) {
+    const report = await simulateRecovery(seed).catch((cause: unknown) => {
+      throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
+    });
+    reports.push(report);
+  }
+  const rare = IS_LONG ? (["unequalLogs", "killedCommands", "cancelled"] as const) : [];
+  for (const what of ["keys", "keptTails", "aimedCrashes", ...rare] as const) {
+    assert.ok(
+      reports.some((report) => report[what] > 0),
+      `no run has ${what}`,
+    );
+  }
+  if (!IS_LONG) return;
+  assert.equal((await simulateRecovery(2)).digest, reports[1]?.digest, "a seed does not repeat");
+});

@@ -1,0 +1,83 @@
+import type { MemberAddress } from "../log-entry.ts";
+import type { TermRun } from "../node-status.ts";
+import type {
+  PlannedSurvivor,
+  RecoveryPlan,
+  SurvivorLog,
+  SurvivorPhase,
+  SurvivorState,
+} from "../recovery.ts";
+import type { Check } from "./checks.ts";
+import {
+  asAddress,
+  asArray,
+  asIdentifier,
+  asIdentifierOrNull,
+  asInteger,
+  asIntegerOrNull,
+  asWord,
+  orNull,
+} from "./checks.ts";
+import type { Shape } from "./shape.ts";
+import { asShape } from "./shape.ts";
+
+const PHASES: readonly SurvivorPhase[] = [
+  "leader",
+  "member",
+  "retired",
+  "sealing",
+  "sealed",
+  "reserved",
+];
+
+const PLANNED: Shape<PlannedSurvivor> = {
+  id: asIdentifier,
+  incarnation: asIdentifier,
+  lastLogIndex: asInteger,
+  lastLogTerm: asInteger,
+  name: asIdentifier,
+  address: asAddress,
+};
+
+const LOG: Shape<SurvivorLog> = {
+  ...PLANNED,
+  origin: asIdentifierOrNull,
+  replaces: asIdentifiers,
+  commitIndex: asInteger,
+  commitTerm: asInteger,
+  revision: asInteger,
+  logTail: listOf<TermRun>({ term: asInteger, count: asInteger }),
+  damagedUpTo: asIntegerOrNull,
+  voters: asIdentifiers,
+  votersOutgoing: asIdentifiers,
+  members: listOf<MemberAddress>({ id: asIdentifier, address: asAddress }),
+};
+
+const PLAN: Shape<RecoveryPlan> = {
+  id: asIdentifier,
+  survivors: listOf(PLANNED),
+  lost: asIdentifiers,
+};
+
+const STATE: Shape<SurvivorState> = {
+  phase: (value, field) => asWord(value, field, PHASES),
+  log: (value, field) => asShape(value, field, LOG),
+  connected: asIdentifiers,
+  plan: orNull(asRecoveryPlan),
+};
+
+export function asRecoveryPlan(value: unknown, field: string): RecoveryPlan {
+  return asShape(value, field, PLAN);
+}
+
+export function asSurvivorState(value: unknown, field: string): SurvivorState {
+  return asShape(value, field, STATE);
+}
+
+function asIdentifiers(value: unknown, field: string): string[] {
+  return asArray(value, field, asIdentifier);
+}
+
+function listOf<T>(shape: Shape<T>): Check<T[]> {
+  return (value, field) => asArray(value, field, (element) => asShape(element, field, shape));
+}

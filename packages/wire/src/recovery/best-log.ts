@@ -1,0 +1,53 @@
+import type { LogIndex, Term } from "../protocol/ids.ts";
+import type { SurvivorLog } from "../protocol/recovery.ts";
+
+/**
+ * The log that a recovery keeps: the most up to date (Raft §5.4.1) of those that hold every entry that
+ * any survivor knows to be committed. Without a quorum, the first condition does not imply the second
+ * (Raft Figure 8). Ties go to the earlier of `logs`, which must not be empty.
+ */
+export function bestLog(logs: readonly SurvivorLog[]): SurvivorLog {
+  const furthest = logs.reduce((a, b) => (b.commitIndex > a.commitIndex ? b : a));
+  return logs
+    .filter((log) => holdsCommitted(log, furthest))
+    .reduce((a, b) => (isAhead(b, a) ? b : a));
+}
+
+/** How many entries at the end of `log` are missing from `best`, and may have been committed. */
+export function divergentEntries(log: SurvivorLog, best: SurvivorLog): number {
+  // The leader of that later term had every committed entry of earlier ones (Raft §5.4.3).
+  if (log.lastLogTerm < best.commitTerm) return 0;
+  const kept = spansOf(best);
+  const shared = spansOf(log).map(({ term, last }) =>
+    Math.min(last, kept.find((span) => span.term === term)?.last ?? 0),
+  );
+  const compacted =
+    log.lastLogTerm === best.commitTerm ? Math.min(log.lastLogIndex, best.commitIndex) : 0;
+  return log.lastLogIndex - Math.max(log.commitIndex, compacted, ...shared);
+}
+
+function isAhead(a: SurvivorLog, b: SurvivorLog): boolean {
+  if (a.lastLogTerm !== b.lastLogTerm) return a.lastLogTerm > b.lastLogTerm;
+  return a.lastLogIndex > b.lastLogIndex;
+}
+
+function holdsCommitted(log: SurvivorLog, { commitIndex, commitTerm }: SurvivorLog): boolean {
+  if (log.commitIndex >= commitIndex) return true;
+  return spansOf(log).some(
+    ({ term, first, last }) => term === commitTerm && first <= commitIndex && commitIndex <= last,
+  );
+}
+
+interface Span {
+  readonly term: Term;
+  readonly first: LogIndex;
+  readonly last: LogIndex;
+}
+
+function spansOf({ logTail, lastLogIndex }: SurvivorLog): Span[] {
+  let last = lastLogIndex - logTail.reduce((sum, { count }) => sum + count, 0);
+  return logTail.map(({ term, count }) => {
+    last += count;
+    return { term, first: last - count + 1, last };
+  });
+}

@@ -1,0 +1,102 @@
+import type { BackupSummary } from "../backup/index.ts";
+import { BackupDecoder, BackupError } from "../backup/index.ts";
+import type { NodeCaller } from "../founding/ask-node.ts";
+import { askNode } from "../founding/ask-node.ts";
+import { pause } from "../founding/init-steps.ts";
+import { ConnectionError } from "../net/connection-error.ts";
+import type { CopyReply } from "../protocol/client-messages.ts";
+import type { PlannedSurvivor } from "../protocol/recovery.ts";
+import { RecoveryError } from "./recovery-error.ts";
+import { passingFailure } from "./survey.ts";
+
+/** Lets a chunk cross a link of 1 Mbit/s, beside those that are being uploaded. */
+const CHUNK_TIMEOUT_MS = 30_000;
+
+/** The backup file that a sealed node makes of its whole log. Its methods throw a RecoveryError. */
+export class NodeCopy {
+  readonly #caller: NodeCaller;
+  readonly #source: PlannedSurvivor;
+
+  constructor(caller: NodeCaller, source: PlannedSurvivor) {
+    this.#caller = { ...caller, timeoutMs: Math.max(caller.timeoutMs, CHUNK_TIMEOUT_MS) };
+    this.#source = source;
+  }
+
+  /** Waits until the node has written it, for as long as `onWork` returns true. Returns its size. */
+  async whenWritten(onWork: (workedBytes: number) => boolean): Promise<number> {
+    for (;;) {
+      const { sizeBytes, workedBytes } = await this.#ask(Number.MAX_SAFE_INTEGER);
+      if (sizeBytes !== null) return sizeBytes;
+      if (!onWork(workedBytes)) throw this.#interrupted("it has made no progress");
+      await pause(this.#caller);
+    }
+  }
+
+  /** Returns 1 to `length` bytes. */
+  async read(offset: number, length: number = Infinity): Promise<Uint8Array> {
+    const { data } = await this.#ask(offset);
+    if (data.length === 0) throw this.#interrupted("its copy is gone");
+    return data.slice(0, length);
+  }
+
+  /** Reads the whole file, and checks that it is intact and ends where the plan says. */
+  async verify(sizeBytes: number, onProgress: (bytes: number) => void): Promise<BackupSummary> {
+    const { name, lastLogIndex, lastLogTerm } = this.#source;
+    const decoder = new BackupDecoder();
+    try {
+      for await (const chunk of this.#chunks(sizeBytes, onProgress)) decoder.write(chunk);
+      const summary = decoder.finish();
+      const { index, term } = summary.header;
+      if (index === lastLogIndex && term === lastLogTerm) return summary;
+      throw new RecoveryError(
+        "moved",
+        `the log of ${name} has changed since the plan was made`,
+        [],
+      );
+    } catch (error) {
+      if (!(error instanceof BackupError)) throw error;
+      const what = `the copy on ${name} is unusable: ${error.message}`;
+      const remedy =
+        "delete copy.backup under recovery/ in its data directory, to have it rewritten";
+      throw new RecoveryError("refused", what, [remedy], error);
+    }
+  }
+
+  /** The store's snapshot, read and verified once more, for another file with the same bytes. */
+  async *content(
+    sizeBytes: number,
+    onProgress: (bytes: number) => void,
+  ): AsyncIterable<Uint8Array> {
+    const pieces: Uint8Array[] = [];
+    const decoder = new BackupDecoder((piece) => pieces.push(new Uint8Array(piece)));
+    for await (const chunk of this.#chunks(sizeBytes, onProgress)) {
+      decoder.write(chunk);
+      yield* pieces.splice(0);
+    }
+    decoder.finish();
+  }
+
+  async *#chunks(
+    sizeBytes: number,
+    onProgress: (bytes: number) => void,
+  ): AsyncIterable<Uint8Array> {
+    for (let offset = 0; offset < sizeBytes;) {
+      const chunk = await this.read(offset);
+      offset += chunk.length;
+      onProgress(offset);
+      yield chunk;
+    }
+  }
+
+  async #ask(offset: number): Promise<CopyReply> {
+    const { address } = this.#source;
+    const answer = await askNode(this.#caller, address, { type: "ReadCopy", requestId: 1, offset });
+    const reply = answer instanceof ConnectionError ? answer : answer.reply;
+    if ("type" in reply && reply.type === "CopyReply") return reply;
+    throw this.#interrupted(passingFailure(address, reply));
+  }
+
+  #interrupted(why: string): RecoveryError {
+    return new RecoveryError("unreachable", `cannot read the data of ${this.#source.name}`, [why]);
+  }
+}

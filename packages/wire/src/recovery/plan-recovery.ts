@@ -1,0 +1,86 @@
+import type { NodeCaller } from "../founding/ask-node.ts";
+import { callerWithin, pause } from "../founding/init-steps.ts";
+import type { NodeId } from "../protocol/ids.ts";
+import type { RecoveryErrorCode } from "./recovery-error.ts";
+import { RecoveryError } from "./recovery-error.ts";
+import type { Assessment } from "./recovery-plan.ts";
+import { assess, isSealed } from "./recovery-plan.ts";
+import { surveyNodes, takeStep } from "./survey.ts";
+
+/**
+ * How long an obstacle may take to pass just after a failure. A leader has not stepped down yet, and a
+ * machine that has lost power looks connected until its peers miss its pings.
+ */
+const SETTLE_MS: Partial<Record<RecoveryErrorCode, number>> = {
+  quorum: 2000,
+  unfinished: 2000,
+  hidden: 15_000,
+};
+
+export interface RecoveryTarget extends NodeCaller {
+  readonly endpoints: readonly string[];
+  /** The call fails after this long without progress. */
+  readonly timeoutMs: number;
+}
+
+/**
+ * Finds out how the cluster could be recovered. It changes nothing.
+ *
+ * @throws RecoveryError, also if there is no need.
+ */
+export async function planRecovery(target: RecoveryTarget): Promise<Assessment> {
+  const { stack, endpoints, timeoutMs } = target;
+  const caller = callerWithin(target);
+  const beganMs = stack.nowMs();
+  for (;;) {
+    const outcome = assess(await surveyNodes(caller, endpoints));
+    if (!(outcome instanceof RecoveryError)) return outcome;
+    const patienceMs = Math.min(SETTLE_MS[outcome.code] ?? 0, timeoutMs);
+    if (stack.nowMs() - beganMs >= patienceMs) throw outcome;
+    await pause(caller);
+  }
+}
+
+/**
+ * Returns every reachable sealed node to its old history, and waits until it is a member again.
+ * Returns their ids.
+ *
+ * @throws RecoveryError `reserved` once a node has promised to found the new history.
+ */
+export async function cancelRecovery(target: RecoveryTarget): Promise<NodeId[]> {
+  const { stack, endpoints, timeoutMs } = target;
+  const caller = callerWithin(target);
+  const deadlineMs = stack.nowMs() + timeoutMs;
+  const { nodes, silent } = await surveyNodes(caller, endpoints);
+  if (nodes.length === 0) {
+    const what = "no node that has the cluster's data is reachable";
+    throw new RecoveryError("unreachable", what, [...silent.values()]);
+  }
+  const sealed = nodes.filter(isSealed);
+  const reserved = sealed.find(({ phase }) => phase === "reserved");
+  if (reserved !== undefined) {
+    throw new RecoveryError("reserved", "it is too late to cancel the recovery", [
+      `${reserved.log.id} has promised to found the new history, which may already exist`,
+    ]);
+  }
+  const unseal = async (address: string): Promise<void> => {
+    for (;;) {
+      const node = await takeStep(caller, address, "unseal");
+      if (typeof node !== "string" && !isSealed(node)) return;
+      if (stack.nowMs() >= deadlineMs) {
+        const why = typeof node === "string" ? [node] : [];
+        throw new RecoveryError("unreachable", `${address} is not a member again yet`, why);
+      }
+      await pause(caller);
+    }
+  };
+  await allOf(sealed.map(({ via }) => unseal(via)));
+  return sealed.map(({ log }) => log.id);
+}
+
+/** Like `Promise.all`, but nothing is still running when it rejects. */
+export async function allOf(steps: readonly Promise<void>[]): Promise<void> {
+  for (const outcome of await Promise.allSettled(steps)) {
+    if (outcome.status === "rejected") throw outcome.reason;
+  }
+}

@@ -1,0 +1,38 @@
+import { QuorateError } from "../protocol/errors.ts";
+
+/**
+ * - `unreachable`: no node with data replies, or a survivor has stopped replying.
+ * - `denied`: a node does not accept the caller.
+ * - `quorum`: the cluster has a leader, or enough voters to elect one.
+ * - `sealedQuorum`: it has enough voters if the sealed ones return to it.
+ * - `hidden`: a member that the caller cannot reach is connected to a survivor.
+ * - `mismatch`: the nodes do not belong together, or one is too old.
+ * - `moved`: the plan no longer describes the nodes.
+ * - `refused`: a survivor cannot take a step.
+ * - `reserved`: it is too late to cancel.
+ * - `unfinished`: the new history is being founded, but cannot serve yet.
+ */
+export type RecoveryErrorCode =
+  | "unreachable"
+  | "denied"
+  | "quorum"
+  | "sealedQuorum"
+  | "hidden"
+  | "mismatch"
+  | "moved"
+  | "refused"
+  | "reserved"
+  | "unfinished";
+
+/** A recovery was refused, or did not finish. It is always safe to repeat. */
+export class RecoveryError extends QuorateError {
+  override readonly name = "RecoveryError";
+  override readonly code: RecoveryErrorCode;
+  readonly why: readonly string[];
+
+  constructor(code: RecoveryErrorCode, what: string, why: readonly string[], cause?: unknown) {
+    super(what, cause === undefined ? {} : { cause });
+    this.code = code;
+    this.why = why;
+  }
+}

@@ -1,0 +1,180 @@
+import { createHash } from "node:crypto";
+import type { NodeId } from "../protocol/ids.ts";
+import type { MemberAddress } from "../protocol/log-entry.ts";
+import type { RecoveryPlan, SurvivorLog } from "../protocol/recovery.ts";
+import { bestLog, divergentEntries } from "./best-log.ts";
+import { RecoveryError } from "./recovery-error.ts";
+import type { ReachedNode, Survey } from "./survey.ts";
+
+export interface Survivor extends ReachedNode {
+  /** Entries at the end of its log that the recovery drops, although they may have been committed. */
+  readonly divergentEntries: number;
+}
+
+export interface LostMember extends MemberAddress {
+  readonly isVoter: boolean;
+  readonly why: string;
+}
+
+/** A plan, and what it is based on. */
+export interface Assessment {
+  readonly plan: RecoveryPlan;
+  readonly survivors: readonly Survivor[];
+  /** The survivor whose log is kept. */
+  readonly source: Survivor;
+  readonly lost: readonly LostMember[];
+  /** Nodes that replied, but are no members. */
+  readonly ignored: readonly NodeId[];
+}
+
+/**
+ * Derives the plan from what the nodes report. Sealed nodes report what they had, so an interrupted
+ * recovery yields the same plan again. Returns the obstacle if there is one.
+ */
+export function assess(survey: Survey): Assessment | RecoveryError {
+  const founding = refuseFounding(survey.nodes);
+  if (founding !== null) return founding;
+  const nodes = currentNodes(survey.nodes);
+  if (nodes.length === 0) {
+    const what = "no node that has the cluster's data is reachable";
+    return new RecoveryError("unreachable", what, [...survey.silent.values()]);
+  }
+  const mixed = refuseMixed(nodes);
+  if (mixed !== null) return mixed;
+  const best = bestLog(nodes.map(({ log }) => log));
+  const survivors = nodes
+    .filter(({ log }) => log === best || best.members.some(({ id }) => id === log.id))
+    .map((node) => ({ ...node, divergentEntries: divergentEntries(node.log, best) }));
+  const isSurvivor = (id: NodeId): boolean => survivors.some(({ log }) => log.id === id);
+  const lost = best.members
+    .filter(({ id }) => !isSurvivor(id))
+    .map(({ id, address }) => ({
+      id,
+      address,
+      isVoter: best.voters.includes(id) || best.votersOutgoing.includes(id),
+      why: survey.silent.get(address) ?? `${address}: the node there is not this member`,
+    }));
+  const obstacle =
+    refuseQuorum(nodes, best) ?? refuseHidden(survivors, lost) ?? refuseUnfit(survivors);
+  if (obstacle !== null) return obstacle;
+  const source = survivors.reduce((a, b) => (b.log === best ? b : a));
+  const ignored = survey.nodes
+    .filter((node) => !survivors.some(({ log }) => log === node.log))
+    .map(({ log }) => log.id);
+  return { plan: planOf(survivors, best, lost), survivors, source, lost, ignored };
+}
+
+export function isSealed({ phase }: ReachedNode): boolean {
+  return phase === "sealing" || phase === "sealed" || phase === "reserved";
+}
+
+/** Once one survivor has founded the new history, the others follow by themselves. */
+function refuseFounding(nodes: readonly ReachedNode[]): RecoveryError | null {
+  const sealed = nodes.filter(isSealed);
+  const founder = nodes.find(
+    (node) =>
+      !isSealed(node) &&
+      sealed.some(({ log }) =>
+        (node.plan?.survivors ?? []).some(({ incarnation }) => incarnation === log.incarnation),
+      ),
+  );
+  if (founder === undefined) return null;
+  return new RecoveryError("unfinished", `recovery ${founder.plan?.id} is finishing`, [
+    `${founder.log.id} has founded the new history, and ${idsOf(sealed).join(", ")} will follow`,
+  ]);
+}
+
+/** Leaves out removed and never added nodes, and members of a history that another has replaced. */
+function currentNodes(nodes: readonly ReachedNode[]): ReachedNode[] {
+  const listed = new Set(nodes.flatMap(({ log }) => log.members.map(({ id }) => id)));
+  const replaced = new Set<string | null>(nodes.flatMap(({ log }) => log.replaces));
+  return nodes.filter(
+    ({ phase, log }) => phase !== "retired" && listed.has(log.id) && !replaced.has(log.origin),
+  );
+}
+
+function refuseMixed(nodes: readonly ReachedNode[]): RecoveryError | null {
+  const clusters = new Set(nodes.map(({ clusterId }) => clusterId));
+  const origins = new Set(nodes.flatMap(({ log }) => log.origin ?? []));
+  if (clusters.size === 1 && origins.size <= 1) return null;
+  return new RecoveryError(
+    "mismatch",
+    "the nodes hold the data of separately created clusters",
+    nodes.map(
+      ({ clusterId, via, log }) => `${via} has history ${log.origin ?? "-"} of ${clusterId}`,
+    ),
+  );
+}
+
+function refuseQuorum(nodes: readonly ReachedNode[], best: SurvivorLog): RecoveryError | null {
+  const leader = nodes.find(({ phase }) => phase === "leader");
+  const running = idsOf(nodes.filter((node) => !isSealed(node)));
+  if (leader !== undefined || isQuorum(best, running)) {
+    const why =
+      leader === undefined
+        ? `${running.join(", ")} can elect a leader, once they reach each other and their logs are whole`
+        : `${leader.log.id} leads`;
+    return new RecoveryError("quorum", "a quorum answers, so there is nothing to recover", [why]);
+  }
+  const willing = idsOf(nodes.filter(({ phase }) => phase !== "reserved"));
+  if (!isQuorum(best, willing)) return null;
+  const sealed = willing.filter((id) => !running.includes(id));
+  return new RecoveryError("sealedQuorum", "a quorum answers again, so nothing needs to be lost", [
+    `${willing.join(", ")} are a majority, but an unfinished recovery has sealed ${sealed.join(", ")}`,
+  ]);
+}
+
+function isQuorum({ voters, votersOutgoing }: SurvivorLog, ids: readonly NodeId[]): boolean {
+  const isMajority = (half: readonly NodeId[]): boolean =>
+    2 * half.filter((id) => ids.includes(id)).length > half.length;
+  return isMajority(voters) && (votersOutgoing.length === 0 || isMajority(votersOutgoing));
+}
+
+function refuseHidden(
+  survivors: readonly Survivor[],
+  lost: readonly LostMember[],
+): RecoveryError | null {
+  for (const { id, why } of lost) {
+    const witness = survivors.find(({ connected }) => connected.includes(id));
+    if (witness === undefined) continue;
+    const what = `${id} is not lost: ${witness.log.id} is connected to it`;
+    return new RecoveryError("hidden", what, [`this command cannot reach it (${why})`]);
+  }
+  return null;
+}
+
+/** A founder is reached at its advertised address, and its name becomes its id. */
+function refuseUnfit(survivors: readonly Survivor[]): RecoveryError | null {
+  for (const { log, via } of survivors) {
+    if (via !== log.address) {
+      const what = `${log.id} replies at ${via}, but not at its own address ${log.address}`;
+      return new RecoveryError("hidden", what, []);
+    }
+    // A member and its successor.
+    const same = survivors.filter((other) => other.log.name === log.name);
+    if (same.length === 1) continue;
+    const why = same.map(
+      (one) => `${one.log.id} at ${one.via} has ${one.log.lastLogIndex} entries`,
+    );
+    return new RecoveryError("mismatch", `two survivors are named ${log.name}`, why);
+  }
+  return null;
+}
+
+function planOf(
+  nodes: readonly Survivor[],
+  best: SurvivorLog,
+  lostMembers: readonly LostMember[],
+): RecoveryPlan {
+  const survivors = nodes.map(({ log }) => {
+    const { id, incarnation, lastLogIndex, lastLogTerm, name, address } = log;
+    return { id, incarnation, lastLogIndex, lastLogTerm, name, address };
+  });
+  const lost = lostMembers.map(({ id }) => id);
+  const hash = createHash("sha256").update(JSON.stringify([survivors, lost, best.id]));
+  return { id: hash.digest("hex").slice(0, 12), survivors, lost };
+}
+
+function idsOf(nodes: readonly ReachedNode[]): NodeId[] {
+  return nodes.map(({ log }) => log.id);
+}

@@ -1,0 +1,123 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { SurvivorLog } from "../../src/index.ts";
+import { RecoveryError } from "../../src/recovery/recovery-error.ts";
+import type { Assessment } from "../../src/recovery/recovery-plan.ts";
+import { assess } from "../../src/recovery/recovery-plan.ts";
+import type { ReachedNode } from "../../src/recovery/survey.ts";
+
+const VOTERS = ["n1", "n2", "n3", "n4", "n5"];
+
+/** A member of five whose log has these terms, and is committed up to `commitIndex`. */
+function node(
+  id: string,
+  terms: readonly number[],
+  commitIndex: number,
+  log: Partial<SurvivorLog> = {},
+): ReachedNode {
+  const runs = Map.groupBy(terms, (term) => term);
+  return {
+    clusterId: "test",
+    via: `${id}:1`,
+    phase: "member",
+    connected: [],
+    plan: null,
+    log: {
+      id,
+      name: id,
+      incarnation: `disk-${id}`,
+      address: `${id}:1`,
+      origin: "old",
+      replaces: [],
+      lastLogIndex: terms.length,
+      lastLogTerm: terms.at(-1) ?? 0,
+      commitIndex,
+      commitTerm: terms[commitIndex - 1] ?? 0,
+      revision: 0,
+      logTail: [...runs].map(([term, { length }]) => ({ term, count: length })),
+      damagedUpTo: null,
+      voters: VOTERS,
+      votersOutgoing: [],
+      members: VOTERS.map((member) => ({ id: member, address: `${member}:1` })),
+      ...log,
+    },
+  };
+}
+
+function planned(...nodes: ReachedNode[]): Assessment {
+  const outcome = assess({ nodes, silent: new Map() });
+  if (outcome instanceof RecoveryError) throw outcome;
+  return outcome;
+}
+
+function refusal(...nodes: ReachedNode[]): string {
+  const outcome = assess({ nodes, silent: new Map() });
+  return outcome instanceof RecoveryError ? outcome.code : "none";
+}
+
+/** The source, and how many entries each survivor may lose. */
+function choice(...nodes: ReachedNode[]): unknown[] {
+  const { source, survivors } = planned(...nodes);
+  return [source.log.id, ...survivors.map(({ divergentEntries }) => divergentEntries)];
+}
+
+test("recovery plan: the longer log of one term is kept, even if it knows of fewer commits", () => {
+  assert.deepEqual(choice(node("n1", [1, 1, 1], 3), node("n2", [1, 1, 1, 1], 1)), ["n2", 0, 0]);
+});
+
+test("recovery plan: a later term beats a longer log, whose tail is reported unless it cannot have been committed", () => {
+  assert.deepEqual(choice(node("n1", [1, 1, 1, 1], 1), node("n2", [1, 1, 2], 1)), ["n2", 2, 0]);
+  assert.deepEqual(choice(node("n1", [1, 1, 1, 1], 1), node("n2", [1, 1, 2], 3)), ["n2", 0, 0]);
+});
+
+test("recovery plan: a later term loses if it lacks an entry that is known to be committed (Figure 8)", () => {
+  assert.deepEqual(choice(node("n1", [1, 2], 2), node("n2", [1, 3], 1)), ["n1", 0, 1]);
+});
+
+test("recovery plan: entries that the best log has compacted do not count as dropped", () => {
+  const compacted = node("n2", [1, 1, 1, 1], 4, { logTail: [] });
+  assert.deepEqual(choice(node("n1", [1, 1, 1], 1), compacted), ["n2", 0, 0]);
+});
+
+test("recovery plan: it is refused while a quorum answers, in both halves of a change", () => {
+  const [n1, n2, n3] = [node("n1", [1], 1), node("n2", [1], 1), node("n3", [1], 1)];
+  assert.equal(refusal(n1, n2), "none");
+  assert.equal(refusal(n1, n2, n3), "quorum");
+  assert.equal(refusal({ ...n1, phase: "leader" }), "quorum");
+  assert.equal(refusal({ ...n1, phase: "sealed" }, n2, n3), "sealedQuorum");
+  assert.equal(refusal({ ...n1, phase: "reserved" }, n2, n3), "none");
+  const joint = { voters: ["n1", "n2", "n3"], votersOutgoing: ["n3", "n4", "n5"] };
+  assert.equal(refusal(node("n1", [1, 1], 1, joint), n2, n3), "none");
+  assert.equal(refusal(node("n1", [1, 1], 1, joint), n3, node("n4", [1], 1)), "quorum");
+});
+
+test("recovery plan: it is refused if a member is only hidden from the command, or histories are mixed", () => {
+  const n1 = node("n1", [1], 1);
+  assert.equal(refusal({ ...n1, connected: ["n4"] }), "hidden");
+  assert.equal(refusal({ ...n1, via: "balancer:1" }), "hidden");
+  assert.equal(refusal(n1, node("n2", [1], 1, { origin: "other" })), "mismatch");
+  assert.equal(refusal(n1, node("n2", [1], 1, { name: "n1" })), "mismatch");
+  assert.equal(refusal(), "unreachable");
+});
+
+test("recovery plan: removed nodes and those of a replaced history are no survivors", () => {
+  const { plan, ignored } = planned(
+    node("n1", [1], 1, { origin: "new", replaces: ["old"] }),
+    node("n2", [1, 2, 3], 3),
+    { ...node("n3", [1, 1], 2, { origin: "new" }), phase: "retired" },
+  );
+  assert.deepEqual([plan.lost, ignored], [VOTERS.slice(1), ["n2", "n3"]]);
+});
+
+test("recovery plan: its id changes with a log, a disk or a survivor, but not with a seal or a commit", () => {
+  const idOf = (...nodes: ReachedNode[]): string => planned(...nodes).plan.id;
+  const id = idOf(node("n1", [1, 1], 1));
+  assert.equal(idOf({ ...node("n1", [1, 1], 2), phase: "sealed" }), id);
+  const others = [
+    idOf(node("n1", [1, 1, 1], 1)),
+    idOf(node("n1", [1, 2], 1)),
+    idOf(node("n1", [1, 1], 1, { incarnation: "another" })),
+    idOf(node("n1", [1, 1], 1), node("n2", [1], 1)),
+  ];
+  assert.equal(new Set([id, ...others]).size, 5);
+});
