@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeStatus } from "@quorate/wire";
-import { op, QuorateClient, RequestError } from "@quorate/wire/client";
+import { op, QuorateClient } from "@quorate/wire/client";
 import { MeasuredDaemon } from "./measured-daemon.ts";
 
 export interface SizingResult {
@@ -24,7 +24,7 @@ const WRITERS = 8;
 const TRANSACTION_KEYS = 100;
 const TRANSACTION_BYTES = 256 * 1024;
 /** Enough for the leader to compact the log that the frozen follower needs. */
-const OVERWRITTEN_MIN_BYTES = 96 * 1024 * 1024;
+const OVERWRITTEN_MIN_BYTES = 64 * 1024 * 1024;
 const DEADLINE_MS = 300_000;
 
 export async function measureSizing(
@@ -74,7 +74,7 @@ async function run(
 ): Promise<Omit<SizingResult, "diskBytes">> {
   for (const node of nodes) node.start("--bootstrap");
   const endpoints = nodes.map(({ address }) => address);
-  await using client = new QuorateClient({ endpoints, timeoutMs: 60_000 });
+  await using client = new QuorateClient({ endpoints, timeoutMs: DEADLINE_MS });
   await client.txn({ success: [] });
   const { leaderId } = await statusOnce(nodes[0], (status) => status.leaderId !== null);
   const leader = nodes.find(({ name }) => name === leaderId);
@@ -85,13 +85,12 @@ async function run(
   const emptyBytes = leader.memory().residentBytes;
   const pairBytes = KEY_BYTES + valueBytes;
   const keys = Math.floor((0.85 * quotaBytes) / pairBytes);
-  await write(client, valueBytes, 0, keys);
+  await write(client, valueBytes, [0, keys]);
   frozen.signal("SIGSTOP");
-  for (let pass = 0; pass * keys * pairBytes < OVERWRITTEN_MIN_BYTES; pass += 1) {
-    await write(client, valueBytes, 0, keys);
-  }
+  const overwrites = Math.max(keys, Math.ceil(OVERWRITTEN_MIN_BYTES / pairBytes));
+  await write(client, valueBytes, [0, keys], overwrites);
   frozen.signal("SIGCONT");
-  await write(client, valueBytes, keys, Infinity);
+  await write(client, valueBytes, [keys, Math.floor((0.99 * quotaBytes) / pairBytes)]);
   const { commitIndex, keyCount } = await statusOnce(leader, () => true);
   const hasAll = (status: NodeStatus): boolean => status.lastApplied >= commitIndex;
   for (const node of [follower, frozen]) await statusOnce(node, hasAll);
@@ -117,41 +116,28 @@ async function restart(
   return { restartedBytes, restartMs: median(tookMs), restartCpuMs: median(cpuMs) };
 }
 
-/** Puts the keys numbered from `first` to before `end`. Without an end, until the store is full. */
+/** Makes `count` puts, which go round the keys numbered from `first` to before `end`. */
 async function write(
   client: QuorateClient,
   valueBytes: number,
-  first: number,
-  end: number,
+  [first, end]: readonly [number, number],
+  count = end - first,
 ): Promise<void> {
   const value = new Uint8Array(valueBytes).fill(0x78);
   const step = Math.min(TRANSACTION_KEYS, Math.ceil(TRANSACTION_BYTES / valueBytes));
-  let next = first;
+  let next = 0;
   const writer = async (): Promise<void> => {
-    while (next < end) {
+    while (next < count) {
       const from = next;
       next += step;
-      const success = Array.from({ length: Math.min(step, end - from) }, (_, at) =>
-        op.put(String(from + at).padStart(KEY_BYTES, "0"), value),
+      const success = Array.from({ length: Math.min(step, count - from) }, (_, at) =>
+        op.put(String(first + ((from + at) % (end - first))).padStart(KEY_BYTES, "0"), value),
       );
-      while (!(await fits(client.txn({ success })))) {
-        if (end === Infinity) return;
-        // History fills the store until the leader's next compaction.
-        await sleep(100);
-      }
+      // While history fills the store, the client retries until the leader has compacted it.
+      await client.txn({ success });
     }
   };
   await Promise.all(Array.from({ length: WRITERS }, writer));
-}
-
-async function fits(request: Promise<unknown>): Promise<boolean> {
-  try {
-    await request;
-    return true;
-  } catch (error) {
-    if (error instanceof RequestError && error.message.includes("--store-max-bytes")) return false;
-    throw error;
-  }
 }
 
 /** The node's first status for which `isWanted` holds. */

@@ -11,9 +11,8 @@ const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/sizing.t
   --help             show this help
 
 Each run starts three nodes and fills 85 % of the quota. It overwrites every key at least once
-while one follower is frozen, so that this follower must load a snapshot beside its old state.
-Then it fills the store until puts are refused, and restarts the other follower three times
-after kill -9.
+while one follower is frozen, so that this follower has to load a snapshot beside its old state.
+Then it fills 99 % of the quota, and restarts the other follower three times after kill -9.
 
 Prints a table row per run. Memory is resident memory, and memory and disk are in MiB.`;
 
