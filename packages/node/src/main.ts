@@ -4,6 +4,7 @@ import { ListenError } from "@quorate/wire/net";
 import { visibleLines } from "@quorate/wire/text";
 import type { Logger } from "pino";
 import { readCommandLine } from "./config/command-line.ts";
+import { memoryLimitBytes, memoryNotice } from "./config/memory-quota.ts";
 import type { CommandLine } from "./config/command-line.ts";
 import { ConfigError, formatConfigError } from "./config/config-error.ts";
 import { helpText } from "./config/help.ts";
@@ -38,7 +39,7 @@ if (commandLine?.kind === "check") {
 
 function readArguments(args: readonly string[]): CommandLine | null {
   try {
-    return readCommandLine(args, process.env);
+    return readCommandLine(args, process.env, memoryLimitBytes());
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     process.stderr.write(formatConfigError(error));
@@ -84,6 +85,8 @@ async function run(given: NodeConfig): Promise<void> {
     return destination.reopen();
   });
   log.info({ config }, "starting");
+  const notice = memoryNotice(config, memoryLimitBytes());
+  if (notice !== null) log[notice.level](notice.text);
   await serve(config, log, signals, current);
 }
 

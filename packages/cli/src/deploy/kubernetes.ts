@@ -159,7 +159,9 @@ function containers(image: string): string {
             tcpSocket: { port: quorate }
             periodSeconds: 5
           resources:
-            requests: { cpu: 250m, memory: 512Mi }
+            # The store's quota follows the memory limit: 234 MiB for 1Gi. See docs/guides/sizing.md.
+            requests: { cpu: 250m, memory: 1Gi }
+            limits: { memory: 1Gi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

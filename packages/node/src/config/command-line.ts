@@ -39,6 +39,7 @@ const OPTIONS = {
 export function readCommandLine(
   args: readonly string[],
   environment: Environment = {},
+  memoryLimitBytes: number = Infinity,
 ): CommandLine {
   const { values, positionals } = parseArgs({
     args: [...args],
@@ -69,7 +70,7 @@ export function readCommandLine(
     ),
   ].map((fault) => (isVariable(fault.key) ? { ...fault, key: variableOf(fault.key) } : fault));
   if (faults.length > 0) throw new ConfigError(faults);
-  const config = parseNodeConfig(given, file.settings);
+  const config = parseNodeConfig(given, file.settings, memoryLimitBytes);
   if (check === undefined) return { kind: "run", config };
   const sources = new Map([
     ...Object.keys(file.settings).map((key) => [key, String(path)] as const),

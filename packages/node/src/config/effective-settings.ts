@@ -17,7 +17,7 @@ export function describeSettings(config: NodeConfig, sources: SettingSources): s
     ["SETTING", "SOURCE", "VALUE"],
     ...Object.entries(valuesOf(config)).map(([key, value]) => [
       key,
-      visibleText(sources.get(key) ?? (DERIVED.has(key) ? "initial-cluster" : "default")),
+      visibleText(sources.get(key) ?? defaultSource(key, config)),
       (value ?? "") === "" ? "-" : visibleText(String(value)),
     ]),
   ];
@@ -25,6 +25,12 @@ export function describeSettings(config: NodeConfig, sources: SettingSources): s
   return rows
     .map((row) => `${row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join("  ")}\n`)
     .join("");
+}
+
+function defaultSource(key: string, { storeLimits = STORE_LIMITS }: NodeConfig): string {
+  const isLowered = key === "store-max-bytes" && storeLimits.maxBytes < STORE_LIMITS.maxBytes;
+  if (isLowered) return "memory limit";
+  return DERIVED.has(key) ? "initial-cluster" : "default";
 }
 
 function valuesOf(config: NodeConfig): Record<SettingKey, Shown> {

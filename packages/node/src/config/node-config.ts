@@ -7,6 +7,7 @@ import { RAFT_DEFAULTS } from "../raft/index.ts";
 import type { ConfigFault } from "./config-error.ts";
 import { ConfigError } from "./config-error.ts";
 import type { Member } from "./initial-cluster.ts";
+import { quotaWithin } from "./memory-quota.ts";
 import { show } from "./parsed.ts";
 import type { SecurityConfig } from "./security-config.ts";
 import { securityFaults, securityOf } from "./security-config.ts";
@@ -86,10 +87,15 @@ const REQUIRED = ["name", "data-dir", "cluster-id", "initial-cluster"] as const;
 
 /**
  * Validates the settings from the command line and the configuration file. Flags override the file.
+ * The default quota fits in `memoryLimitBytes`.
  *
  * @throws ConfigError that lists all errors, not only the first.
  */
-export function parseNodeConfig(flags: RawSettings, file: RawSettings = {}): NodeConfig {
+export function parseNodeConfig(
+  flags: RawSettings,
+  file: RawSettings = {},
+  memoryLimitBytes: number = Infinity,
+): NodeConfig {
   for (const settings of [flags, file]) {
     if (typeof settings === "object" && settings !== null) continue;
     const problem = `${show(settings)} is not an object`;
@@ -105,7 +111,7 @@ export function parseNodeConfig(flags: RawSettings, file: RawSettings = {}): Nod
   faults.push(...timingFaults(values), ...startModeFaults(values));
   faults.push(...securityFaults({ ...file, ...flags }));
   if (faults.length > 0) throw new ConfigError(faults);
-  return assemble(values);
+  return assemble(values, memoryLimitBytes);
 }
 
 function unknownKeys(flags: RawSettings, file: RawSettings): ConfigFault[] {
@@ -190,7 +196,7 @@ function timingFaults(values: Values): ConfigFault[] {
   return faults;
 }
 
-function assemble(values: Values): NodeConfig {
+function assemble(values: Values, memoryLimitBytes: number): NodeConfig {
   const { "initial-cluster": initialCluster, "data-dir": directory } = values;
   const clusterId = values["cluster-id"];
   if (initialCluster === undefined || directory === undefined || clusterId === undefined) {
@@ -210,7 +216,7 @@ function assemble(values: Values): NodeConfig {
       ? {}
       : { autoReplaceMs: values["auto-replace-ms"] }),
     ...consensusSettings(values),
-    storeLimits: storeLimits(values),
+    storeLimits: storeLimits(values, memoryLimitBytes),
     ...securityOf(values),
     allowFaults: values["allow-faults"] ?? false,
     logLevel: values["log-level"] ?? "info",
@@ -227,9 +233,10 @@ function ownAddresses(
   return { listenAddress: listen ?? own, advertiseAddress: advertise ?? own };
 }
 
-function storeLimits(values: Values): StoreLimits {
+function storeLimits(values: Values, memoryLimitBytes: number): StoreLimits {
+  const maxBytes = values["store-max-bytes"];
   return {
-    maxBytes: values["store-max-bytes"] ?? STORE_LIMITS.maxBytes,
+    ...(maxBytes === undefined ? quotaWithin(memoryLimitBytes) : { maxBytes }),
     historyRevisions: values["history-revisions"] ?? STORE_LIMITS.historyRevisions,
     historyMs: values["history-ms"] ?? STORE_LIMITS.historyMs,
     historyBytes: values["history-bytes"] ?? STORE_LIMITS.historyBytes,

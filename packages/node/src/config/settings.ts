@@ -257,7 +257,7 @@ export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> }
   },
   "store-max-bytes": {
     placeholder: "BYTES",
-    description: "store size at which the leader rejects puts (default 2 GiB)",
+    description: "store size that stops puts (default 2 GiB, less in a container)",
     parse: wholeNumber("bytes", 65_536, 2 ** 40),
   },
   "history-revisions": {

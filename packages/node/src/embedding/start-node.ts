@@ -4,6 +4,7 @@ import { type Dialer, systemStack } from "@quorate/wire/net";
 import { createClient } from "../transport/connect.ts";
 import type { NodeStatus } from "@quorate/wire/client";
 import type { Logger } from "pino";
+import { memoryLimitBytes } from "../config/memory-quota.ts";
 import type { NodeConfig } from "../config/node-config.ts";
 import { parseNodeConfig } from "../config/node-config.ts";
 import { createLogger, openDestination } from "../reports/log.ts";
@@ -124,7 +125,7 @@ function configOf(options: NodeOptions): NodeConfig {
   const join = options.join ?? settings?.["join"] ?? false;
   const restoring = options.restoreFrom === undefined ? {} : { "auto-join": true };
   const isAuto = { ...settings, ...restoring }["auto-join"] === true;
-  const config = parseNodeConfig({
+  const given = {
     "log-level": settings?.["log-file"] === undefined ? "silent" : "info",
     ...settings,
     ...(options.httpListen === undefined ? {} : { "http-listen": options.httpListen }),
@@ -135,7 +136,8 @@ function configOf(options: NodeOptions): NodeConfig {
     "initial-cluster": members,
     bootstrap: options.bootstrap ?? settings?.["bootstrap"] ?? (join === false && !isAuto),
     join,
-  });
+  };
+  const config = parseNodeConfig(given, {}, memoryLimitBytes());
   // A service passes the same options at every start.
   return isBootstrapped(config.dataDirectory) || readSeal(config.dataDirectory) !== null
     ? { ...config, bootstrap: false, join: false }

@@ -1,5 +1,6 @@
 import { WAITING_FILE } from "../storage/directory/blank-directory.ts";
 import { refuseRemains } from "../storage/directory/check-directory.ts";
+import { isReplaced, replacedError } from "../storage/directory/replaced-directory.ts";
 import { DATABASE_FILE } from "../storage/log/schema.ts";
 import { StorageError } from "../storage/storage-error.ts";
 import type { DirectoryReport, Fact } from "./directory-report.ts";
@@ -48,7 +49,18 @@ export async function inspectDirectory(inspection: Inspection): Promise<Director
   } finally {
     await directory.requireUnchanged();
   }
+  if (isReplaced(directory.path)) report = asReplaced(report, directory.path);
   return { ...report, facts: [...report.facts, filesFact(directory.files)] };
+}
+
+function asReplaced(report: DirectoryReport, path: string): DirectoryReport {
+  const text = "replaced by a restore or recovery: no node will run on this directory";
+  const fact = { label: "history", text, fields: { state: "replaced" } };
+  const advice = [
+    `${replacedError(path, true).remedy}.`,
+    "Without auto-join, add it under a new name.",
+  ];
+  return { ...report, facts: [...report.facts, fact], advice };
 }
 
 /** Adds to `facts` as it goes, so that the caller can report what was readable before an error. */

@@ -1,14 +1,16 @@
 import type { LogEntry, NodeId } from "@quorate/wire";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
+import { chargedBytes } from "../kv/store-limits.ts";
 import type { EventDraft } from "./event-text.ts";
 
 /** Fraction of the quota at which the store is reported as nearly full. */
 const WARNING_FRACTION = 0.8;
 
 export interface StoreWatchOptions {
-  readonly store: Pick<KvStateMachine, "usedBytes">;
+  readonly store: Pick<KvStateMachine, "usedBytes" | "keyCount">;
   readonly maxBytes: number;
+  readonly keyMinBytes?: number;
   readonly leaderId: () => NodeId | null;
   readonly emit: (draft: EventDraft) => void;
 }
@@ -64,7 +66,7 @@ export class StoreWatch {
 
   #reportLevel(): void {
     const { store, maxBytes, emit } = this.#options;
-    const { usedBytes } = store;
+    const usedBytes = chargedBytes(store, this.#options);
     const level = usedBytes >= maxBytes ? 2 : usedBytes >= WARNING_FRACTION * maxBytes ? 1 : 0;
     if (level === this.#reportedLevel) return;
     this.#reportedLevel = level;

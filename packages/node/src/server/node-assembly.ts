@@ -3,7 +3,7 @@ import type { Hello, HelloRefused, NodeId, NodeStatus, StorageState } from "@quo
 import type { Connection, ConnectionHandlers, Listener } from "@quorate/wire/net";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
-import { STORE_LIMITS } from "../kv/store-limits.ts";
+import { chargedBytes, STORE_LIMITS } from "../kv/store-limits.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
 import { StoreWatch } from "../reports/store-watch.ts";
 import { KEY_MISSING, type PortSecurity } from "../security/port-security.ts";
@@ -114,7 +114,7 @@ export class NodeAssembly {
     this.router = this.#serving.router;
     this.#storeWatch = new StoreWatch({
       store,
-      maxBytes: this.#storeLimits.maxBytes,
+      ...this.#storeLimits,
       leaderId: () => this.driver.view().leaderId,
       emit: (draft) => this.telemetry.emit(draft),
     });
@@ -182,7 +182,7 @@ export class NodeAssembly {
       stateHash: this.store.stateHash(),
       applicationHash: hashesApplication ? this.#applicationHash() : null,
       differsFrom: this.#storeWatch.differsFrom,
-      storeBytes: this.store.usedBytes,
+      storeBytes: chargedBytes(this.store, this.#storeLimits),
       storeMaxBytes: this.#storeLimits.maxBytes,
       compactRevision: Math.max(0, this.store.compactRevision),
       leases: this.store.leaseCount,

@@ -10,7 +10,7 @@ import { QuorateClient } from "@quorate/wire/client";
 import { startNode } from "../../src/embedding/index.ts";
 import { inspectDirectory } from "../../src/inspection/inspect-directory.ts";
 import { entriesOf, persist } from "../../src/sim/disk/storage-suite.ts";
-import { BlankDirectory } from "../../src/storage/index.ts";
+import { BlankDirectory, markReplaced } from "../../src/storage/index.ts";
 import { eventually, GENEROUS_MS } from "../harness/eventually.ts";
 import { localConfigs, startOne } from "../server/local-servers.ts";
 import * as place from "../storage/data-place.ts";
@@ -153,6 +153,14 @@ test("data verify: refuses a directory that is in use, that changes, or that is 
   const write = (): void => fs.appendFileSync(join(directory, "raft.db-wal"), "x");
   await assert.rejects(examine(t, directory, true, write), { code: "locked", message: /changed/u });
   await assert.rejects(examine(t, scratch), { code: "notBootstrapped" });
+});
+
+test("data inspect: says that a directory's history was replaced", async (t) => {
+  const directory = place.bootstrapped(t);
+  markReplaced(directory, {});
+  const report = await examine(t, directory, false);
+  assert.partialDeepStrictEqual(report, { verdict: "intact", state: "replaced", nodeId: "n1" });
+  assert.match(String(report["advice"]), /move its contents elsewhere/u);
 });
 
 test("data verify: describes a waiting node and its reservation", async (t) => {

@@ -170,7 +170,7 @@ export interface NodeStatus {
    * known.
    */
   readonly differsFrom?: NodeId | null;
-  /** Size of all keys and values, including history that has not been compacted. */
+  /** Size of all keys, values and uncompacted history, as counted against the quota. */
   readonly storeBytes?: number;
   /** The size above which a leader rejects puts. */
   readonly storeMaxBytes?: number;

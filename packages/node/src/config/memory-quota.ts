@@ -1,0 +1,57 @@
+import type { StoreLimits } from "../kv/store-limits.ts";
+import { STORE_LIMITS } from "../kv/store-limits.ts";
+
+const MIB = 1024 * 1024;
+
+/* A node's peak memory stays below BASE + FACTOR * quota: see docs/guides/sizing.md. */
+const BASE_BYTES = 320 * MIB;
+const FACTOR = 3;
+
+/** A key costs memory besides its bytes, so the rule holds only from this average size on. */
+const KEY_MIN_BYTES = 256;
+
+/** A node whose limit is below the rule still starts, and may well fit under a light load. */
+const QUOTA_MIN_BYTES = 8 * MIB;
+
+/** The smallest memory limit for which the rule holds. */
+const MEMORY_MIN_BYTES = BASE_BYTES + FACTOR * QUOTA_MIN_BYTES;
+
+/** The limit of this process's cgroup (v1 or v2), or Infinity. */
+export function memoryLimitBytes(): number {
+  const bytes = process.constrainedMemory();
+  // Without a limit it is 0, or the largest number that the kernel has.
+  return bytes > 0 && Number.isSafeInteger(bytes) ? bytes : Infinity;
+}
+
+/**
+ * The default quota. A store that outgrew the memory would get every member killed at the same
+ * time, and again at each start, so that nobody could even delete keys.
+ */
+export function quotaWithin(limitBytes: number): Pick<StoreLimits, "maxBytes" | "keyMinBytes"> {
+  if (limitBytes === Infinity) return { maxBytes: STORE_LIMITS.maxBytes };
+  const fittingBytes = Math.floor((limitBytes - BASE_BYTES) / FACTOR / MIB) * MIB;
+  const maxBytes = Math.min(STORE_LIMITS.maxBytes, Math.max(QUOTA_MIN_BYTES, fittingBytes));
+  // With memory to spare, more keys fit in the largest default.
+  const keyMinBytes = Math.ceil((KEY_MIN_BYTES * maxBytes) / Math.max(maxBytes, fittingBytes));
+  return { maxBytes, keyMinBytes };
+}
+
+/** What to log at startup about a node's memory limit. Null if it does not affect the node. */
+export function memoryNotice(
+  { storeLimits = STORE_LIMITS }: { readonly storeLimits?: StoreLimits },
+  limitBytes: number,
+): { readonly level: "info" | "warn"; readonly text: string } | null {
+  const { maxBytes, keyMinBytes } = storeLimits;
+  const mib = (bytes: number): string => `${Math.ceil(bytes / MIB)} MiB`;
+  const neededBytes = BASE_BYTES + FACTOR * maxBytes;
+  if (neededBytes > limitBytes) {
+    const remedy = limitBytes < MEMORY_MIN_BYTES ? "" : ", or lower --store-max-bytes";
+    const text =
+      `with a full store of ${mib(maxBytes)}, this node may need ${mib(neededBytes)} of memory, ` +
+      `but its limit is ${mib(limitBytes)}: raise the limit${remedy}`;
+    return { level: "warn", text };
+  }
+  if (keyMinBytes === undefined || maxBytes === STORE_LIMITS.maxBytes) return null;
+  const text = `the store's quota is ${mib(maxBytes)}, to fit the memory limit of ${mib(limitBytes)}; --store-max-bytes overrides it`;
+  return { level: "info", text };
+}
