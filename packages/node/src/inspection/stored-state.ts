@@ -7,6 +7,7 @@ import type { Application } from "../kv/application.ts";
 import { KvStateMachine } from "../kv/kv-state-machine.ts";
 import { KvSnapshotError } from "../kv/snapshot/snapshot-error.ts";
 import { unusableSnapshot } from "../server/unusable-snapshot.ts";
+import { stagedPath } from "../storage/directory/staged-restore.ts";
 import { SNAPSHOTS_FOLDER } from "../storage/log/schema.ts";
 import {
   HEADER_BYTES,
@@ -103,7 +104,10 @@ export async function checkSnapshot(
 ): Promise<void> {
   if (lastIncludedIndex === 0) return;
   const name = snapshotFileName(lastIncludedIndex, lastIncludedTerm);
-  const path = join(directory, SNAPSHOTS_FOLDER, name);
+  // A restore that was interrupted leaves the file for the next start to move into place.
+  const staged = stagedPath(directory);
+  const path =
+    staged?.endsWith(`.${name}`) === true ? staged : join(directory, SNAPSHOTS_FOLDER, name);
   try {
     await using handle = await open(path, "r");
     const header = await readHeader(handle);

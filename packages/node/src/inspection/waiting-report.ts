@@ -1,3 +1,4 @@
+import type { Reservation } from "@quorate/wire";
 import SqliteDatabase from "better-sqlite3";
 
 import type { StoredRecord } from "../storage/directory/blank-directory.ts";
@@ -15,24 +16,32 @@ export function waitingReport(directory: StoppedDirectory): DirectoryReport {
   const record = readCopy(directory);
   const { nodeId = null, clusterId = null } = record ?? {};
   const name = record === null ? "unnamed" : `${nodeId} of cluster ${clusterId}`;
-  const founders = record?.reservations[0]?.founders.map(({ id }) => id) ?? [];
+  const reservation = record?.reservations[0];
   const facts: Fact[] = [
     {
       label: "node",
       text: `${name}, waiting: it has no data`,
       fields: { state: "waiting", nodeId, clusterId },
     },
-    {
-      label: "reserved",
-      text: founders.length === 0 ? "no" : `by quorate init, for ${founders.join(", ")}`,
-      fields: { founders },
-    },
+    reservationFact(reservation),
   ];
-  const advice =
-    founders.length === 0
-      ? "Once started, the node joins its cluster, or waits for quorate init if there is none."
-      : "A quorate init did not finish. Start the nodes, and repeat it.";
-  return { verdict: "intact", problem: null, facts, advice: [advice] };
+  return { verdict: "intact", problem: null, facts, advice: [adviceFor(reservation)] };
+}
+
+function reservationFact(reservation: Reservation | undefined): Fact {
+  const founders = reservation?.founders.map(({ id }) => id) ?? [];
+  const backupId = reservation?.restore?.backupId ?? null;
+  const cluster = backupId === null ? "an empty cluster" : `a restore of backup ${backupId}`;
+  const text = reservation === undefined ? "no" : `for ${cluster}, on ${founders.join(", ")}`;
+  return { label: "reserved", text, fields: { founders, backupId } };
+}
+
+function adviceFor(reservation: Reservation | undefined): string {
+  if (reservation === undefined) {
+    return "Once started, the node joins its cluster, or waits for quorate init if there is none.";
+  }
+  const command = reservation.restore === undefined ? "quorate init" : "quorate init --from FILE";
+  return `The cluster's creation did not finish here. Start the nodes, and repeat: ${command}`;
 }
 
 function readCopy(directory: StoppedDirectory): StoredRecord | null {

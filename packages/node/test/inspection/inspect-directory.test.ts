@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { hash } from "node:crypto";
 import * as fs from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
 
@@ -108,6 +108,14 @@ test("data verify: finds a changed, a cut and a missing snapshot; inspect finds 
   assert.match(String((await examine(t, directory))["problem"]), /but no raft\.db/u);
 });
 
+test("data verify: finds the snapshot that an interrupted restore has not moved into place", async (t) => {
+  const { directory, snapshot, status } = await stoppedNode(t);
+  fs.mkdirSync(join(directory, "restoring"));
+  fs.renameSync(snapshot, join(directory, "restoring", `origin.hash.${basename(snapshot)}`));
+  const { stateHash } = status;
+  assert.partialDeepStrictEqual(await examine(t, directory), { verdict: "intact", stateHash });
+});
+
 test("data inspect: reads the write-ahead log of a crash, and leaves it as it is", async (t) => {
   assert.partialDeepStrictEqual(await examine(t, await crashedFollower(t), false), {
     verdict: "intact",
@@ -167,13 +175,16 @@ test("data verify: describes a waiting node and its reservation", async (t) => {
   const directory = join(place.temporaryFolder(t), "data");
   const blank = await BlankDirectory.open(place.bootstrapOptions(directory));
   const founders = ["n1", "n2"].map((id) => ({ id, incarnation: id }));
-  blank?.save({ incarnation: "n1", suffix: "abcdef", reservations: [{ ballot: 1, founders }] });
+  const restore = { backupId: "ab12", sizeBytes: 1, revision: 1, replaces: [], addresses: [] };
+  const reservations = [{ ballot: 1, founders, restore }];
+  blank?.save({ incarnation: "n1", suffix: "abcdef", reservations });
   await blank?.close();
   assert.partialDeepStrictEqual(await examine(t, directory), {
     verdict: "intact",
     state: "waiting",
     nodeId: "n1",
     founders: ["n1", "n2"],
+    backupId: "ab12",
   });
 });
 

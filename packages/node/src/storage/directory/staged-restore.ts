@@ -90,6 +90,12 @@ export function adoptStagedRestore(directory: string): void {
   }
 }
 
+/** The file that {@link adoptStagedRestore} would move, or null. Changes nothing. */
+export function stagedPath(directory: string): string | null {
+  const state = findStaged(directory);
+  return state === null ? null : join(directory, RESTORE_FOLDER, nameOf(state));
+}
+
 function nameOf({ origin, stateHash, index, term }: FirstState): string {
   return `${origin}.${stateHash}.${snapshotFileName(index, term)}`;
 }
