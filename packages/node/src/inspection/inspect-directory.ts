@@ -1,6 +1,9 @@
+import type { Seal } from "../recovery/seal.ts";
+import { applyCommand } from "../recovery/seal.ts";
 import { WAITING_FILE } from "../storage/directory/blank-directory.ts";
 import { refuseRemains } from "../storage/directory/check-directory.ts";
 import { isReplaced, replacedError } from "../storage/directory/replaced-directory.ts";
+import { isMovingData, keptFolder, readSeal } from "../storage/directory/sealed-directory.ts";
 import { DATABASE_FILE } from "../storage/log/schema.ts";
 import { StorageError } from "../storage/storage-error.ts";
 import type { DirectoryReport, Fact } from "./directory-report.ts";
@@ -21,9 +24,13 @@ export interface Inspection {
   readonly onProgress: OnProgress;
 }
 
+const RESTORE =
+  "If the majority is lost, run quorate recover on the intact nodes, or restore a backup.";
+
 const REPLACE = [
   "Keep a copy of the directory, and check the disk.",
   "If a majority of the members is running, replace this one: quorate member replace --help",
+  RESTORE,
 ];
 
 const REPAIR = [
@@ -53,6 +60,23 @@ export async function inspectDirectory(inspection: Inspection): Promise<Director
   return { ...report, facts: [...report.facts, filesFact(directory.files)] };
 }
 
+/** Describes the data that a survivor has set aside. */
+async function sealedReport(seal: Seal, inspection: Inspection): Promise<DirectoryReport> {
+  const kept = keptFolder(inspection.directory, seal);
+  const report = await inspectDirectory({ ...inspection, directory: kept });
+  const fact = {
+    label: "history",
+    text: `sealed by recovery plan ${seal.plan.id}; this describes the data kept in ${kept}`,
+    fields: { state: "sealed", planId: seal.plan.id, keptDirectory: kept },
+  };
+  const finish = `Start the survivors, and finish the recovery: ${applyCommand(seal.plan)}`;
+  return {
+    ...report,
+    facts: [...report.facts.filter(({ label }) => label !== "files"), fact],
+    advice: [report.verdict === "damaged" ? RESTORE : finish],
+  };
+}
+
 function asReplaced(report: DirectoryReport, path: string): DirectoryReport {
   const text = "replaced by a restore or recovery: no node will run on this directory";
   const fact = { label: "history", text, fields: { state: "replaced" } };
@@ -66,11 +90,22 @@ function asReplaced(report: DirectoryReport, path: string): DirectoryReport {
 /** Adds to `facts` as it goes, so that the caller can report what was readable before an error. */
 async function examine(
   directory: StoppedDirectory,
-  { isVerifying, onProgress }: Inspection,
+  inspection: Inspection,
   facts: Fact[],
 ): Promise<DirectoryReport> {
   const { path } = directory;
+  const { isVerifying, onProgress } = inspection;
+  if (isMovingData(path)) {
+    throw new StorageError({
+      code: "otherFormat",
+      subject: path,
+      verb: "cannot be examined: a recovery was interrupted while it moved the node's files",
+      remedy: "Start the node, which finishes the move, and stop it again",
+    });
+  }
   if (!directory.has(DATABASE_FILE)) {
+    const seal = readSeal(path);
+    if (seal !== null) return await sealedReport(seal, inspection);
     refuseRemains(path);
     if (directory.has(WAITING_FILE)) return waitingReport(directory);
     throw notADataDirectory(path, `holds no ${DATABASE_FILE}`);

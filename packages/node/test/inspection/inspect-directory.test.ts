@@ -10,7 +10,12 @@ import { QuorateClient } from "@quorate/wire/client";
 import { startNode } from "../../src/embedding/index.ts";
 import { inspectDirectory } from "../../src/inspection/inspect-directory.ts";
 import { entriesOf, persist } from "../../src/sim/disk/storage-suite.ts";
-import { BlankDirectory, markReplaced } from "../../src/storage/index.ts";
+import {
+  BlankDirectory,
+  markReplaced,
+  SealedDirectory,
+  sealStoreOf,
+} from "../../src/storage/index.ts";
 import { eventually, GENEROUS_MS } from "../harness/eventually.ts";
 import { localConfigs, startOne } from "../server/local-servers.ts";
 import * as place from "../storage/data-place.ts";
@@ -169,6 +174,35 @@ test("data inspect: says that a directory's history was replaced", async (t) => 
   const report = await examine(t, directory, false);
   assert.partialDeepStrictEqual(report, { verdict: "intact", state: "replaced", nodeId: "n1" });
   assert.match(String(report["advice"]), /move its contents elsewhere/u);
+});
+
+test("data verify: checks the data that a sealed survivor has set aside", async (t) => {
+  const { directory, status } = await stoppedNode(t);
+  const survivor = { id: "n1", name: "n1", incarnation: "i", lastLogIndex: 0, lastLogTerm: 0 };
+  const log = {
+    ...survivor,
+    address: "",
+    origin: null,
+    replaces: [],
+    commitIndex: 0,
+    commitTerm: 0,
+    revision: 0,
+    logTail: [],
+    damagedUpTo: null,
+    voters: [],
+    votersOutgoing: [],
+    members: [],
+  };
+  const plan = { id: "ab12", survivors: [log], lost: ["n2", "n3"] };
+  const flags = { isTlsRequired: false, isAuthEnabled: false };
+  sealStoreOf(directory).seal({ clusterId: "test", plan, log, folder: plan.id, flags });
+  await assert.rejects(examine(t, directory), { message: /Start the node, which finishes/u });
+
+  await SealedDirectory.open(directory);
+  const report = await examine(t, directory);
+  const { stateHash } = status;
+  assert.partialDeepStrictEqual(report, { verdict: "intact", state: "sealed", stateHash });
+  assert.match(String(report["advice"]), /quorate recover --apply ab12 --lost n2,n3$/u);
 });
 
 test("data verify: describes a waiting node and its reservation", async (t) => {

@@ -38,6 +38,11 @@ export function readSeal(directory: string): Seal | null {
   return UNFINISHED.reduce<Seal | null>((seal, stage) => seal ?? read(directory, stage), null);
 }
 
+/** Whether the member's files are between their two places. Changes nothing. */
+export function isMovingData(directory: string): boolean {
+  return read(directory, "sealing") !== null || read(directory, "unsealing") !== null;
+}
+
 /** The seal of the member that has `directory` open. Its methods throw a StorageError. */
 export function sealStoreOf(directory: string): SealStore {
   return {
@@ -181,7 +186,8 @@ function removeCopies(folder: string): void {
   }
 }
 
-function keptFolder(directory: string, { folder }: Seal): string {
+/** Where a sealed node keeps the files that it had as a member. */
+export function keptFolder(directory: string, { folder }: Seal): string {
   return join(directory, RECOVERY_FOLDER, folder);
 }
 
