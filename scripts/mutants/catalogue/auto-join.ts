@@ -3,6 +3,7 @@ import type { Mutant } from "../mutant.ts";
 const NODE = "packages/node/src/founding";
 const WIRE = "packages/wire/src/founding";
 const MEMBERS = "packages/node/src/membership";
+const RESTORE = "packages/node/test/founding/restore.test.ts";
 const INIT = "packages/node/test/founding/init.test.ts";
 const JOINING = "packages/node/test/founding/joining.test.ts";
 
@@ -39,6 +40,22 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
     find: "if (plan !== null && this.#found(plan)) return;",
     replace: "if (plan !== null) return;",
     test: INIT,
+  },
+  {
+    rule: "store",
+    name: "restore-founds-without-its-state",
+    file: `${NODE}/waiting-node.ts`,
+    find: "restore !== undefined && state?.origin !== id",
+    replace: "false",
+    test: RESTORE,
+  },
+  {
+    rule: "store",
+    name: "restore-joins-the-replaced-history",
+    file: `${NODE}/waiting-node.ts`,
+    find: "held?.restore?.replaces ?? []",
+    replace: '["none"]',
+    test: RESTORE,
   },
   {
     rule: "store",

@@ -1,3 +1,8 @@
+import { createWriteStream, rmSync } from "node:fs";
+import { mkdtemp } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pipeline } from "node:stream/promises";
 import { BackupError } from "@quorate/wire/backup";
 import type { OpenedBackup } from "@quorate/wire/founding";
 import { openBackup } from "@quorate/wire/founding";
@@ -23,6 +28,32 @@ export async function openBackupArgument(
     throw unreadableBackup(path, error);
   } finally {
     line.end();
+  }
+}
+
+/** Like {@link openBackupArgument} for standard input, which must be kept because every node needs it. */
+export async function openPipedBackup(context: CommandContext): Promise<OpenedBackup> {
+  let folder: string | null = null;
+  const remove = (): void => {
+    if (folder !== null) rmSync(folder, { recursive: true, force: true });
+  };
+  // Ctrl-C exits at once, and must not leave the cluster's data in the temporary folder.
+  process.once("exit", remove);
+  try {
+    folder = await mkdtemp(join(tmpdir(), "quorate-restore-"));
+    const path = join(folder, "backup");
+    await pipeline(context.stdin, createWriteStream(path, { mode: 0o600 }));
+    return await openBackup(path);
+  } catch (error) {
+    if (error instanceof BackupError) throw unreadableBackup("standard input", error);
+    throw new CommandError("failed", `cannot keep standard input in ${tmpdir()}`, {
+      why: [(error as Error).message],
+      try: ["set TMPDIR to a folder with enough space, or name a file"],
+      cause: error,
+    });
+  } finally {
+    process.off("exit", remove);
+    remove();
   }
 }
 

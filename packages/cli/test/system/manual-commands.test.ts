@@ -22,6 +22,7 @@ const PLAYED_ELSEWHERE = new Set([
   "docs/guides/operating.md", // manual-hosts.test.ts
   "docs/guides/certificates.md", // certificates-page.test.ts
   "docs/guides/recovery.md", // recover.test.ts
+  "docs/guides/restoring.md", // restoring-page.test.ts
   "docs/guides/deploying.md", // npm run prove -- deploy
 ]);
 

@@ -1,6 +1,7 @@
 import type { OriginId, RestorePlan, UploadReply, UploadRequest } from "@quorate/wire";
 import { QuorateError } from "@quorate/wire";
 import { BackupError } from "@quorate/wire/backup";
+import { ApplicationError } from "../kv/application-error.ts";
 import type { Log } from "../reports/log.ts";
 import type { RestoreMeans } from "./backup-loader.ts";
 import { BackupLoader } from "./backup-loader.ts";
@@ -100,6 +101,10 @@ function attemptFor(origin: OriginId, plan: RestorePlan): Attempt {
 
 /** Rethrows a bug. */
 function describe(error: unknown): string {
-  if (error instanceof QuorateError || error instanceof BackupError) return error.message;
+  const isExpected =
+    error instanceof QuorateError ||
+    error instanceof BackupError ||
+    error instanceof ApplicationError;
+  if (isExpected) return error.message;
   throw error;
 }

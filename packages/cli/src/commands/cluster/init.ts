@@ -6,7 +6,11 @@ import { resolveTarget } from "../../cluster/target.ts";
 import { dialer } from "../../connect.ts";
 import type { JsonValue } from "../../output/json.ts";
 import { jsonCount } from "../../output/json.ts";
-import { openBackupArgument, unreadableBackup } from "../../restore/backup-argument.ts";
+import {
+  openBackupArgument,
+  openPipedBackup,
+  unreadableBackup,
+} from "../../restore/backup-argument.ts";
 import { initFailure } from "../../restore/init-failure.ts";
 import { printRestore, restoreFields } from "../../restore/restore-report.ts";
 import { runRestore } from "../../restore/run-restore.ts";
@@ -22,7 +26,7 @@ const EXAMPLES = `
 Examples:
   quorate --config prod/quorate.json init
   quorate init --endpoints a.example:7001 --timeout 1m   wait for nodes that are still starting
-  quorate --config prod/quorate.json init --from prod.backup
+  quorate --config prod/quorate.json init --from backup.snap
 
 Waits up to --timeout, by default 30s; a restore goes on for as long as it makes progress. It is safe
 to repeat, to interrupt and to run twice at once.
@@ -86,7 +90,9 @@ async function init(context: CommandContext, job: Job): Promise<void> {
 }
 
 async function restore(context: CommandContext, job: Job, path: string): Promise<void> {
-  const backup = await openBackupArgument(context, path);
+  const backup = await (path === "-"
+    ? openPipedBackup(context)
+    : openBackupArgument(context, path));
   try {
     const result = await runRestore(context, { ...job, backup });
     const what = result.isNew
@@ -111,7 +117,7 @@ export function addInitCommand({ program, act }: CommandLine): void {
     .command("init")
     .summary("create the cluster from nodes that are waiting for it")
     .description(DESCRIPTION)
-    .option("--from <file>", "restore this backup, which quorate snapshot save wrote")
+    .option("--from <file>", "restore this backup of quorate snapshot save; - is standard input")
     .addHelpText("after", EXAMPLES)
     .action(({ from }: { readonly from?: string }) =>
       act((context) => {

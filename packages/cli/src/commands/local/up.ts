@@ -41,7 +41,7 @@ Examples:
   quorate up --secure                         with TLS and users, as in production
   quorate up --http-listen 7201               with metrics and probes on ports 7201 to 7203
   quorate up --fresh -y                       delete the existing data and start over
-  quorate up --from prod.backup               a new cluster with the data of a backup
+  quorate up --from backup.snap               a new cluster with the data of a backup
 
 The nodes run in the background, even after the terminal closes. Stop them with quorate down.
 Nodes with a lot of data take a while to start: the command waits while they make progress, and

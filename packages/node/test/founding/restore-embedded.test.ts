@@ -1,0 +1,117 @@
+import assert from "node:assert/strict";
+import * as fs from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import type { Application, NodeOptions } from "../../src/embedding/index.ts";
+import { startCluster, startNode } from "../../src/embedding/index.ts";
+import { simBackup } from "../../src/sim/founding/sim-backup.ts";
+import { GENEROUS_MS } from "../harness/eventually.ts";
+import { freePorts } from "../harness/free-ports.ts";
+import { temporaryFolder } from "../harness/temporary-folder.ts";
+
+const PATIENT = { timeoutMs: GENEROUS_MS };
+
+/** Appends each command to a text, and replies with all of it. */
+class Journal implements Application {
+  text = "";
+
+  apply(command: Uint8Array): Uint8Array {
+    this.text += Buffer.from(command).toString();
+    return this.save();
+  }
+
+  save(): Uint8Array {
+    return Buffer.from(this.text);
+  }
+
+  load(state: Uint8Array): void {
+    this.text = Buffer.from(state).toString();
+  }
+}
+
+async function soleMember(folder: string): Promise<NodeOptions> {
+  const [port] = await freePorts(1);
+  return { id: "a", members: { a: `127.0.0.1:${port}` }, dataDirectory: join(folder, "a") };
+}
+
+test("restoreFrom: keys, leases and the application's state return, and history and sessions do not", async (t) => {
+  const restoreFrom = join(temporaryFolder(t), "backup.snap");
+  const application = (): Journal => new Journal();
+  await using old = await startCluster({ size: 1, application });
+  await old.client.apply("saved", PATIENT);
+  const lease = await old.client.grantLease(600_000, PATIENT);
+  await old.client.put("leased", "1", { lease, ...PATIENT });
+  await old.client.put("gone", "1", PATIENT);
+  await old.client.delete("gone", PATIENT);
+  await old.client.put("kept", "1", PATIENT);
+  await old.client.put("kept", "2", PATIENT);
+  const before = await old.client.list({ prefix: "" }, PATIENT);
+  const { header } = await old.client.saveBackup(restoreFrom, PATIENT);
+
+  await using restored = await startCluster({ application, restoreFrom });
+  const { client, nodes } = restored;
+  const { revision, sessions, compactRevision } = nodes[0]?.status() ?? assert.fail();
+  assert.ok(revision >= header.timeMs * 1000);
+  assert.deepEqual({ sessions, compactRevision }, { sessions: 0, compactRevision: revision });
+  assert.deepEqual((await client.list({ prefix: "" }, PATIENT)).kvs, before.kvs);
+  await assert.rejects(client.list("kept", { revision: header.revision, ...PATIENT }), {
+    code: "compacted",
+  });
+  assert.equal(Buffer.from(await client.apply("+", PATIENT)).toString(), "saved+");
+  await client.revokeLease(lease.id, PATIENT);
+  assert.equal((await client.get("leased", PATIENT)).found, null);
+});
+
+test("restoreFrom: a node without the backup's application or a key refuses before it founds", async (t) => {
+  const folder = temporaryFolder(t);
+  const restoreFrom = join(folder, "backup.snap");
+  await using old = await startCluster({ size: 1, secure: true, application: () => new Journal() });
+  await old.client.apply("saved", PATIENT);
+  await old.client.saveBackup(restoreFrom, PATIENT);
+  const options = { ...(await soleMember(folder)), restoreFrom };
+  const settings = { "cluster-key": old.credentials };
+  const fussy = new Journal();
+  fussy.load = (state) => assert.equal(state.length, 0, "unknown format");
+  await assert.rejects(startNode(options), /requires TLS/u);
+  await assert.rejects(startNode({ ...options, settings }), /embed that application/u);
+  await assert.rejects(startNode({ ...options, settings, application: fussy }), /load\(\) threw/u);
+  // Without the option it would bootstrap, if the directory were empty.
+  const { restoreFrom: _path, ...plain } = options;
+  await assert.rejects(startNode(plain), { code: "notEmpty" });
+
+  const application = new Journal();
+  await using node = await startNode({ ...options, settings, application });
+  assert.equal(application.text, "saved");
+  // The backup's state requires it, although the setting `secure` is missing.
+  assert.equal(node.status().security?.isAuthEnabled, true);
+});
+
+test("restoreFrom: a restart keeps later writes, and other data or a bad file is refused", async (t) => {
+  const folder = temporaryFolder(t);
+  const [monday = "", tuesday = ""] = ["monday", "tuesday"].map((day) => {
+    fs.writeFileSync(join(folder, day), simBackup({ day }).bytes);
+    return join(folder, day);
+  });
+  const options = await soleMember(folder);
+  await assert.rejects(startNode({ ...options, restoreFrom: folder }), /not a regular file/u);
+  await assert.rejects(
+    startNode({ ...options, restoreFrom: monday, join: true }),
+    /together with restoreFrom/u,
+  );
+  assert.ok(!fs.existsSync(options.dataDirectory));
+  await using first = await startNode({ ...options, restoreFrom: monday });
+  await first.client.put("later", "1", PATIENT);
+  await first.stop();
+
+  await assert.rejects(startNode({ ...options, restoreFrom: tuesday }), /not from this backup/u);
+  // As after a crash between the creation of raft.db and the move of the first state.
+  const staged = join(options.dataDirectory, "restoring");
+  fs.mkdirSync(staged);
+  fs.renameSync(
+    join(options.dataDirectory, "snapshots/40-3.snap"),
+    join(staged, "a1.b2.40-3.snap"),
+  );
+  await using second = await startNode({ ...options, restoreFrom: monday });
+  assert.notEqual((await second.client.get("later", PATIENT)).found, null);
+  assert.ok(!fs.existsSync(staged));
+});

@@ -1,0 +1,68 @@
+/** A restored cluster's revisions need more than 32 bits, which no client has met before. */
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { test } from "node:test";
+import * as today from "@quorate/wire/client";
+import { startCluster } from "../../src/embedding/index.ts";
+import { simBackup } from "../../src/sim/founding/sim-backup.ts";
+import { GENEROUS_MS } from "../harness/eventually.ts";
+import { temporaryFolder } from "../harness/temporary-folder.ts";
+import { releasedLibrary, releasedPrograms } from "../released/released-programs.ts";
+
+async function check(t: TestContext, library: typeof today, hasStore: boolean): Promise<void> {
+  const restoreFrom = join(temporaryFolder(t), "backup.snap");
+  writeFileSync(restoreFrom, simBackup({ old: "1" }).bytes);
+  await using cluster = await startCluster({ size: 1, restoreFrom });
+  const first = cluster.nodes[0]?.status().revision ?? 0;
+  assert.ok(first > 2 ** 50);
+  const client = new library.QuorateClient({
+    endpoints: cluster.endpoints,
+    timeoutMs: GENEROUS_MS,
+  });
+  try {
+    assert.equal((await client.put("old", "2", { ifRevision: 1 })).revision, first + 1);
+    const truncated = (first + 1) % 2 ** 32;
+    await assert.rejects(client.put("old", "3", { ifRevision: truncated }), {
+      code: "conditionFailed",
+    });
+    await client.put("old", "3", { ifRevision: first + 1 });
+    const { createRevision, modRevision } = (await client.get("old")).found ?? {};
+    assert.deepEqual([createRevision, modRevision], [1, first + 2]);
+    if (hasStore) await checkStore(client, first);
+  } finally {
+    await client.close();
+  }
+}
+
+async function checkStore(client: today.QuorateClient, first: number): Promise<void> {
+  const { kvs } = await client.list({ prefix: "old" }, { revision: first + 1 });
+  assert.deepEqual(
+    kvs.map(({ modRevision }) => modRevision),
+    [first + 1],
+  );
+  for await (const { revision } of client.watch({ prefix: "old" }, { startRevision: first + 2 })) {
+    assert.equal(revision, first + 2);
+    break;
+  }
+  const lock = await client.lock("lock");
+  assert.equal(lock.token, first + 3);
+  await lock.release();
+  await client.compact(first + 2);
+  await assert.rejects(client.list({ prefix: "old" }, { revision: first + 1 }), {
+    code: "compacted",
+  });
+}
+
+test("large revisions: today's client", (t) => check(t, today, true));
+
+for (const commit of ["787ceaa", "179b542"] as const) {
+  const released = releasedPrograms(commit);
+  const skip = typeof released === "string" ? released : false;
+
+  test(`large revisions: the client of ${commit}`, { skip }, async (t) => {
+    assert.ok(typeof released !== "string");
+    await check(t, await releasedLibrary(released), commit === "179b542");
+  });
+}
