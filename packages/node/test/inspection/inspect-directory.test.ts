@@ -9,6 +9,7 @@ import { QuorateClient } from "@quorate/wire/client";
 
 import { startNode } from "../../src/embedding/index.ts";
 import { inspectDirectory } from "../../src/inspection/inspect-directory.ts";
+import { encodeCommand } from "../../src/kv/commands/command-codec.ts";
 import { entriesOf, persist } from "../../src/sim/disk/storage-suite.ts";
 import {
   BlankDirectory,
@@ -154,6 +155,24 @@ test("data inspect: predicts what a start keeps of a damaged log", async (t) => 
   const storage = await place.open(directory);
   assert.equal(storage.recovered.entries.length, 3);
   await storage.close();
+});
+
+test("data verify: reports a state that differs from the hash that a leader wrote to the log", async (t) => {
+  const directory = place.bootstrapped(t);
+  const storage = await place.open(directory);
+  const checks = [null, { index: 1, hashVersion: 1, stateHash: "0123456789abcdef" }];
+  const entries = checks.map((check, at) => {
+    const command = { kind: "maintain", compactRevision: 0, check } as const;
+    const data = encodeCommand(command, { clusterTimeMs: 0, session: null });
+    return { index: at + 1, term: 1, kind: "command", data } as const;
+  });
+  const hardState = { currentTerm: 1, votedFor: null, commitIndex: 2 };
+  await persist(storage, { sequence: 1, hardState, entries });
+  await storage.close();
+  assert.partialDeepStrictEqual(await examine(t, directory), {
+    verdict: "damaged",
+    problem: "the state differs from the leader's at entry 1",
+  });
 });
 
 test("data verify: refuses a directory that is in use, that changes, or that is none", async (t) => {
