@@ -143,6 +143,7 @@ function statusFields(node: NodeReport): JsonValue {
     compactRevision: jsonCount(status.compactRevision ?? 0),
     leases: status.leases ?? 0,
     watches: status.watches ?? 0,
+    lastBackupAtMs: status.lastBackupAtMs ?? null,
     faultsAllowed: status.faultsAllowed,
     faults: status.faults.map((fault) => ({ ...fault })),
     aimedFaults: (status.aimedFaults ?? []).map((fault) => ({ ...fault })),

@@ -40,6 +40,9 @@ test("snapshot save survives its source, and needs --stale without a quorum", as
   assert.deepEqual(checked, { ...saved, kind: "SnapshotStatus" });
   if ((await quorate.status()).term === before.term) assert.notEqual(saved["node"], before.leader);
 
+  const reported = await quorate.succeed("status", "-o", "json");
+  assert.ok(reported.includes(`"lastBackupAtMs": ${Date.parse(String(saved["time"]))}`));
+
   const idAt = (endpoint: string): string =>
     before.members.find(({ address }) => address === endpoint)?.id ?? "";
   const sources = new Set<string>();
@@ -57,6 +60,10 @@ test("snapshot save survives its source, and needs --stale without a quorum", as
   const [piped, [code]] = await Promise.all([buffer(piping.stdout), once(piping, "close")]);
   assert.equal(code, 0);
   assert.match((await quorate.run(["snapshot", "status", "-"], piped)).stdout, /keys +8\n/u);
+
+  const cut = quorate.spawn(["snapshot", "save", "-", ...PATIENT]);
+  cut.stdout?.once("data", () => cut.stdout?.destroy());
+  assert.deepEqual(await once(cut, "exit"), [1, null]);
 
   const third = before.members.find(({ id }) => id !== killed && id !== survivor)?.id ?? "";
   await quorate.succeed("kill", third);
@@ -109,5 +116,6 @@ test("on a secure cluster a backup needs the role backup, and has the users", as
   await quorate.fail(3, "snapshot", "status", join(folder, "none"));
   const unwritable = await quorate.fail(1, "snapshot", "save", join(folder, "none", "a.snap"));
   assert.match(unwritable.stderr, /cannot be written: no such file or directory/u);
+  assert.match((await quorate.fail(2, "snapshot", "restore", file)).stderr, /init --from/u);
   await quorate.fail(2, "snapshot", "save", "-", "-o", "json");
 });

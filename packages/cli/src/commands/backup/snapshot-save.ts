@@ -1,3 +1,5 @@
+import { Writable } from "node:stream";
+
 import type { BackupSummary } from "@quorate/wire/backup";
 import { BackupError } from "@quorate/wire/backup";
 import type { BackupProgress } from "@quorate/wire/client";
@@ -7,6 +9,7 @@ import { ProgressLine } from "../../output/progress-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
+import { exitCodeOf } from "../../shell/exit-codes.ts";
 import { withHome } from "../../shell/input-file.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
 import { withNextStep } from "../../transfer/run-failure.ts";
@@ -32,8 +35,14 @@ export async function saveSnapshot(
       try: ["quorate snapshot save backup.snap"],
     });
   }
+  if (file === "") throw new CommandError("usage", "the file name is empty");
   const began = performance.now();
-  const backup = await receive(context, file, flags);
+  // A closed pipe ends the process at once, with this code. Here that must not look like success.
+  const { exitCode } = process;
+  process.exitCode = exitCodeOf("failed");
+  const backup = await receive(context, file, flags).finally(() => {
+    process.exitCode = exitCode;
+  });
   const took = formatDuration(performance.now() - began);
   const what = `${backupText(backup)}, from ${backup.header.node} in ${took}`;
   if (file === "-") printer.note(`✓ Wrote a backup: ${what}.`);
@@ -61,7 +70,7 @@ async function receive(
     seen.progress = progress;
   };
   line.show(() => describe(seen.progress));
-  const target = file === "-" ? (chunk: Uint8Array) => printer.flow(chunk) : withHome(file);
+  const target = file === "-" ? (chunk: Uint8Array) => writeOut(context, chunk) : withHome(file);
   const consistency = flags.stale ? "stale" : "linearizable";
   try {
     return await requestKeys(context, { isWrite: false }, (client) =>
@@ -71,8 +80,7 @@ async function receive(
       }),
     );
   } catch (error) {
-    const cause = error instanceof CommandError ? error.cause : null;
-    if (flags.stale || !(cause instanceof RequestError) || !NO_QUORUM.has(cause.code)) throw error;
+    if (flags.stale || !lacksQuorum(error)) throw error;
     throw withNextStep(error, {
       why: "only a quorum can confirm that a backup has every acknowledged write",
       try: [`quorate snapshot save ${quoteForShell(file)} --stale   (what one node has applied)`],
@@ -80,6 +88,24 @@ async function receive(
   } finally {
     line.end();
   }
+}
+
+/** Resolves once the system has taken the chunk, so that success covers the last one too. */
+function writeOut({ stdout, printer }: CommandContext, chunk: Uint8Array): Promise<void> {
+  if (!(stdout instanceof Writable)) return printer.flow(chunk);
+  return new Promise((resolve) => {
+    stdout.write(chunk, (error) => {
+      if (error === null || error === undefined) resolve();
+      // The stream's error event follows, and ends the process.
+      else printer.error(`error: the backup on standard output is incomplete: ${error.message}\n`);
+    });
+  });
+}
+
+/** Nodes that wait for `quorate init` have no leader either, but nothing to save. */
+function lacksQuorum(error: unknown): boolean {
+  if (!(error instanceof CommandError) || error.remedies.includes("quorate init")) return false;
+  return error.cause instanceof RequestError && NO_QUORUM.has(error.cause.code);
 }
 
 function describe(progress: BackupProgress | null): string {

@@ -5,7 +5,9 @@ import { fileFailure } from "../../local-cluster/file-failure.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
 import type { CommandLine } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
+import { CommandError } from "../../shell/errors.ts";
 import { openInput } from "../../shell/input-file.ts";
+import { quoteForShell } from "../../shell/shell-word.ts";
 import { backupFields, backupRows, progressText, unusableBackup } from "./backup-output.ts";
 import type { SaveFlags } from "./snapshot-save.ts";
 import { saveSnapshot } from "./snapshot-save.ts";
@@ -15,6 +17,7 @@ Examples:
   quorate snapshot save backup.snap           from the running cluster
   quorate snapshot save backup.snap --stale   without a quorum; recent writes may be missing
   quorate snapshot save - | gzip > backup.snap.gz
+  quorate init --from backup.snap             restore it, on nodes without data
   quorate snapshot status backup.snap         check the whole file, and describe it
 
 A backup has the keys with their history, the leases, the users and an embedded application's
@@ -51,6 +54,16 @@ async function printStatus(context: CommandContext, file: string): Promise<void>
   printer.document("SnapshotStatus", backupFields(file, backup));
 }
 
+/** etcd restores with a command of this name. */
+function explainRestore(file: string): never {
+  throw new CommandError("usage", "a backup is restored by founding a new cluster from it", {
+    try: [
+      `quorate init --from ${quoteForShell(file)}   (on nodes with blank data directories)`,
+      `quorate up --from ${quoteForShell(file)}   (a local cluster)`,
+    ],
+  });
+}
+
 export function addSnapshotCommand({ program, act }: CommandLine): void {
   const snapshot = program
     .command("snapshot")
@@ -72,4 +85,10 @@ export function addSnapshotCommand({ program, act }: CommandLine): void {
     .summary("verify a backup and describe it; needs no cluster")
     .argument("<file>", "the backup, or - for standard input")
     .action((file: string) => act((context) => printStatus(context, file)));
+  snapshot
+    .command("restore", { hidden: true })
+    .argument("[file]", "the backup", "backup.snap")
+    .allowUnknownOption()
+    .allowExcessArguments()
+    .action((file: string) => act(() => explainRestore(file)));
 }
