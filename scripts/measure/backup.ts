@@ -1,13 +1,12 @@
 /** Measures what a backup of a large store costs its writers, and checks what it restores. */
 import "../terminal/closed-output.ts";
 import { createHash } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { readBackupFile } from "@quorate/wire/backup";
-import type { QuorateClient } from "@quorate/wire/client";
-import { op } from "@quorate/wire/client";
+import { op, QuorateClient } from "@quorate/wire/client";
 import { load } from "./load.ts";
 import { LocalNodes } from "./local-nodes.ts";
 import { printFigure, timesOf } from "./print.ts";
@@ -18,12 +17,12 @@ const USAGE = `Usage: node --conditions=@quorate/source scripts/measure/backup.t
   --writers N     concurrent puts, each overwriting some key    (default: 64)
   --rounds N      backups to take                               (default: 5)
   --base-port N   the first of three ports                      (default: 7301)
-  --secure        with TLS and authentication
   --help          show this help
 
 Fills a local cluster of three, and keeps writing as fast as it can. Each round compares the rate
-of puts during \`quorate snapshot save\` with the rate just before and after it. Run \`npm run build\`
-first.`;
+of puts during \`quorate snapshot save\` with the rate just before and after it. The last backup
+is then restored, and must have the keys that the cluster had at its revision. Needs Linux, and
+\`npm run build\` first.`;
 
 const KEYS_AT_ONCE = 100;
 const ALONE_SECONDS = 3;
@@ -91,13 +90,56 @@ async function hashOfKeys(client: QuorateClient, revision: number): Promise<stri
   return hash.digest("hex").slice(0, 16);
 }
 
+/** CPU time that a process has used, in seconds. */
+function cpuSeconds(pid: number): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, "latin1").split(") ")[1]?.split(" ") ?? [];
+  return (Number(fields[11]) + Number(fields[12])) / 100;
+}
+
+/** CPU time and memory depend little on what else the machine does. */
+async function measureCost(nodes: LocalNodes, file: string): Promise<void> {
+  const before = (await nodes.statuses()).map((status) => ({
+    status,
+    cpu: cpuSeconds(status.pid),
+  }));
+  const report = "process.on('exit',()=>console.log(JSON.stringify(process.resourceUsage())))";
+  process.env["NODE_OPTIONS"] = `--import=data:text/javascript,${report}`;
+  const printed = await nodes.runBeside("snapshot", "save", file, "-q");
+  delete process.env["NODE_OPTIONS"];
+  const { userCPUTime, systemCPUTime, maxRSS } = JSON.parse(printed) as NodeJS.ResourceUsage;
+  const own = ((userCPUTime + systemCPUTime) / 1e6).toFixed(1);
+  printFigure("without writers: the command", `${own} s of CPU, ${Math.round(maxRSS / 1024)} MiB`);
+  for (const { status, cpu } of before) {
+    const { residentBytes } = await nodes.client.status(status.address);
+    const grown = Math.round((residentBytes - status.residentBytes) / 2 ** 20);
+    const used = (cpuSeconds(status.pid) - cpu).toFixed(1);
+    printFigure(`${status.nodeId} (${status.role})`, `${used} s of CPU, ${grown} MiB more`);
+  }
+}
+
+/** Each node also recomputes the state hash from the file, and refuses one that differs. */
+async function checkRestore(nodes: LocalNodes, file: string): Promise<void> {
+  const { header, sizeBytes } = await readBackupFile(file);
+  const size = `${Math.round(sizeBytes / 2 ** 20)} MiB`;
+  printFigure("the last backup", `${header.keys} keys, ${size}, state hash ${header.stateHash}`);
+  const saved = await hashOfKeys(nodes.client, header.revision);
+  printFigure("keys at its revision", saved);
+  await nodes.runBeside("down", "--purge", "-y");
+  const beganMs = performance.now();
+  await nodes.runBeside("up", "--from", file, "--base-port", values["base-port"]);
+  printFigure("up --from", `${((performance.now() - beganMs) / 1000).toFixed(1)} s`);
+  await using client = new QuorateClient({ endpoints: nodes.endpoints, timeoutMs: 30_000 });
+  const restored = await hashOfKeys(client, 0);
+  printFigure("keys after the restore", restored);
+  if (restored !== saved) throw new Error("the restored keys differ");
+}
+
 const { values } = parseArgs({
   options: {
     keys: { type: "string", default: "1000000" },
     writers: { type: "string", default: "64" },
     rounds: { type: "string", default: "5" },
     "base-port": { type: "string", default: "7301" },
-    secure: { type: "boolean", default: false },
     help: { type: "boolean", default: false },
   },
 });
@@ -106,19 +148,17 @@ async function main(): Promise<void> {
   const sizes = { keys: Number(values.keys), writers: Number(values.writers) };
   const folder = mkdtempSync(join(tmpdir(), "quorate-backup-"));
   const file = join(folder, "measured.snap");
-  const nodes = new LocalNodes(".", Number(values["base-port"]), values.secure);
+  const nodes = new LocalNodes(".", Number(values["base-port"]));
   try {
     await fill(nodes.client, sizes.keys);
+    await measureCost(nodes, file);
     const shares: number[] = [];
     for (let left = Number(values.rounds); left > 0; left--) {
       shares.push(await measureRound(nodes, file, sizes));
     }
     const percents = shares.toSorted((a, b) => a - b).map((share) => Math.round(100 * share));
     printFigure("the writers' share of their rate", `${percents.join(", ")} %`);
-    const { header, sizeBytes } = await readBackupFile(file);
-    const size = `${Math.round(sizeBytes / 2 ** 20)} MiB`;
-    printFigure("the last backup", `${header.keys} keys, ${size}, state hash ${header.stateHash}`);
-    printFigure("keys at its revision", await hashOfKeys(nodes.client, header.revision));
+    await checkRestore(nodes, file);
   } finally {
     await nodes.remove();
     rmSync(folder, { recursive: true });

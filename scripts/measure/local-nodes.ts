@@ -47,8 +47,8 @@ export class LocalNodes {
   }
 
   /** Like `run`, but asynchronous. */
-  async runBeside(...args: readonly string[]): Promise<void> {
-    await execFileBeside(this.#program, args, { env: this.#env });
+  async runBeside(...args: readonly string[]): Promise<string> {
+    return (await execFileBeside(this.#program, args, { env: this.#env })).stdout;
   }
 
   get #program(): string {

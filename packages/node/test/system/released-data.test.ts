@@ -103,7 +103,10 @@ testWith(
     const today = clientOf(t, cluster);
     const released = clientOf(t, cluster, library.QuorateClient);
     await useWholeStore(today, "new on old", op);
-    await assert.rejects(today.saveBackup(() => assert.fail("an old node sent a backup")), { code: "notUpgraded" });
+    await assert.rejects(
+      today.saveBackup(() => assert.fail("an old node sent a backup")),
+      { code: "notUpgraded" },
+    );
     const { id } = await released.grantLease(600_000);
     const { revision } = await released.put("leased", "older", { lease: id });
     await released.put("leased", "newer", { lease: id });
