@@ -113,6 +113,11 @@ export const PROOFS: readonly Proof[] = [
     whole: { minutes: 5, command: ["deploy.ts"] },
   },
   {
+    name: "monitoring",
+    what: "a real Prometheus accepts the metrics, fires the alerts, and answers the dashboard's queries",
+    whole: { minutes: 9, command: ["monitoring.ts"] },
+  },
+  {
     name: "bugs",
     what: "the simulator and the fuzzer find bugs that are planted in the product",
     whole: { minutes: 5, command: ["test.ts", "--long", "/proof/"] },

@@ -1,5 +1,5 @@
 import type { Deployment, GeneratedFile } from "./deployment.ts";
-import { CONFIG_FOLDER, STATE_FOLDER } from "./deployment.ts";
+import { CONFIG_FOLDER, HTTP_PORT, STATE_FOLDER } from "./deployment.ts";
 import { IMAGE_FOLDER } from "./image.ts";
 
 export const COMPOSE_FILE = "compose.yaml";
@@ -16,6 +16,8 @@ export function composeFile({ clusterId, nodes }: Deployment, owner: string): Ge
     restart: unless-stopped
     environment:
       QUORATED_NAME: ${name}
+      QUORATED_HTTP_LISTEN: "${HTTP_PORT}"
+    healthcheck: *ready
     volumes:
       - .:${CONFIG_FOLDER}:ro
       - ${name}:${STATE_FOLDER}
@@ -34,6 +36,13 @@ x-container: &container
   ulimits:
     core: 0
     nofile: 65536
+
+# A node is healthy while it can serve a linearizable read, which is not before quorate init.
+x-ready: &ready
+  # The image has no curl.
+  test: [CMD, node, -e, "fetch('http://127.0.0.1:${HTTP_PORT}/readyz').then((r) => process.exit(+!r.ok))"]
+  interval: 10s
+  timeout: 5s
 
 services:
 ${services.join("\n")}

@@ -1,6 +1,8 @@
 import type { NodeId } from "@quorate/wire";
 
 export const DEFAULT_PORT = 7001;
+/** For metrics and probes. */
+export const HTTP_PORT = 7081;
 export const KEY_FILE = "cluster.key";
 export const CONFIG_FILE = "quorate.json";
 

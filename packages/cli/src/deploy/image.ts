@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { onFile } from "../local-cluster/file-failure.ts";
 import { CommandError } from "../shell/errors.ts";
 import type { GeneratedFile } from "./deployment.ts";
-import { CONFIG_FILE, CONFIG_FOLDER, DEFAULT_PORT, STATE_FOLDER } from "./deployment.ts";
+import { CONFIG_FILE, CONFIG_FOLDER, DEFAULT_PORT, HTTP_PORT, STATE_FOLDER } from "./deployment.ts";
 
 /** The build context. It is a folder of its own, so that the key never reaches a builder. */
 export const IMAGE_FOLDER = "image";
@@ -30,7 +30,7 @@ ENV QUORATED_CONFIG=${CONFIG_FOLDER}/${CONFIG_FILE}
 ENV QUORATE_CONFIG=${CONFIG_FOLDER}/${CONFIG_FILE}
 ENV QUORATED_LISTEN=0.0.0.0:${DEFAULT_PORT}
 USER ${IMAGE_USER}:${IMAGE_USER}
-EXPOSE ${DEFAULT_PORT}
+EXPOSE ${DEFAULT_PORT} ${HTTP_PORT}
 ENTRYPOINT ["quorated"]
 `,
   listsNodes: false,
@@ -62,7 +62,7 @@ export async function packThisPackage(folder: string): Promise<void> {
   }
 }
 
-function packageRoot(): string {
+export function packageRoot(): string {
   for (let folder = import.meta.dirname; folder !== dirname(folder); folder = dirname(folder)) {
     if (existsSync(join(folder, "bin", "choose-node.sh"))) return folder;
   }

@@ -1,6 +1,6 @@
 import { CommandError } from "../shell/errors.ts";
 import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
-import { CONFIG_FILE, CONFIG_FOLDER, DEFAULT_PORT, STATE_FOLDER } from "./deployment.ts";
+import { CONFIG_FILE, CONFIG_FOLDER, DEFAULT_PORT, HTTP_PORT, STATE_FOLDER } from "./deployment.ts";
 import { IMAGE_USER } from "./image.ts";
 
 export const KUBERNETES_FILE = "kubernetes.yaml";
@@ -71,6 +71,7 @@ spec:
   selector: ${labels}
   ports:
     - { name: quorate, port: ${DEFAULT_PORT} }
+    - { name: metrics, port: ${HTTP_PORT} }
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -88,7 +89,7 @@ spec:
   replicas: ${nodes.length}
   # A quorum needs several pods, so none may wait for another to be ready.
   podManagementPolicy: Parallel
-  # Time for a restarted node to catch up before the next one stops.
+  # A restarted node must stay ready this long before the next one stops.
   minReadySeconds: 20
   selector:
     matchLabels: ${labels}
@@ -152,12 +153,21 @@ function containers(image: string): string {
             - name: QUORATED_NAME
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
+            - { name: QUORATED_HTTP_LISTEN, value: "${HTTP_PORT}" }
           ports:
             - { name: quorate, containerPort: ${DEFAULT_PORT} }
-          # A node listens once it has loaded its data.
+            - { name: metrics, containerPort: ${HTTP_PORT} }
+          # Ready once it has caught up with a leader, so no pod is ready before quorate init.
           readinessProbe:
-            tcpSocket: { port: quorate }
+            httpGet: { path: /readyz, port: metrics }
             periodSeconds: 5
+            timeoutSeconds: 3
+          # Live also while it waits, loads its data or has no quorum, which a restart would not mend.
+          livenessProbe:
+            httpGet: { path: /livez, port: metrics }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 12
           resources:
             # The store's quota follows the memory limit: 234 MiB for 1Gi. See docs/guides/sizing.md.
             requests: { cpu: 250m, memory: 1Gi }

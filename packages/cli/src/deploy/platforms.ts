@@ -4,11 +4,12 @@ import { quoteForShell } from "../shell/shell-word.ts";
 import { COMPOSE_FILE, composeFile } from "./compose.ts";
 import type { DeploymentFolder } from "./deployment-folder.ts";
 import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
-import { CONFIG_FILE, DEFAULT_PORT, KEY_FILE, STATE_FOLDER } from "./deployment.ts";
+import { CONFIG_FILE, DEFAULT_PORT, HTTP_PORT, KEY_FILE, STATE_FOLDER } from "./deployment.ts";
 import { parseHosts } from "./host-list.ts";
 import { CONTAINER_DATA_DIRECTORY, DOCKERFILE, IMAGE_FOLDER } from "./image.ts";
 import { KUBERNETES_FILE, kubernetesFile, placeIn, podsOf } from "./kubernetes.ts";
-import { hostCommands, unitFiles } from "./systemd.ts";
+import { monitoringFiles } from "./monitoring.ts";
+import { hostCommands, httpPortOf, unitFiles } from "./systemd.ts";
 
 export type PlatformName = "hosts" | "compose" | "kubernetes";
 
@@ -54,7 +55,10 @@ function hosts(request: Request, folder: DeploymentFolder, program: string): Pla
   return {
     deployment,
     dataDirectory: STATE_FOLDER,
-    files: () => unitFiles(deployment),
+    files: () => [
+      ...unitFiles(deployment),
+      ...monitoringFiles(deployment, (node) => httpPortOf(node, deployment)),
+    ],
     start: (running) => {
       const before = new Map(running.map(({ name, address }) => [name, address]));
       const changed = deployment.nodes.filter(({ name, address }) => before.get(name) !== address);
@@ -79,7 +83,11 @@ function compose(request: Request, folder: DeploymentFolder): Platform {
   return {
     deployment,
     dataDirectory: CONTAINER_DATA_DIRECTORY,
-    files: () => [DOCKERFILE, composeFile(deployment, folder.keyOwner)],
+    files: () => [
+      DOCKERFILE,
+      composeFile(deployment, folder.keyOwner),
+      ...monitoringFiles(deployment, () => HTTP_PORT),
+    ],
     // Otherwise a new image would restart all nodes at once.
     start: (running) => [`${docker} up -d${running.length === 0 ? "" : " --no-recreate"}`],
     admin: `${docker} exec n1 quorate`,
@@ -99,6 +107,11 @@ function kubernetes(request: Request, folder: DeploymentFolder): Platform {
       ? `docker push ${quoteForShell(image)}`
       : `# load ${image} into the cluster, or name a registry: --update --image REGISTRY/${image}`,
   ];
+  // `rollout status` waits for ready pods, and none is ready before `init`.
+  const untilRunning = [
+    `${kubectl} wait statefulset/${clusterId} --for=jsonpath='{.status.replicas}'=${deployment.nodes.length}`,
+    `${kubectl} wait pod -l app.kubernetes.io/name=quorate,app.kubernetes.io/instance=${clusterId} --for=jsonpath='{.status.phase}'=Running --timeout=5m`,
+  ];
   const secret = `${kubectl} create secret generic ${clusterId} --from-file=${inFolder(folder, KEY_FILE)}`;
   return {
     deployment,
@@ -106,12 +119,15 @@ function kubernetes(request: Request, folder: DeploymentFolder): Platform {
     files: (configuration) => [
       DOCKERFILE,
       kubernetesFile(deployment, { namespace, image }, configuration),
+      ...monitoringFiles(deployment, () => HTTP_PORT),
     ],
     start: (running) => [
       ...(running.length === 0 || image !== before.image ? build : []),
       ...(running.length === 0 ? [secret] : []),
       `kubectl apply -f ${inFolder(folder, KUBERNETES_FILE)}`,
-      `${kubectl} rollout status statefulset/${clusterId}`,
+      ...(running.length === 0
+        ? untilRunning
+        : [`${kubectl} rollout status statefulset/${clusterId}`]),
     ],
     admin: `${kubectl} exec ${clusterId}-0 -- quorate`,
   };

@@ -1,9 +1,12 @@
+import { parseAddress } from "@quorate/wire/net";
+
 import { quoteForShell } from "../shell/shell-word.ts";
 import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
-import { CONFIG_FILE, CONFIG_FOLDER, KEY_FILE } from "./deployment.ts";
+import { CONFIG_FILE, CONFIG_FOLDER, DEFAULT_PORT, HTTP_PORT, KEY_FILE } from "./deployment.ts";
 import { hostOf, isLoopback, machineOf } from "./host-list.ts";
 
 const SHARED_UNIT = "quorate";
+const PORT_MAX = 65_535;
 
 /** A node finds its name from its host's addresses, unless it shares the host. */
 function unitOf(node: PlannedNode, { nodes }: Deployment): string {
@@ -11,16 +14,43 @@ function unitOf(node: PlannedNode, { nodes }: Deployment): string {
   return isAlone ? SHARED_UNIT : `quorate-${node.name}`;
 }
 
+/**
+ * The port of a node's metrics and probes. One with its own unit keeps the usual distance from its own
+ * port, so that it stays the same when other nodes come and go.
+ */
+export function httpPortOf(node: PlannedNode, deployment: Deployment): number {
+  const portOf = ({ address }: PlannedNode): number => parseAddress(address)?.port ?? DEFAULT_PORT;
+  const isShared = (one: PlannedNode): boolean => unitOf(one, deployment) === SHARED_UNIT;
+  // One port must suit all the hosts that have the shared unit.
+  const neighbours = deployment.nodes.filter((other) =>
+    isShared(node) ? isShared(other) : machineOf(other) === machineOf(node),
+  );
+  const taken = new Set(neighbours.map(portOf));
+  const take = (wanted: number): number => {
+    let port = wanted > PORT_MAX ? HTTP_PORT : wanted;
+    while (taken.has(port)) port = port === PORT_MAX ? HTTP_PORT : port + 1;
+    taken.add(port);
+    return port;
+  };
+  if (isShared(node)) return take(HTTP_PORT);
+  const ports = neighbours.map((other) => take(portOf(other) + HTTP_PORT - DEFAULT_PORT));
+  return ports[neighbours.indexOf(node)] ?? HTTP_PORT;
+}
+
 export function unitFiles(deployment: Deployment): GeneratedFile[] {
-  const units = new Map(deployment.nodes.map((node) => [unitOf(node, deployment), node.name]));
-  return [...units].map(([unit, name]) => ({
+  const units = new Map(deployment.nodes.map((node) => [unitOf(node, deployment), node]));
+  return [...units].map(([unit, node]) => ({
     path: `${unit}.service`,
-    text: unitText(unit, unit === SHARED_UNIT ? "" : ` --name ${name} --data-dir /var/lib/${unit}`),
+    text: unitText(
+      unit,
+      httpPortOf(node, deployment),
+      unit === SHARED_UNIT ? "" : ` --name ${node.name} --data-dir /var/lib/${unit}`,
+    ),
     listsNodes: false,
   }));
 }
 
-function unitText(unit: string, flags: string): string {
+function unitText(unit: string, httpPort: number, flags: string): string {
   return `[Unit]
 Description=Quorate node
 After=network-online.target
@@ -32,6 +62,8 @@ Type=exec
 # The node gets private copies of these files at each start. Restart it after changing one.
 LoadCredential=${CONFIG_FILE}:${CONFIG_FOLDER}/${CONFIG_FILE}
 LoadCredential=${KEY_FILE}:${CONFIG_FOLDER}/${KEY_FILE}
+# Metrics and probes, without TLS or a login, on the address that the node listens on.
+Environment=QUORATED_HTTP_LISTEN=${httpPort}
 # Settings for this host only, such as QUORATED_NAME or QUORATED_LISTEN.
 EnvironmentFile=-/etc/default/${unit}
 ExecStart=/usr/bin/env quorated --config \${CREDENTIALS_DIRECTORY}/${CONFIG_FILE}${flags}
@@ -86,8 +118,8 @@ export function hostCommands(
   const inFolder = (name: string): string => quoteForShell(`${folder}/${name}`);
   if (nodes.some(isLoopback)) {
     return nodes.map(
-      ({ name }) =>
-        `quorated --config ${inFolder(CONFIG_FILE)} --name ${name} --data-dir ${quoteForShell(`${folder}-data/${name}`)} &`,
+      (node) =>
+        `quorated --config ${inFolder(CONFIG_FILE)} --name ${node.name} --data-dir ${quoteForShell(`${folder}-data/${node.name}`)} --http-listen ${httpPortOf(node, deployment)} &`,
     );
   }
   return [...Map.groupBy(nodes, hostOf)].flatMap(([host, together]) => {

@@ -50,7 +50,7 @@ test("new: writes a private key, and a configuration with which a daemon is secu
   const { code, stdout, stderr } = await folder.run("prod", ...THREE);
   assert.deepEqual([code, stderr], [0, ""]);
   assert.match(stdout, /systemctl enable --now \/etc\/quorate\/quorate\.service\n.* init /u);
-  const names = [".gitignore", "cluster.key", "quorate.json", "quorate.service"];
+  const names = [".gitignore", "cluster.key", "monitoring", "quorate.json", "quorate.service"];
   assert.deepEqual(readdirSync(folder.path).toSorted(), names);
   const key = join(folder.path, "cluster.key");
   assert.equal(statSync(key).mode & 0o777, 0o600);
@@ -135,6 +135,27 @@ test("new: nodes that share a host get their own units and data directories", as
   ]);
 });
 
+test("new: Prometheus scrapes each node at the port that its unit serves, and no two ports collide", async (t) => {
+  const folder = new Folder(t);
+  const targets = (): string[] | null =>
+    folder.read("monitoring/prometheus.yml").match(/(?<=- ").*(?=")/gu);
+  await folder.write("a", "[2001:db8::1]", "b:7001", "b:7081", "b:65500");
+  assert.deepEqual(targets(), ["a:7081", "[2001:db8::1]:7081", "b:7082", "b:7161", "b:7083"]);
+  const ports = ["quorate", "quorate-n3", "quorate-n4", "quorate-n5"].map(
+    (unit) =>
+      /^Environment=QUORATED_HTTP_LISTEN=(\d+)$/mu.exec(folder.read(`${unit}.service`))?.[1],
+  );
+  assert.deepEqual(ports, ["7081", "7082", "7161", "7083"]);
+  assert.match(folder.read("monitoring/alerts.yml"), /alert: QuorateNoLeader/u);
+
+  writeFileSync(join(folder.path, "monitoring/alerts.yml"), "edited");
+  await folder.write("--update", "a", "c");
+  assert.deepEqual(
+    [targets(), folder.read("monitoring/alerts.yml")],
+    [["a:7081", "c:7081"], "edited"],
+  );
+});
+
 test("new: invalid arguments are refused before anything is written", async (t) => {
   const folder = new Folder(t);
   for (const [why, ...args] of [
@@ -177,7 +198,7 @@ test("new: generated names avoid the given ones, and a weak layout gets a warnin
 // npm run prove -- deploy gives the container files to Compose and to a Kubernetes API server.
 test("new --kubernetes: the build context has this package, and only one file has the key", async (t) => {
   const folder = new Folder(t);
-  await folder.write("--kubernetes", "--namespace", "shop", "-n", "5");
+  const { next } = await folder.write("--kubernetes", "--namespace", "shop", "-n", "5");
   const context = readdirSync(join(folder.path, "image")).toSorted();
   assert.deepEqual(context, ["Dockerfile", "quorate.tgz"]);
   const manifests = folder.read("kubernetes.yaml");
@@ -186,4 +207,8 @@ test("new --kubernetes: the build context has this package, and only one file ha
   assert.deepEqual(JSON.parse(configuration), JSON.parse(folder.read("quorate.json")));
   assert.match(configuration, /"prod-4": "prod-4\.prod\.shop\.svc:7001"/u);
   assert.match(manifests, /^ {2}replicas: 5$/mu);
+  // No pod is ready before init, so nothing that comes earlier may need a ready pod.
+  assert.match(manifests, /path: \/readyz/u);
+  assert.match(manifests, /publishNotReadyAddresses: true.*podManagementPolicy: Parallel/su);
+  assert.doesNotMatch(next.join(), /rollout status/u);
 });

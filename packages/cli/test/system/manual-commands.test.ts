@@ -23,6 +23,8 @@ const PLAYED_ELSEWHERE = new Set([
   "docs/guides/certificates.md", // certificates-page.test.ts
   "docs/guides/recovery.md", // recover.test.ts
   "docs/guides/restoring.md", // restoring-page.test.ts
+  "docs/guides/monitoring.md", // runbooks.test.ts
+  "docs/guides/runbooks.md", // runbooks.test.ts
   "docs/guides/deploying.md", // npm run prove -- deploy
 ]);
 

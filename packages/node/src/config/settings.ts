@@ -82,7 +82,7 @@ export function portOrAddress(raw: unknown): Parsed<string> {
   if (parseAddress(/^\d+$/u.test(value) ? `localhost:${value}` : value) !== null) {
     return { kind: "value", value };
   }
-  const remedy = "7101 for the host that the node listens on, or an address such as 0.0.0.0:7101";
+  const remedy = "7081 for the host that the node listens on, or an address such as 0.0.0.0:7081";
   return { kind: "fault", problem: `${show(raw)} is neither a port nor host:port`, remedy };
 }
 

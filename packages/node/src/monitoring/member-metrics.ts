@@ -55,6 +55,11 @@ const STORE: readonly StateMetric<Member>[] = [
     "Whether this node's state differs from the leader's.",
     (own) => (own.differsFrom ?? null) !== null,
   ],
+  [
+    "backup_last_success_timestamp_seconds",
+    "When the last backup from this process was taken, or 0. Stale backups do not count.",
+    (own) => (own.lastBackupAtMs ?? 0) / 1000,
+  ],
   ["client_connections", "Open client connections.", (own) => own.clientConnections],
   ["disk_log_bytes", "Size of the log's files.", (own) => own.storageBytes],
   ["disk_snapshot_bytes", "Size of the latest snapshot.", (own) => own.snapshotBytes],

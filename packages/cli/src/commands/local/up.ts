@@ -39,7 +39,7 @@ Examples:
   quorate up                                  three nodes on 127.0.0.1:7001 to 7003
   quorate up -n 5 --name five --base-port 7101
   quorate up --secure                         with TLS and users, as in production
-  quorate up --http-listen 7201               with metrics and probes on ports 7201 to 7203
+  quorate up --http-listen 7081               with metrics and probes on ports 7081 to 7083
   quorate up --fresh -y                       delete the existing data and start over
   quorate up --from backup.snap               a new cluster with the data of a backup
 

@@ -1,0 +1,231 @@
+# Alert rules for Quorate. Give each cluster a job of its own, with "quorate" in its name.
+groups:
+  - name: quorate
+    rules:
+      - alert: QuorateNoLeader
+        expr: quorate_raft_has_leader == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has no leader"
+          runbook: docs/guides/runbooks.md#quoratenoleader
+
+      - alert: QuorateQuorumLost
+        expr: |
+          max by (job) (quorate_raft_voters_reachable - quorate_raft_voters / 2) <= 0
+            or max by (job) (up{job=~".*quorate.*"}) == 0
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: "No node of {{ $labels.job }} reaches a majority of the voters"
+          runbook: docs/guides/runbooks.md#quoratequorumlost
+
+      # A node without a leader is left out: it may be the one that is cut off.
+      - alert: QuorateMemberDown
+        expr: |
+          max by (job, peer) (
+            quorate_peer_connected and ignoring (peer) quorate_raft_has_leader == 1
+          ) == 0
+        for: 20m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.peer }} of {{ $labels.job }} is down"
+          runbook: docs/guides/runbooks.md#quoratememberdown
+
+      - alert: QuorateNotScraped
+        expr: up{job=~".*quorate.*"} == 0
+        for: 20m
+        labels: { severity: warning }
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}"
+          runbook: docs/guides/runbooks.md#quoratenotscraped
+
+      - alert: QuorateMemberLagging
+        expr: max by (job, peer) (quorate_peer_lagging == 1 and quorate_peer_connected == 1)
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.peer }} of {{ $labels.job }} does not keep up with the leader"
+          runbook: docs/guides/runbooks.md#quoratememberlagging
+
+      - alert: QuorateNodeWaiting
+        expr: quorate_node_waiting == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has no data, and is not a member"
+          runbook: docs/guides/runbooks.md#quoratenodewaiting
+
+      - alert: QuorateFrequentElections
+        expr: max by (job) (increase(quorate_raft_leader_changes_total[15m])) >= 4
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} has had at least 4 elections in 15 minutes"
+          runbook: docs/guides/runbooks.md#quoratefrequentelections
+
+      - alert: QuorateDiskFull
+        expr: quorate_disk_state{state="full"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot write: its disk is full"
+          runbook: docs/guides/runbooks.md#quoratediskfull
+
+      # The next snapshot is written while the last one is still there, and may be larger.
+      - alert: QuorateDiskFillingUp
+        expr: |
+          quorate_disk_free_bytes < 2 * quorate_disk_snapshot_bytes + 256 * 2^20
+            or predict_linear(quorate_disk_free_bytes[1h], 4 * 3600) < 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is nearly full, or will be in 4 hours"
+          runbook: docs/guides/runbooks.md#quoratediskfillingup
+
+      - alert: QuorateDiskStalled
+        expr: quorate_disk_state{state="stalled"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A write to the disk of {{ $labels.instance }} does not finish"
+          runbook: docs/guides/runbooks.md#quoratediskstalled
+
+      # The thresholds of time suit the default election timeout of 300 ms. Scale them with yours.
+      - alert: QuorateDiskSlow
+        expr: |
+          histogram_quantile(0.99, rate(quorate_disk_sync_duration_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "1 % of the syncs of {{ $labels.instance }} take more than 100 ms"
+          runbook: docs/guides/runbooks.md#quoratediskslow
+
+      - alert: QuorateNetworkSlow
+        expr: |
+          histogram_quantile(0.99, rate(quorate_peer_round_trip_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "1 % of the round trips from {{ $labels.instance }} to {{ $labels.peer }} take more than 100 ms"
+          runbook: docs/guides/runbooks.md#quoratenetworkslow
+
+      - alert: QuorateEventLoopBlocked
+        expr: |
+          increase(quorate_event_loop_delay_seconds_count[5m])
+            - ignoring (le) increase(quorate_event_loop_delay_seconds_bucket{le="0.15"}[5m]) >= 3
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} keeps pausing for more than 150 ms"
+          runbook: docs/guides/runbooks.md#quorateeventloopblocked
+
+      - alert: QuorateRequestsSlow
+        expr: |
+          histogram_quantile(0.99, sum by (job, type, le) (
+            rate(quorate_request_duration_seconds_bucket{type=~"Get|Range|Put|Delete|Txn"}[5m])
+          )) > 0.15
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "1 % of the {{ $labels.type }} requests of {{ $labels.job }} take more than 150 ms"
+          runbook: docs/guides/runbooks.md#quoraterequestsslow
+
+      # Only the cluster's own faults count. A redirect or a failed condition is an answer.
+      - alert: QuorateRequestsFailing
+        expr: |
+          sum by (job) (rate(quorate_requests_total{code=~"noLeader|leadershipLost|proposalDropped|overloaded|storageFull"}[5m]))
+            / sum by (job) (rate(quorate_requests_total[5m])) > 0.01
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "More than 1 % of the requests to {{ $labels.job }} fail"
+          runbook: docs/guides/runbooks.md#quoraterequestsfailing
+
+      - alert: QuorateRequestsFailing
+        expr: |
+          sum by (job) (rate(quorate_requests_total{code=~"noLeader|leadershipLost|proposalDropped|overloaded|storageFull"}[5m]))
+            / sum by (job) (rate(quorate_requests_total[5m])) > 0.05
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "More than 5 % of the requests to {{ $labels.job }} fail"
+          runbook: docs/guides/runbooks.md#quoraterequestsfailing
+
+      - alert: QuorateProposalsFailing
+        expr: sum by (job) (increase(quorate_raft_proposals_failed_total[5m])) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The leaders of {{ $labels.job }} keep losing writes that are in flight"
+          runbook: docs/guides/runbooks.md#quorateproposalsfailing
+
+      - alert: QuorateStoreNearlyFull
+        expr: max by (job) (quorate_store_bytes / quorate_store_max_bytes) > 0.95
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The store of {{ $labels.job }} is at more than 95 % of its quota"
+          runbook: docs/guides/runbooks.md#quoratestorenearlyfull
+
+      # A first import grows fast too, so the store must be half full.
+      - alert: QuorateStoreFillingUp
+        expr: |
+          max by (job) (
+            predict_linear(quorate_store_bytes[1h], 4 * 3600) > quorate_store_max_bytes
+            and quorate_store_bytes > quorate_store_max_bytes / 2
+          )
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "The store of {{ $labels.job }} will reach its quota in 4 hours"
+          runbook: docs/guides/runbooks.md#quoratestorefillingup
+
+      - alert: QuorateStateDiverged
+        expr: quorate_store_hash_mismatch == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The state of {{ $labels.instance }} differs from the leader's"
+          runbook: docs/guides/runbooks.md#quoratestatediverged
+
+      - alert: QuorateMemoryNearLimit
+        expr: process_resident_memory_bytes / quorate_memory_limit_bytes > 0.9
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses more than 90 % of its memory"
+          runbook: docs/guides/runbooks.md#quoratememorynearlimit
+
+      # Tools renew a short-lived certificate after two thirds of its life, which is no cause for alarm.
+      - alert: QuorateCertificateExpiring
+        expr: |
+          min by (job, kind) (
+            quorate_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+            unless quorate_certificate_expiry_timestamp_seconds - time()
+              > quorate_certificate_lifetime_seconds / 4
+          )
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "A certificate of kind {{ $labels.kind }} of {{ $labels.job }} expires within 30 days"
+          runbook: docs/guides/runbooks.md#quoratecertificateexpiring
+
+      # A node forgets its last backup when it restarts, so this looks back over two days.
+      - alert: QuorateBackupTooOld
+        expr: |
+          time() - max by (job) (max_over_time(quorate_backup_last_success_timestamp_seconds[2d]))
+            > 26 * 3600
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} has had no backup for 26 hours"
+          runbook: docs/guides/runbooks.md#quoratebackuptooold
+
+      - alert: QuorateAuthRefusals
+        expr: sum by (job, reason) (rate(quorate_auth_refusals_total[5m])) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} keeps refusing clients: {{ $labels.reason }}"
+          runbook: docs/guides/runbooks.md#quorateauthrefusals

@@ -1,0 +1,39 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+
+import { formatAddress } from "@quorate/wire/net";
+
+import { onFile } from "../local-cluster/file-failure.ts";
+import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
+import { hostOf } from "./host-list.ts";
+import { packageRoot } from "./image.ts";
+
+/** In the package, and in a deployment's folder. */
+const FOLDER = "monitoring";
+
+/** The package's alert rules and dashboard, and a configuration of Prometheus that uses the rules. */
+export function monitoringFiles(
+  { clusterId, nodes }: Deployment,
+  httpPortOf: (node: PlannedNode) => number,
+): GeneratedFile[] {
+  const copies = ["alerts.yml", "dashboard.json"].map((name) => {
+    const source = join(packageRoot(), FOLDER, name);
+    const text = onFile(source, "read", () => readFileSync(source, "utf8"));
+    return { path: `${FOLDER}/${name}`, text, listsNodes: false };
+  });
+  const targets = nodes.map((node) =>
+    formatAddress({ host: hostOf(node), port: httpPortOf(node) }),
+  );
+  const text = `# Run Prometheus with this file, or copy the rule file and the job into your own.
+global:
+  scrape_interval: 15s
+  evaluation_interval: 15s
+rule_files: [alerts.yml]
+scrape_configs:
+  # The rules need one job for each cluster, with "quorate" in its name.
+  - job_name: "quorate-${clusterId}"
+    static_configs:
+      - targets:
+${targets.map((target) => `          - "${target}"\n`).join("")}`;
+  return [...copies, { path: `${FOLDER}/prometheus.yml`, text, listsNodes: true }];
+}

@@ -1,0 +1,120 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { isInside } from "../chaos/isolation.ts";
+import { Servers } from "../deploy/servers.ts";
+import { report, ROOT, type Terminal } from "../deploy/terminal.ts";
+import { Prometheus, untilNone } from "./prometheus.ts";
+
+const NAMES = ["n1", "n2", "n3", "n4", "n5"];
+const JOB = "quorate-prod";
+
+interface Dashboard {
+  readonly panels: readonly { readonly targets: readonly { readonly expr: string }[] }[];
+}
+
+interface Scene {
+  readonly terminal: Terminal;
+  readonly prometheus: Prometheus;
+  /** Starts a node with the command that `quorate new` has printed for it. */
+  readonly start: (name: string) => Promise<void>;
+  /** Its `instance` in Prometheus. */
+  readonly targetOf: (name: string) => string;
+}
+
+/** Five secure nodes and Prometheus, all with the unchanged files of `quorate new`. */
+export async function proveMonitoring(terminal: Terminal, basePort: number): Promise<void> {
+  await terminal.type(`promtool test rules "${ROOT}/monitoring/alerts.test.yml"`);
+  report("ok", "promtool test rules: each alert fires when it should, and not before");
+  const hosts = NAMES.map((_, at) => `127.0.0.1:${basePort + at}`).join(" ");
+  const { next } = JSON.parse(await terminal.type(`quorate new prod ${hosts} -o json`)) as {
+    next: string[];
+  };
+  await terminal.type(`export QUORATE_CONFIG=prod/quorate.json QUORATE_TIMEOUT=1m
+    promtool check config prod/monitoring/prometheus.yml; mkdir -p prod-data/n4`);
+  if (isInside()) await terminal.type("mount -t tmpfs -o size=64m tmpfs prod-data/n4");
+  await using resources = new AsyncDisposableStack();
+  if (isInside()) resources.defer(async () => void (await terminal.try("umount prod-data/n4")));
+  const servers = resources.use(new Servers(terminal));
+  const commandOf = (name: string): string => next[NAMES.indexOf(name)] ?? "";
+  const address = `127.0.0.1:${basePort + NAMES.length}`;
+  const scene: Scene = {
+    terminal,
+    prometheus: new Prometheus(address),
+    start: (name) => servers.start(name, commandOf(name).replace("&", "--allow-faults")),
+    targetOf: (name) => `127.0.0.1:${/--http-listen (\d+)/u.exec(commandOf(name))?.[1]}`,
+  };
+  for (const name of NAMES) await scene.start(name);
+  const files = "--config.file prod/monitoring/prometheus.yml --storage.tsdb.path tsdb";
+  await servers.start("prometheus", `prometheus ${files} --web.listen-address ${address}`);
+
+  await checkMetrics(scene, "n1");
+  await terminal.type(`quorate init; quorate status --wait healthy; quorate move-leader n1
+    quorate user add shop --out shop.creds; quorate snapshot save first.snap`);
+  await servers.start(
+    "writer",
+    "quorate --config prod/quorate.json --timeout 1m bench put --conns 1 --clients 1 --rate 20",
+  );
+  for (const name of ["n1", "n2"]) await checkMetrics(scene, name);
+  report("ok", "promtool check metrics accepts a waiting node, a leader and a follower");
+  await checkDashboard(scene);
+  await breakTwoDisks(scene);
+  await loseQuorum(scene);
+}
+
+function checkMetrics({ terminal, targetOf }: Scene, name: string): Promise<void> {
+  return untilNone(async () => {
+    const text = await (await fetch(`http://${targetOf(name)}/metrics`)).text();
+    await terminal.type(`promtool check metrics <<'END'\n${text}END`);
+    return [];
+  });
+}
+
+async function checkDashboard({ terminal, prometheus }: Scene): Promise<void> {
+  const text = readFileSync(join(terminal.folder, "prod/monitoring/dashboard.json"), "utf8");
+  const queries = (JSON.parse(text) as Dashboard).panels
+    .flatMap(({ targets }) => targets)
+    // Grafana's interval is four scrapes.
+    .map(({ expr }) => expr.replaceAll("$job", JOB).replaceAll("$__rate_interval", "1m"));
+  await untilNone(async () => {
+    const results = await Promise.all(queries.map((query) => prometheus.query(query)));
+    return queries.filter((_, at) => results[at]?.some(({ value }) => value[1] !== "NaN") !== true);
+  });
+  await prometheus.untilFiring();
+  report("ok", `all ${queries.length} queries of the dashboard return data, and no alert fires`);
+}
+
+async function breakTwoDisks({ terminal, prometheus, targetOf }: Scene): Promise<void> {
+  const fill = isInside()
+    ? "cat /dev/zero >prod-data/n4/ballast || true"
+    : "quorate disk n4 --full";
+  // The log is written in place, so the node needs new space only for values that outgrow it.
+  await terminal.type(`${fill}; quorate link n1 n5 --delay 1500ms --one-way
+    for n in {1..20}; do head -c 900000 /dev/zero | quorate put large/$n; done`);
+  await prometheus.untilFiring(
+    `QuorateDiskFull ${targetOf("n4")}`,
+    "QuorateMemberLagging n4",
+    "QuorateMemberLagging n5",
+  );
+  await terminal.type("rm -f prod-data/n4/ballast; quorate heal; quorate status --wait healthy");
+  await prometheus.untilFiring();
+  report(
+    "ok",
+    "a full disk and a slow link: QuorateDiskFull and QuorateMemberLagging fire and resolve",
+  );
+}
+
+async function loseQuorum({ terminal, prometheus, targetOf, start }: Scene): Promise<void> {
+  const lost = NAMES.slice(0, 3);
+  const { members } = JSON.parse(await terminal.type("quorate status -o json")) as {
+    members: { id: string; status: { pid: number } }[];
+  };
+  for (const { id, status } of members) if (lost.includes(id)) process.kill(status.pid, "SIGKILL");
+  await prometheus.untilFiring(
+    `QuorateNoLeader ${targetOf("n4")}`,
+    `QuorateNoLeader ${targetOf("n5")}`,
+    "QuorateQuorumLost",
+  );
+  for (const name of lost) await start(name);
+  await prometheus.untilFiring();
+  report("ok", "three nodes are killed: QuorateNoLeader and QuorateQuorumLost fire and resolve");
+}
