@@ -19,6 +19,8 @@ export interface Proof {
 const LONG = [
   "power-cut",
   "founding/runs",
+  "recovery/runs",
+  "recovery/crashes",
   "big-store",
   "catch-up",
   "large-start",

@@ -8,6 +8,7 @@ import { MIRROR_MUTANTS } from "./mirrors.ts";
 import { MISSED_BUG_MUTANTS } from "./missed-bugs.ts";
 import { PERMISSION_MUTANTS } from "./permissions.ts";
 import { RARE_MEETING_MUTANTS } from "./rare-meetings.ts";
+import { RECOVERY_MUTANTS } from "./recovery.ts";
 import { REPLICATION_MUTANTS } from "./replication.ts";
 import { SIMULATOR_MUTANTS } from "./simulator.ts";
 import { SNAPSHOT_AND_READ_MUTANTS } from "./snapshots-and-reads.ts";
@@ -30,6 +31,7 @@ const OF_RULES: readonly Mutant[] = [
   ...MISSED_BUG_MUTANTS,
   ...THIN_LINK_MUTANTS,
   ...AUTO_JOIN_MUTANTS,
+  ...RECOVERY_MUTANTS,
 ];
 
 /** One break of each rule and row of docs/internals/raft-rules.md, and some of what judges the others. */

@@ -89,7 +89,8 @@ export class SealedNode {
     const { kept, copy } = this.#options;
     try {
       const sizeBytes = copy.sizeOrStart();
-      const data = sizeBytes === null ? new Uint8Array() : await kept.readCopy(offset, CHUNK_BYTES);
+      const isWithin = offset < (sizeBytes ?? 0);
+      const data = isWithin ? await kept.readCopy(offset, CHUNK_BYTES) : new Uint8Array();
       return { type: "CopyReply", requestId, sizeBytes, workedBytes: copy.workedBytes, data };
     } catch (error) {
       return conflict(`${kept.seal.log.name} cannot copy its data: ${(error as Error).message}`);

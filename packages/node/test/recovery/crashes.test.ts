@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { test } from "node:test";
@@ -30,7 +30,7 @@ async function appendPut(directory: string, key: string): Promise<void> {
   await storage.close();
 }
 
-/** Half of a bootstrapped cluster is lost. From then on, the survivors die at each new step. */
+/** Half of a bootstrapped cluster is lost. Once sealed, the survivors die at each new step. */
 async function loseHalf(t: TestContext, size: number) {
   const nodes: Daemon[] = [];
   t.after(async () => {
@@ -69,7 +69,6 @@ async function loseHalf(t: TestContext, size: number) {
   await appendPut(survivors.at(-1)?.dataDirectory ?? "", "tail");
   for (const node of survivors) node.launch();
   await Promise.all(survivors.map((node) => node.ready()));
-  for (const { id } of survivors) writeFileSync(stepsOf(id), "");
   const hello = clientHello("test", "test");
   const target = { dialer: new Dialer(), stack: systemStack, hello, endpoints };
   const { plan, source } = await planRecovery({ ...target, timeoutMs: GENEROUS_MS });
@@ -93,14 +92,17 @@ for (const size of IS_LONG ? [2, 4] : [2]) {
   });
 }
 
-test("recovery: a daemon that is killed after every step of a cancellation rejoins its old history", async (t) => {
-  if (!IS_LONG) return t.skip("long");
-  const { nodes, client, steps, options } = await loseHalf(t, 2);
-  const save = (): Promise<void> => Promise.reject(new Error("interrupted"));
-  await assert.rejects(applyRecovery({ ...options, save }), /interrupted/u);
-  assert.deepEqual(await cancelRecovery(options), ["n1"]);
-  assert.match(steps(), /unsealing\.json\n.*n\*\/raft\.db\n.*unsealing\.json deleted/su);
-  nodes[1]?.launch();
-  const { found } = await eventually("the old history", () => client.get("large"));
-  assert.equal(found?.modRevision, 300);
-});
+test(
+  "recovery: a daemon that is killed after every step of a cancellation rejoins its old history",
+  { skip: !IS_LONG },
+  async (t) => {
+    const { nodes, client, steps, options } = await loseHalf(t, 2);
+    const save = (): Promise<void> => Promise.reject(new Error("interrupted"));
+    await assert.rejects(applyRecovery({ ...options, save }), /interrupted/u);
+    assert.deepEqual(await cancelRecovery(options), ["n1"]);
+    assert.match(steps(), /unsealing\.json\n.*n\*\/raft\.db\n.*unsealing\.json deleted/su);
+    nodes[1]?.launch();
+    const { found } = await eventually("the old history", () => client.get("large"));
+    assert.equal(found?.modRevision, 300);
+  },
+);

@@ -1,5 +1,5 @@
-// Preloaded into a daemon. It kills the process just after each kind of rename, link or deletion
-// in its data directory, once per kind, and appends the kind to the file QUORATE_TEST_STEPS.
+// Preloaded into a daemon. From the seal on, it kills the process just after each kind of rename,
+// link or deletion, once per kind, and appends the kind to the file QUORATE_TEST_STEPS.
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { basename, dirname } from "node:path";
@@ -7,6 +7,7 @@ import { basename, dirname } from "node:path";
 const steps = process.env.QUORATE_TEST_STEPS;
 
 function after(path) {
+  if (basename(path) === "sealing.json") fs.appendFileSync(steps, "");
   if (!fs.existsSync(steps) || basename(path) === "starting.json") return;
   const step = `${basename(dirname(path))}/${basename(path)}`.replaceAll(
     /[\d.a-f-]{12,}|\d+/gu,

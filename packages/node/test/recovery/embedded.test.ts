@@ -1,17 +1,20 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import type { RecoveryPlan } from "@quorate/wire";
 import { clientHello } from "@quorate/wire";
 import { dialerFor } from "@quorate/wire/credentials";
 import { askNode, initCluster } from "@quorate/wire/founding";
 import { systemStack } from "@quorate/wire/net";
-import { parseClusterKey } from "@quorate/wire/pki";
+import { createClusterKey, parseClusterKey, serializeClusterKey } from "@quorate/wire/pki";
 import type { RecoveryProgress } from "@quorate/wire/recovery";
 import { applyRecovery, cancelRecovery, planRecovery } from "@quorate/wire/recovery";
 import type { Application } from "../../src/embedding/index.ts";
-import { startCluster } from "../../src/embedding/index.ts";
+import { startCluster, startNode } from "../../src/embedding/index.ts";
 import { eventually, GENEROUS_MS, until } from "../harness/eventually.ts";
+import { freePorts } from "../harness/free-ports.ts";
+import { temporaryFolder } from "../harness/temporary-folder.ts";
 
 const PATIENT = { timeoutMs: GENEROUS_MS };
 const PASSWORD = "correct horse battery";
@@ -93,4 +96,46 @@ test("recovery: a secure embedded node keeps its application and users, through 
   assert.ok((await client.put("key", "new", PATIENT)).revision > revision + 1e9);
   assert.equal((await client.auth.info(PATIENT)).users.length, 1);
   assert.equal((await applyRecovery(options)).copy, null);
+});
+
+test("recovery: a sealed node keeps requiring TLS across a restart, and tolerates foreign files", async (t) => {
+  const folder = temporaryFolder(t);
+  const credentials = join(folder, "cluster.key");
+  writeFileSync(credentials, serializeClusterKey(await createClusterKey("quorate")), {
+    mode: 0o600,
+  });
+  const endpoints = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+  const [first = "", second = ""] = endpoints;
+  const members = { n1: first, n2: second };
+  const settings = { "cluster-key": credentials };
+  const start = (id: string) =>
+    startNode({ id, members, dataDirectory: join(folder, id), settings });
+  await using n1 = await start("n1");
+  await using n2 = await start("n2");
+  await until("TLS to be required", async () => {
+    await n1.client.auth.change([{ kind: "requireTls" }], PATIENT).catch(() => null);
+    return n1.status().security?.mode === "required";
+  });
+  await n2.stop();
+  writeFileSync(join(folder, "n1", "notes.txt"), "");
+
+  const caller = { stack: systemStack, hello: clientHello("test", "test"), ...PATIENT };
+  const admin = { ...caller, endpoints, dialer: dialerFor({ credentials }) };
+  const { plan } = await eventually("a plan", () => planRecovery(admin).catch(() => null));
+  const options = { ...admin, planId: plan.id, lost: ["n2"], wallMs: () => 0 };
+  const save = (): Promise<void> => Promise.reject(new Error("interrupted"));
+  await assert.rejects(applyRecovery({ ...options, save }), /interrupted/u);
+  await n1.stop();
+
+  const starting = start("n1");
+  await eventually("the sealed node", () => planRecovery(admin).catch(() => null));
+  const plaintext = { ...caller, dialer: dialerFor({ credentials: false }) };
+  const read = await askNode(plaintext, first, { type: "ReadCopy", requestId: 1, offset: 0 });
+  await applyRecovery(options);
+  await using again = await starting;
+  assert.equal("tlsFailure" in read && read.tlsFailure, "tlsRequired");
+  assert.deepEqual(
+    again.status().members.map(({ id }) => id),
+    ["n1"],
+  );
 });

@@ -14,10 +14,12 @@ test("recovery: seeded runs keep what the survivors had, found one history from 
     });
     reports.push(report);
   }
-  const rare = IS_LONG ? (["unequalLogs", "killedCommands", "cancelled"] as const) : [];
+  const rare = IS_LONG
+    ? (["unequalLogs", "killedCommands", "cancelled", "isOldHistory"] as const)
+    : [];
   for (const what of ["keys", "keptTails", "aimedCrashes", ...rare] as const) {
     assert.ok(
-      reports.some((report) => report[what] > 0),
+      reports.some((report) => Number(report[what]) > 0),
       `no run has ${what}`,
     );
   }

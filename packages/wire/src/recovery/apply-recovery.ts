@@ -18,7 +18,7 @@ import type { Survey } from "./survey.ts";
 import { surveyNodes, takeStep } from "./survey.ts";
 
 /** A node that restarts causes these, and so does a racing call that gets ahead. */
-const PASSING: readonly RecoveryErrorCode[] = ["unreachable", "unfinished"];
+const PASSING: readonly RecoveryErrorCode[] = ["unreachable", "hidden", "unfinished"];
 
 export interface RecoveryProgress {
   readonly step: "sealing" | "copying" | "verifying" | "saving" | "founding";

@@ -30,9 +30,13 @@ export class RecoveryChecks {
     this.#acknowledged.add(key);
   }
 
-  /** The keys that a recovered history began with. Undefined for any other. */
-  firstStateOf(origin: OriginId): ReadonlySet<string> | undefined {
-    return this.#firstStates.get(origin);
+  isRecovered(origin: OriginId): boolean {
+    return this.#firstStates.has(origin);
+  }
+
+  /** The keys that a recovered history began with. The old one must have every acknowledged write. */
+  keysOf(origin: OriginId): ReadonlySet<string> {
+    return this.#firstStates.get(origin) ?? this.#acknowledged;
   }
 
   /** Call after each durable step of a node without data. */

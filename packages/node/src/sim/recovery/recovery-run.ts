@@ -20,11 +20,14 @@ export interface RecoveryReport {
   readonly killedCommands: number;
   readonly cancelled: number;
   readonly keys: number;
+  /** The lost members came back in time, and the old history goes on. */
+  readonly isOldHistory: boolean;
 }
 
 /**
  * One seeded run: a cluster loses its majority under load, and careless operators recover it while
- * commands and survivors crash and links fail. It must end with every host a voter again.
+ * commands and survivors crash and links fail. In every third run, the lost members come back in the
+ * middle of that. It must end with every host a voter again.
  *
  * @throws InvariantViolation
  */
@@ -42,17 +45,25 @@ export async function simulateRecovery(
     stage.streams.faults = { ...CALM_STREAMS, latencyMeanUs };
     for (const intervalMs of [40, 90]) site.addWriter(intervalMs);
     const survivors = await loseMajority(site, random);
-    const faults = new RecoveryFaults(site, survivors, random);
+    const faults = new RecoveryFaults(site, survivors, random, seed % 3 === 0);
     await stage.runFor(1000);
     await stage.runUntil(() => site.leaders().length > 0, FAULTS_MS);
     await stage.runFor(random.pick([500, 3000]));
     faults.stop();
     site.isWriting = false;
-    const leader = await finishRecovery(site, survivors);
+    const leader = await finishRecovery(site);
     const keys = await checkServed(site, leader);
+    const isOldHistory = !checks.isRecovered(originOf(leader));
     await replaceOthers(site, leader);
     const { keptTails, unequalLogs } = checks;
-    return { digest: stage.trace.digest(), keptTails, unequalLogs, ...faults.counts, keys };
+    return {
+      digest: stage.trace.digest(),
+      keptTails,
+      unequalLogs,
+      ...faults.counts,
+      keys,
+      isOldHistory,
+    };
   } finally {
     await stage.promises.stop();
   }
@@ -91,12 +102,20 @@ class RecoveryFaults {
   readonly #kills: (() => void)[] = [];
   #isOn = true;
 
-  constructor(site: RecoverySite, survivors: readonly SimHost[], random: SeededRandom) {
+  constructor(
+    site: RecoverySite,
+    survivors: readonly SimHost[],
+    random: SeededRandom,
+    lostReturn: boolean,
+  ) {
     this.#site = site;
     this.#survivors = survivors;
     this.#random = random;
     const aimChance = random.pick([0.2, 0.4, 0.6]);
+    let stepsUntilReturn = lostReturn ? random.between(1, 4 * survivors.length) : Infinity;
     site.onWritten = (host) => {
+      stepsUntilReturn -= 1;
+      if (stepsUntilReturn === 0 && this.#isOn) site.stage.after(0, () => this.#startAll());
       if (!this.#isOn || !random.chance(aimChance)) return;
       this.counts.aimedCrashes += 1;
       const target = random.chance(0.7) ? host : random.pick(survivors);
@@ -110,6 +129,10 @@ class RecoveryFaults {
     for (const kill of this.#kills) kill();
     this.#site.stage.streams.calm();
     for (const host of this.#survivors) host.start();
+  }
+
+  #startAll(): void {
+    for (const host of this.#site.hosts) host.start();
   }
 
   #every(meanMs: number, act: () => void): void {
@@ -156,22 +179,24 @@ class RecoveryFaults {
   }
 }
 
-/** With every survivor up, an operator must succeed, unless a new history already has a leader. */
-async function finishRecovery(site: RecoverySite, survivors: readonly SimHost[]): Promise<SimHost> {
-  await site.stage.runUntil(() => site.leaders().length > 0, 4000);
+/** With every survivor up, an operator who follows the advice must end up with a leader. */
+async function finishRecovery(site: RecoverySite): Promise<SimHost> {
+  await site.stage.runFor(3000);
   const outcome = site.leaders().length > 0 ? "ok" : await site.finished(site.recover());
-  requireInvariant(outcome === "ok" || outcome?.code === "quorum", "Liveness", () =>
-    outcome === "ok"
-      ? ""
-      : [`recover fails: ${outcome?.message}`, ...(outcome?.why ?? [])].join("\n"),
-  );
-  await site.until("a survivor leads", () => site.leaders(survivors).length > 0);
-  return site.leaders(survivors).reduce((a) => a).host;
+  if (outcome !== "ok" && outcome?.code === "sealedQuorum") {
+    await site.finished(site.command(cancelRecovery));
+  } else if (outcome !== "ok") {
+    requireInvariant(outcome?.code === "quorum", "Liveness", () =>
+      [`recover fails: ${outcome?.message}`, ...(outcome?.why ?? [])].join("\n"),
+    );
+  }
+  await site.until("a node leads", () => site.leaders().length > 0);
+  return site.leaders().reduce((a) => a).host;
 }
 
-/** Checks that clients can read the first state, and returns its size. */
+/** Checks that clients can read the keys that the history must have, and returns their number. */
 async function checkServed(site: RecoverySite, leader: SimHost): Promise<number> {
-  const keys = [...(site.checks.firstStateOf(originOf(leader)) ?? [])];
+  const keys = [...site.checks.keysOf(originOf(leader))];
   const program = site.program([leader]);
   const missing: string[][] = [];
   program.run(async () => {
