@@ -46,10 +46,11 @@ const portable: Plugin = {
             'process.getBuiltinModule("node:url").pathToFileURL(__dirname + "/$1.js").href',
           ),
   // Node.js has `getBuiltinModule` from 20.16 on, and an application's ESM bundle has no `require`.
+  // A bundled module may declare a `process` of its own.
   renderChunk: (code) =>
     code.replaceAll(
       /\b(?:require|process\.getBuiltinModule)\(("node:[\w/]+")\)/gu,
-      "(process.getBuiltinModule?.($1) ?? require($1))",
+      "(globalThis.process.getBuiltinModule?.($1) ?? require($1))",
     ),
 };
 

@@ -29,8 +29,9 @@ export interface MonitorOptions {
 
 /** Loads the libraries only now, so that a node without `http-listen` never does. */
 export async function createMonitor(options: MonitorOptions): Promise<Monitor> {
-  const [http, library] = await Promise.all([import("node:http"), import("@prometheus-io/client")]);
-  return new Monitor(options, http, library.default);
+  const { default: library } = await import("@prometheus-io/client");
+  // An `import` of Node's own module would remain in the bundle, which Jest cannot run.
+  return new Monitor(options, process.getBuiltinModule("node:http"), library);
 }
 
 /** A node's metrics and probes. It is there before the node has data, and until it has stopped. */
