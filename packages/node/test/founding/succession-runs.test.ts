@@ -1,0 +1,26 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { SuccessionReport } from "../../src/sim/founding/succession-run.ts";
+import { simulateSuccession } from "../../src/sim/founding/succession-run.ts";
+
+const LAST_SEED = process.env["QUORATE_LONG_TESTS"] === "1" ? 100 : 2;
+
+test("succession: seeded runs stop every old member, and no client goes back", async () => {
+  const reports: SuccessionReport[] = [];
+  for (let seed = 1; seed <= LAST_SEED; seed++) {
+    const report = await simulateSuccession(seed).catch((cause: unknown) => {
+      throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
+    });
+    reports.push(report);
+  }
+  for (const what of ["splitWrites", "rollbacks", "stopped", "moves"] as const) {
+    assert.ok(
+      reports.some((report) => report[what] > 0),
+      `no run has ${what}`,
+    );
+  }
+});
+
+test("succession: the runs notice a successor that does not name its predecessor", async () => {
+  await assert.rejects(simulateSuccession(1, { forgetsOrigin: true }), { name: "InvariantViolation" });
+});
