@@ -76,6 +76,13 @@ test("lost quorum: a local node whose start failed is to be verified", () => {
   assert.match(advice, /its last start failed; check its data: quorate data verify \/data\/n2/u);
 });
 
+test("lost quorum: after the recovery, lost local nodes are neither started nor replaced", () => {
+  const recovered = answered("n1", ["n1"], { role: "leader", leaderId: "n1", replaces: ["old"] });
+  const report = reportCluster([recovered, down("n2", { localState: "down" }), down("n3", WIPED)]);
+  assert.deepEqual(repairCommands(report.nodes), []);
+  assert.equal(report.nodes[2]?.note, "not a member: quorate remove-node n3");
+});
+
 test("mixed histories: the successor is the cluster, although the old one is larger and has a leader", () => {
   const old = { origin: "old", currentTerm: 90, leaderId: "n2" };
   const lineage = { origin: "new", replaces: ["old"] };

@@ -6,7 +6,7 @@ import type { NodeHealth, NodeObservation } from "./node-health.ts";
 import { healthOf, isStuck, noteOf, statusOf, viaOf } from "./node-health.ts";
 import type { LinkCut } from "./link-cuts.ts";
 import { cutsIn, sidesOf } from "./link-cuts.ts";
-import { isQuorumLost, withLostQuorum, withoutReplacements } from "./lost-quorum.ts";
+import { afterRecovery, isQuorumLost, withLostQuorum, withoutReplacements } from "./lost-quorum.ts";
 import { laggingVoters, missingLinks } from "./replication-faults.ts";
 import type { ClusterHealth, ClusterReport, NodeReport } from "./report-types.ts";
 import { safeLosses, votingGroups } from "./safe-losses.ts";
@@ -145,7 +145,7 @@ export function reportCluster(
   const highestCommit = Math.max(0, ...statuses.map((status) => status.commitIndex));
   const lagging = knownLagging ?? laggingVoters(leader);
   const facts = { leader, highestCommit, cuts, minority, lagging };
-  const reported = known.map((node) => reportNode(node, facts));
+  const reported = known.map((node) => afterRecovery(reportNode(node, facts), leader));
   const isLost = leader === null && isQuorumLost(groups, reported);
   const nodes = isLost ? reported.map(withLostQuorum) : reported;
   const working = workingIds({ nodes, lagging });

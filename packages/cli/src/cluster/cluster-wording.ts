@@ -75,7 +75,7 @@ function describeWaiting(report: ClusterReport): string {
 export function repairCommands(nodes: readonly NodeReport[]): string[] {
   // Lost members that were started now could form a quorum of the history that is being replaced.
   if (isRecovering(nodes)) return ["quorate recover"];
-  const local = nodes.filter((node) => node.localState !== null);
+  const local = nodes.filter((node) => node.localState !== null && node.isLeftOut !== true);
   const down = local.filter((node) => node.health === "down").map((node) => node.id);
   const lost = local.filter((node) => node.health === "lost data").map((node) => node.id);
   const paused = local.filter((node) => node.health === "paused").map((node) => node.id);

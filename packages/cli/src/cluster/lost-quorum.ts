@@ -1,5 +1,5 @@
 /* What changes in a report once no quorum can be had without members that may be gone for good. */
-import type { NodeId } from "@quorate/wire";
+import type { NodeId, NodeStatus } from "@quorate/wire";
 
 import type { NodeReport } from "./report-types.ts";
 import { safeLosses } from "./safe-losses.ts";
@@ -30,6 +30,13 @@ export function withoutReplacements(text: string): string {
   const [fact = "", ...rest] = text.split("; ");
   const kept = rest.filter((part) => !part.includes(REPLACE));
   return [fact.split(`: ${REPLACE}`)[0], ...kept].join("; ");
+}
+
+/** A lost member stays in a local cluster's list after a recovery, but can be neither started nor replaced. */
+export function afterRecovery(node: NodeReport, leader: NodeStatus | null): NodeReport {
+  const isDown = node.localState === "down" && node.health !== "replaced";
+  if (!isDown || node.memberRole !== null || (leader?.replaces ?? []).length === 0) return node;
+  return { ...node, note: `not a member: quorate remove-node ${node.id}`, isLeftOut: true };
 }
 
 /** The node's report in a cluster whose quorum is lost. */

@@ -32,6 +32,8 @@ export interface NodeReport extends NodeObservation {
   readonly cutFrom: readonly NodeId[];
   /** The cluster's {@link ClusterReport.isQuorumLost}, on which the advice for this node depends. */
   readonly isQuorumLost?: boolean;
+  /** A local node that is down, and that a recovery has left out of the cluster. */
+  readonly isLeftOut?: boolean;
 }
 
 /** `waiting`: only nodes without data reply. */

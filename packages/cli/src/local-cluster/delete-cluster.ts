@@ -44,7 +44,7 @@ const RECOVERY_FILES: OwnFiles = {
 };
 
 const DATA_FILES: OwnFiles = {
-  names: /^(?:raft\.db.*|waiting\.db.*|lock|starting\.json.*)$/u,
+  names: /^(?:raft\.db.*|waiting\.db.*|lock|replaced\.json|starting\.json.*)$/u,
   folders: new Map([
     ["recovery", RECOVERY_FILES],
     ["snapshots", SNAPSHOT_FILES],

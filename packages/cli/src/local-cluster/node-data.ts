@@ -1,4 +1,7 @@
+import { existsSync } from "node:fs";
 import { join } from "node:path";
+
+import { REPLACED_FILE } from "@quorate/wire";
 
 import { CommandError } from "../shell/errors.ts";
 import { namesIn, nodeFolder } from "./node-folder.ts";
@@ -37,21 +40,41 @@ function hasData(cluster: ClusterFile, node: LocalNode): boolean {
 
 /**
  * Refuses to start a node whose data was deleted after it had run: it would have forgotten its
- * votes and the entries that it acknowledged (Raft §5.2, §5.4).
+ * votes and the entries that it acknowledged (Raft §5.2, §5.4). Also refuses one whose history was
+ * replaced.
  */
 export function checkDataIsThere(
   cluster: ClusterFile,
   node: LocalNode,
   dataDirectory: string,
 ): void {
+  if (isDataReplaced(dataDirectory)) throw replaced(node, dataDirectory);
   if (!isDataLost(cluster, node, dataDirectory)) return;
-  if (!cluster.nodes.some((member) => hasData(cluster, member))) throw allGone(cluster);
+  const intact = cluster.nodes.filter((member) => hasData(cluster, member)).length;
+  if (intact === 0) throw allGone(cluster);
+  const hasMajority = 2 * intact > cluster.nodes.length;
   throw new CommandError("failed", `the data of ${node.id} is gone: ${dataDirectory} is empty`, {
     why: [
       "a node that has lost its votes and its log must not rejoin under its old name",
-      "the other nodes can continue without it: replace it with a new node, which will catch up from them",
+      hasMajority
+        ? "the other nodes can continue without it: replace it with a new node, which will catch up from them"
+        : `only ${intact} of ${cluster.nodes.length} nodes still have data, and a replacement needs a majority of the voters`,
     ],
-    try: [`quorate member replace ${node.id}`],
+    try: hasMajority
+      ? [`quorate member replace ${node.id}`]
+      : ["quorate status", "quorate recover"],
+  });
+}
+
+/** Whether the node has recorded that a restore or recovery replaced its history. */
+export function isDataReplaced(dataDirectory: string): boolean {
+  return existsSync(join(dataDirectory, REPLACED_FILE));
+}
+
+function replaced({ id }: LocalNode, dataDirectory: string): CommandError {
+  return new CommandError("failed", `the data of ${id} is from before a restore or recovery`, {
+    why: [`it cannot rejoin, and ${dataDirectory} may have writes that the cluster now lacks`],
+    try: [`quorate remove-node ${id}`, "quorate add-node"],
   });
 }
 

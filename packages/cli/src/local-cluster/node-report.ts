@@ -1,13 +1,11 @@
-import { existsSync } from "node:fs";
 import { basename, join } from "node:path";
 
 import type { NodeId } from "@quorate/wire";
-import { REPLACED_FILE } from "@quorate/wire";
 
 import { CommandError } from "../shell/errors.ts";
 import type { ClusterPlace } from "./cluster-place.ts";
 import { systemCode } from "./file-failure.ts";
-import { isDataLost } from "./node-data.ts";
+import { isDataLost, isDataReplaced } from "./node-data.ts";
 import { namesIn, nodeFolder } from "./node-folder.ts";
 import { nodeLogPath } from "./node-log.ts";
 import { findProcessIn, wasStartedIn } from "./process-folder.ts";
@@ -83,7 +81,7 @@ export function reportNode(
     const run = readRunFile(folder) ?? findUnrecorded(cluster, folder, address);
     const dataLost = isDataLost(cluster, node, dataDirectory);
     const trouble = place.kind === "own" ? null : describeCopy(place);
-    const dataReplaced = existsSync(join(dataDirectory, REPLACED_FILE));
+    const dataReplaced = isDataReplaced(dataDirectory);
     const process = reportProcess(run, place, folder);
     const hasFailed = process.state === "down" && run?.bootId === null && run.lastExit === null;
     const failedOn = hasFailed ? dataDirectory : null;

@@ -17,7 +17,7 @@ const STATE_TONES: Readonly<Record<LocalNodeReport["state"], Tone>> = {
 };
 
 /** The process's state and, if it is down, the locally known reason. */
-function describeState(clusterName: string, node: LocalNodeReport, hints: Hints): string {
+function describeState(cluster: LocalCluster, node: LocalNodeReport, hints: Hints): string {
   const progress = startProgressOf(node);
   if (progress !== null) {
     const starts = `starting, ${progress.percent} %`;
@@ -26,7 +26,10 @@ function describeState(clusterName: string, node: LocalNodeReport, hints: Hints)
   if (node.state !== "down") return node.state;
   if (node.trouble !== null) return `down (${node.trouble})`;
   if (node.dataLost) {
-    const remedy = hints.in(`quorate member replace ${node.id} --name ${clusterName}`);
+    const nodes = cluster.nodes();
+    const hasMajority = 2 * nodes.filter(({ dataLost }) => !dataLost).length > nodes.length;
+    const command = hasMajority ? `member replace ${node.id}` : "status";
+    const remedy = hints.in(`quorate ${command} --name ${cluster.name}`);
     return `down (its data is gone: ${remedy})`;
   }
   if (node.dataReplaced === true) return "down (its data is from before a restore or recovery)";
@@ -53,7 +56,7 @@ export function processTable(
       .map((node) => [
         cluster.name,
         node.id,
-        paint(STATE_TONES[node.state], describeState(cluster.name, node, hints)),
+        paint(STATE_TONES[node.state], describeState(cluster, node, hints)),
         node.pid === null ? "-" : String(node.pid),
         node.address,
         uptime(node, now),

@@ -59,8 +59,8 @@ function missingNodes(report: ClusterReport): Cause[] {
 }
 
 /** Last, because bringing the members back loses nothing. */
-function lostQuorum({ isQuorumLost }: ClusterReport): Cause[] {
-  if (!isQuorumLost) return [];
+function lostQuorum({ isQuorumLost, nodes }: ClusterReport): Cause[] {
+  if (!isQuorumLost || repairCommands(nodes).includes("quorate recover")) return [];
   const text =
     "if the missing members are gone for good, the others can never elect a leader or replace them";
   const remedy = "see what a recovery would keep, which changes nothing: quorate recover";

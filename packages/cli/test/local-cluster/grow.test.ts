@@ -105,10 +105,14 @@ test("a node whose data was deleted after it ran has lost it, and must not be st
     );
   await refusedFor(/the data of cluster "demo" is gone/u, /up --name demo --dir/u);
   mkdirSync(join(cluster.node("n1").dataDirectory, "raft.db"), { recursive: true });
+  await refusedFor(/the data of n3 is gone/u, /^quorate status\nquorate recover$/u);
+  mkdirSync(join(cluster.node("n2").dataDirectory, "raft.db"), { recursive: true });
   await refusedFor(/the data of n3 is gone/u, /^quorate member replace n3$/u);
   mkdirSync(cluster.node("n3").dataDirectory, { recursive: true });
   writeFileSync(join(cluster.node("n3").dataDirectory, "raft.db"), "data");
   assert.equal(cluster.node("n3").dataLost, false);
+  writeFileSync(join(cluster.node("n3").dataDirectory, "replaced.json"), "");
+  await refusedFor(/n3 is from before a restore or recovery/u, /^quorate remove-node n3\n/u);
 });
 
 test("a node whose first start was cut short has no data, and is bootstrapped again", async (context) => {

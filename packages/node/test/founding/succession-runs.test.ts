@@ -22,5 +22,7 @@ test("succession: seeded runs stop every old member, and no client goes back", a
 });
 
 test("succession: the runs notice a successor that does not name its predecessor", async () => {
-  await assert.rejects(simulateSuccession(1, { forgetsOrigin: true }), { name: "InvariantViolation" });
+  await assert.rejects(simulateSuccession(1, { forgetsOrigin: true }), {
+    name: "InvariantViolation",
+  });
 });
