@@ -6,6 +6,7 @@ import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { LogIndex, NodeId, Term } from "@quorate/wire";
+import { REPLACED_FILE } from "@quorate/wire";
 
 import { CommandError } from "../shell/errors.ts";
 import { onFile } from "../local-cluster/file-failure.ts";
@@ -98,6 +99,11 @@ export class Daemons {
 
   addressOf(id: NodeId): string {
     return `${HOST}:${this.#basePort + Number(id.slice(1))}`;
+  }
+
+  /** Whether the node has recorded that a recovery replaced its history. */
+  isReplaced(id: NodeId): boolean {
+    return existsSync(join(this.#directoryOf(id), REPLACED_FILE));
   }
 
   /** Kills all running nodes and prepares a new cluster. */

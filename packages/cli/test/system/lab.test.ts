@@ -32,7 +32,7 @@ test("lab: stories end as the paper says, and tell their logs and their rule", a
 
 test("lab: lists its stories, and names those that were meant", async (t) => {
   const quorate = await LocalQuorate.prepare(t);
-  assert.equal((await quorate.succeed("lab", "list")).trim().split("\n").length, 27);
+  assert.equal((await quorate.succeed("lab", "list")).trim().split("\n").length, 28);
   assert.match((await quorate.fail(3, "lab", "run", "figure8")).stderr, /lab run figure-8/u);
   await quorate.fail(2, "lab", "run");
 });

@@ -4,6 +4,7 @@ import { figure7 } from "./figure-7.ts";
 import { figure8 } from "./figure-8.ts";
 import { CHANGE_CRASHES, jointConsensus } from "./joint-changes.ts";
 import { LEADER_CRASHES } from "./leader-crashes.ts";
+import { lostQuorum } from "./lost-quorum.ts";
 import { learner, naiveChange, removedServer, removeLeader } from "./members.ts";
 import { evenCluster, minority, splitBrain, staleRead } from "./partitions.ts";
 import { compaction, farBehind } from "./snapshots.ts";
@@ -28,4 +29,5 @@ export const STORIES: readonly Story[] = [
   learner,
   removeLeader,
   removedServer,
+  lostQuorum,
 ];
