@@ -154,6 +154,9 @@ async function planOf(stage: Stage): Promise<Assessment | RecoveryError> {
 
 /** There is no plan until n1 has noticed that its connections are dead. */
 async function untilPlanned(stage: Stage): Promise<Assessment> {
-  await stage.poll("there is a plan", async () => !((await planOf(stage)) instanceof RecoveryError));
+  await stage.poll(
+    "there is a plan",
+    async () => !((await planOf(stage)) instanceof RecoveryError),
+  );
   return await planRecovery(targetOf(stage));
 }
