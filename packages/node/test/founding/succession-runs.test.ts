@@ -3,17 +3,18 @@ import { test } from "node:test";
 import type { SuccessionReport } from "../../src/sim/founding/succession-run.ts";
 import { simulateSuccession } from "../../src/sim/founding/succession-run.ts";
 
-const LAST_SEED = process.env["QUORATE_LONG_TESTS"] === "1" ? 100 : 2;
+const IS_LONG = process.env["QUORATE_LONG_TESTS"] === "1";
+const SEEDS = IS_LONG ? Array.from({ length: 100 }, (_, at) => at + 1) : [4, 5];
 
 test("succession: seeded runs stop every old member, and no client goes back", async () => {
   const reports: SuccessionReport[] = [];
-  for (let seed = 1; seed <= LAST_SEED; seed++) {
+  for (const seed of SEEDS) {
     const report = await simulateSuccession(seed).catch((cause: unknown) => {
       throw new Error(`seed ${seed}: ${String(cause)}`, { cause });
     });
     reports.push(report);
   }
-  for (const what of ["splitWrites", "rollbacks", "stopped", "moves"] as const) {
+  for (const what of ["splitWrites", "recoveries", "rollbacks", "stopped", "moves"] as const) {
     assert.ok(
       reports.some((report) => report[what] > 0),
       `no run has ${what}`,

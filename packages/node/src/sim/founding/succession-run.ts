@@ -4,6 +4,8 @@ import type { InitOptions, UploadSource } from "@quorate/wire/founding";
 import { initCluster, restoreCluster } from "@quorate/wire/founding";
 import { Dialer } from "@quorate/wire/net";
 import { SeededRandom } from "@quorate/wire/random";
+import type { RecoveryTarget } from "@quorate/wire/recovery";
+import { applyRecovery, planRecovery } from "@quorate/wire/recovery";
 import { Stage } from "../applications/stage.ts";
 import { requireInvariant } from "../checkers/invariant-violation.ts";
 import { settled, SimProgram } from "../clients/sim-program.ts";
@@ -22,8 +24,9 @@ const START_WALL_MS = 1.9e12;
 
 /** What happened in a run, so that a test can tell that it was not trivial. */
 export interface SuccessionReport {
-  /** Writes that a history acknowledged after its successor was founded. */
+  /** Writes that a history acknowledged after its replacement had begun. */
   splitWrites: number;
+  recoveries: number;
   /** Times that the old disks were put back in place of the successor's. */
   rollbacks: number;
   /** Members that stopped because they met a successor. */
@@ -39,8 +42,8 @@ export interface SuccessionOptions {
 }
 
 /**
- * One seeded run in which some hosts are restored, once or twice, while the others keep their data
- * and later return. No member may talk to another history, and no client may go back to an earlier one.
+ * One seeded run in which some hosts are restored or recovered, once or twice, while the others keep
+ * their data and later return. No member may talk to another history, and no client may go back to an earlier one.
  * In the end every old member has stopped, and every client uses the last history.
  *
  * @throws InvariantViolation
@@ -67,7 +70,13 @@ interface Client {
 
 class SuccessionRun {
   readonly stage: Stage;
-  readonly report: SuccessionReport = { splitWrites: 0, rollbacks: 0, stopped: 0, moves: 0 };
+  readonly report: SuccessionReport = {
+    splitWrites: 0,
+    recoveries: 0,
+    rollbacks: 0,
+    stopped: 0,
+    moves: 0,
+  };
   readonly #options: SuccessionOptions;
   readonly #random: SeededRandom;
   readonly #hosts: SimHost[];
@@ -96,6 +105,7 @@ class SuccessionRun {
     for (let at = 1; at <= CLIENTS; at++) this.#startClient(`client${at}`);
     await this.#untilWhole();
     for (let left = this.#random.between(1, 2); left > 0; left--) await this.#disaster();
+    if (this.#attic.length === 0) return;
     const [host, volume] = this.#random.pick(this.#attic);
     host.swapDisk(volume);
     await this.#retire([host]);
@@ -104,24 +114,35 @@ class SuccessionRun {
   async #disaster(): Promise<void> {
     const { stage } = this;
     const random = this.#random;
+    // A client looks for a successor at the voters that it knows, and refreshes them every 5 s.
+    if (this.#firstRevisions.length > 0) await stage.runFor(6000);
     const backup = this.#backUp();
     const hosts = random.shuffle(this.#hosts);
     const lost = hosts.splice(random.between(1, hosts.length - 1));
     const sides = [hosts, lost].map((side) => side.map(({ settings }) => settings.machine));
+    const operator = `operator${this.#firstRevisions.length}`;
+    stage.cut(operator, sides[1] ?? []);
     const heals = [
       ...lost.map(({ settings }) => stage.cut(settings.machine, sides[0] ?? [])),
       ...this.#clients.map(({ program }) => stage.cut(program.name, random.pick([...sides, []]))),
     ];
     for (const host of lost) if (random.chance(0.3)) host.crash(random.chance(0.5));
-    const before = hosts.map((host) => [host, host.swapDisk()] as const);
+    const recovers =
+      hosts.length < lost.length && random.chance(0.7) && backup.header.origin !== null;
+    const before = recovers ? [] : hosts.map((host) => [host, host.swapDisk()] as const);
     for (const host of hosts) host.start();
+    // A recovery is refused until a surviving leader has stepped down.
+    if (recovers) await stage.runFor(2000);
     const wallMs = START_WALL_MS + Math.floor(stage.nowMs);
     this.#firstRevisions.push(wallMs * 1000);
-    await this.#operate(`restore${this.#firstRevisions.length}`, hosts, (options) =>
-      restoreCluster({ ...options, backup, wallMs, ignoresInitialCluster: true }),
+    await this.#operate(operator, hosts, (options) =>
+      recovers
+        ? recover({ ...options, endpoints: hosts.map(({ address }) => address) }, wallMs)
+        : restoreCluster({ ...options, backup, wallMs, ignoresInitialCluster: true }),
     );
+    if (recovers) this.report.recoveries += 1;
     await stage.runFor(random.between(1000, 5000));
-    if (random.chance(0.4)) await this.#rollBack(before, heals.splice(0));
+    if (!recovers && random.chance(0.6)) await this.#rollBack(before, heals.splice(0));
     for (const heal of random.shuffle(heals)) {
       heal();
       await stage.runFor(random.below(800));
@@ -148,6 +169,9 @@ class SuccessionRun {
       hosts.every(({ volume, isRunning }) => volume.isReplaced && !isRunning),
     );
     this.report.stopped += hosts.length;
+    await this.#until("every client moves, however few members the successor has", () =>
+      this.#clients.every(({ generation }) => generation === this.#firstRevisions.length),
+    );
     for (const host of hosts) {
       host.swapDisk();
       host.start();
@@ -250,6 +274,11 @@ class SuccessionRun {
       await stage.runFor(CHECK_INTERVAL_MS);
     }
   }
+}
+
+async function recover(target: RecoveryTarget, wallMs: number): Promise<unknown> {
+  const { plan } = await planRecovery(target);
+  return await applyRecovery({ ...target, planId: plan.id, lost: plan.lost, wallMs: () => wallMs });
 }
 
 /** No open connection of a member may lead to a member of another history. */
