@@ -5,7 +5,7 @@ import { test } from "node:test";
 import type { RecoveryPlan } from "@quorate/wire";
 import { clientHello } from "@quorate/wire";
 import { dialerFor } from "@quorate/wire/credentials";
-import { askNode, initCluster } from "@quorate/wire/founding";
+import { askNode, surveyNode } from "@quorate/wire/founding";
 import { systemStack } from "@quorate/wire/net";
 import { createClusterKey, parseClusterKey, serializeClusterKey } from "@quorate/wire/pki";
 import type { RecoveryProgress } from "@quorate/wire/recovery";
@@ -18,6 +18,10 @@ import { temporaryFolder } from "../harness/temporary-folder.ts";
 
 const PATIENT = { timeoutMs: GENEROUS_MS };
 const PASSWORD = "correct horse battery";
+
+function refusalIn(answer: Awaited<ReturnType<typeof askNode>>): string {
+  return "reply" in answer && "message" in answer.reply ? answer.reply.message : "no refusal";
+}
 
 /** Counts its commands, so that one applied twice or not at all shows. */
 class Counter implements Application {
@@ -61,8 +65,7 @@ test("recovery: a secure embedded node keeps its application and users, through 
   const stranger = { ...caller, dialer: dialerFor({ tls: { ca } }) };
   const sealAs = async (who: typeof boss, asked: RecoveryPlan): Promise<string> => {
     const request = { type: "Recover", requestId: 1, step: "seal", plan: asked } as const;
-    const answer = await askNode(who, n1.address, request);
-    return "reply" in answer && "message" in answer.reply ? answer.reply.message : "no refusal";
+    return refusalIn(await askNode(who, n1.address, request));
   };
   const moved = plan.survivors.map((one) => ({ ...one, lastLogIndex: one.lastLogIndex - 1 }));
   assert.match(await sealAs(admin, { ...plan, survivors: moved }), /log of n1 has changed/u);
@@ -77,8 +80,11 @@ test("recovery: a secure embedded node keeps its application and users, through 
   await assert.rejects(n1.caughtUp(), /sealed/u);
   const read = await askNode(stranger, n1.address, { type: "ReadCopy", requestId: 1, offset: 0 });
   assert.equal("reply" in read && "code" in read.reply && read.reply.code, "unauthenticated");
-  const members = [{ id: "n1", address: n1.address }];
-  await assert.rejects(initCluster({ ...admin, endpoints: [], members, timeoutMs: 0 }));
+  const sealed = await surveyNode(admin, n1.address);
+  assert.ok("status" in sealed);
+  const founders = [{ id: "n1", incarnation: sealed.status.incarnation }];
+  const empty = { type: "Found", requestId: 1, step: "reserve", ballot: 1, founders } as const;
+  assert.match(refusalIn(await askNode(admin, n1.address, empty)), /sealed for a recovery/u);
 
   assert.deepEqual(await cancelRecovery(admin), ["n1"]);
   await until("the old state", () => (n1.status().waiting ?? null) === null);
