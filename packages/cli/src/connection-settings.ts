@@ -18,9 +18,14 @@ const ofCommand = new AsyncLocalStorage<Slot>();
 let latest: Slot = { settings: PLAINTEXT };
 
 /** Runs a command, whose connections are plaintext until it calls {@link connectWith}. */
-export function withOwnConnections<T>(command: () => T): T {
-  latest = { settings: PLAINTEXT };
-  return ofCommand.run(latest, command);
+export async function withOwnConnections<T>(command: () => T | Promise<T>): Promise<T> {
+  const slot = { settings: PLAINTEXT };
+  latest = slot;
+  try {
+    return await ofCommand.run(slot, command);
+  } finally {
+    if (latest === slot) latest = { settings: PLAINTEXT };
+  }
 }
 
 /** Sets the credentials of the running command's later connections. Choosing a target does this. */

@@ -9,8 +9,11 @@ process.stderr.on("error", endQuietlyOnClosedPipe);
 
 /** `quorate … | head` closes the pipe early, which is not a failure. */
 function endQuietlyOnClosedPipe(error: NodeJS.ErrnoException): void {
-  if (error.code !== "EPIPE") throw error;
-  process.exit();
+  if (error.code === "EPIPE") process.exit();
+  if (process.stderr.writable) {
+    process.stderr.write(`error: cannot write the output: ${error.message}\n`);
+  }
+  process.exit(1);
 }
 
 const script = process.argv[1] ?? "quorate";

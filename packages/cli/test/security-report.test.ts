@@ -73,20 +73,20 @@ test("security: the command's own certificate and CA are named before they expir
   const clusterKey = await createClusterKey("prod");
   const { ca, cert, key, record } = await issueUserCertificate(clusterKey, { name: "shop" });
   const fields = { clusterId: "prod", endpoints: [], ca, certificate: cert, key };
-  const warningsAt = (nowMs: number): string =>
+  const warningsAt = (nowMs: number): Promise<string> =>
     withOwnConnections(() => {
       connectWith({ credentials: readCredentials(serializeCredentials(fields)) });
       return ownExpiryWarnings(nowMs)
         .map(({ text }) => text.split(" on ")[0])
         .join("; ");
     });
-  assert.equal(warningsAt(record.expiresAtMs - 31 * DAY_MS), "");
+  assert.equal(await warningsAt(record.expiresAtMs - 31 * DAY_MS), "");
   assert.equal(
-    warningsAt(record.expiresAtMs - 29 * DAY_MS),
+    await warningsAt(record.expiresAtMs - 29 * DAY_MS),
     "the certificate in these credentials expires",
   );
   assert.match(
-    warningsAt(clusterKey.signer.expiresAtMs - 179 * DAY_MS),
+    await warningsAt(clusterKey.signer.expiresAtMs - 179 * DAY_MS),
     /expired; the cluster's CA expires$/u,
   );
 });

@@ -61,8 +61,8 @@ export const AUTO_JOIN_MUTANTS: readonly Mutant[] = [
     rule: "store",
     name: "founding-blank-node-ignores-callers",
     file: `${NODE}/waiting-node.ts`,
-    find: "this.#options.search.learn(address);",
-    replace: "",
+    find: "void {\n    this.#options.search.learn(address);",
+    replace: "void {",
     test: INIT,
   },
   {

@@ -41,7 +41,8 @@ export interface WaitingNodeOptions extends RestoreMeans {
   readonly log: Log;
 }
 
-const FOR_INIT = "is waiting for quorate init: run it once, when all nodes are up";
+const FOR_INIT =
+  "is waiting for quorate init: run it once, when all nodes are up (with --from, to restore a backup)";
 const FOR_RESTORE =
   "is being restored from a backup: if that was interrupted, run quorate init --from FILE again";
 

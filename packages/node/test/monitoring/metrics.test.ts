@@ -54,6 +54,10 @@ test("metrics: a new leader is counted, and it reports the stopped member's lag"
   const changes = (await scrape(rest[0]?.httpAddress)).get("raft_leader_changes_total") ?? NaN;
   const peer = `{peer="${first.status().nodeId}"}`;
   await first.stop();
+  // It may have stored all of its successor's first entries before it stopped.
+  const endpoints = rest.map((server) => server.status().address);
+  await using client = new QuorateClient({ endpoints, timeoutMs: GENEROUS_MS });
+  await client.put("a", "1");
 
   const leader = await eventually("the lag", async () => {
     const server = await leaderOf(rest);

@@ -136,7 +136,7 @@ function explain(error: unknown, file: string, progress: BackupProgress | null):
   if (error.code === "permissionDenied" || error.code === "unauthenticated") return error;
   return new CommandError("failed", `the backup from ${progress.endpoint} did not finish`, {
     why: [error.message, kept],
-    try: ["quorate status", again],
+    try: ["quorate status", error.code === "timeout" ? `${again} --timeout 1m` : again],
     cause: error,
   });
 }

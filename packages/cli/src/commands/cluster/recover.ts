@@ -47,7 +47,12 @@ const PLAN_AGAIN = "quorate recover   (prints the plan for the cluster as it is 
 /** `again` is the command that has failed. */
 function failureOf(error: RecoveryError, again: string): CommandError {
   const failures: Readonly<Record<RecoveryError["code"], readonly [ExitReason, ...string[]]>> = {
-    unreachable: ["unreachable", "start every node that still has its data", again],
+    unreachable: [
+      "unreachable",
+      "start every node that still has its data",
+      again,
+      "quorate init --from FILE   (if no node has its data: restores a backup)",
+    ],
     denied: [
       "denied",
       "quorate --config FILE recover   (the nodes' configuration, with their key)",

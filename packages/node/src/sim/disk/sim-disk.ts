@@ -173,11 +173,11 @@ export class SimDisk {
   }
 
   /** Makes a new disk that of a restored node, whose log begins after the snapshot at `end`. */
-  beginAfter({ index, term }: EntryId): void {
+  static beginAfter(disk: SimDisk, { index, term }: EntryId): void {
     const point = { lastIncludedIndex: index, lastIncludedTerm: term, configurationIndex: index };
-    this.#snapshot = { ...this.#snapshot, ...point };
-    this.#beforeFirst = { index, term };
-    this.#hardState = { currentTerm: term, votedFor: null, commitIndex: index };
+    disk.#snapshot = { ...disk.#snapshot, ...point };
+    disk.#beforeFirst = { index, term };
+    disk.#hardState = { currentTerm: term, votedFor: null, commitIndex: index };
   }
 
   /** A disk with the same durable content: a backup. */

@@ -57,7 +57,7 @@ class SimStage implements RestoreStage {
     const sizeBytes = this.#pieces.reduce((sum, { length }) => sum + length, 0);
     const contents = { pieces: this.#pieces, sizeBytes, storedBytes: sizeBytes, isWhole: true };
     Object.assign(snapshots.create(name, null), contents);
-    disk.beginAfter({ index, term });
+    SimDisk.beginAfter(disk, { index, term });
   }
 }
 

@@ -79,7 +79,9 @@ export class BackupTransfer {
       // The data is a view of the connection's read buffer.
       read: (reply) => ({ ...reply, data: Buffer.from(reply.data) }),
     });
-    const reading = this.#call(this.#limits, request);
+    // On a slow link, a read also waits for the chunks ahead of it.
+    const timeoutMs = WINDOW * this.#limits.timeoutMs;
+    const reading = this.#call({ ...this.#limits, timeoutMs }, request);
     // Reads behind the first failure, or behind the last chunk, are never awaited.
     reading.catch(() => undefined);
     return reading;
