@@ -64,8 +64,7 @@ const TYPE_ONLY = '"COMPARE_RESULTS" | "SORT_ORDERS" | "SORT_TARGETS"';
 
 const COMPILE = [
   "--ignoreConfig --module nodenext --target es2024 --strict --exactOptionalPropertyTypes",
-  // With several threads, the verdict on the same files has differed from run to run.
-  "--singleThreaded --skipLibCheck --allowImportingTsExtensions --types node --typeRoots",
+  "--skipLibCheck --allowImportingTsExtensions --types node --typeRoots",
 ]
   .join(" ")
   .split(" ")
