@@ -151,7 +151,9 @@ function namesOf(source: string): string[] {
 
 /** Writes the declarations of some packages to `target`, as a program uses them. */
 function declare(packages: string, target: string, locate: (source: string) => string): void {
-  const sources = doorsOf(packages, locate).map((source) => join(packages, source));
+  // The compiler skips a file that it first reaches through node_modules, as node reaches wire's.
+  const roots = [...globSync("wire/src/**/*.ts", { cwd: packages }), ...doorsOf(packages, locate)];
+  const sources = [...new Set(roots)].map((source) => join(packages, source));
   const faults = compile([...DECLARE, "--rootDir", packages, "--outDir", target, ...sources]);
   if (faults !== "") throw new Error(faults);
   for (const file of globSync("**/*.d.ts", { cwd: target })) {
