@@ -49,7 +49,7 @@ export async function endAsReplaced(
   server: Promise<Pick<QuorateServer, "stop">>,
 ): Promise<void> {
   await (await server).stop();
-  log.fatal({ code: "replaced", exitCode: EXIT.conflict }, error.message);
+  log.fatal({ code: "otherCluster", exitCode: EXIT.conflict }, error.message);
   process.stderr.write(`error: ${visibleLines(error.message)}\n`);
   process.exit(EXIT.conflict);
 }

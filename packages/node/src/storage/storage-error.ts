@@ -14,7 +14,6 @@ export const STORAGE_ERROR_CODES = [
   "otherFormat",
   "otherCluster",
   "otherNode",
-  "replaced",
   "damaged",
   "full",
   "io",

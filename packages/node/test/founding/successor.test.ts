@@ -98,7 +98,10 @@ test("successor: an embedded node reports that it was replaced, and does not sta
   await assert.rejects(RawClient.connect(address, helloOfSuccessor(origin)));
   assert.match((await failure.promise).message, /from before a restore or recovery/u);
   await node.stop();
-  await assert.rejects(startNode({ ...options, dataDirectory }), { code: "replaced" });
+  await assert.rejects(startNode({ ...options, dataDirectory }), {
+    code: "otherCluster",
+    message: /from before a restore or recovery/u,
+  });
 });
 
 test("successor: under TLS only a node of the cluster is believed", async (t) => {

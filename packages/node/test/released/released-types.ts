@@ -40,11 +40,9 @@ const GROWING: readonly string[] = [
 
 /**
  * Lists of words that a node sends, and where each is declared today. A node sends a new word only to
- * a client that announces it, so a released client never gets one (protocol.md, on compatibility). The
- * new code of a storage error follows only a restore or a recovery, which the releases lack.
+ * a client that announces it, so a released client never gets one (protocol.md, on compatibility).
  */
 const WORD_LISTS: ReadonlyMap<string, string> = new Map([
-  ["STORAGE_ERROR_CODES", "node/src/storage/storage-error.ts"],
   ["REQUEST_ERROR_CODES", "wire/src/protocol/requests/error-reply.ts"],
   ["NODE_EVENT_KINDS", "wire/src/protocol/node-event.ts"],
 ]);

@@ -33,7 +33,7 @@ export function replacedError(directory: string, autoJoin: boolean): StorageErro
     ? "start the node again: it joins by itself"
     : "start a node with a new name and --join, then run: quorate member add NAME HOST:PORT";
   return new StorageError({
-    code: "replaced",
+    code: "otherCluster",
     subject: directory,
     verb: "holds the cluster's data from before a restore or recovery, which has replaced it",
     remedy:
