@@ -4,12 +4,16 @@ import { exactArguments } from "./shell/exact-arguments.ts";
 import { installInterrupts } from "./process/interrupts.ts";
 import { commandPrefixOf } from "./shell/command-prefix.ts";
 
-process.stdout.on("error", endQuietlyOnClosedPipe);
-process.stderr.on("error", endQuietlyOnClosedPipe);
+process.stdout.on("error", endOnOutputError);
+process.stderr.on("error", endOnOutputError);
 
 /** `quorate … | head` closes the pipe early, which is not a failure. */
-function endQuietlyOnClosedPipe(error: NodeJS.ErrnoException): void {
-  if (error.code === "EPIPE") process.exit();
+function isClosedPipe({ code }: NodeJS.ErrnoException): boolean {
+  return code === "EPIPE";
+}
+
+function endOnOutputError(error: Error): void {
+  if (isClosedPipe(error)) process.exit();
   if (process.stderr.writable) {
     process.stderr.write(`error: cannot write the output: ${error.message}\n`);
   }
@@ -36,4 +40,8 @@ process.exitCode = await runCommandLine(
 );
 
 // Flush the output, then exit: connections to paused nodes would never finish closing.
-process.stdout.write("", () => process.stderr.write("", () => process.exit()));
+process.stdout.write("", (error) => {
+  // The stream's error event would come after the exit.
+  if (error !== null && error !== undefined && !isClosedPipe(error)) endOnOutputError(error);
+  process.stderr.write("", () => process.exit());
+});
