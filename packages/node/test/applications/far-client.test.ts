@@ -17,3 +17,24 @@ for (const roundTripMs of [400, 900]) {
     },
   );
 }
+
+sceneTest("a backup does not time out while its chunks cross a slow link", async (scene) => {
+  const cluster = await scene.cluster({ hosts: ["n1"] });
+  const { endpoints } = cluster;
+  const near = scene.program("near", { endpoints }).client;
+  for (const key of "abcd") await scene.until(near.put(key, Buffer.alloc(500_000)));
+  scene.streams.links.limit("far", { down: { bytesPerMs: 100, delayUs: 50_000 } });
+  const { client } = scene.program("far", { endpoints, timeoutMs: 5000 });
+  let bytes = 0;
+  await scene.until(
+    client.saveBackup((chunk) => void (bytes += chunk.length)),
+    60_000,
+  );
+  assert.ok(bytes > 2_000_000);
+
+  const stalled = client.saveBackup(() => scene.streams.block("n1", "far"), { timeoutMs: 1000 });
+  await assert.rejects(scene.until(stalled, 15_000), {
+    code: "timeout",
+    message: /no part of the backup/u,
+  });
+});

@@ -1,7 +1,10 @@
+import { deferred } from "../../net/deferred.ts";
 import type { ReadBackupReply, OpenBackupReply } from "../../protocol/client-messages.ts";
 import type { CallRequest } from "../call-request.ts";
 import { callRequest } from "../call-request.ts";
 import type { ClientCalls } from "../client-calls.ts";
+import { JoinedSignal } from "../joined-signal.ts";
+import { atDeadline } from "../long-timer.ts";
 import type { RequestLimits } from "../options-argument.ts";
 import { RequestError } from "../request-error.ts";
 
@@ -50,12 +53,18 @@ export class BackupTransfer {
   /** The bytes of the backup file, not yet verified. */
   async *chunks(): AsyncGenerator<Uint8Array> {
     const pending: Promise<ReadBackupReply>[] = [];
-    for (;;) {
-      while (pending.length < WINDOW) pending.push(this.#read());
-      const reply = await pending.shift();
-      if (reply === undefined) return;
-      yield reply.data;
-      if (reply.isLast) return;
+    const reads = new JoinedSignal(this.#limits.signal);
+    try {
+      for (;;) {
+        while (pending.length < WINDOW) pending.push(this.#read(reads.signal));
+        const next = pending.shift();
+        if (next === undefined) return;
+        const reply = await this.#unlessSilent(next);
+        yield reply.data;
+        if (reply.isLast) return;
+      }
+    } finally {
+      reads.abort();
     }
   }
 
@@ -72,16 +81,33 @@ export class BackupTransfer {
     }
   }
 
-  #read(): Promise<ReadBackupReply> {
+  /** On a slow link a chunk may take any time, so only silence counts against the timeout. */
+  async #unlessSilent(reading: Promise<ReadBackupReply>): Promise<ReadBackupReply> {
+    const { nodes, platform } = this.#calls.context;
+    const { timeoutMs } = this.#limits;
+    const silence = deferred<never>();
+    const check = (): void => {
+      const leftMs = timeoutMs - nodes.link(this.endpoint).idleMs("ReadBackup");
+      const message = `${this.endpoint} has sent no part of the backup for ${timeoutMs} ms`;
+      if (leftMs > 0) timer = atDeadline(platform.stack, Math.ceil(leftMs), check);
+      else silence.reject(new RequestError("timeout", "notApplied", { message }));
+    };
+    let timer = atDeadline(platform.stack, timeoutMs, check);
+    try {
+      return await Promise.race([reading, silence.promise]);
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  #read(signal: AbortSignal): Promise<ReadBackupReply> {
     const request = callRequest("ReadBackup", {
       verb: "backup",
       fields: () => ({ handle: this.#handle }),
       // The data is a view of the connection's read buffer.
       read: (reply) => ({ ...reply, data: Buffer.from(reply.data) }),
     });
-    // On a slow link, a read also waits for the chunks ahead of it.
-    const timeoutMs = WINDOW * this.#limits.timeoutMs;
-    const reading = this.#call({ ...this.#limits, timeoutMs }, request);
+    const reading = this.#call({ timeoutMs: Infinity, signal }, request);
     // Reads behind the first failure, or behind the last chunk, are never awaited.
     reading.catch(() => undefined);
     return reading;

@@ -30,7 +30,7 @@ export interface SaveBackupOptions {
   readonly consistency?: "linearizable" | "stale" | null | undefined;
   /** The `host:port` of the only node to use. Default: any, preferably a follower. */
   readonly endpoint?: string | null | undefined;
-  /** Limits the search for a node, and four times this the wait for a chunk. The whole backup has no limit. */
+  /** Limits the search for a node, and each wait for data, but not the whole backup. */
   readonly timeoutMs?: number | null | undefined;
   readonly signal?: AbortSignal | null | undefined;
   readonly onProgress?: ((progress: BackupProgress) => void) | null | undefined;
