@@ -60,9 +60,10 @@ export class ClusterWatch {
     return reportCluster([...known, ...more]);
   }
 
-  /** Whether a node replies at this address. */
+  /** Whether a node replies at this address itself, and not only through another node. */
   replies(address: string): boolean {
-    return this.#answers.get(address)?.kind === "answered";
+    const answer = this.#answers.get(address);
+    return answer?.kind === "answered" && answer.via === undefined;
   }
 
   /** Whether every node has replied or is known not to. Until then the counts are incomplete. */

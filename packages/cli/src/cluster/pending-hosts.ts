@@ -27,7 +27,9 @@ export function pendingHosts(
     const node = nodes.find((each) => each.id === id);
     const own = node === undefined ? undefined : statusOf(node)?.address;
     // The leader keeps an address that works, such as a name or a proxy.
-    const hasMoved = own !== undefined && own !== address && replies(own) && !replies(address);
+    if (own === undefined || own === address || replies(address)) return [];
+    // Another node may report the move before this command has connected to the new address.
+    const hasMoved = replies(own) || target.endpoints.includes(own);
     return hasMoved ? [`${id} has moved to ${own}, but is still a member at ${address}`] : [];
   });
   return [...absent, ...moved];
