@@ -13,10 +13,12 @@ catalog:
   "@xterm/headless": 6.0.0
   better-sqlite3: 13.2.0
   commander: 15.1.0
+  etcd3: 1.1.2
   fast-check: 4.10.2
   ink: 8.0.0
   msgpackr: 2.1.3
   pino: 10.4.0
+  protobufjs: 8.8.1
   react: 19.3.1
   reflect-metadata: 0.2.2
   string-width: 8.3.0
@@ -26,6 +28,7 @@ catalog:
 allowBuilds:
   better-sqlite3: false
   msgpackr-extract: false
+  protobufjs: false
 
 # What is started by hand from the root stands there, although `scripts` and `packages` ask for it:
 # npm installs everything that the root itself asks for whenever Quorate is installed from git.

@@ -1,0 +1,19 @@
+import type { ClusterId, NodeId } from "@quorate/wire";
+import type { RaftDriver } from "../../driver/raft-driver.ts";
+import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Random } from "../../ports/random.ts";
+import type { Log } from "../../reports/log.ts";
+import type { NodeService } from "../../service/node-service.ts";
+
+/** What the etcd front end needs of its node. Keys and values are reached only through `service`. */
+export interface NodeParts {
+  readonly clusterId: ClusterId;
+  readonly nodeId: NodeId;
+  readonly service: NodeService;
+  readonly driver: Pick<RaftDriver<unknown>, "live" | "view">;
+  readonly store: Pick<KvStateMachine, "revision" | "compactRevision" | "level">;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+}

@@ -1,0 +1,83 @@
+/* What the services know of a call. The transport implements it, for gRPC and for the JSON gateway. */
+import type { Identity } from "@quorate/wire";
+import type {
+  EtcdError,
+  Init,
+  MethodName,
+  Methods,
+  RequestOf,
+  ResponseOf,
+} from "@quorate/wire/etcd";
+
+/** One client's connection. The same object is passed with all of its calls. */
+export interface ClientConnection {
+  /** The client's `host:port`. */
+  readonly address: string;
+  readonly isEncrypted: boolean;
+  /** From its verified certificate. */
+  readonly identity: Identity | null;
+  /** Calls `listener` once the connection has closed, which may be now. */
+  onClose(listener: () => void): void;
+  /** A password or token was accepted, so the connection no longer counts as anonymous. */
+  noteLogin(): void;
+}
+
+export interface Call {
+  readonly connection: ClientConnection;
+  /** From the metadata `token` or `authorization`. */
+  readonly token: string | null;
+  /** The client would rather fail than wait for an election. */
+  readonly requiresLeader: boolean;
+  /** By the node's clock. The transport ends the call then. */
+  readonly deadlineMs: number | null;
+  /** The encoded size of the request of a unary call. */
+  readonly requestBytes: number;
+  /** Whether it was completed, cancelled or timed out. Nothing more reaches the client then. */
+  readonly isEnded: boolean;
+  /** Calls `listener` once the call has ended, which may be now. Returns a function that removes it. */
+  onEnd(listener: () => void): () => void;
+}
+
+/** The responses of a streaming call. */
+export interface ResponseStream<Response> {
+  /** False while the client does not keep up. A service that can wait sends nothing then. */
+  readonly isWritable: boolean;
+  /** Encodes `response` before it returns. Does nothing once the call has ended. */
+  send(response: Init<Response>): void;
+  /** Sets the function to call whenever the stream becomes writable again. */
+  onDrain(listener: () => void): void;
+  /** Backpressure on the client's requests. */
+  setPaused(isPaused: boolean): void;
+  /** Ends the call, successfully unless `error` is given. */
+  end(error?: EtcdError): void;
+}
+
+/** Receives the requests of a bidirectional call, in order. */
+export interface RequestStream<Request> {
+  onRequest(request: Request): void;
+  /** The client sends no more requests, but still reads. */
+  onHalfClose(): void;
+}
+
+/**
+ * Serves one method. It fails the call by throwing an `EtcdError`. Any other error is a bug, which
+ * the transport logs and reports as `Internal`.
+ */
+export type Handler<Name extends MethodName> = {
+  unary: (request: RequestOf<Name>, call: Call) => Promise<Init<ResponseOf<Name>>>;
+  /** The call ends when the promise settles. */
+  serverStream: (
+    request: RequestOf<Name>,
+    call: Call,
+    responses: ResponseStream<ResponseOf<Name>>,
+  ) => Promise<void>;
+  /** No request is delivered before the promise resolves. */
+  bidirectional: (
+    call: Call,
+    responses: ResponseStream<ResponseOf<Name>>,
+  ) => Promise<RequestStream<RequestOf<Name>>>;
+}[Methods[Name]["kind"]];
+
+export type Handlers<Names extends MethodName = MethodName> = {
+  readonly [Name in Names]: Handler<Name>;
+};
