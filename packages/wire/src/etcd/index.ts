@@ -10,3 +10,5 @@ export * from "./messages/concurrency.ts";
 export * from "./messages/cluster.ts";
 export * from "./messages/maintenance.ts";
 export * from "./messages/auth.ts";
+export * from "./client.ts";
+export * from "./client-call.ts";

@@ -1,0 +1,166 @@
+import type { ClientHttp2Session, ClientHttp2Stream, IncomingHttpHeaders } from "node:http2";
+
+import { GRPC_PREFIX_BYTES, type Init } from "./message.ts";
+import type { Method, MethodKind } from "./methods.ts";
+import { Code, EtcdError } from "./status.ts";
+
+export interface CallOptions {
+  /** For the whole call, including the time to connect. The server is told too. */
+  readonly timeoutMs?: number;
+  readonly signal?: AbortSignal;
+  /** More headers, such as `{ hasleader: "true" }`. */
+  readonly metadata?: Readonly<Record<string, string>>;
+}
+
+/** A call that failed before it had a connection, so no server has seen it. */
+export class NotSentError extends EtcdError {}
+
+/** `grpc-timeout` has at most eight digits. */
+const TIMEOUT_MAX_MS = 99_999_999;
+
+/** One gRPC call. Responses are read from the connection only as they are asked for. */
+export class ClientCall<Request, Response> {
+  readonly #method: Method<Request, Response, MethodKind>;
+  readonly #responseMaxBytes: number;
+  readonly #stream: ClientHttp2Stream;
+  readonly #reset = new AbortController();
+  readonly #input: AsyncIterator<Buffer, undefined>;
+  #unread: Buffer = Buffer.alloc(0);
+  /** The server's status, or why the call was given up. Null while it is open. */
+  #status: EtcdError | "ok" | null = null;
+
+  /** Use `client.stream`. */
+  constructor(
+    session: ClientHttp2Session,
+    method: Method<Request, Response, MethodKind>,
+    { timeoutMs, signal, metadata }: CallOptions,
+    responseMaxBytes: number,
+  ) {
+    this.#method = method;
+    this.#responseMaxBytes = responseMaxBytes;
+    const limitMs = timeoutMs === undefined ? null : Math.min(Math.ceil(timeoutMs), TIMEOUT_MAX_MS);
+    const headers = {
+      ":method": "POST",
+      ":path": method.path,
+      "content-type": "application/grpc",
+      te: "trailers",
+      ...(limitMs === null ? {} : { "grpc-timeout": `${limitMs}m` }),
+      ...metadata,
+    };
+    const stream = session.request(headers, { signal: this.#reset.signal });
+    this.#stream = stream;
+    this.#input = stream[Symbol.asyncIterator]() as AsyncIterator<Buffer, undefined>;
+    // The reader reports it.
+    stream.on("error", () => undefined);
+    stream.once("response", (head) => this.#readStatus(head, head[":status"]));
+    stream.once("trailers", (trailers: IncomingHttpHeaders) => this.#readStatus(trailers));
+    const cancel = (): void => this.cancel();
+    const expire = (): void => void this.#fail(Code.deadlineExceeded, "context deadline exceeded");
+    const timer = limitMs === null ? undefined : setTimeout(expire, limitMs);
+    signal?.addEventListener("abort", cancel, { once: true });
+    stream.once("close", () => {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", cancel);
+    });
+    if (signal?.aborted === true) cancel();
+  }
+
+  /** Does nothing once the call has ended: the reader learns why. */
+  send(request: Init<Request>): void {
+    if (this.#stream.writable) this.#stream.write(this.#method.request.frame(request));
+  }
+
+  /** Tells the server that no more requests follow `last`. */
+  end(last?: Init<Request>): void {
+    if (!this.#stream.writable) return;
+    if (last === undefined) this.#stream.end();
+    else this.#stream.end(this.#method.request.frame(last));
+  }
+
+  cancel(): void {
+    this.#fail(Code.canceled, "context canceled");
+  }
+
+  /** The next response, or null once the call has ended well. For one reader at a time. */
+  async next(): Promise<Response | null> {
+    const prefix = await this.#read(GRPC_PREFIX_BYTES);
+    if (prefix === null && this.#unread.length === 0) return null;
+    const size = prefix?.readUInt32BE(1) ?? 1;
+    if (size > this.#responseMaxBytes) {
+      const text = `grpc: received message larger than max (${size} vs. ${this.#responseMaxBytes})`;
+      throw this.#fail(Code.resourceExhausted, text);
+    }
+    const body = prefix?.[0] === 0 ? await this.#read(size) : null;
+    if (body === null) throw this.#fail(Code.internal, "the response is compressed or cut short");
+    try {
+      return this.#method.response.decode(body);
+    } catch (cause) {
+      throw this.#fail(Code.internal, "the response is malformed", cause);
+    }
+  }
+
+  /** Leaving the loop cancels the call. */
+  async *[Symbol.asyncIterator](): AsyncGenerator<Response> {
+    try {
+      for (let one = await this.next(); one !== null; one = await this.next()) yield one;
+    } finally {
+      this.cancel();
+    }
+  }
+
+  /** Null if the call ends well before that many bytes. */
+  async #read(byteCount: number): Promise<Buffer | null> {
+    const parts = [this.#unread];
+    for (let size = this.#unread.length; size < byteCount;) {
+      const { value } = await this.#input.next().catch((cause: unknown) => {
+        if (this.#status === "ok") return { value: undefined };
+        throw this.#lost(cause);
+      });
+      if (value === undefined) {
+        if (this.#status !== "ok") throw this.#lost();
+        this.#unread = Buffer.concat(parts);
+        return null;
+      }
+      parts.push(value);
+      size += value.length;
+    }
+    const all = parts.length === 1 ? this.#unread : Buffer.concat(parts);
+    this.#unread = all.subarray(byteCount);
+    return all.subarray(0, byteCount);
+  }
+
+  #readStatus(headers: IncomingHttpHeaders, httpStatus = 200): void {
+    const { "grpc-status": code, "grpc-message": text = "" } = headers;
+    if (code === "0") this.#status ??= "ok";
+    else if (code !== undefined) this.#status ??= new EtcdError(Number(code), decodeText(text));
+    else if (httpStatus !== 200) {
+      const isTransient = httpStatus === 429 || httpStatus > 501;
+      this.#fail(isTransient ? Code.unavailable : Code.unknown, `HTTP status ${httpStatus}`);
+    }
+  }
+
+  #lost(cause?: unknown): EtcdError {
+    if (this.#status instanceof EtcdError) return this.#status;
+    // A stream that never opened wraps the connection's error.
+    const root = cause instanceof Error && cause.cause instanceof Error ? cause.cause : cause;
+    const text = root instanceof Error ? root.message : "the connection was closed";
+    return this.#fail(Code.unavailable, text, root);
+  }
+
+  #fail(code: number, text: string, cause?: unknown): EtcdError {
+    const Kind = this.#stream.pending ? NotSentError : EtcdError;
+    const error = new Kind(code, text, { cause });
+    if (!(this.#status instanceof EtcdError)) this.#status = error;
+    this.#reset.abort();
+    return error;
+  }
+}
+
+/** gRPC's status texts are percent-encoded. An invalid one is still worth showing. */
+function decodeText(text: string | string[]): string {
+  try {
+    return decodeURIComponent(String(text));
+  } catch {
+    return String(text);
+  }
+}

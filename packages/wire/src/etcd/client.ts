@@ -1,0 +1,103 @@
+/* A small gRPC client of etcd's API, for `quorate import`, the proofs and the tests. */
+import type { ClientHttp2Session } from "node:http2";
+import { connect } from "node:http2";
+
+import { ClientCall, type CallOptions } from "./client-call.ts";
+import type { Init } from "./message.ts";
+import type { Method, MethodKind, MethodName, RequestOf, ResponseOf } from "./methods.ts";
+import { METHODS } from "./methods.ts";
+import { Code, EtcdError } from "./status.ts";
+
+export interface EtcdClientOptions {
+  /** In PEM. Without `ca`, an `https://` endpoint is verified against the system's CAs. */
+  readonly tls?: { readonly ca?: string; readonly cert?: string; readonly key?: string };
+  /** From `Authenticate`. */
+  readonly token?: string;
+  /** A larger response fails with `resourceExhausted` before it is buffered. Default: 256 MiB. */
+  readonly responseMaxBytes?: number;
+}
+
+const RESPONSE_MAX_BYTES = 256 * 1024 * 1024;
+const CALL_TIMEOUT_MS = 30_000;
+/** With HTTP/2's default of 64 KiB, a large response would take a round trip for each part. */
+const WINDOW_BYTES = 1024 * 1024;
+
+/**
+ * Talks to one endpoint, and never retries. It connects at the first call, and again at the first
+ * call after a connection was lost. Every failure is an {@link EtcdError}.
+ */
+export class EtcdClient {
+  /** `http://host:port` or `https://host:port`. */
+  readonly url: string;
+  /** Sent with every later call. */
+  token: string | null;
+  readonly #options: EtcdClientOptions;
+  /** More than one while a server that is shutting down finishes its calls. */
+  readonly #sessions = new Set<ClientHttp2Session>();
+  #current: ClientHttp2Session | null = null;
+
+  /** `endpoint` is a URL, or `host:port`, which uses TLS if `options.tls` is given. */
+  constructor(endpoint: string, options: EtcdClientOptions = {}) {
+    const scheme = options.tls === undefined ? "http" : "https";
+    this.url = endpoint.includes("://") ? endpoint : `${scheme}://${endpoint}`;
+    this.token = options.token ?? null;
+    this.#options = options;
+  }
+
+  /** Calls a unary method. The default timeout is 30 s. */
+  async call<Name extends MethodName>(
+    name: Name,
+    request: Init<RequestOf<Name>>,
+    options: CallOptions = {},
+  ): Promise<ResponseOf<Name>> {
+    const call = this.stream(name, { timeoutMs: CALL_TIMEOUT_MS, ...options });
+    call.end(request);
+    const response = await call.next();
+    // The status follows the response.
+    if (response !== null && (await call.next()) === null) return response;
+    call.cancel();
+    throw new EtcdError(Code.internal, `${name} did not return exactly one response`);
+  }
+
+  /** Opens a call, without a timeout by default. For `Observe` and `Snapshot`, go on with `end(request)`. */
+  stream<Name extends MethodName>(
+    name: Name,
+    options: CallOptions = {},
+  ): ClientCall<RequestOf<Name>, ResponseOf<Name>> {
+    const method = METHODS[name] as Method<RequestOf<Name>, ResponseOf<Name>, MethodKind>;
+    const metadata = { ...(this.token === null ? {} : { token: this.token }), ...options.metadata };
+    const { responseMaxBytes = RESPONSE_MAX_BYTES } = this.#options;
+    return new ClientCall(this.#session(), method, { ...options, metadata }, responseMaxBytes);
+  }
+
+  /** Logs in, and keeps the token for later calls. */
+  async authenticate(name: string, password: string, options: CallOptions = {}): Promise<void> {
+    this.token = null;
+    this.token = (await this.call("Authenticate", { name, password }, options)).token;
+  }
+
+  /** Drops the connection. Open calls fail with `unavailable`. */
+  close(): void {
+    for (const session of this.#sessions) session.destroy();
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  #session(): ClientHttp2Session {
+    const current = this.#current;
+    if (current !== null && !current.closed && !current.destroyed) return current;
+    const settings = { initialWindowSize: WINDOW_BYTES };
+    const session = connect(this.url, { ...this.#options.tls, settings, maxSessionMemory: 1024 });
+    // Each open call gets the error too.
+    session.on("error", () => undefined);
+    session.once("connect", () => {
+      if (!session.destroyed) session.setLocalWindowSize(4 * WINDOW_BYTES);
+    });
+    session.once("close", () => this.#sessions.delete(session));
+    this.#sessions.add(session);
+    this.#current = session;
+    return session;
+  }
+}
