@@ -177,6 +177,9 @@ importers:
       better-sqlite3:
         specifier: 'catalog:'
         version: 13.2.0
+      etcd3:
+        specifier: 'catalog:'
+        version: 1.1.2
       knip:
         specifier: 6.44.2
         version: 6.44.2

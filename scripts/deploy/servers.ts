@@ -18,7 +18,7 @@ export class Servers {
 
   /** Stops the previous program of that name first. */
   async start(name: string, command: string): Promise<void> {
-    await this.#stop(name, "SIGTERM");
+    await this.stop(name, "SIGTERM");
     const { folder, environment } = this.#terminal;
     const log = openSync(join(folder, `${name}.log`), "a");
     const child = spawn("bash", ["-c", `exec ${command}`], {
@@ -32,11 +32,11 @@ export class Servers {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(Array.from(this.#running.keys(), (name) => this.#stop(name, "SIGKILL")));
+    await Promise.all(Array.from(this.#running.keys(), (name) => this.stop(name, "SIGKILL")));
     process.off("exit", this.#killAll);
   }
 
-  async #stop(name: string, signal: NodeJS.Signals): Promise<void> {
+  async stop(name: string, signal: NodeJS.Signals): Promise<void> {
     const child = this.#running.get(name);
     if (child?.kill(signal) === true) await once(child, "exit");
   }

@@ -120,6 +120,11 @@ export const PROOFS: readonly Proof[] = [
     whole: { minutes: 9, command: ["monitoring.ts"] },
   },
   {
+    name: "etcd",
+    what: "programs that were written for etcd run on Quorate, each through a killed leader",
+    whole: { minutes: 8, command: ["etcd.ts"] },
+  },
+  {
     name: "bugs",
     what: "the simulator and the fuzzer find bugs that are planted in the product",
     whole: { minutes: 5, command: ["test.ts", "--long", "/proof/"] },

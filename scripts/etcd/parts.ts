@@ -1,0 +1,8 @@
+import { IMPORT } from "./import.ts";
+import { MAKE_MIRROR } from "./make-mirror.ts";
+import { NPM_ETCD3 } from "./npm-etcd3.ts";
+import { PATRONI } from "./patroni.ts";
+import { PYTHON_ETCD3 } from "./python-etcd3.ts";
+import type { Part } from "./stage.ts";
+
+export const PARTS: readonly Part[] = [IMPORT, MAKE_MIRROR, NPM_ETCD3, PYTHON_ETCD3, PATRONI];

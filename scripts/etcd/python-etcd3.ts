@@ -1,0 +1,28 @@
+import { join } from "node:path";
+import { report } from "../deploy/terminal.ts";
+import type { Part } from "./stage.ts";
+
+const PROGRAM = join(import.meta.dirname, "python-etcd3.py");
+
+export const PYTHON_ETCD3: Part = {
+  name: "python",
+  what: "Python's etcd3 keeps its locks, elections, leases, watches and transactions",
+  needs: ["python3"],
+  install: "Debian: python3-etcd3",
+  prove: async (stage) => {
+    const { terminal } = stage;
+    const found = await terminal.try(
+      `for one in $(type -aP python3); do "$one" -c "import etcd3" && echo "$one" && exit; done; false`,
+    );
+    if (found.code !== 0) {
+      report("skipped", "Python has no module etcd3 (Debian: python3-etcd3)");
+      return;
+    }
+    const cluster = await stage.startQuorate();
+    // This client has one endpoint and never retries, so the follower must ride out the election.
+    const { port } = new URL((await cluster.leaderFirst())[1] ?? "");
+    const kill = "quorate kill leader --wait --timeout 1m";
+    const lines = await terminal.type(`"${found.stdout.trim()}" "${PROGRAM}" ${port} ${kill}`);
+    for (const line of lines.trim().split("\n")) report("ok", line);
+  },
+};
