@@ -8,6 +8,8 @@ import type { StateHash } from "./state-hash.ts";
 const LEASE_MEMBER = 3;
 /** Maximum number of leases. */
 export const LEASES_MAX = 100_000;
+/** Unlike other refusals with the code `overloaded`, this one does not clear when the load has passed. */
+export const TOO_MANY_LEASES: string = `the store already has the maximum of ${LEASES_MAX} leases`;
 /** Maximum number of keys per lease. They are all deleted in one revision. */
 export const LEASE_KEYS_MAX = 20_000;
 /** A shorter requested TTL is raised to this, as in etcd. */

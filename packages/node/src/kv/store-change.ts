@@ -4,7 +4,7 @@ import { hasFeature } from "./features.ts";
 import type { KeyChange, StoreChange } from "./commands/kv-command.ts";
 import type { ChangeResult, KvResult, StoreRefusal } from "./commands/kv-result.ts";
 import type { KvState } from "./kv-state.ts";
-import { LEASE_TTL_MAX_MS, LEASE_TTL_MIN_MS, LEASES_MAX } from "./lease-table.ts";
+import { LEASE_TTL_MAX_MS, LEASE_TTL_MIN_MS, LEASES_MAX, TOO_MANY_LEASES } from "./lease-table.ts";
 import { compacted, refuseRevision } from "./mvcc/revision-check.ts";
 import { refuseTransaction } from "./transaction-check.ts";
 import { TransactionRun } from "./transaction-run.ts";
@@ -99,12 +99,7 @@ function doChange(
       const { leaseId: id } = command;
       if (command.ttlMs > LEASE_TTL_MAX_MS) return { code: "leaseTtlTooLarge" };
       if (state.leases.find(id) !== null) return { code: "leaseExists" };
-      if (state.leases.count >= LEASES_MAX) {
-        return {
-          code: "overloaded",
-          message: `the store already has the maximum of ${LEASES_MAX} leases`,
-        };
-      }
+      if (state.leases.count >= LEASES_MAX) return { code: "overloaded", message: TOO_MANY_LEASES };
       const ttlMs = Math.max(command.ttlMs, LEASE_TTL_MIN_MS);
       state.leases.add({ id, owner, ttlMs, endsAtMs: state.clusterTimeMs + ttlMs });
       return { kind: "leaseGranted", revision: state.revision, ttlMs, at };

@@ -21,7 +21,7 @@ import type { OpenWatch, WatchRequests } from "./watch/watch-requests.ts";
 
 export interface NodeServiceOptions {
   readonly access: AccessControl;
-  readonly router: Pick<RequestRouter, "handle" | "refuse" | "servesHere">;
+  readonly router: Pick<RequestRouter, "handle" | "refuse" | "servesHere" | "isStopping">;
   readonly forwarder: Pick<Forwarder, "release">;
   readonly backups: Pick<BackupRequests, "release">;
   readonly watches: WatchRequests;
@@ -50,6 +50,11 @@ export class NodeService {
   constructor(options: NodeServiceOptions) {
     this.#options = options;
     this.access = options.access;
+  }
+
+  /** Tells this node's refusals with `stopping` from those of a leader, which are worth retrying. */
+  get isStopping(): boolean {
+    return this.#options.router.isStopping;
   }
 
   /** Calls `reply` once, now or later. */

@@ -225,6 +225,10 @@ export class RequestRouter {
     this.#stopping = true;
   }
 
+  get isStopping(): boolean {
+    return this.#stopping;
+  }
+
   /** Call after entries were applied to the store. */
   applied(): void {
     this.clusterClock.applied();

@@ -1,12 +1,13 @@
-import type { ClientReply, ReplyTo } from "@quorate/wire";
+import type { ReplyTo } from "@quorate/wire";
 import type { ResponseHeader } from "@quorate/wire/etcd";
 import type { Caller, RequestContext } from "../../service/request-context.ts";
 import type { UnaryRequest } from "../../service/request-router.ts";
 import { Callers } from "./callers.ts";
-import { RefusedError } from "./errors.ts";
 import { etcdIdOf } from "./ids.ts";
 import type { NodeParts } from "./node-parts.ts";
-import type { Call } from "./rpc.ts";
+import type { Call, ClientConnection } from "./rpc.ts";
+import { Lanes } from "./sending/lane.ts";
+import { Sender } from "./sending/sender.ts";
 
 /** Sends native requests through the node's service, on behalf of a call. */
 export class Backend {
@@ -14,18 +15,22 @@ export class Backend {
   readonly callers: Callers;
   readonly #clusterId: string;
   readonly #memberId: string;
-  readonly #contexts = new WeakMap<Caller, RequestContext>();
+  readonly #lanes: Lanes;
+  readonly #senders = new WeakMap<Caller, Sender>();
+  /** A follower replies to a forwarded write before it has applied it. */
+  #repliedRevision = 0;
 
   constructor(parts: NodeParts) {
     this.parts = parts;
     this.callers = new Callers(parts);
+    this.#lanes = new Lanes(parts);
     this.#clusterId = etcdIdOf(parts.clusterId);
     this.#memberId = etcdIdOf(parts.clusterId, parts.nodeId);
   }
 
   /** The newest revision that this node has applied or replied with. Reads and watches must not precede it. */
   get revision(): number {
-    return this.parts.store.revision;
+    return Math.max(this.parts.store.revision, this.#repliedRevision);
   }
 
   header(revision: number = this.revision): ResponseHeader {
@@ -33,35 +38,38 @@ export class Backend {
     return { clusterId: this.#clusterId, memberId: this.#memberId, revision, raftTerm };
   }
 
-  /** The `requestId` is not used. @throws EtcdError */
+  /** See {@link Sender.send}. @throws EtcdError */
   send<Request extends UnaryRequest>(
     request: Request,
     call: Call,
   ): Promise<ReplyTo<Request["type"]>> {
-    return new Promise((resolve, reject) => {
-      this.parts.service.handle(request, this.contextOf(call), (reply: ClientReply) => {
-        if (reply.type === "ErrorReply") reject(new RefusedError(reply));
-        else resolve(reply as never);
-      });
-    });
+    return this.senderOf(call).send(request, call);
   }
 
   /** For streams. @throws EtcdError if the call's token is not valid. */
   contextOf(call: Call): RequestContext {
+    return this.senderOf(call).context;
+  }
+
+  /** It stays valid when the call's token expires. @throws EtcdError if that token is not valid now. */
+  senderOf(call: Call): Sender {
     const caller = this.callers.of(call);
-    const known = this.#contexts.get(caller);
-    if (known !== undefined) return known;
-    const context: RequestContext = {
-      caller,
-      sharesEntries: true,
-      allowsForwarding: true,
-      onHistory: () => undefined,
-      whenWritable: (_requestId, build) => build(),
-      // Concurrent calls have no order.
-      hold: () => () => undefined,
+    return this.#senders.get(caller) ?? this.#addSender(caller, call.connection);
+  }
+
+  #addSender(caller: Caller, connection: ClientConnection): Sender {
+    const { parts } = this;
+    const lane = this.#lanes.of(caller);
+    const onRevision = (revision: number): void => {
+      this.#repliedRevision = Math.max(this.#repliedRevision, revision);
     };
-    this.#contexts.set(caller, context);
-    call.connection.onClose(() => this.parts.service.release(context));
-    return context;
+    const sender = new Sender({ parts, caller, lane, onRevision });
+    this.#senders.set(caller, sender);
+    lane.enter();
+    connection.onClose(() => {
+      parts.service.release(sender.context);
+      lane.leave();
+    });
+    return sender;
   }
 }

@@ -1,14 +1,30 @@
 import type { ErrorReply, RequestErrorCode } from "@quorate/wire";
 import { Code, EtcdError } from "@quorate/wire/etcd";
+import { TOO_MANY_LEASES } from "../../kv/lease-table.ts";
+import type { Caller } from "../../service/request-context.ts";
 
 /** An error with one of etcd's own texts, which all have this prefix. */
 export function etcdError(code: number, text: string): EtcdError {
   return new EtcdError(code, `etcdserver: ${text}`);
 }
 
+/** A write that fails with this may have taken effect. */
+export function timedOut(): EtcdError {
+  return etcdError(Code.unavailable, "request timed out");
+}
+
+type Status = readonly [code: number, text: string];
+
+const ANONYMOUS: Status = [Code.invalidArgument, "user name is empty"];
+
 /** The refusals that etcd has a text for. */
-const STATUSES: { readonly [Name in RequestErrorCode]?: readonly [code: number, text: string] } = {
+const STATUSES: { readonly [Name in RequestErrorCode]?: Status } = {
   noLeader: [Code.unavailable, "no leader"],
+  notLeader: [Code.unavailable, "leader changed"],
+  leadershipLost: [Code.unavailable, "leader changed"],
+  proposalDropped: [Code.unavailable, "leader changed"],
+  transferring: [Code.unavailable, "leader changed"],
+  overloaded: [Code.resourceExhausted, "too many requests"],
   stopping: [Code.unavailable, "server stopped"],
   compacted: [Code.outOfRange, "mvcc: required revision has been compacted"],
   futureRevision: [Code.outOfRange, "mvcc: required revision is a future revision"],
@@ -27,15 +43,25 @@ const STATUSES: { readonly [Name in RequestErrorCode]?: readonly [code: number, 
   roleExists: [Code.failedPrecondition, "role name already exists"],
 };
 
+function statusOf({ code, message }: ErrorReply, caller: Caller | undefined): Status {
+  if (message === TOO_MANY_LEASES) return [Code.resourceExhausted, `quorate: ${message}`];
+  const isAnonymous = code === "unauthenticated" && caller?.principal === null;
+  const status = isAnonymous ? ANONYMOUS : STATUSES[code];
+  if (status !== undefined) return [status[0], `etcdserver: ${status[1]}`];
+  const isInvalid = code === "invalid" || code === "tooLarge";
+  return [isInvalid ? Code.invalidArgument : Code.unavailable, `quorate: ${message}`];
+}
+
 /** A native request's failure, as etcd reports it. */
 export class RefusedError extends EtcdError {
   readonly refusal: ErrorReply;
 
-  constructor(refusal: ErrorReply) {
-    const status = STATUSES[refusal.code];
-    const isInvalid = refusal.code === "invalid" || refusal.code === "tooLarge";
-    if (status !== undefined) super(status[0], `etcdserver: ${status[1]}`);
-    else super(isInvalid ? Code.invalidArgument : Code.unavailable, `quorate: ${refusal.message}`);
+  constructor(refusal: ErrorReply, caller?: Caller) {
+    super(...statusOf(refusal, caller));
     this.refusal = refusal;
   }
+}
+
+export function isRefusal(error: unknown, code: RequestErrorCode): error is RefusedError {
+  return error instanceof RefusedError && error.refusal.code === code;
 }

@@ -1,7 +1,16 @@
 import type { Backend } from "../backend.ts";
 import type { Handlers } from "../rpc.ts";
+import { concurrencyHandlers } from "./concurrency/concurrency.ts";
+import { kvHandlers } from "./kv/kv.ts";
+import { RangeReads } from "./kv/range-reads.ts";
+import { leaseHandlers } from "./lease.ts";
 
 /** The handler of each method. A method without one is `Unimplemented`. */
-export function createHandlers(_backend: Backend): Partial<Handlers> {
-  return {};
+export function createHandlers(backend: Backend): Partial<Handlers> {
+  const reads = new RangeReads(backend);
+  return {
+    ...kvHandlers(backend, reads),
+    ...leaseHandlers(backend),
+    ...concurrencyHandlers(backend, reads),
+  };
 }

@@ -1,0 +1,100 @@
+import type { ErrorReply, RequestErrorCode } from "@quorate/wire";
+import { CLIENT_REQUESTS } from "@quorate/wire";
+import type { EtcdError } from "@quorate/wire/etcd";
+import { TOO_MANY_LEASES } from "../../../kv/lease-table.ts";
+import type { Caller } from "../../../service/request-context.ts";
+import type { UnaryRequest } from "../../../service/request-router.ts";
+import { RefusedError, timedOut } from "../errors.ts";
+import type { NodeParts } from "../node-parts.ts";
+import type { Call } from "../rpc.ts";
+
+/** How long a request is worth retrying. */
+export type Patience = Pick<Call, "deadlineMs" | "isEnded" | "onEnd">;
+
+/** For a request that must be completed even if its client has gone. */
+export const DETACHED: Patience = {
+  deadlineMs: null,
+  isEnded: false,
+  onEnd: () => () => undefined,
+};
+
+/** How long a request without a deadline is retried. etcd gives up after 7 s. */
+const RETRY_MAX_MS = 10_000;
+const PAUSE_MIN_MS = 5;
+const PAUSE_MAX_MS = 50;
+
+/** The refusals that clear by themselves, once there is a leader or the load has passed. */
+const TRANSIENT: ReadonlySet<RequestErrorCode> = new Set([
+  "notLeader",
+  "noLeader",
+  "leadershipLost",
+  "proposalDropped",
+  "transferring",
+  "overloaded",
+  "stopping",
+  "behind",
+  "notReady",
+]);
+
+/** Only the store gives these, and a session records them. So they hold for every copy of a write. */
+const RECORDED: ReadonlySet<RequestErrorCode> = new Set([
+  "compacted",
+  "futureRevision",
+  "keyNotFound",
+  "leaseNotFound",
+  "leaseExists",
+  "leaseTtlTooLarge",
+  "tooLarge",
+]);
+
+/** Decides, after each failed attempt at one request, whether to try again and what to report if not. */
+export class Retries {
+  readonly #parts: NodeParts;
+  readonly #request: UnaryRequest;
+  readonly #caller: Caller;
+  readonly #patience: Patience;
+  readonly #giveUpMs: number;
+  #pauseMs: number = PAUSE_MIN_MS;
+  /** An attempt may have taken effect, or still may. */
+  #isInDoubt = false;
+
+  constructor(parts: NodeParts, request: UnaryRequest, caller: Caller, patience: Patience) {
+    this.#parts = parts;
+    this.#request = request;
+    this.#caller = caller;
+    this.#patience = patience;
+    this.#giveUpMs = patience.deadlineMs ?? parts.clock.nowMs() + RETRY_MAX_MS;
+  }
+
+  /** Resolves when the request is to be sent again. @throws EtcdError if it is not. */
+  async after(reply: ErrorReply): Promise<void> {
+    const { clock } = this.#parts;
+    const isWrite = CLIENT_REQUESTS[this.#request.type].effect === "write";
+    // Such a refusal is `unknown` only because of earlier copies, and those are known here.
+    if (isWrite && reply.outcome === "unknown" && reply.code !== "unauthenticated") {
+      this.#isInDoubt = true;
+    }
+    const isLate = clock.nowMs() + this.#pauseMs >= this.#giveUpMs;
+    if (isLate || !this.#allowsRetry(reply)) throw this.#errorOf(reply);
+    await new Promise<void>((resolve) => void clock.after(this.#pauseMs, resolve));
+    this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MAX_MS);
+    if (this.#patience.isEnded) throw this.#errorOf(reply);
+  }
+
+  #allowsRetry({ code, message }: ErrorReply): boolean {
+    const request = this.#request;
+    if (request.type === "Status" || this.#parts.service.isStopping) return false;
+    // Only its session knows whether the write was applied. In a new one it could be applied twice.
+    if (code === "sessionExpired") return !this.#isInDoubt;
+    if (this.#isInDoubt && !("session" in request)) return false;
+    // The write itself may be what has filled the store.
+    if (code === "storageFull") return this.#isInDoubt;
+    return TRANSIENT.has(code) && message !== TOO_MANY_LEASES;
+  }
+
+  /** Clients take any error but a timeout to mean that nothing was written. */
+  #errorOf(reply: ErrorReply): EtcdError {
+    const isDecided = RECORDED.has(reply.code) && reply.outcome === "notApplied";
+    return this.#isInDoubt && !isDecided ? timedOut() : new RefusedError(reply, this.#caller);
+  }
+}

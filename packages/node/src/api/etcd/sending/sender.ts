@@ -1,0 +1,138 @@
+import type { ClientReply, ClientRequest, ErrorReply, ReplyTo } from "@quorate/wire";
+import type { Caller, RequestContext } from "../../../service/request-context.ts";
+import type { UnaryRequest } from "../../../service/request-router.ts";
+import { RefusedError, timedOut } from "../errors.ts";
+import type { NodeParts } from "../node-parts.ts";
+import { contextFor, type Lane } from "./lane.ts";
+import { type Patience, Retries } from "./retries.ts";
+import type { Slot } from "./session-pool.ts";
+
+/** The requests for keys and leases that only the leader serves. Their replies have its revision. */
+const IN_LANE: ReadonlySet<UnaryRequest["type"]> = new Set([
+  "Put",
+  "Delete",
+  "Txn",
+  "Compact",
+  "LeaseGrant",
+  "LeaseRevoke",
+  "LeaseKeepAlive",
+  "LeaseTimeToLive",
+  "Leases",
+]);
+
+/** One request, through all of its attempts. */
+interface Sending {
+  readonly request: UnaryRequest;
+  readonly patience: Patience;
+  /** Every attempt at a write has the same session and serial. */
+  slot: Slot | null;
+}
+
+export interface SenderOptions {
+  readonly parts: NodeParts;
+  readonly caller: Caller;
+  readonly lane: Lane;
+  /** The leader has replied at this revision, which this node may not have applied yet. */
+  readonly onRevision: (revision: number) => void;
+}
+
+/**
+ * Sends the native requests of one caller. etcd's clients do not retry writes, so it does: in a
+ * session, which makes each take effect once.
+ */
+export class Sender {
+  /** For streams, and for requests whose state belongs to one connection. */
+  readonly context: RequestContext;
+  readonly #options: SenderOptions;
+
+  constructor(options: SenderOptions) {
+    this.#options = options;
+    this.context = contextFor(options.caller);
+  }
+
+  /** The request's `requestId` and `session` are not used. @throws EtcdError */
+  async send<Request extends UnaryRequest>(
+    request: Request,
+    patience: Patience,
+  ): Promise<ReplyTo<Request["type"]>> {
+    const { parts, caller, lane, onRevision } = this.#options;
+    const sending: Sending = { request, patience, slot: null };
+    let retries: Retries | null = null;
+    lane.enter();
+    try {
+      for (;;) {
+        // Awaited even if the call ends, so that cancelled calls cannot pile up writes in the log.
+        const reply = await this.#attempt(sending);
+        if (reply.type !== "ErrorReply") {
+          this.#releaseSlot(sending, true);
+          if (IN_LANE.has(request.type) && "revision" in reply) onRevision(reply.revision);
+          return reply as never;
+        }
+        if (reply.code === "sessionExpired" && sending.slot !== null) {
+          lane.sessions.forget(sending.slot.session);
+          this.#releaseSlot(sending, false);
+        }
+        retries ??= new Retries(parts, request, caller, patience);
+        await retries.after(reply);
+      }
+    } finally {
+      this.#releaseSlot(sending, false);
+      lane.leave();
+    }
+  }
+
+  /** Checks the caller's permission for `request`, without sending it. @throws EtcdError */
+  async authorize(request: ClientRequest): Promise<void> {
+    const refusal = await this.#refuse(request);
+    if (refusal !== null) throw new RefusedError(refusal, this.#options.caller);
+  }
+
+  /** Catches up before it refuses, so that a permission that was granted elsewhere holds at once. */
+  async #refuse(request: ClientRequest): Promise<ErrorReply | null> {
+    const { parts, caller } = this.#options;
+    const { access } = parts.service;
+    let refusal = access.policy.judge(request, caller);
+    let isCaughtUp = true;
+    if (refusal !== null && access.mayBeOutdated(refusal, caller)) {
+      isCaughtUp = await new Promise<boolean>((resolve) => access.catchUp(resolve));
+      refusal = access.policy.judge(request, caller);
+    }
+    if (refusal === null) return null;
+    const denial = access.deny(request, caller, refusal, !isCaughtUp);
+    return parts.service.refuse(request.requestId, denial);
+  }
+
+  #attempt(sending: Sending): Promise<ClientReply> {
+    const { parts, caller } = this.#options;
+    const { request } = sending;
+    if (parts.service.access.policy.judge(request, caller) === null) return this.#submit(sending);
+    return this.#refuse(request).then<ClientReply>((refusal) => refusal ?? this.#submit(sending));
+  }
+
+  #submit(sending: Sending): Promise<ClientReply> {
+    const { parts, caller, lane } = this.#options;
+    let { request } = sending;
+    if ("session" in request) {
+      const slot = (sending.slot ??= lane.sessions.take());
+      if (slot === null) return this.#submitWithSlot(sending);
+      request = { ...request, session: slot.session.operation(slot.serial) };
+    }
+    return new Promise((resolve) => {
+      if (IN_LANE.has(request.type)) lane.handle(request, caller, resolve);
+      else parts.service.handle(request, this.context, resolve);
+    });
+  }
+
+  async #submitWithSlot(sending: Sending): Promise<ClientReply> {
+    const taken = await this.#options.lane.sessions.wait(sending.patience);
+    if (taken === null) throw timedOut();
+    if ("type" in taken) return taken;
+    sending.slot = taken;
+    return await this.#submit(sending);
+  }
+
+  #releaseSlot(sending: Sending, isAnswered: boolean): void {
+    if (sending.slot !== null) this.#options.lane.sessions.release(sending.slot, isAnswered);
+    sending.slot = null;
+  }
+}

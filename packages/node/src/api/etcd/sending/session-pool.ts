@@ -1,0 +1,147 @@
+import type { ClientReply, ErrorReply, SessionOperation } from "@quorate/wire";
+import { OUTSTANDING_MAX } from "../../../kv/session-table.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import type { Call } from "../rpc.ts";
+
+/** Allows 1,024 writes in flight. Further writes wait for a slot, in order. */
+const SESSIONS_MAX = 16;
+
+/** A write's session and serial, by which the store applies it once (Diss. §6.3). */
+export interface Slot {
+  readonly session: Session;
+  readonly serial: number;
+}
+
+/** Sends OpenSession once. */
+type Open = (reply: (reply: ClientReply) => void) => void;
+
+type Waiter = (result: Slot | ErrorReply | null) => void;
+
+/**
+ * The sessions in which this node sends one principal's writes. They are opened on demand, and never
+ * closed or kept alive: the store expires those that are no longer used.
+ */
+export class SessionPool {
+  readonly #clock: Pick<Clock, "nowMs">;
+  readonly #open: Open;
+  readonly #waiters = new Set<Waiter>();
+  #sessions: Session[] = [];
+  #isOpening = false;
+
+  constructor(clock: Pick<Clock, "nowMs">, open: Open) {
+    this.#clock = clock;
+    this.#open = open;
+  }
+
+  /** Whether it has no session that is worth keeping. */
+  get isEmpty(): boolean {
+    const nowMs = this.#clock.nowMs();
+    return this.#sessions.every((session) => session.isStale(nowMs));
+  }
+
+  /** Null if no session has a free slot. */
+  take(): Slot | null {
+    const nowMs = this.#clock.nowMs();
+    for (const session of this.#sessions) {
+      if (session.isStale(nowMs)) this.forget(session);
+      else if (session.hasFreeSlot) return session.take();
+    }
+    return null;
+  }
+
+  /** Call after {@link take} has failed. Resolves to an error if no session can be opened, and to null if the call ends. */
+  wait(call: Pick<Call, "onEnd">): Promise<Slot | ErrorReply | null> {
+    const { promise, resolve } = Promise.withResolvers<Slot | ErrorReply | null>();
+    this.#waiters.add(resolve);
+    const stopListening = call.onEnd(() => {
+      if (this.#waiters.delete(resolve)) resolve(null);
+    });
+    this.#serve();
+    return promise.finally(stopListening);
+  }
+
+  /** Call once the write will not be sent again. `isAnswered`: the store has replied within the session. */
+  release({ session, serial }: Slot, isAnswered: boolean): void {
+    session.end(serial);
+    if (isAnswered) session.activeMs = this.#clock.nowMs();
+    if (this.#waiters.size > 0) this.#serve();
+  }
+
+  /** No further write gets a slot in `session`. */
+  forget(session: Session): void {
+    this.#sessions = this.#sessions.filter((other) => other !== session);
+  }
+
+  #serve(): void {
+    for (const waiter of this.#waiters) {
+      const slot = this.take();
+      if (slot === null) break;
+      this.#waiters.delete(waiter);
+      waiter(slot);
+    }
+    if (this.#waiters.size === 0 || this.#isOpening) return;
+    if (this.#sessions.length >= SESSIONS_MAX) return;
+    this.#isOpening = true;
+    // The reply may arrive while the driver applies entries, where nothing may be proposed.
+    void new Promise<ClientReply>(this.#open).then((reply) => this.#opened(reply));
+  }
+
+  #opened(reply: ClientReply): void {
+    this.#isOpening = false;
+    if (reply.type === "SessionReply") {
+      this.#sessions.push(new Session(reply.sessionId, reply.ttlMs, this.#clock.nowMs()));
+      this.#serve();
+    } else if (reply.type === "ErrorReply") {
+      // None of these writes was sent, whatever became of the request for a session.
+      for (const waiter of this.#waiters) waiter({ ...reply, outcome: "notApplied" });
+      this.#waiters.clear();
+    }
+  }
+}
+
+/** The sliding window of one session's serials. */
+class Session {
+  /** When the store was last known to have renewed it. */
+  activeMs: number;
+  readonly #id: number;
+  readonly #ttlMs: number;
+  /** Indexed by the serial, modulo the window's size. */
+  readonly #isInFlight = new Uint8Array(OUTSTANDING_MAX);
+  #nextSerial = 1;
+  #ackedBelow = 1;
+
+  constructor(id: number, ttlMs: number, nowMs: number) {
+    this.#id = id;
+    this.#ttlMs = ttlMs;
+    this.activeMs = nowMs;
+  }
+
+  get hasFreeSlot(): boolean {
+    return this.#nextSerial < this.#ackedBelow + OUTSTANDING_MAX;
+  }
+
+  /** A write cannot be retried once its session has expired, so none starts in a session that may soon. */
+  isStale(nowMs: number): boolean {
+    return nowMs - this.activeMs > this.#ttlMs / 2;
+  }
+
+  take(): Slot {
+    const serial = this.#nextSerial++;
+    this.#isInFlight[serial % OUTSTANDING_MAX] = 1;
+    return { session: this, serial };
+  }
+
+  operation(serial: number): SessionOperation {
+    return { sessionId: this.#id, serial, ackedBelow: this.#ackedBelow };
+  }
+
+  end(serial: number): void {
+    this.#isInFlight[serial % OUTSTANDING_MAX] = 0;
+    while (
+      this.#ackedBelow < this.#nextSerial &&
+      this.#isInFlight[this.#ackedBelow % OUTSTANDING_MAX] === 0
+    ) {
+      this.#ackedBelow += 1;
+    }
+  }
+}

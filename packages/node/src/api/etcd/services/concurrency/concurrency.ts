@@ -1,0 +1,132 @@
+/* The Lock and Election services. They use the same keys as the recipes of etcd's clients. */
+import type { KeyRecord, Operation, TxnReply } from "@quorate/wire";
+import type * as etcd from "@quorate/wire/etcd";
+import { Code, EtcdError } from "@quorate/wire/etcd";
+import type { Backend } from "../../backend.ts";
+import type { Call, Handlers, ResponseStream } from "../../rpc.ts";
+import { checkSize, deleteRange } from "../kv/kv.ts";
+import type { RangeReads } from "../kv/range-reads.ts";
+import type { KeyChanges } from "./key-changes.ts";
+import { deleteOperation, putOperation, Queue } from "./queue.ts";
+
+const EMPTY = new Uint8Array(0);
+
+type Methods = "Lock" | "Unlock" | "Campaign" | "Proclaim" | "Leader" | "Observe" | "Resign";
+
+export function concurrencyHandlers(backend: Backend, reads: RangeReads): Handlers<Methods> {
+  const queueOf = (name: Uint8Array, call: Call): Queue => new Queue(backend, reads, name, call);
+  const ifLeads = (leader: etcd.LeaderKey, step: Operation, call: Call): Promise<TxnReply> => {
+    const condition = { key: leader.key, target: "create", operand: leader.rev } as const;
+    return queueOf(leader.name, call).ifRevision(condition, step);
+  };
+  return {
+    Lock: asRecipe(async ({ name, lease }: etcd.LockRequest, call) => {
+      const { key, revision } = await queueOf(name, call).take(lease, EMPTY);
+      return { header: backend.header(revision), key };
+    }),
+    Unlock: asRecipe(async ({ key }: etcd.UnlockRequest, call) => {
+      const request = { key, rangeEnd: EMPTY, prevKv: false };
+      return { header: (await deleteRange(backend, request, call)).header ?? null };
+    }),
+    Campaign: asRecipe(async ({ name, lease, value }: etcd.CampaignRequest, call) => {
+      const won = await queueOf(name, call).take(lease, value);
+      const leader = { name, key: won.key, rev: won.createRevision, lease: won.lease };
+      return { header: backend.header(won.revision), leader };
+    }),
+    Proclaim: asRecipe(async (request: etcd.ProclaimRequest, call) => {
+      const leader = leaderOf(request);
+      const put = {
+        ...putOperation(leader.key, request.value, leader.lease),
+        ignoreLease: leader.lease === null,
+      };
+      const reply = leader.rev > 0 ? await ifLeads(leader, put, call) : null;
+      if (reply?.answer.succeeded !== true) {
+        throw new EtcdError(Code.unknown, "election: not leader");
+      }
+      return { header: backend.header(reply.revision) };
+    }),
+    Resign: asRecipe(async (request: etcd.ResignRequest, call) => {
+      const leader = { ...leaderOf(request), rev: Math.max(0, request.leader?.rev ?? 0) };
+      const { revision } = await ifLeads(leader, deleteOperation(leader.key), call);
+      return { header: backend.header(revision) };
+    }),
+    Leader: asRecipe(async ({ name }: etcd.LeaderRequest, call) => {
+      const { revision, kvs } = await queueOf(name, call).first();
+      if (kvs[0] === undefined) throw new EtcdError(Code.unknown, "election: no leader");
+      return { header: backend.header(revision), kv: kvs[0] };
+    }),
+    Observe: ({ name }, call, responses) => observe(backend, queueOf(name, call), call, responses),
+  };
+}
+
+/**
+ * etcd runs these methods through a client of its own, which drops the status codes. Those for
+ * availability and access are kept here, because clients act on them.
+ */
+function asRecipe<Request, Response>(
+  handler: (request: Request, call: Call) => Promise<Response>,
+): (request: Request, call: Call) => Promise<Response> {
+  const dropped = new Set<number>([Code.notFound, Code.invalidArgument]);
+  return async (request, call) => {
+    try {
+      checkSize(call);
+      return await handler(request, call);
+    } catch (error) {
+      if (!(error instanceof EtcdError) || !dropped.has(error.code)) throw error;
+      throw new EtcdError(Code.unknown, error.message, { cause: error });
+    }
+  };
+}
+
+function leaderOf({ leader }: etcd.ResignRequest): etcd.LeaderKey {
+  if (leader === null) throw new EtcdError(Code.unknown, '"leader" field must be provided');
+  return leader;
+}
+
+/** Sends the leader, each value that it proclaims, and then its successor, until the call ends. */
+async function observe(
+  backend: Backend,
+  queue: Queue,
+  call: Call,
+  responses: ResponseStream<etcd.LeaderResponse>,
+): Promise<void> {
+  let wake = (): void => undefined;
+  responses.onDrain(() => wake());
+  call.onEnd(() => wake());
+  let sent: KeyRecord | null = null;
+  const send = async (kv: KeyRecord, revision: number): Promise<void> => {
+    if (kv.modRevision === sent?.modRevision && Buffer.compare(kv.key, sent.key) === 0) return;
+    sent = kv;
+    responses.send({ header: backend.header(revision), kv });
+    if (responses.isWritable || call.isEnded) return;
+    await new Promise<void>((resolve) => void (wake = resolve));
+  };
+  while (!call.isEnded) {
+    const { revision, kvs } = await queue.first();
+    if (kvs[0] !== undefined) await send(kvs[0], revision);
+    const key = kvs[0]?.key;
+    const changes = queue.changes(
+      [key === undefined ? queue.range : { key, rangeEnd: EMPTY }],
+      revision,
+      false,
+    );
+    await followLeader(changes, key, send).finally(() => changes.close());
+  }
+}
+
+/** Follows `leaderKey`, or else the next key that is put, until it is deleted or its changes are compacted. */
+async function followLeader(
+  changes: KeyChanges,
+  leaderKey: Uint8Array | undefined,
+  send: (kv: KeyRecord, revision: number) => Promise<void>,
+): Promise<void> {
+  let key = leaderKey;
+  for (let events = await changes.next(); events !== null; events = await changes.next()) {
+    for (const { type, kv } of events) {
+      key ??= kv.key;
+      if (Buffer.compare(kv.key, key) !== 0) continue;
+      if (type === "delete") return;
+      await send(kv, kv.modRevision);
+    }
+  }
+}

@@ -1,0 +1,91 @@
+import type { KeyRange, WatchEvent } from "@quorate/wire";
+import type { GuardedWatch } from "../../../../service/node-service.ts";
+import type { Refusal } from "../../../../service/refusal.ts";
+import { RefusedError, timedOut } from "../../errors.ts";
+import type { NodeParts } from "../../node-parts.ts";
+import type { Call } from "../../rpc.ts";
+import type { Sender } from "../../sending/sender.ts";
+
+export interface KeyChangesOptions {
+  readonly parts: NodeParts;
+  readonly sender: Sender;
+  readonly call: Call;
+  readonly ranges: readonly KeyRange[];
+  readonly afterRevision: number;
+  readonly onlyDeletes: boolean;
+}
+
+/** The changes to some keys, pulled by a call that waits for them. */
+export class KeyChanges {
+  readonly #options: KeyChangesOptions;
+  readonly #watches: GuardedWatch[] = [];
+  readonly #stopListening: () => void;
+  #refusal: Refusal | null = null;
+  #isReady = false;
+  #wake: () => void = () => undefined;
+
+  constructor(options: KeyChangesOptions) {
+    const { parts, sender, call, ranges, afterRevision, onlyDeletes } = options;
+    this.#options = options;
+    for (const { key, rangeEnd } of ranges) {
+      const filters = { prevKv: false, noPut: onlyDeletes, noDelete: false };
+      const from = { startRevision: afterRevision + 1, minRevision: 0 };
+      const request = { type: "Watch", requestId: 1, key, rangeEnd, ...filters, ...from } as const;
+      const watch = parts.service.watch(request, sender.context, { ready: this.#notify });
+      if ("code" in watch) this.#refusal ??= watch;
+      else this.#watches.push(watch);
+    }
+    parts.service.access.addListener(this.#recheck);
+    this.#stopListening = call.onEnd(this.#notify);
+  }
+
+  /**
+   * Waits for the next events. Resolves to null if some have been compacted: the keys must then be
+   * read again.
+   *
+   * @throws EtcdError if the call has ended, or its caller may no longer read the keys.
+   */
+  async next(): Promise<readonly WatchEvent[] | null> {
+    const { parts, sender, call } = this.#options;
+    for (;;) {
+      if (!this.#isReady && this.#refusal === null) {
+        await new Promise<void>((resolve) => void (this.#wake = resolve));
+      }
+      // A watch that is behind scans the history in steps, and other work must run between them.
+      await new Promise<void>((resolve) => parts.clock.soon(resolve));
+      this.#isReady = false;
+      if (call.isEnded) throw timedOut();
+      const events = this.#pull();
+      if (this.#refusal?.code === "compacted") return null;
+      if (this.#refusal !== null) {
+        throw new RefusedError(parts.service.refuse(1, this.#refusal), sender.context.caller);
+      }
+      if (events.length > 0) return events;
+    }
+  }
+
+  close(): void {
+    for (const watch of this.#watches) watch.close();
+    this.#options.parts.service.access.removeListener(this.#recheck);
+    this.#stopListening();
+  }
+
+  #pull(): WatchEvent[] {
+    return this.#watches.flatMap((watch) => {
+      const message = this.#refusal === null ? watch.next() : null;
+      if (message === null || "type" in message) return message?.events ?? [];
+      this.#refusal = message;
+      return [];
+    });
+  }
+
+  readonly #notify = (): void => {
+    this.#isReady = true;
+    this.#wake();
+  };
+
+  readonly #recheck = (): void => {
+    for (const watch of this.#watches) this.#refusal ??= watch.recheck();
+    if (this.#refusal !== null) this.#notify();
+  };
+}

@@ -1,0 +1,185 @@
+import type {
+  Compare,
+  KeyRange,
+  LeaseId,
+  Operation,
+  PutOperation,
+  RangeSelection,
+  TxnReply,
+} from "@quorate/wire";
+import { Code, EtcdError } from "@quorate/wire/etcd";
+import { leaseNumber } from "../../../../kv/lease-id.ts";
+import type { Backend } from "../../backend.ts";
+import type { Call } from "../../rpc.ts";
+import { DETACHED, type Patience } from "../../sending/retries.ts";
+import type { Sender } from "../../sending/sender.ts";
+import type { RangeReads, RangeResult } from "../kv/range-reads.ts";
+import { grant } from "../lease.ts";
+import { KeyChanges } from "./key-changes.ts";
+
+/** The TTL of the lease that a contender without one gets. Nobody keeps it alive. */
+const DEFAULT_TTL_S = 60;
+const ONE_KEY = new Uint8Array(0);
+const SLASH = 0x2f;
+
+/** A contender's key. */
+export interface Ticket {
+  readonly key: Uint8Array;
+  readonly lease: LeaseId;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  /** Whether the key was created by this call. */
+  readonly isNew: boolean;
+}
+
+/** The keys under the name of a lock or an election, as one call sees them. The oldest has its turn. */
+export class Queue {
+  readonly range: KeyRange;
+  readonly #backend: Backend;
+  readonly #reads: RangeReads;
+  readonly #call: Call;
+  /** Kept, because a wait may outlast the call's token. */
+  readonly #sender: Sender;
+
+  constructor(backend: Backend, reads: RangeReads, name: Uint8Array, call: Call) {
+    this.#backend = backend;
+    this.#reads = reads;
+    this.#call = call;
+    this.#sender = backend.senderOf(call);
+    const key = Buffer.concat([name, Uint8Array.of(SLASH)]);
+    this.range = { key, rangeEnd: Buffer.concat([name, Uint8Array.of(SLASH + 1)]) };
+  }
+
+  /** Joins the queue and waits for the turn. `revision` is one at which the ticket had it. */
+  async take(lease: LeaseId | null, value: Uint8Array): Promise<Ticket & { revision: number }> {
+    const call = this.#call;
+    const id =
+      lease ?? (await grant(this.#backend, { id: null, ttl: DEFAULT_TTL_S }, call)).leaseId;
+    const ticket = await this.#join(id, value);
+    // A key that was there before may be a lock that its client holds.
+    let mayWithdraw = ticket.isNew;
+    try {
+      const revision = await this.#awaitTurn(ticket, () => void (mayWithdraw = true));
+      if (call.isEnded) throw new EtcdError(Code.canceled, "context canceled");
+      return { ...ticket, revision };
+    } catch (error) {
+      if (mayWithdraw) await this.#withdraw(ticket);
+      throw error;
+    }
+  }
+
+  /** The oldest key, if there is one. */
+  first(): Promise<RangeResult> {
+    return this.#read({ sortOrder: "ascend", limit: 1 });
+  }
+
+  changes(ranges: readonly KeyRange[], afterRevision: number, onlyDeletes: boolean): KeyChanges {
+    const { parts } = this.#backend;
+    const [sender, call] = [this.#sender, this.#call];
+    return new KeyChanges({ parts, sender, call, ranges, afterRevision, onlyDeletes });
+  }
+
+  /** Runs `operation` if `key` has this revision. */
+  ifRevision(
+    { key, target, operand }: { key: Uint8Array; target: "create" | "mod"; operand: number },
+    operation: Operation,
+    patience: Patience = this.#call,
+  ): Promise<TxnReply> {
+    const compare = { key, rangeEnd: ONE_KEY, result: "equal", target, operand } as const;
+    return this.#transact([compare], operation, patience);
+  }
+
+  /**
+   * Unlike etcd, this writes a key that exists again. The key keeps its place, and the late withdrawal
+   * of an earlier call with the same lease, perhaps at another node, can no longer delete it.
+   */
+  async #join(lease: LeaseId, value: Uint8Array): Promise<Ticket> {
+    const key = Buffer.concat([this.range.key, Buffer.from(leaseNumber(lease).toString(16))]);
+    const put = { ...putOperation(key, value, lease), prevKv: true };
+    // The outcome is needed even if the call ends, to withdraw the key.
+    const { revision, answer } = await this.#transact([], put, DETACHED);
+    const [response] = answer.responses;
+    const before = response?.kind === "put" ? response.prevKv : null;
+    const createRevision = before?.createRevision ?? revision;
+    return { key, lease, createRevision, modRevision: revision, isNew: before === null };
+  }
+
+  /** Watches only its predecessor and itself, so a handover wakes one waiter. */
+  async #awaitTurn(ticket: Ticket, onWait: () => void): Promise<number> {
+    const { key, createRevision } = ticket;
+    for (let hasWaited = false; ; hasWaited = true) {
+      const { revision, kvs } = await this.#read({
+        sortOrder: "descend",
+        limit: 2,
+        keysOnly: true,
+        maxCreateRevision: createRevision,
+      });
+      if (kvs[0]?.createRevision !== createRevision) throw sessionExpired();
+      const ahead = kvs.find((record) => record.createRevision < createRevision);
+      if (ahead === undefined) {
+        if (hasWaited) await this.#checkLease(ticket);
+        return revision;
+      }
+      onWait();
+      const ranges = [ahead.key, key].map((one) => ({ key: one, rangeEnd: ONE_KEY }));
+      const deletes = this.changes(ranges, revision, true);
+      await deletes.next().finally(() => deletes.close());
+    }
+  }
+
+  /** A lease that has expired keeps its keys until the leader revokes it. */
+  async #checkLease({ lease }: Ticket): Promise<void> {
+    const request = { type: "LeaseTimeToLive", requestId: 1, leaseId: lease, keys: false } as const;
+    const { ttlMs } = await this.#sender.send(request, this.#call);
+    if (ttlMs === null || ttlMs === 0) throw sessionExpired();
+  }
+
+  /** If this fails, the key remains until its lease ends. */
+  async #withdraw({ key, modRevision }: Ticket): Promise<void> {
+    try {
+      const condition = { key, target: "mod", operand: modRevision } as const;
+      await this.ifRevision(condition, deleteOperation(key), DETACHED);
+    } catch (error) {
+      if (!(error instanceof EtcdError)) throw error;
+    }
+  }
+
+  #transact(compare: Compare[], operation: Operation, patience: Patience): Promise<TxnReply> {
+    const transaction = { compare, success: [operation], failure: [] };
+    return this.#sender.send({ type: "Txn", requestId: 1, session: null, transaction }, patience);
+  }
+
+  #read(
+    selection: Pick<RangeSelection, "sortOrder" | "limit"> & Partial<RangeSelection>,
+  ): Promise<RangeResult> {
+    const reader = { sender: this.#sender, patience: this.#call, isSerializable: false };
+    return this.#reads.read({ ...BY_AGE, ...this.range, ...selection }, reader);
+  }
+}
+
+const BY_AGE = {
+  sortTarget: "create",
+  revision: 0,
+  keysOnly: false,
+  countOnly: false,
+  minModRevision: 0,
+  maxModRevision: 0,
+  minCreateRevision: 0,
+  maxCreateRevision: 0,
+} as const;
+
+export function putOperation(
+  key: Uint8Array,
+  value: Uint8Array,
+  lease: LeaseId | null,
+): PutOperation {
+  return { kind: "put", key, value, lease, ignoreValue: false, ignoreLease: false, prevKv: false };
+}
+
+export function deleteOperation(key: Uint8Array): Operation {
+  return { kind: "deleteRange", key, rangeEnd: ONE_KEY, prevKv: false };
+}
+
+function sessionExpired(): EtcdError {
+  return new EtcdError(Code.unknown, "mutex: session is expired");
+}

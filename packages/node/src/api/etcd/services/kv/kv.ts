@@ -1,0 +1,147 @@
+import type { Operation, RangeSelection, Transaction, TxnReply } from "@quorate/wire";
+import type * as etcd from "@quorate/wire/etcd";
+import { Code } from "@quorate/wire/etcd";
+import { isOneKey } from "../../../../kv/mvcc/key-range.ts";
+import type { Backend } from "../../backend.ts";
+import { etcdError, isRefusal } from "../../errors.ts";
+import type { Call, Handlers } from "../../rpc.ts";
+import type { RangeReads } from "./range-reads.ts";
+import { deleteOf, putOf, readsNegativeRevision, selectionOf, transactionOf } from "./requests.ts";
+import { responsesOf } from "./responses.ts";
+
+/** etcd's default `--max-request-bytes`. Kubernetes matches the error's code and text. */
+const REQUEST_MAX_BYTES: number = 1536 * 1024;
+
+export function kvHandlers(
+  backend: Backend,
+  reads: RangeReads,
+): Handlers<"Range" | "Put" | "DeleteRange" | "Txn" | "Compact"> {
+  return {
+    Range: async (request, call) => {
+      const selection = selectionOf(request);
+      const sender = backend.senderOf(call);
+      const reader = { sender, patience: call, isSerializable: request.serializable };
+      const { revision, kvs, more, count } = await reads.read(selection, reader);
+      return { header: backend.header(revision), kvs, more, count };
+    },
+    Put: (request, call) => put(backend, request, call),
+    DeleteRange: (request, call) => deleteRange(backend, request, call),
+    Txn: (request, call) => txn(backend, reads, request, call),
+    Compact: (request, call) => compact(backend, request, call),
+  };
+}
+
+export function checkSize({ requestBytes }: Call): void {
+  if (requestBytes > REQUEST_MAX_BYTES) {
+    throw etcdError(Code.invalidArgument, "request is too large");
+  }
+}
+
+function transact(backend: Backend, transaction: Transaction, call: Call): Promise<TxnReply> {
+  checkSize(call);
+  return backend.send({ type: "Txn", requestId: 1, session: null, transaction }, call);
+}
+
+function only(operation: Operation): Transaction {
+  return { compare: [], success: [operation], failure: [] };
+}
+
+async function put(
+  backend: Backend,
+  request: etcd.PutRequest,
+  call: Call,
+): Promise<etcd.Init<etcd.PutResponse>> {
+  const operation = putOf(request);
+  const { key, value, lease, prevKv, ignoreValue, ignoreLease } = operation;
+  if (lease === null && !prevKv && !ignoreValue && !ignoreLease) {
+    checkSize(call);
+    const { revision } = await backend.send(
+      { type: "Put", requestId: 1, key, value, ifRevision: null, session: null },
+      call,
+    );
+    return { header: backend.header(revision) };
+  }
+  const { revision, answer } = await transact(backend, only(operation), call);
+  return { ...responsesOf(answer, revision)[0]?.responsePut, header: backend.header(revision) };
+}
+
+export async function deleteRange(
+  backend: Backend,
+  request: etcd.DeleteRangeRequest,
+  call: Call,
+): Promise<etcd.Init<etcd.DeleteRangeResponse>> {
+  const operation = deleteOf(request);
+  if (isOneKey(operation) && !operation.prevKv) {
+    checkSize(call);
+    const { revision, deleted } = await backend.send(
+      { type: "Delete", requestId: 1, key: operation.key, ifRevision: null, session: null },
+      call,
+    );
+    return { header: backend.header(revision), deleted: deleted ? 1 : 0 };
+  }
+  const { revision, answer } = await transact(backend, only(operation), call);
+  const [response] = responsesOf(answer, revision);
+  return { ...response?.responseDeleteRange, header: backend.header(revision) };
+}
+
+async function txn(
+  backend: Backend,
+  reads: RangeReads,
+  request: etcd.TxnRequest,
+  call: Call,
+): Promise<etcd.Init<etcd.TxnResponse>> {
+  const transaction = transactionOf(request);
+  try {
+    const ranges = rangesOf(transaction);
+    if (ranges === null) {
+      const { revision, answer } = await transact(backend, transaction, call);
+      const { succeeded } = answer;
+      return {
+        header: backend.header(revision),
+        succeeded,
+        responses: responsesOf(answer, revision),
+      };
+    }
+    const isSerializable = request.success.every(
+      (step) => step.requestRange?.serializable === true,
+    );
+    const sender = backend.senderOf(call);
+    const results = await reads.readAll(ranges, { sender, patience: call, isSerializable });
+    const responses = results.map(({ revision, ...rest }) => ({
+      responseRange: { header: { revision }, ...rest },
+    }));
+    return { header: backend.header(results[0]?.revision), succeeded: true, responses };
+  } catch (error) {
+    if (!isRefusal(error, "futureRevision") || !readsNegativeRevision(request)) throw error;
+    throw etcdError(Code.outOfRange, "mvcc: required revision has been compacted");
+  }
+}
+
+/** The ranges of a transaction that has nothing else, and so does not need the log. Otherwise null. */
+function rangesOf({ compare, success, failure }: Transaction): RangeSelection[] | null {
+  if (compare.length > 0 || failure.length > 0 || success.length === 0) return null;
+  const ranges = success.filter((step) => step.kind === "range" && step.revision === 0);
+  return ranges.length === success.length ? (ranges as RangeSelection[]) : null;
+}
+
+async function compact(
+  backend: Backend,
+  request: etcd.CompactionRequest,
+  call: Call,
+): Promise<etcd.Init<etcd.HeaderResponse>> {
+  const compactRevision = Math.max(0, request.revision);
+  try {
+    const { revision } = await backend.send(
+      { type: "Compact", requestId: 1, session: null, compactRevision },
+      call,
+    );
+    // A compaction has no revision of its own by which later reads at this node could wait for it.
+    await new Promise((resolve) => backend.parts.service.access.catchUp(resolve));
+    return { header: backend.header(revision) };
+  } catch (error) {
+    // etcd accepts 0 for a store that has never been compacted.
+    const isFirst = isRefusal(error, "compacted") && error.refusal.compactRevision === 0;
+    if (isFirst && request.revision === 0) return { header: backend.header() };
+    throw error;
+  }
+}

@@ -1,0 +1,135 @@
+/* Validates etcd's requests for keys, in the order in which etcd does, and translates them. */
+import type {
+  Compare,
+  DeleteOperation,
+  Operation,
+  PutOperation,
+  RangeSelection,
+  Transaction,
+} from "@quorate/wire";
+import * as etcd from "@quorate/wire/etcd";
+import { etcdError } from "../../errors.ts";
+
+/** Above every revision and version. */
+const NEVER: number = Number.MAX_SAFE_INTEGER;
+const OPERATIONS_MAX = 128;
+
+/* Indexed by the values of etcd's enums. */
+const SORT_ORDERS = ["none", "ascend", "descend"] as const;
+const SORT_TARGETS = ["key", "version", "create", "mod", "value"] as const;
+const COMPARE_RESULTS = ["equal", "greater", "less", "notEqual"] as const;
+
+function invalid(text: string): etcd.EtcdError {
+  return etcdError(etcd.Code.invalidArgument, text);
+}
+
+function checkKey(key: Uint8Array): void {
+  if (key.length === 0) throw invalid("key is not provided");
+}
+
+/** The store has no negative numbers. In etcd, a negative maximum excludes every key. */
+export function selectionOf(request: etcd.RangeRequest): RangeSelection {
+  const { key, rangeEnd, keysOnly, countOnly, maxModRevision, maxCreateRevision } = request;
+  checkKey(key);
+  const sortOrder = SORT_ORDERS[request.sortOrder];
+  const sortTarget = SORT_TARGETS[request.sortTarget];
+  if (sortOrder === undefined || sortTarget === undefined) throw invalid("invalid sort option");
+  const excludesAll = maxModRevision < 0 || maxCreateRevision < 0;
+  return {
+    key,
+    rangeEnd,
+    revision: Math.max(0, request.revision),
+    limit: Math.max(0, request.limit),
+    sortOrder,
+    sortTarget,
+    keysOnly,
+    countOnly,
+    minModRevision: excludesAll ? NEVER : Math.max(0, request.minModRevision),
+    maxModRevision: Math.max(0, maxModRevision),
+    minCreateRevision: Math.max(0, request.minCreateRevision),
+    maxCreateRevision: Math.max(0, maxCreateRevision),
+  };
+}
+
+export function putOf(request: etcd.PutRequest): PutOperation {
+  const { key, value, lease, ignoreValue, ignoreLease, prevKv } = request;
+  checkKey(key);
+  if (ignoreValue && value.length > 0) throw invalid("value is provided");
+  if (ignoreLease && lease !== null) throw invalid("lease is provided");
+  return { kind: "put", key, value, lease, ignoreValue, ignoreLease, prevKv };
+}
+
+export function deleteOf({ key, rangeEnd, prevKv }: etcd.DeleteRangeRequest): DeleteOperation {
+  checkKey(key);
+  return { kind: "deleteRange", key, rangeEnd, prevKv };
+}
+
+/** Keys that are changed twice are left to the store, which etcd also checks last. */
+export function transactionOf(
+  { compare, success, failure }: etcd.TxnRequest,
+  operationsMax: number = OPERATIONS_MAX,
+): Transaction {
+  const operations = Math.max(compare.length, success.length, failure.length);
+  if (operations > operationsMax) throw invalid("too many operations in txn request");
+  const translate = (operation: etcd.RequestOp): Operation =>
+    operationOf(operation, operationsMax - operations);
+  return {
+    compare: compare.map(compareOf),
+    success: success.map(translate),
+    failure: failure.map(translate),
+  };
+}
+
+/** Whether any step reads at a negative revision. If it runs, the store calls that a future one. */
+export function readsNegativeRevision({ success, failure }: etcd.TxnRequest): boolean {
+  return [...success, ...failure].some(
+    ({ requestRange, requestTxn }) =>
+      (requestRange !== null && requestRange.revision < 0) ||
+      (requestTxn !== null && readsNegativeRevision(requestTxn)),
+  );
+}
+
+function operationOf(operation: etcd.RequestOp, operationsMax: number): Operation {
+  const { requestPut, requestRange, requestDeleteRange, requestTxn } = operation;
+  if (requestPut !== null) return putOf(requestPut);
+  if (requestRange !== null) {
+    const revision = requestRange.revision < 0 ? NEVER : requestRange.revision;
+    return { kind: "range", ...selectionOf(requestRange), revision };
+  }
+  if (requestDeleteRange !== null) return deleteOf(requestDeleteRange);
+  if (requestTxn !== null) return { kind: "txn", ...transactionOf(requestTxn, operationsMax) };
+  throw invalid("key not found");
+}
+
+function compareOf(compare: etcd.Compare): Compare {
+  const { key, rangeEnd } = compare;
+  checkKey(key);
+  const result = COMPARE_RESULTS[compare.result];
+  if (result === undefined) throw invalid("invalid compare result");
+  switch (compare.target) {
+    case etcd.CompareTarget.VERSION:
+      return numberCompare(compare, "version", result, compare.version);
+    case etcd.CompareTarget.CREATE:
+      return numberCompare(compare, "create", result, compare.createRevision);
+    case etcd.CompareTarget.MOD:
+      return numberCompare(compare, "mod", result, compare.modRevision);
+    case etcd.CompareTarget.VALUE:
+      return { key, rangeEnd, result, target: "value", operand: compare.value };
+    case etcd.CompareTarget.LEASE:
+      return { key, rangeEnd, result, target: "lease", operand: compare.lease };
+    default:
+      throw invalid("invalid compare target");
+  }
+}
+
+/** Every key is above a negative operand, so that compare becomes one that is always true, or never. */
+function numberCompare(
+  { key, rangeEnd }: etcd.Compare,
+  target: "version" | "create" | "mod",
+  result: Compare["result"],
+  operand: number,
+): Compare {
+  if (operand >= 0) return { key, rangeEnd, result, target, operand };
+  const holds = result === "greater" || result === "notEqual";
+  return { key, rangeEnd, result: "less", target, operand: holds ? NEVER : 0 };
+}

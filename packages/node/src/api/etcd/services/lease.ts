@@ -1,0 +1,166 @@
+import type { LeaseId, LeaseReply } from "@quorate/wire";
+import type * as etcd from "@quorate/wire/etcd";
+import { Code, EtcdError } from "@quorate/wire/etcd";
+import { leaseIdOf } from "../../../kv/lease-id.ts";
+import { LEASE_TTL_MAX_MS } from "../../../kv/lease-table.ts";
+import type { Backend } from "../backend.ts";
+import { etcdError } from "../errors.ts";
+import type { Call, Handlers, RequestStream, ResponseStream } from "../rpc.ts";
+import type { Sender } from "../sending/sender.ts";
+
+/** A stream is not read while this many of its keep-alives have no response. */
+const KEEP_ALIVES_MAX = 1024;
+
+type KeepAliveResponse = etcd.Init<etcd.LeaseKeepAliveResponse>;
+
+export function leaseHandlers(
+  backend: Backend,
+): Handlers<"LeaseGrant" | "LeaseRevoke" | "LeaseKeepAlive" | "LeaseTimeToLive" | "LeaseLeases"> {
+  return {
+    LeaseGrant: async (request, call) => {
+      const { revision, leaseId, ttlMs } = await grant(backend, request, call);
+      return { header: backend.header(revision), id: leaseId, ttl: secondsOf(ttlMs) };
+    },
+    LeaseRevoke: async ({ id }, call) => {
+      if (id === null) {
+        await authorize(backend.senderOf(call));
+        throw etcdError(Code.notFound, "requested lease not found");
+      }
+      const request = { type: "LeaseRevoke", requestId: 1, session: null, leaseId: id } as const;
+      return { header: backend.header((await backend.send(request, call)).revision) };
+    },
+    LeaseKeepAlive: (call, responses) => Promise.resolve(new KeepAlives(backend, call, responses)),
+    LeaseTimeToLive: (request, call) => timeToLive(backend, request, call),
+    LeaseLeases: async (_request, call) => {
+      const request = { type: "Leases", requestId: 1, acceptsJoined: true } as const;
+      const { revision, leases } = await backend.send(request, call);
+      return { header: backend.header(revision), leases: leases.map((id) => ({ id })) };
+    },
+  };
+}
+
+/** @throws EtcdError */
+export function grant(
+  backend: Backend,
+  { id, ttl }: etcd.LeaseGrantRequest,
+  call: Call,
+): Promise<LeaseReply> {
+  if (ttl * 1000 > LEASE_TTL_MAX_MS) throw etcdError(Code.outOfRange, "too large lease TTL");
+  const leaseId = id ?? randomLeaseId(backend);
+  const ttlMs = Math.max(0, ttl) * 1000;
+  return backend.send({ type: "LeaseGrant", requestId: 1, session: null, leaseId, ttlMs }, call);
+}
+
+/** Positive as a signed 64-bit number. */
+function randomLeaseId({ parts: { random } }: Backend): LeaseId {
+  const words = { leaseHigh: random.below(2 ** 31), leaseLow: random.below(2 ** 32) };
+  return leaseIdOf(words) ?? "1";
+}
+
+function secondsOf(durationMs: number): number {
+  return Math.floor(durationMs / 1000);
+}
+
+/** No lease has the id 0, and no native request can name it. Any user may learn that. */
+function authorize(sender: Sender): Promise<void> {
+  return sender.authorize({ type: "LeaseTimeToLive", requestId: 1, leaseId: "1", keys: false });
+}
+
+async function timeToLive(
+  backend: Backend,
+  { id, keys: wantsKeys }: etcd.LeaseTimeToLiveRequest,
+  call: Call,
+): Promise<etcd.Init<etcd.LeaseTimeToLiveResponse>> {
+  const sender = backend.senderOf(call);
+  if (id === null) {
+    await authorize(sender);
+    return { header: backend.header(), ttl: -1 };
+  }
+  const request = { type: "LeaseTimeToLive", requestId: 1, leaseId: id, keys: wantsKeys } as const;
+  let keys: Uint8Array[] = [];
+  for (;;) {
+    const keysAfter = keys.at(-1) ?? new Uint8Array(0);
+    const page = await sender.send({ ...request, keysAfter }, call);
+    const header = backend.header(page.revision);
+    if (page.ttlMs === null) return { header, id, ttl: -1 };
+    keys = keys.concat(page.keys);
+    if (page.hasMoreKeys === true) continue;
+    return {
+      header,
+      id,
+      ttl: secondsOf(page.ttlMs),
+      grantedTtl: secondsOf(page.grantedTtlMs),
+      keys,
+    };
+  }
+}
+
+/**
+ * One stream of keep-alives. They are sent concurrently, because each waits for the log, and
+ * answered in order, because some clients match responses by position.
+ */
+class KeepAlives implements RequestStream<etcd.LeaseRef> {
+  readonly #backend: Backend;
+  readonly #call: Call;
+  readonly #sender: Sender;
+  readonly #responses: ResponseStream<etcd.LeaseKeepAliveResponse>;
+  readonly #queue: { result: KeepAliveResponse | EtcdError | null }[] = [];
+  #isHalfClosed = false;
+
+  constructor(
+    backend: Backend,
+    call: Call,
+    responses: ResponseStream<etcd.LeaseKeepAliveResponse>,
+  ) {
+    this.#backend = backend;
+    this.#call = call;
+    this.#sender = backend.senderOf(call);
+    this.#responses = responses;
+    responses.onDrain(() => this.#flush());
+  }
+
+  onRequest({ id }: etcd.LeaseRef): void {
+    const pending: { result: KeepAliveResponse | EtcdError | null } = { result: null };
+    if (this.#queue.push(pending) >= KEEP_ALIVES_MAX) this.#responses.setPaused(true);
+    void this.#keepAlive(id).then((result) => {
+      pending.result = result;
+      this.#flush();
+    });
+  }
+
+  onHalfClose(): void {
+    this.#isHalfClosed = true;
+    this.#flush();
+  }
+
+  async #keepAlive(id: etcd.HexId): Promise<KeepAliveResponse | EtcdError> {
+    try {
+      if (id === null) {
+        await authorize(this.#sender);
+        return {};
+      }
+      const request = { type: "LeaseKeepAlive", requestId: 1, leaseId: id } as const;
+      return { id, ttl: secondsOf((await this.#sender.send(request, this.#call)).ttlMs) };
+    } catch (error) {
+      if (error instanceof EtcdError) return error;
+      throw error;
+    }
+  }
+
+  #flush(): void {
+    const responses = this.#responses;
+    while (responses.isWritable && !this.#call.isEnded) {
+      const result = this.#queue[0]?.result ?? null;
+      if (result === null) break;
+      if (result instanceof EtcdError) {
+        responses.end(result);
+        return;
+      }
+      this.#queue.shift();
+      responses.send({ header: this.#backend.header(), ...result });
+    }
+    if (this.#call.isEnded) return;
+    if (this.#isHalfClosed && this.#queue.length === 0) responses.end();
+    else if (this.#queue.length <= KEEP_ALIVES_MAX / 2) responses.setPaused(false);
+  }
+}
