@@ -183,3 +183,9 @@ test("why alone does not call a cluster slow because of past elections", () => {
   evidence.events.set("n2", won);
   assert.match(diagnose(evidence, NOON).verdict, /^The cluster works now, after several recent/u);
 });
+
+test("why alone names a configured host that is not a member", () => {
+  const { verdict, causes } = diagnose({ ...evidenceOf(), absentHosts: ["n4 is absent"] }, NOON);
+  assert.match(verdict, /^The cluster works, but not on all its hosts/u);
+  assert.equal(causes[0]?.text, "n4 is absent");
+});

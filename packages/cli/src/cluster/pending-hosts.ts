@@ -12,17 +12,10 @@ import type { ClusterReport } from "./report-types.ts";
  */
 export function pendingHosts(
   target: Target,
-  { members, nodes }: ClusterReport,
+  report: ClusterReport,
   replies: (address: string) => boolean,
 ): string[] {
-  if (members.length === 0) return [];
-  const names = new Set(members.map(({ id }) => nameOfMember(id)));
-  const absent = (target.isAutoJoin === true ? (target.members ?? []) : [])
-    .filter(({ name }) => !names.has(name))
-    .map(
-      ({ name, address }) =>
-        `${name} (${address}) is in initial-cluster, but is not a member: start it to let it join or, if it was removed, take it off the list with quorate new --update`,
-    );
+  const { members, nodes } = report;
   const moved = members.flatMap(({ id, address }) => {
     const node = nodes.find((each) => each.id === id);
     const own = node === undefined ? undefined : statusOf(node)?.address;
@@ -32,5 +25,17 @@ export function pendingHosts(
     const hasMoved = replies(own) || target.endpoints.includes(own);
     return hasMoved ? [`${id} has moved to ${own}, but is still a member at ${address}`] : [];
   });
-  return [...absent, ...moved];
+  return [...absentHosts(target, report), ...moved];
+}
+
+/** The hosts of the configuration that have not joined, such as those that a recovery has left out. */
+export function absentHosts(target: Target, { members }: ClusterReport): string[] {
+  if (members.length === 0) return [];
+  const names = new Set(members.map(({ id }) => nameOfMember(id)));
+  return (target.isAutoJoin === true ? (target.members ?? []) : [])
+    .filter(({ name }) => !names.has(name))
+    .map(
+      ({ name, address }) =>
+        `${name} (${address}) is in initial-cluster, but is not a member: start it to let it join or, if it was removed, take it off the list with quorate new --update`,
+    );
 }

@@ -139,6 +139,8 @@ function whatHappened(reason: ExitReason, failed: FailedRequest, report: Cluster
     case "notApplied":
       // A stale read needs no leader, so the node's own message explains it best.
       if (failed.error.code === "behind") return failed.error.message;
+      // Any node can be overloaded, for example with backups.
+      if (failed.error.code === "overloaded") return `${failed.error.message} (${waited})`;
       if (isRecovering(report.nodes)) return `a recovery has not finished (${waited})`;
       if (report.health === "waiting") return `the nodes have no data yet (${waited})`;
       return up < quorum

@@ -10,6 +10,9 @@ import { ProgressLine } from "../output/progress-line.ts";
 import type { CommandContext } from "../shell/context.ts";
 import { CommandError } from "../shell/errors.ts";
 
+/** What `--from -` stands for. */
+export const STDIN_PATH = "/dev/stdin";
+
 /**
  * Verifies the file of `--from`, before anything is started, deleted or reserved.
  *
@@ -19,6 +22,7 @@ export async function openBackupArgument(
   context: CommandContext,
   path: string,
 ): Promise<OpenedBackup> {
+  if (path === "-" || path === STDIN_PATH) return openPipedBackup(context);
   const line = new ProgressLine(context.stderr, context.options.quiet);
   let share = 0;
   line.show(() => `  verifying the backup: ${Math.floor(100 * share)} %`);
@@ -31,8 +35,8 @@ export async function openBackupArgument(
   }
 }
 
-/** Like {@link openBackupArgument} for standard input, which must be kept because every node needs it. */
-export async function openPipedBackup(context: CommandContext): Promise<OpenedBackup> {
+/** Standard input must be kept, because every node needs it. */
+async function openPipedBackup(context: CommandContext): Promise<OpenedBackup> {
   let folder: string | null = null;
   const remove = (): void => {
     if (folder !== null) rmSync(folder, { recursive: true, force: true });

@@ -6,7 +6,7 @@ import type { LocalCluster } from "../local-cluster/local-cluster.ts";
 import type { JsonValue } from "../output/json.ts";
 import type { CommandContext } from "../shell/context.ts";
 import { CommandError } from "../shell/errors.ts";
-import { openBackupArgument, unreadableBackup } from "./backup-argument.ts";
+import { openBackupArgument, STDIN_PATH, unreadableBackup } from "./backup-argument.ts";
 import { printRestore, restoreFields } from "./restore-report.ts";
 import { runRestore } from "./run-restore.ts";
 
@@ -21,7 +21,8 @@ export interface LocalBackup extends OpenedBackup {
 /** @throws CommandError `failed` if no local cluster could start from the file. */
 export async function openLocalBackup(context: CommandContext, path: string): Promise<LocalBackup> {
   const backup = await openBackupArgument(context, path);
-  if (!backup.header.hasApplication) return { ...backup, path: resolve(path) };
+  if (!backup.header.hasApplication)
+    {return { ...backup, path: path === "-" ? STDIN_PATH : resolve(path) };}
   await backup.close();
   throw new CommandError("failed", `${path} holds the state of an application`, {
     why: ["only nodes that embed that application can restore it"],

@@ -10,6 +10,8 @@ import { safeLosses, votingGroups } from "../cluster/safe-losses.ts";
 
 /** The nodes' current statuses and recent events. */
 export interface Evidence {
+  /** A sentence for each configured host that is not a member. */
+  readonly absentHosts?: readonly string[];
   readonly report: ClusterReport;
   readonly events: ReadonlyMap<NodeId, readonly NodeEvent[]>;
 }

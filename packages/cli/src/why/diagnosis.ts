@@ -10,7 +10,15 @@ export function diagnose(evidence: Evidence, nowMs: number): Answer {
   const slow = whySlow(evidence, nowMs);
   if (health === "healthy") {
     const state = `${leader?.id} leads term ${term}, and ${up} of ${size} voters are up`;
-    return { ...slow, verdict: `${openingOf(slow)}: ${state}. ${slow.verdict}` };
+    const absent = (evidence.absentHosts ?? []).map((text): Cause => ({
+      code: "degraded",
+      text,
+      remedy: "quorate status --wait healthy",
+    }));
+    const opening =
+      absent.length > 0 ? "The cluster works, but not on all its hosts" : openingOf(slow);
+    const verdict = `${opening}: ${state}. ${slow.verdict}`;
+    return { ...slow, verdict, causes: [...absent, ...slow.causes] };
   }
   // Some problems, such as a lagging follower, do not answer any of the questions.
   const unexplained = reasons.map((text): Cause => ({

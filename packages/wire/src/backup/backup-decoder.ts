@@ -72,7 +72,7 @@ export class BackupDecoder {
   #readStart(chunk: Uint8Array): Uint8Array | null {
     const bytes = Buffer.concat([this.#held, chunk]);
     this.#held = bytes;
-    if (!startsLike(bytes, MAGIC)) throw new BackupError("foreign", "it is not a Quorate backup");
+    if (!startsLike(bytes, MAGIC)) throw new BackupError("foreign", describeForeign(bytes));
     if (bytes.length < PREAMBLE_BYTES) return null;
     const version = bytes.readUInt32BE(8);
     if (version !== FORMAT_VERSION) {
@@ -102,6 +102,19 @@ export class BackupDecoder {
 /** Whether the two agree for as long as both last. */
 function startsLike(bytes: Buffer, magic: Buffer): boolean {
   return bytes.subarray(0, magic.length).equals(magic.subarray(0, bytes.length));
+}
+
+/** Names the files that are most often mistaken for a backup. */
+function describeForeign(bytes: Buffer): string {
+  const has = (hex: string, at = 0): boolean =>
+    bytes.toString("hex", at, at + hex.length / 2) === hex;
+  const foreign = "it is not a Quorate backup";
+  if (has("1f8b")) return `${foreign}, but compressed with gzip: decompress it first`;
+  if (has("28b52ffd")) return `${foreign}, but compressed with zstd: decompress it first`;
+  if (has("edda0ced", 16)) {
+    return `${foreign}, but a snapshot of etcd: restore it with etcd, and copy the keys with quorate import`;
+  }
+  return foreign;
 }
 
 function parseHeader(json: string): BackupHeader {

@@ -3,6 +3,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
+import { gzipSync } from "node:zlib";
 import { test } from "node:test";
 import type { BackupHeader, BackupSummary } from "../../src/backup/index.ts";
 import {
@@ -76,6 +77,9 @@ test("no prefix, no extension and no flipped bit passes for a backup", () => {
 
 test("other files and newer formats are told apart, and new header fields are ignored", () => {
   assert.throws(() => decode(Buffer.from('{"key":"a"}')), { code: "foreign" });
+  assert.throws(() => decode(gzipSync(encode())), /gzip: decompress it/u);
+  const ofEtcd = Buffer.concat([Buffer.alloc(16), Buffer.from("edda0ced", "hex")]);
+  assert.throws(() => decode(ofEtcd), /a snapshot of etcd/u);
   const newer = encode();
   newer.writeUInt32BE(2, 8);
   assert.throws(() => decode(newer), { code: "unsupportedVersion" });

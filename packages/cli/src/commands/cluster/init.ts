@@ -6,11 +6,7 @@ import { resolveTarget } from "../../cluster/target.ts";
 import { dialer } from "../../connect.ts";
 import type { JsonValue } from "../../output/json.ts";
 import { jsonCount } from "../../output/json.ts";
-import {
-  openBackupArgument,
-  openPipedBackup,
-  unreadableBackup,
-} from "../../restore/backup-argument.ts";
+import { openBackupArgument, unreadableBackup } from "../../restore/backup-argument.ts";
 import { initFailure } from "../../restore/init-failure.ts";
 import { printRestore, restoreFields } from "../../restore/restore-report.ts";
 import { runRestore } from "../../restore/run-restore.ts";
@@ -90,9 +86,7 @@ async function init(context: CommandContext, job: Job): Promise<void> {
 }
 
 async function restore(context: CommandContext, job: Job, path: string): Promise<void> {
-  const backup = await (path === "-"
-    ? openPipedBackup(context)
-    : openBackupArgument(context, path));
+  const backup = await openBackupArgument(context, path);
   try {
     const result = await runRestore(context, { ...job, backup });
     const what = result.isNew

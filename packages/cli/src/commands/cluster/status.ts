@@ -10,7 +10,7 @@ import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { printPlan } from "../../cluster/loss-plan.ts";
 import { observeCluster } from "../../cluster/observe.ts";
-import { pendingHosts } from "../../cluster/pending-hosts.ts";
+import { absentHosts, pendingHosts } from "../../cluster/pending-hosts.ts";
 import type { Painter } from "../../output/colors.ts";
 import { securityFields, securityLines, securityNow } from "../../output/security-lines.ts";
 import { healthLine, reportFields, statusTable } from "../../output/status-table.ts";
@@ -62,7 +62,7 @@ async function waitFor(context: CommandContext, target: Target, wait: Awaited): 
     if (ended !== null && isMet(ended)) return;
     const report = ended ?? watch.report();
     refuseIfDenied(target, report);
-    printReport(context, report);
+    printReport(context, target, report);
     throw new CommandError("checkFailed", `${UNMET[wait]} after ${formatDuration(timeoutMs)}`, {
       why: [...(CONDITIONS[wait](report) ? [] : [describeHealth(report).text]), ...pending(report)],
       try: [...repairCommands(report.nodes), "quorate status"],
@@ -72,12 +72,18 @@ async function waitFor(context: CommandContext, target: Target, wait: Awaited): 
   }
 }
 
-function printReport(context: CommandContext, report: ClusterReport, hasPlan = false): void {
+function printReport(
+  context: CommandContext,
+  target: Target,
+  report: ClusterReport,
+  hasPlan = false,
+): void {
   const { printer } = context;
   printer.table(statusTable(report, printer));
   const security = securityNow(report);
   const summary = (paint: Painter): string[] => [
     healthLine(report, paint, printer.hints),
+    ...absentHosts(target, report).map((text) => `${paint("warning", "!")} ${text}`),
     ...securityLines(security, paint, printer.hints),
   ];
   if (printer.isTerminal || printer.format === "table") {
@@ -98,7 +104,7 @@ async function status(context: CommandContext, options: StatusOptions): Promise<
   if (options.wait !== undefined) await waitFor(context, target, options.wait);
   const report = reportCluster(await observeCluster(target, context.options.timeoutMs));
   refuseIfDenied(target, report);
-  printReport(context, report, options.plan);
+  printReport(context, target, report, options.plan);
   if (report.health !== "unreachable") return;
   const isStarting = report.nodes.some(({ health }) => health === "starting");
   if (isStarting) {

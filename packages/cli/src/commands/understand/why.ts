@@ -1,3 +1,4 @@
+import { absentHosts } from "../../cluster/pending-hosts.ts";
 import { reportCluster } from "../../cluster/cluster-report.ts";
 import { type CommandLine, wholeNumberArgument } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
@@ -39,7 +40,11 @@ async function collectEvidence(context: CommandContext): Promise<Evidence> {
   const events = answering.map(
     async ({ id, address }) => [id, await pastEvents(client, address)] as const,
   );
-  return { report, events: new Map(await Promise.all(events)) };
+  return {
+    report,
+    absentHosts: absentHosts(target, report),
+    events: new Map(await Promise.all(events)),
+  };
 }
 
 function print({ printer }: CommandContext, { isSo, verdict, causes, facts }: Answer): void {
