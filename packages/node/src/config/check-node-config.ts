@@ -4,6 +4,7 @@ import { parseAddress } from "@quorate/wire/net";
 
 import type { ConfigFault } from "./config-error.ts";
 import { ConfigError } from "./config-error.ts";
+import { parseEtcdAdvertise } from "./etcd-config.ts";
 import type { NodeConfig } from "./node-config.ts";
 import { show } from "./parsed.ts";
 import { isSecurityConfig } from "./security-config.ts";
@@ -15,6 +16,11 @@ const NAME: Check = [(value) => typeof value === "string" && isIdentifier(value)
 const ADDRESS: Check = [
   (value) => typeof value === "string" && parseAddress(value) !== null,
   "host:port",
+];
+const PORT_OR_ADDRESS: Check = [
+  (value) =>
+    typeof value === "string" && value === value.trim() && portOrAddress(value).kind === "value",
+  "host:port, or a port as a string",
 ];
 const FLAG: Check = [(value) => typeof value === "boolean", "true or false"];
 /** Fractions are allowed, and Infinity means no limit. */
@@ -45,10 +51,14 @@ const CHECKS: Readonly<Record<keyof NodeConfig, Check>> = {
   dataDirectory: PATH,
   listenAddress: ADDRESS,
   advertiseAddress: ADDRESS,
-  httpListen: orAbsent([
-    (value) =>
-      typeof value === "string" && value === value.trim() && portOrAddress(value).kind === "value",
-    "host:port, or a port as a string",
+  httpListen: orAbsent(PORT_OR_ADDRESS),
+  etcdListen: orAbsent(PORT_OR_ADDRESS),
+  etcdAdvertise: orAbsent([
+    (value) => {
+      const parsed = parseEtcdAdvertise(value);
+      return parsed.kind === "value" && parsed.value === value;
+    },
+    "host:port, or a URL without a path",
   ]),
   clusterId: NAME,
   initialCluster: [isMemberList, "a list of {id, address}"],

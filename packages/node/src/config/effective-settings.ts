@@ -41,6 +41,8 @@ function valuesOf(config: NodeConfig): Record<SettingKey, Shown> {
     listen: config.listenAddress,
     advertise: config.advertiseAddress,
     "http-listen": config.httpListen,
+    "etcd-listen": config.etcdListen,
+    "etcd-advertise": config.etcdAdvertise,
     "cluster-id": config.clusterId,
     "initial-cluster": config.initialCluster.map(({ id, address }) => `${id}=${address}`).join(),
     bootstrap: config.bootstrap,

@@ -6,6 +6,7 @@ import type { ClusterId, NodeId } from "@quorate/wire";
 import { RAFT_DEFAULTS } from "../raft/index.ts";
 import type { ConfigFault } from "./config-error.ts";
 import { ConfigError } from "./config-error.ts";
+import { type EtcdConfig, etcdConfigOf, etcdFaults } from "./etcd-config.ts";
 import type { Member } from "./initial-cluster.ts";
 import { quotaWithin } from "./memory-quota.ts";
 import { show } from "./parsed.ts";
@@ -16,7 +17,7 @@ import { isSettingKey, settingLike, SETTINGS } from "./settings.ts";
 import { ownAddressIn, startModeFaults } from "./start-mode.ts";
 
 /** The complete configuration of one node. Durations are in milliseconds. */
-export interface NodeConfig {
+export interface NodeConfig extends EtcdConfig {
   /**
    * With `autoJoin`, this and the two addresses are empty if the settings leave them open. The node
    * finds them when it starts.
@@ -109,7 +110,7 @@ export function parseNodeConfig(
     if (!given && !isOptional) faults.push({ key, problem: MISSING, remedy: missingRemedy(key) });
   }
   faults.push(...timingFaults(values), ...startModeFaults(values));
-  faults.push(...securityFaults({ ...file, ...flags }));
+  faults.push(...securityFaults({ ...file, ...flags }), ...etcdFaults({ ...file, ...flags }));
   if (faults.length > 0) throw new ConfigError(faults);
   return assemble(values, memoryLimitBytes);
 }
@@ -207,6 +208,7 @@ function assemble(values: Values, memoryLimitBytes: number): NodeConfig {
     dataDirectory: resolve(directory),
     ...ownAddresses(values, initialCluster),
     ...(values["http-listen"] === undefined ? {} : { httpListen: values["http-listen"] }),
+    ...etcdConfigOf(values),
     clusterId,
     initialCluster,
     bootstrap: values.bootstrap ?? false,

@@ -3,6 +3,7 @@ import { homedir } from "node:os";
 import { isIdentifier } from "@quorate/wire";
 import { parseAddress } from "@quorate/wire/net";
 import { expandHome, parseWholeNumber } from "@quorate/wire/text";
+import { type EtcdValues, parseEtcdAdvertise } from "./etcd-config.ts";
 import { parseMembers } from "./initial-cluster.ts";
 import type { Member } from "./initial-cluster.ts";
 import type { Parsed } from "./parsed.ts";
@@ -15,7 +16,7 @@ export const LOG_LEVELS = ["silent", "fatal", "error", "warn", "info", "debug", 
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
 /** The validated value of each setting. */
-export interface SettingValues extends SecurityValues {
+export interface SettingValues extends SecurityValues, EtcdValues {
   readonly name: string;
   readonly "data-dir": string;
   readonly listen: string;
@@ -77,12 +78,12 @@ const address = (raw: unknown): Parsed<string> =>
       };
 
 /** Accepts `HOST:PORT`, or a port alone. */
-export function portOrAddress(raw: unknown): Parsed<string> {
+export function portOrAddress(raw: unknown, example = 7081): Parsed<string> {
   const value = typeof raw === "number" ? String(raw) : trimmed(raw);
   if (parseAddress(/^\d+$/u.test(value) ? `localhost:${value}` : value) !== null) {
     return { kind: "value", value };
   }
-  const remedy = "7081 for the host that the node listens on, or an address such as 0.0.0.0:7081";
+  const remedy = `${example} for the host that the node listens on, or an address such as 0.0.0.0:${example}`;
   return { kind: "fault", problem: `${show(raw)} is neither a port nor host:port`, remedy };
 }
 
@@ -162,6 +163,16 @@ export const SETTINGS: { readonly [K in SettingKey]: Setting<SettingValues[K]> }
     placeholder: "[HOST:]PORT",
     description: "serve metrics and probes over HTTP (default host: listen's)",
     parse: portOrAddress,
+  },
+  "etcd-listen": {
+    placeholder: "[HOST:]PORT",
+    description: "serve etcd's API, as gRPC and JSON (default host: listen's)",
+    parse: (raw) => portOrAddress(raw, 2379),
+  },
+  "etcd-advertise": {
+    placeholder: "HOST:PORT",
+    description: "address or URL for etcd's clients (default: from etcd-listen)",
+    parse: parseEtcdAdvertise,
   },
   "cluster-id": {
     placeholder: "ID",

@@ -24,6 +24,7 @@ const NODE: Spellings = {
   join: "joining retryJoin",
   credentials: "",
   httpListen: "",
+  etcdListen: "listenClientUrls",
 };
 
 const CLUSTER: Spellings = {

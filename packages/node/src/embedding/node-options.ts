@@ -34,6 +34,11 @@ export interface NodeOptions {
    * host. Port 0 picks a free one. Default: the setting `http-listen`, or no HTTP.
    */
   readonly httpListen?: string | number;
+  /**
+   * Serves etcd's API at this `host:port`, or at this port of the node's own host. Port 0 picks a
+   * free one. Default: the setting `etcd-listen`, or no such API.
+   */
+  readonly etcdListen?: string | number;
   /** Any other setting of the daemon, as in docs/reference/configuration.md: `{ "election-timeout-ms": 600 }`. */
   readonly settings?: Readonly<Record<string, unknown>>;
   /**

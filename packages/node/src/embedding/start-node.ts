@@ -32,6 +32,8 @@ export interface RunningNode extends AsyncDisposable {
   readonly address: string;
   /** Where it serves metrics and probes, as `host:port`. Null without `httpListen`. */
   readonly httpAddress?: string | null;
+  /** Where it serves etcd's API, as `host:port`. Null without `etcdListen`. */
+  readonly etcdAddress?: string | null;
   /** A client of the whole cluster. `stop` closes it. */
   readonly client: QuorateClient;
   /** The error that made the node stop serving, as passed to `onFailure`, or null. */
@@ -109,6 +111,9 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
     get httpAddress() {
       return lives.server?.httpAddress ?? null;
     },
+    get etcdAddress() {
+      return lives.server?.etcdAddress ?? null;
+    },
     client,
     get failure() {
       return lives.failure;
@@ -128,7 +133,7 @@ function configOf(options: NodeOptions): NodeConfig {
   const given = {
     "log-level": settings?.["log-file"] === undefined ? "silent" : "info",
     ...settings,
-    ...(options.httpListen === undefined ? {} : { "http-listen": options.httpListen }),
+    ...portSettings(options),
     ...restoring,
     name: id,
     "data-dir": dataDirectory,
@@ -142,6 +147,13 @@ function configOf(options: NodeOptions): NodeConfig {
   return isBootstrapped(config.dataDirectory) || readSeal(config.dataDirectory) !== null
     ? { ...config, bootstrap: false, join: false }
     : config;
+}
+
+function portSettings({ httpListen, etcdListen }: NodeOptions): Record<string, unknown> {
+  return {
+    ...(httpListen === undefined ? {} : { "http-listen": httpListen }),
+    ...(etcdListen === undefined ? {} : { "etcd-listen": etcdListen }),
+  };
 }
 
 interface LaunchMeans {

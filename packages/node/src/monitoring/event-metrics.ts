@@ -96,7 +96,7 @@ export class EventMetrics implements Meter {
     this.#requests.inc({ type, code });
     if (durationMs !== null) this.#requestSeconds.observe({ type }, durationMs / 1000);
     if (code !== "unauthenticated" && code !== "permissionDenied") return;
-    this.#authRefusals.inc({ reason: type === "Authenticate" ? "password" : code });
+    this.#authRefusals.inc({ reason: type.endsWith("Authenticate") ? "password" : code });
   }
 
   onCommit(durationMs: number): void {

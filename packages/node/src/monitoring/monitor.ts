@@ -7,15 +7,13 @@ import { EventMetrics } from "./event-metrics.ts";
 import { HttpPort, type HttpReply } from "./http-port.ts";
 import { MEMBER_METRICS } from "./member-metrics.ts";
 import type { Phase } from "./monitored-node.ts";
-import { Probes } from "./probes.ts";
+import { PROBE_PATH, Probes } from "./probes.ts";
 import { PROCESS_METRICS } from "./process-metrics.ts";
 import { Sampler } from "./sampler.ts";
 import { registerState } from "./state-metrics.ts";
 
 /** Scrapes that come faster share a rendering, so that no number of them can occupy the node. */
 const RENDER_PAUSE_MS = 100;
-
-const PROBE_PATH = /^\/(?<probe>livez|readyz)(?:\/(?<check>[^/]+))?\/?$/u;
 
 export interface MonitorOptions {
   readonly clusterId: string;

@@ -6,6 +6,8 @@ import type { MonitoredNode, Phase } from "./monitored-node.ts";
 /** How long `linearizable_read` waits. A prober's own timeout should be longer. */
 export const READ_DEADLINE_MS = 2000;
 
+export const PROBE_PATH: RegExp = /^\/(?<probe>livez|readyz)(?:\/(?<check>[^/]+))?\/?$/u;
+
 /** Why a check fails, or null. */
 type Failure = string | null;
 type Check = (phase: Phase, status: NodeStatus | null) => Failure | Promise<Failure>;

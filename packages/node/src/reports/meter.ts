@@ -3,7 +3,7 @@ import type { ConnectionError } from "@quorate/wire/net";
 import type { DriverObserver } from "../driver/driver-outcomes.ts";
 
 /** `none`: a refusal that answers no pending request, as for malformed bytes or an ended stream. */
-export type MeteredType = ClientRequest["type"] | "none";
+export type MeteredType = ClientRequest["type"] | `etcd.${string}` | "none";
 export type MeteredCode = RequestErrorCode | "ok" | "cancelled";
 
 /** Receives a node's measurements. Only a node with `http-listen` has one, so others pay nothing. */

@@ -14,6 +14,12 @@ const CHAINS_PER_TURN = 8;
 const HANDSHAKE_MAX_MS = 60_000;
 const LISTED_CLIENTS_MAX = 16;
 
+/** A connection of the node's own protocol, or of etcd's API. */
+export type TrackedConnection = Pick<
+  Connection,
+  "isEncrypted" | "remoteAddress" | "remoteIdentity" | "remoteChain" | "onceClosed" | "close"
+> & { readonly remoteHello: Pick<Connection["remoteHello"], "role" | "from"> };
+
 export interface OpenConnectionsOptions {
   readonly tls: Pick<TlsMaterial, "current" | "onChange"> | null;
   readonly stack: NetworkStack;
@@ -32,10 +38,10 @@ type PlaintextStatus = Pick<
  */
 export class OpenConnections {
   readonly #options: OpenConnectionsOptions;
-  readonly #plaintext = new Set<Connection>();
-  readonly #certified = new Set<Connection>();
+  readonly #plaintext = new Set<TrackedConnection>();
+  readonly #certified = new Set<TrackedConnection>();
   /** Those that `#trust` has yet to check. */
-  #unchecked = new Set<Connection>();
+  #unchecked = new Set<TrackedConnection>();
   /** Null until the node first withdraws some trust. */
   #trust: { readonly check: TrustCheck; readonly sinceMs: number } | null = null;
   readonly #unsubscribe: (() => void) | undefined;
@@ -53,7 +59,7 @@ export class OpenConnections {
     });
   }
 
-  add(connection: Connection): void {
+  add(connection: TrackedConnection): void {
     if (connection.isEncrypted && connection.remoteIdentity === null) return;
     const group = connection.isEncrypted ? this.#certified : this.#plaintext;
     group.add(connection);
@@ -136,13 +142,13 @@ export class OpenConnections {
     }
   }
 
-  #checkTrust(connection: Connection): void {
+  #checkTrust(connection: TrackedConnection): void {
     if (this.#trust?.check.accepts(connection.remoteChain) === false) {
       this.#close(connection, "is no longer trusted");
     }
   }
 
-  #close(connection: Connection, why: string): void {
+  #close(connection: TrackedConnection, why: string): void {
     const { remoteIdentity: identity, remoteAddress: address } = connection;
     if (identity === null || !this.#certified.delete(connection)) return;
     connection.close();

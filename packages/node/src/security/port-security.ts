@@ -6,14 +6,15 @@ import type {
   ListenerSecurity,
   ListenOptions,
   NetworkStack,
+  RemoteCertificate,
   TlsMaterial as Material,
 } from "@quorate/wire/net";
-import { listen } from "@quorate/wire/net";
+import { ConnectionError, listen, refuseClient, TLS_REQUIRED } from "@quorate/wire/net";
 import type { Log } from "../reports/log.ts";
 import type { Meter } from "../reports/meter.ts";
 import { createDialer } from "../transport/connect.ts";
 import { isLoopback, MemberHosts } from "./member-hosts.ts";
-import { OpenConnections } from "./open-connections.ts";
+import { OpenConnections, type TrackedConnection } from "./open-connections.ts";
 import { RejectionLog } from "./rejection-log.ts";
 import type { TlsCredentials } from "./tls-identity.ts";
 import type { TlsMaterial } from "./tls-material.ts";
@@ -57,8 +58,9 @@ export const KEY_MISSING: HelloRefused = {
 export class PortSecurity implements SecurityFlags {
   /** For every outgoing connection. It presents the node's certificate. */
   readonly dialer: Dialer;
+  /** The TLS of a port. Undefined without a certificate. */
+  readonly setup: ListenerSecurity | undefined;
   readonly #options: PortSecurityOptions;
-  readonly #setup: ListenerSecurity | undefined;
   readonly #connections: OpenConnections;
   readonly #members: MemberHosts;
   readonly #rejections: RejectionLog;
@@ -74,7 +76,7 @@ export class PortSecurity implements SecurityFlags {
     this.#connections = new OpenConnections({ tls, stack, log, wallMs });
     this.#members = new MemberHosts(stack);
     this.#rejections = new RejectionLog(log, stack);
-    this.#setup =
+    this.setup =
       tls === null
         ? undefined
         : {
@@ -89,7 +91,7 @@ export class PortSecurity implements SecurityFlags {
           };
     this.dialer = createDialer({
       stack,
-      security: this.#setup,
+      security: this.setup,
       onConnected: (connection) => this.#track(connection),
     });
   }
@@ -133,7 +135,7 @@ export class PortSecurity implements SecurityFlags {
     const listener = await listen({
       ...options,
       stack: this.#options.stack,
-      security: this.#setup,
+      security: this.setup,
       accept: (...caller) => (this.isKeyMissing ? KEY_MISSING : options.accept(...caller)),
       onConnection: (connection) => {
         if (connection.remoteIdentity?.kind === "node") {
@@ -143,18 +145,43 @@ export class PortSecurity implements SecurityFlags {
         return options.onConnection(connection);
       },
       onRejected: (error) => {
-        this.#rejections.add(error);
-        this.#options.meter?.onRejected(error);
+        this.reject(error);
         options.onRejected?.(error);
       },
     });
-    this.#bound(listener.host);
+    this.noteBound(listener.host);
     const { host, port, connections } = listener;
     const addHost = async (added: string): Promise<void> => {
       await listener.addHost(added);
-      this.#bound(added);
+      this.noteBound(added);
     };
     return { host, port, connections, addHost, close: () => listener.close() };
+  }
+
+  /**
+   * Applies the rules of {@link PortSecurity.listen} to a client of another port. Returns why it is
+   * refused, or null: the connection is then closed once it is no longer acceptable.
+   */
+  admitClient(
+    connection: TrackedConnection,
+    certificate: RemoteCertificate | undefined,
+  ): HelloRefused | null {
+    let refusal = refuseClient(certificate, this.#options.clusterId);
+    if (this.isKeyMissing) refusal = KEY_MISSING;
+    else if (this.isTlsRequired && !connection.isEncrypted) refusal = TLS_REQUIRED;
+    if (refusal === null) {
+      this.#track(connection);
+    } else {
+      const details = { message: refusal.message, refusal };
+      this.reject(new ConnectionError("helloRefused", connection.remoteAddress, details));
+    }
+    return refusal;
+  }
+
+  /** Logs and counts a connection that was not admitted. */
+  reject(error: ConnectionError): void {
+    this.#rejections.add(error);
+    this.#options.meter?.onRejected(error);
   }
 
   /** Sets the other members' `host:port`. Sockets from their hosts are admitted first. */
@@ -199,7 +226,7 @@ export class PortSecurity implements SecurityFlags {
     this.#connections.stop();
   }
 
-  #track(connection: Connection): void {
+  #track(connection: TrackedConnection): void {
     // TLS may have become required while the hello waited for its reply.
     if (this.isTlsRequired && !connection.isEncrypted) connection.close();
     else this.#connections.add(connection);
@@ -215,7 +242,8 @@ export class PortSecurity implements SecurityFlags {
     return material;
   }
 
-  #bound(host: string): void {
+  /** A port was opened at `host`. Warns once if other machines can reach it in plaintext. */
+  noteBound(host: string): void {
     if (this.#listensBeyondLoopback || isLoopback(host)) return;
     this.#listensBeyondLoopback = true;
     if (this.isTlsRequired) return;

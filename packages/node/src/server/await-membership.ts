@@ -14,9 +14,10 @@ import type { NodeTls } from "../security/port-security.ts";
 import { PortSecurity } from "../security/port-security.ts";
 import { BlankDirectory } from "../storage/index.ts";
 import { PORT_LIMITS } from "./assembly-options.ts";
-import { connectionsWithin } from "./descriptor-limit.ts";
+import { connectionsPerPort } from "./descriptor-limit.ts";
 import { ListenByName } from "./listen-by-name.ts";
 import { startupAddresses } from "./open-directory.ts";
+import type { OpenEtcd } from "./open-etcd.ts";
 import type { OpenMonitor } from "./open-monitor.ts";
 
 export interface WaitingDependencies {
@@ -26,6 +27,7 @@ export interface WaitingDependencies {
   readonly application?: Application | undefined;
   readonly tls?: NodeTls | null;
   readonly monitor?: OpenMonitor | null;
+  readonly etcd?: OpenEtcd | null;
   /** Present if the node waits as a survivor of a recovery. */
   readonly sealed?: SealedNode;
   readonly signal?: AbortSignal | undefined;
@@ -49,6 +51,7 @@ export async function awaitMembership(
   const directory = await BlankDirectory.open(blank);
   if (directory === null) return;
   monitor?.enter({ kind: "waiting" });
+  dependencies.etcd?.enter({ kind: "waiting" });
   const meter = monitor?.meter;
   await using resources = new AsyncDisposableStack();
   resources.defer(() => directory.close());
@@ -67,7 +70,7 @@ export async function awaitMembership(
       electionTimeoutMs: config.electionTimeoutMs,
       heartbeatIntervalMs: config.heartbeatIntervalMs,
     },
-    port: { ...PORT_LIMITS, connectionsMax: connectionsWithin(PORT_LIMITS.connectionsMax) },
+    port: { ...PORT_LIMITS, connectionsMax: connectionsPerPort(config) },
     stack: systemStack,
     directory,
     sealed,

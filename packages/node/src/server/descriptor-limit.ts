@@ -1,4 +1,6 @@
 import { readFileSync } from "node:fs";
+import type { EtcdConfig } from "../config/etcd-config.ts";
+import { PORT_LIMITS } from "./assembly-options.ts";
 
 /**
  * File descriptors reserved for the node itself: its database, snapshots, log file, connections to
@@ -26,4 +28,13 @@ export function connectionsWithin(
 ): number {
   if (limit === null) return connectionsMax;
   return Math.min(connectionsMax, Math.max(CONNECTIONS_MIN, limit - OWN_DESCRIPTORS));
+}
+
+/** With etcd's API, each of the two ports gets half of the descriptors. */
+export function connectionsPerPort(
+  { etcdListen }: EtcdConfig,
+  limit: number | null = readDescriptorLimit(),
+): number {
+  const ports = etcdListen === undefined ? 1 : 2;
+  return Math.floor(connectionsWithin(ports * PORT_LIMITS.connectionsMax, limit) / ports);
 }

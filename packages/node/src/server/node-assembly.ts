@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Hello, HelloRefused, NodeId, NodeStatus, StorageState } from "@quorate/wire";
 import type { Connection, ConnectionHandlers, Listener } from "@quorate/wire/net";
+import type { NodeParts } from "../api/etcd/node-parts.ts";
 import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import { chargedBytes, STORE_LIMITS } from "../kv/store-limits.ts";
@@ -140,6 +141,10 @@ export class NodeAssembly {
       onConnection: (connection) => this.#onConnection(connection),
     });
     return this.#listener;
+  }
+
+  etcdParts(): NodeParts {
+    return this.#serving.etcdParts();
   }
 
   /** Connects to the peers and starts the driver. */

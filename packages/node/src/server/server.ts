@@ -28,7 +28,7 @@ import {
 import { NodeTrace } from "../trace/node-trace.ts";
 import type { Replacement } from "../transport/succession.ts";
 import { PEER_LINK_DEFAULTS } from "../transport/tcp-transport.ts";
-import { connectionsWithin } from "./descriptor-limit.ts";
+import { connectionsPerPort } from "./descriptor-limit.ts";
 import { handOver } from "./hand-over.ts";
 import { silentLogger } from "../reports/log.ts";
 import type { PeerRefusal } from "./assembly-options.ts";
@@ -40,6 +40,7 @@ import { ListenByName } from "./listen-by-name.ts";
 import { NodeAssembly } from "./node-assembly.ts";
 import { identityOf, raftConfigOf } from "./node-setup.ts";
 import { openDirectory } from "./open-directory.ts";
+import { type OpenEtcd, openEtcd } from "./open-etcd.ts";
 import { monitoredNode, type OpenMonitor, openMonitor } from "./open-monitor.ts";
 import { withOwnName } from "./own-name.ts";
 import { ResidentMemory } from "../reports/resident-memory.ts";
@@ -87,7 +88,10 @@ export interface ServerDependencies {
 }
 
 /** What {@link startServer} has opened. The server closes it. */
-type Opened = ServerDependencies & { readonly monitor: OpenMonitor | null };
+type Opened = ServerDependencies & {
+  readonly monitor: OpenMonitor | null;
+  readonly etcd: OpenEtcd | null;
+};
 
 /**
  * Starts one server: opens its data directory, listens, connects to its peers and takes part in the
@@ -109,10 +113,13 @@ export async function startServer(
   // First, so that a bad key leaves no new data directory behind.
   const { tls = await openTlsMaterial(config, { clock, log }) } = dependencies;
   let monitor: OpenMonitor | null = null;
+  let etcd: OpenEtcd | null = null;
   try {
     monitor = await openMonitor(config, { clock, log, tls });
-    return await openAndServe(config, { ...dependencies, tls, monitor });
+    etcd = await openEtcd(config, { clock, log, tls, meter: monitor?.meter });
+    return await openAndServe(config, { ...dependencies, tls, monitor, etcd });
   } catch (error) {
+    await etcd?.close();
     await monitor?.close();
     tls?.close();
     throw error;
@@ -129,6 +136,7 @@ async function openAndServe(given: NodeConfig, dependencies: Opened): Promise<Qu
   }
   if (config.autoJoin === true) await awaitMembership(config, waiting);
   dependencies.monitor?.enter({ kind: "loading" });
+  dependencies.etcd?.enter({ kind: "loading" });
   const progress = new StartProgress(config.dataDirectory, clock);
   const store = new KvStateMachine(application);
   const state = new StartingState(store, clock, log);
@@ -184,6 +192,7 @@ export class QuorateServer {
   readonly #node: NodeAssembly;
   readonly #tls: TlsMaterial | null;
   readonly #monitor: OpenMonitor | null;
+  readonly #etcd: OpenEtcd | null;
   readonly #bootId: string;
   readonly #trace: NodeTrace;
   readonly #boundary: FailureBoundary | undefined;
@@ -211,6 +220,7 @@ export class QuorateServer {
     this.#log = dependencies.log ?? silentLogger();
     this.#tls = dependencies.tls ?? null;
     this.#monitor = dependencies.monitor;
+    this.#etcd = dependencies.etcd;
     const identity = identityOf(config, storage);
     this.#bootId = identity.bootId;
     const memory = new ResidentMemory(this.#clock);
@@ -225,7 +235,7 @@ export class QuorateServer {
       tickIntervalMs: config.tickIntervalMs,
       snapshotLogBytes: config.snapshotLogBytes,
       snapshotSendBytesPerSecond: config.snapshotSendBytesPerSecond,
-      port: { ...PORT_LIMITS, connectionsMax: connectionsWithin(PORT_LIMITS.connectionsMax) },
+      port: { ...PORT_LIMITS, connectionsMax: connectionsPerPort(config) },
       tls: this.#tls,
       isSecure: config.security?.isSecure ?? false,
       links: PEER_LINK_DEFAULTS,
@@ -268,6 +278,11 @@ export class QuorateServer {
     return this.#monitor?.address ?? null;
   }
 
+  /** Where etcd's API is, as `host:port`. Null without `etcdListen`. */
+  get etcdAddress(): string | null {
+    return this.#etcd?.address ?? null;
+  }
+
   /** The error that halted the server, or null. */
   get failure(): Error | null {
     return this.#failure;
@@ -308,8 +323,15 @@ export class QuorateServer {
     });
     await this.#port.open();
     this.#node.begin();
-    this.#monitor?.enter({ kind: "serving", node: monitoredNode(this.#node) });
+    this.#etcd?.serve(this.#node.etcdParts(), this.#node.security);
+    this.#enter("serving");
     if (this.#config.autoJoin === true) this.#finishJoining();
+  }
+
+  #enter(kind: "serving" | "stopping"): void {
+    const phase = { kind, node: monitoredNode(this.#node) };
+    this.#monitor?.enter(phase);
+    this.#etcd?.enter(phase);
   }
 
   #endAsReplaced(replacement: Replacement, { onReplaced }: ServerDependencies): void {
@@ -331,7 +353,11 @@ export class QuorateServer {
     if (onSealed === undefined) return undefined;
     const { nodeId: name, dataDirectory } = this.#config;
     // Deferred, so that the reply to the seal is sent first.
-    const stop = (): void => this.#clock.soon(() => void this.stop().then(onSealed));
+    const stop = (): void =>
+      this.#clock.soon(() => {
+        this.#etcd?.halt();
+        void this.stop().then(onSealed);
+      });
     return { name, store: sealStoreOf(dataDirectory), onSealed: stop };
   }
 
@@ -396,6 +422,7 @@ export class QuorateServer {
     this.#failure = error;
     this.#log.fatal({ err: error }, `stopped serving: ${error.message}`);
     this.#node.halt();
+    this.#etcd?.halt();
     this.#halted.resolve();
     void this.stop();
     this.#onHalted?.(error);
@@ -421,8 +448,9 @@ export class QuorateServer {
       text: "began shutting down",
       details: { term: currentTerm, role },
     });
+    this.#enter("stopping");
+    if (this.#etcd !== null) await this.#etcd.drain();
     router.beginStop();
-    this.#monitor?.enter({ kind: "stopping", node: monitoredNode(this.#node) });
     this.#port?.stop();
     this.#joiner?.stop();
     const { electionTimeoutMs } = this.#config;
@@ -431,6 +459,7 @@ export class QuorateServer {
       handOver({ driver, clock: this.#clock, electionTimeoutMs, log: this.#log }),
     ]);
     await this.#node.stop();
+    await this.#etcd?.close();
     await this.#monitor?.close();
     this.#tls?.close();
     await this.#storage.close();

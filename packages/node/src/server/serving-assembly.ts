@@ -1,5 +1,6 @@
 import type { LogEntry, LogIndex, NodeStatus, StorageState } from "@quorate/wire";
 import type { Connection, ConnectionHandlers } from "@quorate/wire/net";
+import type { NodeParts } from "../api/etcd/node-parts.ts";
 import { ReplyScheduler } from "../api/native/reply-scheduler.ts";
 import { ClientSession } from "../api/native/client-session.ts";
 import { UnreadReplies } from "../api/native/unread-replies.ts";
@@ -109,6 +110,21 @@ export class ServingAssembly {
       unread: this.#unread,
       leadershipWaits: this.#leadershipWaits,
     });
+  }
+
+  /** What the front end for etcd's API runs on. */
+  etcdParts(): NodeParts {
+    const { identity, store, clock, random, log } = this.#options;
+    return {
+      clusterId: identity.clusterId,
+      nodeId: identity.nodeId,
+      service: this.#service,
+      driver: this.#replica.driver,
+      store,
+      clock,
+      random,
+      log,
+    };
   }
 
   /** Call after each step of the core. */

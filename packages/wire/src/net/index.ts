@@ -2,6 +2,7 @@ export { type Address, formatAddress, parseAddress } from "./address.ts";
 export {
   CONNECTION_ERROR_KINDS,
   ConnectionError,
+  connectionErrorFrom,
   type ConnectionErrorKind,
 } from "./connection-error.ts";
 export type { Connection, ConnectionHandlers } from "./connection.ts";
@@ -22,7 +23,8 @@ export type {
 } from "./network-stack.ts";
 export { systemStack } from "./system-stack.ts";
 export { listen, type Listener, type ListenerSecurity, type ListenOptions } from "./listen.ts";
-export { TLS_REQUIRED } from "./tls-refusals.ts";
+export { refuseClient, TLS_REQUIRED } from "./tls-refusals.ts";
+export { UNAUTHENTICATED_LIMITS, UnauthenticatedSockets } from "./unauthenticated-sockets.ts";
 export type {
   CertificateFailure,
   RemoteCertificate,

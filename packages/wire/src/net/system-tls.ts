@@ -5,6 +5,7 @@ import type {
   SecureContext,
   SecureContextOptions,
   Server,
+  TlsOptions,
   TLSSocket,
 } from "node:tls";
 
@@ -100,7 +101,14 @@ export class TlsAcceptor {
     this.#setup = setup;
     this.#material = setup.material();
     // A client with a password has no certificate, and a rejected one is told why in a HelloRefused.
-    const options = { ...this.#options(), requestCert: true, rejectUnauthorized: false };
+    const options: TlsOptions = {
+      ...this.#options(),
+      requestCert: true,
+      rejectUnauthorized: false,
+    };
+    if (setup.chooseProtocol !== undefined) {
+      options.ALPNCallback = ({ protocols }) => setup.chooseProtocol?.(protocols);
+    }
     this.#server = tlsModule().createServer(options, (stream) => {
       const clusterId = this.#material.isExternal === true ? setup.clusterId : null;
       onStream(Object.assign(stream, { remoteCertificate: certificateOf(stream, clusterId) }));

@@ -50,12 +50,19 @@ export function refuseCaller(
   clusterId: string | null,
   hello: Hello,
 ): HelloRefused | null {
-  let rejection: Rejection | null = null;
-  if (hello.role === "peer") rejection = checkNode(certificate, clusterId, hello.from);
-  else if (certificate !== undefined) rejection = checkCluster(certificate, clusterId);
+  if (hello.role !== "peer") return refuseClient(certificate, clusterId);
+  const rejection = checkNode(certificate, clusterId, hello.from);
+  return rejection === null ? null : refusalOf(`the certificate of ${hello.from}`, rejection);
+}
+
+/** Checks the certificate of a client, which needs none. */
+export function refuseClient(
+  certificate: RemoteCertificate | undefined,
+  clusterId: string | null,
+): HelloRefused | null {
+  const rejection = certificate === undefined ? null : checkCluster(certificate, clusterId);
   // A client's name is its program's, and not its user's.
-  const whose = hello.role === "peer" ? hello.from : "the client";
-  return rejection === null ? null : refusalOf(`the certificate of ${whose}`, rejection);
+  return rejection === null ? null : refusalOf("the certificate of the client", rejection);
 }
 
 /** Checks that a certificate is a node's: of any node if `id` is null, and of any cluster if `clusterId` is. */

@@ -24,6 +24,8 @@ export interface TlsSetup {
    * Default: no.
    */
   allowsPlaintext?(): boolean;
+  /** For a listener that speaks HTTP: picks one of the client's ALPN names, or refuses them all. */
+  chooseProtocol?(offered: readonly string[]): string | undefined;
 }
 
 /** Why a certificate is not accepted. */

@@ -20,6 +20,10 @@ export interface ClientConnection {
   onClose(listener: () => void): void;
   /** A password or token was accepted, so the connection no longer counts as anonymous. */
   noteLogin(): void;
+  /** Backpressure: calls `read` once the client can take a reply that may be large, which may be now. */
+  whenWritable(read: () => void): void;
+  /** Reports the size of what was just read from the store. Reads of one turn of the loop share a budget. */
+  noteRead(bytes: number): void;
 }
 
 export interface Call {

@@ -1,0 +1,247 @@
+import type { Readable, Writable } from "node:stream";
+import type { Method, MethodKind, MethodName, RangeRequest } from "@quorate/wire/etcd";
+import { Code, EtcdError } from "@quorate/wire/etcd";
+import type { Clock } from "../../../ports/clock.ts";
+import type { Log } from "../../../reports/log.ts";
+import type { Meter, MeteredType } from "../../../reports/meter.ts";
+import type { Call, RequestStream, ResponseStream } from "../rpc.ts";
+import type { ApiConnection } from "./api-connection.ts";
+import { meteredCodeOf, statusOf } from "./call-outcome.ts";
+import { MESSAGE_COUNTS_MAX_BYTES, STREAM_UNSENT_MAX_BYTES } from "./limits.ts";
+import type { Metadata } from "./metadata.ts";
+import type { OpenCall, OpenCalls } from "./open-calls.ts";
+import { type Framing, RequestReader, type RequestReceiver } from "./request-reader.ts";
+import type { Permit } from "./semaphore.ts";
+
+/** A method and its handler. The table of handlers has checked their types against each other. */
+export interface Route {
+  readonly name: MethodName;
+  readonly meteredType: MeteredType;
+  readonly method: Method<unknown, object, MethodKind>;
+  readonly handler: (...given: unknown[]) => Promise<unknown>;
+}
+
+/** What all calls of a serving node share. */
+export interface CallContext {
+  readonly open: OpenCalls;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly meter: Meter | undefined;
+}
+
+/** How a call travels: as gRPC, or as JSON. */
+export interface CallWire {
+  readonly input: Readable;
+  readonly output: Writable;
+  readonly metadata: Metadata;
+  readonly framing: Framing;
+  encode(response: object): Buffer;
+  /** Sends one response of a stream. */
+  write(bytes: Buffer, onSent: () => void): void;
+  /** Sends the status, after the reply of a unary call if there is one. */
+  finish(error: EtcdError | undefined, reply?: Buffer): void;
+}
+
+const CANCELED = new EtcdError(Code.canceled, "context canceled");
+
+/** A range of at most this many keys is not counted as a scan. */
+const FEW_KEYS = 16;
+
+/** One call, from its headers to its status. */
+export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestReceiver {
+  readonly name: MethodName;
+  readonly connection: ApiConnection;
+  readonly token: string | null;
+  readonly requiresLeader: boolean;
+  readonly deadlineMs: number | null;
+  requestBytes = 0;
+  isEnded = false;
+  readonly #route: Route;
+  readonly #wire: CallWire;
+  readonly #context: CallContext;
+  readonly #reader: RequestReader;
+  readonly #startMs: number;
+  #requests: RequestStream<unknown> | null = null;
+  #endListeners: Set<() => void> | null = null;
+  #onDrain: (() => void) | null = null;
+  #requestPermit: Permit | null = null;
+  #scanPermit: Permit | null = null;
+  #unsentBytes = 0;
+  #isPaused = false;
+  #isMetered = false;
+
+  constructor(route: Route, wire: CallWire, connection: ApiConnection, context: CallContext) {
+    const { token, requiresLeader, timeoutMs } = wire.metadata;
+    this.name = route.name;
+    this.connection = connection;
+    this.token = token;
+    this.requiresLeader = requiresLeader;
+    this.#route = route;
+    this.#wire = wire;
+    this.#context = context;
+    this.#startMs = context.clock.nowMs();
+    this.deadlineMs = timeoutMs === null ? null : this.#startMs + timeoutMs;
+    this.#reader = new RequestReader(wire.input, wire.framing, connection, this);
+  }
+
+  get isOpenEnded(): boolean {
+    return this.#route.method.kind !== "unary" || this.name === "Lock" || this.name === "Campaign";
+  }
+
+  get isWritable(): boolean {
+    const maxBytes = this.connection.isCongested ? 1 : STREAM_UNSENT_MAX_BYTES;
+    return !this.isEnded && this.#unsentBytes < maxBytes;
+  }
+
+  start(): void {
+    this.connection.calls.add(this);
+    this.#wire.output.on("close", () => this.cancel());
+    const refusal = this.#context.open.add(this);
+    if (refusal !== null) this.end(refusal);
+    else if (this.#route.method.kind === "bidirectional") void this.#openStreams();
+    else this.#reader.setPaused(false);
+  }
+
+  onEnd(listener: () => void): () => void {
+    if (this.isEnded) listener();
+    else (this.#endListeners ??= new Set()).add(listener);
+    return () => void this.#endListeners?.delete(listener);
+  }
+
+  onDrain(listener: () => void): void {
+    this.#onDrain = listener;
+  }
+
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused;
+    if (this.#requests !== null) this.#reader.setPaused(isPaused);
+  }
+
+  send(response: object): void {
+    if (this.isEnded || this.connection.isClosed) return;
+    const bytes = this.#wire.encode(response);
+    const countedBytes = Math.min(bytes.length, MESSAGE_COUNTS_MAX_BYTES);
+    this.#meter(undefined);
+    this.#wire.write(bytes, () => this.#sent(countedBytes));
+    this.#count(countedBytes);
+  }
+
+  end(error?: EtcdError): void {
+    if (this.isEnded) return;
+    this.#wire.finish(error);
+    this.#ended(error);
+  }
+
+  /** The client has gone, or has all of the response. */
+  cancel(): void {
+    if (!this.connection.calls.delete(this)) return;
+    if (!this.isEnded) this.#ended(CANCELED);
+    this.#count(-this.#unsentBytes);
+    this.#scanPermit?.release();
+  }
+
+  onMessage(message: Buffer, permit: Permit | null): void {
+    this.#requestPermit = permit;
+    const request = this.#decode(message);
+    if (this.#requests !== null) {
+      permit?.release();
+      this.#requests.onRequest(request);
+      return;
+    }
+    this.requestBytes = message.length;
+    this.#reader.stop();
+    if (this.name === "Range" && isScan(request as RangeRequest)) {
+      this.#scanPermit = this.connection.scans.acquire(1, () => void this.#serve(request));
+      if (!this.#scanPermit.isGranted) return;
+    }
+    void this.#serve(request);
+  }
+
+  onInputEnd(): void {
+    if (this.#requests !== null) this.#requests.onHalfClose();
+    else this.end(new EtcdError(Code.internal, "grpc: the call has no request"));
+  }
+
+  onInputError(error: unknown): void {
+    this.end(statusOf(error, this.#context));
+  }
+
+  #decode(message: Buffer): unknown {
+    try {
+      return this.#route.method.request.decode(message);
+    } catch (cause) {
+      const why = cause instanceof Error ? cause.message : "";
+      throw new EtcdError(Code.internal, `grpc: error unmarshalling request: ${why}`, { cause });
+    }
+  }
+
+  async #serve(request: unknown): Promise<void> {
+    if (this.isEnded || this.connection.isClosed) return;
+    try {
+      const response = await this.#route.handler(request, this, this);
+      if (this.#route.method.kind === "unary") this.#reply(response as object);
+      else this.end();
+    } catch (error) {
+      this.end(statusOf(error, this.#context));
+    }
+  }
+
+  async #openStreams(): Promise<void> {
+    try {
+      this.#requests = (await this.#route.handler(this, this)) as RequestStream<unknown>;
+      if (this.isEnded) return;
+      this.#meter(undefined);
+      this.#reader.setPaused(this.#isPaused);
+    } catch (error) {
+      this.end(statusOf(error, this.#context));
+    }
+  }
+
+  #reply(response: object): void {
+    if (this.isEnded || this.connection.isClosed) return;
+    const bytes = this.#wire.encode(response);
+    this.#wire.finish(undefined, bytes);
+    this.#count(Math.min(bytes.length, MESSAGE_COUNTS_MAX_BYTES));
+    this.#ended(undefined);
+  }
+
+  #sent(countedBytes: number): void {
+    if (!this.connection.calls.has(this)) return;
+    this.#count(-countedBytes);
+    if (this.#unsentBytes > 0 || this.isEnded) return;
+    try {
+      this.#onDrain?.();
+    } catch (error) {
+      this.end(statusOf(error, this.#context));
+    }
+  }
+
+  #count(bytes: number): void {
+    if (bytes === 0) return;
+    this.#unsentBytes += bytes;
+    this.connection.buffer(bytes, this.#route.method.kind === "unary");
+  }
+
+  #ended(error: EtcdError | undefined): void {
+    this.isEnded = true;
+    this.#reader.stop();
+    this.#requestPermit?.release();
+    this.#context.open.remove(this);
+    this.#meter(error);
+    for (const listener of this.#endListeners ?? []) listener();
+    this.#endListeners = null;
+  }
+
+  /** A stream counts when it opens. The time of an open-ended call says nothing about the node. */
+  #meter(error: EtcdError | undefined): void {
+    const { meter, clock } = this.#context;
+    if (meter === undefined || this.#isMetered) return;
+    this.#isMetered = true;
+    const durationMs = this.isOpenEnded ? null : clock.nowMs() - this.#startMs;
+    meter.onRequest(this.#route.meteredType, meteredCodeOf(error), durationMs);
+  }
+}
+
+function isScan({ rangeEnd, limit, countOnly }: RangeRequest): boolean {
+  return rangeEnd.length > 0 && !countOnly && (limit <= 0 || limit > FEW_KEYS);
+}

@@ -1,0 +1,135 @@
+import type { Identity } from "@quorate/wire";
+import type { EtcdError } from "@quorate/wire/etcd";
+import type { ReplyScheduler, ReplySource } from "../../native/reply-scheduler.ts";
+import type { ReplyBacklog, UnreadReplies } from "../../native/unread-replies.ts";
+import type { ClientConnection } from "../rpc.ts";
+import type { ClientSocket } from "./client-socket.ts";
+import { CONGESTED_BYTES, LARGE_REQUESTS_MAX_BYTES, SCANS_MAX } from "./limits.ts";
+import { Semaphore } from "./semaphore.ts";
+
+/** Below this, a connection's buffers are not worth counting. */
+const COUNTED_MIN_BYTES = 32 * 1024;
+
+/** What all connections of the port share. */
+export interface SharedBudgets {
+  readonly scheduler: ReplyScheduler;
+  /** Anonymous clients have their own, so that they cannot get others disconnected. */
+  backlogOf(socket: ClientSocket): UnreadReplies;
+}
+
+/** One client's connection, and the memory that its calls hold. */
+export class ApiConnection implements ClientConnection, ReplyBacklog, ReplySource {
+  readonly address: string;
+  readonly isEncrypted: boolean;
+  readonly identity: Identity | null;
+  readonly socket: ClientSocket;
+  /** The status of every call, if the client was not admitted. */
+  readonly refusal: EtcdError | null;
+  readonly largeRequests: Semaphore = new Semaphore(LARGE_REQUESTS_MAX_BYTES);
+  readonly scans: Semaphore = new Semaphore(SCANS_MAX);
+  /** The calls whose replies are not yet sent in full. */
+  readonly calls: Set<{ cancel(): void }> = new Set();
+  /** Tells the client to open no more calls here, and closes once the open ones have ended. */
+  drain: () => void = () => this.disconnect();
+  onLogin: (() => void) | null = null;
+  readonly #shared: SharedBudgets;
+  readonly #reads = new Set<() => void>();
+  #closeListeners: (() => void)[] | null = [];
+  #backlog: UnreadReplies | null = null;
+  #bufferedBytes = 0;
+  #unsentReplyBytes = 0;
+  #readBytes = 0;
+
+  constructor(socket: ClientSocket, refusal: EtcdError | null, shared: SharedBudgets) {
+    this.address = socket.remoteAddress;
+    this.isEncrypted = socket.isEncrypted;
+    this.identity = socket.remoteIdentity;
+    this.socket = socket;
+    this.refusal = refusal;
+    this.#shared = shared;
+    socket.onceClosed(() => this.disconnect());
+  }
+
+  get isClosed(): boolean {
+    return this.#closeListeners === null;
+  }
+
+  get isCongested(): boolean {
+    return this.#bufferedBytes >= CONGESTED_BYTES;
+  }
+
+  onClose(listener: () => void): void {
+    if (this.#closeListeners === null) listener();
+    else this.#closeListeners.push(listener);
+  }
+
+  noteLogin(): void {
+    if (this.socket.hasLoggedIn) return;
+    this.socket.hasLoggedIn = true;
+    this.onLogin?.();
+  }
+
+  whenWritable(read: () => void): void {
+    if (this.isClosed || (this.#reads.size === 0 && this.#takesReplies() && this.#hasBudget())) {
+      read();
+    } else {
+      this.#reads.add(read);
+      this.#shared.scheduler.add(this);
+    }
+  }
+
+  noteRead(bytes: number): void {
+    this.#readBytes += bytes;
+    this.#shared.scheduler.charge(bytes);
+  }
+
+  sendNext(): number {
+    const [read] = this.#reads;
+    if (read === undefined || !(this.isClosed || this.#takesReplies())) return 0;
+    this.#reads.delete(read);
+    const before = this.#readBytes;
+    read();
+    if (this.#reads.size > 0) this.#shared.scheduler.add(this);
+    return this.#readBytes - before;
+  }
+
+  /** Counts bytes that wait for the client, or takes them back. `isReply`: of a unary call. */
+  buffer(bytes: number, isReply: boolean): void {
+    this.#bufferedBytes += bytes;
+    if (isReply) this.#unsentReplyBytes += bytes;
+    if (this.isClosed) return;
+    if (isReply && bytes < 0 && this.#reads.size > 0) this.#shared.scheduler.add(this);
+    const backlog = this.countUnread() === 0 ? null : this.#shared.backlogOf(this.socket);
+    if (backlog !== this.#backlog) this.#backlog?.remove(this);
+    this.#backlog = backlog;
+    if (bytes > 0) backlog?.update(this);
+  }
+
+  countUnread(): number {
+    return this.#bufferedBytes < COUNTED_MIN_BYTES ? 0 : this.#bufferedBytes;
+  }
+
+  disconnect(): void {
+    const listeners = this.#closeListeners;
+    if (listeners === null) return;
+    this.#closeListeners = null;
+    this.#backlog?.remove(this);
+    this.socket.close();
+    // Deferred, because a service may be in the middle of sending.
+    queueMicrotask(() => {
+      for (const call of this.calls) call.cancel();
+      for (const listener of listeners) listener();
+      // The node's service has counted these reads as pending.
+      if (this.#reads.size > 0) this.#shared.scheduler.add(this);
+    });
+  }
+
+  /** A stream that the client does not read must not hold up its other calls, so it does not count. */
+  #takesReplies(): boolean {
+    return this.#unsentReplyBytes < CONGESTED_BYTES;
+  }
+
+  #hasBudget(): boolean {
+    return this.#shared.scheduler.hasBudget;
+  }
+}

@@ -1,0 +1,39 @@
+import type { Socket } from "node:net";
+import type { Identity } from "@quorate/wire";
+import type { ByteStream } from "@quorate/wire/net";
+import { formatAddress } from "@quorate/wire/net";
+import type { TrackedConnection } from "../../../security/open-connections.ts";
+
+/** The connection of one of etcd's clients, after any TLS handshake. */
+export class ClientSocket implements TrackedConnection {
+  readonly stream: Socket;
+  readonly remoteHello = { role: "client", from: "etcd-client" } as const;
+  readonly remoteAddress: string;
+  readonly isEncrypted: boolean;
+  readonly remoteIdentity: Identity | null;
+  readonly remoteChain: readonly Uint8Array[];
+  /** Whether one of its calls has presented a valid token or password. */
+  hasLoggedIn = false;
+
+  constructor(stream: ByteStream) {
+    const { remoteCertificate: certificate } = stream;
+    // The port runs only on the operating system's stack, because node:http2 needs real sockets.
+    this.stream = stream as Socket;
+    this.remoteAddress = addressOf(stream);
+    this.isEncrypted = stream.encrypted === true;
+    this.remoteIdentity = certificate?.identity ?? null;
+    this.remoteChain = certificate !== undefined && "chain" in certificate ? certificate.chain : [];
+  }
+
+  onceClosed(fn: () => void): void {
+    this.stream.once("close", fn);
+  }
+
+  close(): void {
+    this.stream.destroy();
+  }
+}
+
+export function addressOf({ remoteAddress = "?", remotePort = 0 }: ByteStream): string {
+  return formatAddress({ host: remoteAddress, port: remotePort });
+}

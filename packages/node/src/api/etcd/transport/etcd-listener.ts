@@ -1,0 +1,162 @@
+import type { HelloRefused } from "@quorate/wire";
+import type { ByteStream, Listener, StreamServer } from "@quorate/wire/net";
+import {
+  ConnectionError,
+  connectionErrorFrom,
+  ListenError,
+  systemStack,
+  UNAUTHENTICATED_LIMITS,
+  UnauthenticatedSockets,
+} from "@quorate/wire/net";
+import type { PortSecurity } from "../../../security/port-security.ts";
+import { addressOf, ClientSocket } from "./client-socket.ts";
+
+/** HTTP/2 begins with this, and no method of HTTP/1.1 does. */
+const HTTP2_START = "PRI";
+
+/** The kernel probes a silent client after this long, so that one that has vanished loses its watches. */
+const KEEP_ALIVE_MS = 30_000;
+
+export interface EtcdListenerOptions {
+  /** It changes once the node has opened its data. */
+  readonly security: () => PortSecurity;
+  readonly connectionsMax: number;
+  /** For the TLS handshake, and again for the first bytes. */
+  readonly greetingTimeoutMs: number;
+  /** The ALPN names, in order of preference. */
+  readonly protocols: () => readonly string[];
+  /** `refusal` is the reply to every request, if the client is not admitted. */
+  onClient(client: ClientSocket, isHttp2: boolean, refusal: HelloRefused | null): void;
+}
+
+/** Accepts sockets under the rules of the node's own port, and tells HTTP/2 from HTTP/1.1. */
+export class EtcdListener implements Listener {
+  host = "";
+  port = 0;
+  /** It has none of the native protocol. */
+  readonly connections: Listener["connections"] = new Set();
+  readonly #options: EtcdListenerOptions;
+  readonly #servers: StreamServer[] = [];
+  readonly #sockets = new Set<ByteStream>();
+  readonly #strangers: UnauthenticatedSockets;
+  #released: Promise<unknown> | null = null;
+
+  constructor(options: EtcdListenerOptions) {
+    const { connectionsMax } = options;
+    this.#options = options;
+    this.#strangers = new UnauthenticatedSockets({
+      limits: UNAUTHENTICATED_LIMITS,
+      helloTimeoutMs: options.greetingTimeoutMs,
+      stack: systemStack,
+      isMemberHost: () => false,
+      isOutOfSockets: () => this.#sockets.size > connectionsMax,
+      onRejected: (error) => this.#reject(error),
+    });
+  }
+
+  /** @throws ListenError if the address cannot be bound. */
+  async listen(host: string, port: number): Promise<this> {
+    const server = this.#createServer();
+    const bound = await server.listen({ host, port }).catch((cause: unknown) => {
+      throw cause instanceof Error ? new ListenError(cause, { host, port }) : cause;
+    });
+    if (this.#released !== null) await server.close();
+    else if (this.#servers.push(server) === 1) Object.assign(this, { host, port: bound });
+    return this;
+  }
+
+  async addHost(host: string): Promise<void> {
+    await this.listen(host, this.port);
+  }
+
+  /** Releases the port. Resolves once the open sockets have closed. */
+  release(): Promise<unknown> {
+    return (this.#released ??= Promise.all(this.#servers.map((server) => server.close())));
+  }
+
+  async close(): Promise<void> {
+    const released = this.release();
+    this.disconnectAll();
+    await released;
+  }
+
+  disconnectAll(): void {
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  #createServer(): StreamServer {
+    const { security, protocols } = this.#options;
+    const { setup } = security();
+    const chooseProtocol = (offered: readonly string[]): string | undefined =>
+      protocols().find((name) => offered.includes(name));
+    return systemStack.createServer(
+      {
+        // At the limit, the sockets that have not authenticated make room.
+        socketsMax: Infinity,
+        tls: undefined,
+        security: setup === undefined ? undefined : { ...setup, chooseProtocol },
+      },
+      {
+        onSocket: (socket) => this.#track(socket, setup !== undefined),
+        onTlsOffered: (socket, start) => this.#strangers.queueTls(socket, start),
+        onStream: (stream, socket = stream) => this.#admit(stream, socket),
+        onHandshakeFailed: (error, socket) =>
+          this.#reject(connectionErrorFrom(error, addressOf(socket))),
+        onAcceptFailed: (error) => this.#reject(connectionErrorFrom(error, "accept")),
+      },
+    );
+  }
+
+  #track(socket: ByteStream, hasTls: boolean): void {
+    this.#sockets.add(socket);
+    socket.once("close", () => this.#sockets.delete(socket));
+    if (hasTls) {
+      this.#strangers.add(socket);
+    } else if (this.#sockets.size > this.#options.connectionsMax) {
+      const message = "too many connections";
+      this.#reject(new ConnectionError("overflow", addressOf(socket), { message }));
+      socket.destroy();
+    }
+  }
+
+  #admit(stream: ByteStream, socket: ByteStream): void {
+    // A socket that fails only closes.
+    stream.on("error", () => undefined);
+    if (this.#released !== null || stream.destroyed) return void stream.destroy();
+    const client = new ClientSocket(stream);
+    client.stream.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_MS);
+    this.#strangers.awaitHello(socket);
+    this.#sniff(client, (isHttp2) => {
+      const security = this.#options.security();
+      const refusal = security.admitClient(client, stream.remoteCertificate);
+      this.#strangers.established(socket, () => refusal === null && isKnown(client, security));
+      this.#options.onClient(client, isHttp2, refusal);
+    });
+  }
+
+  /** Reads the first bytes, and puts them back for the server that gets the socket. */
+  #sniff({ stream }: ClientSocket, done: (isHttp2: boolean) => void): void {
+    const deadline = systemStack.after(this.#options.greetingTimeoutMs, () => stream.destroy());
+    let start = Buffer.alloc(0);
+    const onData = (chunk: Buffer): void => {
+      start = Buffer.concat([start, chunk]);
+      if (start.length < HTTP2_START.length) return;
+      deadline.cancel();
+      stream.off("data", onData).pause();
+      stream.unshift(start);
+      // Without a certificate, a TLS handshake is all that this port would get from the client.
+      if (!/^[A-Z]/u.test(start.toString("latin1", 0, 1))) stream.destroy();
+      else done(start.toString("latin1", 0, HTTP2_START.length) === HTTP2_START);
+    };
+    stream.on("data", onData).once("close", () => deadline.cancel());
+  }
+
+  #reject(error: ConnectionError): void {
+    this.#options.security().reject(error);
+  }
+}
+
+/** Whether a client no longer counts against the limits on unauthenticated connections. */
+export function isKnown(client: ClientSocket, { isAuthEnabled }: PortSecurity): boolean {
+  return !isAuthEnabled || client.remoteIdentity !== null || client.hasLoggedIn;
+}

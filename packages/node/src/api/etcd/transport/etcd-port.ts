@@ -1,0 +1,156 @@
+import type { HelloRefused } from "@quorate/wire";
+import { Code, EtcdError } from "@quorate/wire/etcd";
+import { TLS_REQUIRED } from "@quorate/wire/net";
+import type { Phase } from "../../../monitoring/monitored-node.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import type { Log } from "../../../reports/log.ts";
+import type { Meter } from "../../../reports/meter.ts";
+import type { PortSecurity } from "../../../security/port-security.ts";
+import { ReplyScheduler } from "../../native/reply-scheduler.ts";
+import { UnreadReplies } from "../../native/unread-replies.ts";
+import { Backend } from "../backend.ts";
+import type { NodeParts } from "../node-parts.ts";
+import { createHandlers } from "../services/index.ts";
+import { ApiConnection, type SharedBudgets } from "./api-connection.ts";
+import { statusOf } from "./call-outcome.ts";
+import { CallRouter } from "./call-router.ts";
+import type { ClientSocket } from "./client-socket.ts";
+import { EtcdListener, isKnown } from "./etcd-listener.ts";
+import { type Exchange, reply } from "./exchange.ts";
+import { refuseJson } from "./gateway-wire.ts";
+import { refuseGrpc } from "./grpc-wire.ts";
+import { HttpServers } from "./http-servers.ts";
+import { ANONYMOUS_BUFFERED_MAX_BYTES, BUFFERED_MAX_BYTES } from "./limits.ts";
+import { OpenCalls, STOPPED } from "./open-calls.ts";
+import { StatusPages } from "./status-pages.ts";
+
+const GATEWAY_PATH = /^\/v3(?:beta)?\/(?<path>.*)$/u;
+
+/** How long a stopping node waits for calls in progress, and then for clients to read their replies. */
+const DRAIN_MS = 1000;
+const FLUSH_MS = 500;
+
+export interface EtcdPortOptions {
+  /** Until the node has opened its data, and knows what its cluster requires. */
+  readonly security: PortSecurity;
+  readonly connectionsMax: number;
+  readonly greetingTimeoutMs: number;
+  readonly electionTimeoutMs: number;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly meter: Meter | undefined;
+}
+
+/** The port of etcd's API. It answers probes from the start, and calls once the node serves. */
+export class EtcdPort {
+  /** The owner keeps it up to date. */
+  phase: Phase = { kind: "loading" };
+  /** The owner makes it listen. */
+  readonly listener: EtcdListener;
+  readonly #options: EtcdPortOptions;
+  readonly #servers: HttpServers;
+  readonly #pages: StatusPages;
+  readonly #budgets: SharedBudgets;
+  readonly #connections = new Set<ApiConnection>();
+  #security: PortSecurity;
+  #serving: { readonly router: CallRouter; readonly calls: OpenCalls } | null = null;
+
+  constructor(options: EtcdPortOptions) {
+    this.#options = options;
+    this.#security = options.security;
+    this.#pages = new StatusPages(options.clock, () => this.phase);
+    const known = new UnreadReplies(BUFFERED_MAX_BYTES);
+    const anonymous = new UnreadReplies(ANONYMOUS_BUFFERED_MAX_BYTES);
+    this.#budgets = {
+      scheduler: new ReplyScheduler(options.clock),
+      backlogOf: (socket) => (isKnown(socket, this.#security) ? known : anonymous),
+    };
+    this.#servers = new HttpServers({
+      onGrpc: (stream, headers, from) => {
+        if (from.refusal === null && this.#serving !== null) {
+          this.#serving.router.serveGrpc(stream, headers, from);
+        } else {
+          refuseGrpc(stream, from.refusal ?? STOPPED);
+          from.drain();
+        }
+      },
+      onExchange: (exchange, from) => this.#serveHttp(exchange, from),
+    });
+    this.listener = new EtcdListener({
+      ...options,
+      security: () => this.#security,
+      // A prober that speaks both gets the one that works in this phase.
+      protocols: () => (this.#serving === null ? ["http/1.1", "h2"] : ["h2", "http/1.1"]),
+      onClient: (...client) => this.#accept(...client),
+    });
+  }
+
+  /** Starts serving calls. */
+  serve(parts: NodeParts, security: PortSecurity): void {
+    const { clock, log, driver } = parts;
+    const { electionTimeoutMs, meter } = this.#options;
+    const hasLeader = (): boolean => driver.view().leaderId !== null;
+    const calls = new OpenCalls({ clock, electionTimeoutMs, hasLeader });
+    const handlers = createHandlers(new Backend(parts));
+    // They were admitted before the cluster's requirements were known.
+    for (const connection of this.#connections) connection.disconnect();
+    this.#security = security;
+    this.#serving = { calls, router: new CallRouter(handlers, { open: calls, clock, log, meter }) };
+  }
+
+  /** Sends clients elsewhere, and lets the calls in progress finish: clients do not retry writes. */
+  async drain(): Promise<void> {
+    void this.listener.release();
+    for (const connection of this.#connections) connection.drain();
+    await this.#serving?.calls.drain(DRAIN_MS);
+  }
+
+  /** Fails every call, now and from now on. */
+  halt(): void {
+    this.#serving?.calls.stop();
+  }
+
+  async close(): Promise<void> {
+    this.halt();
+    await this.drain();
+    const limit = this.#options.clock.after(FLUSH_MS, () => this.listener.disconnectAll());
+    await this.listener.release();
+    limit.cancel();
+  }
+
+  #accept(socket: ClientSocket, isHttp2: boolean, refused: HelloRefused | null): void {
+    // A gRPC client sends its writes to every endpoint that is connected, and would not retry them.
+    if (isHttp2 && this.#serving === null) return socket.close();
+    const refusal = refused === null ? null : statusOfRefusal(refused);
+    const connection = new ApiConnection(socket, refusal, this.#budgets);
+    this.#connections.add(connection);
+    connection.onClose(() => this.#connections.delete(connection));
+    if (isHttp2) this.#servers.serveHttp2(connection, !isKnown(socket, this.#security));
+    else this.#servers.serveHttp1(connection);
+  }
+
+  #serveHttp(exchange: Exchange, from: ApiConnection): void {
+    const url = URL.parse(exchange.target, "http://localhost");
+    if (url === null) return reply(exchange, 400, "the path is malformed\n");
+    const path = GATEWAY_PATH.exec(url.pathname)?.groups?.["path"];
+    if (from.refusal !== null) {
+      from.drain();
+      refuseJson(exchange, from.refusal);
+    } else if (path === undefined) {
+      this.#pages
+        .serve(exchange, url)
+        .catch((error: unknown) => refuseJson(exchange, statusOf(error, this.#options)));
+    } else if (this.#serving === null) {
+      const text = `quorate: the node is ${this.phase.kind}; /readyz says why`;
+      refuseJson(exchange, new EtcdError(Code.unavailable, text));
+    } else {
+      this.#serving.router.serveJson(exchange, path, from);
+    }
+  }
+}
+
+function statusOfRefusal(refusal: HelloRefused): EtcdError {
+  const remedy =
+    refusal === TLS_REQUIRED ? "use an https:// endpoint, and the cluster's CA" : refusal.remedy;
+  return new EtcdError(Code.unauthenticated, `quorate: ${refusal.message}; ${remedy}`);
+}

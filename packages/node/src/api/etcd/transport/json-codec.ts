@@ -1,0 +1,118 @@
+/* Messages as etcd's JSON gateway writes and reads them. */
+import type { EnumType, Field, ValueType } from "@quorate/wire/etcd";
+import { Code, EtcdError, Message } from "@quorate/wire/etcd";
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Only standard base64 with padding: a key that somebody forgot to encode should be an error. */
+const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/u;
+const INTEGER = /^-?\d{1,20}$/u;
+
+const RANGES = {
+  int64: [-(2n ** 63n), 2n ** 64n - 1n],
+  uint32: [0n, 2n ** 32n - 1n],
+  leaseId: [-(2n ** 63n), 2n ** 63n - 1n],
+  memberId: [0n, 2n ** 64n - 1n],
+} as const;
+
+/** Fields with their zero value are left out, and 64-bit numbers are strings. */
+export function toJson(type: Message<unknown>, message: object): Fields {
+  const json: Record<string, unknown> = {};
+  for (const field of type.fields) {
+    const value = (message as Fields)[field.name] ?? 0;
+    if (value === 0 || value === false || (value as { length?: number }).length === 0) continue;
+    json[field.jsonName] = field.isRepeated
+      ? (value as readonly unknown[]).map((item) => valueToJson(field.type, item))
+      : valueToJson(field.type, value);
+  }
+  return json;
+}
+
+function valueToJson(type: ValueType, value: unknown): unknown {
+  if (type instanceof Message) return toJson(type, value as object);
+  if (typeof type !== "string") {
+    return Object.keys(type.values).find((name) => type.values[name] === value) ?? value;
+  }
+  if (type === "int64") return String(value);
+  if (type === "bytes") {
+    const { buffer, byteOffset, length } = value as Uint8Array;
+    return Buffer.from(buffer, byteOffset, length).toString("base64");
+  }
+  if (type !== "leaseId" && type !== "memberId") return value;
+  const id = BigInt(`0x${value as string}`);
+  return String(type === "leaseId" ? BigInt.asIntN(64, id) : id);
+}
+
+/** The message to encode for one JSON text. Unknown fields are ignored. @throws EtcdError */
+export function fromJson(type: Message<unknown>, text: string): object {
+  let json: unknown;
+  try {
+    // Some clients write ids as plain numbers, which do not fit a double. A reviver is slow.
+    json = /\d{16}/u.test(text) ? JSON.parse(text, keepDigits) : JSON.parse(text);
+  } catch (cause) {
+    const why = cause instanceof Error ? cause.message : "";
+    throw new EtcdError(Code.invalidArgument, `the body is not JSON: ${why}`, { cause });
+  }
+  return messageFromJson(type, json, "the body");
+}
+
+function keepDigits(_key: string, value: unknown, context?: { source?: string }): unknown {
+  return typeof value === "number" && !Number.isSafeInteger(value) ? context?.source : value;
+}
+
+function messageFromJson(type: Message<unknown>, json: unknown, name: string): object {
+  if (typeof json !== "object" || json === null || Array.isArray(json)) {
+    throw mismatch(name, "an object");
+  }
+  const message: Record<string, unknown> = {};
+  for (const field of type.fields) {
+    const value = (json as Fields)[field.jsonName] ?? (json as Fields)[field.name] ?? null;
+    if (value === null) continue;
+    if (!field.isRepeated) message[field.name] = valueFromJson(field, value);
+    else if (!Array.isArray(value)) throw mismatch(field.jsonName, "an array");
+    else message[field.name] = value.map((item) => valueFromJson(field, item));
+  }
+  return message;
+}
+
+function valueFromJson({ type, jsonName: name }: Field, value: unknown): unknown {
+  if (type instanceof Message) return messageFromJson(type, value, name);
+  if (typeof type !== "string") return enumFromJson(type, value, name);
+  if (type === "bool" || type === "string") {
+    const expected = type === "bool" ? "boolean" : "string";
+    if (typeof value !== expected) throw mismatch(name, `a ${expected}`);
+    return value;
+  }
+  return type === "bytes" ? bytesFromJson(value, name) : integerFromJson(type, value, name);
+}
+
+function integerFromJson(type: keyof typeof RANGES, value: unknown, name: string): unknown {
+  const digits = typeof value === "number" ? String(value) : value;
+  const integer = typeof digits === "string" && INTEGER.test(digits) ? BigInt(digits) : null;
+  const [min, max] = RANGES[type];
+  if (integer === null || integer < min || integer > max) {
+    throw mismatch(name, "an integer in range");
+  }
+  if (type === "leaseId" || type === "memberId") {
+    return integer === 0n ? null : BigInt.asUintN(64, integer).toString(16);
+  }
+  return Math.max(-Number.MAX_SAFE_INTEGER, Math.min(Number(integer), Number.MAX_SAFE_INTEGER));
+}
+
+function bytesFromJson(value: unknown, name: string): Buffer {
+  const text = typeof value === "string" ? value.replaceAll(/[\r\n]/gu, "") : "?";
+  if (text.length % 4 !== 0 || !BASE64.test(text)) throw mismatch(name, "base64 with padding");
+  return Buffer.from(text, "base64");
+}
+
+function enumFromJson({ values }: EnumType, value: unknown, name: string): unknown {
+  if (typeof value === "number" && value === Math.trunc(value) && Math.abs(value) < 2 ** 31) {
+    return value;
+  }
+  if (typeof value === "string" && Object.hasOwn(values, value)) return values[value];
+  throw mismatch(name, `one of ${Object.keys(values).join(", ")}`);
+}
+
+function mismatch(name: string, expected: string): EtcdError {
+  return new EtcdError(Code.invalidArgument, `${name} must be ${expected}`);
+}

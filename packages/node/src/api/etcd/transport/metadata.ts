@@ -1,0 +1,40 @@
+import type { IncomingHttpHeaders } from "node:http";
+
+/** What a call's headers say. */
+export interface Metadata {
+  readonly token: string | null;
+  readonly requiresLeader: boolean;
+  readonly timeoutMs: number | null;
+}
+
+const TIMEOUT = /^\d{1,8}[HMSmun]$/u;
+const UNITS_MS: Readonly<Record<string, number>> = {
+  H: 3_600_000,
+  M: 60_000,
+  S: 1000,
+  m: 1,
+  u: 1e-3,
+  n: 1e-6,
+};
+
+/** Clients of the JSON gateway put `grpc-metadata-` before a name. */
+export function metadataOf(headers: IncomingHttpHeaders): Metadata {
+  const token = headers["token"] ?? headers["grpc-metadata-token"] ?? headers.authorization;
+  const hasLeader = headers["hasleader"] ?? headers["grpc-metadata-hasleader"];
+  return {
+    token: typeof token === "string" && token !== "" ? firstOf(token) : null,
+    requiresLeader: typeof hasLeader === "string" && firstOf(hasLeader) === "true",
+    timeoutMs: timeoutMsOf(headers["grpc-timeout"]),
+  };
+}
+
+/** Node.js joins the values of a repeated header, and etcd reads the first. */
+function firstOf(values: string): string {
+  const end = values.indexOf(",");
+  return end < 0 ? values : values.slice(0, end);
+}
+
+function timeoutMsOf(text: unknown): number | null {
+  if (typeof text !== "string" || !TIMEOUT.test(text)) return null;
+  return Number.parseInt(text, 10) * (UNITS_MS[text.slice(-1)] ?? 0);
+}

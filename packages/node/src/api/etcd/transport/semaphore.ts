@@ -1,0 +1,60 @@
+/** A share of a {@link Semaphore}, granted or still waiting. */
+export interface Permit {
+  readonly isGranted: boolean;
+  /** Keeps at most `weight` of it. */
+  shrink(weight: number): void;
+  /** Returns it, or stops waiting. Idempotent. */
+  release(): void;
+}
+
+interface Claim extends Permit {
+  isGranted: boolean;
+  weight: number;
+  readonly onGranted: () => void;
+}
+
+/** A weighted semaphore that serves in order. A weight above its capacity is granted alone. */
+export class Semaphore {
+  readonly #capacity: number;
+  readonly #waiting = new Set<Claim>();
+  #used = 0;
+
+  constructor(capacity: number) {
+    this.#capacity = capacity;
+  }
+
+  /** `onGranted` is called only if the permit is not granted on return. */
+  acquire(weight: number, onGranted: () => void): Permit {
+    const claim: Claim = {
+      isGranted: this.#waiting.size === 0 && this.#fits(weight),
+      weight,
+      onGranted,
+      shrink: (kept) => this.#shrink(claim, kept),
+      release: () => {
+        this.#waiting.delete(claim);
+        this.#shrink(claim, 0);
+      },
+    };
+    if (claim.isGranted) this.#used += weight;
+    else this.#waiting.add(claim);
+    return claim;
+  }
+
+  #fits(weight: number): boolean {
+    return this.#used === 0 || this.#used + weight <= this.#capacity;
+  }
+
+  #shrink(claim: Claim, kept: number): void {
+    const freed = Math.max(0, claim.weight - kept);
+    claim.weight -= freed;
+    if (claim.isGranted) this.#used -= freed;
+    for (const next of this.#waiting) {
+      if (!this.#fits(next.weight)) break;
+      this.#waiting.delete(next);
+      this.#used += next.weight;
+      next.isGranted = true;
+      // Whoever releases a permit may be in the middle of applying an entry.
+      queueMicrotask(next.onGranted);
+    }
+  }
+}

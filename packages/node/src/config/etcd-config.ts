@@ -1,0 +1,70 @@
+/* The settings of etcd's API: where it listens, and the URL that its clients are told. */
+import type { Address } from "@quorate/wire/net";
+import { formatAddress, parseAddress } from "@quorate/wire/net";
+import type { ConfigFault } from "./config-error.ts";
+import type { Parsed } from "./parsed.ts";
+import { show } from "./parsed.ts";
+
+export interface EtcdValues {
+  readonly "etcd-listen": string;
+  readonly "etcd-advertise": string;
+}
+
+export interface EtcdConfig {
+  /** `host:port` for etcd's API, or a port on the host of `listenAddress`. Default: none. */
+  readonly etcdListen?: string;
+  /**
+   * Where etcd's clients reach this node: `host:port`, with or without `http://` or `https://`.
+   * Default: `etcdListen`, on the host of `advertiseAddress` unless it names a host of its own.
+   */
+  readonly etcdAdvertise?: string;
+}
+
+const SCHEME = /^https?:\/\//u;
+const ALL_INTERFACES: ReadonlySet<string> = new Set(["0.0.0.0", "::"]);
+
+export function parseEtcdAdvertise(raw: unknown): Parsed<string> {
+  const value = typeof raw === "string" ? raw.trim().replace(/\/$/u, "") : "";
+  const address = parseAddress(value.replace(SCHEME, ""));
+  const remedy = "an address such as db1.example.com:2379, or https://db1.example.com:2379";
+  if (address === null) {
+    return { kind: "fault", problem: `${show(raw)} is neither host:port nor one URL`, remedy };
+  }
+  if (address.port === 0 || ALL_INTERFACES.has(address.host)) {
+    return { kind: "fault", problem: `no client can connect to ${show(raw)}`, remedy };
+  }
+  return { kind: "value", value };
+}
+
+export function etcdFaults(raw: Readonly<Record<string, unknown>>): ConfigFault[] {
+  if (raw["etcd-advertise"] === undefined || raw["etcd-listen"] !== undefined) return [];
+  const problem = "has no effect without etcd-listen";
+  return [{ key: "etcd-advertise", problem, remedy: "--etcd-listen 2379, or leave it out" }];
+}
+
+export function etcdConfigOf(values: Partial<EtcdValues>): EtcdConfig {
+  const { "etcd-listen": etcdListen, "etcd-advertise": etcdAdvertise } = values;
+  return {
+    ...(etcdListen === undefined ? {} : { etcdListen }),
+    ...(etcdAdvertise === undefined ? {} : { etcdAdvertise }),
+  };
+}
+
+type Addresses = EtcdConfig & { readonly advertiseAddress: string };
+
+/** The host by which etcd's clients know this node. Null without the API. */
+export function etcdHostOf(config: Addresses): string | null {
+  const { etcdListen, etcdAdvertise, advertiseAddress } = config;
+  if (etcdListen === undefined) return null;
+  const own = parseAddress(etcdAdvertise?.replace(SCHEME, "") ?? etcdListen)?.host;
+  if (own !== undefined && !ALL_INTERFACES.has(own)) return own;
+  return parseAddress(advertiseAddress)?.host ?? null;
+}
+
+/** `bound` has the port, which the system may have picked. An explicit scheme wins: a proxy may end TLS. */
+export function etcdClientUrl(config: Addresses, bound: Address, usesTls: boolean): string {
+  const { etcdAdvertise = formatAddress({ ...bound, host: etcdHostOf(config) ?? bound.host }) } =
+    config;
+  if (SCHEME.test(etcdAdvertise)) return etcdAdvertise;
+  return `${usesTls ? "https" : "http"}://${etcdAdvertise}`;
+}

@@ -1,0 +1,91 @@
+import { formatAddress, parseAddress, systemStack } from "@quorate/wire/net";
+import type { NodeParts } from "../api/etcd/node-parts.ts";
+import { etcdClientUrl } from "../config/etcd-config.ts";
+import type { NodeConfig } from "../config/node-config.ts";
+import type { Phase } from "../monitoring/monitored-node.ts";
+import type { Clock } from "../ports/clock.ts";
+import { assert } from "../raft/index.ts";
+import type { Log } from "../reports/log.ts";
+import type { Meter } from "../reports/meter.ts";
+import { PortSecurity } from "../security/port-security.ts";
+import type { TlsMaterial } from "../security/tls-material.ts";
+import { PORT_LIMITS } from "./assembly-options.ts";
+import { connectionsPerPort } from "./descriptor-limit.ts";
+import { ListenByName } from "./listen-by-name.ts";
+
+/** The open port of `etcd-listen`. */
+export interface OpenEtcd {
+  /** `host:port`. */
+  readonly address: string;
+  /** Where etcd's clients are told to find this node. */
+  readonly url: string;
+  enter(phase: Phase): void;
+  serve(parts: NodeParts, security: PortSecurity): void;
+  /** Sends clients elsewhere, and waits briefly for the calls in progress. */
+  drain(): Promise<void>;
+  /** Fails every call, now and from now on. */
+  halt(): void;
+  close(): Promise<void>;
+}
+
+interface Means {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly tls: TlsMaterial | null;
+  readonly meter: Meter | undefined;
+}
+
+/** Null without `etcd-listen`. @throws ListenError if the address is in use. */
+export async function openEtcd(config: NodeConfig, means: Means): Promise<OpenEtcd | null> {
+  const { etcdListen, listenAddress, clusterId, nodeId, initialCluster } = config;
+  if (etcdListen === undefined) return null;
+  const address = parseAddress(
+    etcdListen.includes(":") ? etcdListen : listenAddress.replace(/\d+$/u, etcdListen),
+  );
+  assert(address !== null, `${etcdListen} passed validation but is not an address`);
+  // Only now, so that a node without the setting never loads the front end or protobufjs.
+  const { EtcdPort } = await import("../api/etcd/transport/etcd-port.ts");
+  const isSecure = config.security?.isSecure ?? false;
+  const early = new PortSecurity({ ...means, clusterId, isSecure, stack: systemStack });
+  const etcd = new EtcdPort({
+    ...means,
+    security: early,
+    connectionsMax: connectionsPerPort(config),
+    greetingTimeoutMs: PORT_LIMITS.helloTimeoutMs,
+    electionTimeoutMs: config.electionTimeoutMs,
+  });
+  const port = new ListenByName({
+    address,
+    advertiseAddress: config.advertiseAddress,
+    peerAddresses: () => initialCluster.filter(({ id }) => id !== nodeId).map((one) => one.address),
+    listen: (ip, number) => etcd.listener.listen(ip, number),
+    stack: systemStack,
+    log: means.log,
+  });
+  const close = (): Promise<void> => {
+    port.stop();
+    early.close();
+    return etcd.close();
+  };
+  await port.open().catch(async (error: unknown) => {
+    await close();
+    throw error;
+  });
+  const url = etcdClientUrl(config, etcd.listener, means.tls !== null);
+  const bound = formatAddress(etcd.listener);
+  return {
+    address: bound,
+    url,
+    enter: (phase) => {
+      etcd.phase = phase;
+    },
+    serve: (parts, security) => {
+      security.noteBound(etcd.listener.host);
+      etcd.serve(parts, security);
+      means.log.info({ etcdAddress: bound }, `serving etcd's API at ${url}`);
+    },
+    drain: () => etcd.drain(),
+    halt: () => etcd.halt(),
+    close,
+  };
+}
