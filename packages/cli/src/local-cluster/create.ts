@@ -10,7 +10,6 @@ import type { ClusterFile, LocalNode } from "./cluster-file.ts";
 import { addressOf, writeClusterFile } from "./cluster-file.ts";
 import { firstNameOf, isSameFolder, NEW_PLACE } from "./cluster-place.ts";
 import { handshake } from "./handshake.ts";
-import { httpPortOffsetFor } from "./http-ports.ts";
 import { DamagedFileError } from "./json-file.ts";
 import { LocalCluster } from "./local-cluster.ts";
 import { refuseOtherKey } from "./local-key.ts";
@@ -18,17 +17,16 @@ import { directoryArgument, makeNodesFolder } from "./new-directory.ts";
 import { ownershipOf, nodeFolder } from "./node-folder.ts";
 import { findFreeBasePort, findPortOwner, firstTakenPort } from "./ports.ts";
 import { readDescription } from "./rebuild-description.ts";
+import { offsetsFor, type RequestedPorts } from "./side-ports.ts";
 
 /**
  * The options given to `up`. Null means the cluster's existing value, or the default for a new one.
  */
-export interface RequestedShape {
+export interface RequestedShape extends RequestedPorts {
   readonly nodeCount: number | null;
   readonly basePort: number | null;
   readonly directory: string | null;
   readonly secure?: boolean;
-  /** The first node's port for metrics and probes. */
-  readonly httpPort?: number | undefined;
   readonly restoreFrom?: string | undefined;
 }
 
@@ -146,10 +144,7 @@ export async function createCluster(
   const own = join(stateRoot, name);
   const directory = shape.directory === null ? own : directoryArgument(shape.directory);
   await checkPorts(nodes, null);
-  const http =
-    shape.httpPort === undefined
-      ? {}
-      : { httpPortOffset: await httpPortOffsetFor(nodes, shape.httpPort) };
+  const offsets = await offsetsFor(nodes, shape);
   const undo = makeNodesFolder(stateRoot, own, directory);
   const file: ClusterFile = {
     name,
@@ -160,7 +155,7 @@ export async function createCluster(
     removedIds: [],
     bootstrapped: false,
     ...(shape.secure === true ? { secure: true } : {}),
-    ...http,
+    ...offsets,
     ...(shape.restoreFrom === undefined ? {} : { restoreFrom: shape.restoreFrom }),
   };
   try {

@@ -5,7 +5,8 @@ import { CommandError } from "../shell/errors.ts";
 import type { ClusterFile, LocalNode } from "./cluster-file.ts";
 import { LOCAL_HOST } from "./create.ts";
 import type { LocalCluster } from "./local-cluster.ts";
-import { findFreePort } from "./ports.ts";
+import { firstTakenPort, PORT_MAX } from "./ports.ts";
+import { portsOf } from "./stored-cluster.ts";
 
 /** Whether this id is or was used in the cluster, as far as this machine knows. */
 function isUsed(cluster: LocalCluster, id: NodeId): boolean {
@@ -45,9 +46,16 @@ function checkNewId(cluster: LocalCluster, id: NodeId): void {
   });
 }
 
-/** A stopped node's ports are free, and still not available: neither as a port nor for HTTP. */
-function isHttpConflict({ nodes, httpPortOffset = 0 }: ClusterFile, port: number): boolean {
-  return nodes.some((node) => Math.abs(node.port - port) === Math.abs(httpPortOffset));
+/** The first port above `highest` that is free, together with the side ports that follow from it. */
+async function findNodePort(file: ClusterFile, highest: number): Promise<number | null> {
+  // A stopped node's ports are free, and still not available.
+  const reserved = new Set(file.nodes.flatMap((node) => portsOf(file, node)));
+  for (let port = highest + 1; ; port += 1) {
+    const ports = portsOf(file, { port });
+    if (Math.max(...ports) > PORT_MAX) return null;
+    if (ports.some((one) => reserved.has(one))) continue;
+    if ((await firstTakenPort(LOCAL_HOST, ports)) === null) return port;
+  }
 }
 
 /**
@@ -58,10 +66,7 @@ function isHttpConflict({ nodes, httpPortOffset = 0 }: ClusterFile, port: number
 export async function newNode(cluster: LocalCluster, id: NodeId | null): Promise<LocalNode> {
   if (id !== null) checkNewId(cluster, id);
   const highest = Math.max(...cluster.file.nodes.map((node) => node.port));
-  let port = await findFreePort(LOCAL_HOST, highest + 1);
-  while (port !== null && isHttpConflict(cluster.file, port)) {
-    port = await findFreePort(LOCAL_HOST, port + 1);
-  }
+  const port = await findNodePort(cluster.file, highest);
   if (port === null) {
     throw new CommandError("localConflict", `no port above ${highest} is free`, {
       try: ["quorate ps -a"],

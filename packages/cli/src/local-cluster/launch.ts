@@ -6,6 +6,7 @@ import { adoptUnrecorded } from "./adoption.ts";
 import { checkPorts } from "./create.ts";
 import type { LocalCluster } from "./local-cluster.ts";
 import { UnfinishedStart } from "./readiness.ts";
+import { checkSidePorts } from "./side-ports.ts";
 import { describeStarts } from "./start-progress.ts";
 
 export type { LaunchedNode };
@@ -49,6 +50,7 @@ export async function launchNodes(
   const toStart = ids.filter((id) => !adopted.some((node) => node.id === id));
   const nodes = cluster.file.nodes.filter((node) => toStart.includes(node.id));
   await checkPorts(nodes, cluster);
+  await checkSidePorts(nodes, cluster.file, cluster.name);
   options.signal?.throwIfAborted();
   const { totalMs = null, leavesSlow = false, signal } = options;
   const over = new AbortController();

@@ -21,7 +21,7 @@ import { awaitReady } from "./readiness.ts";
 import type { RunFile } from "./run-file.ts";
 import { readRunFile, writeRunFile } from "./run-file.ts";
 import { realPathOf } from "./state-directory.ts";
-import { keyPathOf } from "./stored-cluster.ts";
+import { keyPathOf, type PortOffsets } from "./stored-cluster.ts";
 
 export type { LocalNodeReport, LocalNodeState };
 
@@ -226,9 +226,9 @@ export class LocalCluster {
     this.#write({ bootstrapped: true });
   }
 
-  /** It applies from each node's next start. The caller must hold the cluster's lock. */
-  noteHttpPortOffset(httpPortOffset: number): void {
-    this.#write({ httpPortOffset });
+  /** They apply from each node's next start. The caller must hold the cluster's lock. */
+  notePortOffsets(offsets: PortOffsets): void {
+    this.#write(offsets);
   }
 
   /** Records that the restore has finished, after which the nodes start like any others. */

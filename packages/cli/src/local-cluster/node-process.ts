@@ -20,7 +20,7 @@ import { observeProcess } from "./process-identity.ts";
 import type { RunFile } from "./run-file.ts";
 import { writeRunFile } from "./run-file.ts";
 import { makePrivateDirectory } from "./state-directory.ts";
-import { httpPortOf, keyPathOf } from "./stored-cluster.ts";
+import { keyPathOf, sidePortOf } from "./stored-cluster.ts";
 
 /** A node's process that this command has just started. */
 export interface SpawnedNode {
@@ -58,7 +58,8 @@ export function daemonEnvironment(): NodeJS.ProcessEnv {
 function daemonArguments(cluster: ClusterFile, node: LocalNode, dataDirectory: string): string[] {
   const members = cluster.nodes.map((member) => `${member.id}=${addressOf(member)}`);
   const keyPath = keyPathOf(cluster);
-  const httpPort = httpPortOf(cluster, node);
+  const httpPort = sidePortOf(cluster, node, "httpPortOffset");
+  const etcdPort = sidePortOf(cluster, node, "etcdPortOffset");
   const flags = [
     ["--name", node.id],
     ["--data-dir", dataDirectory],
@@ -69,6 +70,7 @@ function daemonArguments(cluster: ClusterFile, node: LocalNode, dataDirectory: s
     // A local cluster is for experiments, so fault injection is enabled.
     ["--allow-faults"],
     httpPort === null ? [] : ["--http-listen", String(httpPort)],
+    etcdPort === null ? [] : ["--etcd-listen", String(etcdPort)],
     keyPath === null ? [] : ["--cluster-key", keyPath, "--secure"],
   ].flat();
   if (cluster.restoreFrom !== undefined) return [...flags, "--auto-join"];

@@ -13,6 +13,7 @@ import { stateOfProcess } from "./process-identity.ts";
 import type { RunFile } from "./run-file.ts";
 import { readRunFile } from "./run-file.ts";
 import type { ClusterFile, LocalNode } from "./stored-cluster.ts";
+import { etcdUrlOf } from "./stored-cluster.ts";
 
 /** `down`: the node has no running process. `paused`: stopped by SIGSTOP. */
 export type LocalNodeState = "running" | "paused" | "down";
@@ -22,6 +23,8 @@ export interface LocalNodeReport {
   readonly id: NodeId;
   readonly address: string;
   readonly port: number;
+  /** The URL of its etcd API. Absent if it has none. */
+  readonly etcdEndpoint?: string;
   readonly state: LocalNodeState;
   /** Null while it is down. */
   readonly pid: number | null;
@@ -76,7 +79,9 @@ export function reportNode(
   const dataDirectory = join(folder, "data");
   const address = `${node.host}:${node.port}`;
   const known = { id: node.id, address, port: node.port, dataDirectory };
-  const report = { ...known, logPath: nodeLogPath(folder) };
+  const etcdEndpoint = etcdUrlOf(cluster, node);
+  const etcd = etcdEndpoint === null ? {} : { etcdEndpoint };
+  const report = { ...known, ...etcd, logPath: nodeLogPath(folder) };
   try {
     const run = readRunFile(folder) ?? findUnrecorded(cluster, folder, address);
     const dataLost = isDataLost(cluster, node, dataDirectory);

@@ -22,7 +22,7 @@ export async function firstTakenPort(
   return ports.find((_port, offset) => free[offset] === false) ?? null;
 }
 
-const PORT_MAX = 65_535;
+export const PORT_MAX = 65_535;
 
 /** The first base port at or above `fromPort`, in steps of 100, that starts `count` free ports. */
 export async function findFreeBasePort(
@@ -33,15 +33,6 @@ export async function findFreeBasePort(
   for (let base = fromPort; base + count - 1 <= PORT_MAX; base += 100) {
     const ports = Array.from({ length: count }, (_unused, offset) => base + offset);
     if ((await firstTakenPort(host, ports)) === null) return base;
-  }
-  return null;
-}
-
-/** The first free port at or above `fromPort`, or null. */
-export async function findFreePort(host: string, fromPort: number): Promise<number | null> {
-  for (let port = fromPort; port <= PORT_MAX; port += 1) {
-    // Sequential, because the first is nearly always free.
-    if (await isPortFree(host, port)) return port;
   }
   return null;
 }

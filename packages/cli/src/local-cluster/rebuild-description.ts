@@ -8,7 +8,7 @@ import { DamagedFileError, JsonFields } from "./json-file.ts";
 import { namesIn } from "./node-folder.ts";
 import { nodeLogPath } from "./node-log.ts";
 import { readRunFile } from "./run-file.ts";
-import type { LocalNode, StoredCluster } from "./stored-cluster.ts";
+import type { LocalNode, PortOffsets, StoredCluster } from "./stored-cluster.ts";
 import { readStoredCluster } from "./stored-cluster.ts";
 
 const LOG_PART_BYTES = 4 * 1024 * 1024;
@@ -20,6 +20,7 @@ interface LoggedStart {
   readonly clusterId: string;
   readonly dataDirectory: string;
   readonly isSecure: boolean;
+  readonly offsets: PortOffsets;
   readonly members: readonly Omit<LocalNode, "joining">[];
 }
 
@@ -46,6 +47,19 @@ function memberFrom(path: string, fields: JsonFields): Omit<LocalNode, "joining"
   return { id: fields.identifier("id"), host: address.host, port: address.port };
 }
 
+/** A local node is given its side ports as bare numbers. */
+function offsetsIn(config: JsonFields): PortOffsets {
+  const offsetOf = (name: string): number =>
+    config.has(name)
+      ? Number(config.string(name)) - Number(parseAddress(config.string("listenAddress"))?.port)
+      : Number.NaN;
+  const [httpPortOffset, etcdPortOffset] = [offsetOf("httpListen"), offsetOf("etcdListen")];
+  return {
+    ...(Number.isInteger(httpPortOffset) ? { httpPortOffset } : {}),
+    ...(Number.isInteger(etcdPortOffset) ? { etcdPortOffset } : {}),
+  };
+}
+
 function startIn(path: string, line: string): LoggedStart | null {
   try {
     const record = new JsonFields(path, JSON.parse(line));
@@ -56,6 +70,7 @@ function startIn(path: string, line: string): LoggedStart | null {
       clusterId: config.identifier("clusterId"),
       dataDirectory: config.path("dataDirectory"),
       isSecure: line.includes('"isSecure":true'),
+      offsets: offsetsIn(config),
       members: config.objects("initialCluster").map((fields) => memberFrom(path, fields)),
     };
   } catch (error) {
@@ -101,6 +116,7 @@ function rebuildDescription(folder: string, name: string): StoredCluster | null 
     // If any node has data, the cluster has run, and no node may start with an empty log.
     bootstrapped: ids.some((id) => namesIn(join(nodes, id, "data")).length > 0),
     ...(newest.isSecure ? { secure: true } : {}),
+    ...newest.offsets,
     home: null,
   };
 }

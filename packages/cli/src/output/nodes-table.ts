@@ -119,6 +119,7 @@ export function processFields(node: LocalNodeReport): JsonValue {
     state: node.state,
     pid: node.pid,
     address: node.address,
+    ...(node.etcdEndpoint === undefined ? {} : { etcdEndpoint: node.etcdEndpoint }),
     bootId: node.run?.bootId ?? null,
     startedAt: node.run?.startedAt ?? null,
     lastExit: lastExitFields(node),

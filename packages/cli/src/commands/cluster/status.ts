@@ -11,6 +11,7 @@ import { CommandError } from "../../shell/errors.ts";
 import { printPlan } from "../../cluster/loss-plan.ts";
 import { observeCluster } from "../../cluster/observe.ts";
 import { absentHosts, pendingHosts } from "../../cluster/pending-hosts.ts";
+import { etcdEndpointsOf } from "../../local-cluster/etcd-variables.ts";
 import type { Painter } from "../../output/colors.ts";
 import { securityFields, securityLines, securityNow } from "../../output/security-lines.ts";
 import { healthLine, reportFields, statusTable } from "../../output/status-table.ts";
@@ -79,12 +80,14 @@ function printReport(
   hasPlan = false,
 ): void {
   const { printer } = context;
+  const etcdEndpoints = target.cluster === null ? [] : etcdEndpointsOf(target.cluster.file);
   printer.table(statusTable(report, printer));
   const security = securityNow(report);
   const summary = (paint: Painter): string[] => [
     healthLine(report, paint, printer.hints),
     ...absentHosts(target, report).map((text) => `${paint("warning", "!")} ${text}`),
     ...securityLines(security, paint, printer.hints),
+    ...(etcdEndpoints.length === 0 ? [] : [`etcd's API: ${etcdEndpoints.join(",")}`]),
   ];
   if (printer.isTerminal || printer.format === "table") {
     for (const line of summary(printer.paint)) printer.line(line);
@@ -95,6 +98,7 @@ function printReport(
   printer.document("ClusterStatus", {
     ...reportFields(report),
     security: securityFields(security, printer.hints),
+    ...(etcdEndpoints.length === 0 ? {} : { etcdEndpoints }),
     ...plan,
   });
 }

@@ -2,6 +2,7 @@ import type { CommandLine } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
 import type { AllClusters } from "../../local-cluster/all-clusters.ts";
 import { openAllClusters } from "../../local-cluster/all-clusters.ts";
+import { etcdctlExport } from "../../local-cluster/etcd-variables.ts";
 import { processFields, processTable } from "../../output/nodes-table.ts";
 import type { Table } from "../../output/table.ts";
 import { findClusterFolder } from "../../cluster/target.ts";
@@ -45,7 +46,9 @@ function ps(context: CommandContext, options: PsOptions): void {
   const isNone = clusters.length + unreadable.length === 0;
   if (isNone) printer.note(printer.hints.in("There is no local cluster. Start one: quorate up"));
   else printer.table(tableOf(context, found));
-  for (const { name, place } of clusters) {
+  for (const { name, place, file } of clusters) {
+    const variables = etcdctlExport(file);
+    if (variables !== null && printer.format !== "json") printer.note(`${name}: ${variables}`);
     if (place.original !== null) {
       printer.note(`${name}: the same cluster is also in ${place.original}`);
     }

@@ -13,11 +13,12 @@ import { CommandError } from "../../shell/errors.ts";
 import type { ClusterLock } from "../../local-cluster/cluster-lock.ts";
 import type { RequestedShape } from "../../local-cluster/create.ts";
 import { createCluster, openForUp } from "../../local-cluster/create.ts";
-import { httpAddressesOf, moveHttpPorts } from "../../local-cluster/http-ports.ts";
+import { etcdctlExport, etcdEndpointsOf } from "../../local-cluster/etcd-variables.ts";
 import type { LaunchedNode } from "../../local-cluster/launch.ts";
 import { launchNodes, rollBack, withOthers } from "../../local-cluster/launch.ts";
 import { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { createKeyIfNew } from "../../local-cluster/local-key.ts";
+import { httpAddressesOf, moveSidePorts } from "../../local-cluster/side-ports.ts";
 import { describeStarts } from "../../local-cluster/start-progress.ts";
 import { reportFields } from "../../output/status-table.ts";
 import { processFields, startedTable } from "../../output/nodes-table.ts";
@@ -40,6 +41,7 @@ Examples:
   quorate up -n 5 --name five --base-port 7101
   quorate up --secure                         with TLS and users, as in production
   quorate up --http-listen 7081               with metrics and probes on ports 7081 to 7083
+  quorate up --etcd                           with etcd's API on ports 2379 to 2381
   quorate up --fresh -y                       delete the existing data and start over
   quorate up --from backup.snap               a new cluster with the data of a backup
 
@@ -59,6 +61,8 @@ interface UpOptions {
   readonly basePort?: number;
   readonly dir?: string;
   readonly httpListen?: number;
+  readonly etcd?: boolean;
+  readonly etcdBasePort?: number;
   readonly from?: string;
   readonly secure: boolean;
   readonly fresh: boolean;
@@ -100,7 +104,7 @@ async function openOrCreate(
 ): Promise<{ cluster: LocalCluster; isNew: boolean }> {
   const existing = openForUp(context.stateRoot, name, shape);
   if (existing !== null) {
-    if (shape.httpPort !== undefined) await moveHttpPorts(existing, shape.httpPort);
+    await moveSidePorts(existing, shape);
     return { cluster: existing, isNew: false };
   }
   return { cluster: await createCluster(context.stateRoot, name, shape), isNew: true };
@@ -205,6 +209,17 @@ function printAccess({ printer }: CommandContext, { keyPath, file }: LocalCluste
   }
   const urls = httpAddressesOf(file).map((address) => `http://${address}`);
   if (urls.length > 0) printer.line(`/metrics, /livez and /readyz:  ${urls.join("  ")}`);
+  const variables = etcdctlExport(file);
+  if (variables !== null) printer.line(`For etcd's clients:\n${variables}`);
+}
+
+function accessFields({ keyPath, file }: LocalCluster): Record<string, JsonValue> {
+  const [httpAddresses, etcdEndpoints] = [httpAddressesOf(file), etcdEndpointsOf(file)];
+  return {
+    ...(keyPath === null ? {} : { clusterKey: keyPath }),
+    ...(httpAddresses.length === 0 ? {} : { httpAddresses }),
+    ...(etcdEndpoints.length === 0 ? {} : { etcdEndpoints }),
+  };
 }
 
 function printRunning(
@@ -230,15 +245,13 @@ function printRunning(
   if (starts !== "") printer.line(`${printer.paint("warning", "!")} ${starts}`);
   printer.table(startedTable(nodes, report?.nodes ?? []), "readable");
   printAccess(context, cluster);
-  const httpAddresses = httpAddressesOf(cluster.file);
   const next = ["put hello world", "get hello", "kill leader --wait", "dash", "tour", "down"];
   const commands = next.map((words) => printer.hints.in(`quorate ${words}`));
   printer.line(`Next:  ${commands.join("  ·  ")}`);
   printer.document("UpResult", {
     name: cluster.name,
     directory: cluster.file.directory,
-    ...(cluster.keyPath === null ? {} : { clusterKey: cluster.keyPath }),
-    ...(httpAddresses.length === 0 ? {} : { httpAddresses }),
+    ...accessFields(cluster),
     alreadyRunning: launched.length === 0,
     started: launched.map(({ id }) => id),
     processes: nodes.map(processFields),
@@ -282,12 +295,16 @@ async function upFrom(
 ): Promise<void> {
   const name = context.options.clusterName ?? CLUSTER_NAME_DEFAULT;
   nameInHints(context, name);
+  if (options.etcd === false && options.etcdBasePort !== undefined) {
+    throw new CommandError("usage", "choose --no-etcd or --etcd-base-port");
+  }
   const shape: RequestedShape = {
     nodeCount: options.nodes ?? null,
     basePort: options.basePort ?? null,
     directory: options.dir ?? null,
     secure: options.secure,
     httpPort: options.httpListen,
+    etcd: options.etcdBasePort ?? options.etcd,
     restoreFrom: backup?.path,
   };
   if (options.fresh && LocalCluster.open(context.stateRoot, name) !== null) {
@@ -336,6 +353,13 @@ export function addUpCommand({ program, act }: CommandLine): void {
       "--http-listen <port>",
       "serve metrics and probes: the first node's port; the others use the next ports",
       wholeNumberArgument("--http-listen", 1, 65_535),
+    )
+    .option("--etcd", "also serve etcd's API; the cluster keeps this setting")
+    .option("--no-etcd", "turn etcd's API off again")
+    .option(
+      "--etcd-base-port <port>",
+      "the first node's port for etcd's API, 2379 by default; implies --etcd",
+      wholeNumberArgument("--etcd-base-port", 1, 65_535),
     )
     .option("--from <file>", "create the cluster from a backup, which quorate snapshot save wrote")
     .option("--fresh", "delete the cluster's existing data first", false)

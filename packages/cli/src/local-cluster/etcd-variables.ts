@@ -1,0 +1,24 @@
+import { quoteForShell } from "../shell/shell-word.ts";
+import type { ClusterFile } from "./stored-cluster.ts";
+import { etcdUrlOf, keyPathOf } from "./stored-cluster.ts";
+
+/** The URLs at which the nodes serve etcd's API. Empty if they do not. */
+export function etcdEndpointsOf(file: ClusterFile): string[] {
+  return file.nodes.flatMap((node) => etcdUrlOf(file, node) ?? []);
+}
+
+/** The shell command that points etcdctl at the cluster, as its admin. Null without etcd's API. */
+export function etcdctlExport(file: ClusterFile): string | null {
+  return exportCommand(etcdEndpointsOf(file), keyPathOf(file));
+}
+
+/** Like {@link etcdctlExport}, for any cluster. */
+export function exportCommand(endpoints: readonly string[], keyPath: string | null): string | null {
+  if (endpoints.length === 0) return null;
+  // The cluster key is a PEM file with the CA, the admin's certificate and its private key.
+  const tls =
+    keyPath === null
+      ? []
+      : ["CACERT", "CERT", "KEY"].map((name) => `ETCDCTL_${name}=${quoteForShell(keyPath)}`);
+  return [`export ETCDCTL_ENDPOINTS=${quoteForShell(endpoints.join(","))}`, ...tls].join(" ");
+}

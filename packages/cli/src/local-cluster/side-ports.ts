@@ -1,0 +1,123 @@
+/* The ports that local nodes have besides their own. Each lies at a fixed distance from that one. */
+import { CommandError } from "../shell/errors.ts";
+import type { LocalCluster } from "./local-cluster.ts";
+import { findFreeBasePort, findPortOwner, firstTakenPort, PORT_MAX } from "./ports.ts";
+import type { ClusterFile, LocalNode, PortOffsets, SidePort } from "./stored-cluster.ts";
+import { portsOf, SIDE_PORTS, sidePortOf } from "./stored-cluster.ts";
+
+const ETCD_PORT_DEFAULT = 2_379;
+
+const FLAGS: Readonly<Record<SidePort, string>> = {
+  httpPortOffset: "--http-listen",
+  etcdPortOffset: "--etcd-base-port",
+};
+
+/** What `up` was asked for. Whatever is absent stays as it is. */
+export interface RequestedPorts {
+  /** The first node's port for metrics and probes. */
+  readonly httpPort?: number | undefined;
+  /** The first node's port for etcd's API. True keeps its port, or takes the default. */
+  readonly etcd?: number | boolean | undefined;
+}
+
+/** Where the nodes serve metrics and probes. Empty if they do not. */
+export function httpAddressesOf(file: ClusterFile): string[] {
+  return file.nodes.flatMap((node) => {
+    const port = sidePortOf(file, node, "httpPortOffset");
+    return port === null ? [] : `${node.host}:${port}`;
+  });
+}
+
+function requestedOffsets(
+  nodes: readonly LocalNode[],
+  before: PortOffsets,
+  { httpPort, etcd }: RequestedPorts,
+): PortOffsets {
+  const first = nodes[0]?.port ?? 0;
+  const httpPortOffset = httpPort === undefined ? before.httpPortOffset : httpPort - first;
+  if (typeof etcd === "number") return { httpPortOffset, etcdPortOffset: etcd - first };
+  const fallback = etcd === true ? ETCD_PORT_DEFAULT - first : undefined;
+  const etcdPortOffset = etcd === false ? undefined : (before.etcdPortOffset ?? fallback);
+  return { httpPortOffset, etcdPortOffset };
+}
+
+/** @throws CommandError `usage` if one of the ports does not exist, or is needed twice. */
+function checkFit(nodes: readonly LocalNode[], offsets: PortOffsets, side: SidePort): void {
+  const others = nodes.flatMap((node) => portsOf({ ...offsets, [side]: undefined }, node));
+  const unfit = nodes
+    .flatMap((node) => sidePortOf(offsets, node, side) ?? [])
+    .find((port) => others.includes(port) || port > PORT_MAX);
+  if (unfit === undefined) return;
+  const why = unfit > PORT_MAX ? "there is no such port" : "a node needs it for something else";
+  throw new CommandError("usage", `${FLAGS[side]} needs port ${unfit}, but ${why}`, {
+    try: [`quorate up ${FLAGS[side]} PORT, the first of ${nodes.length} free ports`],
+  });
+}
+
+/**
+ * @param name The existing cluster that has these nodes, or null if it is being created.
+ * @throws CommandError `localConflict` if another program has one of the nodes' side ports.
+ */
+export async function checkSidePorts(
+  nodes: readonly LocalNode[],
+  offsets: PortOffsets,
+  name: string | null,
+): Promise<void> {
+  const host = nodes[0]?.host ?? "";
+  for (const side of SIDE_PORTS) {
+    const ports = nodes.flatMap((node) => sidePortOf(offsets, node, side) ?? []);
+    const taken = await firstTakenPort(host, ports);
+    if (taken === null) continue;
+    const owner = findPortOwner(taken);
+    const program = owner === null ? "another program" : `${owner.program} (pid ${owner.pid})`;
+    const free = await findFreeBasePort(host, ports.length, (ports[0] ?? 0) + 100);
+    const move = `${FLAGS[side]} ${free ?? "PORT"}`;
+    const purpose = side === "etcdPortOffset" ? "etcd's API" : "metrics and probes";
+    throw new CommandError("localConflict", `port ${taken} is taken by ${program}`, {
+      why: [`a node needs it for ${purpose}`, "nothing was started"],
+      try: [
+        name === null
+          ? `repeat this command with ${move}`
+          : `quorate up --name ${name} ${move}   (while the cluster is down)`,
+        "stop that program, then repeat this command",
+      ],
+    });
+  }
+}
+
+/** The offsets of a new cluster. @throws CommandError unless all the ports are free. */
+export async function offsetsFor(
+  nodes: readonly LocalNode[],
+  requested: RequestedPorts,
+): Promise<PortOffsets> {
+  const offsets = requestedOffsets(nodes, {}, requested);
+  for (const side of SIDE_PORTS) checkFit(nodes, offsets, side);
+  await checkSidePorts(nodes, offsets, null);
+  return Object.fromEntries(Object.entries(offsets).filter(([, offset]) => offset !== undefined));
+}
+
+/** Sets the ports of an existing cluster. The caller must hold its lock. @throws CommandError */
+export async function moveSidePorts(
+  cluster: LocalCluster,
+  requested: RequestedPorts,
+): Promise<void> {
+  const { file, name } = cluster;
+  const offsets = requestedOffsets(file.nodes, file, requested);
+  const moved = SIDE_PORTS.filter((side) => offsets[side] !== file[side]);
+  if (moved[0] === undefined) return;
+  for (const side of moved) checkFit(file.nodes, offsets, side);
+  if (cluster.nodes().some(({ state }) => state !== "down")) {
+    const how = describeDifference(file, offsets, moved[0]);
+    throw new CommandError("localConflict", `cluster "${name}" is running ${how}`, {
+      try: [`quorate down --name ${name}   (keeps the data; then repeat this command)`],
+    });
+  }
+  await checkSidePorts(file.nodes, offsets, name);
+  cluster.notePortOffsets(offsets);
+}
+
+function describeDifference(before: PortOffsets, after: PortOffsets, side: SidePort): string {
+  if (after[side] === undefined) return "with etcd's API";
+  const isTurnedOn = side === "etcdPortOffset" && before[side] === undefined;
+  return isTurnedOn ? "without etcd's API" : `without this ${FLAGS[side]}`;
+}
