@@ -94,7 +94,7 @@ async function checkKubernetes(terminal: Terminal, basePort: number): Promise<st
   const kubectl = await startApiServer(terminal, servers, basePort + 1);
   await terminal.type(`${kubectl} create namespace shop
     ${kubectl} label namespace shop pod-security.kubernetes.io/warn=restricted
-    quorate new on --kubernetes --namespace shop --dir pods`);
+    quorate new on --kubernetes --etcd --namespace shop --dir pods`);
   const strict = "--dry-run=server --validate=strict --warnings-as-errors";
   const apply = `${kubectl} apply ${strict} -f pods/kubernetes.yaml`;
   const applied = await terminal.type(

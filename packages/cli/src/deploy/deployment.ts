@@ -3,6 +3,7 @@ import type { NodeId } from "@quorate/wire";
 export const DEFAULT_PORT = 7001;
 /** For metrics and probes. */
 export const HTTP_PORT = 7081;
+export const ETCD_PORT = 2379;
 export const KEY_FILE = "cluster.key";
 export const CONFIG_FILE = "quorate.json";
 
@@ -20,6 +21,8 @@ export interface PlannedNode {
 export interface Deployment {
   readonly clusterId: string;
   readonly nodes: readonly PlannedNode[];
+  /** The port of etcd's API, or null for none. Nodes that share a host count up from it. */
+  readonly etcdPort: number | null;
 }
 
 export interface GeneratedFile {

@@ -43,7 +43,7 @@ export function placeIn(manifests: string): Record<keyof KubernetesPlace, string
 
 /** Everything but the Secret, so that the file can be committed. */
 export function kubernetesFile(
-  { clusterId, nodes }: Deployment,
+  { clusterId, nodes, etcdPort }: Deployment,
   { namespace, image }: KubernetesPlace,
   configuration: string,
 ): GeneratedFile {
@@ -71,7 +71,7 @@ spec:
   selector: ${labels}
   ports:
     - { name: quorate, port: ${DEFAULT_PORT} }
-    - { name: metrics, port: ${HTTP_PORT} }
+    - { name: metrics, port: ${HTTP_PORT} }${etcdPort === null ? "" : `\n    - { name: etcd, port: ${etcdPort} }`}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -98,7 +98,7 @@ spec:
       labels: ${labels}
     spec:
 ${podSpec(name, labels)}
-${containers(image)}
+${containers(image, etcdPort)}
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -145,7 +145,9 @@ function spreadOver(topologyKey: string, weight: number, labels: string): string
                   matchLabels: ${labels}`;
 }
 
-function containers(image: string): string {
+function containers(image: string, etcdPort: number | null): string {
+  const etcd =
+    etcdPort === null ? "" : `\n            - { name: etcd, containerPort: ${etcdPort} }`;
   return `      containers:
         - name: quorate
           image: ${JSON.stringify(image)}
@@ -156,7 +158,7 @@ function containers(image: string): string {
             - { name: QUORATED_HTTP_LISTEN, value: "${HTTP_PORT}" }
           ports:
             - { name: quorate, containerPort: ${DEFAULT_PORT} }
-            - { name: metrics, containerPort: ${HTTP_PORT} }
+            - { name: metrics, containerPort: ${HTTP_PORT} }${etcd}
           # Ready once it has caught up with a leader, so no pod is ready before quorate init.
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }

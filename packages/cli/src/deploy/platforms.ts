@@ -1,19 +1,21 @@
 import { SOFTWARE_VERSION } from "@quorate/wire";
 
+import { CommandError } from "../shell/errors.ts";
 import { quoteForShell } from "../shell/shell-word.ts";
 import { COMPOSE_FILE, composeFile } from "./compose.ts";
 import type { DeploymentFolder } from "./deployment-folder.ts";
 import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
 import { CONFIG_FILE, DEFAULT_PORT, HTTP_PORT, KEY_FILE, STATE_FOLDER } from "./deployment.ts";
-import { parseHosts } from "./host-list.ts";
+import { chooseEtcdPort, type EtcdFlags, etcdPortIn, etcdUrls } from "./etcd-ports.ts";
+import { isLoopback, parseHosts } from "./host-list.ts";
 import { CONTAINER_DATA_DIRECTORY, DOCKERFILE, IMAGE_FOLDER } from "./image.ts";
 import { KUBERNETES_FILE, kubernetesFile, placeIn, podsOf } from "./kubernetes.ts";
 import { monitoringFiles } from "./monitoring.ts";
-import { hostCommands, httpPortOf, unitFiles } from "./systemd.ts";
+import { hostCommands, httpPortOf, ownEtcdPorts, unitFiles } from "./systemd.ts";
 
 export type PlatformName = "hosts" | "compose" | "kubernetes";
 
-export interface Request {
+export interface Request extends EtcdFlags {
   readonly clusterId: string;
   readonly hosts: readonly string[];
   readonly nodes?: number;
@@ -29,6 +31,10 @@ export interface Platform {
   readonly files: (configuration: string) => GeneratedFile[];
   /** Commands that start the nodes which are not in `running`, and restart those that moved. */
   readonly start: (running: readonly PlannedNode[]) => string[];
+  /** Commands that restart a running node with changed files. None if `start` does that. */
+  readonly restart: (node: PlannedNode) => string[];
+  /** The URLs of etcd's API. Empty without it. */
+  readonly etcdEndpoints: readonly string[];
   /** Runs the command `quorate` as the admin. */
   readonly admin: string;
 }
@@ -51,12 +57,15 @@ function hosts(request: Request, folder: DeploymentFolder, program: string): Pla
   const deployment = {
     clusterId: request.clusterId,
     nodes: parseHosts(request.hosts, folder.nodes),
+    etcdPort: chooseEtcdPort(request, folder),
   };
+  const etcdPorts = ownEtcdPorts(deployment, (path) => folder.read(path));
+  const place = { deployment, etcdPorts, folder: folder.path };
   return {
     deployment,
     dataDirectory: STATE_FOLDER,
     files: () => [
-      ...unitFiles(deployment),
+      ...unitFiles(deployment, etcdPorts, addsEtcd(deployment, folder)),
       ...monitoringFiles(deployment, (node) => httpPortOf(node, deployment)),
     ],
     start: (running) => {
@@ -65,10 +74,15 @@ function hosts(request: Request, folder: DeploymentFolder, program: string): Pla
       const moved = changed.filter(({ name }) => before.has(name));
       const added = changed.filter(({ name }) => !before.has(name));
       return [
-        ...hostCommands(deployment, moved, folder.path, "restart"),
-        ...hostCommands(deployment, added, folder.path, "enable --now"),
+        ...hostCommands(place, moved, "restart"),
+        ...hostCommands(place, added, "enable --now"),
       ];
     },
+    restart: (node) => [
+      ...(isLoopback(node) ? [`# stop the process of ${node.name}`] : []),
+      ...hostCommands(place, [node], "restart"),
+    ],
+    etcdEndpoints: etcdUrls(deployment, ({ name }) => etcdPorts.get(name) ?? deployment.etcdPort),
     admin: `${program} --config ${inFolder(folder, CONFIG_FILE)}`,
   };
 }
@@ -78,7 +92,11 @@ function compose(request: Request, folder: DeploymentFolder): Platform {
     name: `n${at + 1}`,
     address: `n${at + 1}:${DEFAULT_PORT}`,
   }));
-  const deployment = { clusterId: request.clusterId, nodes };
+  const deployment = {
+    clusterId: request.clusterId,
+    nodes,
+    etcdPort: containerEtcdPort(request, folder),
+  };
   const docker = `docker compose -f ${inFolder(folder, COMPOSE_FILE)}`;
   return {
     deployment,
@@ -90,6 +108,8 @@ function compose(request: Request, folder: DeploymentFolder): Platform {
     ],
     // Otherwise a new image would restart all nodes at once.
     start: (running) => [`${docker} up -d${running.length === 0 ? "" : " --no-recreate"}`],
+    restart: ({ name }) => [`${docker} restart ${name}`],
+    etcdEndpoints: etcdUrls(deployment, () => deployment.etcdPort),
     admin: `${docker} exec n1 quorate`,
   };
 }
@@ -99,7 +119,8 @@ function kubernetes(request: Request, folder: DeploymentFolder): Platform {
   const before = placeIn(folder.read(KUBERNETES_FILE) ?? "");
   const namespace = request.namespace ?? before.namespace ?? "default";
   const image = request.image ?? before.image ?? `quorate:${SOFTWARE_VERSION}`;
-  const deployment = { clusterId, nodes: podsOf(clusterId, namespace, countOf(request, folder)) };
+  const nodes = podsOf(clusterId, namespace, countOf(request, folder));
+  const deployment = { clusterId, nodes, etcdPort: containerEtcdPort(request, folder) };
   const kubectl = `kubectl -n ${namespace}`;
   const build = [
     `docker build -t ${quoteForShell(image)} ${inFolder(folder, IMAGE_FOLDER)}`,
@@ -129,8 +150,23 @@ function kubernetes(request: Request, folder: DeploymentFolder): Platform {
         ? untilRunning
         : [`${kubectl} rollout status statefulset/${clusterId}`]),
     ],
+    restart: () => [],
+    etcdEndpoints: etcdUrls(deployment, () => deployment.etcdPort),
     admin: `${kubectl} exec ${clusterId}-0 -- quorate`,
   };
+}
+
+/** Whether etcd's API is being turned on in a folder from an earlier run. */
+export function addsEtcd({ etcdPort }: Deployment, folder: DeploymentFolder): boolean {
+  return etcdPort !== null && folder.settings !== null && etcdPortIn(folder) === null;
+}
+
+function containerEtcdPort(request: Request, folder: DeploymentFolder): number | null {
+  const port = chooseEtcdPort(request, folder);
+  if (port !== DEFAULT_PORT && port !== HTTP_PORT) return port;
+  throw new CommandError("usage", `a node needs port ${port} for something else`, {
+    try: ["--etcd-port OTHER"],
+  });
 }
 
 function countOf({ nodes }: Request, folder: DeploymentFolder): number {

@@ -1,5 +1,6 @@
 import { parseAddress } from "@quorate/wire/net";
 
+import { CommandError } from "../shell/errors.ts";
 import { quoteForShell } from "../shell/shell-word.ts";
 import type { Deployment, GeneratedFile, PlannedNode } from "./deployment.ts";
 import { CONFIG_FILE, CONFIG_FOLDER, DEFAULT_PORT, HTTP_PORT, KEY_FILE } from "./deployment.ts";
@@ -7,6 +8,10 @@ import { hostOf, isLoopback, machineOf } from "./host-list.ts";
 
 const SHARED_UNIT = "quorate";
 const PORT_MAX = 65_535;
+
+function portOf({ address }: PlannedNode): number {
+  return parseAddress(address)?.port ?? DEFAULT_PORT;
+}
 
 /** A node finds its name from its host's addresses, unless it shares the host. */
 function unitOf(node: PlannedNode, { nodes }: Deployment): string {
@@ -19,7 +24,6 @@ function unitOf(node: PlannedNode, { nodes }: Deployment): string {
  * port, so that it stays the same when other nodes come and go.
  */
 export function httpPortOf(node: PlannedNode, deployment: Deployment): number {
-  const portOf = ({ address }: PlannedNode): number => parseAddress(address)?.port ?? DEFAULT_PORT;
   const isShared = (one: PlannedNode): boolean => unitOf(one, deployment) === SHARED_UNIT;
   // One port must suit all the hosts that have the shared unit.
   const neighbours = deployment.nodes.filter((other) =>
@@ -37,17 +41,61 @@ export function httpPortOf(node: PlannedNode, deployment: Deployment): number {
   return ports[neighbours.indexOf(node)] ?? HTTP_PORT;
 }
 
-export function unitFiles(deployment: Deployment): GeneratedFile[] {
+/** The port of etcd's API for each node that has a unit of its own, by name. */
+export type OwnEtcdPorts = ReadonlyMap<string, number>;
+
+/**
+ * A node keeps the port that its unit has, so that it stays the same when other nodes come and go.
+ *
+ * @throws CommandError `usage` if a node that is alone on its host needs the port for something else.
+ */
+export function ownEtcdPorts(
+  deployment: Deployment,
+  read: (path: string) => string | null,
+): OwnEtcdPorts {
+  const { nodes, etcdPort } = deployment;
+  const ports = new Map<string, number>();
+  if (etcdPort === null) return ports;
+  for (const node of nodes.filter((one) => unitOf(one, deployment) !== SHARED_UNIT)) {
+    const written = /--etcd-listen (\d+)/u.exec(read(`${unitOf(node, deployment)}.service`) ?? "");
+    if (written !== null) ports.set(node.name, Number(written[1]));
+  }
+  for (const node of nodes.filter(({ name }) => !ports.has(name))) {
+    const taken = nodes
+      .filter((other) => machineOf(other) === machineOf(node))
+      .flatMap((other) => [portOf(other), httpPortOf(other, deployment), ports.get(other.name)]);
+    let port = etcdPort;
+    while (taken.includes(port)) port += 1;
+    const isShared = unitOf(node, deployment) === SHARED_UNIT;
+    if (isShared ? port !== etcdPort : port > PORT_MAX) {
+      throw new CommandError("usage", `${node.name} cannot serve etcd's API at port ${etcdPort}`, {
+        try: ["--etcd-port OTHER"],
+      });
+    }
+    if (!isShared) ports.set(node.name, port);
+  }
+  return ports;
+}
+
+function etcdFlag({ name }: PlannedNode, etcdPorts: OwnEtcdPorts): string {
+  return etcdPorts.has(name) ? ` --etcd-listen ${etcdPorts.get(name)}` : "";
+}
+
+/** With `addsEtcd`, the units that lack their port for etcd's API are written again. */
+export function unitFiles(
+  deployment: Deployment,
+  etcdPorts: OwnEtcdPorts,
+  addsEtcd: boolean,
+): GeneratedFile[] {
   const units = new Map(deployment.nodes.map((node) => [unitOf(node, deployment), node]));
-  return [...units].map(([unit, node]) => ({
-    path: `${unit}.service`,
-    text: unitText(
-      unit,
-      httpPortOf(node, deployment),
-      unit === SHARED_UNIT ? "" : ` --name ${node.name} --data-dir /var/lib/${unit}`,
-    ),
-    listsNodes: false,
-  }));
+  return [...units].map(([unit, node]) => {
+    const flags = ` --name ${node.name} --data-dir /var/lib/${unit}${etcdFlag(node, etcdPorts)}`;
+    return {
+      path: `${unit}.service`,
+      text: unitText(unit, httpPortOf(node, deployment), unit === SHARED_UNIT ? "" : flags),
+      listsNodes: addsEtcd && unit !== SHARED_UNIT,
+    };
+  });
 }
 
 function unitText(unit: string, httpPort: number, flags: string): string {
@@ -108,28 +156,35 @@ WantedBy=multi-user.target
 `;
 }
 
+interface Hosts {
+  readonly deployment: Deployment;
+  readonly etcdPorts: OwnEtcdPorts;
+  readonly folder: string;
+}
+
 /** The commands that install the folder's files on the hosts of `nodes`, and start those nodes. */
 export function hostCommands(
-  deployment: Deployment,
+  { deployment, etcdPorts, folder }: Hosts,
   nodes: readonly PlannedNode[],
-  folder: string,
   verb: "enable --now" | "restart",
 ): string[] {
   const inFolder = (name: string): string => quoteForShell(`${folder}/${name}`);
   if (nodes.some(isLoopback)) {
     return nodes.map(
       (node) =>
-        `quorated --config ${inFolder(CONFIG_FILE)} --name ${node.name} --data-dir ${quoteForShell(`${folder}-data/${node.name}`)} --http-listen ${httpPortOf(node, deployment)} &`,
+        `quorated --config ${inFolder(CONFIG_FILE)} --name ${node.name} --data-dir ${quoteForShell(`${folder}-data/${node.name}`)} --http-listen ${httpPortOf(node, deployment)}${etcdFlag(node, etcdPorts)} &`,
     );
   }
   return [...Map.groupBy(nodes, hostOf)].flatMap(([host, together]) => {
     const units = together.map((node) => `${unitOf(node, deployment)}.service`);
     const files = [KEY_FILE, CONFIG_FILE, ...units].map(inFolder);
     const target = `root@${host.includes(":") ? `[${host}]` : host}:${CONFIG_FOLDER}/`;
+    const mayHaveChanged = verb === "restart" && together.some(({ name }) => etcdPorts.has(name));
     const named = verb === "restart" ? units : units.map((unit) => `${CONFIG_FOLDER}/${unit}`);
     return [
       `ssh root@${host} mkdir -p ${CONFIG_FOLDER}`,
       `scp -p ${files.join(" ")} ${quoteForShell(target)}`,
+      ...(mayHaveChanged ? [`ssh root@${host} systemctl daemon-reload`] : []),
       `ssh root@${host} systemctl ${verb} ${named.join(" ")}`,
     ];
   });

@@ -18,6 +18,7 @@ interface NewResult {
   readonly files: readonly { readonly path: string; readonly outcome: string }[];
   readonly warnings: readonly string[];
   readonly next: readonly string[];
+  readonly etcdEndpoints?: readonly string[];
 }
 
 /** The folder of cluster "prod", which does not exist yet. */
@@ -211,4 +212,30 @@ test("new --kubernetes: the build context has this package, and only one file ha
   assert.match(manifests, /path: \/readyz/u);
   assert.match(manifests, /publishNotReadyAddresses: true.*podManagementPolicy: Parallel/su);
   assert.doesNotMatch(next.join(), /rollout status/u);
+});
+
+test("new: with --etcd, every node has a port for etcd's API, and keeps it when others leave", async (t) => {
+  const folder = new Folder(t);
+  const hosts = ["a=10.0.0.1", "b=10.0.0.2:7001", "c=10.0.0.2:7002", "d=10.0.0.2:7003"];
+  const portsOf = ({ etcdEndpoints = [] }: NewResult): string[] =>
+    etcdEndpoints.map((url) => url.replace("https://10.0.0.", ""));
+  const all = await folder.write("--etcd", ...hosts);
+  assert.deepEqual(portsOf(all), ["1:2379", "2:2379", "2:2380", "2:2381"]);
+  const line = readCommandLine(["--config", join(folder.path, "quorate.json"), "--name", "a"]);
+  assert.equal(line.kind === "run" && line.config.etcdListen, "2379");
+  assert.match(folder.read("quorate-d.service"), /--etcd-listen 2381$/mu);
+  const fewer = await folder.write("--update", ...hosts.toSpliced(1, 1));
+  assert.deepEqual(portsOf(fewer), ["1:2379", "2:2380", "2:2381"]);
+  assert.equal((await new Folder(t).run("prod", "--etcd", "10.0.0.1:2379")).code, 2);
+});
+
+test("new: --update --etcd turns the API on, and restarts one node at a time", async (t) => {
+  const folder = new Folder(t);
+  await folder.write(...THREE);
+  assert.equal((await folder.run("prod", "--etcd", ...THREE)).code, 9);
+  const { next } = await folder.write("--update", "--etcd-port", "12379", ...THREE);
+  assert.match(folder.read("quorate.json"), /"etcd-listen": 12379/u);
+  const steps = next.flatMap((step) => /restart|healthy/u.exec(step) ?? []).join(" ");
+  assert.equal(steps, `${"healthy restart ".repeat(3)}healthy`);
+  assert.equal((await folder.run("prod", "--update", "--etcd-port", "2379", ...THREE)).code, 9);
 });

@@ -1,4 +1,4 @@
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 
 import { isIdentifier } from "@quorate/wire";
 
@@ -9,7 +9,8 @@ import { CONFIG_FILE, GITIGNORE, KEY_FILE, settingsOf } from "../../deploy/deplo
 import { layoutWarnings } from "../../deploy/host-list.ts";
 import { packThisPackage, TARBALL } from "../../deploy/image.ts";
 import type { Platform, PlatformName, Request } from "../../deploy/platforms.ts";
-import { platformIn, PLATFORMS } from "../../deploy/platforms.ts";
+import { addsEtcd, platformIn, PLATFORMS } from "../../deploy/platforms.ts";
+import { exportCommand } from "../../local-cluster/etcd-variables.ts";
 import type { CommandLine } from "../../shell/command-line.ts";
 import { wholeNumberArgument } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
@@ -20,6 +21,7 @@ Examples:
   quorate new prod db1.example db2.example db3.example
   quorate new prod a=10.0.0.1:7001 b=10.0.0.2 c=2001:db8::3
   quorate new prod --compose
+  quorate new prod --etcd db1.example db2.example db3.example
   quorate new prod --kubernetes --namespace shop --image registry.example/quorate:1
   quorate new prod --update db1.example db2.example db3.example db4.example
 
@@ -30,7 +32,7 @@ Exit code 9: the folder has other nodes, or belongs to another cluster.
 
 const NODES_MAX = 99;
 
-interface NewOptions extends Pick<Request, "nodes" | "namespace" | "image"> {
+interface NewOptions extends Pick<Request, "nodes" | "namespace" | "image" | "etcd" | "etcdPort"> {
   readonly compose: boolean;
   readonly kubernetes: boolean;
   readonly dir?: string;
@@ -93,6 +95,11 @@ function checkFolder(folder: DeploymentFolder, platform: Platform, isUpdate: boo
       try: ["--dir FOLDER", "the same command without --update, for a new cluster"],
     });
   }
+  if (!isUpdate && addsEtcd(platform.deployment, folder)) {
+    throw new CommandError("localConflict", `${folder.path} was written without etcd's API`, {
+      try: ["--update, to turn it on and keep the key"],
+    });
+  }
   if (isUpdate || describe(folder.nodes) === describe(platform.deployment.nodes)) return;
   throw new CommandError("localConflict", `${folder.path} already lists other nodes`, {
     why: [describe(folder.nodes)],
@@ -107,7 +114,12 @@ async function writeFiles(
   isUpdate: boolean,
 ): Promise<WrittenFile[]> {
   const fresh = settingsOf(platform.deployment, platform.dataDirectory);
-  const settings = { ...(folder.settings ?? fresh), "initial-cluster": fresh["initial-cluster"] };
+  const { etcdPort } = platform.deployment;
+  const settings: Record<string, unknown> = {
+    ...(folder.settings ?? fresh),
+    "initial-cluster": fresh["initial-cluster"],
+  };
+  if (etcdPort !== null) settings["etcd-listen"] ??= etcdPort;
   const text = `${JSON.stringify(settings, null, 2)}\n`;
   const files = [GITIGNORE, ...platform.files(text), { path: CONFIG_FILE, text, listsNodes: true }];
   const mayReplace = isUpdate || folder.settings === null;
@@ -117,17 +129,27 @@ async function writeFiles(
   ];
 }
 
-function nextSteps(platform: Platform, running: readonly PlannedNode[]): string[] {
+function nextSteps(
+  platform: Platform,
+  running: readonly PlannedNode[],
+  mustRestart: boolean,
+): string[] {
   const { admin, deployment } = platform;
   const removed = running.filter((old) => deployment.nodes.every(({ name }) => name !== old.name));
   const removals = removed.map(({ name }) => `${admin} member remove ${name}`);
   const starts = platform.start(running);
   // Hosts are replaced by adding first. A smaller StatefulSet stops pods, which must have left by then.
   const isShrinking = deployment.nodes.length < running.length;
+  const untilHealthy = `${admin} status --wait healthy --timeout 2m`;
+  // One at a time, so that the others keep their quorum.
+  const restarts = (mustRestart ? running.filter((node) => !removed.includes(node)) : [])
+    .map((old) => platform.restart(deployment.nodes.find(({ name }) => name === old.name) ?? old))
+    .flatMap((commands) => (commands.length === 0 ? [] : [untilHealthy, ...commands]));
   return [
     ...(isShrinking ? [...removals, ...starts] : [...starts, ...removals]),
+    ...restarts,
     ...(running.length === 0 ? [`${admin} init --timeout 1m`] : []),
-    `${admin} status --wait healthy --timeout 2m`,
+    untilHealthy,
   ];
 }
 
@@ -162,13 +184,20 @@ async function create(
   }
   const { nodes } = platform.deployment;
   const warnings = layoutWarnings(nodes);
-  const next = nextSteps(platform, options.update ? folder.nodes : []);
+  const next = nextSteps(
+    platform,
+    options.update ? folder.nodes : [],
+    addsEtcd(platform.deployment, folder),
+  );
+  const { etcdEndpoints } = platform;
   printer.line(`Cluster "${clusterId}" in ${folder.path}/: ${describe(nodes)}`);
   for (const line of lines) printer.line(line);
   printer.line(`Whoever has ${KEY_FILE} is the admin. Keep a copy in a safe place.`);
   const prepare =
     name === "hosts" && !options.update ? ", with Quorate installed on each host" : "";
   printer.line(`\nNext${prepare}:\n${next.map((step) => `  ${step}`).join("\n")}`);
+  const variables = exportCommand(etcdEndpoints, resolve(folder.path, KEY_FILE));
+  if (variables !== null) printer.line(`\nFor etcdctl, where these names resolve:\n  ${variables}`);
   if (printer.format !== "json") {
     for (const warning of warnings) printer.note(`warning: ${warning}`);
   }
@@ -179,6 +208,7 @@ async function create(
     nodes: nodes.map((node) => ({ ...node })),
     files: files.map((file) => ({ ...file })),
     tarball: name === "hosts" ? null : TARBALL,
+    ...(etcdEndpoints.length === 0 ? {} : { etcdEndpoints }),
     warnings,
     next,
   });
@@ -202,6 +232,12 @@ export function addNewCommand({ program, act }: CommandLine): void {
     )
     .option("--namespace <name>", "Kubernetes namespace (default: default)")
     .option("--image <name>", "image for Kubernetes (default: quorate:VERSION)")
+    .option("--etcd", "also serve etcd's API, at port 2379")
+    .option(
+      "--etcd-port <port>",
+      "another port for etcd's API; implies --etcd",
+      wholeNumberArgument("--etcd-port", 1, 65_535),
+    )
     .option("--dir <folder>", "folder to write (default: the cluster's name)")
     .option(
       "--update",
