@@ -31,6 +31,7 @@ const CLUSTER: Spellings = {
   ...SHARED,
   size: "nodes nodeCount count members replicas clusterSize",
   secure: "",
+  etcd: "etcdApi etcdListen",
 };
 
 /** A program that passes its whole configuration may mean its own log or server with these. */
@@ -66,6 +67,10 @@ export function checkClusterOptions(options: unknown): void {
       problem: `${show(size)} is not a whole number`,
       remedy: "1, 3 or 5",
     });
+  }
+  if (typeof (fields["etcd"] ?? false) !== "boolean") {
+    const problem = `${show(fields["etcd"])} is neither true nor false`;
+    faults.push({ key: "etcd", problem, remedy: "true; the ports are in etcdEndpoints" });
   }
   const given = [...Object.keys(fields), ...Object.keys(settingsOf(fields))];
   for (const key of given.filter((name) => isChosen(name, fields))) {

@@ -17,6 +17,8 @@ export interface ClusterOptions {
   readonly size?: number;
   /** Whether the nodes require TLS and authentication, with a new cluster key. Default: false. */
   readonly secure?: boolean;
+  /** Whether the nodes also serve etcd's API, on free ports. Default: false. */
+  readonly etcd?: boolean;
   /** Creates the application for each node. */
   readonly application?: () => Application;
   /** A backup from which the cluster gets its first data. */
@@ -32,6 +34,11 @@ export interface TestCluster extends AsyncDisposable {
   readonly nodes: readonly RunningNode[];
   /** Addresses of the nodes, for creating your own clients. */
   readonly endpoints: readonly string[];
+  /**
+   * URLs for etcd's clients. Empty without `etcd`. With `secure`, the file `credentials` is their CA,
+   * certificate and key.
+   */
+  readonly etcdEndpoints?: readonly string[];
   /**
    * For the option `credentials` of your own clients: the path of the cluster key, or false without
    * `secure`. Add `user` and `password` to connect as somebody other than the admin.
@@ -72,6 +79,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
         dataDirectory: join(folder, id),
         ...(typeof clusterId === "string" ? { clusterId } : {}),
         ...(settings === undefined ? {} : { settings }),
+        ...(options.etcd === true ? { etcdListen: 0 } : {}),
         ...(restoreFrom === undefined ? {} : { restoreFrom }),
         ...(onFailure === undefined ? {} : { onFailure }),
         ...(application === undefined ? {} : { application: application() }),
@@ -97,7 +105,24 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
     throw error;
   }
   const endpoints = Object.values(members);
-  return { nodes, endpoints, credentials, client: first.client, stop, [Symbol.asyncDispose]: stop };
+  const etcdEndpoints = nodes.flatMap((node) => etcdUrlOf(node));
+  const { client } = first;
+  return {
+    nodes,
+    endpoints,
+    etcdEndpoints,
+    credentials,
+    client,
+    stop,
+    [Symbol.asyncDispose]: stop,
+  };
+}
+
+function etcdUrlOf(node: RunningNode): string[] {
+  const { etcdAddress = null } = node;
+  if (etcdAddress === null) return [];
+  const { mode = "plaintext" } = node.status().security ?? {};
+  return [`${mode === "plaintext" ? "http" : "https"}://${etcdAddress}`];
 }
 
 /** Returns the key's path. An invalid cluster id is left for `startNode` to report. */
