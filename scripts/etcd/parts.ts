@@ -1,3 +1,4 @@
+import { GUIDE } from "./guide.ts";
 import { IMPORT } from "./import.ts";
 import { MAKE_MIRROR } from "./make-mirror.ts";
 import { NPM_ETCD3 } from "./npm-etcd3.ts";
@@ -5,4 +6,11 @@ import { PATRONI } from "./patroni.ts";
 import { PYTHON_ETCD3 } from "./python-etcd3.ts";
 import type { Part } from "./stage.ts";
 
-export const PARTS: readonly Part[] = [IMPORT, MAKE_MIRROR, NPM_ETCD3, PYTHON_ETCD3, PATRONI];
+export const PARTS: readonly Part[] = [
+  GUIDE,
+  IMPORT,
+  MAKE_MIRROR,
+  NPM_ETCD3,
+  PYTHON_ETCD3,
+  PATRONI,
+];

@@ -25,6 +25,11 @@ export async function askSecret({ stdin, stderr }: Surroundings, prompt: string)
   }
 }
 
+/** Where a user's name and password are given. */
+type PasswordNames = Readonly<Record<"flag" | "variable", string>>;
+
+const OWN_NAMES: PasswordNames = { flag: "--user", variable: "QUORATE_PASSWORD" };
+
 /**
  * The password for `--user`: after a colon as in etcdctl, from QUORATE_PASSWORD, or from a prompt.
  * It is wrapped in a function so that printing a context cannot show it.
@@ -32,21 +37,22 @@ export async function askSecret({ stdin, stderr }: Surroundings, prompt: string)
 export async function passwordOf(
   userFlag: string | undefined,
   surroundings: Surroundings,
+  { flag, variable }: PasswordNames = OWN_NAMES,
 ): Promise<CommandContext["password"]> {
   if (userFlag === undefined) return null;
   const [user = "", ...rest] = userFlag.split(":");
   // A variable that was filled from a file often ends with its line break.
-  const inEnvironment = surroundings.environment["QUORATE_PASSWORD"]?.replace(/\r?\n?$/u, "");
+  const inEnvironment = surroundings.environment[variable]?.replace(/\r?\n?$/u, "");
   let password = rest.length > 0 ? rest.join(":") : (inEnvironment ?? "");
   if (password === "" && surroundings.stdin.isTTY === true) {
     password = await askSecret(surroundings, `Password of ${user}: `);
   }
   if (password !== "") return () => password;
-  throw new CommandError("usage", `--user ${user} needs a password`, {
+  throw new CommandError("usage", `${flag} ${user} needs a password`, {
     why:
       surroundings.stdin.isTTY === true
         ? []
         : ["stdin is not a terminal, so the command cannot prompt"],
-    try: ["set QUORATE_PASSWORD"],
+    try: [`set ${variable}`],
   });
 }

@@ -1,13 +1,41 @@
 import type { QuorateClient } from "@quorate/wire/client";
+import { textOfBytes, visibleText } from "@quorate/wire/text";
 
-import { BATCH_BYTES, BATCH_KEYS, type KeyWriterOptions } from "./key-writer.ts";
+import { jsonBytes, type JsonValue } from "../output/json.ts";
+import type { Printer } from "../output/printer.ts";
+import { counted } from "./import-formats.ts";
+import { BATCH_BYTES, BATCH_KEYS, type KeyWriterOptions, type Outcome } from "./key-writer.ts";
 import { findPending } from "./pending-puts.ts";
 import type { NumberedKey } from "./read-keys.ts";
 
-export type ImportAction = "create" | "change" | "leave";
+type ImportAction = "create" | "change" | "leave";
+
+/** The JSON of a dry run lists this many keys. Its counts cover all of them. */
+const PLAN_KEYS_MAX = 10_000;
+
+/** Prints what an import would do with each of its keys. */
+export async function printPlan(
+  printer: Printer,
+  client: QuorateClient,
+  input: AsyncIterable<NumberedKey>,
+  options: KeyWriterOptions,
+): Promise<Outcome> {
+  const counts = { create: 0, change: 0, leave: 0 };
+  const keys: JsonValue[] = [];
+  for await (const { key, action } of planImport(client, input, options)) {
+    counts[action] += 1;
+    printer.line(`${action.padEnd(7)}${visibleText(textOfBytes(key))}`);
+    if (keys.length < PLAN_KEYS_MAX) keys.push({ key: jsonBytes(key), action });
+  }
+  const { create, change, leave } = counts;
+  const summary = `would create ${counted(create, "key")}, change ${change} and leave ${leave}`;
+  const more = create + change + leave > keys.length;
+  const fields = { created: create, changed: change, unchanged: leave, keys, more };
+  return { summary: `${summary}; nothing was written (--dry-run)`, kind: "ImportPlan", fields };
+}
 
 /** What an import would do with each of `keys`, in their order. It only reads the store. */
-export async function* planImport(
+async function* planImport(
   client: QuorateClient,
   keys: AsyncIterable<NumberedKey>,
   { ifAbsent }: KeyWriterOptions,

@@ -1,6 +1,7 @@
 import type { QuorateClient } from "@quorate/wire/client";
-import { compare, op } from "@quorate/wire/client";
+import { compare, op, RequestError } from "@quorate/wire/client";
 
+import type { JsonValue } from "../output/json.ts";
 import { findPending, type PendingPut } from "./pending-puts.ts";
 import type { NumberedKey } from "./read-keys.ts";
 
@@ -16,6 +17,13 @@ interface Batch {
   bytes: number;
 }
 
+/** The result of an import or of its dry run: in words, and as a JSON document. */
+export interface Outcome {
+  readonly summary: string;
+  readonly kind: string;
+  readonly fields: Readonly<Record<string, JsonValue>>;
+}
+
 export interface KeyWriterOptions {
   /** Whether existing keys keep their values. */
   readonly ifAbsent: boolean;
@@ -26,9 +34,11 @@ export interface KeyWriterOptions {
  * are skipped, so repeating an import changes nothing.
  */
 export class KeyWriter {
-  written = 0;
+  #written = 0;
   /** Number of keys that were skipped because they already existed. */
-  unchanged = 0;
+  #unchanged = 0;
+  /** Number of keys that were skipped because their lease had ended. */
+  expired = 0;
   readonly #client: QuorateClient;
   readonly #ifAbsent: boolean;
   /** In line order. Failed batches are never removed. */
@@ -45,6 +55,13 @@ export class KeyWriter {
   constructor(client: QuorateClient, { ifAbsent }: KeyWriterOptions) {
     this.#client = client;
     this.#ifAbsent = ifAbsent;
+  }
+
+  get outcome(): Outcome {
+    const [written, unchanged] = [this.#written, this.#unchanged];
+    const others = unchanged === 0 ? "" : `; ${unchanged} already existed`;
+    const summary = `imported ${written} keys${others}`;
+    return { summary, kind: "ImportResult", fields: { written, unchanged } };
   }
 
   /** The first line that may not be in the store, or null if all added keys are. */
@@ -101,13 +118,31 @@ export class KeyWriter {
 
   async #put(batch: Batch): Promise<void> {
     try {
-      const written = await this.#write(batch.keys);
-      this.written += written;
-      this.unchanged += batch.keys.length - written;
+      await this.#writeLiving(batch.keys);
       this.#inFlight.delete(batch);
       for (const { key } of batch.keys) this.#busyKeys.delete(key.toString("latin1"));
     } catch (error) {
       this.#failure ??= { error };
+    }
+  }
+
+  /** One lease that has ended fails the whole transaction, so it is repeated without those keys. */
+  async #writeLiving(keys: readonly NumberedKey[]): Promise<void> {
+    try {
+      const written = await this.#write(keys);
+      this.#written += written;
+      this.#unchanged += keys.length - written;
+    } catch (error) {
+      if (!(error instanceof RequestError) || error.code !== "leaseNotFound") throw error;
+      const ended = new Set<unknown>();
+      for (const lease of new Set(keys.flatMap((key) => key.lease ?? []))) {
+        const { ttlMs } = await this.#client.timeToLive(lease);
+        if ((ttlMs ?? 0) <= 0) ended.add(lease);
+      }
+      if (ended.size === 0) throw error;
+      const living = keys.filter(({ lease }) => !ended.has(lease));
+      this.expired += keys.length - living.length;
+      await this.#writeLiving(living);
     }
   }
 
@@ -120,7 +155,7 @@ export class KeyWriter {
     while (missing.length > 0) {
       const { succeeded } = await this.#client.txn({
         compare: missing.map(({ key, modRevision }) => compare(key.key, "mod", "=", modRevision)),
-        success: missing.map(({ key }) => op.put(key.key, key.value)),
+        success: missing.map(({ key }) => op.put(key.key, key.value, { lease: key.lease ?? null })),
       });
       if (succeeded) break;
       missing = await this.#find(keys);

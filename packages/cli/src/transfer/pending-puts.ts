@@ -68,8 +68,8 @@ class BatchDiff {
     const key = this.#unseen.get(name);
     if (key === undefined) return;
     this.#unseen.delete(name);
-    // A leased key would expire, so it is rewritten even if its value matches.
-    const isSame = lease === null && Buffer.compare(value, key.value) === 0;
+    // With another lease the key would expire at the wrong time, even if its value matches.
+    const isSame = lease === (key.lease ?? null) && Buffer.compare(value, key.value) === 0;
     if (!isSame && !this.#ifAbsent) this.#others.push({ key, modRevision });
   }
 }

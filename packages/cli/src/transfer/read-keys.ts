@@ -1,3 +1,4 @@
+import type { LeaseId } from "@quorate/wire";
 import { decodeLines, EncodingError } from "@quorate/wire/text";
 
 import { CommandError } from "../shell/errors.ts";
@@ -8,6 +9,8 @@ import { LINE_MAX_CHARACTERS, InvalidLineError, parseLine } from "./record-line.
 /** A key and its line number. */
 export interface NumberedKey extends KeyLine {
   readonly line: number;
+  /** The lease to attach it to, which must exist. Default: none. */
+  readonly lease?: LeaseId | null;
 }
 
 /**

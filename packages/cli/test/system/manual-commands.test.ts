@@ -26,6 +26,7 @@ const PLAYED_ELSEWHERE = new Set([
   "docs/guides/monitoring.md", // runbooks.test.ts
   "docs/guides/runbooks.md", // runbooks.test.ts
   "docs/guides/deploying.md", // npm run prove -- deploy
+  "docs/guides/etcd-api.md", // npm run prove -- etcd
 ]);
 
 const SQLITE = `exec "${process.execPath}" --no-warnings -e '

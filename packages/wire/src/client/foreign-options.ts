@@ -204,9 +204,7 @@ export const DELETE_RANGE_MISREADINGS: readonly Misreading[] = [
   ),
 ];
 
-export const GRANT_MISREADINGS: readonly Misreading[] = [
-  unsupported("leaseId", "the client chooses the id of a lease"),
-];
+export const GRANT_MISREADINGS: readonly Misreading[] = [spelled("leaseId", "leaseId")];
 
 export const LOCK_MISREADINGS: readonly Misreading[] = [
   spelled("ttlMs", "sessionTtl duration"),

@@ -1,19 +1,19 @@
 import type { QuorateClient } from "@quorate/wire/client";
-import { textOfBytes, visibleText } from "@quorate/wire/text";
 import { Option } from "commander";
 
 import type { CommandLine } from "../../shell/command-line.ts";
 import { wholeNumberArgument } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
-import { jsonBytes, type JsonValue } from "../../output/json.ts";
+import { CommandError } from "../../shell/errors.ts";
 import { ProgressLine } from "../../output/progress-line.ts";
-import { counted, IMPORT_FORMATS } from "../../transfer/import-formats.ts";
-import { ImportInput, type InputFlags } from "../../transfer/import-input.ts";
-import { planImport } from "../../transfer/import-plan.ts";
-import { KeyWriter } from "../../transfer/key-writer.ts";
+import { IMPORT_FORMATS } from "../../transfer/import-formats.ts";
+import { ImportInput } from "../../transfer/import-input.ts";
+import { printPlan } from "../../transfer/import-plan.ts";
+import { KeyWriter, type Outcome } from "../../transfer/key-writer.ts";
 import { withNextStep } from "../../transfer/run-failure.ts";
 import { quoteForShell } from "../../shell/shell-word.ts";
+import type { ImportFlags } from "./import-etcd.ts";
 import { addKeyBase64 } from "./key-argument.ts";
 import { requestKeys } from "./keys.ts";
 
@@ -23,6 +23,7 @@ Examples:
   quorate import backup.ndjson --prefix users/   only the keys that begin with users/
   zcat backup.ndjson.gz | quorate import -
   jq -c '{key: .name, value: .address}' hosts.json | quorate import -
+  quorate import http://etcd.example:2379        one revision of a running etcd
   etcdctl get '' --prefix -w json | quorate import -
   consul kv export | quorate import - --dry-run  list what would be created or changed
   quorate import .env --into config/web/         DB_HOST becomes config/web/DB_HOST
@@ -40,15 +41,11 @@ from standard input, which are validated as they are read.
 Import deletes nothing, and skips keys that already have the right value, so you can rerun it after
 an interruption. Imported keys get new revisions. Keys that had a lease are skipped, because they
 belonged to a running program; --leased imports them without a lease.
+
+From a running etcd, name one or more of its client URLs, separated by commas. There a key keeps its
+lease, with the same id and the time that it has left. Keys that are too large for Quorate are left
+out, and the command then exits 1.
 `;
-
-/** The JSON of a dry run lists this many keys. Its counts cover all of them. */
-const PLAN_KEYS_MAX = 10_000;
-
-interface ImportFlags extends InputFlags {
-  readonly ifAbsent: boolean;
-  readonly dryRun: boolean;
-}
 
 /** Imports a file from `--from-line` to its end, or shows what that would do. */
 class ImportRun {
@@ -115,28 +112,14 @@ class ImportRun {
       throw error;
     }
     this.#progress.end();
-    const { written, unchanged } = writer;
-    const others = unchanged === 0 ? "" : `; ${unchanged} already existed`;
-    this.#report(`imported ${written} keys${others}`, "ImportResult", { written, unchanged });
+    this.#report(writer.outcome);
   }
 
   async #plan(client: QuorateClient): Promise<void> {
-    const { printer } = this.#context;
-    const counts = { create: 0, change: 0, leave: 0 };
-    const keys: JsonValue[] = [];
-    for await (const { key, action } of planImport(client, this.#input.keys(), this.#flags)) {
-      counts[action] += 1;
-      printer.line(`${action.padEnd(7)}${visibleText(textOfBytes(key))}`);
-      if (keys.length < PLAN_KEYS_MAX) keys.push({ key: jsonBytes(key), action });
-    }
-    const { create, change, leave } = counts;
-    const summary = `would create ${counted(create, "key")}, change ${change} and leave ${leave}`;
-    const more = create + change + leave > keys.length;
-    const fields = { created: create, changed: change, unchanged: leave, keys, more };
-    this.#report(`${summary}; nothing was written (--dry-run)`, "ImportPlan", fields);
+    this.#report(await printPlan(this.#context.printer, client, this.#input.keys(), this.#flags));
   }
 
-  #report(summary: string, kind: string, fields: Readonly<Record<string, JsonValue>>): void {
+  #report({ summary, kind, fields }: Outcome): void {
     const { printer } = this.#context;
     const { format, leased, notes } = this.#input;
     printer.line(summary);
@@ -174,14 +157,32 @@ class ImportRun {
   }
 }
 
+async function runImport(
+  context: CommandContext,
+  input: string,
+  flags: ImportFlags,
+): Promise<void> {
+  if (/^https?:\/\//u.test(input)) {
+    const { importFromEtcd } = await import("./import-etcd.ts");
+    return importFromEtcd(context, input, flags);
+  }
+  const { users, etcdCacert, etcdCert, etcdKey, etcdUser } = flags;
+  if (users || (etcdCacert ?? etcdCert ?? etcdKey ?? etcdUser) !== undefined) {
+    throw new CommandError("usage", "--users and the --etcd flags need the URL of a running etcd", {
+      try: ["quorate import https://etcd.example:2379"],
+    });
+  }
+  return new ImportRun(context, input, flags).run();
+}
+
 export function addImportCommand({ program, act }: CommandLine): void {
   const command = program
     .command("import")
-    .summary("load keys from a file")
+    .summary("load keys from a file or a running etcd")
     .description(
-      "Loads keys from an export of Quorate, etcd or Consul, a JSON object or a .env file.",
+      "Loads keys from a running etcd, an export of Quorate, etcd or Consul, JSON or a .env file.",
     )
-    .argument("<file>", "input file, or - for standard input")
+    .argument("<file>", "input file, - for standard input, or etcd's client URLs")
     .addOption(
       new Option(
         "--format <format>",
@@ -199,10 +200,18 @@ export function addImportCommand({ program, act }: CommandLine): void {
       "start at this line, to resume an interrupted import",
       wholeNumberArgument("--from-line", 1, Number.MAX_SAFE_INTEGER),
       1,
+    )
+    .option("--users", "also add etcd's roles and users, which get no passwords", false)
+    .option("--etcd-cacert <file>", "the CA that signed etcd's certificate (default: the system's)")
+    .option("--etcd-cert <file>", "a client certificate for etcd")
+    .option("--etcd-key <file>", "that certificate's key")
+    .option(
+      "--etcd-user <name>",
+      "a user of etcd; its password is QUORATE_ETCD_PASSWORD, or asked for",
     );
   addKeyBase64(command)
     .addHelpText("after", EXAMPLES)
     .action((file: string, flags: ImportFlags) =>
-      act((context) => new ImportRun(context, file, flags).run()),
+      act((context) => runImport(context, file, flags)),
     );
 }

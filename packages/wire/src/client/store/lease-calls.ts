@@ -16,6 +16,8 @@ import { leaseArgument, type LeaseReference } from "./lease-argument.ts";
 export interface GrantLeaseOptions extends RequestOptions {
   /** Whether the client keeps the lease alive automatically. Default: true. */
   readonly keepAlive?: boolean;
+  /** The new lease's id. Fails with `leaseExists` if that is in use. Default: a random one. */
+  readonly leaseId?: LeaseId;
 }
 
 /** The client's lease requests. */
@@ -40,10 +42,13 @@ export class LeaseCalls {
 
   async grant(ttlMs: number, options: GrantLeaseOptions): Promise<ClientLease> {
     const wantedMs = ttlArgument(ttlMs);
-    const passed = new PassedOptions(options, [...REQUEST_OPTIONS, "keepAlive"], GRANT_MISREADINGS);
+    // Otherwise a put's `lease`, in options that both calls share, would count as a typo of it.
+    const chosen = Object.hasOwn(Object(options) as object, "leaseId") ? ["leaseId"] : [];
+    const known = [...REQUEST_OPTIONS, "keepAlive", ...chosen];
+    const passed = new PassedOptions(options, known, GRANT_MISREADINGS);
     const keepAlive = passed.flag("keepAlive", true);
     const { random, stack } = this.#calls.context.platform;
-    const leaseId = newLeaseId(random);
+    const leaseId = leaseArgument("leaseId", passed.get("leaseId") ?? newLeaseId(random));
     // The grant may be retried but takes effect once, so the TTL may be running from the first
     // attempt.
     let sinceMs = Infinity;

@@ -1,0 +1,205 @@
+import { KEY_MAX_BYTES, VALUE_MAX_BYTES } from "@quorate/wire";
+import type { QuorateClient } from "@quorate/wire/client";
+
+import { jsonCount } from "../../output/json.ts";
+import { ProgressLine } from "../../output/progress-line.ts";
+import type { CommandContext } from "../../shell/context.ts";
+import { formatDuration } from "../../shell/durations.ts";
+import { CommandError } from "../../shell/errors.ts";
+import { type AccessPlan, planAccess, readEtcdAccess } from "../../transfer/etcd/access-plan.ts";
+import { EtcdPages } from "../../transfer/etcd/etcd-pages.ts";
+import { EtcdSource, explainRefusal } from "../../transfer/etcd/etcd-source.ts";
+import { LeaseCopier } from "../../transfer/etcd/lease-copier.ts";
+import { type SourceFlags, sourceSettings } from "../../transfer/etcd/source-flags.ts";
+import { counted } from "../../transfer/import-formats.ts";
+import type { InputFlags } from "../../transfer/import-input.ts";
+import { printPlan } from "../../transfer/import-plan.ts";
+import { KeyWriter, type Outcome } from "../../transfer/key-writer.ts";
+import type { NumberedKey } from "../../transfer/read-keys.ts";
+import { withNextStep } from "../../transfer/run-failure.ts";
+import { bytesOfKey, describeKey } from "./key-argument.ts";
+import { requestKeys } from "./keys.ts";
+
+export interface ImportFlags extends InputFlags, SourceFlags {
+  readonly ifAbsent: boolean;
+  readonly dryRun: boolean;
+  readonly users: boolean;
+}
+
+const NO_ACCESS: AccessPlan = { roles: [], users: [], notes: [] };
+const NAMED_KEY_BYTES = 80;
+
+/** Copies one revision of a running etcd, or shows what that would do. */
+class EtcdImport {
+  readonly #context: CommandContext;
+  readonly #flags: ImportFlags;
+  readonly #source: EtcdSource;
+  readonly #progress: ProgressLine;
+  #read = 0;
+  /** Keys whose lease had ended before they were written. */
+  #expired = 0;
+  #tooLarge = 0;
+  #firstTooLarge = "";
+
+  constructor(context: CommandContext, flags: ImportFlags, source: EtcdSource) {
+    this.#context = context;
+    this.#flags = flags;
+    this.#source = source;
+    this.#progress = new ProgressLine(context.stderr, context.options.quiet);
+  }
+
+  async run(): Promise<void> {
+    const isWrite = !this.#flags.dryRun;
+    let result: Outcome;
+    try {
+      result = await requestKeys(this.#context, { isWrite }, (client) => this.#copy(client));
+    } catch (error) {
+      if (this.#read === 0 || !isWrite) throw explainRefusal(error);
+      const why = "some keys may have been imported; running the command again skips them";
+      throw withNextStep(explainRefusal(error), { why, try: [] });
+    } finally {
+      this.#progress.end();
+    }
+    this.#refuseIncomplete();
+    this.#context.printer.document(result.kind, result.fields);
+  }
+
+  async #copy(client: QuorateClient): Promise<Outcome> {
+    const { printer } = this.#context;
+    const flags = this.#flags;
+    const pages = await EtcdPages.open(this.#source, bytesOfKey(flags.prefix, flags));
+    // Read first, so that a missing permission on either side is found before anything is written.
+    const access = flags.users
+      ? planAccess(await readEtcdAccess(this.#source), await client.auth.info())
+      : NO_ACCESS;
+    printer.line(`etcd has ${counted(pages.keyCount, "key")} at revision ${pages.revision}`);
+    for (const changes of flags.dryRun ? [] : [...access.roles, ...access.users]) {
+      await client.auth.change(changes);
+    }
+    const leases = new LeaseCopier(this.#source, flags.dryRun ? null : client);
+    const keys = this.#keys(pages, leases);
+    const { summary, kind, fields } = flags.dryRun
+      ? await printPlan(printer, client, keys, flags)
+      : await this.#write(client, keys, pages.keyCount);
+    printer.line(summary);
+    const made = { leases: leases.granted, roles: access.roles.length, users: access.users.length };
+    if (made.leases > 0) printer.line(`granted ${counted(made.leases, "lease")}`);
+    if (flags.users) {
+      const what = `${counted(made.roles, "role")} and ${counted(made.users, "user")}`;
+      printer.line(`${flags.dryRun ? "would add" : "added"} ${what}`);
+    }
+    const notes = this.#notes(access);
+    for (const note of notes) printer.note(note);
+    const source = { format: "etcd", sourceRevision: jsonCount(pages.revision) };
+    return {
+      summary,
+      kind,
+      fields: { ...fields, leftOut: this.#expired, ...source, notes, ...made },
+    };
+  }
+
+  async #write(
+    client: QuorateClient,
+    keys: AsyncIterable<NumberedKey>,
+    total: number,
+  ): Promise<Outcome> {
+    const began = performance.now();
+    this.#progress.show(
+      () =>
+        `importing: ${this.#read} of ${total} keys in ${formatDuration(performance.now() - began)}`,
+    );
+    const writer = new KeyWriter(client, this.#flags);
+    try {
+      for await (const key of keys) await writer.add(key);
+      await writer.end();
+    } finally {
+      await writer.settle();
+      this.#progress.end();
+    }
+    this.#expired += writer.expired;
+    return writer.outcome;
+  }
+
+  /** The keys under their names in the store. Their leases have been granted. */
+  async *#keys(pages: EtcdPages, leases: LeaseCopier): AsyncGenerator<NumberedKey> {
+    const keepsLeases = !this.#flags.leased;
+    const into = bytesOfKey(this.#flags.into, this.#flags);
+    for await (const page of pages) {
+      if (keepsLeases) await leases.copy(page.flatMap(({ lease }) => lease ?? []));
+      for (const record of page) {
+        this.#read += 1;
+        const key = Buffer.concat([into, record.key]);
+        const lease = keepsLeases ? record.lease : null;
+        if (lease !== null && !leases.isAlive(lease)) this.#expired += 1;
+        else if (key.length > KEY_MAX_BYTES || record.value.length > VALUE_MAX_BYTES) {
+          this.#noteTooLarge(key, record.value);
+        } else {
+          const value = Buffer.from(record.value);
+          yield { kind: "key", key, value, isLeased: lease !== null, lease, line: this.#read };
+        }
+      }
+    }
+  }
+
+  #noteTooLarge(key: Uint8Array, value: Uint8Array): void {
+    this.#tooLarge += 1;
+    if (this.#tooLarge > 1) return;
+    const name = describeKey(key.subarray(0, NAMED_KEY_BYTES));
+    const sizes = `a key of ${key.length} bytes with a value of ${value.length}`;
+    this.#firstTooLarge = `the first is ${name}${key.length > NAMED_KEY_BYTES ? "…" : ""}: ${sizes}`;
+  }
+
+  #refuseIncomplete(): void {
+    if (this.#tooLarge === 0) return;
+    throw new CommandError("failed", `left out ${counted(this.#tooLarge, "key")}: too large`, {
+      why: [
+        this.#firstTooLarge,
+        `a key has at most ${KEY_MAX_BYTES} bytes, and a value ${VALUE_MAX_BYTES}`,
+      ],
+    });
+  }
+
+  #notes({ notes, users }: AccessPlan): string[] {
+    const expired = `skipped ${counted(this.#expired, "key")} whose lease has ended meanwhile`;
+    const passwords = this.#context.printer.hints.in(
+      "etcd does not reveal passwords, so the new users have none: quorate user passwd <user>",
+    );
+    return [
+      ...(this.#expired > 0 ? [expired] : []),
+      ...notes,
+      ...(users.length > 0 ? [passwords] : []),
+    ];
+  }
+}
+
+/** @throws CommandError `usage` for flags that do not go with a running etcd. */
+function checkFlags({ format, flatten, fromLine, users, prefix, into }: ImportFlags): void {
+  if (format !== undefined || flatten || fromLine > 1) {
+    throw new CommandError("usage", "--format, --flatten and --from-line are for files");
+  }
+  if (users && prefix + into !== "") {
+    throw new CommandError("usage", "--users does not go with --prefix or --into", {
+      why: ["etcd's permissions name its own keys, and could cover other keys here"],
+    });
+  }
+}
+
+/** `urls` are client URLs of one cluster, separated by commas. */
+export async function importFromEtcd(
+  context: CommandContext,
+  urls: string,
+  flags: ImportFlags,
+): Promise<void> {
+  checkFlags(flags);
+  const settings = await sourceSettings(context, urls, flags);
+  const signal = context.interrupts.claim();
+  const source = new EtcdSource({ ...settings, signal });
+  try {
+    await new EtcdImport(context, flags, source).run();
+  } catch (error) {
+    const isInterrupted = error instanceof Error && error.name === "AbortError";
+    throw isInterrupted ? signal.reason : error;
+  } finally {
+    source.close();
+  }
+}

@@ -1,0 +1,112 @@
+import type { AccessInfo, KeyPermission } from "@quorate/wire";
+import { BUILT_IN_ROLES, isAccessName } from "@quorate/wire";
+import type { AuthChange, Keys } from "@quorate/wire/client";
+import type * as etcd from "@quorate/wire/etcd";
+
+import type { EtcdSource } from "./etcd-source.ts";
+
+/** In the order of etcd's numbers. */
+const TYPES = ["read", "write", "readwrite"] as const;
+
+/** etcd's roles with their permissions, and its users with their roles. */
+export interface EtcdAccess {
+  readonly roles: ReadonlyMap<string, readonly KeyPermission[]>;
+  readonly users: ReadonlyMap<string, readonly string[]>;
+}
+
+export interface AccessPlan {
+  /** One list for each new role or user, so that an interruption leaves none half made. */
+  readonly roles: readonly (readonly AuthChange[])[];
+  readonly users: readonly (readonly AuthChange[])[];
+  /** What is left out, and why. */
+  readonly notes: readonly string[];
+}
+
+export async function readEtcdAccess(source: EtcdSource): Promise<EtcdAccess> {
+  const roles = new Map<string, KeyPermission[]>();
+  for (const role of (await source.call("RoleList", {})).roles) {
+    roles.set(role, (await source.call("RoleGet", { role })).perm.flatMap(permissionOf));
+  }
+  const users = new Map<string, readonly string[]>();
+  for (const name of (await source.call("UserList", {})).users) {
+    users.set(name, (await source.call("UserGet", { name })).roles);
+  }
+  return { roles, users };
+}
+
+/** Nothing for a permission that covers no key. */
+function permissionOf({ permType, key, rangeEnd }: etcd.Permission): KeyPermission[] {
+  const type = TYPES[permType];
+  const first = key.length === 0 ? Buffer.of(0) : key;
+  const isBounded = rangeEnd.length > 0 && !isOpenEnd(rangeEnd);
+  const isEmpty = isBounded
+    ? Buffer.compare(first, rangeEnd) >= 0
+    : key.length + rangeEnd.length === 0;
+  return type === undefined || isEmpty ? [] : [{ type, key: first, rangeEnd }];
+}
+
+function isOpenEnd(rangeEnd: Uint8Array): boolean {
+  return rangeEnd.length === 1 && rangeEnd[0] === 0;
+}
+
+function keysOf({ key, rangeEnd }: KeyPermission): Keys {
+  if (rangeEnd.length === 0) return key;
+  return isOpenEnd(rangeEnd) ? { from: key } : { from: key, to: rangeEnd };
+}
+
+function fingerprint(permissions: readonly KeyPermission[]): string {
+  const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
+  return permissions
+    .map(({ type, key, rangeEnd }) => `${type} ${hex(key)} ${hex(rangeEnd)}`)
+    .toSorted()
+    .join();
+}
+
+/** Why the role's users in etcd must not get the role of that name here. Null if they may. */
+function objectionTo(role: string, source: EtcdAccess, here: AccessInfo): string | null {
+  if (role === "root") return null;
+  if (!isAccessName(role)) return "its name is not valid here";
+  if (BUILT_IN_ROLES.some((name) => name === role)) return "a built-in role has its name";
+  const existing = here.roles.find(({ name }) => name === role)?.permissions;
+  const wanted = fingerprint(source.roles.get(role) ?? []);
+  const isOther = existing !== undefined && fingerprint(existing) !== wanted;
+  return isOther ? "it exists here with other permissions" : null;
+}
+
+/** Nobody gains a permission that etcd does not give them, and nothing that exists is changed. */
+export function planAccess(source: EtcdAccess, here: AccessInfo): AccessPlan {
+  const notes: string[] = [];
+  const roles: AuthChange[][] = [];
+  const grantable = new Set(["root"]);
+  for (const [role, permissions] of source.roles) {
+    const objection = objectionTo(role, source, here);
+    if (objection !== null) {
+      notes.push(`skipped role ${JSON.stringify(role)} and its grants to users: ${objection}`);
+      continue;
+    }
+    grantable.add(role);
+    if (role === "root" || here.roles.some(({ name }) => name === role)) continue;
+    const grants = permissions.map((one): AuthChange => ({
+      kind: "grantPermission",
+      role,
+      type: one.type,
+      keys: keysOf(one),
+    }));
+    roles.push([{ kind: "addRole", role }, ...grants]);
+  }
+  const users: AuthChange[][] = [];
+  for (const [user, all] of source.users) {
+    const held = all.filter((role) => grantable.has(role));
+    const existing = here.users.find(({ name }) => name === user);
+    const skipped = `skipped user ${JSON.stringify(user)}`;
+    if (!isAccessName(user)) {
+      notes.push(`${skipped}: its name is not valid here`);
+    } else if (existing === undefined) {
+      const grants = held.map((role): AuthChange => ({ kind: "grantRole", user, role }));
+      users.push([{ kind: "addUser", user }, ...grants]);
+    } else if (existing.roles.join() !== held.toSorted().join()) {
+      notes.push(`${skipped}: it exists here with other roles`);
+    }
+  }
+  return { roles, users, notes };
+}

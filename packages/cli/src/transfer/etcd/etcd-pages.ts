@@ -1,0 +1,74 @@
+import * as etcd from "@quorate/wire/etcd";
+
+import { CommandError } from "../../shell/errors.ts";
+import type { EtcdSource } from "./etcd-source.ts";
+
+/** etcd limits a page only by its keys, so their number follows the size of the last page. */
+const PAGE_BYTES = 4 * 1024 * 1024;
+const PAGE_KEYS_FIRST = 16;
+const PAGE_KEYS_MAX = 2_000;
+/** The smallest key. As the end of a range, it means no upper bound. */
+const ZERO = Buffer.of(0);
+
+/** The keys with one prefix, as they were at one revision. */
+export class EtcdPages {
+  readonly revision: number;
+  readonly keyCount: number;
+  readonly #source: EtcdSource;
+  readonly #range: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
+
+  private constructor(source: EtcdSource, prefix: Uint8Array, first: etcd.RangeResponse) {
+    this.#source = source;
+    this.#range = rangeOf(prefix);
+    this.revision = first.header?.revision ?? 0;
+    this.keyCount = first.count;
+  }
+
+  /** Fixes the revision: the current one. */
+  static async open(source: EtcdSource, prefix: Uint8Array): Promise<EtcdPages> {
+    const first = await source.call("Range", { ...rangeOf(prefix), countOnly: true });
+    return new EtcdPages(source, prefix, first);
+  }
+
+  /** In key order. @throws CommandError `failed` if etcd compacts the revision meanwhile. */
+  async *[Symbol.asyncIterator](): AsyncGenerator<readonly etcd.KeyValue[]> {
+    let { key } = this.#range;
+    for (let limit = PAGE_KEYS_FIRST; ;) {
+      const page = await this.#read(key, limit);
+      if (page === null) {
+        limit = Math.ceil(limit / 16);
+        continue;
+      }
+      yield page.kvs;
+      const last = page.kvs.at(-1);
+      if (!page.more || last === undefined) return;
+      key = Buffer.concat([last.key, ZERO]);
+      const bytes = page.kvs.reduce((sum, one) => sum + one.key.length + one.value.length, 0);
+      const fitting = Math.ceil((page.kvs.length * PAGE_BYTES) / bytes);
+      limit = Math.min(fitting, 4 * limit, PAGE_KEYS_MAX);
+    }
+  }
+
+  /** Null if the page is too large. */
+  async #read(key: Uint8Array, limit: number): Promise<etcd.RangeResponse | null> {
+    const { revision } = this;
+    try {
+      return await this.#source.call("Range", { ...this.#range, key, limit, revision });
+    } catch (error) {
+      if (!(error instanceof etcd.EtcdError)) throw error;
+      if (error.code === etcd.Code.resourceExhausted && limit > 1) return null;
+      if (!error.message.endsWith("has been compacted")) throw error;
+      throw new CommandError("failed", `etcd compacted revision ${revision} during the import`, {
+        why: ["the rest cannot be read as it was at that revision"],
+        try: ["stop the programs that write to etcd, then repeat this command"],
+      });
+    }
+  }
+}
+
+function rangeOf(prefix: Uint8Array): { key: Uint8Array; rangeEnd: Uint8Array } {
+  const last = prefix.findLastIndex((byte) => byte < 0xff);
+  const rangeEnd =
+    last === -1 ? ZERO : Buffer.of(...prefix.subarray(0, last), (prefix[last] ?? 0) + 1);
+  return { key: prefix.length === 0 ? ZERO : prefix, rangeEnd };
+}

@@ -1,0 +1,141 @@
+import { setTimeout as sleep } from "node:timers/promises";
+
+import * as etcd from "@quorate/wire/etcd";
+
+import { CommandError } from "../../shell/errors.ts";
+
+export interface SourceSettings {
+  /** URLs of members of one cluster. */
+  readonly urls: readonly string[];
+  readonly tls: NonNullable<etcd.EtcdClientOptions["tls"]>;
+  readonly login: { readonly user: string; readonly password: () => string } | null;
+  /** How long to keep trying while no member replies. */
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+}
+
+const RESPONSE_MAX_BYTES = 32 * 1024 * 1024;
+/** A page of a large store can take seconds, and a member that hangs must not stop the import. */
+const ATTEMPT_TIMEOUT_MS = 30_000;
+const RETRY_DELAY_MS = 100;
+const TRANSIENT: ReadonlySet<number> = new Set([etcd.Code.unavailable, etcd.Code.deadlineExceeded]);
+/** Without this, a member that is cut off would hold each call until it times out. */
+const REQUIRE_LEADER = { hasleader: "true" };
+
+/** The etcd cluster that an import reads. Its calls are repeated, so they must not write. */
+export class EtcdSource {
+  readonly #settings: SourceSettings;
+  readonly #clients: readonly etcd.EtcdClient[];
+  /** Shared, so that concurrent calls do not each make etcd hash the password. */
+  readonly #logins = new Map<etcd.EtcdClient, Promise<void>>();
+  #current = 0;
+  #clusterId: etcd.HexId = null;
+
+  constructor(settings: SourceSettings) {
+    this.#settings = settings;
+    const options = { tls: settings.tls, responseMaxBytes: RESPONSE_MAX_BYTES };
+    this.#clients = settings.urls.map((url) => new etcd.EtcdClient(url, options));
+  }
+
+  /** @throws EtcdError if etcd refuses the call, or CommandError if no member replies. */
+  async call<Name extends etcd.MethodName>(
+    name: Name,
+    request: etcd.Init<etcd.RequestOf<Name>>,
+  ): Promise<etcd.ResponseOf<Name>> {
+    const { signal, timeoutMs } = this.#settings;
+    const failures = new Map<string, string>();
+    let deadline = Infinity;
+    for (let renewals = 0; ;) {
+      const at = this.#current;
+      const client = this.#clients[at] as etcd.EtcdClient;
+      const login = this.#loginOn(client);
+      try {
+        await login;
+        return this.#checked(client, await client.call(name, request, this.#callOptions()));
+      } catch (error) {
+        signal.throwIfAborted();
+        if (!(error instanceof etcd.EtcdError)) throw error;
+        const isRenewed = hasExpired(error) && renewals < 3;
+        if (!isRenewed && !TRANSIENT.has(error.code)) throw error;
+        if (this.#logins.get(client) === login) this.#logins.delete(client);
+        if (isRenewed) {
+          renewals += 1;
+          continue;
+        }
+        failures.set(client.url, error.message);
+        if (this.#current === at) this.#current = (at + 1) % this.#clients.length;
+        deadline = Math.min(deadline, performance.now() + timeoutMs);
+        const hasTriedAll = failures.size === new Set(this.#settings.urls).size;
+        if (hasTriedAll && performance.now() > deadline) throw unreachable(failures);
+        await sleep(RETRY_DELAY_MS, undefined, { signal });
+      }
+    }
+  }
+
+  close(): void {
+    for (const client of this.#clients) client.close();
+  }
+
+  #callOptions(): etcd.CallOptions {
+    const { signal, timeoutMs } = this.#settings;
+    // The first reply is small, so an address that swallows packets is reported soon.
+    const limitMs = this.#clusterId === null ? timeoutMs : Math.max(timeoutMs, ATTEMPT_TIMEOUT_MS);
+    return { signal, timeoutMs: limitMs, metadata: REQUIRE_LEADER };
+  }
+
+  #loginOn(client: etcd.EtcdClient): Promise<void> {
+    const { login } = this.#settings;
+    if (login === null) return Promise.resolve();
+    const done =
+      this.#logins.get(client) ??
+      client
+        .authenticate(login.user, login.password(), this.#callOptions())
+        .catch((error: unknown) => {
+          if (!String(error).endsWith("authentication is not enabled")) throw error;
+        });
+    this.#logins.set(client, done);
+    return done;
+  }
+
+  /** A revision of one cluster means nothing in another. */
+  #checked<Response>(client: etcd.EtcdClient, response: Response): Response {
+    const clusterId = (response as etcd.HeaderResponse).header?.clusterId ?? null;
+    this.#clusterId ??= clusterId;
+    if (clusterId === null || clusterId === this.#clusterId) return response;
+    throw new CommandError("failed", `${client.url} belongs to another etcd cluster`, {
+      why: [`the import began with cluster ${this.#clusterId}, and this is ${clusterId}`],
+    });
+  }
+}
+
+function hasExpired({ code, message }: etcd.EtcdError): boolean {
+  return code === etcd.Code.unauthenticated || message.endsWith("revision of auth store is old");
+}
+
+function unreachable(failures: ReadonlyMap<string, string>): CommandError {
+  const why = [...failures].map(([url, text]) => `${url}: ${text.trim().split("\n")[0]}`);
+  const isAboutTls = why.some((text) => /certificate|SSL|TLS/u.test(text));
+  return new CommandError("unreachable", "no member of etcd answers", {
+    why,
+    try: [
+      isAboutTls
+        ? "check https://, --etcd-cacert, --etcd-cert and --etcd-key"
+        : "check that these are etcd's client URLs, with http:// or https:// as it expects",
+    ],
+  });
+}
+
+/** Turns a refusal of etcd into the command's error. Other errors are returned as they are. */
+export function explainRefusal(error: unknown): unknown {
+  if (!(error instanceof etcd.EtcdError)) return error;
+  const what = `etcd refused: ${error.message.replace(/^etcdserver: /u, "")}`;
+  if (error.code === etcd.Code.permissionDenied) {
+    return new CommandError("denied", what, {
+      why: ["the user must be able to read the whole range; --users needs the role root"],
+      try: ["--prefix, for keys that the user may read", "--etcd-user root"],
+    });
+  }
+  const isAboutLogin = hasExpired(error) || /user name|authentication/u.test(error.message);
+  if (isAboutLogin) return new CommandError("denied", what, { try: ["--etcd-user <name>"] });
+  return new CommandError("failed", what, { cause: error });
+}

@@ -1,0 +1,48 @@
+import type { LeaseId } from "@quorate/wire";
+import { type QuorateClient, RequestError } from "@quorate/wire/client";
+
+import type { EtcdSource } from "./etcd-source.ts";
+
+const IN_FLIGHT_MAX = 32;
+
+/** Grants etcd's leases in Quorate, with their ids and the time that they have left. */
+export class LeaseCopier {
+  /** Leases that were granted. One that exists already is left as it is. */
+  granted = 0;
+  readonly #source: EtcdSource;
+  readonly #client: QuorateClient | null;
+  readonly #isAlive = new Map<LeaseId, boolean>();
+
+  /** Without a client it only finds out which leases have ended. */
+  constructor(source: EtcdSource, client: QuorateClient | null) {
+    this.#source = source;
+    this.#client = client;
+  }
+
+  /** Copies those of `leases` that it has not seen before. */
+  async copy(leases: readonly LeaseId[]): Promise<void> {
+    const fresh = [...new Set(leases)].filter((id) => !this.#isAlive.has(id));
+    for (let at = 0; at < fresh.length; at += IN_FLIGHT_MAX) {
+      await Promise.all(fresh.slice(at, at + IN_FLIGHT_MAX).map((id) => this.#copyOne(id)));
+    }
+  }
+
+  /** Whether etcd still had the lease when it was passed to {@link copy}. */
+  isAlive(id: LeaseId): boolean {
+    return this.#isAlive.get(id) === true;
+  }
+
+  async #copyOne(id: LeaseId): Promise<void> {
+    const { ttl, grantedTtl } = await this.#source.call("LeaseTimeToLive", { id });
+    this.#isAlive.set(id, ttl >= 0);
+    if (ttl < 0 || this.#client === null) return;
+    // etcd rounds down, and a lease must not end before its holder expects that.
+    const ttlMs = Math.max(1, Math.min(ttl + 1, grantedTtl)) * 1_000;
+    try {
+      await this.#client.grantLease(ttlMs, { leaseId: id, keepAlive: false });
+      this.granted += 1;
+    } catch (error) {
+      if (!(error instanceof RequestError) || error.code !== "leaseExists") throw error;
+    }
+  }
+}
