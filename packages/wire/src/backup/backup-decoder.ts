@@ -9,6 +9,8 @@ import {
   HASH_AT,
   HEADER_MAX_BYTES,
   MAGIC,
+  PADDING_MAX_BYTES,
+  paddingFor,
   PREAMBLE_BYTES,
   TRAILER_BYTES,
 } from "./backup-format.ts";
@@ -20,13 +22,16 @@ import {
 export class BackupDecoder {
   readonly #onContent: (chunk: Uint8Array) => void;
   readonly #hash = createHash("sha256");
-  /** An incomplete start, or the last bytes so far, which may turn out to be the trailer. */
+  /** An incomplete start, or the last bytes so far, which may turn out to be padding or the trailer. */
   #held: Buffer = Buffer.alloc(0);
   #header: BackupHeader | null = null;
   #contentBytes = 0;
   #sizeBytes = 0;
 
-  /** @param onContent receives the store's snapshot. Each chunk is valid only during the call. */
+  /**
+   * @param onContent receives the store's snapshot, the end of it during {@link finish}. Each chunk is
+   *   valid only during the call.
+   */
   constructor(onContent: (chunk: Uint8Array) => void = () => undefined) {
     this.#onContent = onContent;
   }
@@ -46,7 +51,7 @@ export class BackupDecoder {
     const rest = this.#header === null ? this.#readStart(chunk) : chunk;
     if (rest === null) return;
     const held = this.#held;
-    const contentBytes = Math.max(0, held.length + rest.length - TRAILER_BYTES);
+    const contentBytes = Math.max(0, held.length + rest.length - PADDING_MAX_BYTES - TRAILER_BYTES);
     const ofHeld = Math.min(held.length, contentBytes);
     this.#pass(held.subarray(0, ofHeld));
     this.#pass(rest.subarray(0, contentBytes - ofHeld));
@@ -55,15 +60,21 @@ export class BackupDecoder {
 
   /** @throws {BackupError} unless the chunks are exactly one intact backup. */
   finish(): BackupSummary {
-    const [header, trailer, contentBytes] = [this.#header, this.#held, this.#contentBytes];
+    const [header, trailer] = [this.#header, this.#held.subarray(-TRAILER_BYTES)];
     if (this.#sizeBytes === 0) throw new BackupError("incomplete", "it is empty");
     if (header === null || trailer.length < TRAILER_BYTES || !startsLike(trailer, END_MAGIC)) {
       throw new BackupError("incomplete", "it does not end with a trailer, so it is incomplete");
     }
-    if (trailer.readBigUInt64BE(END_MAGIC.length) !== BigInt(contentBytes)) {
+    const contentBytes = Number(trailer.readBigUInt64BE(END_MAGIC.length));
+    const tail = this.#held.subarray(0, -TRAILER_BYTES);
+    const restBytes = contentBytes - this.#contentBytes;
+    const padding = tail.subarray(restBytes);
+    const isPadding = paddingFor(this.#sizeBytes) === 0 && padding.every((byte) => byte === 0);
+    if (restBytes < 0 || restBytes > tail.length || (padding.length > 0 && !isPadding)) {
       throw damaged("its size differs from the size in its trailer");
     }
-    const hash = this.#hash.update(trailer.subarray(0, HASH_AT)).digest();
+    this.#pass(tail.subarray(0, restBytes));
+    const hash = this.#hash.update(padding).update(trailer.subarray(0, HASH_AT)).digest();
     if (!hash.equals(trailer.subarray(HASH_AT))) throw damaged("its SHA-256 does not match");
     return { id: hash.toString("hex"), header, contentBytes, sizeBytes: this.#sizeBytes };
   }

@@ -4,6 +4,7 @@
  *   preamble  "QrteBkup" | u32 format version | u32 length of the header
  *   header    JSON in UTF-8: a BackupHeader
  *   content   a snapshot of the store, as the state machine writes it
+ *   padding   none, or zeros that make the size 32 more than a multiple of 512
  *   trailer   "QrteDone" | u64 length of the content | SHA-256 of all bytes before the hash
  *
  * The length comes last because the content is streamed while it is produced.
@@ -18,6 +19,15 @@ export const HEADER_MAX_BYTES: number = 64 * 1024;
 export const TRAILER_BYTES = 48;
 /** Offset of the hash in the trailer. */
 export const HASH_AT = 16;
+export const PADDING_MAX_BYTES = 511;
+
+/**
+ * The padding that a backup of this size needs for `etcdctl snapshot save`, which accepts only whole
+ * sectors followed by a SHA-256.
+ */
+export function paddingFor(sizeBytes: number): number {
+  return (32 - sizeBytes) & PADDING_MAX_BYTES;
+}
 
 /** A complete backup. */
 export interface BackupSummary {

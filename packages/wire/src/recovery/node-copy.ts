@@ -74,6 +74,7 @@ export class NodeCopy {
       yield* pieces.splice(0);
     }
     decoder.finish();
+    yield* pieces;
   }
 
   async *#chunks(

@@ -10,6 +10,7 @@ import {
   BackupDecoder,
   BackupEncoder,
   BackupError,
+  BackupPadder,
   readBackupFile,
   writeBackupFile,
 } from "../../src/backup/index.ts";
@@ -73,6 +74,39 @@ test("no prefix, no extension and no flipped bit passes for a backup", () => {
   }
   assert.throws(() => decode(Buffer.concat([bytes, Buffer.alloc(1)])), BackupError);
   assert.throws(() => decode(Buffer.concat([bytes, bytes])), { code: "damaged" });
+});
+
+function padded(bytes: Buffer, step: number): Buffer {
+  const padder = new BackupPadder();
+  const parts: Uint8Array[] = [];
+  for (let at = 0; at < bytes.length; at += step) {
+    parts.push(padder.pass(bytes.subarray(at, at + step)));
+  }
+  return Buffer.concat([...parts, padder.finish()]);
+}
+
+test("a padded backup has the size that etcdctl demands, and the same content", () => {
+  for (let length = 0; length <= 1100; length++) {
+    // It ends in zeros, as the padding does.
+    const stored = Buffer.alloc(length).fill(7, 0, length >> 1);
+    const encoder = new BackupEncoder(header);
+    encoder.add(stored);
+    const plain = Buffer.concat([encoder.start, stored, encoder.finish().trailer]);
+    const bytes = padded(plain, 30 + length);
+    assert.equal(bytes.length % 512, 32);
+    assert.deepEqual(decode(bytes, 1300 - length).content, stored);
+    assert.deepEqual(decode(plain, 1300 - length).content, stored);
+  }
+});
+
+test("a padded backup with a changed byte is refused", () => {
+  const bytes = padded(encode(), 100);
+  assert.ok(bytes.length > encode().length);
+  for (let at = 0; at < bytes.length; at++) {
+    const changed = Buffer.from(bytes);
+    changed.writeUInt8(bytes.readUInt8(at) ^ 1, at);
+    assert.throws(() => decode(changed), BackupError);
+  }
 });
 
 test("other files and newer formats are told apart, and new header fields are ignored", () => {
