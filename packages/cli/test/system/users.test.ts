@@ -40,6 +40,22 @@ test("users and roles", async (context) => {
     },
   );
 
+  await context.test("auth pem: writes a user's files, and replaces no other key", async () => {
+    const { ca, certificate, key } = JSON.parse(readFileSync(file("shop.creds"), "utf8"));
+    const names = ["ca", "cert", "key"].map((name) => file(`pem/${name}.pem`));
+    const printed = await quorate.succeed(...shop, "auth", "pem", file("pem"));
+    assert.deepEqual(
+      names.map((name) => readFileSync(name, "utf8")),
+      [ca, certificate, key],
+    );
+    assert.equal(statSync(file("pem/key.pem")).mode & 0o777, 0o600);
+    assert.match(printed, /^export ETCDCTL_KEY=.*pem\/key\.pem'?$/mu);
+    assert.equal(await quorate.succeed(...shop, "auth", "pem", file("pem")), printed);
+    writeFileSync(file("pem/key.pem"), "another key");
+    assert.match(await refusal(...shop, "auth", "pem", file("pem")), /holds other credentials/u);
+    assert.match(await refusal("auth", "pem", file("admin")), /a user's credentials file/u);
+  });
+
   await context.test("user add: a refusal leaves neither a user nor a changed file", async () => {
     const before = readFileSync(file("shop.creds"), "utf8");
     const again = await quorate.fail(1, "user", "add", "shop", "--out", file("shop.creds"));

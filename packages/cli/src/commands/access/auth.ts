@@ -12,6 +12,7 @@ Examples:
   quorate auth status
   quorate auth enable
   quorate auth ca > ca.pem     what a user with a password needs to verify the nodes
+  quorate auth pem shop-pem --credentials shop.creds     files for etcdctl and other TLS clients
 `;
 
 async function printStatus(context: CommandContext): Promise<void> {
@@ -57,4 +58,14 @@ export function addAuthCommand({ program, act }: CommandLine): void {
     .command("ca")
     .summary("print the cluster's CA certificate, which is not secret")
     .action(() => act(printAuthority));
+  auth
+    .command("pem")
+    .summary("write the credentials as PEM files, for etcd's clients")
+    .argument("<folder>", "gets ca.pem, cert.pem and key.pem")
+    .action((folder: string) =>
+      act(async (context) => {
+        const { writePemFiles } = await import("../../access/pem-files.ts");
+        writePemFiles(context, folder);
+      }),
+    );
 }

@@ -1,0 +1,59 @@
+import { existsSync, mkdirSync, readFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+
+import { type Credentials, readCredentials } from "@quorate/wire/client";
+import { isClusterKey } from "@quorate/wire/credentials";
+import { writeSecretFile } from "@quorate/wire/pki";
+
+import { resolveTarget } from "../cluster/target.ts";
+import { connectionSettings } from "../connection-settings.ts";
+import { onFile } from "../local-cluster/file-failure.ts";
+import type { CommandContext } from "../shell/context.ts";
+import { CommandError } from "../shell/errors.ts";
+import { withHome } from "../shell/input-file.ts";
+import { quoteForShell } from "../shell/shell-word.ts";
+
+/** Writes the command's credentials into `folder`, and prints etcdctl's variables for them. */
+export function writePemFiles(context: CommandContext, folder: string): void {
+  const { ca, certificate, key } = userCredentials(context);
+  const root = resolve(withHome(folder));
+  const files = [
+    { name: "cacert", path: join(root, "ca.pem"), text: ca },
+    { name: "cert", path: join(root, "cert.pem"), text: certificate },
+    { name: "key", path: join(root, "key.pem"), text: key },
+  ];
+  // Another file of that name may be the only copy of a key.
+  const missing = files.filter(({ path, text }) => {
+    if (!existsSync(path)) return true;
+    if (onFile(path, "read", () => readFileSync(path, "utf8")) === text) return false;
+    throw new CommandError("usage", `${path} exists, and holds other credentials`, {
+      try: ["name another folder, or delete its files first"],
+    });
+  });
+  onFile(root, "written", () => {
+    mkdirSync(root, { recursive: true, mode: 0o700 });
+    for (const { path, text } of missing) writeSecretFile(path, text, "create");
+  });
+  for (const { name, path } of files) {
+    context.printer.line(`export ETCDCTL_${name.toUpperCase()}=${quoteForShell(path)}`);
+  }
+  const paths = Object.fromEntries(files.map(({ name, path }) => [name, path]));
+  context.printer.document("PemFiles", paths);
+}
+
+function userCredentials(
+  context: CommandContext,
+): Required<Pick<Credentials, "ca" | "certificate" | "key">> {
+  resolveTarget(context);
+  const { credentials: given } = connectionSettings();
+  const credentials = typeof given === "string" ? readCredentials(given) : given;
+  // The cluster key is refused: these files are meant to be handed to a program.
+  if (typeof credentials === "object" && "ca" in credentials && !isClusterKey(credentials)) {
+    const { ca, certificate, key } = credentials;
+    if (certificate !== undefined && key !== undefined) return { ca, certificate, key };
+  }
+  throw new CommandError("usage", "this needs a user's credentials file with a certificate", {
+    why: ["a user with a password needs only the CA: quorate auth ca"],
+    try: ["add --credentials <file>   (from `user add --out`)"],
+  });
+}
