@@ -188,7 +188,7 @@ const NODE_STATUS: Shape<NodeStatus> = {
   revision: integer,
   keyCount: integer,
   members: fc.array(
-    fc.oneof(record(MEMBER), record({ ...MEMBER, incoming: fc.constant(true as const) })),
+    fc.oneof(record(MEMBER), record({ ...MEMBER, incoming: fc.constant(true as const) }), record({ ...MEMBER, etcdUrl: MEMBER.address })),
     { maxLength: 5 },
   ),
   peers: fc.array(
@@ -439,8 +439,9 @@ const epochs = fc
 /** What a node says of its log is left out where there is nothing to say. */
 function ofHistory(hello: fc.Arbitrary<MessageOf<"Hello">>): fc.Arbitrary<MessageOf<"Hello">> {
   const known = fc.option(fc.uniqueArray(identifier, { maxLength: 7 }));
-  const parts = fc.tuple(hello, fc.option(identifier), fc.boolean(), known, replaces);
-  return parts.map(([whole, origin, isEmpty, ids, replaced]) => ({
+  const parts = fc.tuple(hello, fc.option(identifier), fc.boolean(), known, replaces, fc.option(MEMBER.address));
+  return parts.map(([whole, origin, isEmpty, ids, replaced, etcdUrl]) => ({
+    ...(etcdUrl === null ? {} : { etcdUrl }),
     ...whole,
     ...replaced,
     ...(ids === null ? {} : { acquaintances: foundersOf(ids) }),

@@ -20,6 +20,8 @@ export interface HandshakesOptions {
   /** Number of starts on this data directory, including this one. */
   readonly bootNumber: number;
   readonly store: Pick<KvStateMachine, "level" | "epochs">;
+  /** Where this node serves etcd's API, if it does. */
+  readonly etcdUrl?: string | undefined;
   readonly view: () => RaftView;
   readonly live: () => LiveView;
   readonly clock: Clock;
@@ -49,6 +51,8 @@ export class Handshakes {
   readonly #admission: Admission;
   readonly #bootstrapPeers: BootstrapPeers;
   readonly #events: RefusalEvents;
+  /** Kept while a peer is down, because etcd's clients replace their endpoints with these. */
+  readonly #etcdUrls = new Map<NodeId, string | undefined>();
   /**
    * A peer reported the removal. The leader that removed this node may have failed before notifying
    * it.
@@ -63,6 +67,7 @@ export class Handshakes {
     const { clusterId, nodeId, incarnation } = identity;
     this.#options = options;
     this.#events = new RefusalEvents(emit);
+    this.#etcdUrls.set(nodeId, options.etcdUrl);
     this.#bootstrapPeers = new BootstrapPeers({ id: nodeId, incarnation }, () => {
       clock.soon(repeatHandshakes);
     });
@@ -78,10 +83,16 @@ export class Handshakes {
 
   /** The hello for the peer `to`, or for an inbound connection (null). */
   hello(to: NodeId | null, bulk: boolean): Hello {
-    const { identity, bootNumber, view } = this.#options;
+    const { identity, bootNumber, view, etcdUrl } = this.#options;
     const acquaintances = this.#peersIfBootstrapping()?.all ?? this.#expected(to);
     const { joined } = this.#admission;
-    return helloOf({ identity, bootNumber, view: view(), joined, acquaintances }, to, bulk);
+    const hello = helloOf({ identity, bootNumber, view: view(), joined, acquaintances }, to, bulk);
+    return to === null || etcdUrl === undefined ? hello : { ...hello, etcdUrl };
+  }
+
+  /** Where a member serves etcd's API, as far as this node has been told. */
+  etcdUrlOf(id: NodeId): string | undefined {
+    return this.#etcdUrls.get(id);
   }
 
   /** The reply to the `hello` of an inbound connection. */
@@ -90,6 +101,7 @@ export class Handshakes {
     if (isPeer) this.#checkReplaced(hello.from, hello);
     const refusal = await this.#admission.check(hello);
     if (refusal === null) {
+      if (isPeer) this.#etcdUrls.set(hello.from, hello.etcdUrl);
       const own = this.hello(null, false);
       return wantsHistory(hello) ? { ...own, epochs: this.#options.store.epochs } : own;
     }

@@ -80,6 +80,7 @@ export interface StatusSources {
   readonly aimedFaults: readonly AimedFault[];
   readonly security: SecurityStatus;
   readonly addressOf: (id: NodeId) => string | null;
+  readonly etcdUrlOf?: (id: NodeId) => string | undefined;
   readonly contactOf: (id: NodeId) => PeerContact;
   readonly isLagging: (id: NodeId) => boolean;
   readonly receivedPerSecond: (id: NodeId) => number;
@@ -137,17 +138,22 @@ export function isRetired(view: LiveView, nodeId: NodeId): boolean {
   return configurationIndex <= commitIndex && configuration.retired.includes(nodeId);
 }
 
-function memberStatuses({ view, addressOf }: StatusSources): MemberStatus[] {
+function memberStatuses({ view, addressOf, etcdUrlOf }: StatusSources): MemberStatus[] {
   const { voters, votersOutgoing, learners } = view.configuration;
   const voting = new Set([...voters, ...votersOutgoing]);
   const isIncoming = (id: NodeId): boolean =>
     votersOutgoing.length > 0 && voters.includes(id) && !votersOutgoing.includes(id);
+  const etcdOf = (id: NodeId): Pick<MemberStatus, "etcdUrl"> => {
+    const etcdUrl = etcdUrlOf?.(id);
+    return etcdUrl === undefined ? {} : { etcdUrl };
+  };
   return [...new Set([...voting, ...learners])].toSorted().map((id) => ({
     id,
     address: addressOf(id) ?? "",
     voter: voting.has(id),
     role: memberRole(view.configuration, id),
     ...(isIncoming(id) ? { incoming: true as const } : {}),
+    ...etcdOf(id),
   }));
 }
 

@@ -112,6 +112,8 @@ export interface NodeAssemblyOptions {
   /** Wall clock in ms since 1970. Used for display and for certificates' expiry, never for consensus. */
   readonly wallMs: () => number;
   readonly residentBytes: () => number;
+  /** The URL that etcd's clients are told for this node. Absent without `etcd-listen`. */
+  readonly etcdUrl?: string | undefined;
   /** Absent without `http-listen`. */
   readonly meter?: Meter | undefined;
   /** Additional observers of the driver, notified after the node's own. */

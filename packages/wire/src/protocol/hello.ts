@@ -100,6 +100,8 @@ export interface Hello {
   readonly epochs?: readonly Epoch[];
   /** The histories that the node's own has replaced, newest first. Absent means none. */
   readonly replaces?: readonly OriginId[];
+  /** From a node that dials a peer: the URL at which it serves etcd's API. Absent if it does not. */
+  readonly etcdUrl?: string;
 }
 
 export const HELLO_REFUSAL_CODES = [

@@ -19,6 +19,8 @@ export interface MemberStatus {
   readonly role: MemberRole;
   /** Present during a change if the member is a new voter, but not an old one. */
   readonly incoming?: true;
+  /** Where it serves etcd's API. Absent if it does not, or has not connected since this node started. */
+  readonly etcdUrl?: string;
 }
 
 /** A node's view of one peer. The replication fields are null unless the node is the leader. */

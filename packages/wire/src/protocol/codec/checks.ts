@@ -81,6 +81,11 @@ export function asAddress(value: unknown, field: string): string {
   return asText(value, field, ADDRESS_MAX_UNITS);
 }
 
+/** A scheme and a `host:port`. Only its length is checked. */
+export function asUrl(value: unknown, field: string): string {
+  return asText(value, field, TEXT_MAX_UNITS);
+}
+
 /** A client name, software version or capability: 1 to 64 UTF-16 code units. */
 export function asName(value: unknown, field: string): string {
   const name = asText(value, field, NAME_MAX_UNITS);

@@ -5,7 +5,7 @@
  *                 advertiseAddress|nil, softwareVersion, capabilities, bootNumber|nil,
  *                 configurationIndex|nil, origin|nil, isEmpty, acquaintances|nil (arrays of
  *                 identifier and incarnation), epochs|nil (arrays of number, id and revision),
- *                 replaces|nil
+ *                 replaces|nil, etcdUrl|nil
  *   HistoryUpdate origin|nil, epochs, replaces|nil
  *   HelloRefused  code, message, remedy, replaces|nil
  *   Ping          nonce
@@ -29,6 +29,7 @@ import {
   asIntegerOrNull,
   asName,
   asText,
+  asUrl,
   asWord,
   badField,
   cutText,
@@ -51,8 +52,9 @@ export const helloCodec: Codec<Hello> = {
     const what = [m.softwareVersion, m.capabilities, m.bootNumber, m.configurationIndex];
     const known = m.acquaintances === undefined ? null : foundersToFields(m.acquaintances);
     const log = [m.origin ?? null, m.isEmpty ?? false, known, m.epochs?.map(epochFields) ?? null];
-    const fields = [code, protocolVersion, ...who, ...what, ...log, m.replaces ?? null];
-    return withoutDefaults(fields, [null, null, null, false, null, null, null]);
+    const later = [m.replaces ?? null, m.etcdUrl ?? null];
+    const fields = [code, protocolVersion, ...who, ...what, ...log, ...later];
+    return withoutDefaults(fields, [null, null, null, false, null, null, null, null]);
   },
   fromFields: decodeHello,
 };
@@ -65,6 +67,7 @@ function decodeHello(fields: Fields): Hello {
   const isEmpty = asBoolean(fieldOr(fields, 14, false), "Hello.isEmpty");
   const acquaintances = orNull(asFounders)(fieldOr(fields, 15, null), "Hello.acquaintances");
   const epochs = orNull(asEpochs)(fieldOr(fields, 16, null), "Hello.epochs");
+  const etcdUrl = orNull(asUrl)(fieldOr(fields, 18, null), "Hello.etcdUrl");
   return {
     type: "Hello",
     protocolVersion: asInteger(fields[1], "Hello.protocolVersion"),
@@ -84,6 +87,7 @@ function decodeHello(fields: Fields): Hello {
     ...(acquaintances === null ? {} : { acquaintances }),
     ...(epochs === null ? {} : { epochs }),
     ...asReplaces(fields[17], "Hello.replaces"),
+    ...(etcdUrl === null ? {} : { etcdUrl }),
   };
 }
 

@@ -29,6 +29,7 @@ import {
   asMeasure,
   asName,
   asText,
+  asUrl,
   asWord,
   orNull,
   TEXT_MAX_UNITS,
@@ -49,7 +50,7 @@ const REPLICATION_STATES = ["probe", "replicate", "snapshot"] as const;
 const MEMBER_ROLES: readonly MemberRole[] = ["voter", "learner", "staging", "leaving"];
 const STORAGE_STATES: readonly StorageState[] = ["ok", "stalled", "full"];
 
-const MEMBER: Shape<Omit<MemberStatus, "role" | "incoming">> = {
+const MEMBER: Shape<Omit<MemberStatus, "role" | "incoming" | "etcdUrl">> = {
   id: asIdentifier,
   address: asAddress,
   voter: asBoolean,
@@ -179,10 +180,12 @@ function asMember(value: unknown, field: string): MemberStatus {
   const map = asMap(value, field);
   const role = map["role"] ?? (member.voter ? "voter" : "learner");
   const incoming = asBoolean(map["incoming"] ?? false, `${field}.incoming`);
+  const etcdUrl = orNull(asUrl)(map["etcdUrl"] ?? null, `${field}.etcdUrl`);
   return {
     ...member,
     role: asWord(role, `${field}.role`, MEMBER_ROLES),
     ...(incoming ? { incoming } : {}),
+    ...(etcdUrl === null ? {} : { etcdUrl }),
   };
 }
 
