@@ -5,7 +5,6 @@ import type {
   Compare,
   Configuration,
   EntryKind,
-  Founder,
   KeyRange,
   KeyRecord,
   LinkFault,
@@ -33,6 +32,7 @@ import { HELLO_REFUSAL_CODES, NODE_EVENT_KINDS, REQUEST_ERROR_CODES } from "../s
  */
 import type { Shape } from "./arbitrary-values.ts";
 import { foundingMessages } from "./founding-arbitraries.ts";
+import { foundersOf, ofHistory, replaces } from "./arbitrary-history.ts";
 import { recoveryMessages } from "./arbitrary-recovery.ts";
 import {
   address,
@@ -90,17 +90,6 @@ const appendEntries: fc.Arbitrary<MessageOf<"AppendEntries">> = fc
       entries,
     };
   });
-
-function foundersOf(ids: readonly string[]): Founder[] {
-  return ids
-    .slice(0, 3)
-    .toSorted()
-    .map((id) => ({ id, incarnation: `${id.slice(0, 32)}-data` }));
-}
-
-const replaces = fc
-  .array(identifier, { maxLength: 8 })
-  .map((ids) => (ids.length === 0 ? {} : { replaces: ids }));
 
 export const configuration: fc.Arbitrary<Configuration> = fc
   .record({
@@ -188,7 +177,11 @@ const NODE_STATUS: Shape<NodeStatus> = {
   revision: integer,
   keyCount: integer,
   members: fc.array(
-    fc.oneof(record(MEMBER), record({ ...MEMBER, incoming: fc.constant(true as const) }), record({ ...MEMBER, etcdUrl: MEMBER.address })),
+    fc.oneof(
+      record(MEMBER),
+      record({ ...MEMBER, incoming: fc.constant(true as const) }),
+      record({ ...MEMBER, etcdUrl: MEMBER.address }),
+    ),
     { maxLength: 5 },
   ),
   peers: fc.array(
@@ -435,20 +428,6 @@ const epochs = fc
     fc.array(fc.tuple(integer, integer), { maxLength: 4 }),
   )
   .map(([first, rest]) => rest.map(([id, revision], at) => ({ number: first + at, id, revision })));
-
-/** What a node says of its log is left out where there is nothing to say. */
-function ofHistory(hello: fc.Arbitrary<MessageOf<"Hello">>): fc.Arbitrary<MessageOf<"Hello">> {
-  const known = fc.option(fc.uniqueArray(identifier, { maxLength: 7 }));
-  const parts = fc.tuple(hello, fc.option(identifier), fc.boolean(), known, replaces, fc.option(MEMBER.address));
-  return parts.map(([whole, origin, isEmpty, ids, replaced, etcdUrl]) => ({
-    ...(etcdUrl === null ? {} : { etcdUrl }),
-    ...whole,
-    ...replaced,
-    ...(ids === null ? {} : { acquaintances: foundersOf(ids) }),
-    ...(origin === null ? {} : { origin }),
-    ...(isEmpty ? { isEmpty } : {}),
-  }));
-}
 
 function oneOf<const T extends string>(...words: T[]): fc.Arbitrary<T> {
   return fc.constantFrom(...words);

@@ -2,6 +2,7 @@
 import { domainToASCII } from "node:url";
 import type { ClusterKey } from "@quorate/wire/net";
 import { ClusterKeyError, parseAddress, parseClusterKey } from "@quorate/wire/net";
+import { type EtcdConfig, etcdHostOf } from "../config/etcd-config.ts";
 import { isCertificateHost } from "../config/security-config.ts";
 import type { Expiring } from "./expiry.ts";
 import { timeText } from "./expiry.ts";
@@ -15,7 +16,7 @@ const BACKDATED_MS = 3_600_000;
 const LIFETIME_MS = 30 * 86_400_000;
 
 /** The node that a certificate is for. */
-export interface Holder {
+export interface Holder extends EtcdConfig {
   readonly nodeId: string;
   readonly clusterId: string;
   readonly advertiseAddress: string;
@@ -53,7 +54,7 @@ export async function issueOwnCertificate(
     clusterKey: file.text,
     options: {
       name: holder.nodeId,
-      hosts: [...new Set([...advertisedHost(holder.advertiseAddress), ...holder.names])],
+      hosts: [...new Set([...hostsOf(holder), ...holder.names])],
       validFromMs: nowMs - BACKDATED_MS,
       expiresAtMs: nowMs + LIFETIME_MS,
     },
@@ -76,8 +77,15 @@ export function expiryOfKey({ signer: { id, validFromMs, expiresAtMs } }: Cluste
   return { kind: "ca", subject, remedy: "run quorate key rotate", validFromMs, expiresAtMs };
 }
 
+/** etcd's clients verify the host name, and those on the node's machine mostly use loopback. */
+function hostsOf(holder: Holder): string[] {
+  const etcdHost = etcdHostOf(holder);
+  const forEtcd = etcdHost === null ? [] : [etcdHost, "localhost", "127.0.0.1", "::1"];
+  return [parseAddress(holder.advertiseAddress)?.host ?? "", ...forEtcd].flatMap(spelled);
+}
+
 /** The host as a certificate spells it: in ASCII, without a final dot or an IPv6 zone. */
-function advertisedHost(address: string): string[] {
-  const host = (parseAddress(address)?.host ?? "").replace(/%.*|\.$/u, "");
+function spelled(given: string): string[] {
+  const host = given.replace(/%.*|\.$/u, "");
   return [host, domainToASCII(host)].filter(isCertificateHost).slice(0, 1);
 }

@@ -237,6 +237,7 @@ export class QuorateServer {
       snapshotSendBytesPerSecond: config.snapshotSendBytesPerSecond,
       port: { ...PORT_LIMITS, connectionsMax: connectionsPerPort(config) },
       tls: this.#tls,
+      etcdUrl: this.#etcd?.url,
       isSecure: config.security?.isSecure ?? false,
       links: PEER_LINK_DEFAULTS,
       storeLimits: config.storeLimits ?? STORE_LIMITS,

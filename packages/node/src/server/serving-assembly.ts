@@ -120,6 +120,8 @@ export class ServingAssembly {
       nodeId: identity.nodeId,
       service: this.#service,
       driver: this.#replica.driver,
+      tls: this.#options.tls ?? null,
+      wallMs: this.#options.wallMs,
       store,
       clock,
       random,

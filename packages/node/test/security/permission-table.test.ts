@@ -1,108 +1,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ClientRequest, Principal } from "@quorate/wire";
-import { BUILT_IN_ROLES } from "@quorate/wire";
-import type { TlsMaterial } from "@quorate/wire/net";
-import { issueNodeCertificate, issueUserCertificate } from "@quorate/wire/pki";
+import type { Principal } from "@quorate/wire";
 import { KvStateMachine } from "../../src/kv/kv-state-machine.ts";
 import { Policy } from "../../src/service/access/policy.ts";
 import { contextOf } from "../service/context-of.ts";
 import { doing, put } from "../limits/operations.ts";
 import { SAMPLES } from "../limits/request-samples.ts";
 import { bytes } from "../server/raw-client.ts";
-import { KEY } from "./secure-servers.ts";
-import {
-  ADMIN,
-  ANONYMOUS,
-  answer,
-  putOf,
-  type Request,
-  UsersCluster,
-  verdict,
-} from "./users-cluster.ts";
-
-const USERS = ["plain", "writer", ...BUILT_IN_ROLES].filter((name) => name !== "root");
-const MONITORS = ["monitor", "operator", "faults"];
-const READERS = ["writer", "backup"];
-
-/** They affect only the caller's own connection. passwords.test.ts covers Authenticate. */
-type Open = "Authenticate" | "Cancel" | "EnableForwarding";
-
-/**
- * Who may send each request, besides root and the admin. `plain` has no role. `writer` may read and write the
- * samples' key, which is attached to their lease. `member` and `stranger` are nodes.
- */
-const ALLOWED: Readonly<Record<Exclude<ClientRequest["type"], Open>, readonly string[]>> = {
-  Get: READERS,
-  Range: READERS,
-  Watch: READERS,
-  Txn: READERS,
-  Put: ["writer"],
-  Delete: ["writer"],
-  LeaseGrant: USERS,
-  LeaseKeepAlive: ["writer"],
-  LeaseRevoke: ["writer"],
-  LeaseTimeToLive: READERS,
-  Leases: READERS,
-  OpenSession: USERS,
-  KeepSession: USERS,
-  CloseSession: USERS,
-  ReadAccess: USERS,
-  Status: [...USERS, "member", "stranger"],
-  Subscribe: MONITORS,
-  Measure: MONITORS,
-  Compact: ["operator"],
-  MoveLeader: ["operator"],
-  ChangeMembers: ["operator"],
-  SetFaults: ["faults"],
-  AimFault: ["faults"],
-  Apply: ["application"],
-  OpenBackup: ["backup"],
-  ReadBackup: ["backup"],
-  CloseBackup: ["backup"],
-  ReadLog: [],
-  ReadTrace: [],
-  ChangeAccess: [],
-  Found: [],
-  Recover: [],
-  ReadCopy: [],
-  Upload: [],
-  // In the name of `member`.
-  Join: ["member"],
-  // Last, because it changes the caller.
-  ActAs: ["member"],
-};
+import { ALLOWED, callersOf } from "./permission-table.ts";
+import { ANONYMOUS, answer, putOf, type Request, UsersCluster, verdict } from "./users-cluster.ts";
 
 const TYPES = Object.keys(ALLOWED) as (keyof typeof ALLOWED)[];
 
 function sampleOf(type: keyof typeof ALLOWED, { first }: UsersCluster): Request {
   const joiner = type === "Join" ? { id: "n1", address: first.listenAddress } : {};
   return { type, ...SAMPLES[type], ...joiner } as Request;
-}
-
-async function callersOf(cluster: UsersCluster): Promise<Map<string, TlsMaterial>> {
-  const callers = new Map<string, TlsMaterial>([
-    ["anonymous", ANONYMOUS],
-    ["admin", ADMIN],
-    ["member", await issueNodeCertificate(KEY, { name: "n1" })],
-    ["stranger", await issueNodeCertificate(KEY, { name: "n9" })],
-    ["plain", await cluster.addUser("plain")],
-    ["writer", await cluster.addUser("writer")],
-    // Signed by the cluster's CA, but never recorded for this user.
-    ["unrecorded", await issueUserCertificate(KEY, { name: "root" })],
-  ]);
-  for (const role of BUILT_IN_ROLES) {
-    callers.set(role, await cluster.addUser(role, { roles: [role] }));
-  }
-  const revoked = await cluster.addUser("revoked", { roles: ["root"] });
-  const permission = { type: "readwrite", key: bytes("k"), rangeEnd: bytes("") } as const;
-  await cluster.change(
-    { kind: "revokeCertificate", user: "revoked", serial: revoked.record.serial },
-    { kind: "addRole", role: "k" },
-    { kind: "grantPermission", role: "k", permission },
-    { kind: "grantRole", user: "writer", role: "k" },
-  );
-  return callers.set("revoked", revoked);
 }
 
 test("Rule 1: every request is refused, unless the caller's role or certificate allows it", async (t) => {

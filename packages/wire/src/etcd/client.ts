@@ -10,7 +10,11 @@ import { Code, EtcdError } from "./status.ts";
 
 export interface EtcdClientOptions {
   /** In PEM. Without `ca`, an `https://` endpoint is verified against the system's CAs. */
-  readonly tls?: { readonly ca?: string; readonly cert?: string; readonly key?: string };
+  readonly tls?: {
+    readonly ca?: string;
+    readonly cert?: string | undefined;
+    readonly key?: string | undefined;
+  };
   /** From `Authenticate`. */
   readonly token?: string;
   /** A larger response fails with `resourceExhausted` before it is buffered. Default: 256 MiB. */

@@ -1,27 +1,95 @@
+import type { Principal } from "@quorate/wire";
+import { Code } from "@quorate/wire/etcd";
+import { allMembers, assert } from "../../raft/index.ts";
 import type { Caller } from "../../service/request-context.ts";
+import { etcdError } from "./errors.ts";
 import type { NodeParts } from "./node-parts.ts";
 import type { Call, ClientConnection } from "./rpc.ts";
+import { Tokens } from "./tokens/tokens.ts";
 
-/** Identifies the sender of each call. */
+/** Who has called on one connection. A proxy's connection carries the tokens of many users. */
+interface Known {
+  /** By the connection's certificate, or anonymous. */
+  readonly own: Caller;
+  /** By the version of the password, which no two users share. A new token keeps its caller. */
+  readonly byPassword: Map<number, Caller>;
+  isLoggedIn: boolean;
+}
+
+/** Identifies the sender of each call: by its token, or else by its connection's certificate. */
 export class Callers {
   readonly #parts: NodeParts;
-  readonly #byConnection = new WeakMap<ClientConnection, Caller>();
+  /** Null without a certificate. Such a node never has authentication. */
+  readonly #tokens: Tokens | null;
+  readonly #byConnection = new WeakMap<ClientConnection, Known>();
 
   constructor(parts: NodeParts) {
+    const { clusterId, tls, driver, wallMs } = parts;
     this.#parts = parts;
+    this.#tokens =
+      tls === null
+        ? null
+        : new Tokens({
+            clusterId,
+            tls,
+            wallMs,
+            members: () => allMembers(driver.live.configuration),
+            origin: () => driver.live.configuration.origin?.id ?? null,
+          });
   }
 
-  /** Returns the same object for the calls of a connection that have the same credentials. */
-  of({ connection }: Call): Caller {
-    let caller = this.#byConnection.get(connection);
+  /**
+   * Returns the same object for the calls of a connection that have the same credentials.
+   *
+   * @throws EtcdError if the call's token is not valid. Clients then log in again.
+   */
+  of({ connection, token }: Call): Caller {
+    const known = this.#knownOn(connection);
+    if (token === null) return known.own;
+    const { policy } = this.#parts.service.access;
+    const principal = connection.isEncrypted ? (this.#tokens?.principalOf(token) ?? null) : null;
+    if (principal === null) {
+      // As in etcd, a token means nothing while authentication is disabled.
+      if (!policy.isAuthEnabled) return known.own;
+      throw etcdError(Code.unauthenticated, "invalid auth token");
+    }
+    const { version } = passwordOf(principal);
+    let caller = known.byPassword.get(version);
     if (caller === undefined) {
-      const { address, isEncrypted, identity } = connection;
-      caller = this.#parts.service.access.identify(
-        { name: "etcd", address, isEncrypted },
-        identity,
-      );
-      this.#byConnection.set(connection, caller);
+      caller = { ...known.own, principal, node: null };
+      known.byPassword.set(version, caller);
+    }
+    if (!known.isLoggedIn && policy.isAuthEnabled && policy.rightsOf(caller) !== null) {
+      known.isLoggedIn = true;
+      connection.noteLogin();
     }
     return caller;
   }
+
+  /** For a caller that has just logged in. */
+  tokenFor({ principal }: Caller): string {
+    assert(this.#tokens !== null, "a node without a certificate has accepted a password");
+    const { user, version } = passwordOf(principal);
+    return this.#tokens.issue(user, version);
+  }
+
+  #knownOn(connection: ClientConnection): Known {
+    let known = this.#byConnection.get(connection);
+    if (known === undefined) {
+      const { address, isEncrypted, identity } = connection;
+      const { access } = this.#parts.service;
+      const own = access.identify({ name: "etcd", address, isEncrypted }, identity);
+      known = { own, byPassword: new Map(), isLoggedIn: false };
+      this.#byConnection.set(connection, known);
+    }
+    return known;
+  }
+}
+
+function passwordOf(principal: Principal | null): { user: string; version: number } {
+  assert(
+    principal?.kind === "user" && principal.credential.kind === "password",
+    "a token is only for a password",
+  );
+  return { user: principal.name, version: principal.credential.version };
 }

@@ -45,11 +45,18 @@ const STATUSES: { readonly [Name in RequestErrorCode]?: Status } = {
 
 function statusOf({ code, message }: ErrorReply, caller: Caller | undefined): Status {
   if (message === TOO_MANY_LEASES) return [Code.resourceExhausted, `quorate: ${message}`];
-  const isAnonymous = code === "unauthenticated" && caller?.principal === null;
-  const status = isAnonymous ? ANONYMOUS : STATUSES[code];
+  const status = (code === "unauthenticated" ? statusWithoutToken(caller) : null) ?? STATUSES[code];
   if (status !== undefined) return [status[0], `etcdserver: ${status[1]}`];
   const isInvalid = code === "invalid" || code === "tooLarge";
   return [isInvalid ? Code.invalidArgument : Code.unavailable, `quorate: ${message}`];
+}
+
+/** At `invalid auth token` clients log in again, which helps only those that have a password. */
+function statusWithoutToken(caller: Caller | undefined): Status | undefined {
+  const principal = caller?.principal;
+  if (principal === null) return ANONYMOUS;
+  const isCertificate = principal?.kind === "user" && principal.credential.kind !== "password";
+  return isCertificate ? STATUSES.permissionDenied : undefined;
 }
 
 /** A native request's failure, as etcd reports it. */

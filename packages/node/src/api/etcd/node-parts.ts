@@ -4,6 +4,7 @@ import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Random } from "../../ports/random.ts";
 import type { Log } from "../../reports/log.ts";
+import type { NodeTls } from "../../security/port-security.ts";
 import type { NodeService } from "../../service/node-service.ts";
 
 /** What the etcd front end needs of its node. Keys and values are reached only through `service`. */
@@ -13,6 +14,10 @@ export interface NodeParts {
   readonly service: NodeService;
   readonly driver: Pick<RaftDriver<unknown>, "live" | "view">;
   readonly store: Pick<KvStateMachine, "revision" | "compactRevision" | "level">;
+  /** The node's certificate, which signs tokens. Null for a plaintext node. */
+  readonly tls: Pick<NodeTls, "current"> | null;
+  /** In ms since 1970. */
+  readonly wallMs: () => number;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;

@@ -1,5 +1,9 @@
 import type { Backend } from "../backend.ts";
 import type { Handlers } from "../rpc.ts";
+import { loginHandlers } from "./auth/login.ts";
+import { roleHandlers, userHandlers } from "./auth/users.ts";
+import { maintenanceHandlers } from "./cluster/maintenance.ts";
+import { clusterHandlers } from "./cluster/members.ts";
 import { concurrencyHandlers } from "./concurrency/concurrency.ts";
 import { kvHandlers } from "./kv/kv.ts";
 import { RangeReads } from "./kv/range-reads.ts";
@@ -12,5 +16,10 @@ export function createHandlers(backend: Backend): Partial<Handlers> {
     ...kvHandlers(backend, reads),
     ...leaseHandlers(backend),
     ...concurrencyHandlers(backend, reads),
+    ...loginHandlers(backend),
+    ...userHandlers(backend),
+    ...roleHandlers(backend),
+    ...clusterHandlers(backend),
+    ...maintenanceHandlers(backend),
   };
 }

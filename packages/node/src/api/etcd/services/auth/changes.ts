@@ -1,0 +1,84 @@
+/* Sends changes of users and roles, and words their refusals as etcd does. */
+import type { AccessChange } from "@quorate/wire";
+import { BUILT_IN_ROLES, isAccessName } from "@quorate/wire";
+import type { HeaderResponse } from "@quorate/wire/etcd";
+import { Code, EtcdError } from "@quorate/wire/etcd";
+import { carriesPassword } from "../../../../service/access/request-action.ts";
+import type { Backend } from "../../backend.ts";
+import { etcdError, RefusedError } from "../../errors.ts";
+import type { Call } from "../../rpc.ts";
+import { catchUp } from "../catch-up.ts";
+
+export const invalidManagement = (): EtcdError =>
+  etcdError(Code.invalidArgument, "invalid auth management");
+
+export const passwordNeedsTls = (): EtcdError =>
+  new EtcdError(
+    Code.failedPrecondition,
+    "quorate: passwords are accepted only over TLS: give the nodes a cluster key, and connect to https:// with --cacert",
+  );
+
+export function isBuiltIn(role: string): boolean {
+  return BUILT_IN_ROLES.some((one) => one === role);
+}
+
+/** @throws EtcdError unless the caller may manage users and roles. */
+export function requireRoot(backend: Backend, call: Call): Promise<void> {
+  return backend.senderOf(call).authorize({ type: "ChangeAccess", requestId: 0, changes: [] });
+}
+
+/** Resolves once this node has applied the changes too, so that they govern its next call. */
+export async function changeAccess(
+  backend: Backend,
+  call: Call,
+  ...changes: [AccessChange, ...AccessChange[]]
+): Promise<HeaderResponse> {
+  const request = { type: "ChangeAccess", requestId: 0, changes } as const;
+  await requireRoot(backend, call);
+  const misnamed = refuseNames(changes[0]);
+  if (misnamed !== null) throw misnamed;
+  if (carriesPassword(request) && !call.connection.isEncrypted) throw passwordNeedsTls();
+  try {
+    await backend.send(request, call);
+  } catch (error) {
+    const isInvalid = error instanceof RefusedError && error.refusal.code === "invalid";
+    throw (isInvalid ? reasonOf(changes[0], backend) : null) ?? error;
+  }
+  await catchUp(backend);
+  return { header: backend.header() };
+}
+
+/** A name that Quorate does not allow cannot exist. Only adding one gets the store's explanation. */
+function refuseNames(change: AccessChange): EtcdError | null {
+  if (change.kind === "addUser" || change.kind === "addRole") {
+    const [kind, name] = "user" in change ? ["user", change.user] : ["role", change.role];
+    return name === "" ? etcdError(Code.invalidArgument, `${kind} name is empty`) : null;
+  }
+  if ("user" in change && !isAccessName(change.user)) return notFound("user");
+  return "role" in change && !isAccessName(change.role) ? notFound("role") : null;
+}
+
+export function notFound(kind: "user" | "role"): EtcdError {
+  return etcdError(Code.failedPrecondition, `${kind} name not found`);
+}
+
+/** etcd's error for a change that the store calls invalid. Null if only Quorate has that rule. */
+function reasonOf(change: AccessChange, { parts }: Backend): EtcdError | null {
+  const { isAuthEnabled } = parts.service.access.policy;
+  switch (change.kind) {
+    case "deleteUser":
+      return invalidManagement();
+    case "revokeRole":
+      return isAuthEnabled && change.user === "root" && change.role === "root"
+        ? invalidManagement()
+        : etcdError(Code.failedPrecondition, "role is not granted to the user");
+    case "deleteRole":
+      return change.role === "root" ? invalidManagement() : null;
+    case "grantPermission":
+      return isBuiltIn(change.role) ? null : invalidManagement();
+    case "revokePermission":
+      return etcdError(Code.failedPrecondition, "permission is not granted to the role");
+    default:
+      return null;
+  }
+}

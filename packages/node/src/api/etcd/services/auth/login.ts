@@ -1,0 +1,75 @@
+/* The methods of the Auth service that turn authentication on and off, and log in. */
+import { Code } from "@quorate/wire/etcd";
+import { PASSWORD_NEEDS_TLS } from "../../../../service/access/policy.ts";
+import type { Refusal } from "../../../../service/refusal.ts";
+import type { Caller } from "../../../../service/request-context.ts";
+import type { Backend } from "../../backend.ts";
+import { etcdError, RefusedError } from "../../errors.ts";
+import type { Handler, Handlers } from "../../rpc.ts";
+import { changeAccess, passwordNeedsTls, requireRoot } from "./changes.ts";
+import { catchUp } from "../catch-up.ts";
+
+const READ_ACCESS = { type: "ReadAccess", requestId: 0 } as const;
+
+export function loginHandlers(
+  backend: Backend,
+): Handlers<"AuthEnable" | "AuthDisable" | "AuthStatus" | "Authenticate"> {
+  return {
+    AuthEnable: async (_request, call) => {
+      await requireRoot(backend, call);
+      const { isAuthEnabled, users } = await backend.send(READ_ACCESS, call);
+      // The cluster key could do without, but an etcd client would lock itself out.
+      const root = users.find(({ name }) => name === "root");
+      if (!isAuthEnabled && root?.roles.includes("root") !== true) {
+        const lack = root === undefined ? "does not exist" : "does not have root role";
+        throw etcdError(Code.failedPrecondition, `root user ${lack}`);
+      }
+      return await changeAccess(backend, call, { kind: "enableAuth" });
+    },
+    AuthDisable: (_request, call) => changeAccess(backend, call, { kind: "disableAuth" }),
+    AuthStatus: async (_request, call) => {
+      try {
+        const { isAuthEnabled, accessRevision } = await backend.send(READ_ACCESS, call);
+        return { header: backend.header(), enabled: isAuthEnabled, authRevision: accessRevision };
+      } catch (error) {
+        // The refusal itself would tell a stranger this much.
+        if (!(error instanceof RefusedError) || error.refusal.code !== "unauthenticated") {
+          throw error;
+        }
+        return { header: backend.header(0), enabled: true };
+      }
+    },
+    Authenticate: authenticate(backend),
+  };
+}
+
+/** It ignores the call's token: clients send the expired one along. */
+function authenticate(backend: Backend): Handler<"Authenticate"> {
+  const { service } = backend.parts;
+  const { access } = service;
+  return async ({ name: user, password }, { connection }) => {
+    const request = { type: "Authenticate", requestId: 0, user, password } as const;
+    const { address, isEncrypted } = connection;
+    const anonymous = access.identify({ name: "etcd", address, isEncrypted }, null);
+    const refusal = access.policy.judge(request, anonymous);
+    if (refusal !== null && refusal !== PASSWORD_NEEDS_TLS) {
+      throw new RefusedError(service.refuse(0, access.deny(request, anonymous, refusal, false)));
+    }
+    if (!access.policy.isAuthEnabled) await catchUp(backend);
+    // At this text, clients go on without a token.
+    if (!access.policy.isAuthEnabled) {
+      throw etcdError(Code.failedPrecondition, "authentication is not enabled");
+    }
+    if (refusal !== null) throw passwordNeedsTls();
+    const result = await new Promise<Caller | Refusal>((resolve) => {
+      access.logIn(request, anonymous, resolve);
+    });
+    if ("code" in result) {
+      const refused = new RefusedError(service.refuse(0, result));
+      if (result.code !== "unauthenticated" && password !== "") throw refused;
+      throw etcdError(Code.invalidArgument, "authentication failed, invalid user ID or password");
+    }
+    connection.noteLogin();
+    return { header: backend.header(), token: backend.callers.tokenFor(result) };
+  };
+}

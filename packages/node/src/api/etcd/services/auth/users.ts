@@ -1,0 +1,130 @@
+/* The methods of the Auth service for users and roles. */
+import type { AccessChange, PermissionType } from "@quorate/wire";
+import { Code, EtcdError } from "@quorate/wire/etcd";
+import type { Backend } from "../../backend.ts";
+import { etcdError } from "../../errors.ts";
+import type { Handlers } from "../../rpc.ts";
+import { changeAccess, invalidManagement, isBuiltIn, notFound, requireRoot } from "./changes.ts";
+
+const READ_ACCESS = { type: "ReadAccess", requestId: 0 } as const;
+
+/** By their numbers in etcd's API. */
+const PERMISSION_TYPES: readonly PermissionType[] = ["read", "write", "readwrite"];
+
+type UserMethod =
+  `User${"Add" | "Get" | "List" | "Delete" | "ChangePassword" | "GrantRole" | "RevokeRole"}`;
+type RoleMethod =
+  `Role${"Add" | "Get" | "List" | "Delete" | "GrantPermission" | "RevokePermission"}`;
+
+export function userHandlers(backend: Backend): Handlers<UserMethod> {
+  return {
+    UserAdd: async (request, call) => {
+      await requireRoot(backend, call);
+      const password = request.options?.noPassword === true ? null : passwordIn(request);
+      return await changeAccess(backend, call, { kind: "addUser", user: request.name, password });
+    },
+    UserChangePassword: async (request, call) => {
+      await requireRoot(backend, call);
+      const password = passwordIn(request);
+      return await changeAccess(backend, call, {
+        kind: "setPassword",
+        user: request.name,
+        password,
+      });
+    },
+    UserDelete: async ({ name: user }, call) => {
+      // As with `quorate user delete`, or a later user of that name would inherit the permissions.
+      const { users } = await backend.send(READ_ACCESS, call);
+      const role = `user@${user}`;
+      const holders = users.filter(({ roles }) => roles.includes(role));
+      const isOwn = holders.length === 1 && holders[0]?.name === user;
+      const own: AccessChange[] = isOwn ? [{ kind: "deleteRole", role }] : [];
+      return await changeAccess(backend, call, { kind: "deleteUser", user }, ...own);
+    },
+    UserGrantRole: ({ user, role }, call) =>
+      changeAccess(backend, call, { kind: "grantRole", user, role }),
+    UserRevokeRole: ({ name: user, role }, call) =>
+      changeAccess(backend, call, { kind: "revokeRole", user, role }),
+    UserGet: async ({ name }, call) => {
+      const { users } = await backend.send(READ_ACCESS, call);
+      const user = users.find((one) => one.name === name);
+      if (user !== undefined) return { header: backend.header(), roles: user.roles };
+      await requireRoot(backend, call);
+      throw notFound("user");
+    },
+    UserList: async (_request, call) => {
+      await requireRoot(backend, call);
+      const { users } = await backend.send(READ_ACCESS, call);
+      return { header: backend.header(), users: users.map(({ name }) => name) };
+    },
+  };
+}
+
+/** In etcd the role `root` is added, and often given permissions. Here it exists and has them all. */
+export function roleHandlers(backend: Backend): Handlers<RoleMethod> {
+  return {
+    RoleAdd: async ({ name: role }, call) => {
+      if (role !== "root") return await changeAccess(backend, call, { kind: "addRole", role });
+      await requireRoot(backend, call);
+      return { header: backend.header() };
+    },
+    RoleDelete: ({ role }, call) => changeAccess(backend, call, { kind: "deleteRole", role }),
+    RoleGrantPermission: async ({ name: role, perm }, call) => {
+      await requireRoot(backend, call);
+      if (perm === null) throw etcdError(Code.invalidArgument, "permission not given");
+      const type = PERMISSION_TYPES[perm.permType];
+      if (type === undefined) throw invalidManagement();
+      if (role === "root") return { header: backend.header() };
+      const permission = { type, key: firstKeyOf(perm), rangeEnd: perm.rangeEnd };
+      return await changeAccess(backend, call, { kind: "grantPermission", role, permission });
+    },
+    RoleRevokePermission: (request, call) => {
+      const range = { key: firstKeyOf(request), rangeEnd: request.rangeEnd };
+      return changeAccess(backend, call, { kind: "revokePermission", role: request.role, range });
+    },
+    RoleGet: async ({ role: name }, call) => {
+      const { users, roles } = await backend.send(READ_ACCESS, call);
+      const role = roles.find((one) => one.name === name);
+      if (role === undefined && !users.some((user) => user.roles.includes(name))) {
+        await requireRoot(backend, call);
+        if (!isBuiltIn(name)) throw notFound("role");
+      }
+      const perm = role?.permissions.map(({ type, key, rangeEnd }) => ({
+        permType: PERMISSION_TYPES.indexOf(type),
+        key,
+        rangeEnd,
+      }));
+      return { header: backend.header(), perm: perm ?? [] };
+    },
+    RoleList: async (_request, call) => {
+      await requireRoot(backend, call);
+      const { users, roles } = await backend.send(READ_ACCESS, call);
+      // A built-in role is listed once somebody has it.
+      const names = new Set([
+        ...roles.map(({ name }) => name),
+        ...users.flatMap((one) => one.roles),
+      ]);
+      return { header: backend.header(), roles: [...names].sort() };
+    },
+  };
+}
+
+function passwordIn(request: {
+  readonly password: string;
+  readonly hashedPassword: string;
+}): string {
+  if (request.hashedPassword === "") return request.password;
+  const message = "quorate: bcrypt hashes are not supported: send the password itself";
+  throw new EtcdError(Code.invalidArgument, message);
+}
+
+/** Older clients begin the range of all keys at the empty key. No key is empty, so that is a zero byte. */
+function firstKeyOf({
+  key,
+  rangeEnd,
+}: {
+  readonly key: Uint8Array;
+  readonly rangeEnd: Uint8Array;
+}): Uint8Array {
+  return key.length === 0 && rangeEnd.length > 0 ? new Uint8Array(1) : key;
+}

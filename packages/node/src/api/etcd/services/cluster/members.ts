@@ -1,0 +1,140 @@
+/* The Cluster service. */
+import type {
+  ChangeMembersRequest,
+  MembersChange,
+  MemberStatus,
+  NodeId,
+  NodeStatus,
+} from "@quorate/wire";
+import { isIdentifier } from "@quorate/wire";
+import type { HexId, Member } from "@quorate/wire/etcd";
+import { Code, EtcdError } from "@quorate/wire/etcd";
+import { parseAddress } from "@quorate/wire/net";
+import type { Backend } from "../../backend.ts";
+import { etcdError, RefusedError } from "../../errors.ts";
+import { etcdIdOf } from "../../ids.ts";
+import type { Call, Handlers } from "../../rpc.ts";
+import { catchUp } from "../catch-up.ts";
+
+const PEER_URL = /^https?:\/\/(?:(?<name>[^@/]+)@)?(?<address>[^@/]+)\/?$/u;
+/** The native protocol, which forwards the change and replicates it, carries no longer address. */
+const ADDRESS_MAX_LENGTH = 259;
+
+export function clusterHandlers(
+  backend: Backend,
+): Handlers<`Member${"List" | "Add" | "Remove" | "Update" | "Promote"}`> {
+  return {
+    MemberList: async ({ linearizable }, call) => {
+      // Every user may send it, and it waits for a read barrier.
+      if (linearizable) await backend.send({ type: "ReadAccess", requestId: 0 }, call);
+      return { header: backend.header(), members: membersIn(await statusOf(backend, call)) };
+    },
+    MemberAdd: async ({ peerUrls, isLearner: asLearner }, call) => {
+      const before = await membersToChange(backend, call);
+      const { name: id, address } = parsePeerUrls(peerUrls);
+      if (before.members.some((one) => one.address === address)) {
+        throw etcdError(Code.failedPrecondition, "Peer URLs already exists");
+      }
+      if (id === undefined || !isIdentifier(id)) {
+        const message = `quorate: a member needs its name when it is added: put it in the peer URL, as in http://n4@${address}`;
+        throw new EtcdError(Code.invalidArgument, message);
+      }
+      const members = await change(backend, call, { kind: "add", id, address, asLearner });
+      const member = memberOf(before, { id, address, voter: false, role: "learner" });
+      return { header: backend.header(), member, members };
+    },
+    MemberRemove: async ({ id: etcdId }, call) => {
+      const before = await membersToChange(backend, call);
+      const id = requireMember(before, etcdId);
+      const members = await change(backend, call, { kind: "remove", id });
+      // A voter stays in the configuration until the joint one has ended.
+      return { header: backend.header(), members: members.filter(({ name }) => name !== id) };
+    },
+    MemberUpdate: async ({ id: etcdId, peerUrls }, call) => {
+      const id = requireMember(await membersToChange(backend, call), etcdId);
+      const { address } = parsePeerUrls(peerUrls);
+      const members = await change(backend, call, { kind: "updateAddress", id, address });
+      return { header: backend.header(), members };
+    },
+    MemberPromote: async ({ id: etcdId }, call) => {
+      const before = await membersToChange(backend, call);
+      const id = requireMember(before, etcdId);
+      if (before.members.some((one) => one.id === id && one.voter)) {
+        throw etcdError(Code.failedPrecondition, "can only promote a learner member");
+      }
+      const members = await change(backend, call, { kind: "promote", id });
+      return { header: backend.header(), members };
+    },
+  };
+}
+
+/** This node's status, as far as the caller may see it. */
+export async function statusOf(backend: Backend, call: Call): Promise<NodeStatus> {
+  return (await backend.send({ type: "Status", requestId: 0 }, call)).status;
+}
+
+export function memberWithId(
+  { clusterId, members }: NodeStatus,
+  etcdId: HexId,
+): MemberStatus | undefined {
+  return members.find(({ id }) => etcdIdOf(clusterId, id) === etcdId);
+}
+
+function requireMember(status: NodeStatus, etcdId: HexId): NodeId {
+  const member = memberWithId(status, etcdId);
+  if (member === undefined) throw etcdError(Code.notFound, "member not found");
+  return member.id;
+}
+
+/** Checks the caller's right first. The status is current unless there is no leader. */
+async function membersToChange(backend: Backend, call: Call): Promise<NodeStatus> {
+  await backend.senderOf(call).authorize(requestFor({ kind: "remove", id: backend.parts.nodeId }));
+  await catchUp(backend);
+  return await statusOf(backend, call);
+}
+
+/** Returns the members afterwards. */
+async function change(backend: Backend, call: Call, wanted: MembersChange): Promise<Member[]> {
+  try {
+    await backend.send(requestFor(wanted), call);
+  } catch (error) {
+    // Clients would retry at `Unavailable`, but this lasts until somebody starts a node.
+    if (!(error instanceof RefusedError) || error.refusal.code !== "quorumAtRisk") throw error;
+    throw new EtcdError(Code.failedPrecondition, `quorate: ${error.refusal.message}`);
+  }
+  await catchUp(backend);
+  return membersIn(await statusOf(backend, call));
+}
+
+function requestFor(wanted: MembersChange): ChangeMembersRequest {
+  const plain = { expectedConfigurationIndex: null, force: false, dryRun: false };
+  return { type: "ChangeMembers", requestId: 0, change: wanted, ...plain };
+}
+
+function parsePeerUrls(urls: readonly string[]): { name: string | undefined; address: string } {
+  if (urls.length > 1) {
+    throw new EtcdError(Code.invalidArgument, "quorate: a member has only one peer URL");
+  }
+  const { name, address = "" } = PEER_URL.exec(urls[0] ?? "")?.groups ?? {};
+  if (parseAddress(address) !== null && address.length <= ADDRESS_MAX_LENGTH) {
+    return { name, address };
+  }
+  throw etcdError(Code.invalidArgument, "given member URLs are invalid");
+}
+
+/** Sorted by id, as in etcd. All ids have the same length. */
+function membersIn(status: NodeStatus): Member[] {
+  const members = status.members.map((member) => memberOf(status, member));
+  return members.sort((a, b) => ((a.id ?? "") < (b.id ?? "") ? -1 : 1));
+}
+
+function memberOf({ clusterId, security }: NodeStatus, member: MemberStatus): Member {
+  const scheme = (security?.mode ?? "plaintext") === "plaintext" ? "http" : "https";
+  return {
+    id: etcdIdOf(clusterId, member.id),
+    name: member.id,
+    peerUrls: [`${scheme}://${member.address}`],
+    clientUrls: member.etcdUrl === undefined ? [] : [member.etcdUrl],
+    isLearner: !member.voter,
+  };
+}

@@ -1,0 +1,75 @@
+/*
+ * A token (since 0.2) is parts in base64url, joined by dots:
+ *
+ *   claims . signature . the issuing node's certificate in DER [. intermediate CAs]
+ *
+ * The claims are a JSON array: user, password version, origin, expiry. The node signs them with its
+ * TLS key, so no secret is replicated, and a backup does not help to forge one (decision 37).
+ */
+import type { KeyObject } from "node:crypto";
+import { createPrivateKey, sign, verify } from "node:crypto";
+import type { OriginId } from "@quorate/wire";
+import { pemBlocks } from "@quorate/wire/net";
+import type { TlsCredentials } from "../../../security/tls-identity.ts";
+
+/** The key also signs TLS handshakes, and none of those begins like this. */
+const SIGNED_PREFIX = "quorate etcd token 1\0";
+const TOKEN_MAX_LENGTH = 12 * 1024;
+const CHAIN_MAX = 5;
+
+export interface Claims {
+  readonly user: string;
+  /** The access revision at which the password was set. */
+  readonly version: number;
+  /** After a restore, the same version may belong to another password. */
+  readonly origin: OriginId | null;
+  /** In ms since 1970. */
+  readonly expiresAtMs: number;
+}
+
+/** A well-formed token. Nothing in it is verified. */
+export interface ParsedToken {
+  /** DER, from the leaf upwards. */
+  readonly chain: readonly Buffer[];
+  /** The claims, if the holder of `publicKey` has signed them. */
+  claimsBy(publicKey: KeyObject): Claims | null;
+}
+
+export function signToken(claims: Claims, { cert, key }: TlsCredentials): string {
+  const { user, version, origin, expiresAtMs } = claims;
+  const text = Buffer.from(JSON.stringify([user, version, origin, expiresAtMs]));
+  const privateKey = createPrivateKey(key);
+  const signature = sign(digestFor(privateKey), signed(text), privateKey);
+  const chain = (pemBlocks(cert, "CERTIFICATE") ?? []).map((pem) =>
+    Buffer.from(pem.replaceAll(/-----[^-]+-----/gu, ""), "base64"),
+  );
+  return [text, signature, ...chain].map((part) => part.toString("base64url")).join(".");
+}
+
+export function parseToken(token: string): ParsedToken | null {
+  if (token.length > TOKEN_MAX_LENGTH || !/^[\w.-]+$/u.test(token)) return null;
+  const parts = token.split(".");
+  if (parts.length < 3 || parts.length > 2 + CHAIN_MAX) return null;
+  const [text, signature, ...chain] = parts.map((part) => Buffer.from(part, "base64url"));
+  if (text === undefined || signature === undefined) return null;
+  const claimsBy = (publicKey: KeyObject): Claims | null => {
+    if (!verify(digestFor(publicKey), signed(text), publicKey, signature)) return null;
+    const [user, version, origin, expiresAtMs] = JSON.parse(text.toString()) as [
+      string,
+      number,
+      OriginId | null,
+      number,
+    ];
+    return { user, version, origin, expiresAtMs };
+  };
+  return { chain, claimsBy };
+}
+
+function signed(claims: Buffer): Buffer {
+  return Buffer.concat([Buffer.from(SIGNED_PREFIX), claims]);
+}
+
+/** EdDSA has its digest built in. */
+function digestFor({ asymmetricKeyType: type }: KeyObject): string | null {
+  return type === "ec" || type === "rsa" || type === "rsa-pss" ? "sha256" : null;
+}

@@ -1,0 +1,122 @@
+import { X509Certificate } from "node:crypto";
+import type { NodeId, OriginId, Principal } from "@quorate/wire";
+import { nameOfMember, parseIdentityUri } from "@quorate/wire";
+import type { NodeTls } from "../../../security/port-security.ts";
+import type { TlsCredentials } from "../../../security/tls-identity.ts";
+import { TrustCheck } from "../../../security/trust-check.ts";
+import type { Claims } from "./token-format.ts";
+import { parseToken, signToken } from "./token-format.ts";
+
+/** The members' clocks may differ by an hour. */
+export const TOKEN_LIFETIME_MS: number = 2 * 3_600_000;
+/** As in etcd, use prolongs a token on the node that sees it. Some clients never log in again. */
+export const TOKEN_IDLE_MS = 300_000;
+const CACHED_MAX = 4096;
+
+export interface TokensOptions {
+  readonly clusterId: string;
+  readonly tls: Pick<NodeTls, "current">;
+  readonly members: () => readonly NodeId[];
+  readonly origin: () => OriginId | null;
+  /** In ms since 1970. */
+  readonly wallMs: () => number;
+}
+
+interface Verified extends Claims {
+  readonly principal: Principal;
+  /** The name of the node that signed it. */
+  readonly issuer: string;
+  /** When the first certificate of its chain expires. */
+  readonly chainExpiresAtMs: number;
+  /** It is verified again once the CAs or revocation lists may have changed. */
+  readonly trust: TlsCredentials;
+  usedAtMs: number;
+}
+
+/**
+ * Issues and verifies tokens. A token proves only that its holder once knew a password. Whether that is
+ * still the user's password is for the policy to decide, at every request.
+ */
+export class Tokens {
+  readonly #options: TokensOptions;
+  /** Roughly in the order of last use. */
+  readonly #cache = new Map<string, Verified>();
+  readonly #checks = new WeakMap<TlsCredentials, TrustCheck>();
+
+  constructor(options: TokensOptions) {
+    this.#options = options;
+  }
+
+  issue(user: string, version: number): string {
+    const { tls, origin, wallMs } = this.#options;
+    const expiresAtMs = Math.round(wallMs() + TOKEN_LIFETIME_MS);
+    return signToken({ user, version, origin: origin(), expiresAtMs }, tls.current);
+  }
+
+  /** Null unless a current member has issued it in this history, and it has not expired. */
+  principalOf(token: string): Principal | null {
+    const { tls, members, origin, wallMs } = this.#options;
+    const nowMs = wallMs();
+    const cached = this.#cache.get(token);
+    const found = cached?.trust === tls.current ? cached : this.#verify(token, nowMs);
+    const isInUse = cached !== undefined && nowMs - cached.usedAtMs < TOKEN_IDLE_MS;
+    const isValid =
+      found !== null &&
+      (nowMs < found.expiresAtMs || isInUse) &&
+      nowMs < found.chainExpiresAtMs &&
+      found.origin === origin() &&
+      members().some((id) => id === found.issuer || nameOfMember(id) === found.issuer);
+    if (!isValid) {
+      this.#cache.delete(token);
+      return null;
+    }
+    if (found !== cached || nowMs - found.usedAtMs > 1000) this.#remember(token, found, nowMs);
+    return found.principal;
+  }
+
+  #remember(token: string, found: Verified, nowMs: number): void {
+    found.usedAtMs = nowMs;
+    this.#cache.delete(token);
+    this.#cache.set(token, found);
+    if (this.#cache.size <= CACHED_MAX) return;
+    const [oldest = ""] = this.#cache.keys();
+    this.#cache.delete(oldest);
+  }
+
+  #verify(token: string, nowMs: number): Verified | null {
+    const { tls, clusterId } = this.#options;
+    const parsed = parseToken(token);
+    if (parsed === null) return null;
+    const trust = tls.current;
+    try {
+      const links = parsed.chain.map((der) => new X509Certificate(der));
+      const [leaf] = links;
+      const issuer = leaf === undefined ? null : nodeNamedBy(leaf, clusterId);
+      if (leaf === undefined || issuer === null) return null;
+      if (links.some(({ validFrom }) => nowMs < Date.parse(validFrom))) return null;
+      if (!this.#checkOf(trust).accepts(parsed.chain)) return null;
+      const claims = parsed.claimsBy(leaf.publicKey);
+      if (claims === null) return null;
+      const credential = { kind: "password", version: claims.version } as const;
+      const principal = { kind: "user", name: claims.user, credential } as const;
+      const chainExpiresAtMs = Math.min(...links.map(({ validTo }) => Date.parse(validTo)));
+      return { ...claims, principal, issuer, chainExpiresAtMs, trust, usedAtMs: nowMs };
+    } catch {
+      // OpenSSL throws at bytes that are no certificate or signature, and anybody may send those.
+      return null;
+    }
+  }
+
+  #checkOf(trust: TlsCredentials): TrustCheck {
+    const check = this.#checks.get(trust) ?? new TrustCheck(trust);
+    this.#checks.set(trust, check);
+    return check;
+  }
+}
+
+/** As in a handshake, a certificate needs exactly one `quorate://` name. */
+function nodeNamedBy({ subjectAltName = "" }: X509Certificate, clusterId: string): string | null {
+  const uris = subjectAltName.split(", ").filter((name) => /^URI:"?quorate:/iu.test(name));
+  const named = uris.length === 1 ? parseIdentityUri(uris[0]?.slice(4) ?? "") : null;
+  return named?.kind === "node" && named.clusterId === clusterId ? named.name : null;
+}

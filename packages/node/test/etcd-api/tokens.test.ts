@@ -1,0 +1,108 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  createClusterKey,
+  issueNodeCertificate,
+  issueUserCertificate,
+  retireClusterKey,
+  rotateClusterKey,
+} from "@quorate/wire/pki";
+import { DAY_MS, revocationList, sign, TODAY_MS } from "../../../wire/test/pki/outside-ca.ts";
+import { TOKEN_IDLE_MS, TOKEN_LIFETIME_MS, Tokens } from "../../src/api/etcd/tokens/tokens.ts";
+import type { TlsCredentials } from "../../src/security/tls-identity.ts";
+
+const KEY = await createClusterKey("test");
+const ALICE = { kind: "user", name: "alice", credential: { kind: "password", version: 7 } };
+
+/** A node's tokens, and the state that they depend on. */
+function nodeWith(current: TlsCredentials) {
+  const state = { tls: { current }, members: ["n1", "n2.5f01c2"], origin: "o1", nowMs: TODAY_MS };
+  const tokens = new Tokens({
+    clusterId: "test",
+    tls: state.tls,
+    members: () => state.members,
+    origin: () => state.origin,
+    wallMs: () => state.nowMs,
+  });
+  return { state, issue: () => tokens.issue("alice", 7), check: tokens.principalOf.bind(tokens) };
+}
+
+async function node(name: string, key = KEY) {
+  return nodeWith({ ...(await issueNodeCertificate(key, { name })), ca: [...key.ca] });
+}
+
+test("a token is valid on every member, while its issuer is one and the history is the same", async () => {
+  const [n1, n2] = [await node("n1"), await node("n2")];
+  assert.deepEqual(n2.check(n1.issue()), ALICE);
+  const token = n2.issue();
+  assert.deepEqual(n1.check(token), ALICE);
+  n1.state.members = ["n1"];
+  assert.equal(n1.check(token), null);
+  assert.deepEqual(n2.check(token), ALICE);
+  n2.state.origin = "restored";
+  assert.equal(n2.check(token), null);
+});
+
+test("only a member's certificate from the cluster's CA signs a token", async () => {
+  const n1 = await node("n1");
+  const user = nodeWith({ ...(await issueUserCertificate(KEY, { name: "n1" })), ca: [] });
+  const otherCa = await node("n1", await createClusterKey("test"));
+  for (const signer of [user, otherCa, await node("n9")]) {
+    assert.equal(n1.check(signer.issue()), null);
+  }
+
+  const root = await sign({ name: "root", isCa: true });
+  const signedAs = async (uri: string, issuer = root) => {
+    const { cert, key } = await sign({ name: "n1", issuer, uris: [uri] });
+    return nodeWith({ ca: [root.cert], cert: issuer === root ? cert : cert + issuer.cert, key });
+  };
+  const own = await signedAs("quorate://test/node/n1");
+  const intermediate = await sign({ name: "team", issuer: root, isCa: true });
+  const noCa = await sign({ name: "alice", issuer: root });
+  assert.deepEqual(
+    own.check((await signedAs("quorate://test/node/n1", intermediate)).issue()),
+    ALICE,
+  );
+  assert.equal(own.check((await signedAs("quorate://test/node/n1", noCa)).issue()), null);
+  assert.equal(own.check((await signedAs("quorate://other/node/n1")).issue()), null);
+
+  const token = own.issue();
+  assert.deepEqual(own.check(token), ALICE);
+  const { current } = own.state.tls;
+  own.state.tls.current = { ...current, crl: [await revocationList(root, [current])] };
+  assert.equal(own.check(token), null);
+});
+
+test("a token with other claims, and text that is no token, are refused", async () => {
+  const n1 = await node("n1");
+  const token = n1.issue();
+  const [claims = "", ...rest] = token.split(".");
+  const asRoot = Buffer.from(Buffer.from(claims, "base64url").toString().replace("alice", "root"));
+  const wrong = [[asRoot.toString("base64url"), ...rest].join("."), `${claims}..${rest[1]}`];
+  for (const text of [...wrong, token.slice(0, -9), "", "a.b.c", "..", "abcdefgh.12", "ä"]) {
+    assert.equal(n1.check(text), null, text);
+  }
+});
+
+test("a token expires, unless it stays in use, and never outlives its issuer's certificate", async () => {
+  const [n1, n2] = [await node("n1"), await node("n2")];
+  const [used, idle] = [n1.issue(), n1.issue()];
+  const endMs = n1.state.nowMs + TOKEN_LIFETIME_MS + TOKEN_IDLE_MS;
+  assert.deepEqual(n1.check(idle), ALICE);
+  for (; n1.state.nowMs < endMs; n1.state.nowMs += TOKEN_IDLE_MS - 1) {
+    assert.deepEqual(n1.check(used), ALICE);
+  }
+  n2.state.nowMs = endMs;
+  assert.deepEqual([n1.check(idle), n2.check(used)], [null, null]);
+  n1.state.nowMs += 31 * DAY_MS;
+  assert.equal(n1.check(n1.issue()), null);
+});
+
+test("a token survives the rotation of the cluster key, and ends when its CA is retired", async () => {
+  const rotated = await rotateClusterKey(KEY);
+  const [before, during] = [await node("n1"), await node("n2", rotated)];
+  const [old, fresh] = [before.issue(), during.issue()];
+  assert.deepEqual([during.check(old), before.check(fresh)], [ALICE, ALICE]);
+  during.state.tls.current = { ...during.state.tls.current, ca: [...retireClusterKey(rotated).ca] };
+  assert.deepEqual([during.check(old), during.check(fresh)], [null, ALICE]);
+});

@@ -1,0 +1,38 @@
+import fc from "fast-check";
+
+import type { Founder, MessageOf, Origin } from "../src/index.ts";
+import { address, identifier } from "./arbitrary-values.ts";
+
+export function foundersOf(ids: readonly string[]): Founder[] {
+  return ids
+    .slice(0, 3)
+    .toSorted()
+    .map((id) => ({ id, incarnation: `${id.slice(0, 32)}-data` }));
+}
+
+export const replaces: fc.Arbitrary<Pick<Origin, "replaces">> = fc
+  .array(identifier, { maxLength: 8 })
+  .map((ids) => (ids.length === 0 ? {} : { replaces: ids }));
+
+/** What a node says of its log is left out where there is nothing to say. */
+export function ofHistory(
+  hello: fc.Arbitrary<MessageOf<"Hello">>,
+): fc.Arbitrary<MessageOf<"Hello">> {
+  const known = fc.option(fc.uniqueArray(identifier, { maxLength: 7 }));
+  const parts = fc.tuple(
+    hello,
+    fc.option(identifier),
+    fc.boolean(),
+    known,
+    replaces,
+    fc.option(address),
+  );
+  return parts.map(([whole, origin, isEmpty, ids, replaced, etcdUrl]) => ({
+    ...(etcdUrl === null ? {} : { etcdUrl }),
+    ...whole,
+    ...replaced,
+    ...(ids === null ? {} : { acquaintances: foundersOf(ids) }),
+    ...(origin === null ? {} : { origin }),
+    ...(isEmpty ? { isEmpty } : {}),
+  }));
+}
