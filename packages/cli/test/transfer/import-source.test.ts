@@ -144,7 +144,7 @@ B=$HOME/b`);
     ["A=1\nB=se#cret", /^line 2 has a # /u],
     ['A="open\nB=2', /^line 1 has a value without its closing "/u],
     ['A="open\nB="2"', /^line 1 .* after its closing " in line 2/u],
-    [`A=${"x".repeat(1024 * 1024 + 1)}`, /^line 1: "value" has 1048577 bytes/u],
+    [`A=${"x".repeat(1536 * 1024 + 1)}`, /^line 1: "value" has 1572865 bytes/u],
   ]);
 });
 

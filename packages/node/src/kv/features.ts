@@ -2,9 +2,9 @@
  * The store's level determines which commands it accepts. A log entry raises it once every member
  * supports the new level. It never decreases.
  */
-export type StoreLevel = 1 | 2 | 3 | 4 | 5;
+export type StoreLevel = 1 | 2 | 3 | 4 | 5 | 6;
 
-export const NEWEST_LEVEL: StoreLevel = 5;
+export const NEWEST_LEVEL: StoreLevel = 6;
 
 /** The level that introduces each feature. Level 1 has single-key operations and sessions. */
 const FEATURES = {
@@ -20,6 +20,10 @@ const FEATURES = {
   batchedTransactions: 4,
   /** Users and roles, and commands that name their sender. */
   access: 5,
+  /** Values above 1 MiB, and log entries above 1.5 MiB. */
+  largeValues: 6,
+  /** The store records whether a member serves etcd's API. */
+  etcdApi: 6,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

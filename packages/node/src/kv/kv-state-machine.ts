@@ -259,6 +259,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.level;
   }
 
+  /** Whether a member serves etcd's API, as a leader last recorded it. */
+  get servesEtcd(): boolean {
+    return this.#state.servesEtcd;
+  }
+
   /** Users, roles and security settings. The object is replaced whenever they change. */
   get access(): AccessState {
     return this.#state.access;
@@ -277,7 +282,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.epochs;
   }
 
-  /** 0 in a new store. Incremented by each command that changes a key. */
+  /** 0 in a new store, or 1 with etcd's API. Incremented by each command that changes a key. */
   get revision(): number {
     return this.#state.revision;
   }
@@ -369,6 +374,12 @@ export class KvStateMachine implements StateMachine<KvResult> {
         }
         state.beginEpoch(command.id);
         return { kind: "epochBegun", revision };
+      case "markEtcdApi":
+        if (!hasFeature(state, "etcdApi")) {
+          return { kind: "invalid", revision, reason: "etcd's API requires store level 6" };
+        }
+        state.markEtcdApi(command.isServed);
+        return { kind: "upgraded", revision: state.revision };
       default:
         return new ClientCommands(state, entry, this.#requireApplication).apply(command);
     }

@@ -19,8 +19,10 @@ export class KvState {
   readonly sessions: SessionTable = new SessionTable(this.hash);
   readonly leases: LeaseTable = new LeaseTable(this.hash);
   level: StoreLevel = 1;
-  /** The number of commands that have changed a key. */
+  /** The number of commands that have changed a key, plus one if revision 0 was skipped. */
   revision = 0;
+  /** Whether a member serves etcd's API, as a leader last recorded it. */
+  servesEtcd = false;
   /** The highest cluster time of any applied command. Sessions and leases expire by it. */
   clusterTimeMs = 0;
   /** Index of the last applied command. */
@@ -45,12 +47,19 @@ export class KvState {
       versions.compactRevision + 1,
       ...ofEpoch,
       ...(hasFeature(this, "access") ? this.access.digest() : []),
+      ...(this.servesEtcd ? [1] : []),
     ]);
   }
 
   beginEpoch(id: number): void {
     const number = (this.epochs.at(-1)?.number ?? 0) + 1;
     this.epochs = [...this.epochs.slice(1 - EPOCHS_MAX), { number, id, revision: this.revision }];
+  }
+
+  markEtcdApi(isServed: boolean): void {
+    this.servesEtcd = isServed;
+    // To etcd's clients, revision 0 means "now" or "no such key", and never names a state.
+    if (isServed && this.revision === 0) this.revision = 1;
   }
 
   /** Sets a key. The lease, if any, must exist. Returns whether the key is new. */
@@ -76,7 +85,7 @@ export class KvState {
    */
   finishRestore(restorer: VersionRestorer): boolean {
     const { versions, leases } = this;
-    const totals = restorer.finish(this.revision);
+    const totals = restorer.finish(this.revision, hasFeature(this, "etcdApi") ? 1 : 0);
     if (totals === null) return false;
     versions.endRestore(totals);
     if (leases.count > 0) {

@@ -12,7 +12,7 @@ import type { Clock, Timer } from "../ports/clock.ts";
 import type { Random } from "../ports/random.ts";
 import type { RaftView } from "../raft/index.ts";
 import type { ClusterClock } from "./cluster-clock.ts";
-import { HistoryMarks } from "./history-marks.ts";
+import { HistoryRetention } from "./history-retention.ts";
 
 export interface HousekeeperOptions {
   readonly proposer: Proposer;
@@ -27,6 +27,8 @@ export interface HousekeeperOptions {
   readonly random: Random;
   /** The highest store level that every member is known to support. */
   readonly supportedLevel: () => StoreLevel;
+  /** Whether a member serves etcd's API. Null if that is not known. Default: none does. */
+  readonly anyServesEtcd?: () => boolean | null;
 }
 
 /** Interval at which a leader checks for maintenance work. */
@@ -36,8 +38,6 @@ const CHECK_INTERVAL_MS = 250;
  * continue from.
  */
 const TIMESTAMP_INTERVAL_MS = 1000;
-/** Interval between samples of the store's revision. */
-const SAMPLE_MS = 5000;
 /**
  * Reading the clock costs more than applying a small entry, so it is read once per this many
  * entries.
@@ -51,14 +51,11 @@ const SAMPLE_ENTRIES = 64;
  */
 export class Housekeeper implements DriverObserver<KvResult> {
   readonly #options: HousekeeperOptions;
-  readonly #historyMaxBytes: number;
-  readonly #marks: HistoryMarks;
+  readonly #history: HistoryRetention;
   #timer: Timer | null = null;
   #isStopped = false;
   #isProposing = false;
   #isSweeping = false;
-  /** The store's revision at earlier times, oldest first. */
-  #samples: { readonly atMs: number; readonly revision: number }[] = [];
   #lastMaintainMs = 0;
   #checkedRevision = 0;
   /** The last term in which this node proposed an epoch that was not rejected. */
@@ -66,10 +63,8 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #applicationChecksDue = 0;
 
   constructor(options: HousekeeperOptions) {
-    const { historyBytes, maxBytes } = options.limits;
     this.#options = options;
-    this.#historyMaxBytes = Math.min(historyBytes, maxBytes / 4);
-    this.#marks = new HistoryMarks(this.#historyMaxBytes);
+    this.#history = new HistoryRetention(options.store, options.limits, options.clock);
   }
 
   /** Stops permanently. */
@@ -83,7 +78,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
     this.#options.clusterClock.onStep(before, after);
     this.#sweep();
     if (after.role !== "leader") {
-      this.#marks.clear();
+      this.#history.clearMarks();
       this.#timer?.cancel();
       this.#timer = null;
       return;
@@ -92,6 +87,8 @@ export class Housekeeper implements DriverObserver<KvResult> {
     const needsEpoch = hasFeature(store, "epochs") && this.#epochTerm !== after.currentTerm;
     if (needsEpoch) this.#beginEpoch(after.currentTerm);
     else if (store.level < NEWEST_LEVEL) this.#upgrade(after);
+    // The API answers nothing at revision 0, so this must not wait for the next check.
+    else if (store.revision === 0) this.#markEtcdApi();
     this.#timer ??= this.#options.clock.after(CHECK_INTERVAL_MS, () => this.#check());
   }
 
@@ -103,7 +100,7 @@ export class Housekeeper implements DriverObserver<KvResult> {
     } else if (result?.kind === "maintained" && this.#applicationChecksDue > 0) {
       this.#applicationChecksDue -= 1;
     }
-    if (index % SAMPLE_ENTRIES === 0) this.#sample();
+    if (index % SAMPLE_ENTRIES === 0) this.#history.sample();
     this.#sweep();
   }
 
@@ -113,6 +110,14 @@ export class Housekeeper implements DriverObserver<KvResult> {
     // If the cluster has an origin, every member runs a release that supports level 2.
     const level = Math.max(2, supportedLevel());
     if (level > store.level) this.#propose({ kind: "upgrade", level });
+  }
+
+  /** Recorded in the store, so that a leader that cannot reach the member still keeps its history. */
+  #markEtcdApi(): void {
+    const { store, anyServesEtcd } = this.#options;
+    if (!hasFeature(store, "etcdApi") || this.#isProposing) return;
+    const isServed = anyServesEtcd?.() ?? store.servesEtcd;
+    if (isServed !== store.servesEtcd) this.#propose({ kind: "markEtcdApi", isServed });
   }
 
   /** Does not wait for other proposals: clients detect a restore only if the epoch precedes new writes. */
@@ -128,10 +133,11 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #check(): void {
     const { clock, store } = this.#options;
     this.#timer = clock.after(CHECK_INTERVAL_MS, () => this.#check());
-    this.#sample();
+    this.#history.sample();
     this.#sweep();
+    this.#markEtcdApi();
     if (!hasFeature(store, "mvcc") || this.#isProposing) return;
-    const compactRevision = this.#oldestToKeep();
+    const compactRevision = this.#history.oldestToKeep();
     const isDue = this.#isLeaseDue();
     const hasChanged = store.revision !== this.#checkedRevision || this.#applicationChecksDue > 0;
     const isIntervalOver = clock.nowMs() - this.#lastMaintainMs >= TIMESTAMP_INTERVAL_MS;
@@ -145,55 +151,6 @@ export class Housekeeper implements DriverObserver<KvResult> {
   #isLeaseDue(): boolean {
     const { store, clusterClock } = this.#options;
     return store.noLeaseEndsBeforeMs <= clusterClock.estimate();
-  }
-
-  /** The oldest revision to keep, or 0 if there is nothing to compact. */
-  #oldestToKeep(): number {
-    const { store, limits, clock } = this.#options;
-    const { revision } = store;
-    const compactRevision = Math.max(0, store.compactRevision);
-    const tooOldMs = clock.nowMs() - limits.historyMs;
-    const aged = this.#samples.findLast(({ atMs }) => atMs <= tooOldMs)?.revision ?? 0;
-    const byAge = Math.min(aged, revision - limits.historyRevisions);
-    const byBytes = this.#oldestWithinBytes();
-    const oldest = Math.min(revision, Math.max(byAge, byBytes));
-    const isWorthIt = oldest - compactRevision > limits.historyRevisions / 10 || byBytes > 0;
-    return oldest > compactRevision && isWorthIt ? oldest : 0;
-  }
-
-  /**
-   * The oldest revision to keep under the size limit alone, assuming that all revisions have the
-   * same size.
-   */
-  #oldestWithinBytes(): number {
-    const { store, limits } = this.#options;
-    const { revision, payloadBytes, historyBytes, isSweepBehind } = store;
-    // History must not be what keeps a store full: deleting keys only turns them into history.
-    const freeBytes = Math.max(0, limits.maxBytes - payloadBytes);
-    const limitBytes = Math.min(this.#historyMaxBytes, freeBytes / 2);
-    const marked = this.#marks.advance(store);
-    if (historyBytes <= limitBytes) return 0;
-    // Bytes that the last compaction has yet to free must not trigger another one. Bytes superseded
-    // since then must, or each snapshot would include everything overwritten during the previous
-    // one, and take longer.
-    if (isSweepBehind) return marked > store.compactRevision ? marked : 0;
-    const oldest = Math.max(0, store.compactRevision);
-    const readableBytes = store.usedBytes - payloadBytes;
-    // The rest is pinned by the oldest revision, and one step frees it.
-    if (readableBytes <= limitBytes) return oldest + 1;
-    // Compact at least a tenth, because each compaction costs a log entry.
-    const share = Math.max(0.1, 1 - limitBytes / readableBytes);
-    return Math.max(marked, Math.ceil(oldest + Math.max(1, (revision - oldest) * share)));
-  }
-
-  #sample(): void {
-    const { clock, store, limits } = this.#options;
-    const nowMs = clock.nowMs();
-    const last = this.#samples.at(-1);
-    if (last !== undefined && nowMs - last.atMs < SAMPLE_MS) return;
-    this.#samples.push({ atMs: nowMs, revision: store.revision });
-    const old = this.#samples.findLastIndex(({ atMs }) => atMs <= nowMs - limits.historyMs);
-    if (old > 0) this.#samples.splice(0, old);
   }
 
   /** Incrementally frees the memory of compacted history, even while there are no writes. */

@@ -3,6 +3,7 @@ import {
   ACCESS_CAPABILITY,
   BATCHES_CAPABILITY,
   HISTORY_CAPABILITY,
+  LARGE_VALUES_CAPABILITY,
   STORE_CAPABILITY,
 } from "@quorate/wire";
 import type { StoreLevel } from "../kv/features.ts";
@@ -20,8 +21,22 @@ export function supportedLevel(
   const peers = allMembers(configuration).filter((id) => id !== nodeId);
   const allHave = (capability: string): boolean =>
     peers.every((id) => helloOf(id)?.capabilities.includes(capability) === true);
+  if (allHave(LARGE_VALUES_CAPABILITY)) return 6;
   if (allHave(ACCESS_CAPABILITY)) return 5;
   if (allHave(BATCHES_CAPABILITY)) return 4;
   if (allHave(HISTORY_CAPABILITY)) return 3;
   return allHave(STORE_CAPABILITY) ? 2 : 1;
+}
+
+/** Whether any other member serves etcd's API. Null if only a disconnected one might. */
+export function anyPeerServesEtcd(
+  configuration: Configuration,
+  nodeId: NodeId,
+  helloOf: (id: NodeId) => Pick<Hello, "etcdUrl"> | null,
+): boolean | null {
+  const hellos = allMembers(configuration)
+    .filter((id) => id !== nodeId)
+    .map((id) => helloOf(id));
+  if (hellos.some((hello) => hello?.etcdUrl !== undefined)) return true;
+  return hellos.includes(null) ? null : false;
 }

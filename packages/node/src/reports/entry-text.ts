@@ -56,6 +56,8 @@ function commandText(command: DecodedCommand): string {
       return "maintenance: expire leases, compact, compare state hashes";
     case "upgrade":
       return `upgrade the store to feature level ${command.level}`;
+    case "markEtcdApi":
+      return `record that ${command.isServed ? "a" : "no"} member serves etcd's API`;
     case "beginEpoch":
       return "begin an epoch (a random id for this leader's term)";
     case "application":

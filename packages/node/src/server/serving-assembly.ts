@@ -11,7 +11,7 @@ import type { KvResult } from "../kv/commands/kv-result.ts";
 import type { StoreLevel } from "../kv/features.ts";
 import type { StoreLimits } from "../kv/store-limits.ts";
 import { Housekeeper } from "../maintenance/housekeeper.ts";
-import { supportedLevel } from "../membership/supported-level.ts";
+import { anyPeerServesEtcd, supportedLevel } from "../membership/supported-level.ts";
 import type { RaftView } from "../raft/index.ts";
 import { RecoveryDesk } from "../recovery/recovery-desk.ts";
 import { shareStatus } from "../reports/shared-status.ts";
@@ -94,6 +94,7 @@ export class ServingAssembly {
       acceptsWrites: () => replica.storageState() === "ok",
       random: options.random,
       supportedLevel: () => this.#supportedLevel(),
+      anyServesEtcd: () => this.#anyServesEtcd(),
     });
   }
 
@@ -223,6 +224,13 @@ export class ServingAssembly {
         status: shareStatus(status, clock),
       },
     });
+  }
+
+  #anyServesEtcd(): boolean | null {
+    if (this.#options.etcdUrl !== undefined) return true;
+    const { driver, transport } = this.#replica;
+    const { nodeId } = this.#options.identity;
+    return anyPeerServesEtcd(driver.view().configuration, nodeId, (id) => transport.callOf(id));
   }
 
   #supportedLevel(): StoreLevel {

@@ -7,6 +7,7 @@ import type { KvResult } from "../kv/commands/kv-result.ts";
 import { hasFeature } from "../kv/features.ts";
 import type { KvStateMachine } from "../kv/kv-state-machine.ts";
 import type { ClusterClock } from "../maintenance/cluster-clock.ts";
+import { EARLIER_ENTRY_MAX_BYTES, largeValueRefusal } from "./earlier-limits.ts";
 import type { Refusal } from "./refusal.ts";
 
 type Command = Parameters<typeof encodeCommand>[0];
@@ -44,6 +45,11 @@ export class Proposer {
     if (data.length > ENTRY_DATA_MAX_BYTES) {
       const message = `an encoded request has at most ${ENTRY_DATA_MAX_BYTES} bytes, not ${data.length}`;
       return { code: "tooLarge", message };
+    }
+    const isTooNew =
+      data.length > EARLIER_ENTRY_MAX_BYTES && !hasFeature(this.#store, "largeValues");
+    if (isTooNew && this.#driver.live.role === "leader") {
+      return largeValueRefusal("an encoded request", EARLIER_ENTRY_MAX_BYTES, data.length);
     }
     this.#driver.propose(markLasting(data), done);
     return null;

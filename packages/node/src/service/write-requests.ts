@@ -37,6 +37,7 @@ import { refuseTransaction } from "../kv/transaction-check.ts";
 import type { ProposalOutcome } from "../driver/driver-outcomes.ts";
 import type { RaftDriver } from "../driver/raft-driver.ts";
 import { fitsBatch, WriteBatcher } from "./write-batcher.ts";
+import { refuseLargeValues } from "./earlier-limits.ts";
 import type { Refusal } from "./refusal.ts";
 import { keySizeRefusal } from "./refusal.ts";
 
@@ -164,8 +165,9 @@ export class WriteRequests {
   }
 
   /** Rejects commands that a member may not support: version 0.1 would silently skip them. */
-  #refuseUnsupported({ type }: WriteRequest): Refusal | null {
+  #refuseUnsupported(request: WriteRequest): Refusal | null {
     const { store, driver } = this.#options;
+    const { type } = request;
     if (type === "Apply" && !store.hasApplication) {
       return {
         code: "invalid",
@@ -185,9 +187,10 @@ export class WriteRequests {
         ? { code: "notReady", message }
         : null;
     }
-    const isSupported = hasFeature(store, "mvcc") || CLIENT_REQUESTS[type].capability === undefined;
     // On a follower the proposal fails anyway, with a reply that names the leader.
-    return isSupported || driver.live.role !== "leader" ? null : { code: "notUpgraded" };
+    if (hasFeature(store, "largeValues") || driver.live.role !== "leader") return null;
+    const isSupported = hasFeature(store, "mvcc") || CLIENT_REQUESTS[type].capability === undefined;
+    return isSupported ? refuseLargeValues(request) : { code: "notUpgraded" };
   }
 
   #commandOf(request: WriteRequest): KvCommand {

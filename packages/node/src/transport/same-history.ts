@@ -12,6 +12,7 @@ import {
   ACCESS_CAPABILITY,
   BATCHES_CAPABILITY,
   HISTORY_CAPABILITY,
+  LARGE_VALUES_CAPABILITY,
   ORIGIN_CAPABILITY,
 } from "@quorate/wire";
 
@@ -75,6 +76,7 @@ function refuseVersion(
 }
 
 function neededCapability(level: number): string | null {
+  if (hasFeature({ level }, "largeValues")) return LARGE_VALUES_CAPABILITY;
   if (hasFeature({ level }, "access")) return ACCESS_CAPABILITY;
   if (hasFeature({ level }, "batchedTransactions")) return BATCHES_CAPABILITY;
   return hasFeature({ level }, "epochs") ? HISTORY_CAPABILITY : null;

@@ -31,12 +31,12 @@ export function watchOf(key: Uint8Array): Extract<Request, { type: "Watch" }> {
 const WITH_KEY: Readonly<Record<string, (key: Uint8Array) => Request>> = {
   Get: (key) => ({ type: "Get", key, ...NOW }),
   Put: (key) => ({ type: "Put", key, value: NO_BYTES }),
-  "Put of the largest value": (key) => ({ type: "Put", key, value: filled(MIB) }),
+  "Put of the largest value": (key) => ({ type: "Put", key, value: filled(1.5 * MIB) }),
   Delete: (key) => ({ type: "Delete", key }),
   Range: (key) => ({ type: "Range", ...read(only(key)), ...NOW }),
   Watch: watchOf,
   "a condition": (key) => txn({ ...doing(), compare: [isAbsent(key)] }),
-  "a transaction's put": (key) => txn(doing(put(key, filled(MIB)))),
+  "a transaction's put": (key) => txn(doing(put(key, filled(1.5 * MIB)))),
   "a transaction's read": (key) => txn(doing(read(only(key)))),
   "a transaction's delete": (key) => txn(doing(remove(only(key), true))),
   "a nested branch that is not taken": (key) =>
@@ -59,7 +59,7 @@ const SIZE_LIMITS: readonly Limit[] = [
   }),
   ...Object.entries(WITH_VALUE).map(([where, make]): Limit => {
     const request = (length: number): Request => make(filled(length));
-    return { name: `largest value in ${where}`, value: MIB, refusal: "tooLarge", request };
+    return { name: `largest value in ${where}`, value: 1.5 * MIB, refusal: "tooLarge", request };
   }),
 ];
 
@@ -67,7 +67,7 @@ const SIZE_LIMITS: readonly Limit[] = [
 export const TRANSACTION_MAX = {
   conditions: 128,
   operations: 128,
-  requestBytes: 1.5 * MIB,
+  requestBytes: 1600 * 1024,
   scannedKeys: 100_000,
   deletedKeys: 20_000,
   records: 8000,
@@ -174,12 +174,12 @@ const OTHER_LIMITS: readonly Limit[] = [
   },
   {
     name: "command for an application",
-    value: MIB,
+    value: 1.5 * MIB,
     refusal: "tooLarge",
     // The library takes as much as a value; the protocol, as much as a log entry has room for.
     request: (amount, _node, way) => ({
       type: "Apply",
-      command: new Uint8Array(way === "raw frames" ? amount + MIB / 2 - 11 : amount),
+      command: new Uint8Array(way === "raw frames" ? amount + 64 * 1024 - 11 : amount),
     }),
   },
   {

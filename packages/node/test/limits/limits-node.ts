@@ -3,6 +3,7 @@ import type { TestContext } from "node:test";
 import type { ClientReply, ClientRequest, LeaseId, Operation } from "@quorate/wire";
 import { QuorateClient } from "@quorate/wire/client";
 import type { Application } from "../../src/kv/application.ts";
+import { NEWEST_LEVEL } from "../../src/kv/features.ts";
 import { type QuorateServer, startServer } from "../../src/server/server.ts";
 import { eventually } from "../harness/eventually.ts";
 import { localConfigs } from "../server/local-servers.ts";
@@ -59,7 +60,7 @@ export class LimitsNode {
     });
     await eventually("the newest level of the store", async () => {
       const entries = await node.client.inspect(node.address).log(10);
-      const upgrade = entries.find(({ text }) => text.includes("level 5"));
+      const upgrade = entries.find(({ text }) => text.includes(`level ${NEWEST_LEVEL}`));
       return upgrade !== undefined && upgrade.index <= server.status().lastApplied ? true : null;
     });
     return node;

@@ -5,6 +5,7 @@ import {
   ACCESS_CAPABILITY,
   BATCHES_CAPABILITY,
   HISTORY_CAPABILITY,
+  LARGE_VALUES_CAPABILITY,
   KEY_MAX_BYTES,
   ORIGIN_CAPABILITY,
   VALUE_MAX_BYTES,
@@ -302,7 +303,13 @@ test("server: hellos for another cluster or node, or from a stranger, get a type
   assert.ok(server !== undefined);
   const { nodeId } = server.status();
   const origin = {
-    capabilities: [ORIGIN_CAPABILITY, HISTORY_CAPABILITY, BATCHES_CAPABILITY, ACCESS_CAPABILITY],
+    capabilities: [
+      ORIGIN_CAPABILITY,
+      HISTORY_CAPABILITY,
+      BATCHES_CAPABILITY,
+      ACCESS_CAPABILITY,
+      LARGE_VALUES_CAPABILITY,
+    ],
     isEmpty: true,
   };
   const peer = {

@@ -36,6 +36,7 @@ class Leader {
   readonly results: KvResult[] = [];
   hasRoom = true;
   supportedLevel: StoreLevel = 2;
+  anyServesEtcd: boolean | null = false;
   onApplied: (entry: LogEntry) => void = () => undefined;
   readonly #clusterClock = new ClusterClock(
     () => this.clock.nowMs(),
@@ -45,7 +46,10 @@ class Leader {
   readonly #housekeeper: Housekeeper;
   #index = 0;
 
-  constructor(view: RaftView = viewOf({ role: "leader", origin: { id: "o", founders: [] } })) {
+  constructor(
+    view: RaftView = viewOf({ role: "leader", origin: { id: "o", founders: [] } }),
+    limits: StoreLimits = LIMITS,
+  ) {
     this.#housekeeper = new Housekeeper({
       proposer: new Proposer(
         {
@@ -61,7 +65,8 @@ class Leader {
       store: this.store,
       clock: this.clock,
       clusterClock: this.#clusterClock,
-      limits: LIMITS,
+      limits,
+      anyServesEtcd: () => this.anyServesEtcd,
       acceptsWrites: () => this.hasRoom,
       random: { below: () => 7 },
       supportedLevel: () => this.supportedLevel,
@@ -116,7 +121,7 @@ test("Housekeeper: takes the store to what all members know once there is an ori
 
 test("Housekeeper: raises a store with epochs to the next level, which its snapshots keep", () => {
   const leader = new Leader();
-  for (const level of [3, 4, 5] as const) {
+  for (const level of [3, 4, 5, 6] as const) {
     leader.supportedLevel = level;
     for (let step = 0; step < 3; step++) leader.step("leader");
     leader.reload();
@@ -142,6 +147,51 @@ test("Housekeeper: forgets the oldest values sooner where they take much memory"
   }
   assert.ok(leader.store.historyBytes < 2 * LIMITS.historyBytes, `${leader.store.historyBytes}`);
   assert.equal(leader.store.keyCount, 1);
+});
+
+/** A leader at store level 6, with the default retention by age. */
+function leaderForEtcd(anyServesEtcd: boolean): Leader {
+  const leader = new Leader(undefined, { ...LIMITS, historyMs: 600_000, historyBytes: 1000 });
+  leader.supportedLevel = 6;
+  leader.anyServesEtcd = anyServesEtcd;
+  for (let step = 0; step < 3; step++) leader.step("leader");
+  return leader;
+}
+
+test("Housekeeper: records whether a member serves etcd's API, and keeps that while it cannot tell", () => {
+  assert.equal(leaderForEtcd(true).store.revision, 1, "without waiting for a check");
+  const leader = leaderForEtcd(false);
+  const after = (anyServesEtcd: boolean | null): [number, boolean] => {
+    leader.anyServesEtcd = anyServesEtcd;
+    leader.reload();
+    leader.clock.pass(1000);
+    return [leader.store.revision, leader.store.servesEtcd];
+  };
+  assert.deepEqual([false, null, true, null, false].map(after), [
+    [0, false],
+    [0, false],
+    [1, true],
+    [1, true],
+    [1, false],
+  ]);
+});
+
+test("Housekeeper: with etcd's API, five minutes of history outlast the size limit, but not the quota", () => {
+  const leader = leaderForEtcd(true);
+  const { store, clock } = leader;
+  const keptSeconds = (): number => 2 * (store.revision - Math.max(1, store.compactRevision));
+  for (let second = 2; second <= 900; second += 2) {
+    leader.put("a", "x".repeat(99));
+    clock.pass(2000);
+    // A successor that cannot reach the member that serves the API.
+    if (second === 500) leader.anyServesEtcd = null;
+    if (second === 500) leader.reload();
+    assert.ok(keptSeconds() >= Math.min(second, 298), `${keptSeconds()} s after ${second} s`);
+  }
+  assert.ok(keptSeconds() < 320, `${keptSeconds()} s are kept`);
+  leader.overwrite(1000);
+  const share = store.historyBytes / (LIMITS.maxBytes / 4);
+  assert.ok(share > 0.8 && share < 1.1, `${share} of the history's share of the quota`);
 });
 
 test("Housekeeper: a long snapshot costs no more of the history than its limit does", () => {

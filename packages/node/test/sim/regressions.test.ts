@@ -7,7 +7,13 @@ import { describeFailure, simulate } from "@quorate/node/testing";
  * What simulated clusters do since these seeds were found. Without it they give the runs that failed:
  * a seed that is found with some of it says so.
  */
-const LATER_HABITS: readonly Dispensable[] = ["busyLoops", "promptReads", "meetings", "store"];
+const LATER_HABITS: readonly Dispensable[] = [
+  "busyLoops",
+  "promptReads",
+  "meetings",
+  "store",
+  "etcdApi",
+];
 
 /** Seeds that once failed, and what it was. */
 const REGRESSIONS: readonly {

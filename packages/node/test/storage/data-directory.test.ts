@@ -121,8 +121,8 @@ test("openStorage: refuses the data of another cluster or node", async (t) => {
 
 test("openStorage: refuses a newer format", async (t) => {
   const directory = bootstrapped(t);
-  change(directory, "UPDATE meta SET formatVersion = 7");
-  await assert.rejects(open(directory), storageError("newerFormat", /has format 7.*up to 6/u));
+  change(directory, "UPDATE meta SET formatVersion = 8");
+  await assert.rejects(open(directory), storageError("newerFormat", /has format 8.*up to 7/u));
 });
 
 /** What may happen to stored rows, and what the refusal says about it. */

@@ -1,12 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { PutReply } from "@quorate/wire";
+import { type PutReply, VALUE_MAX_BYTES } from "@quorate/wire";
 import type { Watch } from "@quorate/wire/client";
 import { op, QuorateClient, RequestError } from "@quorate/wire/client";
 import type { Daemon } from "../harness/daemon.ts";
 import { Daemons } from "../harness/daemons.ts";
 import { eventually, until } from "../harness/eventually.ts";
 import { QUORATED } from "../harness/quorated.ts";
+import { doing, filled, MIB, put } from "../limits/operations.ts";
 import { releasedLibrary, releasedPrograms, testWith } from "../released/released-programs.ts";
 import { pause } from "../harness/real-time.ts";
 import { DirectSender } from "./twice-sender.ts";
@@ -64,7 +65,7 @@ test(
     await back.end("SIGTERM");
     back.launch({ program: FIRST, mayEnd: true });
     await back.awaitEnd();
-    assert.match(back.lastWords, /has format 6.*reads up to 2/u);
+    assert.match(back.lastWords, /has format 7.*reads up to 2/u);
     back.launch({ program: QUORATED });
     await writer.stop();
     await requireOneHash(cluster);
@@ -101,6 +102,7 @@ testWith(
       await appliesNewWrites(cluster, node);
       await lead(cluster, today, node);
       await today.txn({ success: [op.put("upgraded", node.id)] });
+      if (node === cluster.nodes[1]) await refusesLargeValues(cluster);
       await writer.pausedFor(() => requireOneHash(cluster));
     }
     await until("store level 3", () => hasRandomSessionIds(cluster));
@@ -111,7 +113,7 @@ testWith(
     await back.end("SIGTERM");
     back.launch({ program: old, mayEnd: true });
     await back.awaitEnd();
-    assert.match(back.lastWords, /has format 6.*reads up to 3/u);
+    assert.match(back.lastWords, /has format 7.*reads up to 3/u);
     back.launch({ program: QUORATED });
     await writer.stop();
     await requireOneHash(cluster);
@@ -121,6 +123,8 @@ testWith(
     const written = Array.from({ length: writer.count }, (_, at) => `written ${at}`);
     for (const watch of watches) assert.deepEqual(await firstKeys(watch, writer.count), written);
 
+    await readsLargeValues(today, released);
+
     const { id, address } = await cluster.launchJoining();
     const added = today.changeMembers({ kind: "add", id, address, asLearner: false });
     await assert.rejects(
@@ -129,6 +133,47 @@ testWith(
     );
   },
 );
+
+/** The member that still runs the release could not read such an entry, or would skip it. */
+async function refusesLargeValues(cluster: Daemons): Promise<void> {
+  const sender = new DirectSender();
+  const [key, value] = [Buffer.from("large"), filled(MIB + 1)];
+  const requests = [
+    { type: "Put", key, value, ifRevision: null, session: null },
+    { type: "Txn", session: null, transaction: doing({ kind: "txn", ...doing(put(key, value)) }) },
+    {
+      type: "Txn",
+      session: null,
+      transaction: doing(put(key, filled(MIB)), put(Buffer.from("half"), filled(MIB / 2))),
+    },
+  ] as const;
+  for (const request of requests) {
+    const { code, message } = await eventually("an upgraded leader to refuse", async () => {
+      const reply = await sender.ask((await cluster.leader()).address, request);
+      assert.ok(reply === null || reply.type === "ErrorReply");
+      return reply?.code === "notUpgraded" || reply?.code === "tooLarge" ? reply : null;
+    });
+    assert.match(`${code}: ${message}`, /has at most (1048576|1572864) bytes/u);
+  }
+  sender.close();
+}
+
+async function readsLargeValues(today: QuorateClient, released: QuorateClient): Promise<void> {
+  const value = filled(VALUE_MAX_BYTES);
+  await today.put("large", value);
+  const { revision } = await today.put("large", value);
+  const { found } = await released.get("large");
+  const { kvs } = await released.list({ prefix: "large" });
+  for await (const { events } of released.watch("large", {
+    startRevision: revision,
+    prevKv: true,
+  })) {
+    const records = [found, kvs[0], events[0]?.kv, events[0]?.prevKv];
+    assert.ok(records.every((record) => Buffer.from(record?.value ?? []).equals(value)));
+    return;
+  }
+  assert.fail("the watch ended");
+}
 
 async function lead(cluster: Daemons, client: QuorateClient, node: Daemon): Promise<void> {
   await until(`${node.id} to lead`, async () => {
@@ -238,10 +283,10 @@ class Session {
 
   async #put(serial: number): Promise<PutReply> {
     const session = { sessionId: await this.open(), serial, ackedBelow: 1 };
-    const put = { key: Session.KEY, value: Buffer.from(`${serial}`), ifRevision: null, session };
+    const write = { key: Session.KEY, value: Buffer.from(`${serial}`), ifRevision: null, session };
     return await eventually(`write ${serial} to be answered`, async () => {
       const { address } = await this.#cluster.leader();
-      const reply = await this.#sender.ask(address, { type: "Put", ...put });
+      const reply = await this.#sender.ask(address, { type: "Put", ...write });
       if (reply?.type === "ErrorReply") assert.notEqual(reply.code, "sessionExpired");
       return reply?.type === "PutReply" ? { ...reply, requestId: 0 } : null;
     });

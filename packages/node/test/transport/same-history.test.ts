@@ -6,6 +6,7 @@ import {
   BATCHES_CAPABILITY,
   configurationOf,
   HISTORY_CAPABILITY,
+  LARGE_VALUES_CAPABILITY,
   ORIGIN_CAPABILITY,
 } from "@quorate/wire";
 import type { OwnHistory } from "../../src/transport/same-history.ts";
@@ -130,4 +131,10 @@ test("history: a member that lacks the store's level is refused", () => {
   assert.deepEqual(codesAt(5), ["protocolVersion", "protocolVersion", "protocolVersion"]);
   const capabilities = [ORIGIN_CAPABILITY, ACCESS_CAPABILITY];
   assert.equal(codeOf({ ...NAMED, level: 5 }, peer("n2", { origin: "ours", capabilities })), null);
+  const codeAt6 = (...more: string[]): string | null =>
+    codeOf(
+      { ...NAMED, level: 6 },
+      peer("n2", { origin: "ours", capabilities: [...capabilities, ...more] }),
+    );
+  assert.deepEqual([codeAt6(), codeAt6(LARGE_VALUES_CAPABILITY)], ["protocolVersion", null]);
 });

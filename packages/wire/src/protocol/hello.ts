@@ -38,6 +38,9 @@ export const HISTORY_CAPABILITY = "history";
 /** Capability of a node that supports store level 4: transactions that share a log entry. */
 export const BATCHES_CAPABILITY = "batches";
 
+/** Capability of a node that supports store level 6: values above 1 MiB, and what etcd's API needs. */
+export const LARGE_VALUES_CAPABILITY = "large-values";
+
 /** Capability of a node that forwards requests: it supports EnableForwarding, and `member` in Status. */
 export const FORWARDING_CAPABILITY = "forwarding";
 

@@ -12,11 +12,11 @@ export const HELLO_BODY_MAX_BYTES: number = 4 * 1024;
 /** Largest key, in bytes. Keys have at least one byte. */
 export const KEY_MAX_BYTES: number = 4 * 1024;
 
-/** Largest value, in bytes. */
-export const VALUE_MAX_BYTES: number = 1024 * 1024;
+/** Largest value, in bytes. It matches etcd's limit on a request. */
+export const VALUE_MAX_BYTES: number = 1536 * 1024;
 
-/** Maximum data size of a log entry. It matches etcd's limit on a request. */
-export const ENTRY_DATA_MAX_BYTES: number = 1536 * 1024;
+/** Maximum data size of a log entry: the largest value, with room for keys and our own fields. */
+export const ENTRY_DATA_MAX_BYTES: number = 1600 * 1024;
 
 /**
  * Maximum size of the entries in one AppendEntries. One entry always fits, and it is well below a

@@ -112,9 +112,9 @@ test("bytes: what has none, or has them no more, is refused by its name", async 
 
 test("apply: the error for an oversized command calls it a command", async (t) => {
   const { client } = await groupOf(t);
-  await assert.rejects(client.apply(new Uint8Array(1024 * 1024 + 1)), {
+  await assert.rejects(client.apply(new Uint8Array(1536 * 1024 + 1)), {
     code: "tooLarge",
-    message: "a command has at most 1048576 bytes, this one has 1048577",
+    message: "a command has at most 1572864 bytes, this one has 1572865",
   });
 });
 

@@ -327,7 +327,7 @@ test("put: keys and values outside the limits never leave the client", async (t)
   assertFailed(await failureOf(client.put("", "v")), "invalid", "notApplied");
   const longKey = new Uint8Array(4097).fill(1);
   assertFailed(await failureOf(client.put(longKey, "v")), "tooLarge", "notApplied");
-  const longValue = new Uint8Array(1024 * 1024 + 1);
+  const longValue = new Uint8Array(1536 * 1024 + 1);
   assertFailed(await failureOf(client.put("k", longValue)), "tooLarge", "notApplied");
   assertFailed(await failureOf(client.moveLeader("no such/name")), "invalid", "notApplied");
   assert.equal(group.node(0).connections.length, 0);

@@ -132,7 +132,12 @@ export type HousekeepingCommand =
   /** Records that every member supports this `StoreLevel`, so its commands may now be proposed. */
   | { readonly kind: "upgrade"; readonly level: number }
   /** Level 3: the leader's random marker in the history (see `Epoch`). */
-  | { readonly kind: "beginEpoch"; readonly id: number };
+  | { readonly kind: "beginEpoch"; readonly id: number }
+  /**
+   * Level 6: records whether a member serves etcd's API. If one does, a store at revision 0 moves to
+   * revision 1, where etcd's empty store is.
+   */
+  | { readonly kind: "markEtcdApi"; readonly isServed: boolean };
 
 /** A store command, as carried by a log entry. */
 export type KvCommand = ClientCommand | ChangeList | MixedChangeList | HousekeepingCommand;

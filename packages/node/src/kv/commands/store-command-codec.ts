@@ -41,6 +41,7 @@ import { leaseIdOf, leaseWords } from "../lease-id.ts";
  *   application      the application's own bytes
  *   beginEpoch       u64 id
  *   changeAccess     u64 wall clock in ms | MessagePack of its changes (docs/reference/protocol.md)
+ *   markEtcdApi      u8 1 (served) or 0
  */
 const STORE_KINDS = [
   "txn",
@@ -53,6 +54,7 @@ const STORE_KINDS = [
   "application",
   "beginEpoch",
   "changeAccess",
+  "markEtcdApi",
 ] as const;
 const ID_BYTES = 8;
 const HASH_CHARACTERS = 16;
@@ -111,6 +113,8 @@ function encodeStoreCommand(command: StoreCommand): Uint8Array {
       return Buffer.concat([integers(command.compactRevision), checkBytes(command.check)]);
     case "upgrade":
       return Uint8Array.of(command.level);
+    case "markEtcdApi":
+      return Uint8Array.of(command.isServed ? 1 : 0);
     case "application":
       return command.command;
     case "beginEpoch":
@@ -157,6 +161,8 @@ function decodeStoreCommand(kind: StoreCommand["kind"], body: Uint8Array): Store
       return readMaintenance(body, view);
     case "upgrade":
       return body.length === 1 ? { kind, level: view.getUint8(0) } : null;
+    case "markEtcdApi":
+      return readMark(body);
     case "application":
       return { kind, command: body };
     case "beginEpoch": {
@@ -175,6 +181,12 @@ function readAccessCommand(body: Uint8Array): StoreCommand | null {
     changes: decodeAccessChanges(packed),
     wallClockMs,
   }));
+}
+
+function readMark(body: Uint8Array): StoreCommand | null {
+  const [flag] = body;
+  const isFlag = body.length === 1 && (flag === 0 || flag === 1);
+  return isFlag ? { kind: "markEtcdApi", isServed: flag === 1 } : null;
 }
 
 function readPacked(decode: () => StoreCommand): StoreCommand | null {

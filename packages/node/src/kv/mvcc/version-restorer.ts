@@ -133,13 +133,13 @@ export class VersionRestorer {
 
   /**
    * Call once all versions are added. Rebuilds the change log up to `revision`, and returns null if
-   * the versions cannot be a complete set.
+   * the versions cannot be a complete set. Revisions up to `lastEmpty` need not have changed a key.
    */
-  finish(revision: number): VersionTotals | null {
+  finish(revision: number, lastEmpty: number): VersionTotals | null {
     const { versions, changes, index } = this.#parts;
     this.#endKey();
     index.settle();
-    const first = Math.max(this.#compactRevision, 0);
+    const first = Math.max(this.#compactRevision, Math.min(lastEmpty, revision));
     const changed = this.#changed.subarray(0, this.#changedCount);
     if (!pushInOrder(changes, versions, changed, [first, revision])) return null;
     return {

@@ -22,11 +22,13 @@ import {
   FORMAT_LEVEL_3,
   FORMAT_LEVEL_4,
   FORMAT_LEVEL_5,
+  FORMAT_LEVEL_6,
   MAGIC,
   PREAMBLE_BYTES,
   TAG_ACCESS,
   TAG_APPLICATION,
   TAG_EPOCH,
+  TAG_ETCD_API,
   TAG_HEADER,
   TAG_KEY,
   TAG_LEASE,
@@ -161,6 +163,10 @@ export class KvRestorer implements StateRestorer {
           break;
         case TAG_ACCESS:
           this.#readAccess(reader);
+          break;
+        case TAG_ETCD_API:
+          if (!hasFeature(this.#state, "etcdApi")) throw damaged("its format lacks etcd's API");
+          this.#state.servesEtcd = true;
           break;
         case TAG_SESSION:
           this.#readSession(reader);
@@ -306,6 +312,7 @@ function levelOf(view: DataView): StoreLevel {
   if (version === FORMAT_LEVEL_3) return 3;
   if (version === FORMAT_LEVEL_4) return 4;
   if (version === FORMAT_LEVEL_5) return 5;
+  if (version === FORMAT_LEVEL_6) return 6;
   throw new KvSnapshotError("unsupportedVersion", `snapshot format ${version} is unknown`);
 }
 

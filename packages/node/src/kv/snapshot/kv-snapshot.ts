@@ -20,6 +20,7 @@ import {
   FORMAT_LEVEL_3,
   FORMAT_LEVEL_4,
   FORMAT_LEVEL_5,
+  FORMAT_LEVEL_6,
   KEY_RECORD_BYTES,
   LEASE_RECORD_BYTES,
   MAGIC,
@@ -30,6 +31,7 @@ import {
   TAG_ACCESS,
   TAG_APPLICATION,
   TAG_EPOCH,
+  TAG_ETCD_API,
   TAG_HEADER,
   TAG_KEY,
   TAG_LEASE,
@@ -58,6 +60,7 @@ const FORMATS = {
   3: FORMAT_LEVEL_3,
   4: FORMAT_LEVEL_4,
   5: FORMAT_LEVEL_5,
+  6: FORMAT_LEVEL_6,
 };
 
 /**
@@ -74,6 +77,7 @@ export class KvSnapshot implements StateSnapshot {
   readonly #epochs: readonly Epoch[];
   /** Null below level 5. */
   readonly #access: AccessState | null;
+  readonly #servesEtcd: boolean;
   readonly #header: readonly number[];
   readonly #appliedIndex: number;
   readonly #keyCount: number;
@@ -118,6 +122,7 @@ export class KvSnapshot implements StateSnapshot {
     this.#format = FORMATS[level];
     this.#access = hasFeature(state, "access") ? state.access : null;
     this.#epochs = state.epochs;
+    this.#servesEtcd = state.servesEtcd;
     const header = [revision, clusterTimeMs, appliedIndex];
     this.#keyCount = versions.keyCount;
     this.#header = this.#isLevel1 ? header : [...header, compactRevision + 1, this.#keyCount];
@@ -177,6 +182,7 @@ export class KvSnapshot implements StateSnapshot {
       block.append(Uint8Array.of(TAG_ACCESS));
       block.append(this.#access.encode());
     }
+    if (this.#servesEtcd) block.append(Uint8Array.of(TAG_ETCD_API));
     this.#stage = "leases";
     return block.takeBlock();
   }

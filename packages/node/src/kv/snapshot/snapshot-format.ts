@@ -21,6 +21,8 @@ export const FORMAT_LEVEL_3 = 4;
 export const FORMAT_LEVEL_4 = 5;
 /** Format 5 with users and roles, and the owners of sessions and leases. */
 export const FORMAT_LEVEL_5 = 6;
+/** Format 6 with values of up to 1.5 MiB, and {@link TAG_ETCD_API}. Revision 1 may have no change. */
+export const FORMAT_LEVEL_6 = 7;
 export const PREAMBLE_BYTES = 8;
 export const BLOCK_HEAD_BYTES = 8;
 /** Maximum size of a block: the target size, plus one record of the maximum size. */
@@ -65,6 +67,8 @@ export const TAG_EPOCH = 9;
 export const EPOCH_RECORD_BYTES = 25;
 /** Users, roles and security settings, once in format 6: see access/access-codec.ts. */
 export const TAG_ACCESS = 10;
+/** In format 7, without fields: a member serves etcd's API. */
+export const TAG_ETCD_API = 11;
 /** In format 6, a session record and a lease record end with their owner, a u64. */
 export const OWNER_BYTES = 8;
 /** Trailer: u64 keys, u64 sessions, 16 characters of the state's hash. */

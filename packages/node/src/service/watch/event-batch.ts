@@ -61,7 +61,9 @@ export class EventBatch {
 
   #collect(pending: readonly number[]): number {
     let count = 0;
-    for (; count < pending.length && !this.#isFull; count++) this.#add(pending[count] ?? 0);
+    for (; count < pending.length && this.#takes(pending[count] ?? 0); count++) {
+      this.#add(pending[count] ?? 0);
+    }
     return count;
   }
 
@@ -71,14 +73,17 @@ export class EventBatch {
     const start = changes.placeOf(revision) + sub;
     const stop = Math.min(changes.end, start + SCAN_MAX);
     let position = start;
-    for (; position < stop && !this.#isFull; position++) {
+    for (; position < stop && this.#takes(position); position++) {
       if (isInRange(range, this.#store.changedKeyAt(position))) this.#add(position);
     }
     return position - start;
   }
 
-  get #isFull(): boolean {
-    return this.events.length >= EVENTS_MAX || this.#bytes >= EVENT_BYTES_MAX;
+  /** The last part of a revision begins no other, so whoever joins parts holds only one revision. */
+  #takes(position: number): boolean {
+    if (this.events.length >= EVENTS_MAX || this.#bytes >= EVENT_BYTES_MAX) return false;
+    const { partRevision } = this.#from;
+    return partRevision === 0 || this.#store.changes.revisionAt(position) <= partRevision;
   }
 
   #add(position: number): void {

@@ -34,6 +34,12 @@ export interface WatchMessage {
   readonly events: readonly WatchEvent[];
 }
 
+/**
+ * `current`: a watcher has been sent every event up to the store's revision. `ahead`: it starts
+ * later than the next revision.
+ */
+export type WatchStanding = "behind" | "current" | "ahead";
+
 /** One watch. It stores positions in the history, and no events. */
 export interface Watcher extends WatchCursor {
   readonly sink: WatchSink;
@@ -193,6 +199,13 @@ export class WatchHub {
     if (batch?.events !== events || !batch.fits(watcher)) return false;
     this.#advance(watcher, batch);
     return true;
+  }
+
+  /** Do not call while entries are being applied. */
+  standing(watcher: Watcher): WatchStanding {
+    if (this.#next < this.#store.changes.end) this.#dispatch();
+    if (watcher.pending?.length !== 0) return "behind";
+    return watcher.revision > this.#store.revision + 1 ? "ahead" : "current";
   }
 
   #isCompacted({ pending, revision }: Watcher): boolean {

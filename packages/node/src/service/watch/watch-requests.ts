@@ -5,7 +5,7 @@ import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import { copyRange } from "../../kv/mvcc/key-range.ts";
 import type { Refusal } from "../refusal.ts";
 import { compactedRefusal, keySizeRefusal } from "../refusal.ts";
-import type { WatchHub, WatchSink } from "./watch-hub.ts";
+import type { WatchHub, WatchSink, WatchStanding } from "./watch-hub.ts";
 
 type WatchedStore = Pick<KvStateMachine, "revision" | "compactRevision" | "level">;
 
@@ -22,6 +22,7 @@ export interface OpenWatch {
    * must deliver `message` to this watch too.
    */
   share(message: WatchEvents): boolean;
+  standing(): WatchStanding;
   close(): void;
 }
 
@@ -55,6 +56,7 @@ export class WatchRequests {
         return message === null ? null : { type: "WatchEvents", requestId, ...message };
       },
       share: ({ events }) => hub.share(watcher, events),
+      standing: () => hub.standing(watcher),
       close: () => hub.close(watcher),
     };
   }

@@ -3,6 +3,7 @@ import {
   ACCESS_CAPABILITY,
   BATCHES_CAPABILITY,
   HISTORY_CAPABILITY,
+  LARGE_VALUES_CAPABILITY,
   ORIGIN_CAPABILITY,
   PROTOCOL_VERSION,
 } from "@quorate/wire";
@@ -106,7 +107,13 @@ const HELLO: Hello = {
   bootId: STRANGER,
   advertiseAddress: `${STRANGER}:${SIM_PORT}`,
   softwareVersion: "simulated",
-  capabilities: [ORIGIN_CAPABILITY, HISTORY_CAPABILITY, BATCHES_CAPABILITY, ACCESS_CAPABILITY],
+  capabilities: [
+    ORIGIN_CAPABILITY,
+    HISTORY_CAPABILITY,
+    BATCHES_CAPABILITY,
+    ACCESS_CAPABILITY,
+    LARGE_VALUES_CAPABILITY,
+  ],
   bootNumber: 1,
   configurationIndex: 0,
   origin: "another",

@@ -130,7 +130,8 @@ function drawStore(random: SeededRandom, isOfStreams: boolean): StoreSettings | 
   // Usually so little history that leaders compact the store automatically.
   const historyBytes = random.pick([200, 2000, STORE_LIMITS.historyBytes]);
   const history = { historyBytes, historyRevisions: random.pick([10, 100]), historyMs: 1000 };
-  return { limits: { ...STORE_LIMITS, ...history }, userCount: random.between(1, 2) };
+  const store = { limits: { ...STORE_LIMITS, ...history }, userCount: random.between(1, 2) };
+  return random.fork("etcd").chance(0.25) ? { ...store, etcdNodeId: "n1" } : store;
 }
 
 function drawNetwork(random: SeededRandom, picker: FaultPicker): NetworkFaults {

@@ -20,6 +20,7 @@ const ACTIVITIES = [
   "promptReads",
   "meetings",
   "store",
+  "etcdApi",
 ] as const;
 
 /** What a run can omit: a kind of fault, or an optional activity. */
@@ -103,6 +104,8 @@ function storeWith({ store }: SimulationPlan, userCount: number | undefined): St
 function planWithout(plan: SimulationPlan, without: readonly Dispensable[]): SimulationPlan {
   const has = (activity: (typeof ACTIVITIES)[number]): boolean => !without.includes(activity);
   const logBytes = has("snapshots") ? plan.snapshots.logBytes : Number.MAX_SAFE_INTEGER;
+  const store =
+    plan.store === null || has("etcdApi") ? plan.store : { ...plan.store, etcdNodeId: undefined };
   return {
     ...plan,
     raft: { ...plan.raft, leaseReads: plan.raft.leaseReads && has("leases") },
@@ -110,7 +113,7 @@ function planWithout(plan: SimulationPlan, without: readonly Dispensable[]): Sim
     changeGapMeanUs: has("changes") ? plan.changeGapMeanUs : null,
     promptReadShare: has("promptReads") ? plan.promptReadShare : 0,
     hasSnapshotConflict: plan.hasSnapshotConflict && has("meetings"),
-    store: has("store") ? plan.store : null,
+    store: has("store") ? store : null,
     turnMeanUs: has("busyLoops") ? plan.turnMeanUs : 0,
     sessionTtlMs: has("expiry") ? plan.sessionTtlMs : SESSION_TTL_DEFAULT_MS,
   };
@@ -125,6 +128,7 @@ export function dispensablesOf(plan: SimulationPlan): Dispensable[] {
     if (activity === "meetings") return plan.hasSnapshotConflict;
     if (activity === "busyLoops") return plan.turnMeanUs > 0;
     if (activity === "store") return plan.store !== null;
+    if (activity === "etcdApi") return plan.store?.etcdNodeId !== undefined;
     if (activity === "expiry") {
       return plan.streams !== null && plan.sessionTtlMs < SESSION_TTL_DEFAULT_MS;
     }

@@ -68,6 +68,8 @@ export interface StoreSettings {
   readonly limits: StoreLimits;
   /** Number of clients that use it as etcd's clients do. */
   readonly userCount: number;
+  /** The one node that claims to serve etcd's API. Default: none. */
+  readonly etcdNodeId?: NodeId | undefined;
 }
 
 /** Which links are thin: both directions of every node, one direction, or those of one machine. */

@@ -76,6 +76,7 @@ export class SessionLedger {
       case "maintain":
       case "upgrade":
       case "beginEpoch":
+      case "markEtcdApi":
       case "application":
       case "changeAccess":
         return false;

@@ -301,6 +301,7 @@ export class SimCluster implements SimWorld {
       snapshots: snapshotsOf(plan),
       sessionTtlMs: plan.sessionTtlMs,
       storeLimits: plan.store?.limits ?? null,
+      servesEtcd: plan.store?.etcdNodeId === nodeId,
       tickIntervalMs: plan.tickIntervalMs,
       clockRate: this.#drawClockRate(),
       random: this.#random.fork(`node ${nodeId}`),

@@ -50,6 +50,7 @@ export interface LifeOptions {
   readonly sessionTtlMs: number;
   /** Null: the store keeps to the features of 0.1. */
   readonly storeLimits: StoreLimits | null;
+  readonly servesEtcd?: boolean | undefined;
   readonly tickIntervalMs: number;
   /** The speed of this node's clock; 1 is accurate. */
   readonly clockRate: number;
@@ -177,6 +178,7 @@ export class SimLife {
       snapshots,
       sessionTtlMs: this.#options.sessionTtlMs,
       storeLimits: this.#options.storeLimits,
+      servesEtcd: this.#options.servesEtcd,
       process,
       clock: this.#clock,
       random,

@@ -3,6 +3,7 @@ import { ORIGIN_CAPABILITY } from "@quorate/wire";
 import type { SeededRandom } from "@quorate/wire/random";
 import { Proposer } from "../../service/proposer.ts";
 import type { KvResult } from "../../kv/commands/kv-result.ts";
+import { NEWEST_LEVEL } from "../../kv/features.ts";
 import type { KvStateMachine } from "../../kv/kv-state-machine.ts";
 import type { StoreLimits } from "../../kv/store-limits.ts";
 import { STORE_LIMITS } from "../../kv/store-limits.ts";
@@ -47,6 +48,8 @@ export interface NodeIngredients {
   readonly sessionTtlMs: number;
   /** Null: the store keeps to the features of 0.1, if the fabric allows that. */
   readonly storeLimits: StoreLimits | null;
+  /** Whether the node claims to serve etcd's API, which changes how the store numbers and retains. */
+  readonly servesEtcd?: boolean | undefined;
   readonly process: SimProcess;
   readonly clock: Clock;
   readonly random: SeededRandom;
@@ -143,7 +146,9 @@ export function messageFabric(ingredients: NodeIngredients, network: SimNetwork)
           limits: storeLimits,
           acceptsWrites: () => !directory.isFull(),
           random: ingredients.random,
-          supportedLevel: () => 5,
+          supportedLevel: () => NEWEST_LEVEL,
+          // This fabric has no hellos, so each leader records only what it does itself.
+          anyServesEtcd: () => ingredients.servesEtcd === true,
         });
   return {
     driver,
@@ -205,6 +210,7 @@ export function streamFabric(
     snapshotSendBytesPerSecond: snapshots.sendBytesPerSecond,
     sessionTtlMs: ingredients.sessionTtlMs,
     storeLimits: ingredients.storeLimits ?? STORE_LIMITS,
+    etcdUrl: ingredients.servesEtcd === true ? `http://${hostOf(nodeId)}:2379` : undefined,
     port: { ...PORT_LIMITS, connectionsMax: SIM_CONNECTIONS_MAX },
     tls: issuer === undefined ? null : simTls(issuer),
     links: PEER_LINK_DEFAULTS,

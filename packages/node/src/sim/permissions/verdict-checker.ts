@@ -78,6 +78,7 @@ export class VerdictChecker {
       case "invalid":
       case "upgrade":
       case "beginEpoch":
+      case "markEtcdApi":
       case "maintain":
         break;
       default:

@@ -181,7 +181,12 @@ export class StoreModel {
         return done({ kind: "maintained", difference: null });
       case "upgrade":
         if (this.#level < 2) this.#rememberedFrom = this.revision + 1;
-        this.#level = 2;
+        this.#level = Math.max(this.#level, command.level);
+        return done({ kind: "upgraded" });
+      case "markEtcdApi":
+        if (this.#level < 6) return done({ kind: "invalid" });
+        // An empty etcd is at revision 1.
+        if (command.isServed && this.revision === 0) this.#store.revision = 1;
         return done({ kind: "upgraded" });
       default:
         return null;

@@ -13,7 +13,7 @@ const FIRST_CHUNK_BYTES = 16 * 1024;
 
 /**
  * Rows per query. Fetching them one at a time costs 50 % more. The number is small because each row
- * can hold 1 MiB.
+ * can hold 1.5 MiB.
  */
 const ROWS_PER_QUERY = 32;
 

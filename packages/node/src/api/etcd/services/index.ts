@@ -1,4 +1,5 @@
 import type { Backend } from "../backend.ts";
+import { fromFirstRevision } from "../first-revision.ts";
 import type { Handlers } from "../rpc.ts";
 import { loginHandlers } from "./auth/login.ts";
 import { roleHandlers, userHandlers } from "./auth/users.ts";
@@ -8,11 +9,13 @@ import { concurrencyHandlers } from "./concurrency/concurrency.ts";
 import { kvHandlers } from "./kv/kv.ts";
 import { RangeReads } from "./kv/range-reads.ts";
 import { leaseHandlers } from "./lease.ts";
+import { watchHandlers } from "./watch.ts";
 
 /** The handler of each method. A method without one is `Unimplemented`. */
 export function createHandlers(backend: Backend): Partial<Handlers> {
   const reads = new RangeReads(backend);
-  return {
+  return fromFirstRevision(backend.parts, {
+    ...watchHandlers(backend),
     ...kvHandlers(backend, reads),
     ...leaseHandlers(backend),
     ...concurrencyHandlers(backend, reads),
@@ -21,5 +24,5 @@ export function createHandlers(backend: Backend): Partial<Handlers> {
     ...roleHandlers(backend),
     ...clusterHandlers(backend),
     ...maintenanceHandlers(backend),
-  };
+  });
 }

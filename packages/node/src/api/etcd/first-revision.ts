@@ -1,0 +1,39 @@
+import type { MethodName } from "@quorate/wire/etcd";
+import { Code, EtcdError, METHODS } from "@quorate/wire/etcd";
+import type { NodeParts } from "./node-parts.ts";
+import type { Call, Handlers } from "./rpc.ts";
+
+const POLL_MS = 10;
+/** Long enough for an election and two entries, and shorter than etcdctl's timeout, so that it shows the reason. */
+const WAIT_MAX_MS = 4000;
+
+const NOT_BEGUN =
+  "quorate: the store is not ready for etcd's clients: that needs a leader, and every member up " +
+  "once with a version that supports this API";
+
+type Parts = Pick<NodeParts, "clock"> & { readonly store: { readonly revision: number } };
+type AnyHandler = (...parameters: unknown[]) => Promise<unknown>;
+
+/**
+ * Holds back every call while the store is at revision 0, which etcd's clients take for "no revision".
+ * A leader moves an empty store to revision 1 as soon as it learns that a member serves this API.
+ */
+export function fromFirstRevision(parts: Parts, handlers: Partial<Handlers>): Partial<Handlers> {
+  const entries = Object.entries(handlers as Record<string, AnyHandler>).map(([name, handler]) => {
+    const callAt = METHODS[name as MethodName].kind === "bidirectional" ? 0 : 1;
+    const gated: AnyHandler = (...parameters) =>
+      parts.store.revision > 0
+        ? handler(...parameters)
+        : firstRevision(parts, parameters[callAt] as Call).then(() => handler(...parameters));
+    return [name, gated];
+  });
+  return Object.fromEntries(entries) as Partial<Handlers>;
+}
+
+async function firstRevision({ store, clock }: Parts, call: Call): Promise<void> {
+  const endMs = clock.nowMs() + WAIT_MAX_MS;
+  while (store.revision === 0) {
+    if (call.isEnded || clock.nowMs() >= endMs) throw new EtcdError(Code.unavailable, NOT_BEGUN);
+    await new Promise<void>((resolve) => void clock.after(POLL_MS, resolve));
+  }
+}

@@ -1,0 +1,251 @@
+import type {
+  Init,
+  ResponseHeader,
+  WatchCreateRequest,
+  WatchRequest,
+  WatchResponse,
+} from "@quorate/wire/etcd";
+import { Code, EtcdError } from "@quorate/wire/etcd";
+import type { KvStateMachine } from "../../../kv/kv-state-machine.ts";
+import type { Clock, Timer } from "../../../ports/clock.ts";
+import type { NodeService } from "../../../service/node-service.ts";
+import type { Refusal } from "../../../service/refusal.ts";
+import { describeRefusal } from "../../../service/refusal.ts";
+import type { RequestContext } from "../../../service/request-context.ts";
+import type { ReplyScheduler, ReplySource } from "../../native/reply-scheduler.ts";
+import type { RequestStream, ResponseStream } from "../rpc.ts";
+import { type EtcdWatch, nativeWatchOf } from "./etcd-watch.ts";
+import { type Rejection, type WatchCount, WatchTable } from "./watch-table.ts";
+
+/** The id in a response that is for no watch, or for all of them. */
+const NO_WATCH = -1;
+/** Each step is charged this many bytes of the scheduler's budget, besides its events. */
+const STEP_BYTES = 4096;
+/** What checking one watch for a progress request is charged. */
+const CHECK_BYTES = 16;
+/** With this many requests waiting, no more are read. */
+const WAITING_MAX = 16;
+/** How often a progress request checks whether the store has reached the revision that it needs. */
+const PROGRESS_POLL_MS = 20;
+/** With `progress_notify`, a watch hears from the node this often even if the store is idle, as in etcd. */
+const QUIET_MAX_MS: number = 10 * 60 * 1000;
+
+/** The Go client recognizes these texts, and logs in again after the second. */
+const REASONS: { readonly [Name in Refusal["code"]]?: string } = {
+  permissionDenied: "rpc error: code = PermissionDenied desc = etcdserver: permission denied",
+  unauthenticated: "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token",
+};
+
+export interface WatchStreamOptions {
+  readonly service: Pick<NodeService, "watch" | "access">;
+  readonly store: Pick<KvStateMachine, "revision" | "compactRevision">;
+  /** Its `revision` is the newest that this node has applied or replied with. */
+  readonly backend: { readonly revision: number; header(revision?: number): ResponseHeader };
+  readonly context: RequestContext;
+  readonly count: WatchCount;
+  readonly responses: ResponseStream<WatchResponse>;
+  readonly scheduler: ReplyScheduler;
+  readonly clock: Clock;
+}
+
+/**
+ * One call of Watch. Backpressure: requests are served and events are read from the store one at a
+ * time, when the client has read the previous responses. Until then a watch holds only its position.
+ */
+export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
+  readonly #options: WatchStreamOptions;
+  readonly #table: WatchTable;
+  readonly #requests: WatchRequest[] = [];
+  /** The watch that is in the middle of a revision, and so keeps its turn. */
+  #current: EtcdWatch | null = null;
+  /** Whether the node has caught up, for the first of the requests. */
+  #catchUp: "no" | "waiting" | "done" = "no";
+  /** The lowest revision that can answer the pending progress request. Null if there is none. */
+  #progressFrom: number | null = null;
+  #progressTimer: Timer | null = null;
+  #quietTimer: Timer;
+  #isClosed = false;
+
+  constructor(options: WatchStreamOptions) {
+    const { service, responses, clock } = options;
+    this.#options = options;
+    this.#table = new WatchTable({ ...options, onReady: this.#wake });
+    this.#quietTimer = clock.after(QUIET_MAX_MS, () => this.#notifyQuiet());
+    responses.onDrain(this.#wake);
+    service.access.addListener(this.#recheck);
+  }
+
+  onRequest(request: WatchRequest): void {
+    if (this.#requests.push(request) >= WAITING_MAX) this.#options.responses.setPaused(true);
+    this.#wake();
+  }
+
+  /** The watches go on: a client of the JSON gateway ends its request body, and then reads. */
+  onHalfClose(): void {}
+
+  /** Call when the call has ended. */
+  close(): void {
+    this.#isClosed = true;
+    for (const { id } of this.#table.all()) this.#table.close(id);
+    this.#progressTimer?.cancel();
+    this.#quietTimer.cancel();
+    this.#options.service.access.removeListener(this.#recheck);
+    this.#options.scheduler.remove(this);
+  }
+
+  sendNext(): number {
+    if (this.#isClosed || !this.#options.responses.isWritable) return 0;
+    const hasRequest = this.#requests.length > 0 && this.#catchUp !== "waiting";
+    let bytes = STEP_BYTES;
+    if (this.#current === null && hasRequest) this.#serveRequest();
+    else bytes += this.#pull(this.#current ?? this.#table.takeReady());
+    const isDrained = this.#current === null && !this.#table.hasReady;
+    if (isDrained) bytes += this.#answerProgress();
+    if (!isDrained || hasRequest) this.#wake();
+    return bytes;
+  }
+
+  readonly #wake = (): void => {
+    if (!this.#isClosed) this.#options.scheduler.add(this);
+  };
+
+  #serveRequest(): void {
+    const { backend, responses } = this.#options;
+    const [request] = this.#requests;
+    if (request === undefined) return;
+    const { createRequest, cancelRequest, progressRequest } = request;
+    if (createRequest !== null && this.#waitsForRights(createRequest)) return;
+    this.#requests.shift();
+    this.#catchUp = "no";
+    if (createRequest !== null) this.#create(createRequest);
+    else if (cancelRequest !== null) this.#cancel(cancelRequest.watchId, {});
+    else if (progressRequest !== null) this.#progressFrom ??= backend.revision;
+    if (this.#requests.length === 0) responses.setPaused(false);
+  }
+
+  /** A permission that was granted at another node may not have been applied here yet. */
+  #waitsForRights(request: WatchCreateRequest): boolean {
+    const { access } = this.#options.service;
+    const { caller } = this.#options.context;
+    if (this.#catchUp === "done") return false;
+    const refusal = access.policy.judge(nativeWatchOf(request, 0, 0), caller);
+    if (refusal === null || !access.mayBeOutdated(refusal, caller)) return false;
+    this.#catchUp = "waiting";
+    access.catchUp(() => {
+      this.#catchUp = "done";
+      this.#wake();
+    });
+    return true;
+  }
+
+  #create(request: WatchCreateRequest): void {
+    const { backend, store } = this.#options;
+    const watchId = this.#table.idFor(request);
+    const watch = this.#table.open(request, watchId, backend.revision);
+    const isCompacted = typeof watch !== "string" && "code" in watch && watch.code === "compacted";
+    if (!isCompacted && (typeof watch === "string" || "code" in watch)) {
+      this.#reject(watch);
+      return;
+    }
+    this.#table.useId(request);
+    this.#send({ watchId, created: true });
+    if (!isCompacted && request.startRevision >= 0) return;
+    this.#table.close(watchId);
+    // Clients recognize this cancellation by a revision above 0.
+    this.#send({ watchId, canceled: true, compactRevision: Math.max(1, store.compactRevision) });
+  }
+
+  #reject(rejection: Rejection): void {
+    const isText = typeof rejection === "string";
+    if (!isText && this.#endsStream(rejection)) return;
+    const cancelReason = isText ? rejection : reasonOf(rejection);
+    this.#send({ watchId: NO_WATCH, created: true, canceled: true, cancelReason });
+  }
+
+  /** Clients give up a cancelled watch for good, but reopen an unavailable stream, maybe at another node. */
+  #endsStream(refusal: Refusal): boolean {
+    if (refusal.code !== "behind" && refusal.code !== "notUpgraded") return false;
+    this.#options.responses.end(new EtcdError(Code.unavailable, reasonOf(refusal)));
+    this.close();
+    return true;
+  }
+
+  #cancel(watchId: number, fields: Init<WatchResponse>): void {
+    if (this.#table.close(watchId)) this.#send({ watchId, canceled: true, ...fields });
+  }
+
+  #fail(watch: EtcdWatch, refusal: Refusal): void {
+    this.#current = null;
+    if (this.#endsStream(refusal)) return;
+    const { compactRevision } = refusal;
+    const isCompacted = compactRevision !== undefined;
+    this.#cancel(watch.id, isCompacted ? { compactRevision } : { cancelReason: reasonOf(refusal) });
+  }
+
+  /** Returns the size of the events that it has read. */
+  #pull(watch: EtcdWatch | null): number {
+    if (watch === null) return 0;
+    const { backend, responses } = this.#options;
+    const next = watch.pull();
+    this.#current = watch.isMidRevision ? watch : null;
+    if (next !== null && "code" in next) {
+      this.#fail(watch, next);
+    } else if (next !== null) {
+      // Not the store's revision, as in etcd: some clients resume after the header's.
+      const { revision, fragment, events } = next;
+      responses.send({ header: backend.header(revision), watchId: watch.id, fragment, events });
+    }
+    return watch.pulledBytes;
+  }
+
+  /**
+   * Clients resume every watch of the stream from the answer's revision. So no watch may lack an event
+   * up to it, or be meant to start later. Returns the cost of the check.
+   */
+  #answerProgress(): number {
+    const { store, clock } = this.#options;
+    if (this.#progressFrom === null || this.#isClosed) return 0;
+    if (store.revision >= this.#progressFrom && this.#table.areAllCurrent()) {
+      this.#progressFrom = null;
+      this.#send({ watchId: NO_WATCH }, store.revision);
+    } else {
+      this.#progressTimer ??= clock.after(PROGRESS_POLL_MS, () => {
+        this.#progressTimer = null;
+        this.#wake();
+      });
+    }
+    return CHECK_BYTES * this.#table.size;
+  }
+
+  #notifyQuiet(): void {
+    const { clock, store, responses } = this.#options;
+    this.#quietTimer = clock.after(QUIET_MAX_MS, () => this.#notifyQuiet());
+    for (const watch of this.#table.all()) {
+      const isDue = watch.wantsProgress && watch.isQuiet && this.#current === null;
+      if (isDue && responses.isWritable && watch.standing() === "current") {
+        this.#send({ watchId: watch.id }, store.revision);
+      }
+      watch.isQuiet = true;
+    }
+  }
+
+  /** Ends the watches whose user has lost the right to them. Events that are still due are not sent. */
+  readonly #recheck = (): void => {
+    for (const watch of this.#table.all()) {
+      const refusal = watch.source.recheck();
+      if (refusal === null) continue;
+      // Its turn tells the client, because no response may come between another watch's fragments.
+      watch.revoke(refusal);
+      this.#table.ready(watch.source);
+    }
+  };
+
+  #send(fields: Init<WatchResponse>, revision?: number): void {
+    const { backend, responses } = this.#options;
+    responses.send({ header: backend.header(revision), ...fields });
+  }
+}
+
+function reasonOf({ code, message = describeRefusal(code, null) }: Refusal): string {
+  return REASONS[code] ?? `quorate: ${message}`;
+}

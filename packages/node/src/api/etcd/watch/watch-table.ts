@@ -1,0 +1,129 @@
+import type { KeyRange } from "@quorate/wire";
+import type { WatchCreateRequest } from "@quorate/wire/etcd";
+import { compareBytes } from "../../../kv/mvcc/compare-bytes.ts";
+import { endOf, isOneKey } from "../../../kv/mvcc/key-range.ts";
+import type { NodeService } from "../../../service/node-service.ts";
+import type { Refusal } from "../../../service/refusal.ts";
+import type { RequestContext } from "../../../service/request-context.ts";
+import type { Watcher, WatchSink } from "../../../service/watch/watch-hub.ts";
+import { EtcdWatch, nativeWatchOf } from "./etcd-watch.ts";
+
+/** Maximum number of watches on all streams of a connection. */
+const WATCHES_MAX = 50_000;
+
+/** Shared by the streams of one connection. */
+export interface WatchCount {
+  watches: number;
+}
+
+export interface WatchTableOptions {
+  readonly service: Pick<NodeService, "watch">;
+  readonly context: RequestContext;
+  readonly count: WatchCount;
+  /** A watch may have something to send. */
+  readonly onReady: () => void;
+}
+
+/** A watch that was not opened: etcd's own text for the reason, or the node's refusal. */
+export type Rejection = string | Refusal;
+
+/** The watches of one stream, by etcd's ids, and the order in which they get their turns. */
+export class WatchTable implements WatchSink {
+  readonly #options: WatchTableOptions;
+  readonly #watches = new Map<number, EtcdWatch>();
+  /** The ids of the watches that may have events, in round-robin order. */
+  readonly #ready = new Set<number>();
+  /** Reused between calls: a new iterator would scan all deleted entries again. */
+  #cursor = this.#ready.values();
+  #nextId = 0;
+
+  constructor(options: WatchTableOptions) {
+    this.#options = options;
+  }
+
+  get size(): number {
+    return this.#watches.size;
+  }
+
+  get hasReady(): boolean {
+    return this.#ready.size > 0;
+  }
+
+  all(): Iterable<EtcdWatch> {
+    return this.#watches.values();
+  }
+
+  /** The id that `request` gets, if it is accepted. */
+  idFor({ watchId }: WatchCreateRequest): number {
+    if (watchId !== 0) return watchId;
+    while (this.#watches.has(this.#nextId)) this.#nextId += 1;
+    return this.#nextId;
+  }
+
+  /** Uses up the id of a watch that is created, even if it is cancelled at once. */
+  useId({ watchId }: WatchCreateRequest): void {
+    if (watchId === 0) this.#nextId += 1;
+  }
+
+  /** Without a start revision, the watch begins after `minRevision` at the earliest. */
+  open(request: WatchCreateRequest, id: number, minRevision: number): EtcdWatch | Rejection {
+    const { service, context, count } = this.#options;
+    const native = nativeWatchOf(request, id, minRevision);
+    if (isEmptyRange(native)) return "mvcc: watcher range is empty";
+    if (this.#watches.has(id)) return "mvcc: duplicate watch ID provided on the WatchStream";
+    if (count.watches >= WATCHES_MAX) {
+      const message = `a connection can have at most ${WATCHES_MAX} watches`;
+      return { code: "overloaded", message };
+    }
+    const source = service.watch(native, context, this);
+    if ("code" in source) return source;
+    const watch = new EtcdWatch(id, source, request);
+    this.#watches.set(id, watch);
+    count.watches += 1;
+    return watch;
+  }
+
+  /** Returns false if there is no such watch. */
+  close(id: number): boolean {
+    const watch = this.#watches.get(id);
+    if (watch === undefined) return false;
+    watch.source.close();
+    this.#watches.delete(id);
+    this.#ready.delete(id);
+    this.#options.count.watches -= 1;
+    return true;
+  }
+
+  ready({ request }: Pick<Watcher, "request">): void {
+    this.#ready.add(request.requestId);
+    this.#options.onReady();
+  }
+
+  takeReady(): EtcdWatch | null {
+    if (this.#ready.size === 0) return null;
+    let id = this.#cursor.next().value;
+    if (id === undefined) {
+      this.#cursor = this.#ready.values();
+      id = this.#cursor.next().value;
+    }
+    if (id === undefined) return null;
+    this.#ready.delete(id);
+    return this.#watches.get(id) ?? null;
+  }
+
+  /** Whether every watch has been sent all events so far. Those that are behind get a turn. */
+  areAllCurrent(): boolean {
+    let areCurrent = true;
+    for (const watch of this.#watches.values()) {
+      const standing = watch.standing();
+      if (standing === "behind") this.ready(watch.source);
+      if (standing !== "current") areCurrent = false;
+    }
+    return areCurrent;
+  }
+}
+
+function isEmptyRange(range: KeyRange): boolean {
+  const end = isOneKey(range) ? null : endOf(range);
+  return end !== null && compareBytes(end, range.key) <= 0;
+}

@@ -1,0 +1,233 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { WatchResponse } from "@quorate/wire/etcd";
+import { FilterType } from "@quorate/wire/etcd";
+import { bytes } from "../kv/store-under-test.ts";
+import { filled, first, keyAt, MIB, put, remove, times } from "../limits/operations.ts";
+import { grant, rangeOf } from "../security/secured-store.ts";
+import { WatchedStore } from "./watched-store.ts";
+
+const DENIED = "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
+
+const revisionsOf = ({ events }: WatchResponse): number[] => [
+  ...new Set(events.map(({ kv }) => kv?.modRevision ?? 0)),
+];
+
+test("Watch: ids are chosen or checked per stream, and a bad request ends no other watch", () => {
+  const store = new WatchedStore();
+  const client = store.open();
+  client.create("a", { watchId: 1 });
+  client.create("a");
+  client.create("b..a");
+  client.create("a", { watchId: 1 });
+  client.create("k".repeat(4097));
+  client.create("");
+  client.cancel(7);
+  client.cancel(1);
+  assert.deepEqual(client.lines(), [
+    "1@1 created",
+    "0@1 created",
+    "-1@1 created canceled mvcc: watcher range is empty",
+    "-1@1 created canceled mvcc: duplicate watch ID provided on the WatchStream",
+    "-1@1 created canceled quorate: a key has at most 4096 bytes, not 4097",
+    "2@1 created",
+    "1@1 canceled",
+  ]);
+  client.stream.onHalfClose();
+  store.put("a");
+  store.put("\0");
+  assert.deepEqual(client.lines(), ["0@3 put a=v", "2@3 put \0=v"]);
+  client.stream.close();
+  assert.equal(store.hub.watcherCount, 0);
+});
+
+test("Watch: filters, previous values and a start in the past", () => {
+  const store = new WatchedStore();
+  store.put("a", bytes("1"));
+  store.put("a", bytes("2"));
+  store.do({ kind: "delete", key: bytes("a") });
+  const linesOf = (fields: Parameters<ReturnType<WatchedStore["open"]>["create"]>[1]): string[] => {
+    const client = store.open();
+    client.create("a..", { startRevision: 1, ...fields });
+    return client.lines().slice(1);
+  };
+  assert.deepEqual(linesOf({ prevKv: true }), ["0@4 put a=1, put a=2 after 1, delete a after 2"]);
+  assert.deepEqual(linesOf({ filters: [FilterType.NOPUT] }), ["0@4 delete a"]);
+  assert.deepEqual(linesOf({ filters: [FilterType.NODELETE], startRevision: 3 }), ["0@4 put a=2"]);
+  assert.deepEqual(linesOf({ filters: [FilterType.NOPUT, FilterType.NODELETE] }), []);
+});
+
+test("Watch: a compacted or negative start is created and cancelled, and so is a watch that falls behind", () => {
+  const store = new WatchedStore();
+  const client = store.open();
+  client.create("a", { startRevision: -1 });
+  assert.deepEqual(client.lines(), ["0@1 created", "0@1 canceled compacted 1"]);
+  for (let at = 0; at < 4; at++) store.put("a", filled(300_000));
+  store.do({ kind: "compact", revision: 3 });
+  client.create("a", { startRevision: 2 });
+  assert.deepEqual(client.lines(), ["1@5 created", "1@5 canceled compacted 3"]);
+  client.create("a", { startRevision: 3 });
+  assert.deepEqual(client.read(2).map(revisionsOf), [[], [3]]);
+  store.do({ kind: "compact", revision: 5 });
+  assert.deepEqual(client.lines(), ["2@5 canceled compacted 5"]);
+  assert.equal(store.hub.watcherCount, 0);
+});
+
+test("Watch: a revision's events come in one message, live or replayed", () => {
+  const store = new WatchedStore();
+  const live = store.open();
+  live.create("k..l");
+  live.read();
+  const putAll = (): void => store.txn(times(1500, (at) => put(keyAt("k", at))));
+  putAll();
+  const responses = live.read();
+  for (let round = 0; round < 3; round++) putAll();
+  const replay = store.open();
+  replay.create("k..l", { startRevision: 2 });
+  for (const all of [[...responses, ...live.read()], replay.read().slice(1)]) {
+    const shapes = all.map((one) => [one.header?.revision, one.events.length, one.fragment]);
+    assert.deepEqual(
+      shapes,
+      [2, 3, 4, 5].map((revision) => [revision, 1500, false]),
+    );
+  }
+});
+
+test("Watch: the fragments of a revision are adjacent, whatever else the stream has to say", () => {
+  const store = new WatchedStore();
+  for (let at = 0; at < 5; at++) store.do({ kind: "put", key: keyAt("k", at), value: filled(MIB) });
+  const client = store.open();
+  client.create("k..l", { prevKv: true, fragment: true });
+  client.create("k..l");
+  client.read();
+  store.txn([remove(first("k", 5))]);
+  const responses = client.read(1);
+  client.create("z");
+  client.requestProgress();
+  responses.push(...client.read());
+  const shapes = responses.map(({ watchId, events, fragment }) => [
+    watchId,
+    events.length,
+    fragment,
+  ]);
+  assert.deepEqual(shapes, [
+    ...times(4, () => [0, 1, true]),
+    [0, 1, false],
+    [2, 0, false],
+    [1, 5, false],
+    [-1, 0, false],
+  ]);
+});
+
+test("Watch: a revision that is too large for one message ends the watch, with the remedy", () => {
+  const store = new WatchedStore();
+  const value = filled(1.5 * MIB);
+  for (let at = 0; at < 43; at++) store.do({ kind: "put", key: keyAt("k", at), value });
+  const client = store.open();
+  client.create("k..l", { prevKv: true });
+  client.read();
+  store.txn([remove(first("k", 43))]);
+  assert.match(client.lines().join(), /^0@45 canceled quorate: .* revision 45 .* with fragment/u);
+});
+
+test("Watch: a progress request is answered behind all events of all watches (etcd #15220)", () => {
+  const store = new WatchedStore();
+  for (let at = 0; at < 5; at++) store.put("old", filled(300_000));
+  const client = store.open();
+  client.requestProgress();
+  assert.deepEqual(client.lines(), ["-1@6"]);
+  client.create("new");
+  client.create("old", { startRevision: 2 });
+  client.requestProgress();
+  const responses = client.read(4);
+  store.put("new");
+  responses.push(...client.read());
+  assert.deepEqual(
+    responses.flatMap(revisionsOf).toSorted((a, b) => a - b),
+    [2, 3, 4, 5, 6, 7],
+  );
+  const answers = responses.filter(({ watchId }) => watchId === -1);
+  assert.deepEqual(answers, responses.slice(-1));
+  assert.equal(answers[0]?.header?.revision, 7);
+
+  // The request is read before the store has handed this change to its watchers.
+  client.requestProgress();
+  store.put("new");
+  assert.deepEqual(client.lines(), ["0@8 put new=v", "-1@8"]);
+});
+
+test("Watch: a node that lags sends nothing older than what the client has seen (etcd #20221)", () => {
+  const store = new WatchedStore();
+  const resumed = store.open();
+  resumed.create("a", { startRevision: 5, progressNotify: true });
+  resumed.requestProgress();
+  store.repliedRevision = 3;
+  const afterWrite = store.open();
+  afterWrite.create("a");
+  afterWrite.requestProgress();
+  assert.deepEqual([resumed.lines(), afterWrite.lines()], [["0@3 created"], ["0@3 created"]]);
+  const linesAfterPut = (): string[][] => {
+    store.put("a");
+    store.clock.pass(1000);
+    return [resumed.lines(), afterWrite.lines()];
+  };
+  assert.deepEqual(linesAfterPut(), [[], []]);
+  assert.deepEqual(linesAfterPut(), [[], ["-1@3"]]);
+  assert.deepEqual(linesAfterPut(), [["-1@4"], ["0@4 put a=v"]]);
+  assert.deepEqual(linesAfterPut(), [["0@5 put a=v"], ["0@5 put a=v"]]);
+});
+
+test("Watch: only progress_notify brings unasked progress, soon after a change and rarely without one", () => {
+  const store = new WatchedStore();
+  const client = store.open();
+  client.create("a");
+  client.create("a", { progressNotify: true });
+  client.read();
+  store.put("other");
+  store.clock.pass(1000);
+  assert.deepEqual(client.lines(), ["1@2"]);
+  store.clock.pass(15 * 60_000);
+  assert.deepEqual(client.lines(), []);
+  store.clock.pass(5 * 60_000);
+  assert.deepEqual(client.lines(), ["1@2"]);
+});
+
+test("Watch: a client that does not read holds one response, delays nobody and misses nothing", () => {
+  const store = new WatchedStore();
+  const [slow, fast] = [store.open(), store.open()];
+  for (const client of [slow, fast]) client.create("a");
+  fast.read();
+  for (let at = 0; at < 100; at++) slow.cancel(99);
+  for (let at = 0; at < 3000; at++) {
+    store.put("a");
+    assert.equal(fast.read().length, 1);
+  }
+  assert.deepEqual([slow.unreadCount, slow.isPaused], [1, true]);
+  assert.deepEqual(
+    slow.read().flatMap(revisionsOf),
+    times(3000, (at) => at + 2),
+  );
+  assert.equal(slow.isPaused, false);
+});
+
+test("Watch: a lost permission ends only that watch, and its pending events are not sent", () => {
+  const store = new WatchedStore();
+  const client = store.open(store.addUser("ann", ["read", "a"], ["read", "b"]));
+  for (const key of ["a", "b", "c"]) client.create(key);
+  assert.deepEqual(client.lines(), [
+    "0@1 created",
+    "1@1 created",
+    `-1@1 created canceled ${DENIED}`,
+  ]);
+  store.put("a");
+  const revoke = { kind: "revokePermission", role: "ann", range: rangeOf("a") } as const;
+  store.do({ kind: "changeAccess", changes: [revoke] });
+  store.put("b");
+  assert.deepEqual(client.lines(), [`0@3 canceled ${DENIED}`, "1@3 put b=v"]);
+
+  // Granted at the leader, and not yet applied here.
+  store.onCatchUp = () => store.change(grant("ann", "read", "c"));
+  client.create("c");
+  client.create("b");
+  assert.deepEqual(client.lines(), ["2@3 created", "3@3 created"]);
+});

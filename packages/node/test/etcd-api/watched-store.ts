@@ -1,0 +1,188 @@
+import assert from "node:assert/strict";
+import type { Operation, Principal } from "@quorate/wire";
+import type { EtcdError, Init } from "@quorate/wire/etcd";
+import {
+  GRPC_PREFIX_BYTES,
+  WatchCreateRequest,
+  WatchRequest,
+  WatchResponse,
+} from "@quorate/wire/etcd";
+import type { ResponseStream } from "../../src/api/etcd/rpc.ts";
+import { WatchStream } from "../../src/api/etcd/watch/watch-stream.ts";
+import { ReplyScheduler } from "../../src/api/native/reply-scheduler.ts";
+import type { KvCommand } from "../../src/kv/commands/kv-command.ts";
+import { AccessControl } from "../../src/service/access/access-control.ts";
+import { Audit } from "../../src/service/access/audit.ts";
+import { Passwords } from "../../src/service/access/passwords.ts";
+import { Policy } from "../../src/service/access/policy.ts";
+import { NodeService, type NodeServiceOptions } from "../../src/service/node-service.ts";
+import { WatchHub } from "../../src/service/watch/watch-hub.ts";
+import { WatchRequests } from "../../src/service/watch/watch-requests.ts";
+import { bytes } from "../kv/store-under-test.ts";
+import { nested } from "../limits/operations.ts";
+import { ADMIN, rangeOf, SecuredStore } from "../security/secured-store.ts";
+import { SimClock } from "../server/sim-clock.ts";
+import { contextOf } from "../service/context-of.ts";
+
+/** A store with users at revision 1, and the parts of a node that serve its watches, in simulated time. */
+export class WatchedStore extends SecuredStore {
+  readonly clock: SimClock = new SimClock();
+  readonly hub: WatchHub = new WatchHub(this.machine, this.clock);
+  /** The newest revision that the node has replied with, which it may not have applied yet. */
+  repliedRevision = 0;
+  /** Runs when the node catches up with its leader. */
+  onCatchUp: () => void = () => undefined;
+  readonly #scheduler = new ReplyScheduler(this.clock);
+  readonly #service: NodeService;
+
+  constructor() {
+    super();
+    const { machine: store, clock } = this;
+    const security = { isAuthEnabled: true, isSecure: true, isExternal: false };
+    const access = new AccessControl({
+      policy: new Policy({ store, security, members: () => [], isReplaying: () => false }),
+      passwords: new Passwords(store, clock),
+      audit: new Audit(clock, () => undefined),
+      driver: {
+        readIndex: (done) => {
+          this.onCatchUp();
+          done({ kind: "ready", index: 0 });
+        },
+      },
+      store,
+      clock,
+      security,
+    });
+    const watches = new WatchRequests(this.hub, store);
+    this.#service = new NodeService({ access, watches } as NodeServiceOptions);
+    this.do({ kind: "upgrade", level: 6 });
+    this.do({ kind: "markEtcdApi", isServed: true });
+  }
+
+  do(command: KvCommand): void {
+    assert.notEqual(this.apply(ADMIN, command).kind, "refusal");
+    this.#service.access.applied();
+    this.hub.applied();
+  }
+
+  put(key: string, value: Uint8Array = bytes("v")): void {
+    this.do({ kind: "put", key: bytes(key), value });
+  }
+
+  /** All `operations` in one revision. */
+  txn(operations: readonly Operation[]): void {
+    this.do({ kind: "txn", transaction: nested(operations) });
+  }
+
+  open(principal: Principal = ADMIN): Client {
+    const { machine: store, clock } = this;
+    const newest = (): number => Math.max(store.revision, this.repliedRevision);
+    const backend = {
+      get revision(): number {
+        return newest();
+      },
+      header: (revision = newest()) => ({ clusterId: "1", memberId: "2", raftTerm: 1, revision }),
+    };
+    const anonymous = contextOf();
+    const context = { ...anonymous, caller: { ...anonymous.caller, principal } };
+    const parts = { service: this.#service, scheduler: this.#scheduler, store, clock, backend };
+    return new Client(
+      clock,
+      (responses) => new WatchStream({ ...parts, context, count: { watches: 0 }, responses }),
+    );
+  }
+}
+
+/** The client's end of a Watch call, with a window of one response. */
+export class Client implements ResponseStream<WatchResponse> {
+  readonly stream: WatchStream;
+  isPaused = false;
+  error: EtcdError | undefined;
+  readonly #clock: SimClock;
+  readonly #unread: WatchResponse[] = [];
+  #onDrain: () => void = () => undefined;
+
+  constructor(clock: SimClock, open: (responses: Client) => WatchStream) {
+    this.#clock = clock;
+    this.stream = open(this);
+  }
+
+  get isWritable(): boolean {
+    return this.#unread.length === 0;
+  }
+
+  get unreadCount(): number {
+    return this.#unread.length;
+  }
+
+  send(response: Init<WatchResponse>): void {
+    const frame = WatchResponse.frame(response);
+    this.#unread.push(WatchResponse.decode(frame.subarray(GRPC_PREFIX_BYTES)));
+  }
+
+  onDrain(listener: () => void): void {
+    this.#onDrain = listener;
+  }
+
+  setPaused(isPaused: boolean): void {
+    this.isPaused = isPaused;
+  }
+
+  end(error?: EtcdError): void {
+    this.error = error;
+  }
+
+  /** `range` as for {@link rangeOf}. */
+  create(range: string, fields: Partial<WatchCreateRequest> = {}): void {
+    this.#ask({ createRequest: { ...WatchCreateRequest.zero, ...rangeOf(range), ...fields } });
+  }
+
+  cancel(watchId: number): void {
+    this.#ask({ cancelRequest: { watchId } });
+  }
+
+  requestProgress(): void {
+    this.#ask({ progressRequest: {} });
+  }
+
+  /** Reads until nothing more comes, or until it has `max` responses. */
+  read(max = Infinity): WatchResponse[] {
+    const responses: WatchResponse[] = [];
+    while (responses.length < max) {
+      this.#clock.pass(0.01);
+      const next = this.#unread.shift();
+      if (next === undefined) break;
+      responses.push(next);
+      this.#onDrain();
+    }
+    return responses;
+  }
+
+  /** Like {@link read}, as one line for each response. */
+  lines(max?: number): string[] {
+    return this.read(max).map(lineOf);
+  }
+
+  #ask(fields: Partial<WatchRequest>): void {
+    this.stream.onRequest({ ...WatchRequest.zero, ...fields });
+  }
+}
+
+/** Such as `0@3 put a=2 after 1`: the watch, the header's revision, then flags and events. */
+function lineOf(response: WatchResponse): string {
+  const { watchId, header, compactRevision, cancelReason } = response;
+  const flags = (["created", "canceled", "fragment"] as const).filter((flag) => response[flag]);
+  const events = response.events.map(({ type, kv, prevKv }) => {
+    const previous = prevKv === null ? "" : ` after ${textOf(prevKv.value)}`;
+    const change =
+      type === 0 ? `put ${textOf(kv?.key)}=${textOf(kv?.value)}` : `delete ${textOf(kv?.key)}`;
+    return change + previous;
+  });
+  const compacted = compactRevision === 0 ? "" : `compacted ${compactRevision}`;
+  const parts = [`${watchId}@${header?.revision}`, ...flags, compacted, cancelReason];
+  return [...parts, events.join(", ")].filter((part) => part !== "").join(" ");
+}
+
+function textOf(data: Uint8Array | undefined): string {
+  return Buffer.from(data ?? []).toString();
+}
