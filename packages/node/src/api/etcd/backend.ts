@@ -63,7 +63,7 @@ export class Backend {
     const onRevision = (revision: number): void => {
       this.#repliedRevision = Math.max(this.#repliedRevision, revision);
     };
-    const sender = new Sender({ parts, caller, lane, onRevision });
+    const sender = new Sender({ parts, caller, connection, lane, onRevision });
     this.#senders.set(caller, sender);
     lane.enter();
     connection.onClose(() => {

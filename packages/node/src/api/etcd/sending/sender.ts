@@ -1,8 +1,9 @@
-import type { ClientReply, ClientRequest, ErrorReply, ReplyTo } from "@quorate/wire";
+import type { ClientReply, ClientRequest, ErrorReply, RangeReply, ReplyTo } from "@quorate/wire";
 import type { Caller, RequestContext } from "../../../service/request-context.ts";
 import type { UnaryRequest } from "../../../service/request-router.ts";
 import { RefusedError, timedOut } from "../errors.ts";
 import type { NodeParts } from "../node-parts.ts";
+import type { ClientConnection } from "../rpc.ts";
 import { contextFor, type Lane } from "./lane.ts";
 import { type Patience, Retries } from "./retries.ts";
 import type { Slot } from "./session-pool.ts";
@@ -31,6 +32,7 @@ interface Sending {
 export interface SenderOptions {
   readonly parts: NodeParts;
   readonly caller: Caller;
+  readonly connection: Pick<ClientConnection, "whenWritable" | "noteRead">;
   readonly lane: Lane;
   /** The leader has replied at this revision, which this node may not have applied yet. */
   readonly onRevision: (revision: number) => void;
@@ -47,7 +49,10 @@ export class Sender {
 
   constructor(options: SenderOptions) {
     this.#options = options;
-    this.context = contextFor(options.caller);
+    this.context = {
+      ...contextFor(options.caller),
+      whenWritable: (_requestId, build) => options.connection.whenWritable(build),
+    };
   }
 
   /** The request's `requestId` and `session` are not used. @throws EtcdError */
@@ -110,7 +115,7 @@ export class Sender {
   }
 
   #submit(sending: Sending): Promise<ClientReply> {
-    const { parts, caller, lane } = this.#options;
+    const { parts, caller, connection, lane } = this.#options;
     let { request } = sending;
     if ("session" in request) {
       const slot = (sending.slot ??= lane.sessions.take());
@@ -118,8 +123,11 @@ export class Sender {
       request = { ...request, session: slot.session.operation(slot.serial) };
     }
     return new Promise((resolve) => {
-      if (IN_LANE.has(request.type)) lane.handle(request, caller, resolve);
-      else parts.service.handle(request, this.context, resolve);
+      if (IN_LANE.has(request.type)) return lane.handle(request, caller, resolve);
+      parts.service.handle(request, this.context, (reply) => {
+        if (reply.type === "RangeReply") connection.noteRead(bytesOf(reply));
+        resolve(reply);
+      });
     });
   }
 
@@ -135,4 +143,10 @@ export class Sender {
     if (sending.slot !== null) this.#options.lane.sessions.release(sending.slot, isAnswered);
     sending.slot = null;
   }
+}
+
+function bytesOf({ kvs, packed }: RangeReply): number {
+  let bytes = packed?.bytes.length ?? 0;
+  for (const { key, value } of kvs) bytes += key.length + value.length;
+  return bytes;
 }
