@@ -4,6 +4,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { CeilingSystem } from "./bench/ceiling-system.ts";
 import { cloneAt } from "./bench/commit-clone.ts";
+import { EtcdApiSystem } from "./bench/etcd-api-system.ts";
 import { EtcdSystem } from "./bench/etcd-system.ts";
 import { QuorateSystem } from "./bench/quorate-system.ts";
 import { describe, lossesOf } from "./bench/report.ts";
@@ -28,6 +29,8 @@ ${NAMES.join(" ")}
                     commit, or the folder of another built clone; can be repeated
   --secure          run this clone with TLS and permission checks, under an ordinary user's load,
                     and compare it with itself in plaintext
+  --etcd-api        load this clone through its etcd API, with the same Go client as etcd; only this
+                    way does it run the workload create
   --no-loss         exit 1 if this clone is 15 % slower than one of them in every round
   --rounds <n>      number of rounds; default: 3
   --tables          also print the comparisons as Markdown tables
@@ -38,6 +41,7 @@ ${NAMES.join(" ")}
 
   npm run bench -- put-256 get-256 --against etcd --against ceiling
   npm run bench -- put-256 get-256 --secure
+  npm run bench -- put-256 txn get-256 create --etcd-api --against etcd
   npm run bench -- watch lock --against etcd --against HEAD~1 --rounds 1
 
 A ratio above 1 means that this clone is better. Compare only figures from the same run. Each
@@ -63,6 +67,7 @@ function readArguments(): BenchOptions | string | null {
     options: {
       against: { type: "string", multiple: true, default: [] },
       secure: { type: "boolean", default: false },
+      "etcd-api": { type: "boolean", default: false },
       rounds: { type: "string", default: "3" },
       "no-loss": { type: "boolean", default: false },
       "no-sync-check": { type: "boolean", default: false },
@@ -80,8 +85,8 @@ function readArguments(): BenchOptions | string | null {
   const [rounds, basePort] = [Number(values.rounds), Number(values["base-port"])];
   if (!Number.isSafeInteger(rounds) || rounds < 1) return "--rounds takes a positive integer";
   if (!Number.isSafeInteger(basePort) || basePort < 1) return "--base-port takes a port";
-  const systems: System[] = [new QuorateSystem("quorate", ROOT, basePort, values.secure)];
-  if (values.secure) systems.push(new QuorateSystem("plaintext", ROOT, basePort + PORTS_EACH));
+  if (values.secure && values["etcd-api"]) return "choose --secure or --etcd-api";
+  const systems = ownSystems(values, basePort);
   for (const name of values.against) {
     const system = systemNamed(name, basePort + systems.length * PORTS_EACH);
     if (typeof system === "string") return system;
@@ -99,6 +104,12 @@ function readArguments(): BenchOptions | string | null {
     printsTables: values.tables,
     file: values.json ?? null,
   };
+}
+
+function ownSystems(flags: Record<"secure" | "etcd-api", boolean>, basePort: number): System[] {
+  if (flags["etcd-api"]) return [new EtcdApiSystem(ROOT, basePort)];
+  const own = new QuorateSystem("quorate", ROOT, basePort, flags.secure);
+  return flags.secure ? [own, new QuorateSystem("plaintext", ROOT, basePort + PORTS_EACH)] : [own];
 }
 
 function systemNamed(name: string, basePort: number): System | string {

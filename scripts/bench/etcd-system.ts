@@ -1,40 +1,28 @@
 import type { ChildProcess } from "node:child_process";
-import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { buildGoLoad, goLoadCommand, whyNoGoLoad } from "./go-load.ts";
 import type { RunningSystem, System } from "./system.ts";
 import type { Workload } from "./workloads.ts";
-import { LISTED_KEYS, STORED_KEYS, WATCHERS } from "./workloads.ts";
 
-const PROGRAM = join(import.meta.dirname, "../../.quorate/etcd-load");
 const MEMBERS = 3;
 const START_MS = 20_000;
-/** Where Debian keeps the sources of Go packages. */
-const GO_PATH = "/usr/share/gocode";
-const INSTALL =
-  "apt-get install etcd-server etcd-client golang-go golang-etcd-server-dev   (and stop its service)";
 
 /** Three members of etcd, under the load of its official client. */
 export class EtcdSystem implements System {
   readonly name = "etcd";
   readonly #basePort: number;
-  #isLoadBuilt = false;
 
   constructor(basePort: number) {
     this.#basePort = basePort;
   }
 
   whyMissing(): string | null {
-    const missing = ["etcd", "etcdctl", "go"].filter(
-      (name) => spawnSync(name, ["-h"]).error !== undefined,
-    );
-    if (missing.length > 0) return `there is no ${missing.join(", ")}: ${INSTALL}`;
-    return existsSync(join(GO_PATH, "src/go.etcd.io/etcd/clientv3"))
-      ? null
-      : `there is no Go client of etcd: ${INSTALL}`;
+    return whyNoGoLoad("etcd", "etcdctl");
   }
 
   takes({ operation }: Workload): boolean {
@@ -42,14 +30,7 @@ export class EtcdSystem implements System {
   }
 
   async start(): Promise<RunningSystem> {
-    if (!this.#isLoadBuilt) {
-      const env = { ...process.env, GO111MODULE: "off", GOPATH: GO_PATH };
-      execFileSync("go", ["build", "-o", PROGRAM], {
-        cwd: join(import.meta.dirname, "etcd-load"),
-        env,
-      });
-      this.#isLoadBuilt = true;
-    }
+    buildGoLoad();
     const folder = mkdtempSync(join(tmpdir(), "quorate-bench-etcd-"));
     const members = new EtcdMembers(folder, this.#basePort);
     await members.start();
@@ -116,21 +97,7 @@ class EtcdMembers implements RunningSystem {
   }
 
   loadCommand(workload: Workload): readonly [string, ...string[]] {
-    return [
-      PROGRAM,
-      `-endpoints=${this.#endpoints()}`,
-      `-operation=${workload.operation}`,
-      `-connections=${workload.connections}`,
-      `-clients=${workload.clients}`,
-      `-warm-up=${workload.warmUp}`,
-      `-warm-up-max=${workload.warmUpMaxMs}ms`,
-      `-rate=${workload.rate ?? 0}`,
-      `-total=${workload.total}`,
-      `-value-bytes=${workload.valueBytes}`,
-      `-watchers=${WATCHERS}`,
-      `-listed-keys=${LISTED_KEYS}`,
-      `-stored-keys=${STORED_KEYS}`,
-    ];
+    return goLoadCommand(this.#endpoints(), workload);
   }
 
   async stop(): Promise<void> {

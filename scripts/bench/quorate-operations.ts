@@ -61,6 +61,8 @@ export class Operations {
         return this.#list(client, endpoint);
       case "idle":
         return sleep(1000);
+      case "create":
+        throw new Error("Kubernetes speaks only etcd's API");
       case "failover":
         throw new Error("the quorate command measures failover");
     }

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { LocalNodes } from "../measure/local-nodes.ts";
 import { PREFIX } from "./quorate-operations.ts";
 import type { LoadFigures, RunningSystem, System } from "./system.ts";
+import type { Workload } from "./workloads.ts";
 
 const LOAD = join(import.meta.dirname, "quorate-load.ts");
 
@@ -25,13 +26,14 @@ export class QuorateSystem implements System {
     return null;
   }
 
+  takes({ operation }: Workload): boolean {
+    return operation !== "create";
+  }
+
   async start(): Promise<RunningSystem> {
     const nodes = new LocalNodes(this.#clone, this.#basePort, this.#isSecure);
     const credentials = this.#isSecure ? [nodes.addUser("bench", PREFIX)] : [];
-    const statuses = await nodes.statuses();
-    const pids = statuses
-      .toSorted((a, b) => Number(b.role === "leader") - Number(a.role === "leader"))
-      .map(({ pid }) => pid);
+    const pids = await pidsOf(nodes);
     return {
       pids: () => pids,
       loadCommand: (workload) => [
@@ -46,6 +48,13 @@ export class QuorateSystem implements System {
       stop: () => nodes.remove(),
     };
   }
+}
+
+/** The leader comes first. */
+export async function pidsOf(nodes: LocalNodes): Promise<number[]> {
+  return (await nodes.statuses())
+    .toSorted((a, b) => Number(b.role === "leader") - Number(a.role === "leader"))
+    .map(({ pid }) => pid);
 }
 
 function failOver(nodes: LocalNodes, times: number): LoadFigures {

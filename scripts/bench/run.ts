@@ -32,7 +32,9 @@ export async function runBench(plan: BenchPlan): Promise<Measurement[]> {
   const measured: Measurement[] = [];
   for (let round = 1; round <= plan.rounds; round += 1) {
     for (const workload of plan.workloads) {
-      for (const system of plan.systems.filter((one) => one.takes?.(workload) ?? true)) {
+      const takers = plan.systems.filter((one) => one.takes?.(workload) ?? true);
+      // The others are measured only for comparison with the first.
+      for (const system of takers[0] === plan.systems[0] ? takers : []) {
         plan.onProgress(`round ${round} of ${plan.rounds}: ${workload.name}, ${system.name}`);
         const running = await system.start();
         try {

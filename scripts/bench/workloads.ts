@@ -11,6 +11,7 @@ export interface Workload {
     | "watch"
     | "lock"
     | "txn"
+    | "create"
     | "list"
     | "idle"
     | "failover";
@@ -119,6 +120,11 @@ export const WORKLOADS: readonly Workload[] = [
   row("watch", `puts seen by ${WATCHERS} watchers`, "watch", [4, 16, 4000]),
   row("lock", "one lock, 16 contenders", "lock", [4, 16, 600]),
   row("txn", "compare-and-put transactions, 256 clients", "txn", [16, 256, 20_000]),
+  // Only through etcd's API. A small ConfigMap takes about this many bytes.
+  {
+    ...row("create", "Kubernetes' creates, 256 clients", "create", [3, 256, 20_000]),
+    valueBytes: 600,
+  },
   row("list", `lists of ${LISTED_KEYS} keys`, "list", [4, 16, 500]),
   row("idle", "CPU of an idle cluster, share of a core", "idle", [1, 1, 5]),
   row("failover", "writes stop after the leader is killed", "failover", [1, 1, 7]),

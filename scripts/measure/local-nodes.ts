@@ -18,10 +18,10 @@ export class LocalNodes {
   readonly #interrupted = (): void => void this.remove().finally(() => process.exit(1));
 
   /** With `isSecure`, the nodes require TLS and authentication, and `client` is the admin. */
-  constructor(clone: string, basePort: number, isSecure = false) {
+  constructor(clone: string, basePort: number, isSecure = false, upFlags: readonly string[] = []) {
     this.#clone = resolve(clone);
     this.endpoints = [0, 1, 2].map((offset) => `127.0.0.1:${basePort + offset}`);
-    this.run("up", "--base-port", String(basePort), ...(isSecure ? ["--secure"] : []));
+    this.run("up", "--base-port", String(basePort), ...(isSecure ? ["--secure"] : []), ...upFlags);
     const access = isSecure && {
       credentials: join(this.#stateHome, "quorate/measure/cluster.key"),
     };

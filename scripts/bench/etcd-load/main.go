@@ -1,6 +1,7 @@
 // etcd-load puts an etcd cluster under load with its official client, and prints JSON: a line for the
 // warm-up, and one for the rest.
-// Writes go to the leader and reads to all members in turn, as with etcd's own benchmark.
+// Writes go to the leader and reads to all members in turn, as with etcd's own benchmark. Kubernetes
+// sends its writes to all members too.
 package main
 
 import (
@@ -37,7 +38,7 @@ var (
 func main() {
 	flag.Parse()
 	members := strings.Split(*endpoints, ",")
-	if *operation != "get" && *operation != "getStale" && *operation != "list" {
+	if *operation != "get" && *operation != "getStale" && *operation != "list" && *operation != "create" {
 		members = []string{leaderOf(members)}
 	}
 	pool := make([]*clientv3.Client, *connections)

@@ -48,6 +48,10 @@ func prepare(pool []*clientv3.Client) []user {
 	for at := 0; *operation == "watch" && at < *watchers; at++ {
 		watch(pool[at%len(pool)])
 	}
+	if *operation == "create" {
+		// The API server's cache has one watch for each kind of object.
+		watch(pool[0], clientv3.WithPrevKV(), clientv3.WithProgressNotify())
+	}
 	users := make([]user, *clients)
 	for at := range users {
 		users[at].client = pool[at%len(pool)]
@@ -78,6 +82,10 @@ func request(by user, number int64) (err error) {
 		}
 	case "txn":
 		err = putIfAbsent(by.client, keyOf(number))
+	case "create":
+		if err = create(by.client, keyOf(number)); err == nil {
+			atomic.AddInt64(&unseenBytes, int64(len(value)))
+		}
 	case "list":
 		err = list(by.client)
 	case "idle":
@@ -110,8 +118,8 @@ func fill(client *clientv3.Client) {
 	}
 }
 
-func watch(client *clientv3.Client) {
-	changes := client.Watch(ctx, prefix, clientv3.WithPrefix(), clientv3.WithCreatedNotify())
+func watch(client *clientv3.Client, options ...clientv3.OpOption) {
+	changes := client.Watch(ctx, prefix, append(options, clientv3.WithPrefix(), clientv3.WithCreatedNotify())...)
 	<-changes
 	go func() {
 		for change := range changes {
@@ -126,6 +134,18 @@ func watch(client *clientv3.Client) {
 func putIfAbsent(client *clientv3.Client, key string) error {
 	reply, err := client.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(key), "=", 0)).
 		Then(clientv3.OpPut(key, value)).Else(clientv3.OpGet(key)).Commit()
+	if err == nil && !reply.Succeeded {
+		return errors.New("the key exists")
+	}
+	return err
+}
+
+// create is the transaction with which Kubernetes' API server stores a new object. It has a deadline.
+func create(client *clientv3.Client, key string) error {
+	limited, cancel := context.WithTimeout(ctx, 34*time.Second)
+	defer cancel()
+	reply, err := client.Txn(limited).If(clientv3.Compare(clientv3.ModRevision(key), "=", 0)).
+		Then(clientv3.OpPut(key, value)).Commit()
 	if err == nil && !reply.Succeeded {
 		return errors.New("the key exists")
 	}

@@ -1,0 +1,41 @@
+import { LocalNodes } from "../measure/local-nodes.ts";
+import { buildGoLoad, goLoadCommand, whyNoGoLoad } from "./go-load.ts";
+import { pidsOf } from "./quorate-system.ts";
+import type { RunningSystem, System } from "./system.ts";
+import type { Workload } from "./workloads.ts";
+
+/** From a node's own port to that of its etcd API. */
+const PORT_OFFSET = 5;
+
+/** Three nodes of a built clone, under the same load as etcd: from its Go client. */
+export class EtcdApiSystem implements System {
+  readonly name = "quorate";
+  readonly #clone: string;
+  readonly #basePort: number;
+
+  constructor(clone: string, basePort: number) {
+    this.#clone = clone;
+    this.#basePort = basePort;
+  }
+
+  whyMissing(): string | null {
+    return whyNoGoLoad();
+  }
+
+  takes({ operation }: Workload): boolean {
+    return operation !== "failover";
+  }
+
+  async start(): Promise<RunningSystem> {
+    buildGoLoad();
+    const first = this.#basePort + PORT_OFFSET;
+    const nodes = new LocalNodes(this.#clone, this.#basePort, false, [`--etcd-base-port=${first}`]);
+    const endpoints = nodes.endpoints.map((_, at) => `127.0.0.1:${first + at}`).join(",");
+    const pids = await pidsOf(nodes);
+    return {
+      pids: () => pids,
+      loadCommand: (workload) => goLoadCommand(endpoints, workload),
+      stop: () => nodes.remove(),
+    };
+  }
+}

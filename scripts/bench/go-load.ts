@@ -1,0 +1,52 @@
+/* The load of etcd's official Go client, for any cluster that serves etcd's API. */
+import { execFileSync, spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import type { Workload } from "./workloads.ts";
+import { LISTED_KEYS, STORED_KEYS, WATCHERS } from "./workloads.ts";
+
+const PROGRAM = join(import.meta.dirname, "../../.quorate/etcd-load");
+/** Where Debian keeps the sources of Go packages. */
+const GO_PATH = "/usr/share/gocode";
+const INSTALL =
+  "apt-get install etcd-server etcd-client golang-go golang-etcd-server-dev   (and stop its service)";
+
+let isBuilt = false;
+
+/** Why the load or one of `programs` cannot run here, or null. */
+export function whyNoGoLoad(...programs: readonly string[]): string | null {
+  const missing = [...programs, "go"].filter((name) => spawnSync(name, ["-h"]).error !== undefined);
+  if (missing.length > 0) return `there is no ${missing.join(", ")}: ${INSTALL}`;
+  return existsSync(join(GO_PATH, "src/go.etcd.io/etcd/clientv3"))
+    ? null
+    : `there is no Go client of etcd: ${INSTALL}`;
+}
+
+export function buildGoLoad(): void {
+  if (isBuilt) return;
+  const env = { ...process.env, GO111MODULE: "off", GOPATH: GO_PATH };
+  execFileSync("go", ["build", "-o", PROGRAM], {
+    cwd: join(import.meta.dirname, "etcd-load"),
+    env,
+  });
+  isBuilt = true;
+}
+
+/** `endpoints`: `host:port`, separated by commas. */
+export function goLoadCommand(endpoints: string, workload: Workload): [string, ...string[]] {
+  return [
+    PROGRAM,
+    `-endpoints=${endpoints}`,
+    `-operation=${workload.operation}`,
+    `-connections=${workload.connections}`,
+    `-clients=${workload.clients}`,
+    `-warm-up=${workload.warmUp}`,
+    `-warm-up-max=${workload.warmUpMaxMs}ms`,
+    `-rate=${workload.rate ?? 0}`,
+    `-total=${workload.total}`,
+    `-value-bytes=${workload.valueBytes}`,
+    `-watchers=${WATCHERS}`,
+    `-listed-keys=${LISTED_KEYS}`,
+    `-stored-keys=${STORED_KEYS}`,
+  ];
+}
