@@ -123,7 +123,7 @@ groups:
       - alert: QuorateRequestsSlow
         expr: |
           histogram_quantile(0.99, sum by (job, type, le) (
-            rate(quorate_request_duration_seconds_bucket{type=~"Get|Range|Put|Delete|Txn"}[5m])
+            rate(quorate_request_duration_seconds_bucket{type=~"(etcd.)?(Get|Range|Put|Delete|DeleteRange|Txn)"}[5m])
           )) > 0.15
         for: 10m
         labels: { severity: warning }

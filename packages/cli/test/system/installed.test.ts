@@ -169,6 +169,23 @@ console.log(...types.map((type) => error instanceof type), null instanceof alone
   assert.equal(String(said), "true true false false false\n");
 });
 
+test("installed: an embedded node loads etcd's API only when it is asked for", () => {
+  const program = `const { startCluster } = require("quorate/node");
+const hasHttp2 = () => process.moduleLoadList.includes("NativeModule http2");
+(async () => {
+  const before = hasHttp2();
+  const cluster = await startCluster({ size: 1, settings: { "etcd-listen": 0 } });
+  const session = require("node:http2").connect("http://" + cluster.nodes[0].etcdAddress);
+  const call = session.request({ ":method": "POST", ":path": "/v3/kv/put" });
+  await call.end('{"key":"YQ==","value":"Yg=="}').toArray();
+  session.close();
+  console.log(before, Buffer.from(await cluster.client.get("a")).toString());
+  await cluster.stop();
+})();`;
+  const said = execFileSync(process.execPath, [writeProgram("etcd.cjs", program)]);
+  assert.equal(String(said), "false b\n");
+});
+
 test("installed: on an old Node.js the libraries that need a new one say so", () => {
   const old = 'Object.defineProperty(process.versions, "node", { value: "22.13.0" });';
   for (const name of ["quorate/node", "quorate/replay"]) {

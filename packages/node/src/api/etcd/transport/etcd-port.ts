@@ -27,7 +27,7 @@ import { StatusPages } from "./status-pages.ts";
 const GATEWAY_PATH = /^\/v3(?:beta)?\/(?<path>.*)$/u;
 
 /** How long a stopping node waits for calls in progress, and then for clients to read their replies. */
-const DRAIN_MS = 1000;
+const DRAIN_MS = 2000;
 const FLUSH_MS = 500;
 
 export interface EtcdPortOptions {
