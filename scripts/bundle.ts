@@ -121,10 +121,18 @@ const builtinsByName: Plugin = {
   },
 };
 
+/** protobufjs requires this. Given the ES module, it would silently read 64-bit integers as floats. */
+const LONG_AS_COMMONJS = createRequire(
+  createRequire(join(ROOT, "packages/wire/package.json")).resolve("protobufjs"),
+).resolve("long");
+
 const COMMON: InputOptions = {
   cwd: ROOT,
   platform: "node",
-  resolve: { conditionNames: ["@quorate/source", "node", "import", "default"] },
+  resolve: {
+    conditionNames: ["@quorate/source", "node", "import", "default"],
+    alias: { long: LONG_AS_COMMONJS },
+  },
   // Ink loads it only for debugging with React's developer tools.
   external: ["react-devtools-core"],
   transform: { define: { "process.env.NODE_ENV": '"production"' } },

@@ -52,6 +52,11 @@ const ZERO: Readonly<Record<ScalarType, unknown>> = {
   memberId: null,
 };
 
+// It is optional for protobufjs, but without it every id and revision would decode as garbage.
+if (typeof protobuf.util.Long !== "function") {
+  throw new TypeError("protobufjs has not found the package long");
+}
+
 /* The generated codecs call these methods, so no message is converted a second time. */
 class Reader extends protobuf.BufferReader {
   override int64(): never {

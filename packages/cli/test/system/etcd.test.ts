@@ -1,0 +1,87 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { rmSync } from "node:fs";
+import { createServer } from "node:net";
+import { join } from "node:path";
+import { test } from "node:test";
+
+import * as etcd from "@quorate/wire/etcd";
+
+import { startCluster } from "../../../node/src/embedding/start-cluster.ts";
+import { LocalQuorate } from "./local-quorate.ts";
+
+const bytes = (text: string): Buffer => Buffer.from(text);
+
+test("etcd's API on a local cluster", async (t) => {
+  const quorate = await LocalQuorate.prepare(t, 20);
+  const etcdPort = quorate.basePort + 10;
+  const urlOf = (offset: number): string => `http://127.0.0.1:${etcdPort + offset}`;
+  const withEtcd = ["--etcd-base-port", String(etcdPort)];
+  const json = async (...words: string[]): Promise<unknown> =>
+    JSON.parse(await quorate.succeed(...words, "-o", "json"));
+  using target = new etcd.EtcdClient(urlOf(0));
+
+  await t.test("up: a port that is taken is named, with a way around it", async () => {
+    await using squatter = createServer().listen(etcdPort, "127.0.0.1");
+    await once(squatter, "listening");
+    const { stderr } = await quorate.fail(
+      9,
+      "up",
+      "--base-port",
+      `${quorate.basePort}`,
+      ...withEtcd,
+    );
+    assert.match(stderr, /for etcd's API.*--etcd-base-port \d+/su);
+    assert.match(await quorate.up("-n", "1", "--etcd-base-port", `${etcdPort + 5}`), /ETCDCTL_/u);
+  });
+
+  await t.test("up: the ports move only while the cluster is down", async () => {
+    assert.match((await quorate.fail(9, "up", ...withEtcd)).stderr, /quorate down/u);
+    await quorate.succeed("down");
+    const output = await quorate.succeed("up", ...withEtcd);
+    assert.ok(output.includes(`\nexport ETCDCTL_ENDPOINTS=${urlOf(0)}\n`), output);
+    await target.call("Put", { key: bytes("greeting"), value: bytes("hello") });
+    assert.equal(await quorate.succeed("get", "greeting"), "hello\n");
+  });
+
+  await t.test("import copies keys, leases and users from a running server", async () => {
+    await using source = await startCluster({ size: 1, secure: true, etcd: true });
+    const { client, credentials, etcdEndpoints: [url = ""] = [] } = source;
+    const tls = ["cacert", "cert", "key"].flatMap((name) => [
+      `--etcd-${name}`,
+      String(credentials),
+    ]);
+    const lease = await client.grantLease(600_000, { leaseId: "ffffffffffffff01" });
+    await client.put("app/leased", "1", { lease });
+    await Promise.all(Array.from({ length: 100 }, (_, at) => client.put(`app/${at}`, `${at}`)));
+    await client.put("other", "1");
+    await client.auth.addRole("reader");
+    await client.auth.grantPermission("reader", "read", { prefix: "app/" });
+    await client.auth.addUser("ann", { password: "a long secret", roles: ["reader"] });
+
+    const asAnn = ["import", url, ...tls.slice(0, 2), "--etcd-user", "ann:a long secret"];
+    await quorate.fail(10, ...asAnn);
+    const plan = await json(...asAnn, "--prefix", "app/", "--dry-run");
+    assert.partialDeepStrictEqual(plan, { created: 101, leases: 0 });
+    const first = await json(...asAnn, "--prefix", "app/");
+    assert.partialDeepStrictEqual(first, { written: 101, unchanged: 0, leases: 1 });
+    const { ttl, keys } = await target.call("LeaseTimeToLive", { id: lease.id, keys: true });
+    assert.deepEqual([ttl > 400 && ttl <= 600, keys.map(String)], [true, ["app/leased"]]);
+    const second = await json("import", url, ...tls, "--users");
+    const rest = { written: 1, unchanged: 101, leases: 0, roles: 1, users: 1 };
+    assert.partialDeepStrictEqual(second, rest);
+    await quorate.fail(2, "import", url, "--users", "--into", "x/");
+    assert.match((await quorate.fail(4, "import", url, "--timeout", "200ms")).stderr, /etcd/u);
+  });
+
+  await t.test("a new node has the API too, even after cluster.json was lost", async () => {
+    rmSync(join(quorate.stateHome, "quorate/demo/cluster.json"));
+    await quorate.succeed("add-node");
+    using added = new etcd.EtcdClient(urlOf(1));
+    assert.equal((await added.call("Range", { key: bytes("greeting") })).count, 1);
+    const etcdEndpoints = [urlOf(0), urlOf(1)];
+    assert.partialDeepStrictEqual(await json("status"), { etcdEndpoints });
+    const nodes = etcdEndpoints.map((etcdEndpoint) => ({ etcdEndpoint }));
+    assert.partialDeepStrictEqual(await json("ps"), { clusters: [{ nodes }] });
+  });
+});
