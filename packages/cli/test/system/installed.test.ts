@@ -179,7 +179,7 @@ const hasHttp2 = () => process.moduleLoadList.includes("NativeModule http2");
   const call = session.request({ ":method": "POST", ":path": "/v3/kv/put" });
   await call.end('{"key":"YQ==","value":"Yg=="}').toArray();
   session.close();
-  console.log(before, Buffer.from(await cluster.client.get("a")).toString());
+  console.log(before, Buffer.from((await cluster.client.get("a")).found.value).toString());
   await cluster.stop();
 })();`;
   const said = execFileSync(process.execPath, [writeProgram("etcd.cjs", program)]);
