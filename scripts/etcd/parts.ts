@@ -1,10 +1,12 @@
 import { GUIDE } from "./guide.ts";
 import { IMPORT } from "./import.ts";
+import { KUBERNETES } from "./kubernetes.ts";
 import { MAKE_MIRROR } from "./make-mirror.ts";
 import { NPM_ETCD3 } from "./npm-etcd3.ts";
 import { PATRONI } from "./patroni.ts";
 import { PYTHON_ETCD3 } from "./python-etcd3.ts";
 import type { Part } from "./stage.ts";
+import { TRAEFIK } from "./traefik.ts";
 
 export const PARTS: readonly Part[] = [
   GUIDE,
@@ -13,4 +15,6 @@ export const PARTS: readonly Part[] = [
   NPM_ETCD3,
   PYTHON_ETCD3,
   PATRONI,
+  TRAEFIK,
+  KUBERNETES,
 ];

@@ -88,6 +88,15 @@ export class QuorateCluster {
     return [...this.endpoints.slice(at), ...this.endpoints.slice(0, at)];
   }
 
+  /** Makes the node `id` the leader, unless it is already. */
+  async elect(id: string): Promise<void> {
+    await until(`${id} leads`, async () => {
+      if ((await this.leaderFirst())[0] === this.endpoints[Number(id.slice(1)) - 1]) return true;
+      await this.quorate(`move-leader ${id}`);
+      return false;
+    });
+  }
+
   /** Kills the leader with SIGKILL, and returns once another node leads. The old one stays down. */
   async killLeader(): Promise<void> {
     await this.quorate("kill leader --wait");
