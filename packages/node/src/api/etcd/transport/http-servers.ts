@@ -4,6 +4,7 @@ import type { ServerHttp2Stream, ServerOptions } from "node:http2";
 import type { Duplex } from "node:stream";
 import type { ApiConnection } from "./api-connection.ts";
 import type { Exchange } from "./exchange.ts";
+import { mendFirstRequest } from "./first-request.ts";
 import { isGone } from "./grpc-wire.ts";
 import { ANONYMOUS_CALLS_MAX, CALLS_MAX, HEADERS_MAX_BYTES, PIPELINED_MAX } from "./limits.ts";
 
@@ -48,6 +49,20 @@ export class HttpServers {
   }
 
   serveHttp2(connection: ApiConnection, isAnonymous: boolean): void {
+    if (connection.isEncrypted) return this.#openSession(connection, isAnonymous);
+    let isDraining = false;
+    connection.drain = () => {
+      isDraining = true;
+      stopWaiting();
+    };
+    const stopWaiting = mendFirstRequest(connection.socket.stream, () => {
+      this.#openSession(connection, isAnonymous);
+      // A request that has already arrived is read in the next tick, and must not be refused.
+      if (isDraining) setImmediate(() => connection.drain());
+    });
+  }
+
+  #openSession(connection: ApiConnection, isAnonymous: boolean): void {
     const settings = {
       maxConcurrentStreams: isAnonymous ? ANONYMOUS_CALLS_MAX : CALLS_MAX,
       maxHeaderListSize: HEADERS_MAX_BYTES,
