@@ -43,7 +43,10 @@ const STATUSES: { readonly [Name in RequestErrorCode]?: Status } = {
   roleExists: [Code.failedPrecondition, "role name already exists"],
 };
 
-function statusOf({ code, message }: ErrorReply, caller: Caller | undefined): Status {
+export function statusOf(
+  { code, message }: Pick<ErrorReply, "code" | "message">,
+  caller: Caller | undefined,
+): Status {
   if (message === TOO_MANY_LEASES) return [Code.resourceExhausted, `quorate: ${message}`];
   const status = (code === "unauthenticated" ? statusWithoutToken(caller) : null) ?? STATUSES[code];
   if (status !== undefined) return [status[0], `etcdserver: ${status[1]}`];

@@ -13,6 +13,7 @@ import type { Refusal } from "../../../service/refusal.ts";
 import { describeRefusal } from "../../../service/refusal.ts";
 import type { RequestContext } from "../../../service/request-context.ts";
 import type { ReplyScheduler, ReplySource } from "../../native/reply-scheduler.ts";
+import { statusOf } from "../errors.ts";
 import type { RequestStream, ResponseStream } from "../rpc.ts";
 import { type EtcdWatch, nativeWatchOf } from "./etcd-watch.ts";
 import { type Rejection, type WatchCount, WatchTable } from "./watch-table.ts";
@@ -30,10 +31,11 @@ const PROGRESS_POLL_MS = 20;
 /** With `progress_notify`, a watch hears from the node this often even if the store is idle, as in etcd. */
 const QUIET_MAX_MS: number = 10 * 60 * 1000;
 
-/** The Go client recognizes these texts, and logs in again after the second. */
-const REASONS: { readonly [Name in Refusal["code"]]?: string } = {
-  permissionDenied: "rpc error: code = PermissionDenied desc = etcdserver: permission denied",
-  unauthenticated: "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token",
+/** The Go client recognizes a refusal of access by its whole text, and logs in again if that may help. */
+const CODE_NAMES: Readonly<Record<number, string>> = {
+  [Code.invalidArgument]: "InvalidArgument",
+  [Code.permissionDenied]: "PermissionDenied",
+  [Code.unauthenticated]: "Unauthenticated",
 };
 
 export interface WatchStreamOptions {
@@ -158,14 +160,14 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
   #reject(rejection: Rejection): void {
     const isText = typeof rejection === "string";
     if (!isText && this.#endsStream(rejection)) return;
-    const cancelReason = isText ? rejection : reasonOf(rejection);
+    const cancelReason = isText ? rejection : this.#reasonOf(rejection);
     this.#send({ watchId: NO_WATCH, created: true, canceled: true, cancelReason });
   }
 
   /** Clients give up a cancelled watch for good, but reopen an unavailable stream, maybe at another node. */
   #endsStream(refusal: Refusal): boolean {
     if (refusal.code !== "behind" && refusal.code !== "notUpgraded") return false;
-    this.#options.responses.end(new EtcdError(Code.unavailable, reasonOf(refusal)));
+    this.#options.responses.end(new EtcdError(Code.unavailable, this.#reasonOf(refusal)));
     this.close();
     return true;
   }
@@ -179,7 +181,10 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     if (this.#endsStream(refusal)) return;
     const { compactRevision } = refusal;
     const isCompacted = compactRevision !== undefined;
-    this.#cancel(watch.id, isCompacted ? { compactRevision } : { cancelReason: reasonOf(refusal) });
+    this.#cancel(
+      watch.id,
+      isCompacted ? { compactRevision } : { cancelReason: this.#reasonOf(refusal) },
+    );
   }
 
   /** Returns the size of the events that it has read. */
@@ -244,8 +249,10 @@ export class WatchStream implements RequestStream<WatchRequest>, ReplySource {
     const { backend, responses } = this.#options;
     responses.send({ header: backend.header(revision), ...fields });
   }
-}
 
-function reasonOf({ code, message = describeRefusal(code, null) }: Refusal): string {
-  return REASONS[code] ?? `quorate: ${message}`;
+  #reasonOf({ code, message = describeRefusal(code, null) }: Refusal): string {
+    if (code !== "unauthenticated" && code !== "permissionDenied") return `quorate: ${message}`;
+    const [status, text] = statusOf({ code, message }, this.#options.context.caller);
+    return `rpc error: code = ${CODE_NAMES[status]} desc = ${text}`;
+  }
 }

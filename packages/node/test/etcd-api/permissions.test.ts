@@ -1,0 +1,174 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Init, MethodName, RequestOf } from "@quorate/wire/etcd";
+import { EtcdClient, EtcdError, METHODS } from "@quorate/wire/etcd";
+import { Policy } from "../../src/service/access/policy.ts";
+import { ALLOWED, callersOf } from "../security/permission-table.ts";
+import { ADMIN, UsersCluster } from "../security/users-cluster.ts";
+
+const key = Buffer.from("k");
+const LEASE = "7f";
+/** No member, user, role or revision of these exists, so an allowed call changes nothing. */
+const id = "1";
+const [name, role] = ["nobody", "nothing"];
+const leader = { name: key, key, rev: 1_000_000, lease: LEASE };
+
+/** A row of the table, all of several rows, everybody, or everybody but a node. */
+type Need = keyof typeof ALLOWED | readonly (keyof typeof ALLOWED)[] | "open" | "anyClient";
+
+/** The native request whose permission each method needs. A new method does not compile without one. */
+const CALLS: { readonly [Name in MethodName]: readonly [Need, Init<RequestOf<Name>>] } = {
+  Range: ["Range", { key }],
+  Put: ["Put", { key, lease: LEASE }],
+  DeleteRange: ["Delete", { key }],
+  Txn: ["Txn", { compare: [{ key }], success: [{ requestRange: { key } }] }],
+  Compact: ["Compact", { revision: 1_000_000 }],
+  Watch: ["Watch", { createRequest: { key } }],
+  LeaseGrant: ["LeaseGrant", { id: LEASE, ttl: 3600 }],
+  LeaseKeepAlive: ["LeaseKeepAlive", { id: LEASE }],
+  LeaseTimeToLive: ["LeaseTimeToLive", { id: LEASE, keys: true }],
+  LeaseLeases: ["Leases", {}],
+  LeaseRevoke: ["LeaseRevoke", { id: LEASE }],
+  // These use the keys under `k/`.
+  Lock: [["Put", "Range"], { name: key, lease: "dead" }],
+  Campaign: [["Put", "Range"], { name: key, lease: "dead" }],
+  Leader: ["Range", { name: key }],
+  Observe: ["Watch", { name: Buffer.from("k/held") }],
+  Unlock: ["Delete", { key: Buffer.from("k/none") }],
+  Proclaim: [["Put", "Range"], { leader }],
+  Resign: [["Delete", "Range"], { leader }],
+  MemberList: ["Status", {}],
+  MemberAdd: ["ChangeMembers", {}],
+  MemberRemove: ["ChangeMembers", { id }],
+  MemberUpdate: ["ChangeMembers", { id }],
+  MemberPromote: ["ChangeMembers", { id }],
+  Status: ["Status", {}],
+  Alarm: ["Status", {}],
+  Defragment: ["MoveLeader", {}],
+  Hash: ["Measure", {}],
+  // It reads every key, as only the role `backup` may.
+  HashKV: ["OpenBackup", {}],
+  Snapshot: ["OpenBackup", {}],
+  MoveLeader: ["MoveLeader", { targetId: id }],
+  AuthStatus: ["anyClient", {}],
+  Authenticate: ["open", { name }],
+  AuthEnable: ["ChangeAccess", {}],
+  AuthDisable: ["ChangeAccess", {}],
+  UserAdd: ["ChangeAccess", { name: "plain", options: { noPassword: true } }],
+  UserGet: ["ChangeAccess", { name }],
+  UserList: ["ChangeAccess", {}],
+  UserDelete: ["ChangeAccess", { name }],
+  UserChangePassword: ["ChangeAccess", { name }],
+  UserGrantRole: ["ChangeAccess", { user: name, role }],
+  UserRevokeRole: ["ChangeAccess", { name, role }],
+  RoleAdd: ["ChangeAccess", { name: "root" }],
+  RoleGet: ["ChangeAccess", { role }],
+  RoleList: ["ChangeAccess", {}],
+  RoleDelete: ["ChangeAccess", { role }],
+  RoleGrantPermission: ["ChangeAccess", { name: "root", perm: { key } }],
+  RoleRevokePermission: ["ChangeAccess", { role, key }],
+};
+
+const NAMES = Object.keys(METHODS) as MethodName[];
+const REFUSAL = /etcdserver: (permission denied|user name is empty|invalid auth token)$/u;
+
+/** etcd's text if the call is refused. Otherwise `allowed`, whether or not it succeeds. */
+async function verdict(
+  client: EtcdClient,
+  method: MethodName,
+  request: Init<RequestOf<MethodName>> = CALLS[method][1],
+): Promise<string> {
+  const call = client.stream(method);
+  if (METHODS[method].kind === "bidirectional") call.send(request);
+  else call.end(request);
+  let text = "";
+  try {
+    const response = await call.next();
+    if (response !== null && "cancelReason" in response) text = response.cancelReason;
+  } catch (error) {
+    assert.ok(error instanceof EtcdError);
+    assert.doesNotMatch(error.message, /internal|unknown method|timed out/iu, method);
+    text = error.message;
+  }
+  call.cancel();
+  return REFUSAL.exec(text)?.[1] ?? "allowed";
+}
+
+test("permissions on etcd's API", async (t) => {
+  const cluster = await UsersCluster.start(t, 1, { hasKey: true, etcdListen: "0" });
+  const endpoint = cluster.first.etcdAddress ?? "";
+  const callers = await callersOf(cluster);
+  const permission = {
+    type: "readwrite",
+    key: Buffer.from("k/"),
+    rangeEnd: Buffer.from("k0"),
+  } as const;
+  await cluster.change({ kind: "grantPermission", role: "k", permission });
+  using admin = new EtcdClient(endpoint, { tls: ADMIN });
+  await admin.call("Put", { key: Buffer.from("k/held/1") });
+  const attachKey = async (): Promise<void> => {
+    await verdict(admin, "LeaseGrant");
+    await admin.call("Put", { key, lease: LEASE });
+  };
+
+  await t.test("each method is allowed to the callers of its native request", async () => {
+    for (const [caller, tls] of callers) {
+      using client = new EtcdClient(endpoint, { tls });
+      const refusal = caller === "anonymous" ? "user name is empty" : "permission denied";
+      const isRoot = caller === "root" || caller === "admin";
+      const isNode = caller === "member" || caller === "stranger";
+      await attachKey();
+      for (const method of NAMES) {
+        const [need] = CALLS[method];
+        const isAllowed =
+          need === "open" ||
+          (need === "anyClient"
+            ? !isNode
+            : isRoot || [need].flat().every((type) => ALLOWED[type].includes(caller)));
+        const found = await verdict(client, method);
+        assert.equal(found, isAllowed ? "allowed" : refusal, `${method} from ${caller}`);
+        if (!isAllowed) continue;
+        if (method === "AuthDisable") await admin.call("AuthEnable", {});
+        if (method === "DeleteRange" || method === "LeaseRevoke") await attachKey();
+      }
+    }
+  });
+
+  await t.test("what a request also reads or writes needs permission too", async () => {
+    const tls = await cluster.addUser("blind");
+    const other = Buffer.from("other");
+    await admin.call("RoleAdd", { name: "blind" });
+    await admin.call("RoleGrantPermission", { name: "blind", perm: { permType: 1, key: other } });
+    await admin.call("UserGrantRole", { user: "blind", role: "blind" });
+    using blind = new EtcdClient(endpoint, { tls });
+    using writer = new EtcdClient(endpoint, { tls: callers.get("writer") ?? {} });
+    const nested = { failure: [{ requestTxn: { success: [{ requestPut: { key: other } }] } }] };
+    assert.equal(await verdict(blind, "Put", { key: other }), "allowed");
+    const found = [
+      await verdict(blind, "Put", { key: other, prevKv: true }),
+      await verdict(blind, "Put", { key: other, lease: LEASE }),
+      await verdict(blind, "DeleteRange", { key: other, prevKv: true }),
+      await verdict(blind, "Txn", { compare: [{ key: other }] }),
+      await verdict(blind, "Txn", { success: [{ requestPut: { key: other, prevKv: true } }] }),
+      await verdict(writer, "Txn", nested),
+      await verdict(writer, "Txn", { failure: [{ requestRange: { key: other } }] }),
+      await verdict(writer, "Range", { key, rangeEnd: Buffer.of(0), countOnly: true }),
+      await verdict(writer, "Watch", { createRequest: { key, rangeEnd: Buffer.of(0) } }),
+      await verdict(writer, "Alarm", { action: 2 }),
+    ];
+    assert.deepEqual(
+      found,
+      found.map(() => "permission denied"),
+    );
+    assert.deepEqual((await blind.call("UserGet", { name: "blind" })).roles, ["blind"]);
+    assert.equal((await blind.call("RoleGet", { role: "blind" })).perm.length, 1);
+  });
+
+  await t.test("no method bypasses the policy", async (subtest) => {
+    subtest.mock.method(Policy.prototype, "judge", () => ({ code: "permissionDenied" }));
+    for (const method of NAMES) {
+      assert.equal(await verdict(admin, method), "permission denied", method);
+    }
+    assert.equal(await verdict(admin, "Txn", {}), "permission denied");
+  });
+});
