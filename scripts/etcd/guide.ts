@@ -11,7 +11,7 @@ const ETCD = "http://127.0.0.1:12379";
 
 export const GUIDE: Part = {
   name: "guide",
-  what: `the commands of ${PAGE} that turn the API on and move data work as printed`,
+  what: `the commands of ${PAGE} that turn the API on, log in and move data work as printed`,
   needs: ["etcd", "etcdctl"],
   install: "Debian: etcd-server etcd-client",
   prove,
@@ -62,4 +62,9 @@ async function prove({ terminal, servers }: Stage): Promise<void> {
     "ok",
     "with --secure, the printed line makes etcdctl the admin, also after a key rotation",
   );
+
+  await terminal.type("quorate down --purge -y; unset ${!ETCDCTL_@}");
+  const [logins = ""] = blocksUnder("TLS and users");
+  assert.match(await terminal.type(logins), /^OK$.*^shop\/open\nyes\n$/msu);
+  report("ok", "etcdctl logs in with the files of quorate auth pem, and with a password");
 }

@@ -1,3 +1,4 @@
+import { ETCDCTL } from "./etcdctl/etcdctl.ts";
 import { GUIDE } from "./guide.ts";
 import { IMPORT } from "./import.ts";
 import { KUBERNETES } from "./kubernetes.ts";
@@ -10,6 +11,7 @@ import { TRAEFIK } from "./traefik.ts";
 
 export const PARTS: readonly Part[] = [
   GUIDE,
+  ETCDCTL,
   IMPORT,
   MAKE_MIRROR,
   NPM_ETCD3,

@@ -1,0 +1,74 @@
+import { report, type Terminal } from "../../deploy/terminal.ts";
+
+/** Lines of bash, whose output and exit code must be the same on both servers unless they `differ`. */
+export type Step =
+  | string
+  | {
+      readonly run: string;
+      readonly differs: string;
+      /** What Quorate gives instead, after masking. */
+      readonly quorate: RegExp;
+    };
+
+/**
+ * `first N COMMAND` runs a command that never ends until it has printed N lines, and `lines N FILE`
+ * waits for them. `id NAME` is a member's id.
+ */
+const FUNCTIONS = `
+lines() { for _ in $(seq 600); do [ "$(wc -l <"$2")" -ge "$1" ] && return; sleep 0.1; done; }
+first() { : >first.out; "\${@:2}" >first.out & lines "$1" first.out; kill $!; wait $! || true; head -n "$1" first.out; }
+id() { etcdctl member list | grep "$1" | cut -d, -f1; }
+exec 2>&1`;
+
+/** Ids, addresses, times, and the counters of each server's own log. */
+const MASKS: readonly (readonly [RegExp, string])[] = [
+  [/^\{"level":.*\n/gmu, ""],
+  [/\b(?:\d{15,20}|[\da-f]{13,16})\b/gu, "ID"],
+  [/ +ID\b/gu, " ID"],
+  [/https:/gu, "http:"],
+  [/127\.0\.0\.1:\d+/gu, "ADDRESS"],
+  [/"raft_term":\d+/gu, '"raft_term":N'],
+  [/"RaftTerm" : \d+/gu, '"RaftTerm" : N'],
+  [/remaining\(\d+s\)/gu, "remaining(TIME)"],
+  [/took = \S+/gu, "took = TIME"],
+];
+
+export function linesOf(step: Step): string {
+  return typeof step === "string" ? step : step.run;
+}
+
+async function outputsOf(terminal: Terminal, steps: readonly Step[]): Promise<string[]> {
+  const outputs: string[] = [];
+  for (const step of steps) {
+    const { code, stdout } = await terminal.try(`${FUNCTIONS}\n${linesOf(step)}`);
+    const masked = MASKS.reduce((text, [pattern, mask]) => text.replace(pattern, mask), stdout);
+    outputs.push(`${masked}exit ${code}`);
+  }
+  return outputs;
+}
+
+/** Runs the steps in both terminals. A listed difference that has disappeared fails too. */
+export async function compare(
+  what: string,
+  steps: readonly Step[],
+  terminals: { readonly etcd: Terminal; readonly quorate: Terminal },
+): Promise<void> {
+  const [theirs, ours] = await Promise.all([
+    outputsOf(terminals.etcd, steps),
+    outputsOf(terminals.quorate, steps),
+  ]);
+  const failures = steps.flatMap((step, at) => {
+    const [expected = "", found = ""] = [theirs[at], ours[at]];
+    const isRight =
+      typeof step === "string"
+        ? found === expected
+        : found !== expected && step.quorate.test(found);
+    return isRight ? [] : [`$ ${linesOf(step)}\n--- etcd\n${expected}\n--- Quorate\n${found}\n`];
+  });
+  if (failures.length > 0) throw new Error(`${what}:\n${failures.join("\n")}`);
+  const differences = steps.filter((step) => typeof step !== "string");
+  report("ok", `${what}: ${steps.length - differences.length} of ${steps.length} steps are equal`);
+  for (const { run, differs } of differences) {
+    process.stdout.write(`  differs ${run.split("\n")[0]}\n            ${differs}\n`);
+  }
+}
