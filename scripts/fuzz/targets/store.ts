@@ -118,6 +118,8 @@ function sampleAccessCommands(key: Uint8Array): Uint8Array[] {
     encodeCommand({ kind: "changeAccess", changes, wallClockMs: 1 }),
     ...commands.map((command) => encodeCommand(command, of(ann))),
     encodeCommand({ kind: "changeAccess", changes: removals }, of({ kind: "admin" })),
+    encodeCommand({ kind: "upgrade", level: 6 }),
+    encodeCommand({ kind: "markEtcdApi", isServed: true }),
   ];
 }
 

@@ -123,6 +123,7 @@ export class ServingAssembly {
       driver: this.#replica.driver,
       tls: this.#options.tls ?? null,
       wallMs: this.#options.wallMs,
+      isRetired: this.#replica.isRetired,
       store,
       clock,
       random,

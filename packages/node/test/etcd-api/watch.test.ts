@@ -11,7 +11,7 @@ import { startEtcdCluster } from "./etcd-cluster.ts";
 const key = Buffer.from("k");
 const PATIENT = { timeoutMs: 120_000 };
 
-test("etcd API on one follower: revision 1, the largest values, and a watch through a failover", async () => {
+test("etcd API on one follower: revision 1, the largest values, and a watch through a failover and a removal", async () => {
   await using cluster = await startEtcdCluster({
     configure: ({ etcdListen = "", ...config }) =>
       config.nodeId === "n3" ? { ...config, etcdListen } : config,
@@ -43,8 +43,17 @@ test("etcd API on one follower: revision 1, the largest values, and a watch thro
   const [{ kv, prevKv } = {}] = response?.events ?? [];
   assert.ok([kv, prevKv].every((record) => value.equals(record?.value ?? key)));
 
-  watch.cancel();
-  await until("the watch to close", () => cluster.servers[2]?.status().watches === 0);
+  await cluster.restart(0);
+  await until("n3 to be removed", async () => {
+    await native.changeMembers({ kind: "remove", id: "n3" }).catch(() => null);
+    return cluster.servers[2]?.status().retired === true;
+  });
+  const removed = { code: Code.unavailable, message: /removed from the cluster/u };
+  await assert.rejects(async () => {
+    for await (const { watchId } of watch) assert.equal(watchId, -1);
+  }, removed);
+  await assert.rejects(client.stream("Watch", PATIENT).next(), removed);
+  assert.equal(cluster.servers[2]?.status().watches, 0);
 });
 
 test("etcd API: a call waits for revision 1, and says why if that does not come", async () => {

@@ -122,6 +122,15 @@ test("KvCommand: version 1, as it lies in old logs, keeps decoding", () => {
   });
 });
 
+test("KvCommand: golden bytes of the mark for etcd's API", () => {
+  const head = "030b00" + "0000000000000000";
+  assert.equal(hex(encodeCommand({ kind: "markEtcdApi", isServed: true })), `${head}01`);
+  assert.equal(hex(encodeCommand({ kind: "markEtcdApi", isServed: false })), `${head}00`);
+  for (const body of ["", "02", "0100"]) {
+    assert.equal(decodeCommand(Buffer.from(head + body, "hex")).kind, "invalid");
+  }
+});
+
 test("KvCommand: golden bytes of version 2", () => {
   const operation = { sessionId: 258, serial: 3, ackedBelow: 2 };
   const put: KvCommand = { kind: "put", key: bytes("ab"), value: bytes("c") };

@@ -18,6 +18,8 @@ export interface NodeParts {
   readonly tls: Pick<NodeTls, "current"> | null;
   /** In ms since 1970. */
   readonly wallMs: () => number;
+  /** Whether this node was removed from its cluster. */
+  readonly isRetired: () => boolean;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;

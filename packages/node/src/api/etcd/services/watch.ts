@@ -1,16 +1,26 @@
+import type { WatchResponse } from "@quorate/wire/etcd";
+import { Code, EtcdError } from "@quorate/wire/etcd";
+import type { Timer } from "../../../ports/clock.ts";
+import { describeRefusal } from "../../../service/refusal.ts";
 import { ReplyScheduler } from "../../native/reply-scheduler.ts";
 import type { Backend } from "../backend.ts";
-import type { ClientConnection, Handlers } from "../rpc.ts";
+import type { NodeParts } from "../node-parts.ts";
+import type { Call, ClientConnection, Handlers, ResponseStream } from "../rpc.ts";
 import { WatchStream } from "../watch/watch-stream.ts";
 import type { WatchCount } from "../watch/watch-table.ts";
+
+const REMOVAL_CHECK_MS = 500;
+const REMOVED = new EtcdError(Code.unavailable, `quorate: ${describeRefusal("notMember", null)}`);
 
 /** The Watch service. All of its streams share one budget per event loop iteration. */
 export function watchHandlers(backend: Backend): Handlers<"Watch"> {
   const { service, store, clock } = backend.parts;
   const scheduler = new ReplyScheduler(clock);
   const counts = new WeakMap<ClientConnection, WatchCount>();
+  const removal = new RemovalCheck(backend.parts);
   return {
     Watch: async (call, responses) => {
+      removal.add(call, responses);
       // On a node that lags or has just started, a watch from "now" would begin in the past. Without
       // a leader it goes ahead, as in etcd.
       await new Promise((resolve) => service.access.catchUp(resolve));
@@ -23,4 +33,36 @@ export function watchHandlers(backend: Backend): Handlers<"Watch"> {
       return stream;
     },
   };
+}
+
+/**
+ * A removed member of etcd exits, and so its clients move on. A removed node of Quorate keeps running,
+ * and its watches would stay silent for good.
+ */
+class RemovalCheck {
+  readonly #parts: NodeParts;
+  readonly #streams = new Set<ResponseStream<WatchResponse>>();
+  #timer: Timer | null = null;
+
+  constructor(parts: NodeParts) {
+    this.#parts = parts;
+  }
+
+  /** Ends the stream once the node is removed. @throws EtcdError if it is already. */
+  add(call: Call, responses: ResponseStream<WatchResponse>): void {
+    if (this.#parts.isRetired()) throw REMOVED;
+    this.#streams.add(responses);
+    this.#timer ??= this.#parts.clock.after(REMOVAL_CHECK_MS, () => this.#check());
+    call.onEnd(() => {
+      this.#streams.delete(responses);
+      if (this.#streams.size > 0) return;
+      this.#timer?.cancel();
+      this.#timer = null;
+    });
+  }
+
+  #check(): void {
+    this.#timer = this.#parts.clock.after(REMOVAL_CHECK_MS, () => this.#check());
+    if (this.#parts.isRetired()) for (const responses of this.#streams) responses.end(REMOVED);
+  }
 }
