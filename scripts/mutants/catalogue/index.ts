@@ -2,6 +2,7 @@ import type { Mutant } from "../mutant.ts";
 import { APPLICATION_MUTANTS } from "./applications.ts";
 import { AUTO_JOIN_MUTANTS } from "./auto-join.ts";
 import { ELECTION_MUTANTS } from "./elections.ts";
+import { ETCD_API_MUTANTS } from "./etcd-api.ts";
 import { rowMutants } from "./founding-rows.ts";
 import { MEMBER_MUTANTS } from "./members.ts";
 import { MIRROR_MUTANTS } from "./mirrors.ts";
@@ -32,6 +33,7 @@ const OF_RULES: readonly Mutant[] = [
   ...THIN_LINK_MUTANTS,
   ...AUTO_JOIN_MUTANTS,
   ...RECOVERY_MUTANTS,
+  ...ETCD_API_MUTANTS,
 ];
 
 /** One break of each rule and row of docs/internals/raft-rules.md, and some of what judges the others. */

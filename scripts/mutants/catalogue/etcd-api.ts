@@ -1,0 +1,52 @@
+import type { Mutant } from "../mutant.ts";
+
+const API = "packages/node/src/api/etcd";
+const FAILOVER = { rule: "store", test: "packages/node/test/etcd-api/failover.test.ts" } as const;
+const KV = { rule: "store", test: "packages/node/test/etcd-api/kv.test.ts" } as const;
+const LOCKS = { rule: "store", test: "packages/node/test/etcd-api/locks.test.ts" } as const;
+
+/** Breaks of the front end for etcd's API. */
+export const ETCD_API_MUTANTS: readonly Mutant[] = [
+  {
+    ...FAILOVER,
+    name: "etcd-write-is-retried-without-a-session",
+    file: `${API}/sending/sender.ts`,
+    find: "session: slot.session.operation(slot.serial)",
+    replace: "session: null",
+  },
+  {
+    ...FAILOVER,
+    name: "etcd-write-in-doubt-moves-to-a-new-session",
+    file: `${API}/sending/retries.ts`,
+    find: 'if (code === "sessionExpired") return !this.#isInDoubt;',
+    replace: 'if (code === "sessionExpired") return true;',
+  },
+  {
+    ...FAILOVER,
+    name: "etcd-follower-reads-behind-its-own-replies",
+    file: `${API}/backend.ts`,
+    find: "Math.max(this.#repliedRevision, revision)",
+    replace: "0",
+  },
+  {
+    ...KV,
+    name: "etcd-range-mixes-revisions",
+    file: `${API}/services/kv/range-parts.ts`,
+    find: "wanted.revision === 0 ? part.revision : wanted.revision",
+    replace: "wanted.revision",
+  },
+  {
+    ...LOCKS,
+    name: "etcd-waiter-without-a-key-gets-the-lock",
+    file: `${API}/services/concurrency/queue.ts`,
+    find: "if (kvs[0]?.createRevision !== createRevision) throw sessionExpired();",
+    replace: "if (kvs[0]?.createRevision !== createRevision) return revision;",
+  },
+  {
+    ...LOCKS,
+    name: "etcd-late-withdrawal-deletes-the-key-of-a-retry",
+    file: `${API}/services/concurrency/queue.ts`,
+    find: "await this.ifRevision(condition, deleteOperation(key), DETACHED);",
+    replace: "await this.#transact([], deleteOperation(key), DETACHED);",
+  },
+];
