@@ -18,6 +18,7 @@ const FLAGS = [
   "--snapshot-log-bytes=400000",
   "--trailing-entries=500",
   "--history-bytes=1000000",
+  "--history-ms=10000",
   "--allow-faults",
 ];
 
@@ -34,6 +35,7 @@ export interface ChaosNodeOptions extends Plug {
 
 /** A daemon with what faults need: a disk and a clock of its own, and what it complains about. */
 export class ChaosNode extends Daemon {
+  readonly etcdAddress: string;
   readonly directory: string;
   readonly disk: string;
   readonly clock: WallClock | null;
@@ -46,9 +48,10 @@ export class ChaosNode extends Daemon {
       ...options,
       dataDirectory: join(disk, "data"),
       logFile: join(directory, "node.log"),
-      flags: FLAGS,
+      flags: [...FLAGS, `--etcd-listen=${options.etcdAddress}`],
       environment: clock?.environment(),
     });
+    this.etcdAddress = options.etcdAddress;
     this.directory = directory;
     this.disk = disk;
     this.clock = clock;

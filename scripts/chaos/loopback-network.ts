@@ -22,17 +22,21 @@ export class LoopbackNetwork implements ChaosNetwork {
   }
 
   async plug(id: string): Promise<Plug> {
-    const server = createServer().listen(0, HOST);
-    await once(server, "listening");
-    const bound = server.address();
-    if (bound === null || typeof bound === "string") throw new Error("no port");
-    await once(server.close(), "close");
-    const address = `${HOST}:${bound.port}`;
+    const [address, etcdAddress] = await Promise.all([freeAddress(), freeAddress()]);
     this.#lines.add(id, address);
-    return { address, commandPrefix: [] };
+    return { address, etcdAddress, commandPrefix: [] };
   }
 
   impair(links: readonly Link[], how: Impairment): Promise<ImpairedLinks> {
     return this.#lines.impair(links, how);
   }
+}
+
+async function freeAddress(): Promise<string> {
+  const server = createServer().listen(0, HOST);
+  await once(server, "listening");
+  const bound = server.address();
+  if (bound === null || typeof bound === "string") throw new Error("no port");
+  await once(server.close(), "close");
+  return `${HOST}:${bound.port}`;
 }

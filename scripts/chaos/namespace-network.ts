@@ -8,6 +8,7 @@ type FirewallRule = Exclude<Impairment, { readonly kind: "delay" }>;
 const BRIDGE = "quorate";
 const SUBNET = "10.77.0";
 const PORT = 7001;
+const ETCD_PORT = 2379;
 const HOST_PART_MAX = 253;
 
 /**
@@ -72,7 +73,11 @@ export class NamespaceNetwork implements ChaosNetwork {
     await mustRun("ip", ["-n", id, "link", "set", "lo", "up"]);
     this.#hosts.set(id, host);
     this.#lines.add(id, `${host}:${PORT}`);
-    return { address: `${host}:${PORT}`, commandPrefix: ["nsenter", inside(id)] };
+    return {
+      address: `${host}:${PORT}`,
+      etcdAddress: `${host}:${ETCD_PORT}`,
+      commandPrefix: ["nsenter", inside(id)],
+    };
   }
 
   /** One chain of rules a receiver: several impairments at once do not disturb each other. */

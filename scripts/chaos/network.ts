@@ -17,6 +17,8 @@ export interface ImpairedLinks {
 /** Where a node is reached, and what its command line must begin with to be there. */
 export interface Plug {
   readonly address: string;
+  /** For etcd's API. */
+  readonly etcdAddress: string;
   readonly commandPrefix: readonly string[];
 }
 

@@ -20,7 +20,7 @@ interface FaultRow {
 export function formatReport(evidence: ChaosEvidence): string {
   const problems = judge(evidence);
   const rows = faultRows(evidence);
-  const { counts, workedMs, final } = evidence;
+  const { counts, etcdCounts, workedMs, final } = evidence;
   const checked = checkedOperations(evidence);
   const lines = [
     `chaos: seed ${evidence.seed}, ${evidence.nodes} nodes, ${seconds(workedMs)} of load, ` +
@@ -31,6 +31,7 @@ export function formatReport(evidence: ChaosEvidence): string {
     `operations  ${checked} checked in ${evidence.segments.length} histories; of ` +
       `${counts.operations} tried: ${counts.ok} ok, ${counts.failed} failed, ` +
       `${counts.unknown} unknown`,
+    `etcd's API  ${etcdCounts.operations} of those tried, ${etcdCounts.ok} ok`,
     `throughput  ${((counts.ok * 1000) / Math.max(1, workedMs)).toFixed(0)} a second; the longest ` +
       `time without an acknowledged write: ${seconds(evidence.longestGapMs)}`,
     `in the end  ${formatFinal(final)}`,
@@ -64,6 +65,7 @@ export function reportOf(evidence: ChaosEvidence): Record<string, unknown> {
     workedMs: Math.round(evidence.workedMs),
     checkedOperations: checkedOperations(evidence),
     counts: evidence.counts,
+    etcdCounts: evidence.etcdCounts,
     operationsPerSecond: Math.round((evidence.counts.ok * 1000) / Math.max(1, evidence.workedMs)),
     longestGapMs: Math.round(evidence.longestGapMs),
     faultsFired: fired(evidence),

@@ -121,6 +121,7 @@ async function tryOut(run: ChaosRun, rig: Rig): Promise<ChaosEvidence> {
       problems: [...director.problems, ...unexpected],
       segments: load.checked,
       counts: load.counts,
+      etcdCounts: load.etcdCounts,
       final,
       workedMs,
       longestGapMs,
@@ -138,6 +139,7 @@ function startLoad(
 ): SegmentedLoad {
   return new SegmentedLoad({
     endpoints: () => cluster.endpoints,
+    etcdEndpoints: () => cluster.nodes.map(({ etcdAddress }) => etcdAddress),
     clients: options.clients,
     ratePerSecond: options.rate,
     seed: options.seed,

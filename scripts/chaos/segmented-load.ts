@@ -1,12 +1,15 @@
 import { join } from "node:path";
 import { checkFile, HistoryFile, readBack, Workload } from "@quorate/cli/verify";
-import type { Availability, Loss, WorkloadCounts } from "@quorate/cli/verify";
+import type { Availability, Loss, WorkloadClient, WorkloadCounts } from "@quorate/cli/verify";
 import { QuorateClient } from "@quorate/wire/client";
 import type { Verdict } from "@quorate/wire/history";
+import { EtcdWorkloadClient } from "./etcd-workload-client.ts";
 
 export interface SegmentedLoadOptions {
   /** `host:port` of the nodes that there are now. */
   readonly endpoints: () => readonly string[];
+  /** The same for etcd's API. */
+  readonly etcdEndpoints: () => readonly string[];
   readonly clients: number;
   readonly ratePerSecond: number;
   readonly seed: number;
@@ -44,6 +47,8 @@ const VALUE_CHARACTERS = 100;
  * itself, so that a run may be as long as one likes.
  */
 export class SegmentedLoad {
+  /** The part of {@link counts} that went through etcd's API. */
+  readonly etcdCounts: { operations: number; ok: number } = { operations: 0, ok: 0 };
   readonly #options: SegmentedLoadOptions;
   readonly #segments: Segment[] = [];
   readonly #checked: CheckedSegment[] = [];
@@ -127,6 +132,7 @@ export class SegmentedLoad {
     const workload = new Workload({
       endpoints: endpoints(),
       clients,
+      clientOf: (client) => this.#etcdClient(client),
       seed: seed + number,
       keyPrefix: `${number}/`,
       ratePerSecond,
@@ -140,6 +146,20 @@ export class SegmentedLoad {
     this.#segments.push(segment);
     workload.start();
     return segment;
+  }
+
+  /** Every third client uses etcd's API, on the same keys as the others. */
+  #etcdClient(number: number): WorkloadClient | null {
+    if (number % 3 !== 0) return null;
+    return new EtcdWorkloadClient({
+      endpoints: this.#options.etcdEndpoints,
+      number: number / 3,
+      timeoutMs: OPERATION_TIMEOUT_MS,
+      onCall: (isOk) => {
+        this.etcdCounts.operations += 1;
+        if (isOk) this.etcdCounts.ok += 1;
+      },
+    });
   }
 
   /** Its keys are read once more, for the history too: then the file is checked as it is. */

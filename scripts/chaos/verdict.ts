@@ -21,6 +21,8 @@ export interface ChaosEvidence {
   readonly problems: readonly string[];
   readonly segments: readonly CheckedSegment[];
   readonly counts: WorkloadCounts;
+  /** The part of them that went through etcd's API. */
+  readonly etcdCounts: Pick<WorkloadCounts, "operations" | "ok">;
   /** Null: the run did not come so far. */
   readonly final: {
     readonly losses: readonly Loss[];
@@ -35,6 +37,8 @@ export interface ChaosEvidence {
 
 /** Fewer checked operations a second than this show too little. */
 const OPERATIONS_PER_SECOND_MIN = 10;
+/** A node that is down fails calls far faster than the others serve them. */
+const ETCD_OK_PART_MIN = 0.1;
 const LOSSES_TOLD = 5;
 
 /** Everything that speaks against the cluster, or against the run; nothing: all is well. */
@@ -91,6 +95,10 @@ function vacuity(evidence: ChaosEvidence): string[] {
   const perSecond = (checkedOperations(evidence) * 1000) / Math.max(1, evidence.workedMs);
   if (perSecond < OPERATIONS_PER_SECOND_MIN) {
     vacuous.push(`vacuous: only ${perSecond.toFixed(1)} checked operations a second`);
+  }
+  const { operations, ok } = evidence.etcdCounts;
+  if (ok < operations * ETCD_OK_PART_MIN) {
+    vacuous.push(`vacuous: only ${ok} of ${operations} operations through etcd's API succeeded`);
   }
   return vacuous;
 }

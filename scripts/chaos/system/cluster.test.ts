@@ -42,9 +42,9 @@ test(
     const network: ChaosNetwork = new LoopbackNetwork("a test");
     const plug = network.plug.bind(network);
     network.plug = async (id) => {
-      const { address } = await plug(id);
+      const given = await plug(id);
       // No program can be called so: the third is not even tried.
-      return { address, commandPrefix: id === "n3" ? ["\0"] : [] };
+      return { ...given, commandPrefix: id === "n3" ? ["\0"] : [] };
     };
     await assert.rejects(start(folder, network), { code: "ERR_INVALID_ARG_VALUE" });
     assert.deepEqual(processesOf(folder), []);

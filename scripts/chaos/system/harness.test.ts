@@ -34,6 +34,7 @@ test("chaos: a run whose faults never take effect, and a history that was tamper
   const problems = judge(evidence);
   assert.deepEqual(problems, ["vacuous: kill never took effect", "vacuous: no fault took effect"]);
   assert.match(formatReport(evidence), /FAILED$/u);
+  assert.ok(evidence.etcdCounts.ok > 0, "some clients use etcd's API");
 
   const [segment] = evidence.segments;
   assert.ok(segment !== undefined);

@@ -1,15 +1,14 @@
-import type { QuorateClient } from "@quorate/wire/client";
-
 import type { Dice } from "./dice.ts";
 import type { KeySpace } from "./key-space.ts";
 import { CHAIN_LENGTH_MAX } from "./key-space.ts";
 import type { OperationOutcome, OperationRunner, ReadResult } from "./operation-runner.ts";
+import type { WorkloadClient } from "./workload-client.ts";
 
 /** What a client needs to choose its next operation. */
 export interface Choice {
   readonly dice: Dice;
   readonly keys: KeySpace;
-  readonly client: QuorateClient;
+  readonly client: WorkloadClient;
 }
 
 type Step = (runner: OperationRunner, choice: Choice) => Promise<OperationOutcome[]>;

@@ -1,5 +1,4 @@
 import type { KeyValue } from "@quorate/wire";
-import type { GetOptions, QuorateClient } from "@quorate/wire/client";
 import { RequestError } from "@quorate/wire/client";
 import type { Operation } from "@quorate/wire/history";
 import { historyBytes } from "@quorate/wire/history";
@@ -7,13 +6,14 @@ import { historyBytes } from "@quorate/wire/history";
 import type { Acknowledged } from "./acknowledged.ts";
 import type { OperationTimes, RecordedTimes } from "./operation-clock.ts";
 import { OperationClock } from "./operation-clock.ts";
+import type { WorkloadClient } from "./workload-client.ts";
 
 export type OperationOutcome = "ok" | "failed" | "unknown";
 
 export interface OperationRunnerOptions {
   /** The client's name in the history. */
   readonly name: string;
-  readonly client: QuorateClient;
+  readonly client: WorkloadClient;
   readonly acknowledged: Acknowledged;
   readonly record: (operation: Operation) => void;
   /** Called when a write is acknowledged, with both times in ms. */
@@ -52,7 +52,7 @@ export class OperationRunner {
   }
 
   /** A linearizable read. A failed read has no effect, so it is not recorded. */
-  async get(key: string, options: GetOptions): Promise<ReadResult> {
+  async get(key: string, options: { readonly endpoint?: string }): Promise<ReadResult> {
     const callMs = performance.now();
     const answer = await settle(this.#options.client.get(key, options));
     const times = { callMs, returnMs: performance.now() };
@@ -64,7 +64,7 @@ export class OperationRunner {
       op: { kind: "get", key },
       outcome: "ok",
       result: { value, revision: found?.modRevision ?? 0 },
-      index: appliedIndex,
+      ...indexed(appliedIndex),
     });
     return { outcome: "ok", found };
   }
@@ -80,8 +80,8 @@ export class OperationRunner {
     const { revision, index, created } = answer;
     acknowledged.acknowledged(key, value, revision);
     this.#options.onAcknowledged(times.callMs, times.returnMs);
-    const result = { revision, created };
-    this.#record({ ...this.#ended(times), op, outcome: "ok", result, index });
+    const result = created === undefined ? { revision } : { revision, created };
+    this.#record({ ...this.#ended(times), op, outcome: "ok", result, ...indexed(index) });
     return "ok";
   }
 
@@ -97,7 +97,7 @@ export class OperationRunner {
     if (deleted) acknowledged.acknowledged(key, null, revision);
     this.#options.onAcknowledged(times.callMs, times.returnMs);
     const result = { revision, deleted };
-    this.#record({ ...this.#ended(times), op, outcome: "ok", result, index });
+    this.#record({ ...this.#ended(times), op, outcome: "ok", result, ...indexed(index) });
     return "ok";
   }
 
@@ -137,6 +137,10 @@ export class OperationRunner {
 
 function condition(ifRevision: number | null): { ifRevision?: number } {
   return ifRevision === null ? {} : { ifRevision };
+}
+
+function indexed(index: number | undefined): { index?: number } {
+  return index === undefined ? {} : { index };
 }
 
 async function settle<T>(request: Promise<T>): Promise<T | RequestError> {

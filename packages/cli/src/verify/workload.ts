@@ -9,6 +9,7 @@ import { KeySpace } from "./key-space.ts";
 import { Pacer } from "./pacer.ts";
 import { OperationRunner } from "./operation-runner.ts";
 import { doOneOf } from "./operation-mix.ts";
+import type { WorkloadClient } from "./workload-client.ts";
 
 export interface WorkloadOptions {
   /**
@@ -17,6 +18,8 @@ export interface WorkloadOptions {
   readonly endpoints: readonly string[];
   /** The number of concurrent clients, each with one operation in flight. */
   readonly clients: number;
+  /** Creates the client with this number, from 1 on. Null, or by default: a `QuorateClient`. */
+  readonly clientOf?: (number: number) => WorkloadClient | null;
   readonly seed: number;
   /** Prefixed to every key, so that existing data does not interfere. */
   readonly keyPrefix: string;
@@ -107,12 +110,14 @@ export class Workload {
 
   async #work(number: number, dice: Dice, pacer: Pacer): Promise<void> {
     const options = this.#options;
-    const client = connect({
-      endpoints: dice.shuffle(options.endpoints),
-      timeoutMs: options.timeoutMs,
-      clientName: `verify-${number}`,
-      sessions: number % 2 === 1,
-    });
+    const client =
+      options.clientOf?.(number) ??
+      connect({
+        endpoints: dice.shuffle(options.endpoints),
+        timeoutMs: options.timeoutMs,
+        clientName: `verify-${number}`,
+        sessions: number % 2 === 1,
+      });
     const runner = new OperationRunner({
       name: `c${number}`,
       client,
