@@ -6,12 +6,14 @@ import { MAKE_MIRROR } from "./make-mirror.ts";
 import { NPM_ETCD3 } from "./npm-etcd3.ts";
 import { PATRONI } from "./patroni.ts";
 import { PYTHON_ETCD3 } from "./python-etcd3.ts";
+import { REQUESTS } from "./requests.ts";
 import type { Part } from "./stage.ts";
 import { TRAEFIK } from "./traefik.ts";
 
 export const PARTS: readonly Part[] = [
   GUIDE,
   ETCDCTL,
+  REQUESTS,
   IMPORT,
   MAKE_MIRROR,
   NPM_ETCD3,
