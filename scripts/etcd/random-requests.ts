@@ -45,8 +45,10 @@ export class RandomRequests {
     return this.#bytes(this.#random.chance(0.01) ? [""] : KEYS);
   }
 
-  #keyRange(ends: readonly string[], chance: number): { key: Buffer; rangeEnd: Buffer } {
-    return { key: this.#key(), rangeEnd: this.#bytes(this.#random.chance(chance) ? ends : [""]) };
+  /** An empty end is left out: etcd takes one that is sent as no bound at all. */
+  #keyRange(ends: readonly string[], chance: number): { key: Buffer; rangeEnd?: Buffer } {
+    const key = this.#key();
+    return this.#random.chance(chance) ? { key, rangeEnd: this.#bytes(ends) } : { key };
   }
 
   #revision(): number {

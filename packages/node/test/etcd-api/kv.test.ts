@@ -78,6 +78,12 @@ test("etcd KV: refuses requests with etcd's texts, in etcd's order", async () =>
   );
   await refuses("Put", { key, ignoreValue: true }, invalidArgument, "key not found");
   await refuses("Put", { key, lease: "1" }, notFound, "requested lease not found");
+  await refuses(
+    "Put",
+    { key, lease: "1", ignoreValue: true },
+    notFound,
+    "requested lease not found",
+  );
   await refuses("Range", { key, sortTarget: 9 }, invalidArgument, "invalid sort option");
   const future = "mvcc: required revision is a future revision";
   await refuses("Range", { key, revision: 2 ** 50 }, outOfRange, future);
@@ -170,6 +176,15 @@ test("etcd Range: a range of many parts is one reply, counted and sorted as a wh
   const newest = (await get(client, keyOf(KEYS - 1)))?.modRevision ?? 0;
   await check({ minModRevision: newest, limit: 125 }, all.slice(-125), false);
 
+  const body = JSON.stringify({ key: btoa("big/"), range_end: btoa("big0"), limit: 9000 });
+  const posted = await fetch(`http://${cluster.endpoints[0]}/v3/kv/range`, {
+    method: "POST",
+    body,
+  });
+  const json = (await posted.json()) as { kvs: { key: string }[]; more: boolean; count: string };
+  const keys = json.kvs.map(({ key }) => atob(key));
+  assert.deepEqual([keys, json.more, json.count], [all.slice(0, 9000).map(keyOf), true, `${KEYS}`]);
+
   await assert.rejects(client.call("DeleteRange", under("big")), {
     code: Code.invalidArgument,
     message: "quorate: one request can delete at most 20000 keys: split the request",
@@ -183,6 +198,15 @@ test("etcd Range: a range of many parts is one reply, counted and sorted as a wh
   const { kvs, count } = await list;
   assert.equal(count, KEYS);
   assert.equal(kvs[0]?.version, kvs.at(-1)?.version, "the parts are of one revision");
+});
+
+test("etcd Txn: a reply that would take too much memory is refused", async () => {
+  await client.call("Put", { key: bytes("heavy"), value: Buffer.alloc(1_000_000) });
+  const success = Array.from({ length: 17 }, () => ({ requestRange: { key: bytes("heavy") } }));
+  await assert.rejects(client.call("Txn", { success }), {
+    code: Code.resourceExhausted,
+    message: /^quorate: the reply would take more than 16 MiB/u,
+  });
 });
 
 test("etcd Compact: older revisions can no longer be read", async () => {

@@ -1,5 +1,11 @@
 import type { Readable, Writable } from "node:stream";
-import type { Method, MethodKind, MethodName, RangeRequest } from "@quorate/wire/etcd";
+import type {
+  Method,
+  MethodKind,
+  MethodName,
+  RangeRequest,
+  RangeResponse,
+} from "@quorate/wire/etcd";
 import { Code, EtcdError } from "@quorate/wire/etcd";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Log } from "../../../reports/log.ts";
@@ -10,6 +16,7 @@ import { meteredCodeOf, statusOf } from "./call-outcome.ts";
 import { MESSAGE_COUNTS_MAX_BYTES, STREAM_UNSENT_MAX_BYTES } from "./limits.ts";
 import type { Metadata } from "./metadata.ts";
 import type { OpenCall, OpenCalls } from "./open-calls.ts";
+import { isLarge, sliceEnd } from "./record-slices.ts";
 import { type Framing, RequestReader, type RequestReceiver } from "./request-reader.ts";
 import type { Permit } from "./semaphore.ts";
 
@@ -40,6 +47,8 @@ export interface CallWire {
   write(bytes: Buffer, onSent: () => void): void;
   /** Sends the status, after the reply of a unary call if there is one. */
   finish(error: EtcdError | undefined, reply?: Buffer): void;
+  /** Sends one range's reply, which was encoded without its `kvs` and as `slices` of only those. Returns its size. */
+  finishJoined(head: Buffer, slices: readonly Buffer[]): number;
 }
 
 const CANCELED = new EtcdError(Code.canceled, "context canceled");
@@ -179,8 +188,10 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
     if (this.isEnded || this.connection.isClosed) return;
     try {
       const response = await this.#route.handler(request, this, this);
-      if (this.#route.method.kind === "unary") this.#reply(response as object);
-      else this.end();
+      if (this.#route.method.kind !== "unary") this.end();
+      else if (this.name === "Range" && isLarge(response as RangeResponse)) {
+        await this.#replyInSlices(response as RangeResponse);
+      } else this.#reply(response as object);
     } catch (error) {
       this.end(statusOf(error, this.#context));
     }
@@ -202,6 +213,20 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
     const bytes = this.#wire.encode(response);
     this.#wire.finish(undefined, bytes);
     this.#count(Math.min(bytes.length, MESSAGE_COUNTS_MAX_BYTES));
+    this.#ended(undefined);
+  }
+
+  async #replyInSlices(response: RangeResponse): Promise<void> {
+    const { kvs } = response;
+    const slices: Buffer[] = [];
+    for (let start = 0, end = 0; start < kvs.length; start = end) {
+      end = sliceEnd(kvs, start);
+      slices.push(this.#wire.encode({ kvs: kvs.slice(start, end) }));
+      await new Promise<void>((resolve) => this.#context.clock.soon(resolve));
+      if (this.isEnded || this.connection.isClosed) return;
+    }
+    const bytes = this.#wire.finishJoined(this.#wire.encode({ ...response, kvs: [] }), slices);
+    this.#count(Math.min(bytes, MESSAGE_COUNTS_MAX_BYTES));
     this.#ended(undefined);
   }
 

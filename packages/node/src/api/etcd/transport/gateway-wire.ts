@@ -80,6 +80,20 @@ export class GatewayWire implements CallWire {
     }
   }
 
+  /** `head` is an object with at least a header, and each slice is `{"kvs":[…]}`. */
+  finishJoined(head: Buffer, slices: readonly Buffer[]): number {
+    const pieces = slices.flatMap((slice, at) => [
+      Buffer.from(at === 0 ? ',"kvs":[' : ","),
+      slice.subarray('{"kvs":['.length, -"]}".length),
+    ]);
+    const body = [head.subarray(0, -1), ...pieces, Buffer.from("]}")];
+    const bytes = body.reduce((sum, { length }) => sum + length, 0);
+    this.#exchange.respond(200, { ...JSON_HEADERS, "content-length": bytes });
+    for (const piece of body) this.output.write(piece);
+    this.output.end();
+    return bytes;
+  }
+
   #respond(status: number): void {
     if (!this.#hasResponded) this.#exchange.respond(status, JSON_HEADERS);
     this.#hasResponded = true;

@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { OutgoingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import type { EtcdError, Message } from "@quorate/wire/etcd";
+import { GRPC_PREFIX_BYTES } from "@quorate/wire/etcd";
 import type { CallWire } from "./api-call.ts";
 import { GrpcFraming } from "./grpc-framing.ts";
 import { type Metadata, metadataOf } from "./metadata.ts";
@@ -53,6 +54,16 @@ export class GrpcWire implements CallWire {
       if (!stream.readableEnded) closeSoon(stream);
     });
     stream.end(reply);
+  }
+
+  /** In protobuf, concatenated messages are one message with all of their fields. */
+  finishJoined(head: Buffer, slices: readonly Buffer[]): number {
+    const bodies = slices.map((slice) => slice.subarray(GRPC_PREFIX_BYTES));
+    const bytes = bodies.reduce((sum, { length }) => sum + length, head.length);
+    head.writeUInt32BE(bytes - GRPC_PREFIX_BYTES, 1);
+    for (const piece of [head, ...bodies]) this.write(piece, () => undefined);
+    this.finish(undefined);
+    return bytes;
   }
 }
 

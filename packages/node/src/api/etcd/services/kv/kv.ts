@@ -5,7 +5,7 @@ import { isOneKey } from "../../../../kv/mvcc/key-range.ts";
 import type { Backend } from "../../backend.ts";
 import { etcdError, isRefusal } from "../../errors.ts";
 import type { Call, Handlers } from "../../rpc.ts";
-import type { RangeReads } from "./range-reads.ts";
+import { type RangeReads, TXN_REPLY_MAX_BYTES } from "./range-reads.ts";
 import { deleteOf, putOf, readsNegativeRevision, selectionOf, transactionOf } from "./requests.ts";
 import { responsesOf } from "./responses.ts";
 
@@ -61,8 +61,18 @@ async function put(
     );
     return { header: backend.header(revision) };
   }
-  const { revision, answer } = await transact(backend, only(operation), call);
-  return { ...responsesOf(answer, revision)[0]?.responsePut, header: backend.header(revision) };
+  try {
+    const { revision, answer } = await transact(backend, only(operation), call);
+    return { ...responsesOf(answer, revision)[0]?.responsePut, header: backend.header(revision) };
+  } catch (error) {
+    if (lease === null || !isRefusal(error, "keyNotFound")) throw error;
+    // Outside a transaction, etcd checks the lease before the key.
+    const { ttlMs } = await backend.send(
+      { type: "LeaseTimeToLive", requestId: 1, leaseId: lease, keys: false },
+      call,
+    );
+    throw ttlMs === null ? etcdError(Code.notFound, "requested lease not found") : error;
+  }
 }
 
 export async function deleteRange(
@@ -106,7 +116,11 @@ async function txn(
       (step) => step.requestRange?.serializable === true,
     );
     const sender = backend.senderOf(call);
-    const results = await reads.readAll(ranges, { sender, patience: call, isSerializable });
+    const results = await reads.readAll(
+      ranges,
+      { sender, patience: call, isSerializable },
+      TXN_REPLY_MAX_BYTES,
+    );
     const responses = results.map(({ revision, ...rest }) => ({
       responseRange: { header: { revision }, ...rest },
     }));

@@ -11,6 +11,8 @@ const MIB: number = 1024 * 1024;
 /** A reply is built in memory. These bound one reply, and all that a node is building. */
 const REPLY_MAX_BYTES: number = 256 * MIB;
 const NODE_MAX_BYTES: number = 512 * MIB;
+/** A transaction's reply is encoded without a pause. */
+export const TXN_REPLY_MAX_BYTES: number = 16 * MIB;
 /** Smaller replies pass the node's bound, so that a few large lists cannot shut out all reads. */
 const SMALL_BYTES: number = 4 * MIB;
 /** How often a read of the current revision starts over, because that revision was compacted meanwhile. */
@@ -35,6 +37,7 @@ interface Reading extends Reader {
   /** The store's revision at the first part. */
   revision: number | null;
   heldBytes: number;
+  readonly maxBytes: number;
 }
 
 /** Reads whole ranges at one revision, one part in each event loop iteration. */
@@ -50,16 +53,22 @@ export class RangeReads {
 
   /** @throws EtcdError */
   async read(selection: RangeSelection, reader: Reader): Promise<RangeResult> {
-    if (!isOneKey(selection)) return (await this.readAll([selection], reader))[0] as RangeResult;
+    if (!isOneKey(selection)) {
+      return (await this.readAll([selection], reader, REPLY_MAX_BYTES))[0] as RangeResult;
+    }
     const request = this.#requestOf(selection, reader.isSerializable);
     const { revision, kvs, count } = await reader.sender.send(request, reader.patience);
     return { revision, kvs, more: false, count };
   }
 
   /** Reads all `selections` from the same state of the store. @throws EtcdError */
-  async readAll(selections: readonly RangeSelection[], reader: Reader): Promise<RangeResult[]> {
+  async readAll(
+    selections: readonly RangeSelection[],
+    reader: Reader,
+    maxBytes: number,
+  ): Promise<RangeResult[]> {
     for (let restarts = 0; ; restarts++) {
-      const reading: Reading = { ...reader, revision: null, heldBytes: 0 };
+      const reading: Reading = { ...reader, maxBytes, revision: null, heldBytes: 0 };
       try {
         const results: RangeResult[] = [];
         for (const selection of selections) results.push(await this.#readParts(selection, reading));
@@ -119,8 +128,8 @@ export class RangeReads {
   #charge(reading: Reading, bytes: number): void {
     reading.heldBytes += bytes;
     this.#heldBytes += bytes;
-    if (reading.heldBytes > REPLY_MAX_BYTES) {
-      const message = `quorate: the reply would take more than ${REPLY_MAX_BYTES / MIB} MiB: read the range in pages, with a limit`;
+    if (reading.heldBytes > reading.maxBytes) {
+      const message = `quorate: the reply would take more than ${reading.maxBytes / MIB} MiB: read the range in pages, with a limit`;
       throw new EtcdError(Code.resourceExhausted, message);
     }
     if (this.#heldBytes > NODE_MAX_BYTES && reading.heldBytes > SMALL_BYTES) {
