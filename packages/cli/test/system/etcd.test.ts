@@ -81,6 +81,8 @@ test("etcd's API on a local cluster", async (t) => {
     assert.equal((await added.call("Range", { key: bytes("greeting") })).count, 1);
     const etcdEndpoints = [urlOf(0), urlOf(1)];
     assert.partialDeepStrictEqual(await json("status"), { etcdEndpoints });
+    const remote = await json("status", "--endpoints", `127.0.0.1:${quorate.basePort}`);
+    assert.partialDeepStrictEqual(remote, { etcdEndpoints });
     const nodes = etcdEndpoints.map((etcdEndpoint) => ({ etcdEndpoint }));
     assert.partialDeepStrictEqual(await json("ps"), { clusters: [{ nodes }] });
   });

@@ -9,6 +9,7 @@ import type { CommandContext, Target } from "../../shell/context.ts";
 import { formatDuration } from "../../shell/durations.ts";
 import { CommandError } from "../../shell/errors.ts";
 import { printPlan } from "../../cluster/loss-plan.ts";
+import { statusOf } from "../../cluster/node-health.ts";
 import { observeCluster } from "../../cluster/observe.ts";
 import { absentHosts, pendingHosts } from "../../cluster/pending-hosts.ts";
 import { etcdEndpointsOf } from "../../local-cluster/etcd-variables.ts";
@@ -73,6 +74,15 @@ async function waitFor(context: CommandContext, target: Target, wait: Awaited): 
   }
 }
 
+/** A node knows the URLs only of the members that it has heard from, so all replies count. */
+function etcdUrlsOf({ cluster }: Target, { members, nodes }: ClusterReport): string[] {
+  if (cluster !== null) return etcdEndpointsOf(cluster.file);
+  const known = nodes.flatMap((node) => statusOf(node)?.members ?? []);
+  return members.flatMap(
+    ({ id }) => known.find((one) => one.id === id && one.etcdUrl !== undefined)?.etcdUrl ?? [],
+  );
+}
+
 function printReport(
   context: CommandContext,
   target: Target,
@@ -80,7 +90,7 @@ function printReport(
   hasPlan = false,
 ): void {
   const { printer } = context;
-  const etcdEndpoints = target.cluster === null ? [] : etcdEndpointsOf(target.cluster.file);
+  const etcdEndpoints = etcdUrlsOf(target, report);
   printer.table(statusTable(report, printer));
   const security = securityNow(report);
   const summary = (paint: Painter): string[] => [

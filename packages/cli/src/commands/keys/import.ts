@@ -1,3 +1,5 @@
+import { existsSync } from "node:fs";
+
 import type { QuorateClient } from "@quorate/wire/client";
 import { Option } from "commander";
 
@@ -165,6 +167,11 @@ async function runImport(
   if (/^https?:\/\//u.test(input)) {
     const { importFromEtcd } = await import("./import-etcd.ts");
     return importFromEtcd(context, input, flags);
+  }
+  if (/^[\w.-]+:\d+(?:,|$)/u.test(input) && !existsSync(input)) {
+    throw new CommandError("notFound", `there is no file ${input}`, {
+      try: [`quorate import http://${input.replaceAll(",", ",http://")}   (a running etcd)`],
+    });
   }
   const { users, etcdCacert, etcdCert, etcdKey, etcdUser } = flags;
   if (users || (etcdCacert ?? etcdCert ?? etcdKey ?? etcdUser) !== undefined) {
