@@ -1,4 +1,4 @@
-import { readFileSync, statSync } from "node:fs";
+import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 
 import type { Authority, ClusterKey } from "@quorate/wire/pki";
@@ -9,6 +9,7 @@ import { resolveTarget } from "../cluster/target.ts";
 import { DEFAULT_RULE } from "../cluster/unreachable.ts";
 import { connectWith } from "../connection-settings.ts";
 import { onFile, onFileIfThere } from "../local-cluster/file-failure.ts";
+import { caPathOf } from "../local-cluster/stored-cluster.ts";
 import type { JsonValue } from "../output/json.ts";
 import type { CommandContext, Target } from "../shell/context.ts";
 import { CommandError } from "../shell/errors.ts";
@@ -82,6 +83,9 @@ export function replaceKeyFile({ path, key }: KeyFile, next: ClusterKey): void {
       try: [`quorate key status ${quoteForShell(path)}`],
     });
   }
+  // First, so that an interrupted command can be repeated. In place, which keeps its mode.
+  const caPath = caPathOf(path);
+  if (existsSync(caPath)) onFile(caPath, "written", () => writeFileSync(caPath, next.ca.join("")));
   onFile(path, "written", () =>
     pki.writeSecretFile(path, pki.serializeClusterKey(next), "replace"),
   );

@@ -12,6 +12,7 @@ import { parseLenientJson } from "@quorate/wire/text";
 
 import { onFile, onFileIfThere } from "../local-cluster/file-failure.ts";
 import { replaceFile } from "../local-cluster/state-directory.ts";
+import { caPathOf } from "../local-cluster/stored-cluster.ts";
 import { CommandError } from "../shell/errors.ts";
 import type { GeneratedFile, PlannedNode } from "./deployment.ts";
 import { CONFIG_FILE, KEY_FILE } from "./deployment.ts";
@@ -75,6 +76,12 @@ export class DeploymentFolder {
       writeSecretFile(path, text, "create");
     });
     return "created";
+  }
+
+  /** The CAs of the key, which must exist. */
+  caFile(): GeneratedFile {
+    const { ca } = parseClusterKey(this.read(KEY_FILE) ?? "");
+    return { path: caPathOf(KEY_FILE), text: ca.join(""), listsNodes: true };
   }
 
   /** Keeps an existing file, which may have been edited, unless `mayReplace` and it lists the nodes. */

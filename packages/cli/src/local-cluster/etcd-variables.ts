@@ -1,6 +1,6 @@
 import { quoteForShell } from "../shell/shell-word.ts";
 import type { ClusterFile } from "./stored-cluster.ts";
-import { etcdUrlOf, keyPathOf } from "./stored-cluster.ts";
+import { caPathOf, etcdUrlOf, keyPathOf } from "./stored-cluster.ts";
 
 /** The URLs at which the nodes serve etcd's API. Empty if they do not. */
 export function etcdEndpointsOf(file: ClusterFile): string[] {
@@ -15,10 +15,8 @@ export function etcdctlExport(file: ClusterFile): string | null {
 /** Like {@link etcdctlExport}, for any cluster. */
 export function exportCommand(endpoints: readonly string[], keyPath: string | null): string | null {
   if (endpoints.length === 0) return null;
-  // The cluster key is a PEM file with the CA, the admin's certificate and its private key.
-  const tls =
-    keyPath === null
-      ? []
-      : ["CACERT", "CERT", "KEY"].map((name) => `ETCDCTL_${name}=${quoteForShell(keyPath)}`);
+  // The cluster key is a PEM file that begins with the admin's certificate and ends with its key.
+  const files = keyPath === null ? {} : { CACERT: caPathOf(keyPath), CERT: keyPath, KEY: keyPath };
+  const tls = Object.entries(files).map(([name, path]) => `ETCDCTL_${name}=${quoteForShell(path)}`);
   return [`export ETCDCTL_ENDPOINTS=${quoteForShell(endpoints.join(","))}`, ...tls].join(" ");
 }

@@ -2,7 +2,8 @@ import { existsSync, readFileSync, rmSync } from "node:fs";
 
 import { CommandError } from "../shell/errors.ts";
 import { onFile, onFileIfThere } from "./file-failure.ts";
-import { type ClusterFile, keyPathOf } from "./stored-cluster.ts";
+import { replaceFile } from "./state-directory.ts";
+import { caPathOf, type ClusterFile, keyPathOf } from "./stored-cluster.ts";
 
 /** @throws CommandError `localConflict` if a new secure cluster's folder already holds a key. */
 export function refuseOtherKey(cluster: ClusterFile): void {
@@ -31,6 +32,15 @@ export async function createKeyIfNew(cluster: ClusterFile): Promise<void> {
   onFile(path, "written", () => writeSecretFile(path, text, "create"));
 }
 
+/** Writes the CA file of a secure cluster that serves etcd's API. */
+export async function writeCaFile(cluster: ClusterFile): Promise<void> {
+  const path = keyPathOf(cluster);
+  if (path === null || cluster.etcdPortOffset === undefined) return;
+  const { readKeyFile } = await import("../cluster-key/key-file.ts");
+  const key = readKeyFile(path);
+  if (key !== null) replaceFile(caPathOf(path), key.ca.join(""));
+}
+
 /** @throws CommandError `failed` if a secure cluster has lost its key. */
 export function checkKeyIsThere(cluster: ClusterFile): void {
   const path = keyPathOf(cluster);
@@ -47,5 +57,8 @@ export function deleteKey(cluster: ClusterFile): void {
   if (path === null) return;
   // A key's first line names its cluster.
   const text = onFileIfThere(path, "read", () => readFileSync(path, "utf8"));
-  if (text?.includes(cluster.clusterId) === true) onFile(path, "deleted", () => rmSync(path));
+  if (text?.includes(cluster.clusterId) !== true) return;
+  for (const file of [caPathOf(path), path]) {
+    onFile(file, "deleted", () => rmSync(file, { force: true }));
+  }
 }

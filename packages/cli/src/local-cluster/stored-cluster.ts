@@ -19,6 +19,11 @@ export function keyPathOf({ secure, directory }: ClusterFile): string | null {
   return secure === true ? join(directory, "cluster.key") : null;
 }
 
+/** Where a key's CAs are kept for etcd's clients, which refuse a CA file that has a private key. */
+export function caPathOf(keyPath: string): string {
+  return `${keyPath.replace(/\.key$/u, "")}.ca.pem`;
+}
+
 /** How far a node's other ports are from its own. Absent: no node has that port. */
 export interface PortOffsets {
   /** For metrics and probes. */

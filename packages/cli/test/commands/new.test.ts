@@ -224,6 +224,7 @@ test("new: with --etcd, every node has a port for etcd's API, and keeps it when 
   const line = readCommandLine(["--config", join(folder.path, "quorate.json"), "--name", "a"]);
   assert.equal(line.kind === "run" && line.config.etcdListen, "2379");
   assert.match(folder.read("quorate-d.service"), /--etcd-listen 2381$/mu);
+  assert.equal(folder.read("cluster.ca.pem"), parseClusterKey(folder.read("cluster.key")).ca[0]);
   const fewer = await folder.write("--update", ...hosts.toSpliced(1, 1));
   assert.deepEqual(portsOf(fewer), ["1:2379", "2:2380", "2:2381"]);
   assert.equal((await new Folder(t).run("prod", "--etcd", "10.0.0.1:2379")).code, 2);

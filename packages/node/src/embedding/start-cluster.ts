@@ -35,8 +35,8 @@ export interface TestCluster extends AsyncDisposable {
   /** Addresses of the nodes, for creating your own clients. */
   readonly endpoints: readonly string[];
   /**
-   * URLs for etcd's clients. Empty without `etcd`. With `secure`, the file `credentials` is their CA,
-   * certificate and key.
+   * URLs for etcd's clients. Empty without `etcd`. With `secure` they are `https://`, and the file
+   * `credentials` has the CA, the admin's certificate and its key in PEM.
    */
   readonly etcdEndpoints?: readonly string[];
   /**

@@ -123,8 +123,10 @@ async function writeFiles(
   const text = `${JSON.stringify(settings, null, 2)}\n`;
   const files = [GITIGNORE, ...platform.files(text), { path: CONFIG_FILE, text, listsNodes: true }];
   const mayReplace = isUpdate || folder.settings === null;
+  const outcome = await folder.createKey();
+  if (etcdPort !== null) files.unshift(folder.caFile());
   return [
-    { path: KEY_FILE, outcome: await folder.createKey() },
+    { path: KEY_FILE, outcome },
     ...files.map((file) => ({ path: file.path, outcome: folder.write(file, mayReplace) })),
   ];
 }

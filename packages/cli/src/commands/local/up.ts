@@ -17,7 +17,7 @@ import { etcdctlExport, etcdEndpointsOf } from "../../local-cluster/etcd-variabl
 import type { LaunchedNode } from "../../local-cluster/launch.ts";
 import { launchNodes, rollBack, withOthers } from "../../local-cluster/launch.ts";
 import { LocalCluster } from "../../local-cluster/local-cluster.ts";
-import { createKeyIfNew } from "../../local-cluster/local-key.ts";
+import { createKeyIfNew, writeCaFile } from "../../local-cluster/local-key.ts";
 import { httpAddressesOf, moveSidePorts } from "../../local-cluster/side-ports.ts";
 import { describeStarts } from "../../local-cluster/start-progress.ts";
 import { reportFields } from "../../output/status-table.ts";
@@ -317,6 +317,7 @@ async function upFrom(
     const opened = await openOrCreate(context, name, shape);
     checkRestoreFits(opened.cluster, backup);
     await createKeyIfNew(opened.cluster.file);
+    await writeCaFile(opened.cluster.file);
     connectAsOwner(opened.cluster);
     const waitMs = options.wait === true ? null : options.wait;
     await startCluster(context, {
