@@ -17,15 +17,15 @@ export const MAKE_MIRROR: Part = {
     const cluster = await stage.startQuorate();
     const real = await startRealEtcd(stage);
     // etcdctl exits if a write fails, and takes one destination, so that must be a node that survives.
-    const followers = (await cluster.leaderFirst()).slice(1);
-    await proveMirror(stage, cluster, { prefix: "in/", from: real, to: followers });
+    const { endpoints } = cluster;
+    await proveMirror(stage, cluster, { prefix: "in/", from: real, to: endpoints });
     report(
       "ok",
       `from etcd to Quorate: ${KEYS} keys, then puts and deletes, through a killed leader`,
     );
     await proveMirror(stage, cluster, {
       prefix: "out/",
-      from: await cluster.leaderFirst(),
+      from: endpoints,
       to: real,
     });
     report(
@@ -76,7 +76,10 @@ async function proveMirror(
       if (number % 50 === 49) await untilEqual();
     }
   };
-  await Promise.all([change(), cluster.killLeader().finally(() => (isKilled = true))]);
+  await Promise.all([
+    change(),
+    cluster.killAsLeader(cluster.endpoints[0] ?? "").finally(() => (isKilled = true)),
+  ]);
   await untilEqual();
   assert.equal((await contentsOf(target)).length, KEYS);
   await servers.stop("mirror", "SIGTERM");

@@ -56,7 +56,7 @@ async function prove(stage: Stage): Promise<void> {
   const [one, other] = await Promise.all([
     count(ours, () => isKilled),
     count(rival, () => isKilled),
-    cluster.killLeader().finally(() => (isKilled = true)),
+    cluster.killAsLeader(hosts[0] ?? "").finally(() => (isKilled = true)),
   ]);
   const total = (await ours.get("counter").number()) ?? 0;
   // A client repeats a swap whose reply died with the leader, and is then told that it failed.

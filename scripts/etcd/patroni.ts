@@ -111,7 +111,7 @@ async function prove(stage: Stage): Promise<void> {
     (await client.call("Range", { key: Buffer.from("/service/proof/leader") })).kvs[0];
   const [held, started] = [await lock(), await first.sql("select pg_postmaster_start_time()")];
   assert.equal(held?.value.toString(), first.name);
-  await cluster.killLeader();
+  await cluster.killAsLeader(leader);
   // A lease that was granted after the kill ends later than one that has not been renewed since.
   const { id } = await client.call("LeaseGrant", { ttl: TTL + 2 });
   await until(

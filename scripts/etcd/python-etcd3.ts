@@ -20,8 +20,9 @@ export const PYTHON_ETCD3: Part = {
     }
     const cluster = await stage.startQuorate();
     // This client has one endpoint and never retries, so the follower must ride out the election.
-    const { port } = new URL((await cluster.leaderFirst())[1] ?? "");
-    const kill = "quorate kill leader --wait --timeout 1m";
+    const [leader = "", follower = ""] = await cluster.leaderFirst();
+    const { port } = new URL(follower);
+    const kill = `sh -c "${cluster.killCommand(leader)}"`;
     const lines = await terminal.type(`"${found.stdout.trim()}" "${PROGRAM}" ${port} ${kill}`);
     for (const line of lines.trim().split("\n")) report("ok", line);
   },

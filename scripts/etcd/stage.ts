@@ -47,10 +47,15 @@ export class Stage {
     return first;
   }
 
+  /** For a local cluster that a part starts itself. */
+  stopAtEnd(name: string): void {
+    this.#clusters.push(name);
+  }
+
   /** Starts three nodes with etcd's API. `flags` are for `quorate up`, such as `--secure`. */
   async startQuorate(name = "demo", flags = ""): Promise<QuorateCluster> {
     const ports = `--base-port ${this.takePorts(NODES)} --etcd-base-port ${this.takePorts(NODES)}`;
-    this.#clusters.push(name);
+    this.stopAtEnd(name);
     const text = await this.terminal.type(`quorate up --name ${name} ${ports} ${flags} -o json`);
     const { etcdEndpoints } = JSON.parse(text) as { etcdEndpoints: string[] };
     return new QuorateCluster(this.terminal, name, etcdEndpoints);
@@ -100,6 +105,19 @@ export class QuorateCluster {
   /** Kills the leader with SIGKILL, and returns once another node leads. The old one stays down. */
   async killLeader(): Promise<void> {
     await this.quorate("kill leader --wait");
+  }
+
+  /** A command that kills the node at `endpoint` as the leader, although a busy machine may have moved that role. */
+  killCommand(endpoint: string): string {
+    const id = `n${this.endpoints.indexOf(endpoint) + 1}`;
+    const quorate = `quorate --name ${this.name} --timeout 1m`;
+    const move = `(${quorate} move-leader ${id} 2>&1 || true) | grep -E 'leads|already the leader'`;
+    return `${move} && ${quorate} kill ${id} --wait`;
+  }
+
+  /** Like {@link killLeader}, for a proof that depends on which node dies. */
+  async killAsLeader(endpoint: string): Promise<void> {
+    await this.#terminal.type(`${this.killCommand(endpoint)} || exit 1`);
   }
 
   /** Starts the nodes that are down, and returns once they have caught up. */
