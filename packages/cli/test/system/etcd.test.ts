@@ -5,9 +5,11 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 
+import { QuorateClient } from "@quorate/wire/client";
 import * as etcd from "@quorate/wire/etcd";
 
 import { startCluster } from "../../../node/src/embedding/start-cluster.ts";
+import { KeyWriter } from "../../src/transfer/key-writer.ts";
 import { LocalQuorate } from "./local-quorate.ts";
 
 const bytes = (text: string): Buffer => Buffer.from(text);
@@ -72,6 +74,21 @@ test("etcd's API on a local cluster", async (t) => {
     assert.partialDeepStrictEqual(second, rest);
     await quorate.fail(2, "import", url, "--users", "--into", "x/");
     assert.match((await quorate.fail(4, "import", url, "--timeout", "200ms")).stderr, /etcd/u);
+  });
+
+  await t.test("import: a lease that ends meanwhile costs only its own keys", async () => {
+    await using client = new QuorateClient({ endpoints: [`127.0.0.1:${quorate.basePort}`] });
+    const writer = new KeyWriter(client, { ifAbsent: false });
+    for (const [line, lease] of [null, "dead", "ffffffffffffff01"].entries()) {
+      const [key, value] = [bytes(`batch/${line}`), bytes("")];
+      await writer.add({ kind: "key", key, value, line, lease, isLeased: lease !== null });
+    }
+    await writer.end();
+    const { kvs } = await client.list({ prefix: "batch/" });
+    assert.deepEqual(
+      [writer.expired, kvs.map(({ lease }) => lease)],
+      [1, [null, "ffffffffffffff01"]],
+    );
   });
 
   await t.test("a new node has the API too, even after cluster.json was lost", async () => {
