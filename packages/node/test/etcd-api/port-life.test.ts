@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
+import { connect } from "node:http2";
 import { get as getSecurely } from "node:https";
 import { createServer } from "node:net";
 import { test } from "node:test";
@@ -123,6 +124,15 @@ test("etcd port: has the cluster's TLS, and closes what is no longer acceptable"
   await assert.rejects(plain.call("Range", { key }), { message: /accepts only TLS/u });
   assert.equal((await get(endpoint, "/version")).status, 401);
   assert.equal((await secure.call("Range", { key })).count, 1);
+
+  await changeAccess(cluster.servers, "enableAuth");
+  const anonymous = connect(`https://${endpoint}`, { ca }).on("error", () => undefined);
+  t.after(() => anonymous.destroy());
+  await once(anonymous, "remoteSettings");
+  assert.equal(anonymous.remoteSettings.maxConcurrentStreams, 128);
+  await changeAccess(cluster.servers, "disableAuth");
+  anonymous.request({ ":path": "/version" }).resume();
+  await until("more calls", () => anonymous.remoteSettings.maxConcurrentStreams === 4096, 5);
 
   const certified = open(await issueUserCertificate(KEY, { name: "app" }));
   const expiring = certified.stream("LeaseKeepAlive");

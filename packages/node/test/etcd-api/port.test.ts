@@ -224,9 +224,15 @@ test("slow clients: 1,000 unread watches hold up nobody else, and can be cancell
   const watches = Array.from({ length: 1100 }, () => rawCall(session, Watch.path));
   for (const watch of watches) watch.write(create);
   await until("the watches", () => server.status().watches === watches.length, 5);
-  await client.call("Put", { key, value: Buffer.alloc(1000) });
+  // Sent to all of them at once, it would be more than the node buffers for all clients together.
+  await client.call("Put", { key, value: Buffer.alloc(MIB / 2) });
   await assertServed("beside/watches");
+  const last = watches.pop() ?? assert.fail();
   for (const watch of watches) watch.destroy(new Error("cancelled"));
+  let receivedBytes = 0;
+  last.on("data", (chunk: Buffer) => (receivedBytes += chunk.length));
+  await until("the event of the last watch", () => receivedBytes > MIB / 2, 5);
+  last.destroy(new Error("cancelled"));
   await until("the end of the watches", () => server.status().watches === 0, 5);
   await pinged(session);
   assert.equal(await statusOf(rawCall(session, LeaseKeepAlive.path).end()), "0");

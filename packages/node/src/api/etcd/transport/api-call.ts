@@ -99,7 +99,7 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
 
   get isWritable(): boolean {
     const maxBytes = this.connection.isCongested ? 1 : STREAM_UNSENT_MAX_BYTES;
-    return !this.isEnded && this.#unsentBytes < maxBytes;
+    return !this.isEnded && this.#unsentBytes < maxBytes && this.connection.hasRoomFor(this);
   }
 
   start(): void {
@@ -143,10 +143,18 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
 
   /** The client has gone, or has all of the response. */
   cancel(): void {
-    if (!this.connection.calls.delete(this)) return;
+    if (!this.connection.remove(this)) return;
     if (!this.isEnded) this.#ended(CANCELED);
     this.#count(-this.#unsentBytes);
     this.#scanPermit?.release();
+  }
+
+  onWritable(): void {
+    try {
+      if (this.isWritable) this.#onDrain?.();
+    } catch (error) {
+      this.end(statusOf(error, this.#context));
+    }
   }
 
   onMessage(message: Buffer, permit: Permit | null): void {
@@ -186,6 +194,9 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
 
   async #serve(request: unknown): Promise<void> {
     if (this.isEnded || this.connection.isClosed) return;
+    // Held even if the call is cancelled: a write that was proposed stays in the log.
+    const permit = this.#requestPermit;
+    this.#requestPermit = null;
     try {
       const response = await this.#route.handler(request, this, this);
       if (this.#route.method.kind !== "unary") this.end();
@@ -195,6 +206,7 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
     } catch (error) {
       this.end(statusOf(error, this.#context));
     }
+    permit?.release();
   }
 
   async #openStreams(): Promise<void> {
@@ -233,18 +245,13 @@ export class ApiCall implements Call, ResponseStream<object>, OpenCall, RequestR
   #sent(countedBytes: number): void {
     if (!this.connection.calls.has(this)) return;
     this.#count(-countedBytes);
-    if (this.#unsentBytes > 0 || this.isEnded) return;
-    try {
-      this.#onDrain?.();
-    } catch (error) {
-      this.end(statusOf(error, this.#context));
-    }
+    if (this.#unsentBytes === 0) this.onWritable();
   }
 
   #count(bytes: number): void {
     if (bytes === 0) return;
     this.#unsentBytes += bytes;
-    this.connection.buffer(bytes, this.#route.method.kind === "unary");
+    this.connection.buffer(bytes, this.#route.method.kind === "unary" ? "reply" : "stream");
   }
 
   #ended(error: EtcdError | undefined): void {

@@ -4,7 +4,7 @@ import type { ReplyScheduler, ReplySource } from "../../native/reply-scheduler.t
 import type { ReplyBacklog, UnreadReplies } from "../../native/unread-replies.ts";
 import type { ClientConnection } from "../rpc.ts";
 import type { ClientSocket } from "./client-socket.ts";
-import { CONGESTED_BYTES, LARGE_REQUESTS_MAX_BYTES, SCANS_MAX } from "./limits.ts";
+import { CONGESTED_BYTES, LARGE_REQUESTS_MAX_BYTES, SATURATED_BYTES, SCANS_MAX } from "./limits.ts";
 import { Semaphore } from "./semaphore.ts";
 
 /** Below this, a connection's buffers are not worth counting. */
@@ -15,6 +15,14 @@ export interface SharedBudgets {
   readonly scheduler: ReplyScheduler;
   /** Anonymous clients have their own, so that they cannot get others disconnected. */
   backlogOf(socket: ClientSocket): UnreadReplies;
+}
+
+/** An unfinished request, the unsent reply of a unary call, or the unsent responses of a stream. */
+type Buffered = "request" | "reply" | "stream";
+
+interface ConnectionCall {
+  cancel(): void;
+  onWritable(): void;
 }
 
 /** One client's connection, and the memory that its calls hold. */
@@ -28,16 +36,17 @@ export class ApiConnection implements ClientConnection, ReplyBacklog, ReplySourc
   readonly largeRequests: Semaphore = new Semaphore(LARGE_REQUESTS_MAX_BYTES);
   readonly scans: Semaphore = new Semaphore(SCANS_MAX);
   /** The calls whose replies are not yet sent in full. */
-  readonly calls: Set<{ cancel(): void }> = new Set();
+  readonly calls: Set<ConnectionCall> = new Set();
   /** Tells the client to open no more calls here, and closes once the open ones have ended. */
   drain: () => void = () => this.disconnect();
   onLogin: (() => void) | null = null;
   readonly #shared: SharedBudgets;
   readonly #reads = new Set<() => void>();
+  /** The streams that found the connection saturated, in that order. */
+  readonly #blocked = new Set<ConnectionCall>();
   #closeListeners: (() => void)[] | null = [];
   #backlog: UnreadReplies | null = null;
-  #bufferedBytes = 0;
-  #unsentReplyBytes = 0;
+  readonly #bufferedBytes: Record<Buffered, number> = { request: 0, reply: 0, stream: 0 };
   #readBytes = 0;
 
   constructor(socket: ClientSocket, refusal: EtcdError | null, shared: SharedBudgets) {
@@ -55,7 +64,20 @@ export class ApiConnection implements ClientConnection, ReplyBacklog, ReplySourc
   }
 
   get isCongested(): boolean {
-    return this.#bufferedBytes >= CONGESTED_BYTES;
+    return this.#bufferedBytes.stream >= CONGESTED_BYTES;
+  }
+
+  /** If it has no room for a stream's response, `call` is told once it has. */
+  hasRoomFor(call: ConnectionCall): boolean {
+    if (this.#bufferedBytes.stream < SATURATED_BYTES) return true;
+    this.#blocked.add(call);
+    return false;
+  }
+
+  /** Returns false if `call` was removed before. */
+  remove(call: ConnectionCall): boolean {
+    this.#blocked.delete(call);
+    return this.calls.delete(call);
   }
 
   onClose(listener: () => void): void {
@@ -93,20 +115,22 @@ export class ApiConnection implements ClientConnection, ReplyBacklog, ReplySourc
     return this.#readBytes - before;
   }
 
-  /** Counts bytes that wait for the client, or takes them back. `isReply`: of a unary call. */
-  buffer(bytes: number, isReply: boolean): void {
-    this.#bufferedBytes += bytes;
-    if (isReply) this.#unsentReplyBytes += bytes;
+  /** Counts bytes that wait for the client, or takes them back. */
+  buffer(bytes: number, kind: Buffered): void {
+    this.#bufferedBytes[kind] += bytes;
     if (this.isClosed) return;
-    if (isReply && bytes < 0 && this.#reads.size > 0) this.#shared.scheduler.add(this);
     const backlog = this.countUnread() === 0 ? null : this.#shared.backlogOf(this.socket);
     if (backlog !== this.#backlog) this.#backlog?.remove(this);
     this.#backlog = backlog;
     if (bytes > 0) backlog?.update(this);
+    else if (kind === "stream") this.#unblock();
+    else if (kind === "reply" && this.#reads.size > 0) this.#shared.scheduler.add(this);
   }
 
   countUnread(): number {
-    return this.#bufferedBytes < COUNTED_MIN_BYTES ? 0 : this.#bufferedBytes;
+    const { request, reply, stream } = this.#bufferedBytes;
+    const bytes = request + reply + stream;
+    return bytes < COUNTED_MIN_BYTES ? 0 : bytes;
   }
 
   disconnect(): void {
@@ -124,9 +148,17 @@ export class ApiConnection implements ClientConnection, ReplyBacklog, ReplySourc
     });
   }
 
+  #unblock(): void {
+    for (const call of this.#blocked) {
+      if (this.#bufferedBytes.stream >= SATURATED_BYTES) return;
+      this.#blocked.delete(call);
+      call.onWritable();
+    }
+  }
+
   /** A stream that the client does not read must not hold up its other calls, so it does not count. */
   #takesReplies(): boolean {
-    return this.#unsentReplyBytes < CONGESTED_BYTES;
+    return this.#bufferedBytes.reply < CONGESTED_BYTES;
   }
 
   #hasBudget(): boolean {

@@ -125,7 +125,7 @@ export class EtcdPort {
     const connection = new ApiConnection(socket, refusal, this.#budgets);
     this.#connections.add(connection);
     connection.onClose(() => this.#connections.delete(connection));
-    if (isHttp2) this.#servers.serveHttp2(connection, !isKnown(socket, this.#security));
+    if (isHttp2) this.#servers.serveHttp2(connection, () => isKnown(socket, this.#security));
     else this.#servers.serveHttp1(connection);
   }
 

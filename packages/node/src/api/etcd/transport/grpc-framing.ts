@@ -39,7 +39,10 @@ export class GrpcFraming implements Framing {
 
   next(): Buffer | null {
     const length = this.#length;
-    if (length < 0) return null;
+    if (length < 0) {
+      if (this.#pending.length > 0) this.#pending = Buffer.from(this.#pending);
+      return null;
+    }
     let message = this.#take(length - this.#filledBytes);
     if (message.length < length) {
       this.#body ??= Buffer.allocUnsafe(length);

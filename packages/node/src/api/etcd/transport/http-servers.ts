@@ -48,21 +48,22 @@ export class HttpServers {
     stream.resume();
   }
 
-  serveHttp2(connection: ApiConnection, isAnonymous: boolean): void {
-    if (connection.isEncrypted) return this.#openSession(connection, isAnonymous);
+  serveHttp2(connection: ApiConnection, isKnown: () => boolean): void {
+    if (connection.isEncrypted) return this.#openSession(connection, isKnown);
     let isDraining = false;
     connection.drain = () => {
       isDraining = true;
       stopWaiting();
     };
     const stopWaiting = mendFirstRequest(connection.socket.stream, () => {
-      this.#openSession(connection, isAnonymous);
+      this.#openSession(connection, isKnown);
       // A request that has already arrived is read in the next tick, and must not be refused.
       if (isDraining) setImmediate(() => connection.drain());
     });
   }
 
-  #openSession(connection: ApiConnection, isAnonymous: boolean): void {
+  #openSession(connection: ApiConnection, isKnown: () => boolean): void {
+    let isAnonymous = !isKnown();
     const settings = {
       maxConcurrentStreams: isAnonymous ? ANONYMOUS_CALLS_MAX : CALLS_MAX,
       maxHeaderListSize: HEADERS_MAX_BYTES,
@@ -73,19 +74,26 @@ export class HttpServers {
       .performServerHandshake(connection.socket.stream, { ...HTTP2_OPTIONS, settings });
     session.on("error", ignore).on("close", () => connection.socket.stream.destroySoon());
     session.once("connect", () => session.destroyed || session.setLocalWindowSize(WINDOW_BYTES));
+    const raiseLimit = (): void => {
+      if (!isAnonymous || !isKnown() || session.destroyed) return;
+      isAnonymous = false;
+      session.settings({ ...settings, maxConcurrentStreams: CALLS_MAX });
+    };
     session.on("stream", (stream, headers) => {
       stream.on("error", ignore);
-      if (headers["content-type"]?.startsWith("application/grpc") === true) {
+      // Authentication may have been turned off.
+      raiseLimit();
+      // Node.js keeps a stream that was reset without an error until it is read, outside HTTP/2's limit.
+      if (connection.calls.size >= 2 * CALLS_MAX) {
+        connection.disconnect();
+      } else if (headers["content-type"]?.startsWith("application/grpc") === true) {
         this.#handlers.onGrpc(stream, headers, connection);
       } else {
         this.#handlers.onExchange(exchangeOf(stream, headers), connection);
       }
     });
     connection.drain = () => session.close();
-    if (!isAnonymous) return;
-    connection.onLogin = () => {
-      if (!session.destroyed) session.settings({ maxConcurrentStreams: CALLS_MAX });
-    };
+    connection.onLogin = raiseLimit;
   }
 
   #createHttp1(): Server {

@@ -25,6 +25,8 @@ export const SCANS_MAX = 8;
 /** A stream is not writable while it has this much unsent, or any while its connection is congested. */
 export const STREAM_UNSENT_MAX_BYTES: number = 256 * 1024;
 export const CONGESTED_BYTES: number = 4 * 1024 * 1024;
+/** No stream of a connection is writable above this. One large change may be due to thousands of them. */
+export const SATURATED_BYTES: number = 32 * 1024 * 1024;
 
 /** Unsent replies and unfinished requests of all clients together. Then the slowest is disconnected. */
 export const BUFFERED_MAX_BYTES: number = 256 * 1024 * 1024;

@@ -116,6 +116,6 @@ export class RequestReader {
     const bytes = Math.max(heldBytes, Math.min(stillToCome, PAUSED_CALL_MAX_BYTES));
     const grownBytes = bytes - this.#countedBytes;
     this.#countedBytes = bytes;
-    if (grownBytes !== 0) this.#connection.buffer(grownBytes, false);
+    if (grownBytes !== 0) this.#connection.buffer(grownBytes, "request");
   }
 }
