@@ -226,7 +226,11 @@ test("slow clients: 1,000 unread watches hold up nobody else, and can be cancell
   await until("the watches", () => server.status().watches === watches.length, 5);
   // Sent to all of them at once, it would be more than the node buffers for all clients together.
   await client.call("Put", { key, value: Buffer.alloc(MIB / 2) });
+  const begun = (): number => watches.filter(({ readableLength }) => readableLength > 1000).length;
+  await until("32 MiB of events", () => begun() >= 64, 5);
   await assertServed("beside/watches");
+  await pinged(session);
+  assert.equal(begun(), 64);
   const last = watches.pop() ?? assert.fail();
   for (const watch of watches) watch.destroy(new Error("cancelled"));
   let receivedBytes = 0;
