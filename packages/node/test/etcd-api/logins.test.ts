@@ -5,6 +5,7 @@ import { after, test } from "node:test";
 import { connect } from "node:tls";
 import { Code, EtcdClient } from "@quorate/wire/etcd";
 import { issueUserCertificate } from "@quorate/wire/pki";
+import { until } from "../harness/eventually.ts";
 import { adminOf, KEY, withKey } from "../security/secure-servers.ts";
 import { startEtcdCluster } from "./etcd-cluster.ts";
 
@@ -124,10 +125,12 @@ test("a node's certificate names the hosts that etcd's clients verify", async ()
   assert.deepEqual(members[0]?.clientUrls, ["https://db.example:2379"]);
 });
 
-test("a token works on every member, also after its issuer has died as the leader", async () => {
+test("a token works on every member after its issuer has died, until that one is removed", async () => {
+  await clientOf(0, ADMIN).call("UserGrantRole", { user: "alice", role: "operator" });
   const leader = await cluster.leader();
   const first = clientOf(leader);
   await first.authenticate("alice", "first");
+  const id = (await first.call("Status", {})).header?.memberId ?? null;
   await cluster.halt(leader);
   for (const other of [clientOf(leader + 1), clientOf(leader + 2)]) {
     other.token = first.token;
@@ -135,4 +138,13 @@ test("a token works on every member, also after its issuer has died as the leade
     const read = await other.call("Range", { key });
     assert.equal(read.kvs[0]?.modRevision, header?.revision);
   }
+  const last = clientOf(await cluster.leader());
+  last.token = first.token;
+  assert.equal((await last.call("MemberRemove", { id })).members.length, 2);
+  const isRefused = (): Promise<boolean> =>
+    last.call("Range", { key }).then(
+      () => false,
+      (error: Error) => error.message === INVALID_TOKEN.message,
+    );
+  await until("the token to end", isRefused);
 });

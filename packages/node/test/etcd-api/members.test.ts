@@ -94,10 +94,11 @@ test("a full store raises NOSPACE, which ends with its cause", async () => {
   const disarm = () =>
     client.call("Alarm", { action: AlarmAction.DEACTIVATE, alarm: AlarmType.NOSPACE });
   assert.deepEqual(await alarms(), []);
-  for (let number = 0; (await alarms()).length === 0; number++) {
+  // The last one fills it by itself, however much history is freed meanwhile.
+  for (const [number, sizeBytes] of [1_000_000, 1_000_000, 500_000, 1_000_000].entries()) {
     await client.call("Put", {
       key: Buffer.from(`large${number}`),
-      value: Buffer.alloc(1_000_000),
+      value: Buffer.alloc(sizeBytes),
     });
   }
   assert.deepEqual(await alarms(), [AlarmType.NOSPACE]);

@@ -36,7 +36,7 @@ export function loginHandlers(
         if (!(error instanceof RefusedError) || error.refusal.code !== "unauthenticated") {
           throw error;
         }
-        return { header: backend.header(0), enabled: true };
+        return { header: backend.header(), enabled: true };
       }
     },
     Authenticate: authenticate(backend),

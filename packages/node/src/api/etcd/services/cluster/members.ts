@@ -16,6 +16,7 @@ import { etcdIdOf } from "../../ids.ts";
 import type { Call, Handlers } from "../../rpc.ts";
 import { catchUp } from "../catch-up.ts";
 
+const STATUS = { type: "Status", requestId: 0 } as const;
 const PEER_URL = /^https?:\/\/(?:(?<name>[^@/]+)@)?(?<address>[^@/]+)\/?$/u;
 /** The native protocol, which forwards the change and replicates it, carries no longer address. */
 const ADDRESS_MAX_LENGTH = 259;
@@ -70,7 +71,7 @@ export function clusterHandlers(
 
 /** This node's status, as far as the caller may see it. */
 export async function statusOf(backend: Backend, call: Call): Promise<NodeStatus> {
-  return (await backend.send({ type: "Status", requestId: 0 }, call)).status;
+  return (await backend.send(STATUS, call)).status;
 }
 
 export function memberWithId(
@@ -95,15 +96,17 @@ async function membersToChange(backend: Backend, call: Call): Promise<NodeStatus
 
 /** Returns the members afterwards. */
 async function change(backend: Backend, call: Call, wanted: MembersChange): Promise<Member[]> {
+  // The call's token ends with the change, if the member that issued it is removed.
+  const sender = backend.senderOf(call);
   try {
-    await backend.send(requestFor(wanted), call);
+    await sender.send(requestFor(wanted), call);
   } catch (error) {
     // Clients would retry at `Unavailable`, but this lasts until somebody starts a node.
     if (!(error instanceof RefusedError) || error.refusal.code !== "quorumAtRisk") throw error;
     throw new EtcdError(Code.failedPrecondition, `quorate: ${error.refusal.message}`);
   }
   await catchUp(backend);
-  return membersIn(await statusOf(backend, call));
+  return membersIn((await sender.send(STATUS, call)).status);
 }
 
 function requestFor(wanted: MembersChange): ChangeMembersRequest {
