@@ -43,7 +43,10 @@ export const CLUSTER_STEPS: readonly Step[] = [
   "etcdctl member update 1234 --peer-urls http://$SPARE",
   "etcdctl member promote $(id n1,)",
   "etcdctl member update $(id n2,) --peer-urls $(etcdctl member list | grep n2, | cut -d' ' -f4 | tr -d ,)",
-  "etcdctl member add n4 --peer-urls $(etcdctl member list | grep n2, | cut -d' ' -f4 | tr -d ,)",
+  // etcd adds no member until all have been connected for five seconds.
+  `taken=$(etcdctl member list | grep n2, | cut -d' ' -f4 | tr -d ,)
+   while (etcdctl member add n4 --peer-urls $taken || true) 2>&1 | grep unhealthy >/dev/null; do sleep 0.5; done
+   etcdctl member add n4 --peer-urls $taken`,
   {
     run: `etcdctl member add n4 --learner --peer-urls http://$SPARE | head -n 1
           etcdctl member remove $(id $SPARE)`,
