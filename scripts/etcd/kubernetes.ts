@@ -52,8 +52,9 @@ async function write(server: ApiServer, isOver: () => boolean): Promise<string[]
 }
 
 async function proveFailovers(server: ApiServer, cluster: QuorateCluster): Promise<void> {
-  await until("the namespace exists", async () => 
-    (await server.try("GET", "/api/v1/namespaces/default")).status === 200
+  await until(
+    "the namespace exists",
+    async () => (await server.try("GET", "/api/v1/namespaces/default")).status === 200,
   );
   const events = await server.watch(MAPS, (await server.ask("GET", MAPS)).metadata.resourceVersion);
   let isOver = false;

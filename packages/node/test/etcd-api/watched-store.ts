@@ -46,7 +46,7 @@ export class WatchedStore extends SecuredStore {
       driver: {
         readIndex: (done) => {
           this.onCatchUp();
-          done({ kind: "ready", index: 0 });
+          done({ kind: "ready", readIndex: 0, appliedIndex: 0 });
         },
       },
       store,

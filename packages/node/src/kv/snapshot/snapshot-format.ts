@@ -65,11 +65,11 @@ export const APPLICATION_RECORD_BYTES = 5;
 /** Epoch, in format 4, the oldest first: u64 number, id, revision. */
 export const TAG_EPOCH = 9;
 export const EPOCH_RECORD_BYTES = 25;
-/** Users, roles and security settings, once in format 6: see access/access-codec.ts. */
+/** Users, roles and security settings, once from format 6 on: see access/access-codec.ts. */
 export const TAG_ACCESS = 10;
 /** In format 7, without fields: a member serves etcd's API. */
 export const TAG_ETCD_API = 11;
-/** In format 6, a session record and a lease record end with their owner, a u64. */
+/** From format 6 on, a session record and a lease record end with their owner, a u64. */
 export const OWNER_BYTES = 8;
 /** Trailer: u64 keys, u64 sessions, 16 characters of the state's hash. */
 export const TAG_TRAILER = 4;
