@@ -21,8 +21,9 @@ export interface LocalBackup extends OpenedBackup {
 /** @throws CommandError `failed` if no local cluster could start from the file. */
 export async function openLocalBackup(context: CommandContext, path: string): Promise<LocalBackup> {
   const backup = await openBackupArgument(context, path);
-  if (!backup.header.hasApplication)
-    {return { ...backup, path: path === "-" ? STDIN_PATH : resolve(path) };}
+  if (!backup.header.hasApplication) {
+    return { ...backup, path: path === "-" ? STDIN_PATH : resolve(path) };
+  }
   await backup.close();
   throw new CommandError("failed", `${path} holds the state of an application`, {
     why: ["only nodes that embed that application can restore it"],
