@@ -59,6 +59,13 @@ test("etcd KV: both APIs see the same records", async () => {
   assert.deepEqual([removed.deleted, again.deleted, revisionOf(again)], [1, 0, first.revision + 2]);
 });
 
+test("etcd KV: a connection may begin with a burst of writes", async () => {
+  using fresh = new EtcdClient(cluster.endpoints[0] ?? "");
+  const puts = Array.from({ length: 60 }, (_unused, at) => pair(`burst/${at}`, "x".repeat(3000)));
+  await Promise.all(puts.map((put) => fresh.call("Put", put)));
+  assert.equal((await fresh.call("Range", { ...under("burst"), countOnly: true })).count, 60);
+});
+
 test("etcd KV: refuses requests with etcd's texts, in etcd's order", async () => {
   const { invalidArgument, notFound, outOfRange } = Code;
   const [key, huge] = [bytes("absent"), Buffer.alloc(1536 * 1024)];

@@ -145,8 +145,13 @@ export class EtcdListener implements Listener {
       stream.off("data", onData).pause();
       stream.unshift(start);
       // Without a certificate, a TLS handshake is all that this port would get from the client.
-      if (!/^[A-Z]/u.test(start.toString("latin1", 0, 1))) stream.destroy();
-      else done(start.toString("latin1", 0, HTTP2_START.length) === HTTP2_START);
+      if (!/^[A-Z]/u.test(start.toString("latin1", 0, 1))) {
+        stream.destroy();
+        return;
+      }
+      // After a full buffer Node.js stops reading when this event returns. A `read()` that was called
+      // within the event would then stay pending, and nothing would start reading again.
+      process.nextTick(done, start.toString("latin1", 0, HTTP2_START.length) === HTTP2_START);
     };
     stream.on("data", onData).once("close", () => deadline.cancel());
   }
