@@ -122,9 +122,6 @@ importers:
       '@types/node':
         specifier: 'catalog:'
         version: 26.6.6
-      etcd3:
-        specifier: 'catalog:'
-        version: 1.1.2
       fast-check:
         specifier: 'catalog:'
         version: 4.10.2

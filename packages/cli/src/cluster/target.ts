@@ -23,6 +23,9 @@ export function parseEndpoints(text: string, source: string): string[] {
     const address = parseAddress(part);
     if (address !== null) return formatAddress(address);
     throw new CommandError("usage", `${source}: "${part}" is not host:port`, {
+      why: /^https?:/u.test(part)
+        ? ["a URL is for etcd's clients; quorate uses a node's own port"]
+        : [],
       try: ["quorate status --endpoints 127.0.0.1:7001,127.0.0.1:7002"],
     });
   });

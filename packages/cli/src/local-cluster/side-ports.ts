@@ -28,6 +28,21 @@ export function httpAddressesOf(file: ClusterFile): string[] {
   });
 }
 
+export function sidePortsOf(file: ClusterFile): RequestedPorts {
+  const [first] = file.nodes;
+  if (first === undefined) return {};
+  return {
+    httpPort: sidePortOf(file, first, "httpPortOffset") ?? undefined,
+    etcd: sidePortOf(file, first, "etcdPortOffset") ?? undefined,
+  };
+}
+
+/** Fills in the ports that `requested` leaves open. */
+export function withPortsOf(before: RequestedPorts, requested: RequestedPorts): RequestedPorts {
+  const { httpPort = before.httpPort, etcd = before.etcd } = requested;
+  return { httpPort, etcd: etcd === true ? (before.etcd ?? true) : etcd };
+}
+
 function requestedOffsets(
   nodes: readonly LocalNode[],
   before: PortOffsets,
@@ -116,8 +131,11 @@ export async function moveSidePorts(
   cluster.notePortOffsets(offsets);
 }
 
-function describeDifference(before: PortOffsets, after: PortOffsets, side: SidePort): string {
+function describeDifference(before: ClusterFile, after: PortOffsets, side: SidePort): string {
   if (after[side] === undefined) return "with etcd's API";
   const isTurnedOn = side === "etcdPortOffset" && before[side] === undefined;
-  return isTurnedOn ? "without etcd's API" : `without this ${FLAGS[side]}`;
+  if (isTurnedOn) return "without etcd's API";
+  const { etcd, httpPort } = sidePortsOf(before);
+  const port = side === "etcdPortOffset" ? etcd : httpPort;
+  return port === undefined ? `without this ${FLAGS[side]}` : `with ${FLAGS[side]} ${port}`;
 }

@@ -31,6 +31,15 @@ export async function openLocalBackup(context: CommandContext, path: string): Pr
   });
 }
 
+/** @throws CommandError `failed` if a new cluster without a key would refuse the backup. */
+export function checkSecureEnough({ header, path }: LocalBackup, isSecure: boolean): void {
+  if (header.requiresTls !== true || isSecure) return;
+  throw new CommandError("failed", `${path} is from a cluster that requires TLS`, {
+    why: ["nothing was deleted or restored"],
+    try: ["repeat this command with --secure"],
+  });
+}
+
 /** @throws CommandError `localConflict` unless `up` may go on with this existing cluster. */
 export function checkRestoreFits(cluster: LocalCluster, backup: LocalBackup | null): void {
   const { name, file } = cluster;

@@ -103,4 +103,9 @@ test("etcd's API on a local cluster", async (t) => {
     const nodes = etcdEndpoints.map((etcdEndpoint) => ({ etcdEndpoint }));
     assert.partialDeepStrictEqual(await json("ps"), { clusters: [{ nodes }] });
   });
+
+  await t.test("--fresh keeps the API where its clients expect it", async () => {
+    const fresh = await quorate.up("--fresh", "-y", "-n", "1", "-o", "json");
+    assert.partialDeepStrictEqual(JSON.parse(fresh), { etcdEndpoints: [urlOf(0)] });
+  });
 });

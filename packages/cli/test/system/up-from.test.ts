@@ -39,6 +39,11 @@ test("up --from: a killed restore must be finished, and a bad file deletes nothi
   assert.match((await quorate.fail(1, "up", "--fresh", "-y", "--from", cut)).stderr, /incomplete/u);
   const piped = await quorate.run(["up", "--from", "-"], bytes);
   assert.match(piped.stderr, /already exists[^]*--fresh --from \/dev\/stdin/u);
+  const secure = write(quorate, "tls.backup", simBackup({}, { requiresTls: true }).bytes);
+  assert.match(
+    (await quorate.fail(1, "up", "--fresh", "-y", "--from", secure)).stderr,
+    /--secure/u,
+  );
   const embedded = write(quorate, "app.backup", simBackup({}, { hasApplication: true }).bytes);
   const refusal = await quorate.fail(1, "up", "--fresh", "-y", "--from", embedded);
   assert.match(refusal.stderr, /state of an application/u);

@@ -144,7 +144,8 @@ test("verify: on one cluster of three", async (context) => {
         refused.stderr,
         /try: {2}npx quorate --endpoints \S+ verify --faults partition/u,
       );
-      const words = ["--duration", "3s", "--faults", "partition", "-o", "json"];
+      // The cut takes half of the run, so on a busy machine the default rate would race the clock.
+      const words = "--duration 3s --faults partition --min-rate 1 -o json".split(" ");
       const result = JSON.parse(await quorate.succeed(...args, ...words)) as VerifyResult;
       assert.ok(result.faults.some(({ happened }) => happened));
       await assertAsBefore(quorate);

@@ -24,7 +24,7 @@ const NODE: Spellings = {
   join: "joining retryJoin",
   credentials: "",
   httpListen: "",
-  etcdListen: "listenClientUrls",
+  etcdListen: "etcdApi listenClientUrls",
 };
 
 const CLUSTER: Spellings = {
@@ -51,6 +51,14 @@ export function checkNodeOptions(options: unknown): void {
   }
   if (fields["onFailure"] !== undefined && typeof fields["onFailure"] !== "function") {
     faults.push({ key: "onFailure", problem: "is not a function", remedy: "(error) => {…}" });
+  }
+  // Any other value may be the program's own settings for a client of etcd.
+  if (fields["etcd"] === true && fields["etcdListen"] === undefined) {
+    faults.push({
+      key: "etcd",
+      problem: "is not an option; write etcdListen",
+      remedy: "etcdListen: 2379",
+    });
   }
   faults.push(...restoreFaults(fields));
   if (faults.length > 0) throw new ConfigError(faults);

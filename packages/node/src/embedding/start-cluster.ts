@@ -36,7 +36,8 @@ export interface TestCluster extends AsyncDisposable {
   readonly endpoints: readonly string[];
   /**
    * URLs for etcd's clients. Empty without `etcd`. With `secure` they are `https://`, and the file
-   * `credentials` has the CA, the admin's certificate and its key in PEM.
+   * `credentials` has the CA, the admin's certificate and its key in PEM. Go clients take their
+   * CA only from a file without a key, which `quorate auth ca` prints.
    */
   readonly etcdEndpoints?: readonly string[];
   /**
@@ -67,19 +68,21 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
     credentials === false
       ? options.settings
       : { ...options.settings, "cluster-key": credentials, secure: true };
-  const ports = await freePorts(size);
+  // Chosen together, or one node's port for etcd could be one that another has yet to bind.
+  const ports = await freePorts(options.etcd === true ? 2 * size : size);
+  const etcdPorts = ports.splice(size);
   const members = Object.fromEntries(
     ports.map((port, offset) => [`n${offset + 1}`, `127.0.0.1:${port}`]),
   );
   const started = await Promise.allSettled(
-    Object.keys(members).map(async (id) =>
+    Object.keys(members).map(async (id, at) =>
       startNode({
         id,
         members,
         dataDirectory: join(folder, id),
         ...(typeof clusterId === "string" ? { clusterId } : {}),
         ...(settings === undefined ? {} : { settings }),
-        ...(options.etcd === true ? { etcdListen: 0 } : {}),
+        ...(options.etcd === true ? { etcdListen: etcdPorts[at] ?? 0 } : {}),
         ...(restoreFrom === undefined ? {} : { restoreFrom }),
         ...(onFailure === undefined ? {} : { onFailure }),
         ...(application === undefined ? {} : { application: application() }),

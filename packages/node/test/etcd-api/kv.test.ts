@@ -211,7 +211,7 @@ test("etcd Txn: a reply that would take too much memory is refused", async () =>
   await client.call("Put", { key: bytes("heavy"), value: Buffer.alloc(1_000_000) });
   const success = Array.from({ length: 17 }, () => ({ requestRange: { key: bytes("heavy") } }));
   await assert.rejects(client.call("Txn", { success }), {
-    code: Code.resourceExhausted,
+    code: Code.invalidArgument,
     message: /^quorate: the reply would take more than 16 MiB/u,
   });
 });

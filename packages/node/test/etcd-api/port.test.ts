@@ -5,6 +5,7 @@ import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { after, test } from "node:test";
 import { gzipSync } from "node:zlib";
+import { QuorateClient } from "@quorate/wire/client";
 import { Code, EtcdClient, METHODS } from "@quorate/wire/etcd";
 import { until } from "../harness/eventually.ts";
 import { get, scrape, untilSamples } from "../monitoring/scrape.ts";
@@ -240,4 +241,9 @@ test("slow clients: 1,000 unread watches hold up nobody else, and can be cancell
   await until("the end of the watches", () => server.status().watches === 0, 5);
   await pinged(session);
   assert.equal(await statusOf(rawCall(session, LeaseKeepAlive.path).end()), "0");
+});
+
+test("etcd port: tells Quorate's own client that it has the wrong port", async () => {
+  await using native = new QuorateClient({ endpoints: [endpoint] });
+  await assert.rejects(native.status(endpoint), /the node's port for etcd's clients/u);
 });

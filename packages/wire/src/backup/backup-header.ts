@@ -35,9 +35,11 @@ export interface BackupHeader {
   readonly contentVersion: number;
   /** Taken without a read barrier, so writes that were acknowledged earlier may be missing. */
   readonly isStale: boolean;
+  /** Only nodes with a certificate can restore it. */
+  readonly requiresTls?: true;
 }
 
-const HEADER: Shape<BackupHeader> = {
+const HEADER: Shape<Omit<BackupHeader, "requiresTls">> = {
   clusterId: asIdentifier,
   origin: asIdentifierOrNull,
   replaces: (value, field) => asArray(value, field, asIdentifier),
@@ -57,5 +59,6 @@ const HEADER: Shape<BackupHeader> = {
 
 /** Validates a header from a file, and drops the fields of newer versions. */
 export function asBackupHeader(value: unknown, field: string): BackupHeader {
-  return asShape(value, field, HEADER);
+  const header = asShape(value, field, HEADER);
+  return (value as BackupHeader).requiresTls === true ? { ...header, requiresTls: true } : header;
 }

@@ -43,7 +43,8 @@ export async function injectFaults(
   injections: readonly FaultInjection[],
   ttlMs: number,
 ): Promise<void> {
-  await using client = await clientOf(observed);
+  // The command fails without each confirmation, so a busy node gets the whole of --timeout.
+  await using client = await clientOf(observed, Infinity);
   const inject = ({ id, fault }: FaultInjection, forMs: number): Promise<void> =>
     client.inspect(observed.nodes.find((node) => node.id === id)?.address ?? "").aim(fault, forMs);
   for (const [at, injection] of injections.entries()) {

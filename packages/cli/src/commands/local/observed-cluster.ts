@@ -124,14 +124,13 @@ export async function resolveMember(
 }
 
 /** A client with a short timeout, for requests that a single node handles immediately. */
-export async function clientOf({
-  context,
-  target,
-  report,
-}: Omit<ObservedCluster, "nodes">): Promise<QuorateClient> {
+export async function clientOf(
+  { context, target, report }: Omit<ObservedCluster, "nodes">,
+  timeoutMaxMs: number = REQUEST_TIMEOUT_MS,
+): Promise<QuorateClient> {
   const client = connect({
     endpoints: [...target.endpoints],
-    timeoutMs: Math.min(REQUEST_TIMEOUT_MS, context.options.timeoutMs),
+    timeoutMs: Math.min(timeoutMaxMs, context.options.timeoutMs),
   });
   try {
     await connectToObserved(client, report.nodes);

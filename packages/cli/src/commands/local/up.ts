@@ -18,7 +18,13 @@ import type { LaunchedNode } from "../../local-cluster/launch.ts";
 import { launchNodes, rollBack, withOthers } from "../../local-cluster/launch.ts";
 import { LocalCluster } from "../../local-cluster/local-cluster.ts";
 import { createKeyIfNew, writeCaFile } from "../../local-cluster/local-key.ts";
-import { httpAddressesOf, moveSidePorts } from "../../local-cluster/side-ports.ts";
+import {
+  httpAddressesOf,
+  moveSidePorts,
+  type RequestedPorts,
+  sidePortsOf,
+  withPortsOf,
+} from "../../local-cluster/side-ports.ts";
 import { describeStarts } from "../../local-cluster/start-progress.ts";
 import { reportFields } from "../../output/status-table.ts";
 import { processFields, startedTable } from "../../output/nodes-table.ts";
@@ -26,6 +32,7 @@ import type { JsonValue } from "../../output/json.ts";
 import type { LocalBackup } from "../../restore/local-restore.ts";
 import {
   checkRestoreFits,
+  checkSecureEnough,
   HopelessRestore,
   openLocalBackup,
   restoreLocally,
@@ -83,9 +90,14 @@ interface Startup {
   readonly waitMs: number | null | false;
 }
 
-async function removeOld(context: CommandContext, name: string, isSecure: boolean): Promise<void> {
+/** Returns the side ports that it had, at which clients and scrapers expect the new cluster. */
+async function removeOld(
+  context: CommandContext,
+  name: string,
+  isSecure: boolean,
+): Promise<RequestedPorts> {
   const old = LocalCluster.open(context.stateRoot, name);
-  if (old === null) return;
+  if (old === null) return {};
   if (old.keyPath !== null && !isSecure) {
     context.printer.note(
       `"${name}" was secure. Without --secure, the new one has no TLS or users.`,
@@ -95,6 +107,7 @@ async function removeOld(context: CommandContext, name: string, isSecure: boolea
   const kept = old.delete();
   context.printer.line(`Deleted the data of cluster "${name}".`);
   printKept(context, kept);
+  return sidePortsOf(old.file);
 }
 
 async function openOrCreate(
@@ -307,14 +320,15 @@ async function upFrom(
     etcd: options.etcdBasePort ?? options.etcd,
     restoreFrom: backup?.path,
   };
+  if (options.fresh && backup !== null) checkSecureEnough(backup, options.secure);
   if (options.fresh && LocalCluster.open(context.stateRoot, name) !== null) {
     await confirm(context, `Delete all data of cluster "${name}"?`, options.yes);
   }
   const signal = context.interrupts.claim();
   const held = await lock(context, name, signal);
   try {
-    if (options.fresh) await removeOld(context, name, options.secure);
-    const opened = await openOrCreate(context, name, shape);
+    const before = options.fresh ? await removeOld(context, name, options.secure) : {};
+    const opened = await openOrCreate(context, name, { ...shape, ...withPortsOf(before, shape) });
     checkRestoreFits(opened.cluster, backup);
     await createKeyIfNew(opened.cluster.file);
     await writeCaFile(opened.cluster.file);

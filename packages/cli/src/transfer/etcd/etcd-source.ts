@@ -114,7 +114,7 @@ function hasExpired({ code, message }: etcd.EtcdError): boolean {
 
 function unreachable(failures: ReadonlyMap<string, string>): CommandError {
   const why = [...failures].map(([url, text]) => `${url}: ${text.trim().split("\n")[0]}`);
-  const isAboutTls = why.some((text) => /certificate|SSL|TLS/u.test(text));
+  const isAboutTls = why.some((text) => /certificate/u.test(text));
   return new CommandError("unreachable", "no member of etcd answers", {
     why,
     try: [
@@ -136,6 +136,13 @@ export function explainRefusal(error: unknown): unknown {
     });
   }
   const isAboutLogin = hasExpired(error) || /user name|authentication/u.test(error.message);
-  if (isAboutLogin) return new CommandError("denied", what, { try: ["--etcd-user <name>"] });
+  if (isAboutLogin) {
+    return new CommandError("denied", what, {
+      try: [
+        "--etcd-user <name>, with its password in QUORATE_ETCD_PASSWORD",
+        "https:// with --etcd-cacert, --etcd-cert and --etcd-key",
+      ],
+    });
+  }
   return new CommandError("failed", what, { cause: error });
 }

@@ -45,6 +45,7 @@ export class BackupStream {
       users: store.access.userCount,
       hasApplication: store.hasApplication && hasFeature(store, "mvcc"),
       contentVersion: new DataView(preamble.buffer, preamble.byteOffset).getUint32(4),
+      ...(store.access.isTlsRequired ? { requiresTls: true } : {}),
     };
     this.#encoder = new BackupEncoder(this.header);
     this.#encoder.add(preamble);

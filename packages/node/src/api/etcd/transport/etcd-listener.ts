@@ -1,4 +1,5 @@
 import type { HelloRefused } from "@quorate/wire";
+import { encodeFrame } from "@quorate/wire";
 import type { ByteStream, Listener, StreamServer } from "@quorate/wire/net";
 import {
   ConnectionError,
@@ -16,6 +17,14 @@ const HTTP2_START = "PRI";
 
 /** The kernel probes a silent client after this long, so that one that has vanished loses its watches. */
 const KEEP_ALIVE_MS = 30_000;
+
+/** The reply to Quorate's own client. Released clients know its code, and print its text. */
+const WRONG_PORT: HelloRefused = {
+  type: "HelloRefused",
+  code: "protocolVersion",
+  message: "this is the node's port for etcd's clients",
+  remedy: "use the port of its setting listen, which quorate ps shows for a local cluster",
+};
 
 export interface EtcdListenerOptions {
   /** It changes once the node has opened its data. */
@@ -144,6 +153,11 @@ export class EtcdListener implements Listener {
       deadline.cancel();
       stream.off("data", onData).pause();
       stream.unshift(start);
+      // A native hello begins with its length.
+      if (start[0] === 0) {
+        stream.resume().end(encodeFrame(WRONG_PORT), () => stream.destroy());
+        return;
+      }
       // Without a certificate, a TLS handshake is all that this port would get from the client.
       if (!/^[A-Z]/u.test(start.toString("latin1", 0, 1))) {
         stream.destroy();

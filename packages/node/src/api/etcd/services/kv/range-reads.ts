@@ -130,7 +130,8 @@ export class RangeReads {
     this.#heldBytes += bytes;
     if (reading.heldBytes > reading.maxBytes) {
       const message = `quorate: the reply would take more than ${reading.maxBytes / MIB} MiB: read the range in pages, with a limit`;
-      throw new EtcdError(Code.resourceExhausted, message);
+      // Clients retry a `ResourceExhausted`, or take the node for overloaded.
+      throw new EtcdError(Code.invalidArgument, message);
     }
     if (this.#heldBytes > NODE_MAX_BYTES && reading.heldBytes > SMALL_BYTES) {
       throw etcdError(Code.resourceExhausted, "too many requests");
