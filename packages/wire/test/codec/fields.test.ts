@@ -34,7 +34,7 @@ function assertBadField(fields: readonly unknown[], field: string | null = null)
 
 /** Fields of a message none of which is left out for being the default. */
 const LENGTHS: Readonly<Record<string, number>> = {
-  Hello: 18,
+  Hello: 19,
   HelloRefused: 5,
   HistoryUpdate: 4,
   Pong: 3,
@@ -68,7 +68,7 @@ function defaultsOf(type: string): readonly unknown[] {
   if (type === "Status") return [0, null];
   if (type === "LeaseTimeToLive" || type === "LeasesReply") return [null];
   if (type === "LeaseTimeToLiveReply" || type === "Leases") return [false];
-  return type === "Hello" ? [...defaults, null, false, null, null, null] : defaults;
+  return type === "Hello" ? [...defaults, null, false, null, null, null, null] : defaults;
 }
 
 function lengthOf(message: WireMessage): number {
