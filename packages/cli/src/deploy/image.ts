@@ -1,9 +1,10 @@
-import { execFile } from "node:child_process";
+import { execFile, type ExecFileException } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 
 import { onFile } from "../local-cluster/file-failure.ts";
+import { throwIfInterrupted } from "../process/interrupts.ts";
 import { CommandError } from "../shell/errors.ts";
 import type { GeneratedFile } from "./deployment.ts";
 import { CONFIG_FILE, CONFIG_FOLDER, DEFAULT_PORT, HTTP_PORT, STATE_FOLDER } from "./deployment.ts";
@@ -52,6 +53,7 @@ export async function packThisPackage(folder: string): Promise<void> {
     const packed = readdirSync(work).find((name) => name.endsWith(".tgz")) ?? "quorate.tgz";
     renameSync(join(work, packed), target);
   } catch (error) {
+    throwIfInterrupted((error as ExecFileException).signal);
     throw new CommandError("failed", `${target} cannot be written; the other files are complete`, {
       why: [`npm pack failed: ${error instanceof Error ? error.message : "unknown"}`],
       try: [`install npm and run the command again, or copy the package's tarball to ${target}`],

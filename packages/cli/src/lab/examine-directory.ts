@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 import type { JsonValue } from "../output/json.ts";
+import { throwIfInterrupted } from "../process/interrupts.ts";
 import { CommandError } from "../shell/errors.ts";
 import type { ExitReason } from "../shell/exit-codes.ts";
 
@@ -48,6 +49,7 @@ export async function examineDirectory(
     signal.addEventListener("abort", () => child.kill("SIGKILL"));
     await once(child, "close");
     signal.throwIfAborted();
+    throwIfInterrupted(child.signalCode);
     if (child.exitCode !== 0) {
       const killed = `the check was ended by ${child.signalCode}; it may have run out of memory`;
       const why = [child.signalCode === null ? stderr : killed];

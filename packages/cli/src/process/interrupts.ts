@@ -26,3 +26,11 @@ export function installInterrupts(): Interrupts {
     },
   };
 }
+
+/**
+ * Call with the signal that ended a child. Ctrl-C reaches the child and this process together, and
+ * Node.js may report the child's exit first.
+ */
+export function throwIfInterrupted(signal: NodeJS.Signals | null | undefined): void {
+  if (signal === "SIGINT") throw new CommandError("interrupted", "ended by SIGINT");
+}

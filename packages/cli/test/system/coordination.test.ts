@@ -96,6 +96,14 @@ test("transactions, leases, watches, locks and elections, from a shell", async (
     assert.equal(await interrupted(child), 130);
   });
 
+  await context.test("watch: Ctrl-C exits 130 even if it reaches the command first", async () => {
+    const watch = ["watch", "w", "--rev", "1", "--", "sh", "-c"];
+    for (const script of ["kill -INT $$", "trap 'exit 130' INT; kill -INT $$"]) {
+      const { stderr } = await quorate.fail(130, ...watch, script);
+      assert.match(stderr, /watch --rev \d+/u);
+    }
+  });
+
   await context.test("lock: a command has the token, and its exit code is told", async () => {
     const script = `echo "$QUORATE_LOCK_TOKEN $QUORATE_LOCK_KEY" > ${file}; exit 7`;
     await quorate.fail(7, "lock", "jobs", "--", "sh", "-c", script);

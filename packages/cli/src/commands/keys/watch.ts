@@ -7,6 +7,7 @@ import type { CommandLine } from "../../shell/command-line.ts";
 import { wholeNumberArgument } from "../../shell/command-line.ts";
 import type { CommandContext } from "../../shell/context.ts";
 import { CommandError } from "../../shell/errors.ts";
+import { exitCodeOf } from "../../shell/exit-codes.ts";
 import { goString } from "../../shell/go-string.ts";
 import type { Environment } from "../../shell/environment.ts";
 import { jsonCount } from "../../output/json.ts";
@@ -100,7 +101,9 @@ async function runFor(
   });
   const code = await child.ended;
   if (code === 0) return;
-  throw new CommandError("failed", `${words.join(" ")} exited with code ${code}`, {
+  // Ctrl-C also reaches the command, and Node.js may report its exit before our own signal.
+  const reason = code === exitCodeOf("interrupted") ? "interrupted" : "failed";
+  throw new CommandError(reason, `${words.join(" ")} exited with code ${code}`, {
     why: [`it was handling a change at revision ${revision}`],
     try: [`quorate watch --rev ${revision} …   (resumes at this change)`],
   });
