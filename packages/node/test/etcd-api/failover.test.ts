@@ -127,3 +127,28 @@ test("etcd reads: a serializable one at a follower that lags sees the writes tha
   const reply = await reading;
   assert.deepEqual([text(reply.kvs[0]?.value), revisionOf(reply)], ["new", revision]);
 });
+
+test("etcd Lock: an abandoned call whose write lands after its retry leaves the key alone", async () => {
+  const leader = await cluster.leader();
+  const [slow, quick, name] = [clientAt(leader, 1), clientAt(leader, 2), bytes("late")];
+  const [held, lease, other] = [await grant(slow), await grant(slow), await grant(slow)];
+  const versionOf = async (id: string): Promise<number> =>
+    (await get(quick, `late/${id}`))?.version ?? 0;
+  const holder = await quick.call("Lock", { name, lease: held });
+  const retry = quick.call("Lock", { name, lease });
+  retry.catch(() => undefined);
+  await until("the retry is queued", async () => (await versionOf(lease)) === 1, 2);
+  const release = await hold((leader + 1) % 3, { direction: "to", message: "ReadIndex", index: null });
+  const abort = new AbortController();
+  for (const id of [lease, other]) {
+    slow.call("Lock", { name, lease: id }, { signal: abort.signal }).catch(() => undefined);
+  }
+  await until("both are written", async () => (await versionOf(other)) === 1, 2);
+  abort.abort();
+  // After this round trip, the node has the cancellations.
+  await slow.call("LeaseLeases", {});
+  await release();
+  await until("the other key is withdrawn", async () => (await versionOf(other)) === 0, 2);
+  await slow.call("Unlock", { key: holder.key });
+  assert.equal(text((await retry).key), `late/${lease}`);
+});

@@ -34,7 +34,7 @@ const statusCodec: Codec<StatusRequest> = {
     const requestId = asInteger(fields[1], "Status.requestId");
     const leadWaitMs = asMeasure(fieldOr(fields, 2, 0), "Status.leadWaitMs");
     const member = asIdentifierOrNull(fieldOr(fields, 3, null), "Status.member");
-    // Programs of the first release compare a decoded request with the two fields that it had.
+    // Programs written for 0.1 compare a decoded request with the two fields that it had.
     return {
       type: "Status",
       requestId,

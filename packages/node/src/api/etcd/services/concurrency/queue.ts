@@ -59,7 +59,8 @@ export class Queue {
     // A key that was there before may be a lock that its client holds.
     let mayWithdraw = ticket.isNew;
     try {
-      const revision = await this.#awaitTurn(ticket, () => void (mayWithdraw = true));
+      // If the call has ended by then, its write may have landed after that of a retry, which needs the key.
+      const revision = await this.#awaitTurn(ticket, () => void (mayWithdraw ||= !call.isEnded));
       if (call.isEnded) throw new EtcdError(Code.canceled, "context canceled");
       return { ...ticket, revision };
     } catch (error) {
