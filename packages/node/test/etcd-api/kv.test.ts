@@ -180,6 +180,7 @@ test("etcd Range: a range of many parts is one reply, counted and sorted as a wh
   await check({ sortTarget: VALUE, sortOrder: ASCEND, limit: 9 }, byValue.slice(0, 9), true);
   // Without an order, etcd sorts only the first limit + 1 keys.
   await check({ sortTarget: VALUE, limit: 3 }, [0, 3, 1], true);
+  await check({ sortTarget: VALUE, limit: 3, minModRevision: -1 }, byValue.slice(0, 3), true);
   const newest = (await get(client, keyOf(KEYS - 1)))?.modRevision ?? 0;
   await check({ minModRevision: newest, limit: 125 }, all.slice(-125), false);
 

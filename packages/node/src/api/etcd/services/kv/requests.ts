@@ -27,6 +27,11 @@ function checkKey(key: Uint8Array): void {
   if (key.length === 0) throw invalid("key is not provided");
 }
 
+/** A negative minimum excludes no key. But like any filter, it makes etcd sort before it applies the limit. */
+function minimumOf(revision: number): number {
+  return revision < 0 ? 1 : revision;
+}
+
 /** The store has no negative numbers. In etcd, a negative maximum excludes every key. */
 export function selectionOf(request: etcd.RangeRequest): RangeSelection {
   const { key, rangeEnd, keysOnly, countOnly, maxModRevision, maxCreateRevision } = request;
@@ -44,9 +49,9 @@ export function selectionOf(request: etcd.RangeRequest): RangeSelection {
     sortTarget,
     keysOnly,
     countOnly,
-    minModRevision: excludesAll ? NEVER : Math.max(0, request.minModRevision),
+    minModRevision: excludesAll ? NEVER : minimumOf(request.minModRevision),
     maxModRevision: Math.max(0, maxModRevision),
-    minCreateRevision: Math.max(0, request.minCreateRevision),
+    minCreateRevision: minimumOf(request.minCreateRevision),
     maxCreateRevision: Math.max(0, maxCreateRevision),
   };
 }
